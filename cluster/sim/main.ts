@@ -113,29 +113,13 @@ async function huntMutants({ workers, mutant }: Options): Promise<number> {
 }
 
 function* jobs(seeds: Iterable<number>): Generator<RunOptions> {
-  const { nodes, minutes, strict, sloppy, serial, contexts, key, lines, elastic, walks } = options;
-  for (const seed of seeds) {
-    const twice = seed % TWICE_EVERY === 0;
-    yield {
-      seed,
-      nodes,
-      minutes,
-      lines,
-      twice,
-      key,
-      serial,
-      contexts,
-      elastic,
-      walks,
-      sloppy: strict ? false : sloppy,
-    };
-  }
+  const sloppy = options.strict ? false : options.sloppy;
+  for (const seed of seeds) yield { ...options, seed, sloppy, twice: seed % TWICE_EVERY === 0 };
 }
 
 function failure({ seed, violations, timeline }: SeedResult): string {
-  const { nodes, minutes, strict, sloppy, serial, contexts, elastic, walks } = options;
-  const said = { strict, sloppy, serial, contexts, elastic, walks };
-  const modes = Object.entries(said).filter(([, is]) => is === true);
+  const { nodes, minutes } = options;
+  const modes = Object.entries(options).filter(([, is]) => is === true);
   const mode = modes.map(([name]) => ` --${name}`).join('');
   return [
     `\nseed ${seed} failed: npm run simulate -- --seed ${seed} --nodes ${nodes} --minutes ${minutes}${mode}`,
