@@ -37,7 +37,7 @@ export function contextOf({ context }: Sight, writers: WriterTable): readonly nu
 
 /** What a collection is for the checker of versions: a flush may take some of its elements and leave the others. */
 const SOMETHING = 'a collection';
-const COLLECTION = /^(team|tally|queue|log)\d/;
+const COLLECTION = /^(team|tally|queue|log|jobs)\d/;
 const COUNTER = '.count';
 
 /** Beside each key there is one that clients do nothing with but count. */

@@ -82,6 +82,8 @@ export class SimWorld {
   private readonly racks: number;
   /** How far ahead a clock may be by which something was swept, ms: that of a node is right or far off. */
   readonly clocksAheadMs: number;
+  /** How far ahead the clocks of most nodes have been at once, ms: nobody can tell that from the right time, and keys expire by it. */
+  mostAheadMs = 0;
 
   constructor(
     seed: number | string,
@@ -113,7 +115,7 @@ export class SimWorld {
       now: () => queue.now,
       lastFlush: () => (this.flushes.underWay > 0 ? queue.now : this.flushes.lastEnd),
       flushed: (hlc) => this.nodes.some(({ life }) => life?.hasFlushed(hlc)),
-      hasExpired: (expireAt) => expireAt <= WORLD_BEGINS + queue.now,
+      hasExpired: (expireAt) => expireAt <= WORLD_BEGINS + queue.now + this.mostAheadMs,
       timeOf: (hlc) => hlcToMs(hlc) - WORLD_BEGINS,
       graceMs: this.settings.gcGraceMs,
       clocksOffMs,

@@ -109,7 +109,8 @@ function play(plan: Plan): Report {
     new Teams(world, plan.collections),
     new Games(world, plan.collections),
   ];
-  const queue = plan.waiting && new JobQueue(world, plan.waiting);
+  // At the levels that `lossesBorne` counts on.
+  const queue = plan.waiting && new JobQueue(world, plan.waiting, plan.collections?.levels ?? plan.levels);
   const busy: readonly BusyClient[] = [
     ...clients,
     ...(serial?.clients ?? []),

@@ -1,4 +1,4 @@
-import { DEFAULT } from '../replication/levels.js';
+import { DEFAULT, type Level } from '../replication/levels.js';
 import { BusyClient, RETRY_MS, SURELY_NOT } from './client-habits.js';
 import type { Outcome, Request } from './sim-call.js';
 import type { SimWorld } from './sim-world.js';
@@ -16,7 +16,11 @@ export class Jobs {
   /** Answers that never came, or say that a job may have been taken: each may stand for one. */
   inDoubt = 0;
 
-  constructor(readonly key: string) {}
+  constructor(
+    readonly key: string,
+    /** Each request is at one of them. */
+    readonly levels: readonly Level[] = [DEFAULT],
+  ) {}
 
   get lost(): string[] {
     return [...this.added].filter((job) => !this.taken.has(job));
@@ -40,11 +44,14 @@ export class BossClient extends BusyClient {
     const { world, jobs } = this;
     const value = `${this.name}.${++this.asked}`;
     this.open = { what: () => `join ${value}`, node: this.node.address, at: world.queue.now };
-    this.node.ask({ kind: 'join', keys: [jobs.key], value, level: DEFAULT }, ({ failure }) => {
-      if (failure === null) jobs.added.add(value);
-      else this.node = world.random.pick(world.nodes);
-      world.queue.defer(() => this.next(failure === null ? this.thinkMs : RETRY_MS));
-    });
+    this.node.ask(
+      { kind: 'join', keys: [jobs.key], value, level: world.random.pick(jobs.levels) },
+      ({ failure }) => {
+        if (failure === null) jobs.added.add(value);
+        else this.node = world.random.pick(world.nodes);
+        world.queue.defer(() => this.next(failure === null ? this.thinkMs : RETRY_MS));
+      },
+    );
   }
 }
 
@@ -61,7 +68,13 @@ export class WorkerClient extends BusyClient {
 
   protected ask(): void {
     const { world, jobs, timeoutMs, node } = this;
-    const request: Request = { kind: 'take', keys: [jobs.key], value: '', level: DEFAULT, timeoutMs };
+    const request: Request = {
+      kind: 'take',
+      keys: [jobs.key],
+      value: '',
+      level: world.random.pick(jobs.levels),
+      timeoutMs,
+    };
     const askedAt = world.queue.now;
     world.tell(`${this.name} waits at ${node.address}`, request.keys);
     this.open = { what: () => 'take', node: node.address, at: askedAt };
@@ -96,12 +109,14 @@ const BOSSES = 2;
 /** A queue of jobs with clients that wait for them, and what has to be true of it when all is healed. */
 export class JobQueue {
   readonly clients: readonly BusyClient[];
-  private readonly jobs = new Jobs('jobs0');
+  private readonly jobs: Jobs;
 
   constructor(
     private readonly world: SimWorld,
     { workers, thinkMs, timeoutMs }: QueueHabits,
+    levels?: readonly Level[],
   ) {
+    this.jobs = new Jobs('jobs0', levels);
     const { jobs } = this;
     this.clients = [
       ...Array.from({ length: workers }, (_, i) => new WorkerClient(world, `worker${i}`, jobs, timeoutMs)),

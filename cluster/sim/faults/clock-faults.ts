@@ -46,6 +46,8 @@ export const clockFaults: readonly Fault[] = [
 function set(world: SimWorld, node: SimNode, ms: number): void {
   world.tell(`the clock of ${node.address} is off by ${Math.round(ms)} ms`);
   node.skewMs = ms;
+  const ahead = world.nodes.map(({ skewMs }) => skewMs).filter((skew) => skew > LITTLE_MS);
+  if (2 * ahead.length > world.nodes.length) world.mostAheadMs = Math.max(world.mostAheadMs, ...ahead);
 }
 
 /** Its clock is set wrong, and right again some time later. */
