@@ -21,6 +21,7 @@ import { LOAD_QUERY, Loads } from './keyspace/loads.js';
 import { ClockGuard } from './membership/clock-guard.js';
 import { GossipPart } from './membership/gossip-part.js';
 import type { Membership } from './membership/membership.js';
+import { PeerLoads } from './membership/peer-loads.js';
 import type { Outlived } from './membership/process-starts.js';
 import { randomId } from './membership/random-id.js';
 import { SlowMembers } from './membership/slow-members.js';
@@ -53,6 +54,10 @@ export class Assembly {
   readonly node: Node;
   readonly gossip: GossipPart;
   private readonly slowMembers: SlowMembers;
+  private readonly peerLoads: PeerLoads = new PeerLoads(
+    () => this.node.coordinator.begun + this.node.forwarder.counters.sent,
+    () => this.context.clock.elapsed(),
+  );
   readonly hints: HintStore;
   readonly handoff: Handoff;
   readonly sweeper: Sweeper;
@@ -172,16 +177,22 @@ export class Assembly {
     return new GossipPart({
       ...this.context,
       facts: () => ({
+        id: nodeId,
+        address: clientAddress(),
         // Nodes of before show the rack as it is told here, others as it is in the ring.
-        ...{ id: nodeId, address: clientAddress(), rack: settings.rack, policies: settings.policies },
-        ...{ release: settings.release, records: RECORDS },
-        ...{ ring: this.migrationTasks.facts(), ...(this.filling.isFilling && { filling: true }) },
-        ...(this.slowMembers.accused.length > 0 && { slow: this.slowMembers.accused }),
+        rack: settings.rack,
+        policies: settings.policies,
+        release: settings.release,
+        records: RECORDS,
+        ring: this.migrationTasks.facts(),
+        filling: this.filling.isFilling || undefined,
+        slow: this.slowMembers.accused.length > 0 ? this.slowMembers.accused : undefined,
       }),
       heartbeatMs: settings.heartbeatInterval,
       phiThreshold: settings.phiThreshold,
       gossipInterval: settings.gossipInterval,
       clocks: this.clocks,
+      loads: this.peerLoads,
       sign: (peer, number) => this.slowMembers.answered(peer, number),
       node: this.node,
     });
@@ -192,6 +203,7 @@ export class Assembly {
       ...this.context,
       elapsedMs: () => this.context.clock.elapsed(),
       node: this.node,
+      loads: this.peerLoads,
       registers: () => this.registers,
       ask: (peer, number) => this.gossip.probe(peer, number),
       accusedBy: (member) => this.gossip.factsOf(member)?.slow ?? [],

@@ -33,6 +33,8 @@ const NOT_REPLICA = 'NOQUORUM the write was sent to a node that does not hold it
 const TAKE_PATIENCE_MS = 100;
 /** A node that was stopped for so long may have been held dead meanwhile, ms: well below what it takes to be suspected. */
 const ABSENCE_MS = 400;
+/** Version of the bus protocol. */
+const MANY_KEYS_SINCE = 11;
 
 /**
  * The driver: it owns the timers, hands messages to the machines that understand them and lets what gathered go at the end of
@@ -85,7 +87,9 @@ export class Node {
     this.readAnswers = new ReadAnswers(reads, store.writers, hlc, clock, log);
     store.onCommitBegin = (seq) => groups.commitBegins(seq);
     store.onCommitRecord = (entry, bytes, length, base) => {
-      if (this.ready) groups.commitRecord(entry, bytes, length, base);
+      if (!this.ready) return;
+      if (base !== null && !this.topology.alone) this.replica.recent.keep(entry, base);
+      groups.commitRecord(entry, bytes, length, base);
     };
     store.onCommitSent = (seq) => groups.commitSent(seq);
     store.onCommitEnd = (seq, error) => {
@@ -215,6 +219,11 @@ export class Node {
     return true;
   }
 
+  /** Whether the member takes one write of keys that have different replicas. */
+  takesManyKeys(member: number): boolean {
+    return member === SELF || this.context.transport.versionOf(member) >= MANY_KEYS_SINCE;
+  }
+
   /** Asks a peer about the whole keyspace. */
   query(peer: PeerId, kind: number, payload: string, done: CallDone): void {
     this.calls.query(peer, kind, payload, done);
@@ -245,8 +254,9 @@ export class Node {
         return this.replica.onWriteChange(peer, body);
       case Message.Whole:
         return this.replica.bases.onWhole(peer, body);
+      case Message.SideParts:
       case Message.WholeParts:
-        return this.replica.bases.onParts(peer, body);
+        return this.replica.bases.onParts(peer, body, type === Message.WholeParts);
       case Message.Piece:
         return this.replica.bases.onPiece(peer, body);
       case Message.PartsDiffer:
@@ -397,6 +407,7 @@ export class Node {
       this.coordinator.tick();
       this.coordinator.groups.sendAhead(this.scratch);
       this.forwarder.tick(elapsed);
+      this.replica.recent.tick();
       this.replica.expire(elapsed - 2 * this.options.requestTimeout());
     }
     for (const part of this.parts) if (this.ready || part.beforeRing) part.tick?.(now, elapsed);

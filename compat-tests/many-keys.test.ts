@@ -26,6 +26,16 @@ describe('a write of more keys than may be under way at once', () => {
     one.close();
     other.close();
   });
+
+  it('goes to each coordinator in one message, and not key by key', async () => {
+    const one = await ring.nodes[0].connect();
+    const forwarded = async () =>
+      Number(/forwards_sent:(\d+)/.exec(await one.command('INFO', 'everything'))![1]);
+    const before = await forwarded();
+    expect(await one.command('DEL', ...keys.slice(0, 12))).toBe(':0\r\n');
+    expect((await forwarded()) - before).toBeLessThanOrEqual(2);
+    one.close();
+  });
 });
 
 describe('a command of very many keys, on a node alone', () => {

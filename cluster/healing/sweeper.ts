@@ -1,5 +1,5 @@
 import { type Entry, sizeOf } from '../../storage/engine/engine.js';
-import { headOf } from '../../storage/records/body-head.js';
+import { isHead } from '../../storage/records/body-head.js';
 import { jsonRow } from '../../storage/records/checked-row.js';
 import { swept } from '../../storage/records/collection-merge.js';
 import { expiriesOf, firstFieldExpiry, oldestIn } from '../../storage/records/collection-version.js';
@@ -239,8 +239,7 @@ export class Sweeper {
 
   /** Of a large collection its head alone was read. */
   private isPartlyFlushed({ db }: DataKey, record: KeyRecord): boolean {
-    const head = headOf(record);
-    return head !== undefined && oldestIn(head) <= this.store.flushedUpTo(db);
+    return record.siblings.some((one) => isHead(one) && oldestIn(one) <= this.store.flushedUpTo(db));
   }
 
   /** Of a record only a part was flushed: see `FlushMarks.admit`, through which it came from the disk. */

@@ -55,6 +55,7 @@ export function writeGossip(out: FrameWriter, message: GossipMessage, names: Nam
     case 'probe-answer':
       writeNumbered(out, Message.ProbeAnswer, message.number, names.nameOf(message.asker));
       out.u8(message.heard ? 1 : 0);
+      if (message.load !== undefined) out.u32(message.load);
   }
   return out.end();
 }
@@ -174,7 +175,8 @@ function readProbe(
   const member = names.memberOf(body.latin1());
   if (type === Message.ProbeAnswer) {
     const heard = body.u8() === 1;
-    return member === undefined ? null : { kind: 'probe-answer', number, asker: member, heard };
+    const load = body.left > 0 ? body.u32() : undefined;
+    return member === undefined ? null : { kind: 'probe-answer', number, asker: member, heard, load };
   }
   if (member === undefined) return null;
   return type === Message.Probe

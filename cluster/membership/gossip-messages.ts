@@ -58,6 +58,8 @@ export interface ProbeAnswer {
   readonly asker: PeerId;
   /** false: the member that was asked does not hear the target either. */
   readonly heard: boolean;
+  /** Requests a second that the sender serves. Since version 11 of the protocol. */
+  readonly load?: number;
 }
 
 export type GossipMessage = Syn | Ack | Ack2 | ProbeRequest | Probe | ProbeAnswer;

@@ -9,6 +9,10 @@ import { Gossip } from './gossip.js';
 import { GOSSIP_MESSAGES, type Names, readGossip, writeGossip } from './gossip-codec.js';
 import type { GossipMessage } from './gossip-messages.js';
 import type { MemberFacts, MemberView, RingProgress, State } from './member-view.js';
+import type { PeerLoads } from './peer-loads.js';
+
+/** Version of the bus protocol. */
+const LOADS_SINCE = 11;
 
 export interface GossipPartOptions {
   readonly transport: Transport;
@@ -23,6 +27,7 @@ export interface GossipPartOptions {
   readonly gossipInterval: () => number;
   /** The peer has answered `probe`. */
   readonly sign: (peer: PeerId, number: number) => void;
+  readonly loads: PeerLoads;
   readonly node: {
     /** The peer may be used, or not any more. */
     setUsable(peer: PeerId, usable: boolean): void;
@@ -67,13 +72,13 @@ export class GossipPart implements NodePart, Names {
     const { clocks, topology } = this.options;
     const { self, members, peers } = topology();
     return Array.from(members, ({ name }, member) => {
-      const { generation, version, facts } = gossip.table.state(member);
+      const { generation, version } = gossip.table.digest(member);
       return {
         state: gossip.stateOf(member),
         phi: gossip.detector.phiOf(member),
         generation,
         version,
-        facts: parseFacts(facts),
+        facts: this.factsOf(member),
         clockOffBy: member === self ? clocks.ownOffBy(peers.length) : clocks.offBy(name),
       };
     });
@@ -82,7 +87,7 @@ export class GossipPart implements NodePart, Names {
   /** What the member says of itself; undefined: it was not heard of yet. */
   factsOf(member: PeerId): MemberFacts | undefined {
     if (this.gossip === undefined) return undefined;
-    const { facts: text } = this.gossip.table.state(member);
+    const text = this.gossip.table.factsOf(member);
     let known = this.factsRead[member];
     if (known?.text !== text) {
       known = { text, facts: parseFacts(text) };
@@ -158,6 +163,8 @@ export class GossipPart implements NodePart, Names {
   onMessage(type: number, peer: PeerId, body: FrameReader): boolean {
     const message = readGossip(type, body, this);
     if (message === 'garbled') return false;
+    if (message?.kind === 'probe-answer' && message.load !== undefined)
+      this.options.loads.heard(peer, message.load);
     if (message !== null) this.gossip!.receive(peer, message, this.options.clock.now());
     return true;
   }
@@ -170,12 +177,14 @@ export class GossipPart implements NodePart, Names {
   }
 
   private send(peer: PeerId, message: GossipMessage): boolean {
-    const out = this.options.transport.writer(peer);
-    return out !== undefined && writeGossip(out, message, this);
+    const { transport, loads } = this.options;
+    const out = transport.writer(peer);
+    const tellsLoad = message.kind === 'probe-answer' && transport.versionOf(peer) >= LOADS_SINCE;
+    return out !== undefined && writeGossip(out, tellsLoad ? { ...message, load: loads.own } : message, this);
   }
 
   private ownFacts(): string {
-    return Buffer.from(JSON.stringify({ ...this.options.facts(), manyKeys: true })).latin1Slice();
+    return Buffer.from(JSON.stringify(this.options.facts())).latin1Slice();
   }
 
   private tell(peer: PeerId, usable: boolean): void {

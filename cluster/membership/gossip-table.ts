@@ -93,6 +93,10 @@ export class GossipTable {
     return { ...this.digest(member), facts: this.facts[member] };
   }
 
+  factsOf(member: PeerId): string {
+    return this.facts[member];
+  }
+
   isDown(member: PeerId): boolean {
     return this.downs[member] === 1;
   }
@@ -111,8 +115,9 @@ export class GossipTable {
 
   /** This node has something new to say about itself. */
   declare(facts: string): void {
+    if (facts === this.factsOf(this.self)) return;
     const own = this.state(this.self);
-    if (facts !== own.facts) this.set({ ...own, version: own.version + 1, facts });
+    this.set({ ...own, version: own.version + 1, facts });
   }
 
   /** Nobody hears the member: it is down in the version that is known here. */

@@ -18,8 +18,6 @@ export interface MemberFacts {
   readonly release?: string | undefined;
   /** What it knows of records (`RECORDS`); undefined: strings and counters only. */
   readonly records?: number | undefined;
-  /** It takes forwarded writes of many keys, whichever replicas these have. */
-  readonly manyKeys?: boolean | undefined;
 }
 
 /** A member's part in a change of the ring. */

@@ -6,7 +6,7 @@ const [GOOD, BAD, OTHER] = [1, 2, 3];
 
 /** Peers that let wait for so many ms; returns after how long the bad one was found slow, or well again, or undefined. */
 class Bench {
-  private readonly health = new PeerHealth();
+  private readonly health = new PeerHealth(() => false);
   private now = 0;
 
   run(ms: number, waits: readonly (readonly [peer: number, waitMs: number])[]): number | undefined {

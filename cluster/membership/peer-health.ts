@@ -40,6 +40,9 @@ export class PeerHealth {
   /** Some peer lets wait longer than usual: now the others have to be measured as well, to hold it against them. */
   isWorried = false;
 
+  /** `isBusy`: the peer's load explains that it lets wait. */
+  constructor(private readonly isBusy: (peer: PeerId) => boolean) {}
+
   isSlow(peer: PeerId): boolean {
     return this.known.get(peer)?.isSlow === true;
   }
@@ -65,6 +68,7 @@ export class PeerHealth {
       const most = Math.max(SLOW_MS, TIMES_SLOWER * medianWithout(health.average, averages));
       const before = health.isSlow;
       if (before) mayReturn(health, most, elapsedMs);
+      else if (health.average > most && this.isBusy(peer)) health.average = most / 2;
       else mayFall(health, most, elapsedMs);
       if (health.isSlow !== before) changed = true;
     }

@@ -7,6 +7,7 @@ import type { Calls } from '../rpc/calls.js';
 import type { Forwarder } from '../rpc/forwarder.js';
 import type { PeerId, Transport } from '../rpc/transport.js';
 import { PeerHealth } from './peer-health.js';
+import type { PeerLoads } from './peer-loads.js';
 
 /** The failure detector numbers questions of the same kind from 1 on. */
 const FIRST_SIGN = 2 ** 31;
@@ -32,6 +33,7 @@ export interface SlowMembersOptions {
     readonly calls: Pick<Calls, 'isServedBy' | 'peerSlow' | 'peerDown'>;
     readonly forwarder: Pick<Forwarder, 'changed'>;
   };
+  readonly loads: PeerLoads;
   readonly registers: () => Pick<Registers, 'waitsFor'>;
   /** Asks the peer for a sign of life; its answer goes to `answered`. */
   readonly ask: (peer: PeerId, number: number) => void;
@@ -58,7 +60,7 @@ interface Sign {
  */
 export class SlowMembers implements NodePart {
   readonly messages: readonly number[] = [];
-  private readonly health = new PeerHealth();
+  private readonly health = new PeerHealth((peer) => this.options.loads.isBusy(peer));
   /** By peer, the last that was asked for. */
   private readonly signs = new Map<PeerId, Sign>();
   private lastSign = FIRST_SIGN;
@@ -87,7 +89,8 @@ export class SlowMembers implements NodePart {
   }
 
   tick(_: number, elapsedMs: number): void {
-    const { transport, topology } = this.options;
+    const { transport, topology, loads } = this.options;
+    loads.tick();
     const isLate = elapsedMs - this.tickedMs > LATE_TICK_MS;
     this.tickedMs = elapsedMs;
     const waits = new Map<PeerId, number>();

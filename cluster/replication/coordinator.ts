@@ -18,7 +18,6 @@ import { CommitWaiters } from './commit-waiters.js';
 import type { CoordinatorContext, CoordinatorOptions } from './coordinator-options.js';
 import { FreshnessGates } from './freshness-gates.js';
 import { Holds } from './holds.js';
-import { sidesOf } from './large-sides.js';
 import { DEFAULT } from './levels.js';
 import { Operation } from './operation.js';
 import { clockRefusal, QuorumPrecheck } from './quorum-precheck.js';
@@ -275,7 +274,6 @@ export class Coordinator {
     operation.wrote = true;
     const { entry } = operation.places[index];
     if (entry === undefined) return this.registers!.write(index, next);
-    if (sidesOf(entry.record ?? null) !== undefined) this.groups.joined.add(entry);
     // First: it may be that what is there has yet to leave with a group of before.
     this.store.put(entry, next);
     this.groups.carry(operation, entry);

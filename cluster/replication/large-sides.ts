@@ -1,45 +1,46 @@
-import { isLarge } from '../../storage/records/bodies.js';
-import { isLongCollection, LargeVersion } from '../../storage/records/collection-version.js';
+import { largeSiblings } from '../../storage/records/bodies.js';
+import { isHead } from '../../storage/records/body-head.js';
+import { isLongCollection, type LargeVersion } from '../../storage/records/collection-version.js';
 import { seenOf } from '../../storage/records/context.js';
-import { type KeyRecord, makeRecord, type Version } from '../../storage/records/record.js';
+import { type KeyRecord, makeRecord } from '../../storage/records/record.js';
 import { SingleRecord } from '../../storage/records/single-record.js';
+import { merge, sameRecord } from '../versions/version.js';
+
+/** The version of the bus protocol since which a node that asks for a large collection can be sent several sides of it. */
+export const SIDES_SINCE = 11;
+
+const NONE: readonly KeyRecord[] = [];
 
 /**
- * What two sides of a partition have made of a large collection: a record of each version alone. Merged they are the record again, so who has one of them
- * needs only the other, and that mostly differs little from its own. undefined: the record is no such one.
+ * A large collection as a record for each of its versions: mostly one, and more where several coordinators have changed it. Merged they are the record
+ * again, and each differs little from what a replica has. None: the record is no such one, and travels whole.
  */
-export function sidesOf(record: KeyRecord | null): readonly [KeyRecord, KeyRecord] | undefined {
-  if (record === null || record instanceof SingleRecord || record.siblings.length !== 2) return undefined;
-  const [a, b] = record.siblings;
-  if (!(a instanceof LargeVersion && b instanceof LargeVersion) || a.writer === b.writer) return undefined;
-  // Who has a version must know as much of its writer as the record does.
-  const isNewest = ({ writer, hlc }: Version): boolean => seenOf(record.context, writer) === hlc;
-  return isNewest(a) && isNewest(b) ? [sideOf(record, a, b), sideOf(record, b, a)] : undefined;
+export function sidesOf(record: KeyRecord | null): readonly KeyRecord[] {
+  const versions = largeSiblings(record);
+  if (versions === undefined) return NONE;
+  if (versions.length === 1) return [record!];
+  const sides = versions.map((version) => sideOf(record!, version));
+  const whole = sides.reduce((all, side) => merge(all, side, versions[0].writers));
+  return sameRecord(whole, record) ? sides : NONE;
 }
 
-/** It has seen what the record has, but for the version of the other side. */
-function sideOf({ context }: KeyRecord, version: LargeVersion, other: LargeVersion): KeyRecord {
+/** It claims no more than its writer had seen: a replica that gets this side alone must keep what only another side has replaced. */
+function sideOf({ context }: KeyRecord, version: LargeVersion): KeyRecord {
   const own: number[] = [];
   for (let i = 0; i < context.length; i += 2) {
-    const isOther = context[i] === other.writer;
-    const hlc = isOther ? seenOf(version.collection.context, other.writer) : context[i + 1];
+    const hlc = Math.min(context[i + 1], seenOf(version.collection.context, context[i]));
     if (hlc > 0) own.push(context[i], hlc);
   }
   return makeRecord(own, [version]);
 }
 
-/** Whether the record, as it was read from the disk, may have two such sides: they lie there whole. */
+/** Whether the record, as it was read from the disk, may have several sides: it has to be loaded to tell them. */
 export function mayHaveSides(record: KeyRecord): boolean {
-  if (record instanceof SingleRecord || record.siblings.length !== 2) return false;
-  return record.siblings.every(isLongCollection);
-}
-
-/** The records to be offered in the place of one that holds large collections; none: it has to be sent. */
-export function offersOf(record: KeyRecord): readonly KeyRecord[] {
-  return sidesOf(record) ?? (isLarge(record) ? [record] : []);
+  if (record instanceof SingleRecord || record.siblings.length < 2) return false;
+  return record.siblings.every((version) => isHead(version) || isLongCollection(version));
 }
 
 /** Nodes that lack some of it ask for the parts: it need not be sent whole. */
 export function comesInParts(record: KeyRecord | null): boolean {
-  return isLarge(record) || sidesOf(record) !== undefined;
+  return sidesOf(record).length > 0;
 }

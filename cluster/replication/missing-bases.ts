@@ -9,7 +9,7 @@ import type { Transport } from '../rpc/transport.js';
 import type { FrameReader } from '../transport/frame-reader.js';
 import { digestA, digestB } from '../versions/version.js';
 import { type CollectionChange, decodeChange, withChange } from './collection-change.js';
-import { sidesOf } from './large-sides.js';
+import { SIDES_SINCE, sidesOf } from './large-sides.js';
 import {
   elementsIn,
   finerOutline,
@@ -93,14 +93,14 @@ export class MissingBases {
 
   private send(missing: Missing): void {
     const record = missing.entry.record ?? null;
-    missing.base = sidesOf(record)?.[0] ?? record;
+    missing.base = sidesOf(record).at(0) ?? record;
     const own = largeOf(missing.base);
     const isShort = missing.asked++ < MOST_ASKED && this.transport.versionOf(missing.peer) >= OUTLINES_SINCE;
     const isKnown = own !== undefined && isShort;
     this.sendOutline(missing, isKnown ? outlineOf(own.collection.elements, this.store.writers) : []);
   }
 
-  private sendOutline(missing: Missing, outline: readonly Part[]): void {
+  private sendOutline(missing: Missing, outline: readonly Part[], isFinest = false): void {
     const { peer, entry } = missing;
     const { db, slot, key } = entry;
     const { writers } = this.store;
@@ -117,6 +117,7 @@ export class MissingBases {
       out.u32(digestA(missing.base, writers));
       out.u32(digestB(missing.base, writers));
       writeOutline(out, missing.outline);
+      if (isFinest) out.u8(1);
     }
     out.end();
     missing.bytes += out.length - before;
@@ -197,14 +198,15 @@ export class MissingBases {
     if (own === undefined) this.send(found);
     else {
       const finer = finerOutline(own.collection.elements, found.outline, parts, this.store.writers);
-      // With nothing more to say it would be asked for ever.
-      this.sendOutline(found, finer.length > found.outline.length ? finer : []);
+      if (finer.length > found.outline.length) this.sendOutline(found, finer);
+      // Much has come into few parts, as at the end of a queue. A node that cannot be told so would ask for ever.
+      else this.sendOutline(found, this.transport.versionOf(peer) >= SIDES_SINCE ? finer : [], true);
     }
     return true;
   }
 
-  /** The parts that are others there. */
-  onParts(peer: number, body: FrameReader): boolean {
+  /** The parts that are others in a side of the peer's record. */
+  onParts(peer: number, body: FrameReader, isLast: boolean): boolean {
     const { left } = body;
     const db = body.u8();
     const key = body.latin1();
@@ -216,7 +218,8 @@ export class MissingBases {
     const found = this.count(name, left);
     if (found === undefined) return true;
     const record = this.rebuilt(found, parts, change);
-    if (record === undefined) this.send(found);
+    if (!isLast) this.take(found, record ?? null);
+    else if (record === undefined) this.send(found);
     else this.answered(name, record);
     return true;
   }
@@ -247,8 +250,12 @@ export class MissingBases {
     const found = this.missing.get(name);
     if (found === undefined) return;
     this.missing.delete(name);
-    if (record !== null && found.entry.record !== undefined) this.merge(found.entry, record);
+    this.take(found, record);
     this.end(found, true);
+  }
+
+  private take({ entry }: Missing, record: KeyRecord | null): void {
+    if (record !== null && entry.record !== undefined) this.merge(entry, record);
   }
 
   peerDown(peer: number): void {

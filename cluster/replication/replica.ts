@@ -12,9 +12,10 @@ import type { FrameReader } from '../transport/frame-reader.js';
 import type { HybridClock } from '../versions/hlc.js';
 import { highestOf } from '../versions/version.js';
 import { applyRecord } from './apply.js';
-import { type CollectionChange, decodeChange, hasSeen, withChange } from './collection-change.js';
+import { type CollectionChange, decodeChange, hasSeen } from './collection-change.js';
 import { IncomingGroup } from './incoming-group.js';
 import { MissingBases } from './missing-bases.js';
+import { RecentBases } from './recent-bases.js';
 import { ReplicaReads } from './replica-reads.js';
 
 /** In the place of a member: the record is for this node itself. */
@@ -43,6 +44,7 @@ export class Replica {
   readonly counters = { applied: 0, readsServed: 0, driftRefused: 0 };
   readonly reads: ReplicaReads;
   readonly bases: MissingBases;
+  readonly recent: RecentBases;
   /** A call of a client of ours has its answer. */
   answered: (peer: number, call: number, answer: string) => void = () => {};
   private readonly incoming = new Map<number, Map<number, IncomingGroup>>();
@@ -67,6 +69,7 @@ export class Replica {
       () => clock.elapsed(),
       (entry, record) => this.admitClock(record) && applyRecord(store, entry, record),
     );
+    this.recent = new RecentBases(store.writers);
     this.reads = new ReplicaReads(store, transport, topology, this.counters);
   }
 
@@ -172,7 +175,7 @@ export class Replica {
     const { record } = entry;
     const isPast = this.topology().isPast(group.epoch);
     if (record !== undefined && !isPast) {
-      const next = hasSeen(record, change) ? record : withChange(record, change, this.store.writers);
+      const next = hasSeen(record, change) ? record : this.recent.changed(entry, change);
       if (next === undefined && !isLast) {
         const again = () => this.takeChange(peer, groupId, group, entry, change, hintFor, true);
         return this.bases.ask(peer, entry, again);

@@ -4,13 +4,12 @@ import type { KeyRecord } from '../../storage/records/record.js';
 import type { RecordEntry } from '../../storage/records/record-cache.js';
 import { RecordScratch } from '../../storage/records/record-scratch.js';
 import type { RecordStore } from '../../storage/records/record-store.js';
-import type { WriterTable } from '../../storage/records/writers.js';
 import type { NodePart } from '../part.js';
 import { Message } from '../rpc/messages.js';
 import type { Transport } from '../rpc/transport.js';
 import type { FrameReader } from '../transport/frame-reader.js';
 import { encodeDifferences } from './collection-change.js';
-import { sidesOf } from './large-sides.js';
+import { SIDES_SINCE, sidesOf } from './large-sides.js';
 import {
   areCoarse,
   differingParts,
@@ -27,7 +26,12 @@ interface Held {
   readonly a: number;
   readonly b: number;
   readonly outline: readonly Part[];
+  /** It has no smaller parts. */
+  readonly isFinest: boolean;
 }
+
+/** Where more elements differ they are too many for one turn of the event loop: the collection goes in pieces. */
+const MOST_AT_ONCE = 50_000;
 
 /** Sends whole records to replicas that lack what a change of a large collection builds on: see `MissingBases`. */
 export class WholeRecords implements NodePart {
@@ -68,7 +72,7 @@ export class WholeRecords implements NodePart {
     const db = body.u8();
     const slot = body.u16();
     const key = body.latin1();
-    const has = body.left > 0 ? { a: body.u32(), b: body.u32(), outline: readOutline(body) } : undefined;
+    const has = body.left > 0 ? readHeld(body) : undefined;
     if (!body.finished || slot >= SLOTS) return false;
     const entry = this.store.pin(db, slot, key);
     const loaded = (): void => {
@@ -81,28 +85,35 @@ export class WholeRecords implements NodePart {
   }
 
   /** Only the parts in which ours differs. False: nothing would be saved. */
-  private sendParts(peer: number, entry: RecordEntry, { outline, ...builtOn }: Held): boolean {
-    const { db, key, hash } = entry;
+  private sendParts(peer: number, entry: RecordEntry, held: Held): boolean {
+    const { outline, isFinest } = held;
     const { writers } = this.store;
-    const last = lackingOf(lastSent(entry), outline, writers);
-    const elements = largeOf(last)?.collection.elements;
-    if (last === null || elements === undefined) return false;
-    const parts = differingParts(elements, outline, writers);
-    const mayAsk = this.transport.versionOf(peer) >= FINER_SINCE;
-    if (mayAsk && areCoarse(elements, outline, parts)) return this.wantFiner(peer, entry, parts);
-    if (2 * parts.length > outline.length) return false;
-    const there = elementsIn(elements, outline, parts).map((element) => ({ name: element.name, element }));
-    const change = encodeDifferences(builtOn, last, there, hash, writers);
-    const out = this.transport.writer(peer, true);
-    if (out === undefined) return true;
-    this.counters.sent++;
-    out.begin();
-    out.u8(Message.WholeParts);
-    out.u8(db);
-    out.latin1(key);
-    writeParts(out, parts);
-    out.bytes(change);
-    return out.end();
+    const version = this.transport.versionOf(peer);
+    const sides = sidesOf(lastSent(entry)).map((record) => {
+      const { elements } = largeOf(record)!.collection;
+      return { record, elements, parts: differingParts(elements, outline, writers) };
+    });
+    if (sides.length === 0 || (sides.length > 1 && version < SIDES_SINCE)) return false;
+    const mayAsk = version >= FINER_SINCE && !isFinest;
+    if (mayAsk && sides.some(({ elements, parts }) => areCoarse(elements, outline, parts)))
+      return this.wantFiner(peer, entry, [...new Set(sides.flatMap(({ parts }) => parts))]);
+    return sides.every(({ record, elements, parts }, i) => {
+      const there = elementsIn(elements, outline, parts);
+      // Several sides cannot go in pieces.
+      if (sides.length === 1 && there.length > Math.min(MOST_AT_ONCE, elements.size / 2)) return false;
+      const differences = there.map((element) => ({ name: element.name, element }));
+      const change = encodeDifferences(held, record, differences, entry.hash, writers);
+      const out = this.transport.writer(peer, true);
+      if (out === undefined) return true;
+      this.counters.sent++;
+      out.begin();
+      out.u8(i === sides.length - 1 ? Message.WholeParts : Message.SideParts);
+      out.u8(entry.db);
+      out.latin1(entry.key);
+      writeParts(out, parts);
+      out.bytes(change);
+      return out.end();
+    });
   }
 
   /** What differs lies in large parts: the peer is to say more of these. */
@@ -135,18 +146,13 @@ export class WholeRecords implements NodePart {
   }
 }
 
-/** What a replica lacks that has these parts. Of two versions side by side it may have one; null: it has neither. */
-function lackingOf(
-  record: KeyRecord | null,
-  outline: readonly Part[],
-  writers: WriterTable,
-): KeyRecord | null {
-  const sides = sidesOf(record);
-  if (sides === undefined) return record;
-  const own = sides.findIndex(
-    (side) => differingParts(largeOf(side)!.collection.elements, outline, writers).length === 0,
-  );
-  return own < 0 ? null : sides[1 - own];
+function readHeld(body: FrameReader): Held {
+  return {
+    a: body.u32(),
+    b: body.u32(),
+    outline: readOutline(body),
+    isFinest: body.left > 0 && body.u8() === 1,
+  };
 }
 
 /** As it was handed to the replicas last: the next change builds on that, and not on what gathers now. */

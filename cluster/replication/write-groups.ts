@@ -5,9 +5,10 @@ import type { Hints } from '../healing/hints.js';
 import type { Fallback } from '../ring/topology.js';
 import type { IncomingCall } from '../rpc/incoming-calls.js';
 import { Message } from '../rpc/messages.js';
-import { CHANGES_SINCE, encodeChange, encodeOffer } from './collection-change.js';
+import { CHANGES_SINCE, encodeSide } from './collection-change.js';
 import type { CoordinatorContext } from './coordinator-options.js';
 import { JointWrites } from './joint-writes.js';
+import { comesInParts, sidesOf } from './large-sides.js';
 import type { Operation } from './operation.js';
 import { WriteGroup } from './write-group.js';
 
@@ -19,6 +20,8 @@ const MAX_OPEN_PER_PEER = 2048;
 const SLOW_COMMIT_MS = 40;
 /** A group with more bytes is not sent ahead: its records would have to be encoded in one turn. */
 const MAX_AHEAD_BYTES = 4 * 1024 * 1024;
+/** Nor is one with a longer collection: ahead it would travel whole, and with the commit only its change does. */
+const MAX_AHEAD_COLLECTION_BYTES = 64 * 1024;
 
 /**
  * The writes on their way to their replicas: gathered during a turn, sent while this node's own group commit is handed to the
@@ -39,8 +42,6 @@ export class WriteGroups {
   /** When the group commit under way began; -1: none is. */
   private commitBeganMs = -1;
   private readonly scratch: RecordScratch;
-  /** Large collections of which two versions stood side by side until something was written in this turn. */
-  readonly joined = new WeakSet<RecordEntry>();
 
   constructor(
     private readonly context: CoordinatorContext,
@@ -230,23 +231,27 @@ export class WriteGroups {
       if (place.member !== self) this.send(place.member, place, group, entry, bytes, length);
   }
 
-  /** A large collection: what has changed in it, and the whole record to nodes that do not know changes, or where there is nothing before it. */
+  /** A large collection: what has changed in each of its sides. */
   private sendLarge(group: WriteGroup, entry: RecordEntry, base: KeyRecord | null): void {
-    const { self } = this.context.topology();
-    const record = entry.record!;
-    group.records++;
+    const { peers, fallbacks } = group.set;
     // A node alone has nobody to tell what has changed.
-    if (group.set.peers.length + group.set.fallbacks.length === 0) return;
-    const { writers } = this.scratch;
-    const change =
-      encodeChange(base, record, entry.hash, writers) ??
-      // They have one version of it at least, and fetch what differs.
-      (this.joined.delete(entry) ? encodeOffer(record, entry.hash, writers) : undefined);
+    if (peers.length + fallbacks.length === 0) return;
+    const record = entry.record!;
+    const [sides, before] = [sidesOf(record), sidesOf(base)];
+    if (sides.length === 0) this.sendSide(group, entry, record, undefined);
+    for (const side of sides)
+      this.sendSide(group, entry, side, encodeSide(before, side, entry.hash, this.scratch.writers));
+  }
+
+  /** All of it goes to nodes that do not know changes, and where there is none. */
+  private sendSide(group: WriteGroup, entry: RecordEntry, side: KeyRecord, change: Buffer | undefined): void {
+    const { self } = this.context.topology();
+    group.records++;
     let wholeBytes = 0;
     const send = (peer: number, place: Fallback | null): void => {
       const isChange = change !== undefined && this.context.transport.versionOf(peer) >= CHANGES_SINCE;
       if (isChange) return this.send(peer, place, group, entry, change, change.length, true);
-      wholeBytes ||= this.scratch.encode(record, entry.hash);
+      wholeBytes ||= this.scratch.encode(side, entry.hash);
       this.send(peer, place, group, entry, this.scratch.buffer, wholeBytes);
     };
     for (const peer of group.set.peers) send(peer, null);
@@ -356,7 +361,9 @@ function maySendAhead({ set, entries }: WriteGroup): boolean {
   let bytes = 0;
   for (const { record } of entries) {
     if (record == null) return false;
-    bytes += payloadBytes(record);
+    const length = payloadBytes(record);
+    if (length > MAX_AHEAD_COLLECTION_BYTES && comesInParts(record)) return false;
+    bytes += length;
   }
   return bytes <= MAX_AHEAD_BYTES;
 }

@@ -391,7 +391,9 @@ export class Topology {
         ? replica
         : this.firstLiveOf(order.filter((member) => this.standing[member] === 1));
     });
-    for (let slot = 0; slot < SLOTS; slot++) this.firstLive[slot] = first[this.placement.listOf[slot]];
+    const { firstLive } = this;
+    const { listOf } = this.placement;
+    for (let slot = 0; slot < listOf.length; slot++) firstLive[slot] = first[listOf[slot]];
   }
 }
 

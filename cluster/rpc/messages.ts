@@ -42,7 +42,7 @@ export const Message = {
   ProbeRequest: 17,
   /** number:u32 name -- a sign of life, please, for the member of that name. */
   Probe: 18,
-  /** number:u32 name heard:u8 -- back to the asker, or to the one who asked for it. */
+  /** number:u32 name heard:u8 and, since version 11 of the protocol, load:u32 -- back to the asker, or to the one who asked for it. */
   ProbeAnswer: 19,
   /** group:u32 epoch:u32 replica db:u8 slot:u16 key record -- one record of a write group, for the replica of that name, which is down. */
   WriteHinted: 20,
@@ -131,7 +131,7 @@ export const Message = {
   WriteChange: 54,
   /**
    * db:u8 slot:u16 key -- I lack the record that your change builds on; and, since version 8 of the protocol, if I have another one, a:u32 b:u32 outline
-   * (`replication/outline.ts`): send only the parts in which it differs.
+   * (`replication/outline.ts`): send only the parts in which it differs; and, since version 11, finest:u8 if I have no smaller parts.
    */
   WholeAsk: 55,
   /** db:u8 slot:u16 key record (empty: none) -- as changes to come build on it. */
@@ -171,4 +171,6 @@ export const Message = {
    * when you confirm the group. `WriteAck` then has 1 and the number of answers told. Since version 10 of the protocol.
    */
   WriteAnswer: 69,
+  /** as WholeParts -- of one of several concurrent versions; the last of them comes as `WholeParts`. Since version 11 of the protocol. */
+  SideParts: 70,
 } as const;

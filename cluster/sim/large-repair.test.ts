@@ -1,4 +1,5 @@
 import { expect, it } from 'vitest';
+import { LIST } from '../../storage/records/version-type.js';
 import { AFTER, BEFORE, KEY, membersOf, put } from './large-set.test-support.js';
 import { bytesOf, differingSlots, formed, MANUAL, repair } from './repair.test-support.js';
 import type { SimSettings } from './sim-life.js';
@@ -74,4 +75,19 @@ it('a read gives a replica what it lacks of a large set, and no more', () => {
   expect(differingSlots(world)).toEqual([]);
   expect(membersOf(world, stale)).toEqual(new Set(AFTER));
   expect(bytes).toBeLessThan(200_000);
+});
+
+it('a replica that has missed thousands of pushes to a long list gets these, and not the list', () => {
+  const world = formed(1, 3, { ...MANUAL, cacheBytes: 64 << 20 });
+  const [stale, ...others] = world.nodes;
+  const longer = [...BEFORE, ...Array.from({ length: 2000 }, (_, i) => `pushed ${i}`)];
+  put(world, stale, BEFORE, LIST);
+  for (const node of others) put(world, node, longer, LIST);
+  let bytes = 0;
+  world.network.observe = (_from, to, parcel) => {
+    if (parcel.kind === 'frame' && to.address === stale.address) bytes += parcel.bytes.length;
+  };
+  expect(repair(world, stale)).toEqual([]);
+  expect(membersOf(world, stale)).toEqual(new Set(longer));
+  expect(bytes).toBeLessThan(300_000);
 });

@@ -1,8 +1,8 @@
 import { expect } from 'vitest';
-import { largeOf } from '../../storage/records/bodies.js';
 import { collectionVersion } from '../../storage/records/collection-version.js';
 import { makeRecord, STRING, type Version } from '../../storage/records/record.js';
-import { SET } from '../../storage/records/version-type.js';
+import { type CollectionType, SET } from '../../storage/records/version-type.js';
+import { visibleCollection } from '../../storage/records/visible.js';
 import { writerId } from '../../storage/records/writers.js';
 import { slotOf } from '../ring/slot.js';
 import { hlcFromMs } from '../versions/hlc.js';
@@ -18,7 +18,12 @@ export const BEFORE = Array.from({ length: MEMBERS }, (_, i) => `member ${i}`);
 export const AFTER = [...BEFORE.slice(50), ...Array.from({ length: 50 }, (_, i) => `late ${i}`)];
 
 /** Puts a large set straight into the store of a node; members that are not as before were added by another writer. */
-export function put(world: SimWorld, node: SimNode, members: readonly string[]): void {
+export function put(
+  world: SimWorld,
+  node: SimNode,
+  members: readonly string[],
+  type: CollectionType = SET,
+): void {
   const { store } = node.life!.assembly;
   const dots = ['d', 'e'].map((digit, i) => ({
     writer: store.writers.index(writerId(digit.repeat(32), 0)),
@@ -30,7 +35,7 @@ export function put(world: SimWorld, node: SimNode, members: readonly string[]):
     elements.set(name, { ...dots[known.has(name) ? 0 : 1], type: STRING, expireAt: 0, payload: '' });
   const seen = members === BEFORE ? dots.slice(0, 1) : dots;
   const context = seen.flatMap(({ writer, hlc }) => [writer, hlc]);
-  const version = collectionVersion(seen.at(-1)!, SET, 0, { context, elements }, store.writers);
+  const version = collectionVersion(seen.at(-1)!, type, 0, { context, elements }, store.writers);
   const entry = store.pin(0, slotOf(KEY), KEY);
   store.put(entry, makeRecord(context, [version]));
   store.unpin(entry);
@@ -45,7 +50,7 @@ export function membersOf(world: SimWorld, node: SimNode): Set<string> {
     () => {},
   );
   expect(world.runUntil(() => entry.record !== undefined)).toBe(true);
-  const found = new Set(largeOf(entry.record!)?.collection.elements.keys());
+  const found = new Set(visibleCollection(entry.record!, 0, store.writers)?.collection.elements.keys());
   store.unpin(entry);
   return found;
 }

@@ -50,17 +50,20 @@ export function holdings(nodes: readonly SimNode[]): Map<string, Holding> {
 
 /** In which form a large collection lies on the disk, and under which number, is each replica's own affair; its elements are not. */
 function comparable(record: KeyRecord, value: Buffer, writers: WriterTable): Buffer {
-  const [version] = record.siblings;
-  if (record.siblings.length !== 1 || !isCollection(version.type)) return value;
-  if (!isHead(version) && value.length < LARGE.downTo) return value;
-  const { elements, checksum, context } = isHead(version)
-    ? decodeHead(version, writers)
-    : summed(collectionOf(version, writers), liesByName(version.type));
-  const seen = context.map((one, i) => (i % 2 === 0 ? writers.id(one) : one));
-  return Buffer.from(JSON.stringify([version.type, version.expireAt, elements, checksum, seen]));
+  const { siblings } = record;
+  if (siblings.length === 0 || !siblings.every(({ type }) => isCollection(type))) return value;
+  if (!isHead(siblings[0]) && value.length < LARGE.downTo) return value;
+  const facts = siblings.map((version) => {
+    const { elements, checksum, context } = isHead(version)
+      ? decodeHead(version, writers)
+      : summed(collectionOf(version, writers), liesByName(version.type));
+    const seen = context.map((one, i) => (i % 2 === 0 ? writers.id(one) : one));
+    return [version.type, version.expireAt, elements, checksum, seen];
+  });
+  return Buffer.from(JSON.stringify(facts));
 }
 
-function summed({ context, elements }: Collection, areByName: boolean): Omit<Head, 'body'> {
+function summed({ context, elements }: Collection, areByName: boolean): Omit<Head, 'body' | 'differences'> {
   const { size, sum } = LargeElements.of(elements, areByName);
   return { elements: size, checksum: sum.checksum, context };
 }

@@ -52,3 +52,26 @@ it('a cluster that is slow all over excludes nobody', () => {
     expect(world.nodes.some(({ life }) => life!.node.topology.anySlow)).toBe(false);
   }
 });
+
+it.each([
+  ['is busy, and keeps its slots', 600, false],
+  ['is slow', 4, true],
+])('a coordinator that lets others wait %s, when %i clients write its key', (_, clients, isSlow) => {
+  const world = new SimWorld(1, 3);
+  world.form();
+  const [coordinator, other] = world.replicasOf('plate');
+  const write = (): void =>
+    other.ask({ kind: 'set', keys: ['plate'], value: 'x', level: 0 }, () => world.queue.after(20, write));
+  for (let i = 0; i < clients; i++) write();
+  const isFound = (): boolean => world.nodes.some(({ life }) => life!.node.topology.anySlow);
+  let wasFound = false;
+  // Turns of its event loop take long.
+  for (let turn = 0; turn < 12; turn++) {
+    coordinator.freeze();
+    world.runFor(150);
+    coordinator.thaw();
+    world.runFor(10);
+    wasFound ||= isFound();
+  }
+  expect(wasFound).toBe(isSlow);
+});

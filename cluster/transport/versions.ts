@@ -8,6 +8,7 @@
  * 8: replicas tell which versions of a large collection they have, and registers propose only what changes in it.
  * 9: repair and slots that move offer large collections, and what differs in one is narrowed down in steps.
  * 10: the answer to a forwarded write travels with its records.
+ * 11: a forwarded write may have keys of many slots; signs of life tell a node's load; concurrent versions of a large collection travel by their differences.
  */
-export const NEWEST = 10;
+export const NEWEST = 11;
 export const OLDEST = 2;

@@ -1,15 +1,10 @@
-import {
-  type Collection,
-  type ElementMap,
-  encodeCollection,
-  inNameOrder,
-} from '../../storage/records/collection.js';
+import { type Collection, encodeCollection } from '../../storage/records/collection.js';
 import { collectionVersion } from '../../storage/records/collection-version.js';
 import { advanced, type Context, type Dot, joinContexts } from '../../storage/records/context.js';
 import type { Int } from '../../storage/records/counter.js';
-import { LargeElements } from '../../storage/records/large-elements.js';
+import { changed, ordered } from '../../storage/records/element-draft.js';
 import { type KeyRecord, makeRecord, STRING, TOMBSTONE, type Version } from '../../storage/records/record.js';
-import { type CollectionType, LIST, liesByName } from '../../storage/records/version-type.js';
+import { type CollectionType, LIST } from '../../storage/records/version-type.js';
 import { visibleCollection } from '../../storage/records/visible.js';
 import type { WriterTable } from '../../storage/records/writers.js';
 import { writersOf } from './forgotten-writers.js';
@@ -51,49 +46,6 @@ export function neededEdits(edits: readonly Edit[], isReplicaAway: boolean): rea
 
 const EMPTY: Collection = { context: [], elements: new Map() };
 
-/** Elements that are being changed; those of before stay as they are. */
-interface Draft {
-  get(name: string): Version | undefined;
-  set(name: string, element: Version): void;
-  delete(name: string): void;
-}
-
-class LargeDraft implements Draft {
-  /** They go in together. */
-  private readonly written = new Map<string, Version>();
-
-  constructor(private kept: LargeElements) {}
-
-  get elements(): LargeElements {
-    return this.kept.withAll(this.written);
-  }
-
-  get(name: string): Version | undefined {
-    return this.written.get(name) ?? this.kept.get(name);
-  }
-
-  set(name: string, element: Version): void {
-    this.written.set(name, element);
-  }
-
-  delete(name: string): void {
-    this.written.delete(name);
-    this.kept = this.kept.without(name);
-  }
-}
-
-/** What `change` makes of the elements. */
-function changed(before: ElementMap, change: (draft: Draft) => void): ElementMap {
-  if (before instanceof LargeElements) {
-    const draft = new LargeDraft(before);
-    change(draft);
-    return draft.elements;
-  }
-  const draft = new Map(before);
-  change(draft);
-  return draft;
-}
-
 /**
  * What takes the place of `record` when the version `dot`, above all the record has seen, changes some elements of its collection, or begins
  * one of that type. The expiry stays. Without an element there is no collection: what is left says what its writer had seen.
@@ -128,10 +80,6 @@ export function edited(
     { context, elements: ordered(elements, type) },
     writers,
   );
-}
-
-function ordered(elements: ElementMap, type: CollectionType): ElementMap {
-  return liesByName(type) && !(elements instanceof LargeElements) ? inNameOrder(elements) : elements;
 }
 
 /** Says which elements its writer had seen. */

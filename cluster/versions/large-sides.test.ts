@@ -3,17 +3,18 @@ import { expect, it } from 'vitest';
 import type { Collection } from '../../storage/records/collection.js';
 import { LargeVersion } from '../../storage/records/collection-version.js';
 import { LargeElements } from '../../storage/records/large-elements.js';
-import { type KeyRecord, makeRecord } from '../../storage/records/record.js';
+import { type KeyRecord, makeRecord, textOf } from '../../storage/records/record.js';
 import { HASH } from '../../storage/records/version-type.js';
 import { visibleCollection } from '../../storage/records/visible.js';
 import { WriterTable, writerId } from '../../storage/records/writers.js';
+import { sidesOf } from '../replication/large-sides.js';
 import { type Edit, edited } from './collection-edit.js';
 import { merge, supersedeWith } from './version.js';
 
 const NOW = 1_700_000_000_000;
 const FIELDS = 600;
 const writers = new WriterTable();
-const sides = ['a', 'b'].map((digit) => writers.index(writerId(digit.repeat(32), 0)));
+const sides = ['a', 'b', 'c'].map((digit) => writers.index(writerId(digit.repeat(32), 0)));
 let reading = 1000;
 
 function changed(record: KeyRecord | null, writer: number, edits: readonly Edit[]): KeyRecord {
@@ -59,4 +60,25 @@ it('what both sides of a partition have made of a large hash is the same as if i
     }),
     { numRuns: 50 },
   );
+});
+
+it('a side that comes alone takes nothing away that only the other side has replaced', () => {
+  const third = changed(before, sides[2], [{ name: 'of the third', to: '1' }]);
+  const both = merge(changed(before, sides[0], []), changed(third, sides[1], []), writers);
+  const kept = sidesOf(both).map((side) =>
+    visibleCollection(merge(third, side, writers), NOW, writers)!.collection.elements.has('of the third'),
+  );
+  expect(kept).toEqual([true, true]);
+});
+
+it('an index of a large collection follows what both sides have added to one element', () => {
+  const [a, b] = [0, 1].map((i) => changed(before, sides[i], [{ name: 'field 0', to: { add: 5 } }]));
+  const indexed = (record: KeyRecord): string | null => {
+    const elements = visibleCollection(record, NOW, writers)!.collection.elements as LargeElements;
+    return elements.derived(
+      () => textOf(elements.get('field 0')!),
+      (_old, _gone, come) => textOf(come!),
+    );
+  };
+  expect([indexed(b), indexed(merge(a, b, writers))]).toEqual(['6', '11']);
 });

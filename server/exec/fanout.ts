@@ -5,7 +5,6 @@ import type { ReplyBytes } from '../resp/reply.js';
 import type { CallOwner, CommandCall } from './command-call.js';
 import type { Executor } from './executor.js';
 import { ForwardedCall } from './forwarded-call.js';
-import { areManyKeysKnown } from './many-keys-known.js';
 import { endOfPiece, isTooLate, STOPPED } from './pieces.js';
 
 /** Pieces under way. Others have their turn between any two. */
@@ -102,11 +101,10 @@ class Fanout {
   private partsOf(start: number, end: number): Iterable<readonly string[]> {
     const { argv, width, executor } = this;
     const { firstLive } = executor.node.topology;
-    // Versions of before take one key at a time.
-    const isKnown = areManyKeysKnown(executor.server);
     const parts = new Map<number, string[]>();
     for (let i = start; i < end; i += width) {
-      const place = isKnown ? firstLive[slotOf(argv[i])] : i;
+      const coordinator = firstLive[slotOf(argv[i])];
+      const place = executor.node.takesManyKeys(coordinator) ? coordinator : -i;
       const part = parts.get(place) ?? [argv[0]];
       if (part.length === 1) parts.set(place, part);
       for (let j = 0; j < width; j++) part.push(argv[i + j]);
@@ -179,16 +177,18 @@ class Fanout {
 class ForwardedPart extends ForwardedCall {
   constructor(
     executor: Executor,
-    private readonly part: CommandCall,
+    part: CommandCall,
     private readonly cut: () => void,
   ) {
     super(executor, part);
   }
 
   override fallsApart({ firstLive }: Topology): boolean {
-    const { places, count } = this.part;
+    const { places, count } = this.call;
+    const coordinator = firstLive[this.slot];
+    const takesMany = this.executor.node.takesManyKeys(coordinator);
     for (let i = 1; i < count; i++) {
-      if (firstLive[places[i].slot] === firstLive[this.slot]) continue;
+      if (takesMany && firstLive[places[i].slot] === coordinator) continue;
       this.cut();
       return true;
     }

@@ -6,7 +6,7 @@ import type { Executor } from './executor.js';
 /** A command of one slot on its way to the node that coordinates it. */
 export class ForwardedCall extends ForwardedRequest {
   constructor(
-    private readonly executor: Executor,
+    protected readonly executor: Executor,
     protected readonly call: CommandCall,
   ) {
     super(call.places[0].slot, repeatable(call), call.serial);

@@ -1,5 +1,5 @@
 import { isReapable, newestOf } from '../indexes/reapable.js';
-import { type Bodies, largeOf } from '../records/bodies.js';
+import { type Bodies, largeSiblings } from '../records/bodies.js';
 import { bytesOf, expiriesOf } from '../records/collection-version.js';
 import { DataKeyScratch, expiryKey, tombstoneKey } from '../records/key-layout.js';
 import type { KeyRecord, Version } from '../records/record.js';
@@ -167,7 +167,7 @@ export class GroupCommit {
       entry.pins++;
       this.gathering.push(entry);
     }
-    const isOne = entry.body === null && largeOf(entry.record ?? null) === undefined;
+    const isOne = entry.body === null && largeSiblings(entry.record ?? null) === undefined;
     entry.inBatch = isFirst && isOne && encoded !== undefined && encoded.length <= KEPT_ENCODED_BYTES;
     if (entry.inBatch) {
       this.gatheringBatch ??= this.engine.batch();
@@ -281,7 +281,8 @@ export class GroupCommit {
   /** Returns how many bytes that was. */
   private handOver(group: Group, entry: RecordEntry): number {
     const { record } = entry;
-    if (entry.body !== null || largeOf(record ?? null) !== undefined) return this.handOverLarge(group, entry);
+    if (entry.body !== null || largeSiblings(record ?? null) !== undefined)
+      return this.handOverLarge(group, entry);
     if (record == null) {
       group.batch.del(this.keyOf(entry));
       return 0;

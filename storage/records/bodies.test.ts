@@ -1,12 +1,13 @@
 import { expect, it } from 'vitest';
 import { DroppedBodies } from '../indexes/dropped-bodies.js';
 import { collectionVersion, LargeVersion } from './collection-version.js';
-import { elementRange } from './key-layout.js';
+import { elementRange, parseDataKey } from './key-layout.js';
 import { LargeElements } from './large-elements.js';
-import { type KeyRecord, makeRecord, STRING, type Version } from './record.js';
+import { type KeyRecord, makeRecord, STRING, type Version, visible } from './record.js';
 import { StoreBench } from './record-store.test-support.js';
 import { StagedBody } from './staged-body.js';
 import { SET } from './version-type.js';
+import { writerId } from './writers.js';
 
 const MEMBERS = 3000;
 
@@ -196,3 +197,47 @@ it('rows whose collection never comes are dropped', () => {
   bench.settle();
   expect(bench.rows()).toBe(MEMBERS);
 });
+
+/** A set that two coordinators have changed. */
+function concurrent(bench: Bench, base: KeyRecord, ...changes: Record<string, string | null>[]): KeyRecord {
+  const [own, theirs] = changes.map((one) => bench.changed(base, one).siblings[0] as LargeVersion);
+  const dot = { writer: bench.writers.index(writerId('f'.repeat(32), 0)), hlc: theirs.hlc };
+  const collection = { ...theirs.collection, context: [...base.context, dot.writer, dot.hlc] };
+  const other = collectionVersion(dot, SET, 0, collection, bench.writers);
+  return makeRecord([own.writer, own.hlc, dot.writer, dot.hlc], [other, own]);
+}
+
+it('concurrent versions share one body: neither they nor the write that unites them write it anew', () => {
+  const bench = new Bench();
+  const both = concurrent(bench, bench.many('set'), { 'member 5': null, new: 'x' }, { 'member 9': null });
+  const before = bench.batches.length;
+  bench.write('set', both);
+  const stored = bench.stored('set')!;
+  expect(stored.siblings.map(({ payload }) => payload)).toEqual(both.siblings.map(({ payload }) => payload));
+  const next = bench.changed(stored, { last: 'x' });
+  bench.write('set', next);
+  expect(bench.batches.slice(before).map(({ rows }) => rows)).toEqual([2, 2]);
+  expect(payloadOf(bench.stored('set'))).toBe(payloadOf(next));
+});
+
+it.each([
+  ['some', 3, true],
+  ['all', 2, false],
+])(
+  'who reads heads alone knows whether a key is there when two versions have removed %s of it',
+  (_, parts, isThere) => {
+    const bench = new Bench();
+    const removal = (first: number) =>
+      Object.fromEntries(
+        Array.from({ length: MEMBERS / parts }, (_, i) => [`member ${first + i * parts}`, null]),
+      );
+    bench.write('set', concurrent(bench, bench.many('set'), removal(0), removal(1)));
+    const found: boolean[] = [];
+    bench.store.iterate({ from: Buffer.from('d'), to: Buffer.from('e') }).next(9, (_, rows) => {
+      for (const { key, value } of rows)
+        found.push(visible(bench.store.readRow(parseDataKey(key), value), 0, bench.writers) !== undefined);
+    });
+    bench.settle();
+    expect(found).toEqual([isThere]);
+  },
+);

@@ -1,7 +1,7 @@
 import type { StorageEngine, WriteBatch } from '../engine/engine.js';
 import { decodeHead, encodeHead } from './body-head.js';
 import { LargeVersion } from './collection-version.js';
-import { decodeElement, encodeElement } from './element-row.js';
+import { decodeElement, encodeElement, unpackDifferences } from './element-row.js';
 import {
   bodyKey,
   type DataKey,
@@ -13,7 +13,8 @@ import {
 import { type Element, LargeElements } from './large-elements.js';
 import { type KeyRecord, NewRecord, type Version } from './record.js';
 import { SingleRecord } from './single-record.js';
-import { type CollectionType, liesByName } from './version-type.js';
+import { type CollectionType, liesByName, TOMBSTONE } from './version-type.js';
+import { standing } from './visible.js';
 import type { WriterTable } from './writers.js';
 
 /** What a key has on the disk beside its record: the elements of a large collection. */
@@ -39,12 +40,21 @@ const FEW_ROWS = 256;
 const ROWS_AT_ONCE = 1000;
 const EMPTY = Buffer.alloc(0);
 
-/** The only version of the record, if that is a large collection: then it has a body. */
+/** The only version of the record, if that is a large collection. */
 export function largeOf(record: KeyRecord | null): LargeVersion | undefined {
   // Nearly every record is a single one, which makes its siblings anew whenever somebody asks.
   if (record === null || record instanceof SingleRecord || record.siblings.length !== 1) return undefined;
   const [version] = record.siblings;
   return version instanceof LargeVersion ? version : undefined;
+}
+
+/** The versions of the record, if all are large collections of one type. */
+export function largeSiblings(record: KeyRecord | null): readonly LargeVersion[] | undefined {
+  if (record === null || record instanceof SingleRecord) return undefined;
+  const { siblings } = record;
+  const isAlike = (one: Version): one is LargeVersion =>
+    one instanceof LargeVersion && one.type === siblings[0].type;
+  return siblings.length > 0 && siblings.every(isAlike) ? siblings : undefined;
 }
 
 /** A change of it travels without the rest, and so replicas of it differ nearly all the time while it is written to. */
@@ -70,12 +80,13 @@ export class Bodies {
 
   /** Puts what changes of the body into the batch that carries the record of the key. */
   write(batch: WriteBatch, key: DataKey, before: StoredBody | null, record: KeyRecord | null): Written {
-    const version = largeOf(record);
-    if (version === undefined) {
+    const versions = largeSiblings(record);
+    // Whoever reads heads alone takes the key to be there: but each of two versions may have removed what the other has left.
+    if (versions === undefined || standing(record, this.writers)!.type === TOMBSTONE) {
       if (before !== null) this.drop(batch, key, before);
       return { body: null, stored: record, bytes: 0 };
     }
-    const { elements } = version.collection;
+    const { elements } = versions[0].collection;
     const old = elementsOf(before);
     const goesOn = before !== null && old !== undefined && isNear(old, elements);
     if (before !== null && !goesOn) this.drop(batch, key, before);
@@ -91,7 +102,7 @@ export class Bodies {
       bytes += value.length;
       batch.put(row, value);
     });
-    return { body: { id, record, isCertain: true }, stored: withHead(record!, version, id), bytes };
+    return { body: { id, record, isCertain: true }, stored: withHeads(record!, versions, id), bytes };
   }
 
   /** Reads the body of a record that came from the disk with the head alone; undefined: it is damaged. */
@@ -102,18 +113,19 @@ export class Bodies {
     done: (error: Error | null, whole: KeyRecord | undefined, id: number) => void,
   ): void {
     const { writers } = this;
-    const { body, elements, checksum, context } = decodeHead(head, writers);
+    const { body } = decodeHead(head, writers);
     const found: Element[] = [];
     const iterator = this.engine.iterate(elementRange(bodyKey(key, body)));
     let isWhole = true;
     const end = (error: Error | null): void => {
-      if (error !== null || !isWhole || found.length !== elements) return done(error, undefined, body);
+      if (error !== null || !isWhole) return done(error, undefined, body);
       const all = LargeElements.inOrder(found, liesByName(head.type));
-      if (found.length > 0 && all.sum.checksum !== checksum) return done(null, undefined, body);
-      const { writer, hlc, expireAt } = head;
-      const type = head.type as CollectionType;
-      const version = new LargeVersion(writer, hlc, type, expireAt, { context, elements: all }, writers);
-      done(null, new NewRecord(record.context, [version]), body);
+      const versions = record.siblings.flatMap((one) => withBody(one, all, writers) ?? []);
+      done(
+        null,
+        versions.length < record.siblings.length ? undefined : new NewRecord(record.context, versions),
+        body,
+      );
     };
     const step = (): void => {
       iterator.next(ROWS_AT_ONCE, (error, rows, finished) => {
@@ -141,15 +153,28 @@ export class Bodies {
   }
 }
 
-/** The record as it is stored when its one version, a large collection, has this body. */
-function withHead(record: KeyRecord, version: LargeVersion, body: number): KeyRecord {
-  const { writer, hlc, type, expireAt, writers, collection } = version;
-  const payload = encodeHead(body, collection.elements, collection.context, writers, type);
-  return new NewRecord(record.context, [{ writer, hlc, type, expireAt, payload }]);
+/** The record as it is stored when this body holds the first of its versions. */
+function withHeads({ context }: KeyRecord, versions: readonly LargeVersion[], body: number): KeyRecord {
+  const heads = versions.map((version, i) => {
+    const { writer, hlc, type, expireAt } = version;
+    const payload = encodeHead(body, version, i === 0 ? undefined : versions[0].collection.elements);
+    return { writer, hlc, type, expireAt, payload };
+  });
+  return new NewRecord(context, heads);
+}
+
+/** The version that a head stands for; undefined: some row is missing or wrong. */
+function withBody(head: Version, inBody: LargeElements, writers: WriterTable): LargeVersion | undefined {
+  const { elements: size, checksum, context, differences: packed } = decodeHead(head, writers);
+  const differences = packed.length === 0 ? [] : unpackDifferences(packed, inBody.areByName, writers);
+  const elements = differences && inBody.withDifferences(differences);
+  if (elements?.size !== size || elements.sum.checksum !== checksum) return undefined;
+  const { writer, hlc, type, expireAt } = head;
+  return new LargeVersion(writer, hlc, type as CollectionType, expireAt, { context, elements }, writers);
 }
 
 function elementsOf(body: StoredBody | null): LargeElements | undefined {
-  return body?.isCertain ? largeOf(body.record)?.collection.elements : undefined;
+  return body?.isCertain ? largeSiblings(body.record)?.[0].collection.elements : undefined;
 }
 
 /** Whether it takes less to change the rows there are than to write all anew. */

@@ -1,12 +1,13 @@
-import { ageOf, type Collection, inNameOrder } from './collection.js';
+import { ageOf, type Collection, type ElementMap } from './collection.js';
 import { collectionOf } from './collection-version.js';
 import { type Context, covers, joinContexts, newestFirst } from './context.js';
 import { withoutRuns } from './delivery-runs.js';
+import { changed, ordered } from './element-draft.js';
 import { hlcFromMs } from './hlc-time.js';
+import { LargeElements } from './large-elements.js';
 import type { Version } from './record.js';
 import { uniteStreams } from './stream-merge.js';
-import { uniteLarge } from './unite-large.js';
-import { isCollection, liesByName, STREAM, TOMBSTONE } from './version-type.js';
+import { isCollection, STREAM, TOMBSTONE } from './version-type.js';
 import type { WriterTable } from './writers.js';
 
 /** Makes one version of several that did not know of each other, newest first. */
@@ -47,39 +48,68 @@ export function unite(
   const cut = hlcFromMs(Math.max(0, ...expired.map(({ expireAt }) => expireAt)));
   const isLeft = (element: Version): boolean => expired.length === 0 || ageOf(element) >= cut;
   const alive = siblings.filter((version) => version.type === newest.type && !hasEnded(version, now));
-  const collections = alive
-    .concat(siblings.filter(isRemoval))
-    .map((version) => collectionOf(version, writers))
-    .map((one) => (newest.type === STREAM ? withoutRuns(one) : one));
-  const large = expired.length > 0 ? undefined : uniteLarge(collections, newest.type, now, writers, resolve);
-  if (large !== undefined)
-    return large.collection.elements.size === 0 ? undefined : united(newest, alive, large);
-  const elements = new Map<string, Version>();
+  const stored = alive.concat(siblings.filter(isRemoval)).map((version) => collectionOf(version, writers));
+  const areLarge = expired.length === 0 && stored.every(({ elements }) => isLargeAndLasting(elements, now));
+  const known = areLarge ? unitedLarge.get(siblings) : undefined;
+  if (known?.newest === newest) return known;
+  const collections = newest.type === STREAM ? stored.map(withoutRuns) : stored;
+  const names = areLarge ? differingNames(collections) : allNames(collections);
   const resolved: string[] = [];
-  for (const [name, versions] of survivors(collections)) {
-    const left = versions.filter(isLeft);
-    if (left.length === 0) continue;
-    const element = left.length === 1 ? left[0] : resolve(newestFirst(left, writers));
-    if (hasEnded(element, now)) continue;
-    elements.set(name, element);
-    if (left.length > 1) resolved.push(name);
-  }
+  let elements = changed(areLarge ? collections[0].elements : new Map(), (draft) => {
+    for (const name of names) {
+      const left = survivors(collections, name).filter(isLeft);
+      const element = left.length > 1 ? resolve(newestFirst(left, writers)) : left.at(0);
+      if (element === undefined || hasEnded(element, now)) draft.delete(name);
+      else if (element !== draft.get(name)) draft.set(name, element);
+      if (left.length > 1) resolved.push(name);
+    }
+  });
   if (elements.size === 0) return undefined;
-  if (newest.type === STREAM) resolved.push(...uniteStreams(collections, elements, isLeft, writers));
+  elements = ordered(elements, newest.type);
+  if (newest.type === STREAM) {
+    const streams = { collections, survivors: elements, differing: names, isLeft, writers };
+    elements = ordered(uniteStreams(streams, resolved), STREAM);
+  }
   const context = collections.reduce<Context>((all, one) => joinContexts(all, one.context, writers), []);
-  const ordered = liesByName(newest.type) ? inNameOrder(elements) : elements;
-  // What is made of several may have turned out to be done with.
-  const left = resolved.filter((name) => elements.has(name));
-  return united(newest, alive, { collection: { context, elements: ordered }, resolved: left });
+  const united = {
+    newest,
+    expireAt: earliestExpiry(alive),
+    collection: { context, elements },
+    // What is made of several may have turned out to be done with.
+    resolved: resolved.filter((name) => elements.has(name)),
+  };
+  if (areLarge) unitedLarge.set(siblings, united);
+  return united;
 }
 
-function united(
-  newest: Version,
-  alive: readonly Version[],
-  made: Pick<United, 'collection' | 'resolved'>,
-): United {
-  const expiries = alive.flatMap(({ expireAt }) => (expireAt === 0 ? [] : [expireAt]));
-  return { newest, expireAt: expiries.length === 0 ? 0 : Math.min(...expiries), ...made };
+/** By the versions they were made of: each command, and whoever counts keys, asks again. */
+const unitedLarge = new WeakMap<readonly Version[], United>();
+
+/** None of its elements has expired. */
+function isLargeAndLasting(elements: ElementMap, now: number): boolean {
+  if (!(elements instanceof LargeElements)) return false;
+  const { firstExpiry } = elements.sum;
+  return firstExpiry === 0 || firstExpiry > now;
+}
+
+/** Of large collections only these are looked at: what all have in the same version survives. */
+function differingNames(collections: readonly Collection[]): ReadonlySet<string> {
+  const [first, ...others] = collections.map(({ elements }) => elements as LargeElements);
+  const names = new Set<string>();
+  for (const other of others) first.changesTo(other, ({ name }) => void names.add(name));
+  return names;
+}
+
+function allNames(collections: readonly Collection[]): ReadonlySet<string> {
+  const names = new Set<string>();
+  for (const { elements } of collections) for (const name of elements.keys()) names.add(name);
+  return names;
+}
+
+/** 0 = never. */
+export function earliestExpiry(versions: readonly Version[]): number {
+  const expiries = versions.flatMap(({ expireAt }) => (expireAt === 0 ? [] : [expireAt]));
+  return expiries.length === 0 ? 0 : Math.min(...expiries);
 }
 
 /**
@@ -100,17 +130,13 @@ function hasEnded({ type, expireAt }: Version, now: number): boolean {
   return expireAt !== 0 && (expireAt <= now || type === TOMBSTONE);
 }
 
-/** Per name one version, or several that did not know of each other. */
-function survivors(collections: readonly Collection[]): Map<string, Version[]> {
-  const found = new Map<string, Version[]>();
+/** The versions of an element that nobody has replaced or removed. */
+function survivors(collections: readonly Collection[], name: string): Version[] {
+  const found: Version[] = [];
   for (const { elements } of collections) {
-    for (const [name, version] of elements) {
-      const others = found.get(name);
-      if (others?.some((other) => isSame(other, version))) continue;
-      if (!collections.every((collection) => leaves(collection, name, version))) continue;
-      if (others === undefined) found.set(name, [version]);
-      else others.push(version);
-    }
+    const version = elements.get(name);
+    if (version === undefined || found.some((other) => isSame(other, version))) continue;
+    if (collections.every((collection) => leaves(collection, name, version))) found.push(version);
   }
   return found;
 }

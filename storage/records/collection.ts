@@ -39,6 +39,8 @@ export const HEAD = 3;
 /** Of streams that hold more than the first programs with streams know: they would take what is delivered for acknowledged. */
 const NEWER_STREAM = 4;
 export const HEAD_OF_NEWER_STREAM = 5;
+/** The head of a large one that lies on the disk as its differences from the body of a sibling. */
+export const HEAD_OF_SIBLING = 6;
 const SEEN_BYTES = WRITER_BYTES + 8;
 const OLDEST_AT = 1;
 const FIRST_EXPIRY_AT = OLDEST_AT + 8;

@@ -1,6 +1,7 @@
 import type { Collection } from './collection.js';
-import type { Version } from './record.js';
-import { ID_BYTES, PENDING, RUN } from './stream-layout.js';
+import { changed, ordered } from './element-draft.js';
+import { ID_BYTES, namesFrom, PENDING, RUN, rowOf } from './stream-layout.js';
+import { STREAM } from './version-type.js';
 
 /**
  * A run: what one XREADGROUP has delivered, in one element instead of one for each entry. Named by its first id. The payload is on disk: frozen.
@@ -63,13 +64,15 @@ export function runFrom(delivery: string): string {
 /** The same stream as if there had never been a run. */
 export function withoutRuns(stream: Collection): Collection {
   const { context, elements } = stream;
-  const runs: (readonly [name: string, run: Version])[] = [];
-  const others: [string, Version][] = [];
-  for (const element of elements) (element[0].startsWith(RUN) ? runs : others).push(element);
+  const runs = namesFrom(rowOf(elements), RUN);
   if (runs.length === 0) return stream;
-  for (const [name, run] of runs) {
-    const payload = deliveryOfRun(run.payload);
-    for (const id of idsOfRun(run.payload)) others.push([ownName(name, id), { ...run, payload }]);
-  }
-  return { context, elements: new Map(others.sort(([a], [b]) => (a < b ? -1 : 1))) };
+  const single = changed(elements, (draft) => {
+    for (const name of runs) {
+      const { writer, hlc, type, expireAt, payload } = elements.get(name)!;
+      const delivery = { writer, hlc, type, expireAt, payload: deliveryOfRun(payload) };
+      for (const id of idsOfRun(payload)) draft.set(ownName(name, id), delivery);
+      draft.delete(name);
+    }
+  });
+  return { context, elements: ordered(single, STREAM) };
 }

@@ -24,6 +24,12 @@ export class Element implements Version, Place {
   ) {}
 }
 
+/** An element that differs; without one it is gone. */
+export interface Difference {
+  readonly name: string;
+  readonly element: Element | undefined;
+}
+
 /** What is known of many elements together. */
 export interface Sum {
   /** That they take in an encoded collection. */
@@ -40,6 +46,10 @@ export interface Sum {
 
 /** What was derived from elements before so many changes is made anew: that takes as long as to follow them all. */
 const MOST_CHANGES = 100_000;
+
+/** So many elements are put in one by one, and so are more that have this many others between them. */
+const FEW = 4;
+const FAR_APART = 256;
 
 type Tree = SortedTree<Place, Element>;
 
@@ -94,12 +104,35 @@ export class LargeElements implements ElementMap {
     return this.next(this.tree.with(elementOf(name, this.areByName, version)));
   }
 
-  /** Many at once take less time than one after the other. */
+  /** Many that lie close together take less time at once than one after the other. */
   withAll(versions: ReadonlyMap<string, Version>): LargeElements {
     if (versions.size === 0) return this;
     const all = Array.from(versions, ([name, version]) => elementOf(name, this.areByName, version));
-    if (all.length === 1) return this.next(this.tree.with(all[0]));
-    return this.next(this.tree.withAll(all.sort(byPlace)), all.length);
+    const areFew = all.length <= FEW || (!this.areByName && all.length * FAR_APART < this.size);
+    if (!areFew) return this.next(this.tree.withAll(all.sort(byPlace)), all.length);
+    let { tree } = this;
+    for (const element of all) {
+      // The sum of the next tree follows from this one's, without a look at any other node.
+      tree.measure(SUM);
+      tree = tree.with(element);
+    }
+    return this.next(tree, all.length);
+  }
+
+  withDifferences(differences: Iterable<Difference>): LargeElements {
+    let kept: LargeElements = this;
+    const written = new Map<string, Element>();
+    for (const { name, element } of differences) {
+      if (element === undefined) kept = kept.without(name);
+      else written.set(name, element);
+    }
+    return kept.withAll(written);
+  }
+
+  differencesTo(later: LargeElements): Difference[] {
+    const differences: Difference[] = [];
+    this.changesTo(later, ({ name }, element) => void differences.push({ name, element }));
+    return differences;
   }
 
   without(name: string): LargeElements {
@@ -108,15 +141,7 @@ export class LargeElements implements ElementMap {
 
   /** Tells which elements are others in `later`, with the new one; undefined: it is gone. */
   changesTo(later: LargeElements, visit: (place: Place, now: Element | undefined) => void): void {
-    this.compareWith(later, (before, now) => visit(now ?? before!, now));
-  }
-
-  /** Tells the elements that are not the same in both; undefined: there is none on that side. */
-  compareWith(
-    other: LargeElements,
-    visit: (own: Element | undefined, theirs: Element | undefined) => void,
-  ): void {
-    this.tree.compareWith(other.tree, isSame, visit);
+    this.tree.compareWith(later.tree, isSame, (before, now) => visit(now ?? before!, now));
   }
 
   /**
@@ -155,7 +180,7 @@ function elementOf(name: string, areByName: boolean, version: Version): Element 
   return new Element(name, hashOf(name, areByName), writer, hlc, type, expireAt, payload);
 }
 
-function hashOf(name: string, areByName: boolean): number {
+export function hashOf(name: string, areByName: boolean): number {
   return areByName ? 0 : fnv1a(name) >>> 1;
 }
 
@@ -164,9 +189,9 @@ function byPlace(a: Place, b: Place): number {
   return a.name < b.name ? -1 : a.name > b.name ? 1 : 0;
 }
 
-/** A dot names one version for ever. */
+/** A dot names one version for ever; but what readers make of concurrent versions has the dot of one of them. */
 function isSame(a: Element, b: Element): boolean {
-  return a.hlc === b.hlc && a.writer === b.writer;
+  return a.hlc === b.hlc && a.writer === b.writer && a.payload === b.payload;
 }
 
 function sumOf(elements: readonly Element[]): Sum {

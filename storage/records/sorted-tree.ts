@@ -1,3 +1,4 @@
+import { TreeDiff } from './tree-diff.js';
 import {
   type Branch,
   branch,
@@ -203,50 +204,7 @@ export class SortedTree<K, E extends K> {
     isSame: (before: E, after: E) => boolean,
     visit: (before: E | undefined, after: E | undefined) => void,
   ): void {
-    let [before, after] = [this.root, later.root];
-    // Mostly they differ in one path.
-    for (let at = onlyChange(before, after); at >= 0; at = onlyChange(before, after)) {
-      before = (before as Branch<E>).parts[at];
-      after = (after as Branch<E>).parts[at];
-    }
-    this.compareNodes(before, after, isSame, visit);
-  }
-
-  private compareNodes(
-    oldRoot: Node<E>,
-    youngRoot: Node<E>,
-    isSame: (before: E, after: E) => boolean,
-    visit: (before: E | undefined, after: E | undefined) => void,
-  ): void {
-    const old = new Walk(oldRoot);
-    const young = new Walk(youngRoot);
-    while (old.node !== undefined || young.node !== undefined) {
-      if (old.node === young.node && old.isFresh && young.isFresh) {
-        old.skip();
-        young.skip();
-        continue;
-      }
-      const height = Math.max(old.height, young.height);
-      if (height > 0) {
-        if (old.height === height) old.open();
-        if (young.height === height) young.open();
-        continue;
-      }
-      const { item: before } = old;
-      const { item: after } = young;
-      const order =
-        before === undefined
-          ? 1
-          : after === undefined
-            ? -1
-            : before === after
-              ? 0
-              : this.compare(before, after);
-      if (order !== 0) visit(order < 0 ? before : undefined, order > 0 ? after : undefined);
-      else if (before !== after && !isSame(before!, after!)) visit(before, after);
-      if (order <= 0) old.next();
-      if (order >= 0) young.next();
-    }
+    new TreeDiff(this.compare, isSame, visit).ofNodes([this.root], [later.root]);
   }
 
   /** Which child of a branch holds the key, if any does. */
@@ -341,62 +299,6 @@ export class SortedTree<K, E extends K> {
 /** Where its parts begin, which are half a full leaf at most. */
 function cutsIn<E>({ size }: Leaf<E>): readonly number[] {
   return size > MOST / 2 ? [0, size >> 1] : [0];
-}
-
-/** The one child in which two branches differ; -1: they are leaves, or differ in more. */
-function onlyChange<E>(a: Node<E>, b: Node<E>): number {
-  if (isLeaf(a) || isLeaf(b) || a.height !== b.height || a.parts.length !== b.parts.length) return -1;
-  let found = -1;
-  for (let i = 0; i < a.parts.length; i++) {
-    if (a.parts[i] === b.parts[i]) continue;
-    if (found >= 0) return -1;
-    found = i;
-  }
-  return found;
-}
-
-/** Goes through a tree, node by node or item by item. */
-class Walk<E> {
-  /** What is still to come, the next one last. */
-  private readonly open_: Node<E>[] = [];
-  private index = 0;
-
-  constructor(root: Node<E>) {
-    if (root.size > 0) this.open_.push(root);
-  }
-
-  get node(): Node<E> | undefined {
-    return this.open_[this.open_.length - 1];
-  }
-
-  /** -1 at the end. */
-  get height(): number {
-    return this.node?.height ?? -1;
-  }
-
-  /** Nothing of the node has been passed. */
-  get isFresh(): boolean {
-    return this.index === 0;
-  }
-
-  get item(): E | undefined {
-    return (this.node as Leaf<E> | undefined)?.parts[this.index];
-  }
-
-  next(): void {
-    if (++this.index === this.node!.parts.length) this.skip();
-  }
-
-  skip(): void {
-    this.open_.pop();
-    this.index = 0;
-  }
-
-  /** Goes on with the children of the branch. */
-  open(): void {
-    const { parts } = this.open_.pop() as Branch<E>;
-    for (let i = parts.length; i-- > 0; ) this.open_.push(parts[i]);
-  }
 }
 
 function collect<E>(node: Node<E>, start: number, end: number, found: E[]): void {

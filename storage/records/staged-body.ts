@@ -1,4 +1,4 @@
-import { isLarge, type StoredBody } from './bodies.js';
+import { largeSiblings, type StoredBody } from './bodies.js';
 import { encodeElement } from './element-row.js';
 import { bodyKey, type DataKey, droppedKey, elementKey } from './key-layout.js';
 import type { Element } from './large-elements.js';
@@ -46,7 +46,7 @@ export class StagedBody {
     if (isFree) entry.body = body;
     put();
     const isPut = isFree && entry.dirtySeq === store.currentSeq;
-    if (isPut && isLarge(entry.record ?? null)) {
+    if (isPut && largeSiblings(entry.record ?? null) !== undefined) {
       store.putRow(this.mark, null);
       // Until the log has this the mark is still found.
       return store.whenOver(store.currentSeq, (error) => this.leave(error !== null));

@@ -170,6 +170,12 @@ export function rowOf(elements: Pick<ElementMap, 'keys'>): Row {
   return { size: names.length, countBefore, nameAt: (index) => names[index] };
 }
 
+/** The names from one on, up to the one before another; by default all that begin with the first. */
+export function namesFrom(row: Row, first: string, end = behind(first)): string[] {
+  const start = row.countBefore(first);
+  return Array.from({ length: row.countBefore(end) - start }, (_, i) => row.nameAt(start + i)!);
+}
+
 /** The highest id that the stream has ever had. The facts tell it only where that entry is gone. */
 export function lastIdIn(row: Row, { lastId }: StreamFacts): string {
   const last = row.nameAt(row.countBefore(GROUP) - 1);

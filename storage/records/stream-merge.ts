@@ -1,8 +1,8 @@
-import type { Collection } from './collection.js';
+import type { Collection, ElementMap } from './collection.js';
 import { covers, newestFirst } from './context.js';
+import { changed, type Draft } from './element-draft.js';
 import type { Version } from './record.js';
 import {
-  behind,
   CONSUMER,
   decodeDelivery,
   decodeFacts,
@@ -16,14 +16,25 @@ import {
   idIn,
   lastIdIn,
   MISSED,
+  namesFrom,
   ofGroup,
   PENDING,
+  type Row,
   rowOf,
 } from './stream-layout.js';
 import type { WriterTable } from './writers.js';
 
-type Elements = Map<string, Version>;
-type IsLeft = (element: Version) => boolean;
+/** Streams that did not know of each other. */
+interface Streams {
+  readonly collections: readonly Collection[];
+  /** The elements of all that nobody has removed, in their order. */
+  readonly survivors: ElementMap;
+  /** Elements of other names are the same in all. */
+  readonly differing: ReadonlySet<string>;
+  /** False: the element has expired. */
+  readonly isLeft: (element: Version) => boolean;
+  readonly writers: WriterTable;
+}
 
 /** A consumer group as one side of a partition has it. */
 interface Holder {
@@ -32,94 +43,134 @@ interface Holder {
 }
 
 /**
- * What is more to streams that did not know of each other than that the elements of all are there (`elements`, which is changed here). Returns
- * the names of elements that are made of several.
+ * What is more to streams that did not know of each other than that the elements of all are there. The names of elements that are made of several are
+ * added to `resolved`. The work grows with what differs and with what is pending, not with the entries.
  *
  * A group has passed entries that only the other side knew: those are marked as missed, and are delivered next. What one side has acknowledged, the
  * other does not deliver again: it has passed the entry, knows it, and does not wait for it any more.
  */
-export function uniteStreams(
-  collections: readonly Collection[],
-  elements: Elements,
-  isLeft: IsLeft,
-  writers: WriterTable,
-): readonly string[] {
-  const sides = collections.filter((one) => one.elements.size > 0);
-  if (sides.length < 2) return [];
-  const changed: string[] = [];
-  const set = (name: string, like: Version, payload: string): void => {
-    if (elements.get(name)?.payload === payload) return;
-    elements.set(name, { ...like, payload });
-    changed.push(name);
-  };
-  const entries = [...elements].filter(([name]) => name.startsWith(ENTRY));
-  const added = addedTo(sides, entries);
-  const facts = sides.map((side) => decodeFacts(side.elements.get(FACTS)?.payload));
-  const lastId = sides.map((side, i) => lastIdIn(rowOf(side.elements), facts[i])).reduce(higher);
-  const maxDeleted = facts.map((one) => one.maxDeleted).reduce(higher);
-  const [someElement] = elements.values();
-  const ofAll = encodeFacts({ lastId, maxDeleted, removed: added - entries.length });
-  set(FACTS, elements.get(FACTS) ?? someElement, ofAll);
-  for (const [name, version] of [...elements]) {
-    if (!name.startsWith(GROUP)) continue;
-    const holders = sides.flatMap((collection): Holder[] => {
+export function uniteStreams(streams: Streams, resolved: string[]): ElementMap {
+  const sides = streams.collections.filter((one) => one.elements.size > 0);
+  if (sides.length < 2) return streams.survivors;
+  return changed(streams.survivors, (draft) => new StreamMerge(streams, sides, draft, resolved).run());
+}
+
+class StreamMerge {
+  private readonly row: Row;
+  /** Names of the entries that some side may not know. */
+  private readonly newEntries: readonly string[];
+
+  constructor(
+    private readonly streams: Streams,
+    private readonly sides: readonly Collection[],
+    private readonly draft: Draft,
+    private readonly resolved: string[],
+  ) {
+    const { survivors, differing } = streams;
+    this.row = rowOf(survivors);
+    this.newEntries = [...differing].filter((name) => name.startsWith(ENTRY) && survivors.has(name));
+  }
+
+  run(): void {
+    const { sides, row } = this;
+    const added = Math.max(...sides.map((side) => this.everAdded(side)));
+    const facts = sides.map((side) => decodeFacts(side.elements.get(FACTS)?.payload));
+    const lastId = sides.map((side, i) => lastIdIn(rowOf(side.elements), facts[i])).reduce(higher);
+    const maxDeleted = facts.map((one) => one.maxDeleted).reduce(higher);
+    const ofAll = encodeFacts({ lastId, maxDeleted, removed: added - entriesIn(row) });
+    this.set(FACTS, this.draft.get(row.nameAt(0)!)!, ofAll);
+    for (const name of namesFrom(row, GROUP)) this.uniteGroup(name, added);
+  }
+
+  /** All entries that were ever added: a side tells how many it knew, and what it did not know can be seen. */
+  private everAdded({ context, elements }: Collection): number {
+    const unknown = this.newEntries.filter((name) => !covers(context, this.draft.get(name)!)).length;
+    return entriesIn(rowOf(elements)) + decodeFacts(elements.get(FACTS)?.payload).removed + unknown;
+  }
+
+  private uniteGroup(name: string, added: number): void {
+    const holders = this.sides.flatMap((collection): Holder[] => {
       const own = collection.elements.get(name);
       return own === undefined ? [] : [{ collection, group: decodeGroup(own.payload) }];
     });
     const setAt = Math.max(...holders.map(({ group }) => group.setAt));
     const latest = holders.flatMap(({ group }) => (group.setAt === setAt ? [group] : []));
-    const upTo = latest.map((group) => group.lastId).reduce(higher);
+    const lastId = latest.map((group) => group.lastId).reduce(higher);
     const startId = latest.map((group) => group.startId).reduce(higher);
-    const passed = entries.filter(([entry]) => idIn(entry) <= upTo);
-    const missed = markMissed(name.slice(1), holders, passed, elements, changed);
-    const read = added - (entries.length - passed.length) - missed;
-    set(name, version, encodeGroup({ lastId: upTo, startId, read, setAt }));
-    changed.push(...keepDeliveries(name.slice(1), holders, elements, isLeft, writers));
+    const toCome = this.row.countBefore(GROUP) - this.row.countBefore(afterEntry(lastId));
+    const read = added - toCome - this.markMissed(name.slice(1), holders, lastId);
+    this.set(name, this.draft.get(name)!, encodeGroup({ lastId, startId, read, setAt }));
+    this.keepDeliveries(name.slice(1), holders);
   }
-  return changed;
+
+  /** Marks what nobody has delivered of the entries that the group has passed. Returns how many there are. */
+  private markMissed(group: string, holders: readonly Holder[], lastId: string): number {
+    const prefix = ofGroup(MISSED, group);
+    const starts = holders.map((one) => one.group.startId).sort();
+    const skippedBySome = namesFrom(this.row, afterEntry(starts[0]), afterEntry(starts.at(-1)!));
+    // Any other entry was delivered by the side that has come furthest, or skipped by all.
+    const doubtful = [...this.newEntries, ...skippedBySome, ...namesOf(this.sides, prefix)];
+    let count = 0;
+    for (const id of new Set(doubtful.map(idIn))) {
+      const entry = this.draft.get(ENTRY + id);
+      if (entry !== undefined && id > lastId) continue;
+      if (entry === undefined || stateOf(entry, id, group, holders) !== 'missed')
+        this.draft.delete(prefix + id);
+      else {
+        count++;
+        this.set(prefix + id, entry, '');
+      }
+    }
+    return count;
+  }
+
+  /** Of deliveries those stay that no side has seen acknowledged. */
+  private keepDeliveries(group: string, holders: readonly Holder[]): void {
+    const { isLeft, writers } = this.streams;
+    const collections = holders.map(({ collection }) => collection);
+    const versionsOf = (name: string): Version[] =>
+      collections.flatMap(({ elements }) => elements.get(name) ?? []);
+    for (const name of namesOf(collections, ofGroup(PENDING, group))) {
+      const id = idIn(name);
+      const entry = this.draft.get(ENTRY + id);
+      // Of one that was deleted nobody can tell who knew it.
+      if (entry === undefined) continue;
+      const [newest] = newestFirst(versionsOf(name).filter(isLeft), writers);
+      if (newest === undefined || stateOf(entry, id, group, holders) === 'done') {
+        this.draft.delete(name);
+        continue;
+      }
+      this.keep(name, newest);
+      const { consumer } = decodeDelivery(newest.payload);
+      if (consumer === undefined) continue;
+      const consumerName = ofGroup(CONSUMER, group) + consumer;
+      this.keep(consumerName, versionsOf(consumerName).at(0));
+    }
+  }
+
+  /** Brings an element back that one side has removed. */
+  private keep(name: string, version: Version | undefined): void {
+    if (version !== undefined && this.draft.get(name) === undefined) this.set(name, version, version.payload);
+  }
+
+  private set(name: string, like: Version, payload: string): void {
+    if (this.draft.get(name)?.payload === payload) return;
+    this.draft.set(name, { ...like, payload });
+    this.resolved.push(name);
+  }
 }
 
 function higher(a: string, b: string): string {
   return a > b ? a : b;
 }
 
-/** All entries that were ever added: each side tells how many it knew, and what it did not know can be seen. */
-function addedTo(
-  sides: readonly Collection[],
-  entries: readonly (readonly [name: string, entry: Version])[],
-): number {
-  const counts = sides.map(({ context, elements }) => {
-    const row = rowOf(elements);
-    const own = row.countBefore(GROUP) - row.countBefore(ENTRY);
-    const unknown = entries.filter(([, entry]) => !covers(context, entry)).length;
-    return own + decodeFacts(elements.get(FACTS)?.payload).removed + unknown;
-  });
-  return Math.max(...counts);
+function entriesIn(row: Row): number {
+  return row.countBefore(GROUP) - row.countBefore(ENTRY);
 }
 
-/** Marks what nobody has delivered of the entries that the group has passed. Returns how many there are. */
-function markMissed(
-  group: string,
-  holders: readonly Holder[],
-  passed: readonly (readonly [name: string, entry: Version])[],
-  elements: Elements,
-  changed: string[],
-): number {
-  const prefix = ofGroup(MISSED, group);
-  for (const name of [...elements.keys()])
-    if (name.startsWith(prefix) && !elements.has(ENTRY + idIn(name))) elements.delete(name);
-  let count = 0;
-  for (const [entryName, entry] of passed) {
-    const name = prefix + idIn(entryName);
-    if (stateOf(entry, idIn(entryName), group, holders) !== 'missed') elements.delete(name);
-    else {
-      count++;
-      if (elements.has(name)) continue;
-      elements.set(name, { ...entry, payload: '' });
-      changed.push(name);
-    }
-  }
-  return count;
+/** The first name behind that of the entry. */
+function afterEntry(id: string): string {
+  return `${ENTRY}${id}\0`;
 }
 
 /** What has become of an entry in all sides together: `done` on one of them it is done, whatever the others say. */
@@ -143,56 +194,6 @@ function stateOf(
   return knowing.some(isPending) ? 'delivered' : 'missed';
 }
 
-/** Of deliveries those stay that no side has seen acknowledged. */
-function keepDeliveries(
-  group: string,
-  holders: readonly Holder[],
-  elements: Elements,
-  isLeft: IsLeft,
-  writers: WriterTable,
-): readonly string[] {
-  const changed: string[] = [];
-  const prefix = ofGroup(PENDING, group);
-  for (const name of namesOf(holders, prefix)) {
-    const id = idIn(name);
-    const entry = elements.get(ENTRY + id);
-    // Of one that was deleted nobody can tell who knew it.
-    if (entry === undefined) continue;
-    const isDone = stateOf(entry, id, group, holders) === 'done';
-    const deliveries = holders.flatMap(({ collection }) => collection.elements.get(name) ?? []);
-    const [newest] = newestFirst(deliveries.filter(isLeft), writers);
-    if (isDone || newest === undefined) elements.delete(name);
-    else if (!elements.has(name)) {
-      elements.set(name, newest);
-      changed.push(name);
-    }
-    if (!isDone && newest !== undefined) changed.push(...keepConsumer(group, newest, holders, elements));
-  }
-  return changed;
-}
-
-function keepConsumer(
-  group: string,
-  { payload }: Version,
-  holders: readonly Holder[],
-  elements: Elements,
-): readonly string[] {
-  const { consumer } = decodeDelivery(payload);
-  if (consumer === undefined) return [];
-  const name = ofGroup(CONSUMER, group) + consumer;
-  if (elements.has(name)) return [];
-  const known = holders.flatMap(({ collection }) => collection.elements.get(name) ?? []);
-  if (known.length === 0) return [];
-  elements.set(name, known[0]);
-  return [name];
-}
-
-function namesOf(holders: readonly Holder[], prefix: string): ReadonlySet<string> {
-  const names = new Set<string>();
-  for (const { collection } of holders) {
-    const row = rowOf(collection.elements);
-    const end = row.countBefore(behind(prefix));
-    for (let i = row.countBefore(prefix); i < end; i++) names.add(row.nameAt(i)!);
-  }
-  return names;
+function namesOf(collections: readonly Collection[], prefix: string): ReadonlySet<string> {
+  return new Set(collections.flatMap(({ elements }) => namesFrom(rowOf(elements), prefix)));
 }

@@ -1,5 +1,5 @@
 import { isHead } from './body-head.js';
-import { hasCollections, type United, unite } from './collection-merge.js';
+import { earliestExpiry, hasCollections, type United, unite } from './collection-merge.js';
 import { collectionOf, collectionVersion, firstFieldExpiry } from './collection-version.js';
 import {
   type Base,
@@ -175,12 +175,19 @@ function ofAll(
   writers: WriterTable,
 ): Version | United | undefined {
   if (!hasCollections(siblings)) return visibleTogether(siblings, now, writers);
+  if (isHead(siblings[0])) return ofHeads(siblings, now);
   // With all that is gone: that hides older texts, whatever it was.
   const texts = siblings.filter((version) => !isCollection(version.type) || hasExpired(version, now));
   const text = texts.length === 0 ? undefined : visibleTogether(texts, now, writers);
   const newest = siblings.find((version) => isCollection(version.type) && !hasExpired(version, now));
   if (newest === undefined || (text !== undefined && text.hlc > newest.hlc)) return text;
   return unite(siblings, newest, now, writers, (versions) => oneOf(versions, now, writers)) ?? text;
+}
+
+/** Who walks over the disk learns of large collections only that they are there, and until when. */
+function ofHeads(heads: readonly Version[], now: number): Version | undefined {
+  const alive = heads.filter((head) => !hasExpired(head, now));
+  return alive.length === 0 ? undefined : { ...alive[0], expireAt: earliestExpiry(alive) };
 }
 
 /** Of one element's versions: what each has added counts, otherwise the newest. */

@@ -5,7 +5,7 @@ import { loadAll } from '../../../storage/records/load-all.js';
 import { UNKNOWN } from '../../../storage/records/record.js';
 import type { RecordEntry } from '../../../storage/records/record-cache.js';
 import { fnv1a } from '../../../storage/records/writers.js';
-import { mayHaveSides, offersOf } from '../../replication/large-sides.js';
+import { mayHaveSides, sidesOf } from '../../replication/large-sides.js';
 import { BareLeaf } from './bare-leaf.js';
 import { type Found, type Hashes, walkHashes } from './hash-walk.js';
 import type { Taken } from './intake.js';
@@ -239,7 +239,7 @@ export class RangeRepair {
           const { key, record } = entry;
           ground.store.unpin(entry);
           if (record == null || this.session.closed) continue;
-          const offered = isOffering ? offersOf(record) : [];
+          const offered = isOffering ? sidesOf(record) : [];
           for (const one of offered) send({ key, record: one }, true);
           if (offered.length === 0) send({ key, record });
         }

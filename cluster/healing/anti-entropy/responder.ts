@@ -7,7 +7,7 @@ import { loadAll } from '../../../storage/records/load-all.js';
 import { type KeyRecord, UNKNOWN } from '../../../storage/records/record.js';
 import type { RecordEntry } from '../../../storage/records/record-cache.js';
 import type { RecordStore } from '../../../storage/records/record-store.js';
-import { mayHaveSides, offersOf } from '../../replication/large-sides.js';
+import { mayHaveSides, sidesOf } from '../../replication/large-sides.js';
 import type { PeerTime } from '../../rpc/peer-time.js';
 import type { PeerId } from '../../rpc/transport.js';
 import type { FrameReader } from '../../transport/frame-reader.js';
@@ -354,7 +354,7 @@ export class Responder {
       const finish = (): void => {
         for (const { at, entry } of unloaded) {
           const { key, record } = entry;
-          const offered = isOffering && record != null ? offersOf(record) : [];
+          const offered = isOffering && record != null ? sidesOf(record) : [];
           for (const one of offered) send(at, key, one, true);
           if (record != null && offered.length === 0) send(at, key, record);
           // The peer misses it, and knows that this was not all.

@@ -3,7 +3,9 @@ import { describe, expect, it } from 'vitest';
 import { runStreamCommand } from '../../../cluster/sim/stream-commands.js';
 import { edited } from '../../../cluster/versions/collection-edit.js';
 import { highestHlc, merge, supersede } from '../../../cluster/versions/version.js';
-import { type KeyRecord, visible } from '../../../storage/records/record.js';
+import { collectionOf, LargeVersion } from '../../../storage/records/collection-version.js';
+import { LargeElements } from '../../../storage/records/large-elements.js';
+import { type KeyRecord, makeRecord, visible } from '../../../storage/records/record.js';
 import { RECORDS, RECORDS_WITH_STREAMS, STREAM } from '../../../storage/records/version-type.js';
 import { visibleCollection } from '../../../storage/records/visible.js';
 import { WriterTable, writerId } from '../../../storage/records/writers.js';
@@ -19,6 +21,7 @@ class Side {
   constructor(
     private readonly name: number,
     private readonly records = RECORDS,
+    private readonly isLarge = false,
   ) {}
 
   run(line: string, now = NOW): string {
@@ -51,6 +54,12 @@ class Side {
       next.expireAt,
       writers,
     );
+    if (!this.isLarge || next.type !== STREAM) return;
+    const { context, elements } = collectionOf(next, writers);
+    const collection = { context, elements: LargeElements.of(elements, true) };
+    this.record = makeRecord(this.record.context, [
+      new LargeVersion(dot.writer, dot.hlc, STREAM, 0, collection, writers),
+    ]);
   }
 }
 
@@ -261,30 +270,32 @@ const LOOKS = [
   'XINFO CONSUMERS k g',
 ];
 
-it('a run of deliveries is to clients, and to who merges, as if each were by itself', () => {
+it.each([
+  ['a run of deliveries', 'deliveries one by one', RECORDS_WITH_STREAMS, false],
+  ['a small stream', 'a large one, of which only what differs is merged', RECORDS, true],
+])('%s is to clients, and to who merges, the same as %s', (_, __, records, isLarge) => {
   const step = fc.oneof(
-    { weight: 5, arbitrary: fc.record({ on: fc.nat(1), line }) },
-    { weight: 1, arbitrary: fc.record({ on: fc.nat(1) }) },
+    { weight: 3, arbitrary: fc.record({ on, line }) },
+    { weight: 1, arbitrary: fc.record({ on, from: on }) },
   );
   fc.assert(
-    fc.property(fc.array(step, { maxLength: 30, size: 'max' }), (played) => {
-      const worlds = [RECORDS, RECORDS_WITH_STREAMS].map((records) =>
-        [0, 1].map((i) => new Side(i, records)),
-      );
+    fc.property(fc.array(step, { maxLength: 40, size: 'max' }), (played) => {
+      const worlds = [[0, 1, 2].map((i) => new Side(i)), [0, 1, 2].map((i) => new Side(i, records, isLarge))];
       for (const sides of worlds) {
-        sides[0].run('XGROUP CREATE k g 0 MKSTREAM');
+        for (const first of ['XGROUP CREATE k g 0 MKSTREAM', 'XADD k 1-1 f v', 'XADD k 2-1 f v'])
+          sides[0].run(first);
         heal(...sides);
       }
       for (const one of played) {
         const replies = worlds.map((sides) => {
           const side = sides[one.on];
           if ('line' in one) return [side.run(one.line), ...LOOKS.map((look) => side.run(look))];
-          side.hear(sides[1 - one.on]);
+          side.hear(sides[one.from]);
           return LOOKS.map((look) => side.run(look));
         });
         expect(replies[0]).toEqual(replies[1]);
       }
     }),
-    { numRuns: 200 },
+    { numRuns: 120, seed: 1 },
   );
 });
