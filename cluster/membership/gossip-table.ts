@@ -93,8 +93,9 @@ export class GossipTable {
     return { ...this.digest(member), facts: this.facts[member] };
   }
 
+  /** Empty: it has said nothing, or was never in the table. */
   factsOf(member: PeerId): string {
-    return this.facts[member];
+    return this.facts[member] ?? '';
   }
 
   isDown(member: PeerId): boolean {
