@@ -219,8 +219,9 @@ export class Node {
     return true;
   }
 
-  /** Whether the member takes one write of keys that have different replicas. */
+  /** Whether the member takes one write of keys that have different replicas. Not while slots move: these need more replicas than others have. */
   takesManyKeys(member: number): boolean {
+    if (this.topology.ring.phase !== 'stable') return false;
     return member === SELF || this.context.transport.versionOf(member) >= MANY_KEYS_SINCE;
   }
 

@@ -94,3 +94,23 @@ describe('a command of very many keys, on a node alone', () => {
     other.close();
   });
 });
+
+it('a write of several keys to all their replicas succeeds while a node joins', async () => {
+  const one = await ring.nodes[0].connect();
+  const write = [
+    'KV.AT',
+    'ALL',
+    'MSET',
+    ...Array.from({ length: 12 }, (_, i) => [`joining ${i}`, 'v']).flat(),
+  ];
+  const replies = new Set<string>();
+  let hasJoined = false;
+  const joining = ring.join().finally(() => {
+    hasJoined = true;
+  });
+  while (!hasJoined || !(await one.command('KV.RING')).includes('stable'))
+    replies.add(await one.command(...write));
+  await joining;
+  one.close();
+  expect([...replies]).toEqual(['+OK\r\n']);
+});

@@ -89,10 +89,12 @@ export class WholeRecords implements NodePart {
     const { outline, isFinest } = held;
     const { writers } = this.store;
     const version = this.transport.versionOf(peer);
-    const sides = sidesOf(lastSent(entry)).map((record) => {
+    const all = sidesOf(lastSent(entry)).map((record) => {
       const { elements } = largeOf(record)!.collection;
       return { record, elements, parts: differingParts(elements, outline, writers) };
     });
+    // An older node takes one side: the one that it lacks.
+    const sides = all.length > 1 && version < SIDES_SINCE ? all.filter(({ parts }) => parts.length > 0) : all;
     if (sides.length === 0 || (sides.length > 1 && version < SIDES_SINCE)) return false;
     const mayAsk = version >= FINER_SINCE && !isFinest;
     if (mayAsk && sides.some(({ elements, parts }) => areCoarse(elements, outline, parts)))

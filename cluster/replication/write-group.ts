@@ -61,13 +61,14 @@ export class WriteGroup {
     const others = new Set(this.entries.map(({ slot }) => groupOf(slot)));
     for (const operation of this.operations) {
       operation.needed = neededBy(operation);
-      if (this.joint.has(operation)) {
+      // Slots that had the same replicas may have different ones by now.
+      if (this.joint.has(operation) || (others.size > 1 && !operation.request.inOneSlot)) {
         for (const group of others) if (this.joint.join(operation, group)) group.add(operation);
         this.joint.leave(operation, this);
         continue;
       }
-      // Its keys have the same replicas.
-      operation.group = groupOf(operation.places[0].slot);
+      // Not by its first key where there is one group: it may have written only others.
+      operation.group = others.size === 1 ? [...others][0] : groupOf(operation.places[0].slot);
       operation.group.add(operation);
     }
     this.entries.length = 0;

@@ -125,42 +125,48 @@ describe('a write of which a replica is down', () => {
   });
 });
 
-it('writes that gathered together before the ring changed go to the replicas that each of them has now', () => {
-  const members = [0, 1, 2, 3];
-  bench = new CoreBench(4);
-  const turn = (phase: Phase): void => {
-    bench.topology = topologyIn(ringOf(phase, [0, 1, 2], members), 0, 4, 3, bench.topology);
-  };
-  const write = (key: string, slot: number): TestOperation => {
-    const operation = new TestOperation(bench, 'v');
-    operation.addKey(0, slot, key);
-    bench.coordinator.begin(operation);
-    return operation;
-  };
-  const answer = (): void => {
-    for (let i = 0; i < 2; i++) bench.answerReads({ 1: null, 2: null, 3: null });
-  };
-  turn('copying');
-  const { firstLive, isReplica } = bench.topology;
-  const next = topologyIn(ringOf('joint', [0, 1, 2], members), 0, 4, 3, bench.topology);
-  const ledWith = (replicas: number): number =>
-    isReplica.findIndex((_, slot) => firstLive[slot] === 0 && next.replicas(slot).length === replicas);
-  const writes = [write('stays', ledWith(3)), write('moves', ledWith(4))];
-  bench.disk.settle();
-  answer();
-  expect(writes.map(({ found }) => found.length)).toEqual([1, 1]);
-  turn('joint');
-  writes.push(write('stays', ledWith(3)));
-  answer();
-  bench.disk.endTurn();
-  const ends = bench.sent().filter(({ type }) => type === Message.WriteEnd);
-  expect(ends.map(({ peer, value }) => [peer, value]).sort()).toEqual(
-    [1, 1, 2, 2, 3].map((peer) => [peer, 1]),
-  );
-  for (const { peer, id } of ends) bench.coordinator.acknowledged(peer, id, true);
-  bench.disk.settle();
-  expect(writes.map(({ ends }) => ends)).toEqual([[null], [null], [null]]);
-});
+it.each(['writes', 'keys of one write'])(
+  '%s that gathered together before the ring changed go to the replicas that each of them has now',
+  (what) => {
+    const members = [0, 1, 2, 3];
+    bench = new CoreBench(4);
+    const turn = (phase: Phase): void => {
+      bench.topology = topologyIn(ringOf(phase, [0, 1, 2], members), 0, 4, 3, bench.topology);
+    };
+    const write = (...keys: string[]): TestOperation => {
+      const operation = new TestOperation(bench, 'v');
+      for (const key of keys) operation.addKey(0, ledWith(key === 'stays' ? 3 : 4), key);
+      bench.coordinator.begin(operation);
+      return operation;
+    };
+    const answer = (): void => {
+      for (let i = 0; i < 2; i++) bench.answerReads({ 1: null, 2: null, 3: null });
+    };
+    turn('copying');
+    const { firstLive, isReplica } = bench.topology;
+    const next = topologyIn(ringOf('joint', [0, 1, 2], members), 0, 4, 3, bench.topology);
+    const ledWith = (replicas: number): number =>
+      isReplica.findIndex((_, slot) => firstLive[slot] === 0 && next.replicas(slot).length === replicas);
+    const writes = what === 'writes' ? [write('moves'), write('stays')] : [write('stays', 'moves')];
+    bench.disk.settle();
+    answer();
+    expect(writes.map(({ found }) => found.length)).toEqual(writes.map(() => 1));
+    turn('joint');
+    writes.push(write('stays'));
+    answer();
+    bench.disk.endTurn();
+    const ends = bench.sent().filter(({ type }) => type === Message.WriteEnd);
+    expect(ends.map(({ peer, value }) => [peer, value]).sort()).toEqual(
+      [1, 1, 2, 2, 3].map((peer) => [peer, 1]),
+    );
+    const moving = ends.find(({ peer }) => peer === 3)!.id;
+    for (const { peer, id } of ends) if (id !== moving) bench.coordinator.acknowledged(peer, id, true);
+    bench.disk.settle();
+    expect(writes[0].ends).toEqual([]);
+    for (const { peer, id } of ends) if (id === moving) bench.coordinator.acknowledged(peer, id, true);
+    expect(writes.map(({ ends }) => ends)).toEqual(writes.map(() => [null]));
+  },
+);
 
 describe('a record that fills the queue of its peers', () => {
   beforeEach(() => {
