@@ -95,11 +95,8 @@ export class ServerAssembly {
     this.clientPort = settings.values.port;
     this.quietLog = new QuietLog(log, systemClock);
     this.cluster = this.makeCluster();
-    this.backPressure = new BackPressure(
-      () => this.cluster.store.gatheringBytes,
-      () => settings.values.maxPendingWriteBytes,
-      () => this.listener.wakeAll(),
-    );
+    const resume = (): void => this.listener.wakeAll();
+    this.backPressure = new BackPressure(this.cluster, opened.database.engine, settings.values, resume);
     this.turn.addStage('disk', () => this.backPressure.drained());
     this.keyspace = this.makeKeyspace();
     this.cluster.joining.objection = () => this.keyspace.joinObjection;

@@ -47,7 +47,14 @@ export class Backlog {
   constructor(
     private readonly database: StorageEngine,
     private seq: number,
+    /** The database has taken some rows, or refused them. */
+    private readonly handedOver: () => void = () => {},
   ) {}
+
+  /** It will be behind, unless fewer rows come. */
+  get lags(): boolean {
+    return this.bytes > BEHIND_BYTES / 2 && this.refusal === null;
+  }
 
   get isBehind(): boolean {
     return this.bytes > BEHIND_BYTES && this.refusal === null;
@@ -138,6 +145,7 @@ export class Backlog {
       this.whenWritten = [];
       done(error);
       for (const run of waiting) run();
+      this.handedOver();
       this.plan();
     });
   }

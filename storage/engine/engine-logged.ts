@@ -27,6 +27,8 @@ interface Waiting {
 export class LoggedEngine implements StorageEngine {
   /** What the log lacked when this was opened. */
   missing: DroppedLog | null = null;
+  /** `lags` may have changed. */
+  onHandedOver: () => void = () => {};
   private isOpen = false;
   private log!: CommitLog;
   private backlog: Backlog;
@@ -48,6 +50,11 @@ export class LoggedEngine implements StorageEngine {
     private readonly openLog: () => CommitLog,
   ) {
     this.backlog = new Backlog(database, 0);
+  }
+
+  /** The database takes rows more slowly than they come: batches are about to wait for it. */
+  get lags(): boolean {
+    return this.backlog.lags;
   }
 
   /** `writable` resolves when the database takes writes. */
@@ -72,7 +79,7 @@ export class LoggedEngine implements StorageEngine {
     this.seq = logged?.readDoubleBE() ?? 0;
     this.missing = missing === undefined ? null : JSON.parse(missing.latin1Slice());
     if (this.log.bytes > 0) await this.replay();
-    this.backlog = new Backlog(this.database, this.seq);
+    this.backlog = new Backlog(this.database, this.seq, () => this.onHandedOver());
     await new Promise<void>((resolve, reject) => {
       this.renew((error) => (error === null ? resolve() : reject(error)));
     });
