@@ -1,4 +1,6 @@
 import { describe, expect, it } from 'vitest';
+import { blockingMutants } from './mutants/blocking-mutants.js';
+import { hunt } from './mutants/hunt.js';
 import { SimChaos, type Troubles } from './sim-chaos.js';
 import { SimWorld } from './sim-world.js';
 import { BossClient, Jobs, WorkerClient } from './worker-client.js';
@@ -12,28 +14,18 @@ const TROUBLES: Troubles = {
 const WORKERS = 8;
 const TIMEOUT_MS = 5000;
 
-function workers(world: SimWorld, jobs: Jobs, timeoutMs = TIMEOUT_MS): WorkerClient[] {
-  const all = Array.from({ length: WORKERS }, (_, i) => new WorkerClient(world, `w${i}`, jobs, timeoutMs));
+function workers(world: SimWorld, jobs: Jobs): WorkerClient[] {
+  const all = Array.from({ length: WORKERS }, (_, i) => new WorkerClient(world, `w${i}`, jobs, TIMEOUT_MS));
   for (const worker of all) worker.start();
   return all;
 }
 
-it('the coordinator dies while clients wait for ever: the next job is taken from the next coordinator', () => {
-  const world = new SimWorld(1, 3);
-  world.form();
-  const jobs = new Jobs('jobs');
-  const [first, second] = world.replicasOf(jobs.key);
-  workers(world, jobs, 0);
-  world.runFor(1000);
-  first.crash();
-  world.runFor(5000);
-  for (const value of ['a', 'b', 'c']) {
-    expect(world.ask(second, { kind: 'join', keys: [jobs.key], value }).failure).toBe(null);
-    // Far less than until everybody asks again by himself.
-    world.runFor(200);
-    expect(jobs.taken.get(value)).toBe(1);
-  }
-});
+it.each(blockingMutants.map(({ name }) => name))(
+  'each job goes to the right client, and would not with: %s',
+  (name) => {
+    expect(hunt(name, 1)).toMatchObject({ seed: 1, without: '' });
+  },
+);
 
 describe('while trouble comes', () => {
   it.each([1])('seed %i: no job is lost, and nobody waits while there is one', (seed) => {

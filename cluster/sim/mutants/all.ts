@@ -1,3 +1,4 @@
+import { blockingMutants } from './blocking-mutants.js';
 import { collectionMutants } from './collection-mutants.js';
 import { contextMutants } from './context-mutants.js';
 import { healingMutants } from './healing-mutants.js';
@@ -19,6 +20,7 @@ export const MUTANTS: ReadonlyMap<string, Mutant> = new Map(
     contextMutants,
     collectionMutants,
     streamMutants,
+    blockingMutants,
     largeMutants,
     healingMutants,
     registerMutants,

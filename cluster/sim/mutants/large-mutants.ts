@@ -1,8 +1,11 @@
 import type { KeyRecord } from '../../../storage/records/record.js';
 import type { RecordEntry } from '../../../storage/records/record-cache.js';
 import type { RecordStore } from '../../../storage/records/record-store.js';
+import type { WriterTable } from '../../../storage/records/writers.js';
 import { Intake } from '../../healing/anti-entropy/intake.js';
 import { MissingBases } from '../../replication/missing-bases.js';
+import { RecentBases } from '../../replication/recent-bases.js';
+import { contextDominates, digestA, digestB } from '../../versions/version.js';
 import { playLargeSets } from '../play-sets.js';
 import type { SimSettings } from '../sim-life.js';
 import { type Mutant, replace } from './mutant.js';
@@ -44,6 +47,21 @@ export const largeMutants: readonly Mutant[] = [
             original.call(this, name, record);
           },
       ),
+  ),
+  large('change without its base', 'a replica that has missed a change applies the next', SLOPPY, () =>
+    replace<{ writers: WriterTable }, Parameters<RecentBases['changed']>, KeyRecord | undefined>(
+      RecentBases.prototype,
+      'changed',
+      (original) =>
+        function (entry, change) {
+          if (!contextDominates(change.context, entry.record?.context ?? []))
+            return original.call(this, entry, change);
+          const [baseA, baseB] = [digestA, digestB].map((digest) =>
+            digest(entry.record ?? null, this.writers),
+          );
+          return original.call(this, entry, { ...change, baseA, baseB });
+        },
+    ),
   ),
   large(
     'offer taken for a record',
