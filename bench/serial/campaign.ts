@@ -5,6 +5,7 @@ import { type Seeded, seeded } from '../../compat-tests/harness/seeded.js';
 import type { RingNode } from '../../compat-tests/harness/servers.js';
 import { SharedBank } from './bank.js';
 import { Caller } from './caller.js';
+import { SharedQueue, SharedSet } from './collections.js';
 import { SharedCounter } from './counter.js';
 import { fencesBackwards, LockFight, overlaps } from './lock-fight.js';
 import { SharedRegister } from './register.js';
@@ -22,6 +23,8 @@ interface Ground {
   readonly clients: number;
   /** Of how many of them the connections are at SERIAL; others say it where they need it. */
   readonly serial: number;
+  /** Instead of `ACTS`, where each step of unknown outcome leaves the search many choices. */
+  readonly acts?: number;
   make(name: string): SharedObject;
 }
 
@@ -30,6 +33,8 @@ const GROUNDS: readonly Ground[] = [
   { name: 'register:b', clients: 3, serial: 0, make: (name) => new SharedRegister(name) },
   { name: 'counter', clients: 4, serial: 0, make: (name) => new SharedCounter(name) },
   { name: 'bank', clients: 4, serial: 2, make: (name) => new SharedBank(name) },
+  { name: 'queue', clients: 3, serial: 0, acts: 50, make: (name) => new SharedQueue(name) },
+  { name: 'set', clients: 3, serial: 0, acts: 50, make: (name) => new SharedSet(name) },
 ];
 const LOCK_CLIENTS = 4;
 
@@ -88,7 +93,7 @@ export class Campaign {
     };
   }
 
-  private async play({ name, clients, serial, make }: Ground): Promise<void> {
+  private async play({ name, clients, serial, make, acts: most = ACTS }: Ground): Promise<void> {
     let acts = 0;
     let object: SharedObject;
     const renew = (): void => {
@@ -98,7 +103,7 @@ export class Campaign {
     renew();
     const work = async (actor: Actor): Promise<void> => {
       while (!this.stopped) {
-        if (++acts % ACTS === 0) renew();
+        if (++acts % most === 0) renew();
         actor.caller.moveOn();
         await object.act(actor);
         await pause(actor.random.below(LONGEST_THOUGHT_MS));

@@ -16,6 +16,9 @@ export type Step =
   | { readonly do: 'set'; readonly value: string; readonly expireAt?: number }
   | { readonly do: 'del' }
   | { readonly do: 'incr' }
+  /** The key holds a list, as its elements with commas between them: adds one at its end, or takes the first. */
+  | { readonly do: 'push'; readonly element: string }
+  | { readonly do: 'pop' }
   | {
       readonly do: 'cas';
       readonly expected: string | null;
@@ -58,6 +61,15 @@ export function takeStep(step: Step, shown: readonly (string | null)[], isExpect
     case 'incr': {
       const value = String(Number(shown[0] ?? '0') + 1);
       return { reply: value, writes: [{ value, expireAt: 0 }] };
+    }
+    case 'push': {
+      const all = [...(shown[0]?.split(',') ?? []), step.element];
+      return { reply: String(all.length), writes: [held({ value: all.join() })] };
+    }
+    case 'pop': {
+      if (shown[0] === null) return { reply: '', writes: [] };
+      const [first, ...rest] = shown[0].split(',');
+      return { reply: first, writes: [rest.length === 0 ? NOTHING : held({ value: rest.join() })] };
     }
     case 'cas':
       return when(isExpected ?? shown[0] === step.expected, [{ value: step.value, expireAt: 0 }]);
