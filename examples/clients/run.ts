@@ -40,9 +40,10 @@ const LIBRARIES: readonly Library[] = [
   },
   {
     name: 'redis-py',
-    command: '/usr/bin/python3 redis-py.py',
-    probe: "/usr/bin/python3 -c 'import redis.cluster'",
-    install: 'apt-get install python3-redis',
+    command: 'python3 redis-py.py',
+    // Debian 12 has 4.3, whose cluster client fails in its own code when it looks for the slots again: "cannot pickle '_thread.lock'".
+    probe: "python3 -c 'import redis; assert redis.VERSION >= (5,)'",
+    install: 'conda install -c conda-forge redis-py',
   },
   {
     name: 'phpredis',
