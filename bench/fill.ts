@@ -7,10 +7,15 @@ const CHUNKS_AHEAD = 8;
 const REPLY_BYTES = '+OK\r\n'.length;
 
 /** Sets keys `key:000000000000` and up, the names redis-benchmark uses. Rejects when a reply is not OK. */
-export async function fill(port: number, keys: number, host = '127.0.0.1'): Promise<void> {
+export async function fill(
+  port: number,
+  keys: number,
+  host = '127.0.0.1',
+  valueBytes = VALUE_BYTES,
+): Promise<void> {
   const socket = connect({ host, port });
   await once(socket, 'connect');
-  const value = 'x'.repeat(VALUE_BYTES);
+  const value = 'x'.repeat(valueBytes);
   let sent = 0;
   let received = 0;
   await new Promise<void>((resolve, reject) => {
@@ -19,12 +24,12 @@ export async function fill(port: number, keys: number, host = '127.0.0.1'): Prom
         let chunk = '';
         const end = Math.min(keys, sent + COMMANDS_PER_CHUNK);
         for (; sent < end; sent++)
-          chunk += `*3\r\n$3\r\nSET\r\n$16\r\nkey:${String(sent).padStart(12, '0')}\r\n$${VALUE_BYTES}\r\n${value}\r\n`;
+          chunk += `*3\r\n$3\r\nSET\r\n$16\r\nkey:${String(sent).padStart(12, '0')}\r\n$${valueBytes}\r\n${value}\r\n`;
         socket.write(chunk, 'latin1');
       }
     };
     socket.on('data', (bytes) => {
-      if (bytes.includes('-')) reject(new Error(`filling failed: ${bytes.toString('latin1').slice(0, 200)}`));
+      if (bytes.includes('-')) reject(new Error(`filling failed: ${/-.*/.exec(bytes.toString('latin1'))}`));
       received += bytes.length;
       if (received === keys * REPLY_BYTES) resolve();
       else send();

@@ -14,6 +14,8 @@ export interface Workload {
   readonly clients?: number;
   /** How many keys are named. */
   readonly keys?: number;
+  /** Of a value. */
+  readonly bytes?: number;
 }
 
 export interface Figures {
@@ -35,7 +37,7 @@ const TICKS_PER_SECOND = 100;
 /** One run of redis-benchmark, with 50 clients and all keys unless told otherwise. Rejects when it reports an error. */
 export async function measure(
   system: System,
-  { test, requests, pipeline = 1, clients = CLIENTS, keys = KEYS }: Workload,
+  { test, requests, pipeline = 1, clients = CLIENTS, keys = KEYS, bytes = VALUE_BYTES }: Workload,
 ): Promise<Figures> {
   const args = ['-h', system.host ?? '127.0.0.1', '-p', String(system.ports[0]), '-n', String(requests)];
   args.push(
@@ -46,7 +48,7 @@ export async function measure(
     '-r',
     String(keys),
     '-d',
-    String(VALUE_BYTES),
+    String(bytes),
     '--csv',
     ...(typeof test === 'string' ? ['-t', test] : test),
   );
@@ -70,10 +72,32 @@ export function cpuSeconds(pids: readonly number[]): number {
   return ticks / TICKS_PER_SECOND;
 }
 
-/** Resident memory in MB. */
-export function residentMB(pid: number): number {
-  const kb = /VmRSS:\s+(\d+)/.exec(readFileSync(`/proc/${pid}/status`, 'latin1'))![1];
+/** Resident memory in MB: now, or at its peak. */
+export function residentMB(pid: number, when: 'VmRSS' | 'VmHWM' = 'VmRSS'): number {
+  const kb = new RegExp(`${when}:\\s+(\\d+)`).exec(readFileSync(`/proc/${pid}/status`, 'latin1'))![1];
   return Number(kb) / 1024;
+}
+
+/** The runs of each system. They take turns, forwards and backwards, so that a noisy minute hurts all of them. */
+export async function inTurn<S, Result>(
+  systems: readonly S[],
+  rounds: number,
+  play: (system: S) => Promise<Result>,
+): Promise<Result[][]> {
+  const runs: Result[][] = systems.map(() => []);
+  const places = [...systems.keys()];
+  for (let round = 0; round < rounds; round++, places.reverse())
+    for (const place of places) runs[place].push(await play(systems[place]));
+  return runs;
+}
+
+/** Of runs that took turns: the median of what each round has to say. */
+export function pairedRatio(
+  runs: readonly Figures[],
+  others: readonly Figures[],
+  field: keyof Figures,
+): number {
+  return median(runs.map((one, round) => one[field] / others[round][field]));
 }
 
 export function median(values: readonly number[]): number {

@@ -10,6 +10,8 @@ const WORKERS = 48;
 const PRODUCERS = 6;
 /** Pushes of one producer that wait for their answers. */
 const AT_ONCE = 16;
+/** Beyond so many waiting jobs producers slow down: jobs are to be taken while nodes are killed, and not afterwards. */
+const BACKLOG = 5000;
 const PEACE_MS = [1000, 3000] as const;
 const DOWN_MS = [200, 2000] as const;
 /** Of so many kills one ends all nodes at once. */
@@ -88,9 +90,10 @@ class Fight {
     const caller = this.caller();
     for (let next = 0; this.acknowledged.size < this.jobs; ) {
       await caller.connected();
+      if (this.acknowledged.size - this.givenOut.size > BACKLOG) await pause(AGAIN_MS * 4);
       const jobs = Array.from({ length: AT_ONCE }, () => `${producer}.${next++}`);
       const pushes = jobs.map(async (job) => {
-        const reply = await answerOf(caller, 'LPUSH', queueOf(next), job);
+        const reply = await answerOf(caller, 'LPUSH', queueOf(producer), job);
         if (typeof reply === 'number') this.acknowledged.add(job);
       });
       await Promise.all(pushes);

@@ -9,6 +9,7 @@ export const PAGES = [
   'cluster/ring/README.md',
   'cluster/versions/README.md',
   'server/scripts/README.md',
+  'storage/README.md',
 ];
 
 /** Replaces what a program measured in its latest run, on the page that has the marks for it. */

@@ -1,16 +1,17 @@
 import { parseArgs } from 'node:util';
 import { RespConnection } from '../compat-tests/harness/connection.js';
+import { defaultRun } from './default-run.js';
 import { fill } from './fill.js';
 import { LOADS, type Load, SCRIPT, SCRIPT_LOADS } from './loads.js';
-import { type Figures, KEYS, medianFigures, residentMB } from './measure.js';
+import { inTurn, KEYS, medianFigures, residentMB } from './measure.js';
 import { savePart } from './report.js';
 import { restartSeconds } from './restart.js';
 import { type Fact, factTable, type LoadResult, speedTable } from './speed-table.js';
 import { STREAM_LOADS } from './streams.js';
 import { others, redis, ringkv, type System } from './systems.js';
 
-const HELP = `npm run bench -- [--repeat 3] [--scale 1] [--skip-restart] [--only set,evalsha] [--dry]
-Measures RingKV against redis-server on this machine and writes bench/RESULTS.md (not with --dry; with --only streams at most).
+const HELP = `npm run bench -- [--repeat 3] [--scale 1] [--skip-restart] [--only set,evalsha,default] [--dry]
+Measures RingKV against redis-server on this machine and writes bench/RESULTS.md (not with --dry; with --only no table in part).
 Others are measured beside it where they are: NEWEST_REDIS=/path/to/redis-server, valkey-server on the PATH, and PEER=host:port,
 a server of any kind that speaks the Redis protocol and holds nothing of worth: it is filled with ${KEYS} keys.`;
 
@@ -42,6 +43,7 @@ async function main(): Promise<void> {
   const results: LoadResult[] = [];
   const scripts: LoadResult[] = [];
   const streams: LoadResult[] = [];
+  let ofDefault = '';
   try {
     await new Promise((resolve) => setTimeout(resolve, IDLE_WAIT_MS));
     const idle = residentMB(systems.at(-2)!.pids[0]);
@@ -50,6 +52,7 @@ async function main(): Promise<void> {
     for (const load of LOADS.filter(isWanted)) results.push(await compare(systems, load));
     for (const load of SCRIPT_LOADS.filter(isWanted)) scripts.push(await compare(systems, load));
     for (const load of STREAM_LOADS.filter(isWanted)) streams.push(await compare(systems, load));
+    if (isWanted({ title: 'default' })) ofDefault = await defaultRun([systems[0], ...systems.slice(-2)]);
   } finally {
     for (const system of systems) await system.stop();
   }
@@ -58,8 +61,9 @@ async function main(): Promise<void> {
   const speed = `${speedTable(names, results)}\n\n${factTable(facts)}`;
   const messages = speedTable(names, scripts);
   const ofStreams = speedTable(names, streams);
-  process.stdout.write(`\n${speed}\n\n${messages}\n\n${ofStreams}\n`);
+  process.stdout.write(`\n${speed}\n\n${messages}\n\n${ofStreams}\n\n${ofDefault}\n`);
   if (options.dry) return;
+  if (ofDefault !== '') savePart('npm run bench, default run', ofDefault);
   if (streams.length === STREAM_LOADS.length) savePart('npm run bench, streams', ofStreams);
   if (options.only !== '') return;
   savePart('npm run bench', speed);
@@ -73,21 +77,17 @@ async function prepare({ host, ports }: System): Promise<void> {
   connection.close();
 }
 
-/** Alternating runs, so that a noisy minute hurts all of them. */
 async function compare(systems: readonly System[], load: Load): Promise<LoadResult> {
-  const runs: Figures[][] = systems.map(() => []);
-  for (let round = 0; round < Number(options.repeat); round++) {
-    for (const [place, system] of systems.entries()) {
-      const figures = await load.run(system, load.requests * Number(options.scale));
-      runs[place].push(figures);
-      const rate = `${Math.round(figures.throughput)}/s ${figures.cpu.toFixed(1)} µs`;
-      process.stdout.write(`${load.title.padEnd(32)} ${system.name.padEnd(10)} ${rate}\n`);
-    }
-  }
+  const runs = await inTurn(systems, Number(options.repeat), async (system) => {
+    const figures = await load.run(system, load.requests * Number(options.scale));
+    const rate = `${Math.round(figures.throughput)}/s ${figures.cpu.toFixed(1)} µs`;
+    process.stdout.write(`${load.title.padEnd(32)} ${system.name.padEnd(10)} ${rate}\n`);
+    return figures;
+  });
   return { load, figures: runs.map(medianFigures) };
 }
 
-function isWanted({ title }: Load): boolean {
+function isWanted({ title }: Pick<Load, 'title'>): boolean {
   return options.only.split(',').some((word) => title.toLowerCase().includes(word.toLowerCase()));
 }
 

@@ -20,7 +20,7 @@ export function speedTable(systems: readonly string[], results: readonly LoadRes
   return table(
     heads,
     results.map(({ load, figures }) => {
-      const rates = figures.map(({ throughput }) => Math.round(throughput).toLocaleString('en'));
+      const rates = figures.map(({ throughput }) => whole(throughput));
       const shares = [own, own + 1].flatMap((place, i) => [
         rates[place],
         share(figures[place].throughput / figures[0].throughput, load.marks?.[i]),
@@ -49,12 +49,16 @@ export function factTable(facts: readonly Fact[]): string {
   return table(['what', 'result', 'to reach'], rows);
 }
 
-function share(ratio: number, mark: number | undefined): string {
+export function share(ratio: number, mark: number | undefined): string {
   const text = ratio.toFixed(2);
   if (mark === undefined) return text;
   return `${ratio < mark ? `**${text}**` : text} (${mark.toFixed(2)})`;
 }
 
-function table(heads: readonly string[], rows: readonly (readonly string[])[]): string {
+export function table(heads: readonly string[], rows: readonly (readonly string[])[]): string {
   return [heads, heads.map(() => '---'), ...rows].map((cells) => `| ${cells.join(' | ')} |`).join('\n');
+}
+
+export function whole(figure: number): string {
+  return Math.round(figure).toLocaleString('en');
 }

@@ -1,6 +1,7 @@
 import { spawnSync } from 'node:child_process';
+import { resolve } from 'node:path';
 import { RespConnection } from '../compat-tests/harness/connection.js';
-import { RedisServer as Redis, RingCluster } from '../compat-tests/harness/servers.js';
+import { RedisServer as Redis, RingCluster, type RingNode } from '../compat-tests/harness/servers.js';
 
 /** A system under measurement: where to send commands, and the processes whose CPU time it costs. */
 export interface System {
@@ -12,6 +13,10 @@ export interface System {
   /** None where somebody else runs it. */
   readonly pids: readonly number[];
   stop(): Promise<void>;
+}
+
+export interface RingSystem extends System {
+  readonly nodes: readonly RingNode[];
 }
 
 /** As it would have to be run to lose at most a second. The peer of every ratio, unless `program` is another. */
@@ -39,10 +44,15 @@ export async function others(): Promise<System[]> {
   return systems;
 }
 
-/** RingKV nodes with their defaults: `appendfsync everysec`, N=3 R=2 W=2 as soon as there are three. */
-export async function ringkv(count: number): Promise<System> {
-  const cluster = await RingCluster.start(count);
+/** RingKV nodes with their defaults: `appendfsync everysec`, N=3 R=2 W=2 as soon as there are three. `build`: a built checkout. */
+export async function ringkv(
+  count: number,
+  settings: Record<string, string> = {},
+  build = '.',
+): Promise<RingSystem> {
+  const cluster = await RingCluster.start(count, settings, undefined, resolve(build, 'dist/server/main.js'));
   return {
+    nodes: cluster.nodes,
     name: count === 1 ? 'one node' : `${count} nodes`,
     ports: cluster.nodes.map((node) => node.port),
     pids: cluster.nodes.map((node) => node.process.pid),

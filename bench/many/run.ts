@@ -1,10 +1,10 @@
 import { once } from 'node:events';
-import { readFileSync, writeFileSync } from 'node:fs';
+import { writeFileSync } from 'node:fs';
 import { parseArgs } from 'node:util';
 import { Worker } from 'node:worker_threads';
 import type { TestProcess } from '../../compat-tests/harness/process.js';
 import { RedisServer, RingCluster } from '../../compat-tests/harness/servers.js';
-import { cpuSeconds } from '../measure.js';
+import { cpuSeconds, residentMB } from '../measure.js';
 import type { Met } from './bystander.js';
 import { RawClient } from './raw-client.js';
 import { type Work, worksOn } from './work.js';
@@ -92,7 +92,7 @@ async function runAll(server: Server, works: readonly Work[], redisMs: Map<strin
       ((cpuSeconds(pids) - cpuBefore) * 1000).toFixed(0),
       slowest.toFixed(0),
       suspicions(server) - before,
-      Math.max(...server.processes.map(({ pid }) => peakMB(pid))).toFixed(0),
+      Math.max(...server.processes.map(({ pid }) => residentMB(pid, 'VmHWM'))).toFixed(0),
       [error, errors > 0 ? `${errors} SETs beside it failed: ${lastError}` : ''].join(' ').trim(),
     ]);
   }
@@ -127,11 +127,6 @@ function suspicions({ processes }: Server): number {
 /** Linux counts the peak of a process anew (proc(5), `clear_refs`). */
 function forgetPeak(pid: number): void {
   writeFileSync(`/proc/${pid}/clear_refs`, '5');
-}
-
-function peakMB(pid: number): number {
-  const kb = /VmHWM:\s+(\d+)/.exec(readFileSync(`/proc/${pid}/status`, 'latin1'))![1];
-  return Number(kb) / 1024;
 }
 
 function say(cells: readonly (string | number)[]): void {

@@ -18,11 +18,11 @@ export function temporaryFolder(): { path: string; remove(): void } {
 }
 
 /** `ringkv server` with settings given as environment variables; not waited for. */
-export function spawnRingKV(settings: Record<string, string>): TestProcess {
+export function spawnRingKV(settings: Record<string, string>, main = MAIN): TestProcess {
   const env: Record<string, string> = { RINGKV_LOG_LEVEL: 'info' };
   for (const [name, value] of Object.entries(settings))
     env[`RINGKV_${name.toUpperCase().replaceAll('-', '_')}`] = value;
-  return new TestProcess(process.execPath, [MAIN, 'server'], env);
+  return new TestProcess(process.execPath, [main, 'server'], env);
 }
 
 /** One RingKV node of a test's own, which can be killed and started again on its folder and ports. */
@@ -33,6 +33,8 @@ export class RingNode {
     readonly port: number,
     readonly dir: string,
     private readonly settings: Record<string, string>,
+    /** The program of its next start: that of another build, say. */
+    public main = MAIN,
   ) {}
 
   /** Starts it; resolves when it listens. */
@@ -43,7 +45,10 @@ export class RingNode {
 
   /** Starts it and waits for nothing. */
   spawn(more: Record<string, string> = {}): void {
-    this.process = spawnRingKV({ ...this.settings, ...more, port: String(this.port), dir: this.dir });
+    this.process = spawnRingKV(
+      { ...this.settings, ...more, port: String(this.port), dir: this.dir },
+      this.main,
+    );
   }
 
   /** Of its HTTP port, which the system may have chosen. */
@@ -92,6 +97,7 @@ export class RingCluster {
     count: number,
     settings: Record<string, string> = {},
     seedHost = HOST,
+    main = MAIN,
   ): Promise<RingCluster> {
     const ports = await freePorts(count * 2);
     const folder = temporaryFolder();
@@ -100,7 +106,12 @@ export class RingCluster {
     const shared = { ...(count > 1 ? { seeds, 'cluster-secret': 'of the tests' } : {}), ...settings };
     const nodes = buses.map(
       (bus, i) =>
-        new RingNode(ports[i], join(folder.path, `node-${i + 1}`), { ...shared, 'bus-port': String(bus) }),
+        new RingNode(
+          ports[i],
+          join(folder.path, `node-${i + 1}`),
+          { ...shared, 'bus-port': String(bus) },
+          main,
+        ),
     );
     const cluster = new RingCluster(nodes, shared, folder);
     try {

@@ -10,6 +10,8 @@ const ENTRANCES = new Set([
   'compat-tests/harness/screenshot.ts',
   'storage/engine/copy-binaries.ts',
   'bench/run.ts',
+  'bench/builds.ts',
+  'bench/memory.ts',
   'bench/cas/run.ts',
   'bench/elastic/run.ts',
   'bench/faults/run.ts',

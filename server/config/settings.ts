@@ -3,6 +3,7 @@ import { isServiceLink } from '../operator/service-links.js';
 import { rewriteConfigFile } from './config-file.js';
 import { printLine } from './config-line.js';
 import { conflictsIn, unprotectedHosts } from './conflicts.js';
+import { defaultsWithin, memoryLimitOf } from './memory-budget.js';
 import type { SettingRow } from './setting-row.js';
 import { type GivenSetting, readSettingsFile, settingOf } from './settings-file.js';
 import { camelCase, SETTINGS, type SettingName, type SettingValues } from './table.js';
@@ -55,6 +56,7 @@ export class Settings {
     const path = above.findLast(({ name }) => name === 'config')?.value ?? '';
     const file = path === '' ? undefined : readSettingsFile(path);
     const all = [...(file?.settings ?? []), ...above];
+    settings.fitDefaults(all.findLast(({ name }) => name === 'memory-limit')?.value ?? 'auto');
     wrong.push(...(file?.wrong ?? []), ...all.flatMap((one) => settings.take(one)));
     if (wrong.length === 0) wrong.push(...conflictsIn(settings.values));
     if (wrong.length > 0) throw new SettingError(wrong.join('\n'));
@@ -65,6 +67,13 @@ export class Settings {
         settings.notes.push('there is no bind line: Redis would listen on all addresses, RingKV does on one');
     }
     return settings;
+  }
+
+  /** Before anything is set: what is given by name counts more. */
+  private fitDefaults(limit: string): void {
+    this.put('memory-limit', limit);
+    for (const [name, value] of Object.entries(defaultsWithin(memoryLimitOf(this.values))))
+      this.put(name, value);
   }
 
   /** Without a password only this machine may come in, unless told otherwise (Redis's protected mode): from here on. Throws SettingError. */

@@ -294,11 +294,16 @@ export const SETTINGS = {
     unit: 's',
   }),
   'tcp-backlog': row(integer(1, 65535), '511', 'Connections waiting to be accepted.'),
+  'memory-limit': row(
+    memoryOrAuto(384 * MB, 65_536 * GB),
+    'auto',
+    'Memory that the node fits itself into; auto = that of the container or machine. The defaults of `cache-size`, `row-cache-size`, `max-hints-bytes`, `max-pending-write-bytes` and `client-output-buffer-limit` follow it; those shown are for 2 GB.',
+  ),
   'cache-size': row(memory(MB, 64 * GB), '128mb', 'Cache of decoded records.', mutableBytes),
   'row-cache-size': row(
     memoryOrAuto(0, 64 * GB),
     'auto',
-    'Bound of the short records that no longer fit into that cache, and are kept as they are on the disk. auto = an eighth of the memory above 1 GB; a limit of the container counts.',
+    'Bound of the short records that no longer fit into that cache, and are kept as they are on the disk. auto = an eighth of `memory-limit` above 1 GB.',
     mutableBytes,
   ),
   'max-clock-drift': row(

@@ -1,6 +1,6 @@
 import { totalmem } from 'node:os';
-import { rowCacheBytes } from '../../storage/engine/machine-memory.js';
 import type { RecordStore } from '../../storage/records/record-store.js';
+import { memoryLimitOf, rowCacheBytes } from '../config/memory-budget.js';
 import type { ServerContext } from '../exec/server-context.js';
 import type { InfoFields } from './info-sections.js';
 import { usedMemory } from './used-memory.js';
@@ -24,11 +24,12 @@ export function memory(server: ServerContext, store: RecordStore): InfoFields {
     maxmemory_policy: 'noeviction',
     mem_fragmentation_ratio: (rss / used).toFixed(2),
     mem_fragmentation_bytes: rss - used,
+    memory_limit_bytes: memoryLimitOf(server.settings.values),
     record_cache_bytes: store.cachedBytes,
     record_cache_records: store.cachedRecords,
     record_cache_max_bytes: server.settings.values.cacheSize,
     row_cache_bytes: store.rows.bytes,
-    row_cache_max_bytes: rowCacheBytes(server.settings.values.rowCacheSize),
+    row_cache_max_bytes: rowCacheBytes(server.settings.values),
     row_cache_hits: store.rows.hits,
   };
 }

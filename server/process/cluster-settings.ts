@@ -1,6 +1,6 @@
 import { DEFAULT, type Level, parseLevel } from '../../cluster/replication/levels.js';
 import type { ClusterSettings } from '../../cluster/settings.js';
-import { rowCacheBytes } from '../../storage/engine/machine-memory.js';
+import { rowCacheBytes } from '../config/memory-budget.js';
 import type { Settings } from '../config/settings.js';
 import type { SettingName } from '../config/table.js';
 import { VERSION } from '../version.js';
@@ -28,7 +28,7 @@ export function clusterSettings(settings: Settings, policies: string | undefined
     phiThreshold: () => values.phiThreshold,
     gossipInterval: () => values.gossipInterval,
     cacheSize: () => values.cacheSize,
-    rowCacheSize: () => rowCacheBytes(values.rowCacheSize),
+    rowCacheSize: () => rowCacheBytes(values),
     appendfsync: () => values.appendfsync,
     gcGrace: () => values.gcGrace * 1000,
     hintThrottle: () => values.hintThrottle,

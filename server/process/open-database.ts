@@ -3,7 +3,9 @@ import { dirname } from 'node:path';
 import type { Logger } from 'pino';
 import { forgetFacts } from '../../cluster/saved-facts.js';
 import { DiskEngine } from '../../storage/engine/engine-disk.js';
+import { rocksOptionsFor } from '../../storage/engine/engine-rocksdb.js';
 import { type DataFolder, isOpenToAll, openDataFolder } from '../../storage/folder/data-folder.js';
+import { memoryLimitOf } from '../config/memory-budget.js';
 import type { SettingValues } from '../config/table.js';
 import { LOADING, openLoadingPort } from '../net/loading-port.js';
 import { troubleOf } from './check-database.js';
@@ -46,12 +48,12 @@ export async function openDatabase(values: SettingValues, log: Logger): Promise<
       const close = await openLoadingPorts(values);
       await expectWhole(values.dir, folder, log).finally(close);
     }
-    const opened = await openEngine(folder, alone, log);
+    const opened = await openEngine(folder, values, log);
     if (!(await hasLost(opened, alone, log))) return opened;
   } catch (error) {
     const { message } = error as Error;
     const broken = isBroken(message);
-    if (broken && values.rebuild) return rebuild(folder, alone, log, message);
+    if (broken && values.rebuild) return rebuild(folder, values, log, message);
     await folder.markClean();
     await folder.close();
     throw broken ? new Error(`${message}; ${wayOut(alone)}`) : error;
@@ -108,7 +110,7 @@ async function expectWhole(dir: string, folder: DataFolder, log: Logger): Promis
 
 async function rebuild(
   broken: DataFolder,
-  alone: boolean,
+  values: SettingValues,
   log: Logger,
   reason: string,
 ): Promise<OpenDatabase> {
@@ -117,10 +119,11 @@ async function rebuild(
   log.warn(
     `starting as node ${folder.nodeId.slice(0, 8)} with an empty database, to be filled by the others; the broken one is kept in ${movedTo}`,
   );
-  return openEngine(folder, alone, log);
+  return openEngine(folder, values, log);
 }
 
-async function openEngine(folder: DataFolder, alone: boolean, log: Logger): Promise<OpenDatabase> {
+async function openEngine(folder: DataFolder, values: SettingValues, log: Logger): Promise<OpenDatabase> {
+  const alone = values.seeds.length === 0;
   const { databasePath } = folder;
   const health = new DiskHealth(databasePath, alone, {
     log,
@@ -131,7 +134,7 @@ async function openEngine(folder: DataFolder, alone: boolean, log: Logger): Prom
     // `process.exit` waits for every thread that is in RocksDB.
     end: () => process.kill(process.pid, 'SIGKILL'),
   });
-  const engine = new DiskEngine(databasePath, undefined, health);
+  const engine = new DiskEngine(databasePath, rocksOptionsFor(memoryLimitOf(values)), health);
   try {
     await engine.open(() => takesWrites(engine, databasePath));
     await folder.databaseOpened();

@@ -1,6 +1,8 @@
 import type { AddressInfo } from 'node:net';
+import { setFlagsFromString } from 'node:v8';
 import type { Logger } from 'pino';
 import { listenAddresses } from '../../cluster/transport/listen-address.js';
+import { heapGrowthWithin, memoryLimitOf } from '../config/memory-budget.js';
 import { SettingError, Settings } from '../config/settings.js';
 import { makeLogger } from '../observe/logger.js';
 import { type RunningServer, startServer } from '../ringkv.js';
@@ -15,6 +17,8 @@ export async function runServer(
   const settings = loadSettings(flags);
   if (settings === undefined) return;
   const { values } = settings;
+  const growth = heapGrowthWithin(memoryLimitOf(values));
+  if (growth !== undefined) setFlagsFromString(`--heap-growing-percent=${growth}`);
   const log = makeLogger(values);
   for (const note of settings.notes) log.warn(note);
   settings.onChange('log-level', () => {

@@ -2,7 +2,6 @@ import { existsSync, mkdirSync, readdirSync, statfsSync, statSync } from 'node:f
 import { join } from 'node:path';
 import { type DroppedLog, droppedLog, forgetEvents } from './dropped-log.js';
 import type { Done, EngineIterator, EngineStats, Range, StorageEngine, WriteBatch } from './engine.js';
-import { memoryBytes } from './machine-memory.js';
 import { CLOSED, ClosedIterator, HeldIterator, RocksIterator } from './rocks-iterator.js';
 import { loadRocksdb, type RocksBinding } from './rocksdb-binding.js';
 import { figuresIn } from './rocksdb-tables.js';
@@ -28,11 +27,14 @@ export function openTablesFor(memoryBytes: number): number {
   return Math.min(MOST_OPEN_TABLES, Math.max(LEAST_OPEN_TABLES, fit));
 }
 
-const DEFAULTS: RocksOptions = {
-  blockCacheBytes: 32 << 20,
-  memtableBytes: 32 << 20,
-  openTables: openTablesFor(memoryBytes),
-};
+/** For a process that may take so much memory. */
+export function rocksOptionsFor(memoryBytes: number): RocksOptions {
+  const bytes = Math.min(32 << 20, Math.floor(memoryBytes / 32));
+  return { blockCacheBytes: bytes, memtableBytes: bytes, openTables: openTablesFor(memoryBytes) };
+}
+
+/** Of tools that only look into a database. */
+const DEFAULTS = rocksOptionsFor(2 ** 31);
 
 /** What RocksDB says about itself. */
 export interface EngineHealth {

@@ -1,0 +1,29 @@
+import { expect, it } from 'vitest';
+import { defaultsWithin, rowCacheBytes } from './memory-budget.js';
+import { Settings } from './settings.js';
+import { SETTINGS, type SettingName } from './table.js';
+
+const MB = 2 ** 20;
+const load = (flags: Record<string, string>) => Settings.load({ flags, env: {} });
+
+it('the defaults that the reference shows are those for 2 GB', () => {
+  const settings = load({ 'memory-limit': '2gb' });
+  for (const name of Object.keys(defaultsWithin(0)) as SettingName[])
+    expect(settings.print(name)).toBe(load({ [name]: SETTINGS[name].byDefault }).print(name));
+});
+
+it.each([384, 512, 1024, 4096, 65_536])('caches and buffers together fit into %i MB', (limit) => {
+  const { values } = load({ 'memory-limit': `${limit}MB` });
+  const { cacheSize, maxHintsBytes, maxPendingWriteBytes, clientOutputBufferLimit } = values;
+  const buffers = maxHintsBytes + maxPendingWriteBytes + clientOutputBufferLimit.normal.hard;
+  expect(cacheSize + rowCacheBytes(values) + buffers).toBeLessThan((limit - 256) * MB);
+});
+
+it('the cache grows with the memory, and a setting that is given counts more', () => {
+  expect(load({ 'memory-limit': '8gb' }).values.cacheSize).toBe(512 * MB);
+  expect(load({ 'cache-size': '1mb', 'memory-limit': '8gb' }).values.cacheSize).toBe(MB);
+});
+
+it('a limit that no node fits into is refused', () => {
+  expect(() => load({ 'memory-limit': '100mb' })).toThrow(/memory-limit is '100mb'.*allowed/);
+});
