@@ -162,28 +162,26 @@ function checkClocks({ nodes, checker, settings, queue }: SimWorld): void {
 function readAgain(world: SimWorld): void {
   const { checker } = world;
   const floors = new Map(checker.keys.map((key) => [key, checker.floor(key)]));
-  const unread: string[] = [];
-  const saw = (key: string, { failure, sights }: Outcome): void => {
+  readAll(world, DEFAULT, (key, { failure, sights }) => {
     if (failure !== null) checker.violation(`${key} could not be read at the end: ${failure}`, key);
     else checker.saw(key, sights[0], floors.get(key));
-  };
-  readAll(world, DEFAULT, (key, outcome) => {
-    if (outcome.failure === null) saw(key, outcome);
-    else unread.push(key);
   });
-  for (const key of unread) saw(key, world.askAnybody({ kind: 'get', keys: [key], level: DEFAULT }));
 }
 
 /** Reads every key that was written, or of which there is anything, each at some node. */
 function readAll(world: SimWorld, level: Level, visit: (key: string, outcome: Outcome) => void): void {
   const { checker, random, nodes } = world;
   const keys = new Set([...checker.keys, ...[...holdings(nodes).keys()].sort()]);
+  const unread: string[] = [];
   let left = keys.size;
   for (const key of keys) {
     random.pick(nodes).ask({ kind: 'get', keys: [key], value: '', level }, (outcome) => {
       left--;
-      visit(key, outcome);
+      if (outcome.failure === null) visit(key, outcome);
+      else unread.push(key);
     });
   }
   if (!world.runUntil(() => left === 0)) checker.violation(`${left} reads were never answered`);
+  // Without any fault two slow messages may take longer than an impatient node waits (seed 10185).
+  for (const key of unread) visit(key, world.askAnybody({ kind: 'get', keys: [key], level }));
 }
