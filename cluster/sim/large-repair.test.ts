@@ -89,5 +89,6 @@ it('a replica that has missed thousands of pushes to a long list gets these, and
   };
   expect(repair(world, stale)).toEqual([]);
   expect(membersOf(world, stale)).toEqual(new Set(longer));
-  expect(bytes).toBeLessThan(300_000);
+  // Once, although both peers offer them.
+  expect(bytes).toBeLessThan(160_000);
 });

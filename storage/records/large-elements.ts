@@ -49,7 +49,7 @@ const MOST_CHANGES = 100_000;
 
 /** So many elements are put in one by one, and so are more that have this many others between them. */
 const FEW = 4;
-const FAR_APART = 256;
+const FAR_APART = 32;
 
 type Tree = SortedTree<Place, Element>;
 

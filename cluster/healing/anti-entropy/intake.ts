@@ -25,6 +25,8 @@ type Done = (taken: Taken, seq: number) => void;
 /** Merges records that came by repair into our own. */
 export class Intake {
   readonly counters = { driftRefused: 0 };
+  /** Large collections that are being fetched, and the offers that wait for that: all peers mostly offer the same. */
+  private readonly fetching = new Map<RecordEntry, (() => void)[]>();
 
   constructor(
     private readonly store: RecordStore,
@@ -64,9 +66,15 @@ export class Intake {
     const isHere = (): boolean =>
       hasAllOf(entry.record ?? NO_DOTS, there) || this.store.flushedUpTo(entry.db) >= offer.hlc;
     if (isHere()) return end('same');
+    const earlier = this.fetching.get(entry);
+    if (earlier !== undefined) return void earlier.push(() => this.fetchMissing(peer, entry, offer, done));
+    const waiting: (() => void)[] = [];
+    this.fetching.set(entry, waiting);
     this.complete(peer, entry, (isThere) => {
+      this.fetching.delete(entry);
       if (!isThere || !isHere()) end('failed');
       else end(entry.record === before ? 'same' : before === null ? 'added' : 'changed');
+      for (const again of waiting) again();
     });
   }
 
