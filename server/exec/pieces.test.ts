@@ -34,7 +34,6 @@ beforeEach(() => {
     table: new CommandTable([...getCommands, ...setCommands, ...msetCommands]),
     policies: { ofRecord: () => null },
     hotReads: { on: false },
-    memberViews: () => [],
     hotKeys: { counts: { read: () => {} } },
     stats: { hits: 0, misses: 0 },
     physicalDatabases: () => physical,
@@ -46,6 +45,7 @@ beforeEach(() => {
   const node = {
     coordinator: core.coordinator,
     forwarder: { runsHere: () => true },
+    takesManyKeys: () => true,
     get topology() {
       return core.topology;
     },
