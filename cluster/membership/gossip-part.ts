@@ -69,7 +69,7 @@ export class GossipPart implements NodePart, Names {
   views(): MemberView[] {
     const { gossip } = this;
     if (gossip === undefined) return [];
-    const { clocks, topology } = this.options;
+    const { clocks, topology, transport } = this.options;
     const { self, members, peers } = topology();
     return Array.from(members, ({ name }, member) => {
       const { generation, version } = gossip.table.digest(member);
@@ -79,6 +79,7 @@ export class GossipPart implements NodePart, Names {
         generation,
         version,
         facts: this.factsOf(member),
+        protocol: transport.versionOf(member),
         clockOffBy: member === self ? clocks.ownOffBy(peers.length) : clocks.offBy(name),
       };
     });

@@ -41,6 +41,8 @@ export interface MemberView {
   readonly version: number;
   /** undefined: it was not heard of yet. */
   readonly facts: MemberFacts | undefined;
+  /** The version of the bus protocol that its connection speaks, which is known before its facts; 0: there is none. */
+  readonly protocol?: number;
   /** By how much its clock is off, ms: of others, if it is more than allowed; of this node, if most others say so. */
   readonly clockOffBy: number;
 }

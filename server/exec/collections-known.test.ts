@@ -21,20 +21,23 @@ function hash(expireAt: number) {
   };
 }
 
-it.each<[string, State, MemberFacts | undefined, collections: boolean, expiring: boolean]>([
-  ['all know them', 'up', NEW, true, true],
-  ['one knows no fields that expire', 'up', WITH_COLLECTIONS, true, false],
-  ['one knows none, though it tells its version', 'up', OLD, false, false],
-  ['one that is down knows none', 'down', OLD, false, false],
-  ['one was not heard of yet', 'up', undefined, false, false],
-  ['nobody hears one', 'down', undefined, true, true],
-])('collections are written or not: %s', (_, state, facts, collections, expiring) => {
+it.each<[string, State, MemberFacts | undefined, collections: boolean, expiring: boolean, protocol?: number]>(
+  [
+    ['all know them', 'up', NEW, true, true],
+    ['one knows no fields that expire', 'up', WITH_COLLECTIONS, true, false],
+    ['one knows none, though it tells its version', 'up', OLD, false, false],
+    ['one that is down knows none', 'down', OLD, false, false],
+    ['one was not heard of yet', 'up', undefined, false, false],
+    ['one has only just shaken hands', 'up', undefined, true, true, 11],
+    ['nobody hears one', 'down', undefined, true, true],
+  ],
+)('collections are written or not: %s', (_, state, facts, collections, expiring, protocol) => {
   const server = {
     topology: () => ({ alone: false }),
     nowMs: () => 5000,
     memberViews: () => [
       { state: 'up', facts: NEW },
-      { state, facts },
+      { state, facts, protocol },
     ],
   } as unknown as ServerContext;
   const isWritten = [null, hash(0), hash(9000)].map((content) => unknownToSome(server, content) === null);

@@ -3,6 +3,7 @@ import { firstFieldExpiry } from '../../storage/records/collection-version.js';
 import {
   RECORDS_WITH_COLLECTIONS,
   RECORDS_WITH_FIELD_EXPIRY,
+  RECORDS_WITH_PRODUCERS,
   RECORDS_WITH_STREAMS,
   STREAM,
 } from '../../storage/records/version-type.js';
@@ -13,6 +14,8 @@ import type { ServerContext } from './server-context.js';
 const ALL_KNOWN = Number.POSITIVE_INFINITY;
 /** What members know that do not say it. */
 const AT_FIRST = 1;
+/** Whoever speaks this version of the bus protocol knows `RECORDS_WITH_PRODUCERS`. */
+const PRODUCERS_SINCE = 11;
 
 /** So long the last answer holds, ms. */
 const LOOK_EVERY_MS = 1000;
@@ -46,7 +49,9 @@ export function knownToAll(server: ServerContext): number {
   const last = lookedAt.get(server);
   if (last !== undefined && now >= last.time && now - last.time < LOOK_EVERY_MS) return last.known;
   const known = Math.min(
-    ...server.memberViews().map(({ facts, state }) => {
+    ...server.memberViews().map(({ facts, state, protocol = 0 }) => {
+      // Right after a start: a node serves a moment before it hears the first gossip.
+      if (facts === undefined && protocol >= PRODUCERS_SINCE) return RECORDS_WITH_PRODUCERS;
       if (facts === undefined) return state === 'down' ? ALL_KNOWN : AT_FIRST;
       return facts.records ?? AT_FIRST;
     }),
