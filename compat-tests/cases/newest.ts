@@ -2,6 +2,15 @@ import type { Cases } from './script.js';
 
 /** Corners of what Redis has since 7.2. Keys are in one slot. */
 export const newestCases: Cases = {
+  'scripts have a clock, and take what is there with commands that block': `
+    EVAL "local t = os.clock() for i = 1, 1e6 do end return {type(t), os.clock() > t, type(os.execute)}" 1 k
+    EVAL "return redis.call('BLPOP', KEYS[1], 0)" 1 k
+    EVAL "return redis.call('BZPOPMIN', KEYS[1], 0)" 1 k
+    EVAL "return redis.call('BRPOPLPUSH', KEYS[1], KEYS[2], 0)" 2 k {k}2
+    RPUSH k a b
+    EVAL "return redis.call('BLPOP', KEYS[1], 0)" 1 k
+    EVAL "return redis.call('BLMOVE', KEYS[1], KEYS[2], 'LEFT', 'LEFT', 0)" 2 k {k}2
+    LRANGE {k}2 0 -1`,
   'HEXPIRE: times, conditions and where they stand': `
     SET {k}s v
     HSET k a 1 b 2 c 3

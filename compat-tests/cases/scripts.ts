@@ -157,7 +157,6 @@ export const scriptCases: Cases = {
   'the sandbox': evaluated(`
     x = 1
     return x
-    return os
     return io
     return print
     string.x = 1

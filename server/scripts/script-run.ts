@@ -126,7 +126,10 @@ class ScriptRun implements ScriptCalls {
   private objection(row: CommandRow | undefined, argv: readonly string[]): string | null {
     if (row === undefined) return 'ERR Unknown Redis command called from script';
     if (!row.arityFits(argv.length)) return 'ERR Wrong number of args calling Redis command from script';
-    if (row.spec.flags.includes('noscript')) return 'ERR This Redis command is not allowed from script';
+    const { flags } = row.spec;
+    // The flags are those of Redis 7.0. In later ones a blocking command takes what is there, as in a transaction.
+    if (flags.includes('noscript') && !flags.includes('blocking'))
+      return 'ERR This Redis command is not allowed from script';
     if (!row.isWrite && !PUBLISHES.has(row.spec.name)) return null;
     if (this.isReader) return 'ERR Write commands are not allowed from read-only scripts.';
     return row.hasKeys || !row.isWrite ? null : FLUSHES;

@@ -68,3 +68,14 @@ it('whatever a dump holds, it is a collection, or refused', () => {
     { numRuns: 20_000, seed: 1 },
   );
 });
+
+it('takes a hash whose fields expire from Valkey 9', () => {
+  // Its DUMP after HSET h a 1 b 2 and HPEXPIREAT h 4102444800000 FIELDS 1 a, without version and checksum.
+  const dump = Buffer.from('16020161c00100d8c32cbb0300000162c002ffffffffffffffff', 'hex');
+  expect(collectionOf(dump)).toMatchObject({
+    elements: [
+      ['a', '1', 4_102_444_800_000],
+      ['b', '2', 0],
+    ],
+  });
+});

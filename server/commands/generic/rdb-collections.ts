@@ -8,7 +8,7 @@ import { Damage, type DumpedCollection, Reader } from './rdb-reader.js';
 import { readStream, STREAM_TYPES } from './rdb-stream.js';
 import { packedLength, packedString } from './rdb-string.js';
 
-type Parts = 'names' | 'values' | 'both' | 'scores' | 'binary scores' | 'expiry and both';
+type Parts = 'names' | 'values' | 'both' | 'scores' | 'binary scores' | 'expiry and both' | 'both and expiry';
 
 /** Of each element by itself: the first of its type is what RingKV writes, which every Redis reads. */
 const ONE_BY_ONE: Readonly<Record<number, { readonly type: CollectionType; readonly parts: Parts }>> = {
@@ -17,6 +17,8 @@ const ONE_BY_ONE: Readonly<Record<number, { readonly type: CollectionType; reado
   3: { type: SORTED_SET, parts: 'scores' },
   4: { type: HASH, parts: 'both' },
   5: { type: SORTED_SET, parts: 'binary scores' },
+  // Valkey 9's.
+  22: { type: HASH, parts: 'both and expiry' },
   24: { type: HASH, parts: 'expiry and both' },
 };
 
@@ -64,10 +66,13 @@ function read(reader: Reader): DumpedCollection {
     if (left < 0) throw new CommandError(DUMP_TOO_LARGE);
     texts.push(text);
   }
-  return hasExpiries(reader.bytes[0]) ? inTriples(texts) : inPairs(type, texts);
+  const [rdbType] = reader.bytes;
+  return hasFirstExpiry(rdbType) || ONE_BY_ONE[rdbType]?.parts === 'both and expiry'
+    ? inTriples(texts)
+    : inPairs(type, texts);
 }
 
-function hasExpiries(rdbType: number): boolean {
+function hasFirstExpiry(rdbType: number): boolean {
   return rdbType === EXPIRING || rdbType === EXPIRING_PACKED;
 }
 
@@ -80,7 +85,7 @@ function typeOf(rdbType: number): CollectionType {
 
 function* textsOf(reader: Reader): Generator<string> {
   const rdbType = reader.bytes[0];
-  const firstExpiry = hasExpiries(rdbType) ? reader.time() : 0;
+  const firstExpiry = hasFirstExpiry(rdbType) ? reader.time() : 0;
   if (rdbType in PACKED) return yield* unpacked(PACKED[rdbType].unpack, reader.string());
   for (let left = reader.length(); left > 0; left--) {
     if (rdbType === QUICKLIST) yield* unpacked(ziplist, reader.string());
@@ -89,7 +94,9 @@ function* textsOf(reader: Reader): Generator<string> {
       const parts = ONE_BY_ONE[rdbType]?.parts;
       const sinceFirst = parts === 'expiry and both' ? reader.length() : 0;
       yield reader.string();
-      if (parts === 'both' || parts === 'expiry and both') yield reader.string();
+      if (parts?.includes('both')) yield reader.string();
+      // -1: never.
+      if (parts === 'both and expiry') yield String(Math.max(0, reader.time()));
       if (parts === 'expiry and both') yield String(sinceFirst && firstExpiry + sinceFirst - 1);
       if (parts === 'scores') yield reader.score();
       if (parts === 'binary scores') yield reader.binaryScore();

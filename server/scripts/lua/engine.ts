@@ -4,6 +4,7 @@ import { bitLibrary } from './bit-library.js';
 import { LuaPanic } from './imports.js';
 import { jsonLibrary } from './json-library.js';
 import { msgpackLibrary } from './msgpack-library.js';
+import { osLibrary } from './os-library.js';
 import { redisLibrary, type ScriptCalls } from './redis-library.js';
 import { type LuaFunction, registerFunction } from './register-function.js';
 import { writeValue } from './replies.js';
@@ -191,6 +192,7 @@ export class LuaEngine {
       cmsgpack: msgpackLibrary(state),
       struct: structLibrary(state),
       bit: bitLibrary(state),
+      os: osLibrary(state),
     };
     const sandbox = new Sandbox(state, libraries, look);
     const register = registerFunction(state, () => this.registering);
