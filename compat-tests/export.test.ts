@@ -117,6 +117,32 @@ it('names what RingKV cannot take, and fails', async () => {
   expect(failure.stdout).not.toContain('far');
 });
 
+it('brings back collections that are too large for one RESTORE', { timeout: 2 * PATIENCE_MS }, async () => {
+  const [ours, theirs] = await Promise.all([cluster.nodes[0].connect(), redis.connect()]);
+  const names = Array.from({ length: 4500 }, (_, i) => `\xfe\0 element ${i}`);
+  await ours.command('RPUSH', 'list', 'replaced');
+  await theirs.pipeline([
+    ['FLUSHALL'],
+    ['RPUSH', 'list', ...names.map((name) => name.padEnd(4000))],
+    ['PEXPIRE', 'list', '900000'],
+    ['SADD', 'set', ...names],
+    ['HSET', 'hash', ...names.flatMap((name, i) => [name, `${i}`])],
+    ['ZADD', 'sorted', '-inf', 'least', ...names.flatMap((name, i) => [`${i / 4}`, name])],
+  ]);
+  expect((await copy(redis.port, cluster.nodes[0].port)).stdout).toMatch(/errors: 0,/);
+  const looks = [
+    ['LLEN', 'list'],
+    ['LRANGE', 'list', '4480', '-1'],
+    ['PERSIST', 'list'],
+    ['SMISMEMBER', 'set', ...names],
+    ['HMGET', 'hash', ...names],
+    ['ZRANGE', 'sorted', '0', '-1', 'WITHSCORES'],
+  ];
+  expect(await ours.pipeline(looks)).toEqual(await theirs.pipeline(looks));
+  ours.close();
+  theirs.close();
+});
+
 it('fails when it is not let in', async () => {
   const theirs = await redis.connect();
   await theirs.command('CONFIG', 'SET', 'requirepass', 'sesame');

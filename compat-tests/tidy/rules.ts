@@ -67,6 +67,11 @@ const MAY_IMPORT: readonly (readonly [room: RegExp, allowed: RegExp])[] = [
       `^(server/|${PROTOCOL}|storage/records/(collection(-version)?|delivery-runs|large-elements|record|sketch|sorted-tree|stream-layout|version-type|writers)\\.ts$|node:(crypto|buffer|zlib)$)`,
     ),
   ],
+  // It takes dumps apart.
+  [
+    /^server\/operator\/restore-commands\.ts$/,
+    /^(server\/operator\/|server\/commands\/generic\/rdb-|storage\/records\/version-type\.ts$|node:buffer$)/,
+  ],
   // A client of a running node, and nothing else.
   [/^server\/operator\//, /^(server\/operator\/|node:|redis-parser$|ioredis$|commander$)/],
   [/^server\/plan\//, /^(server\/plan\/|server\/operator\/units\.ts$|commander$)/],

@@ -4,6 +4,7 @@ import { Redis, ReplyError } from 'ioredis';
 import { tlsOptions } from './call.js';
 import { commandBytes } from './command-bytes.js';
 import type { NodeAddress } from './node-link.js';
+import { restoreCommands } from './restore-commands.js';
 
 const KEYS_AT_ONCE = 200;
 /** Of values under way, if they are as long as those before. */
@@ -33,7 +34,7 @@ export interface ExportNotes {
 }
 
 /**
- * `ringkv export`: writes what there is in all databases to `out`, each key as the command that brings it back (`RESTORE`, in RESP), for
+ * `ringkv export`: writes what there is in all databases to `out`, each key as the commands that bring it back (in RESP), for
  * `redis-cli --pipe`. It is what a client sees while it walks: keys that are written meanwhile are in it as they were before or as they are after.
  * Reads any server that speaks the protocol.
  * Returns how many keys there were; rejects when it cannot go on.
@@ -124,7 +125,7 @@ class Exporter {
       if (failed || payload === null || ttl === GONE) return [];
       if ((payload as Buffer)[0] !== STRING) others.push(key);
       const expireAt = ttl === FOR_EVER ? 0 : now + (ttl as number);
-      return [commandBytes(['RESTORE', key, String(expireAt), payload as Buffer, 'REPLACE', 'ABSTTL'])];
+      return [restoreCommands(key, payload as Buffer, expireAt)];
     });
     if (commands.length === 0) return;
     if (others.length > 0) await this.nameForeign(others);

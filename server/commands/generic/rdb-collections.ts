@@ -1,5 +1,5 @@
 import { type CollectionType, HASH, LIST, SET, SORTED_SET } from '../../../storage/records/version-type.js';
-import { DUMP_TOO_LARGE, MOST_DUMPED_BYTES } from '../../exec/collection-bounds.js';
+import { DUMP_TOO_LARGE } from '../../exec/collection-bounds.js';
 import { CommandError } from '../../exec/command-error.js';
 import { storedScore, strtod } from '../sorted-sets/score.js';
 import type { Elements } from '../spec.js';
@@ -46,9 +46,9 @@ const PLAIN = 1;
 const LEAST_TEXT_BYTES = 6;
 
 /** The value of an RDB file that is no string; 'other': of a type there is not here, or damaged. */
-export function collectionOf(value: Buffer): DumpedCollection | 'other' {
+export function collectionOf(value: Buffer, mostBytes?: number): DumpedCollection | 'other' {
   try {
-    const reader = new Reader(value);
+    const reader = new Reader(value, mostBytes);
     return STREAM_TYPES.has(value[0]) ? readStream(reader) : read(reader);
   } catch (error) {
     if (error instanceof Damage) return 'other';
@@ -60,7 +60,7 @@ function read(reader: Reader): DumpedCollection {
   const type = typeOf(reader.bytes[0]);
   const texts: string[] = [];
   // Whatever lengths the dump tells, and however much it has packed into little.
-  let left = MOST_DUMPED_BYTES;
+  let left = reader.mostBytes;
   for (const text of textsOf(reader)) {
     left -= LEAST_TEXT_BYTES + text.length;
     if (left < 0) throw new CommandError(DUMP_TOO_LARGE);

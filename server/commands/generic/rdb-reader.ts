@@ -15,7 +15,11 @@ export interface DumpedCollection {
 export class Reader {
   private at = 1;
 
-  constructor(readonly bytes: Buffer) {}
+  constructor(
+    readonly bytes: Buffer,
+    /** That it may come to when it is unpacked. */
+    readonly mostBytes = MOST_DUMPED_BYTES,
+  ) {}
 
   length(): number {
     const found = lengthAt(this.bytes, this.at);
@@ -35,7 +39,7 @@ export class Reader {
   }
 
   string(): string {
-    const found = stringAt(this.bytes, this.at, MOST_DUMPED_BYTES);
+    const found = stringAt(this.bytes, this.at, this.mostBytes);
     if (found === undefined) throw new Damage();
     if (found === 'too long') throw new CommandError(DUMP_TOO_LARGE);
     this.at = found.end;
