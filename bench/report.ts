@@ -5,6 +5,7 @@ import { cpus, totalmem } from 'node:os';
 export const PAGES = [
   'bench/RESULTS.md',
   'cluster/blocking/README.md',
+  'cluster/consensus/README.md',
   'cluster/healing/README.md',
   'cluster/ring/README.md',
   'cluster/versions/README.md',

@@ -4,8 +4,8 @@
  */
 export const MEASURED = {
   /** µs of one core for a read and a write of 100 bytes, */
-  readUs: 39.4,
-  writeUs: 116.2,
+  readUs: 54.8,
+  writeUs: 148.8,
   /** and for each KB more (`redis-benchmark -d 4000` beside `-d 100`). */
   readUsPerKb: 3,
   writeUsPerKb: 50,
