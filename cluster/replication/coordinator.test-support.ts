@@ -153,6 +153,7 @@ export class CoreBench {
       isUp: (peer: number) => !this.deaf.has(peer),
       versionOf: () => this.version,
       isFull: (peer: number) => this.crowded.has(peer),
+      queuedBytes: (peer: number) => this.frame(peer).length,
     } as unknown as Transport;
     const hlc = new HybridClock(0, () => 60_000);
     const { store } = this;
@@ -347,12 +348,12 @@ export class CoreBench {
   }
 
   /** A peer asks for the digest of a key. */
-  read(peer: number, request: number, key: string): void {
+  read(peer: number, request: number, key: string, isWhole = false): void {
     const message = new FrameWriter(1024);
     message.begin();
     message.u32(request);
     message.u32(this.topology.epoch);
-    message.u8(0);
+    message.u8(Number(isWhole));
     message.u8(0);
     message.u16(this.slot);
     message.latin1(key);
@@ -363,7 +364,7 @@ export class CoreBench {
   private frame(peer: number): FrameWriter {
     let frame = this.frames.get(peer);
     if (frame === undefined) {
-      frame = new FrameWriter(1 << 20);
+      frame = new FrameWriter(16 << 20);
       this.frames.set(peer, frame);
     }
     return frame;

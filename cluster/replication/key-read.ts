@@ -37,7 +37,7 @@ export class KeyRead implements LoadWaiter {
   loadFailure: string | null = null;
   /** The group commit that carries what this node's own copy said. */
   ownSeq = 0;
-  /** A replica that is up could not be asked: too much is queued for it. */
+  /** A replica that is up could not be asked at once: too much was queued for it. */
   crowded = false;
   private readonly answers: ReadAnswer[] = [];
   private spare: readonly number[] = [];

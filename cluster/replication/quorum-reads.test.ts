@@ -342,9 +342,32 @@ it('a peer that is up but has too much to take already is not said to be silent'
   bench.inCache('k', bench.record('a', 1));
   bench.crowded.add(1).add(2);
   const read = bench.begin('k', null);
+  pass(TIMEOUT_MS);
+  bench.coordinator.tick();
   expect(read.ends).toEqual([
     expect.stringMatching(/^OVERLOADED try again, too much is queued.*nothing was read/),
   ]);
+});
+
+it('a read waits for queues that a few long values have filled for a moment', () => {
+  bench.inCache('k', bench.record('a', 1));
+  bench.crowded.add(1).add(2);
+  const read = bench.begin('k', null);
+  pass(2 * LOOK_MS);
+  expect(readsIn(bench.sent())).toEqual([]);
+  bench.crowded.clear();
+  pass(LOOK_MS);
+  bench.answerReads({ 1: bench.record('a', 1), 2: bench.record('a', 1) });
+  expect(read.ends).toEqual([null]);
+});
+
+it('reads do not queue a long value again and again for a replica that lacks it', () => {
+  bench = new CoreBench(3, true);
+  bench.inCache('k', bench.record('a'.repeat(9 << 20), 1));
+  const reads = [bench.begin('k', null), bench.begin('k', null), bench.begin('k', null)];
+  for (let i = 0; i < 2; i++) bench.answerReads({ 1: null, 2: null });
+  expect(reads.map(({ ends }) => ends)).toEqual([[null], [null], [null]]);
+  expect(bench.sent().filter(({ type }) => type === Message.Repair)).toHaveLength(1);
 });
 
 it('a read that begins again asks as many as its level needs by then', () => {

@@ -23,6 +23,8 @@ const SLEPT_MS = 8 * LOOK_MS;
 /** At most so many reads out of all ask one replica more than they need, and so many at once: the clients of a node that stops. */
 const SPECULATIVE_SHARE = 0.1;
 const SPECULATIVE_BURST = 128;
+/** No repair goes to a peer for which more is queued, bytes: what it lacks is most likely among that, and each read would add it again. */
+const REPAIR_BEHIND_BYTES = 8 * 1024 * 1024;
 
 /** A question put to a replica, this node's own disk among them. */
 interface Asked {
@@ -30,6 +32,13 @@ interface Asked {
   readonly peer: number;
   /** When, by `Clock.elapsed`. */
   readonly at: number;
+}
+
+/** A question that waits for room in the peer's queue. */
+interface Unsent {
+  readonly id: number;
+  readonly peer: number;
+  readonly want: Want;
 }
 
 export interface ReadCounters {
@@ -50,6 +59,7 @@ export class QuorumReads implements ReadEffects {
   private readonly asked: OpenRequests<Asked>;
   /** Questions to be put at the next look. */
   private soon: { readonly read: KeyRead; readonly peer: number }[] = [];
+  private unsent: Unsent[] = [];
   private readonly latency = new PeerLatency();
   private readonly budget = new ShareBudget(SPECULATIVE_SHARE, SPECULATIVE_BURST);
   private readonly scratch: RecordScratch;
@@ -136,7 +146,8 @@ export class QuorumReads implements ReadEffects {
     for (const member of topology.replicas(slot))
       if (member !== self && topology.alive[member] === 1) candidates.push(member);
     const replicas = candidates.length;
-    if (this.latency.anyLate || topology.anySlow) this.lateLast(candidates, topology);
+    if (this.latency.anyLate || topology.anySlow || this.unsent.length > 0)
+      this.lateLast(candidates, topology);
     if (topology.anyFilling) candidates.sort((a, b) => topology.filling[a] - topology.filling[b]);
     for (const { member } of fallbacks) if (member !== self) candidates.push(member);
     read.start(candidates, replicas);
@@ -146,12 +157,19 @@ export class QuorumReads implements ReadEffects {
 
   ask(read: KeyRead, peer: number, want: Want): boolean {
     if (!this.isUsable(peer)) return false;
+    const id = this.expect(read, peer);
+    return this.sendQuestion(read, peer, id, want) || this.takeBack(peer, id);
+  }
+
+  /** A few long values fill a peer's queue for a moment: the question waits for room, and is late meanwhile. False: it will never leave. */
+  private sendQuestion(read: KeyRead, peer: number, id: number, want: Want): boolean {
     const out = this.context.transport.writer(peer);
     if (out === undefined) {
-      if (this.context.transport.isUp(peer)) read.crowded = true;
-      return false;
+      if (!this.context.transport.isUp(peer)) return false;
+      read.crowded = true;
+      this.unsent.push({ id, peer, want });
+      return true;
     }
-    const id = this.expect(read, peer);
     out.begin();
     out.u8(Message.Read);
     out.u32(id);
@@ -160,7 +178,7 @@ export class QuorumReads implements ReadEffects {
     out.u8(read.db);
     out.u16(read.slot);
     out.latin1(read.key);
-    return out.end() || this.takeBack(peer, id);
+    return out.end();
   }
 
   askSoon(read: KeyRead, peer: number): void {
@@ -202,7 +220,8 @@ export class QuorumReads implements ReadEffects {
       if (read.entry?.record !== undefined) applyRecord(this.context.store, read.entry, record);
       return;
     }
-    const out = this.context.transport.writer(replica);
+    const { transport } = this.context;
+    const out = transport.queuedBytes(replica) > REPAIR_BEHIND_BYTES ? undefined : transport.writer(replica);
     if (out === undefined) return;
     const length = this.scratch.encode(record, fnv1a(read.key));
     out.begin();
@@ -296,11 +315,23 @@ export class QuorumReads implements ReadEffects {
   look(): void {
     const now = this.elapsedMs();
     this.askAgain(now);
+    if (this.unsent.length > 0) this.sendUnsent();
     this.lookPlanned = false;
     if (this.asked.size === 0 && this.soon.length === 0) return;
     const slept = now - this.lookedAt > SLEPT_MS;
     if (!slept) this.doubleLate(now);
     this.planNextLook(now);
+  }
+
+  private sendUnsent(): void {
+    const due = this.unsent;
+    this.unsent = [];
+    for (const { id, peer, want } of due) {
+      const read = this.asked.get(peer, id)?.read;
+      if (read === undefined || this.sendQuestion(read, peer, id, want)) continue;
+      this.takeBack(peer, id);
+      read.lost(peer);
+    }
   }
 
   private askAgain(now: number): void {
@@ -384,7 +415,8 @@ export class QuorumReads implements ReadEffects {
 
   /** Who lets questions wait, right now or time and again, is asked only if the others are too few. */
   private lateLast(replicas: number[], { slow }: Topology): void {
-    const lateness = (replica: number): number => 2 * slow[replica] + Number(this.latency.isLate(replica));
+    const lateness = (replica: number): number =>
+      2 * slow[replica] + Number(this.latency.isLate(replica) || this.context.transport.isFull(replica));
     replicas.sort((a, b) => lateness(a) - lateness(b));
   }
 }

@@ -55,3 +55,41 @@ describe('a replica that is asked for a record which is not in its log yet', () 
     expect(answers.map(({ type }) => type)).toEqual([Message.ReadFailed]);
   });
 });
+
+describe('a replica whose queue for the reader is full', () => {
+  let bench: CoreBench;
+  beforeEach(() => {
+    bench = new CoreBench();
+    bench.inCache('k', bench.record('a', 1));
+    bench.crowded.add(ASKS);
+  });
+
+  const types = (): number[] => bench.sent().map(({ type }) => type);
+
+  it('sends a digest at once', () => {
+    bench.read(ASKS, REQUEST, 'k');
+    expect(types()).toEqual([Message.ReadDigest]);
+  });
+
+  it('sends the record when there is room', () => {
+    bench.read(ASKS, REQUEST, 'k', true);
+    bench.replica.expire(0);
+    expect(types()).toEqual([]);
+    bench.crowded.clear();
+    bench.replica.expire(0);
+    expect(types()).toEqual([Message.ReadRecord]);
+    expect(bench.store.pin(0, bench.slot, 'k').pins).toBe(1);
+  });
+
+  it.each([
+    ['has given up', () => bench.replica.expire(bench.now)],
+    ['is gone', () => bench.replica.peerDown(ASKS)],
+  ])('lets go of the record when the reader %s', (_, end) => {
+    bench.read(ASKS, REQUEST, 'k', true);
+    end();
+    bench.crowded.clear();
+    bench.replica.expire(0);
+    expect(types()).toEqual([]);
+    expect(bench.store.pin(0, bench.slot, 'k').pins).toBe(1);
+  });
+});

@@ -3,6 +3,7 @@ import type { KeyRecord } from '../../storage/records/record.js';
 import type { RecordEntry } from '../../storage/records/record-cache.js';
 import { RecordScratch } from '../../storage/records/record-scratch.js';
 import type { RecordStore } from '../../storage/records/record-store.js';
+import type { Clock } from '../environment.js';
 import type { Topology } from '../ring/topology.js';
 import { Message } from '../rpc/messages.js';
 import type { Transport } from '../rpc/transport.js';
@@ -11,15 +12,30 @@ import { writeDots } from '../versions/record-dots.js';
 import { digestA, digestB } from '../versions/version.js';
 import { Want } from './read-answer.js';
 
+/** Records that wait for room in the queues of peers. Who asks for one more is told to ask another replica. */
+const MOST_WAITING = 4096;
+
+/** A question for a record that there was no room for. Its entry stays pinned. */
+interface Waiting {
+  readonly peer: number;
+  readonly request: number;
+  readonly entry: RecordEntry;
+  readonly record: KeyRecord;
+  /** By `Clock.elapsed`. */
+  readonly sinceMs: number;
+}
+
 /** A replica's answers to reads: its record of the key, or a digest of that. What it tells is in its log. */
 export class ReplicaReads {
   private readonly scratch: RecordScratch;
+  private waiting: Waiting[] = [];
 
   constructor(
     private readonly store: RecordStore,
     private readonly transport: Transport,
     private readonly topology: () => Topology,
     private readonly counters: { readsServed: number },
+    private readonly clock: Clock,
   ) {
     this.scratch = new RecordScratch(store.writers);
   }
@@ -44,6 +60,31 @@ export class ReplicaReads {
     return true;
   }
 
+  /** To be called some times a second: sends what has room by now. Nobody waits for what was asked at `limitMs` or before. */
+  sendWaiting(limitMs: number): void {
+    if (this.waiting.length === 0) return;
+    const due = this.waiting;
+    this.waiting = [];
+    for (const one of due) {
+      if (one.sinceMs <= limitMs) this.store.unpin(one.entry);
+      else if (this.transport.isFull(one.peer)) this.waiting.push(one);
+      else this.tell(one.peer, one.request, Want.Record, one.entry, one.record);
+    }
+  }
+
+  /** The numbers of its requests mean nothing on its next connection. */
+  peerDown(peer: number): void {
+    for (const one of this.waiting) if (one.peer === peer) this.store.unpin(one.entry);
+    this.waiting = this.waiting.filter((one) => one.peer !== peer);
+  }
+
+  private wait(peer: number, request: number, entry: RecordEntry, record: KeyRecord): void {
+    if (this.waiting.length < MOST_WAITING)
+      return void this.waiting.push({ peer, request, entry, record, sinceMs: this.clock.elapsed() });
+    this.failRead(peer, request, false);
+    this.store.unpin(entry);
+  }
+
   /** What was chosen, and perhaps acknowledged, must be seen; what was not, must not. */
   private answerSettled(peer: number, request: number, want: number, entry: RecordEntry): void {
     this.store.whenRecordSettles(entry, (settled) => {
@@ -59,7 +100,7 @@ export class ReplicaReads {
   }
 
   private failRead(peer: number, request: number, isDamaged: boolean): void {
-    const out = this.transport.writer(peer);
+    const out = this.transport.writer(peer, true);
     if (out === undefined) return;
     out.begin();
     out.u8(Message.ReadFailed);
@@ -94,9 +135,11 @@ export class ReplicaReads {
     entry: RecordEntry,
     record: KeyRecord | null,
   ): void {
+    const isWhole = want === Want.Record && record !== null;
+    if (isWhole && this.transport.isFull(peer)) return this.wait(peer, request, entry, record);
     // Before its buffer is asked for: a long one gets another.
-    const length = want === Want.Record && record !== null ? this.scratch.encode(record, entry.hash) : 0;
-    const out = this.transport.writer(peer);
+    const length = isWhole ? this.scratch.encode(record, entry.hash) : 0;
+    const out = this.transport.writer(peer, true);
     if (out !== undefined) {
       out.begin();
       if (want === Want.Record) {

@@ -70,7 +70,7 @@ export class Replica {
       (entry, record) => this.admitClock(record) && applyRecord(store, entry, record),
     );
     this.recent = new RecentBases(store.writers);
-    this.reads = new ReplicaReads(store, transport, topology, this.counters);
+    this.reads = new ReplicaReads(store, transport, topology, this.counters, clock);
   }
 
   /** This node's disk is so slow that no more writes of others can be kept waiting for it. */
@@ -236,6 +236,7 @@ export class Replica {
   /** Gives up on groups begun at `limitMs` or before: their end was lost, and whoever sent them has stopped waiting. */
   expire(limitMs: number): void {
     this.bases.expire(limitMs);
+    this.reads.sendWaiting(limitMs);
     for (const open of this.incoming.values()) {
       for (const [id, group] of open) {
         if (group.startedMs > limitMs) break;
@@ -255,6 +256,7 @@ export class Replica {
   peerDown(peer: number): void {
     this.incoming.delete(peer);
     this.bases.peerDown(peer);
+    this.reads.peerDown(peer);
     this.acksDue = this.acksDue.filter((due) => due.peer !== peer);
   }
 

@@ -185,7 +185,11 @@ describe('a record that fills the queue of its peers', () => {
     const keys = ['a key so long that its record alone is more than may be queued', 'k'];
     const writes = keys.map((key) => bench.begin(key, 'v'));
     bench.disk.settle();
-    for (let i = 0; i < 2; i++) bench.answerReads({ 1: null, 2: null });
+    // Questions wait for room too.
+    for (let i = 0; i < 2; i++) {
+      bench.answerReads({ 1: null, 2: null });
+      bench.coordinator.reads.look();
+    }
     bench.disk.settle();
     for (const { peer, id } of bench.sent().filter(({ type }) => type === Message.WriteEnd))
       bench.coordinator.groups.acknowledged(peer, id, true);
