@@ -7,6 +7,8 @@ const GB = 2 ** 30;
 const BASE_BYTES = 256 * MB;
 /** More decoded records would make the garbage collector's pauses long; the row cache takes the rest. */
 const MOST_CACHE_BYTES = 512 * MB;
+/** What a collection may take however small the machine is, unless `cache-size` is set. */
+const LEAST_COLLECTION_BYTES = 64 * MB;
 /** Of the machine, or what its container may take. */
 const MACHINE_BYTES = Math.min(totalmem(), process.constrainedMemory() || Number.POSITIVE_INFINITY);
 
@@ -28,6 +30,15 @@ export function defaultsWithin(limit: number): Partial<Record<SettingName, strin
     'max-pending-write-bytes': size(spare / 16, 64 * MB),
     'client-output-buffer-limit': size(spare / 3, 256 * MB),
   };
+}
+
+/** What one collection may take in memory. */
+export function collectionBytes(settings: {
+  values: SettingValues;
+  isDefault(name: SettingName): boolean;
+}): number {
+  const half = settings.values.cacheSize / 2;
+  return settings.isDefault('cache-size') ? Math.max(half, LEAST_COLLECTION_BYTES) : half;
 }
 
 /** What the row cache may take. A node needs the first GB for everything else. */

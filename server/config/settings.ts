@@ -32,6 +32,7 @@ export interface SettingInputs {
 export class Settings {
   readonly values: SettingValues;
   private readonly texts = new Map<string, string>();
+  private readonly given = new Set<string>();
   private readonly changed = new Set<string>();
   private readonly listeners = new Map<string, (() => void)[]>();
   private readonly takers: { names: ReadonlySet<string>; take: () => void }[] = [];
@@ -174,6 +175,11 @@ export class Settings {
     return `ERR the file is rewritten, but at the next start the environment, the command line or an included file undoes it: ${undone.join(', ')}`;
   }
 
+  /** Whether nobody has set it. */
+  isDefault(name: SettingName): boolean {
+    return !this.given.has(name) && !this.changed.has(name);
+  }
+
   /** The setting as it would be written in a file. */
   print(name: SettingName): string {
     return this.text(name);
@@ -193,6 +199,7 @@ export class Settings {
   /** Puts the setting, or tells what is wrong with it. */
   private take({ name, value, source }: GivenSetting): string[] {
     if (ROWS[name] === undefined) return [`unknown setting '${name}' in ${source}`];
+    this.given.add(name);
     if (this.put(name, value)) return [];
     const { secret, kind } = ROWS[name];
     return [`${name} is ${secret ? 'wrong' : `'${value}'`} in ${source}; allowed: ${kind.allowed}`];

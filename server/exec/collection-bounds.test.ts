@@ -40,7 +40,7 @@ function run(...argv: string[]): unknown {
   const { server, client } = new SessionBench();
   const world = {
     ...server,
-    settings: { values: { cacheSize: 4 << 20 } },
+    settings: { values: { cacheSize: 4 << 20 }, isDefault: () => false },
     topology: () => null,
     physicalDatabases: () => [0],
     keyEvents: { isOn: false },

@@ -1,6 +1,7 @@
 import type { Content } from '../../cluster/versions/increment.js';
 import { bytesOf, ELEMENT_OVERHEAD, memoryOf } from '../../storage/records/collection-version.js';
 import { RECORDS_IN_PARTS } from '../../storage/records/version-type.js';
+import { collectionBytes } from '../config/memory-budget.js';
 import { knownToAll } from './collections-known.js';
 import { CommandError } from './command-error.js';
 import type { ServerContext } from './server-context.js';
@@ -40,5 +41,5 @@ export function refuseTooMany(
 function refuse(server: ServerContext, bytes: number, memory: number): void {
   if (bytes <= MOST_WHOLE_BYTES) return;
   if (knownToAll(server) < RECORDS_IN_PARTS) throw new CommandError(TOO_LARGE_WHOLE);
-  if (memory > server.settings.values.cacheSize / 2) throw new CommandError(TOO_LARGE);
+  if (memory > collectionBytes(server.settings)) throw new CommandError(TOO_LARGE);
 }

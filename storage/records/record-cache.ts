@@ -1,5 +1,5 @@
 import type { StoredBody } from './bodies.js';
-import { memoryOf } from './collection-version.js';
+import { LargeVersion, memoryOf } from './collection-version.js';
 import type { KeyRecord } from './record.js';
 import type { RowCache } from './row-cache.js';
 import { SingleRecord } from './single-record.js';
@@ -192,6 +192,8 @@ export class RecordCache {
   private hand: Iterator<RecordEntry> = [].values();
   /** Whose entries the hand goes over. */
   private handDb = -1;
+  /** Of the large collections. It may exceed the bound: each command would load it anew otherwise. */
+  private largest: RecordEntry | null = null;
 
   constructor(
     private readonly limit: () => number,
@@ -241,6 +243,8 @@ export class RecordCache {
     else if (record !== null) {
       bytes += GENERAL_OVERHEAD + record.context.length * CONTEXT_BYTES;
       for (const version of record.siblings) bytes += memoryOf(version);
+      if (record.siblings[0] instanceof LargeVersion && bytes > (this.largest?.bytes ?? 0))
+        this.largest = entry;
     }
     this.bytes += bytes - entry.bytes;
     entry.bytes = bytes;
@@ -268,7 +272,8 @@ export class RecordCache {
    * large command are in use at once, and meeting each of them whenever one is given up would take the square of their number.
    */
   trim(): void {
-    const limit = this.limit();
+    const bound = this.limit();
+    const limit = Math.max(bound, bound / 2 + (this.largest?.bytes ?? 0));
     for (let left = this.size, inVain = 0; left > 0 && inVain < MOST_IN_VAIN && this.bytes > limit; left--) {
       const entry = this.next();
       if (entry.pins > 0) inVain++;
@@ -279,6 +284,7 @@ export class RecordCache {
 
   /** One that is not in use. */
   remove(entry: RecordEntry): void {
+    if (entry === this.largest) this.largest = null;
     this.uncached.leaves(entry);
     this.rows.leaves(entry);
     this.dbs[entry.db].delete(entry.key);
