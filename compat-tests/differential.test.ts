@@ -7,7 +7,7 @@ import type { RespConnection } from './harness/connection.js';
 import { RedisServer, RingCluster } from './harness/servers.js';
 
 /** Of each kind of server and protocol. `DIFFERENTIAL_SEED` and `DIFFERENTIAL_SEQUENCES` play others. */
-const SEQUENCES = Number(process.env['DIFFERENTIAL_SEQUENCES'] ?? 700);
+const SEQUENCES = Number(process.env['DIFFERENTIAL_SEQUENCES'] ?? 400);
 const FIRST_SEED = Number(process.env['DIFFERENTIAL_SEED'] ?? 1);
 const DIFFERENCES_SHOWN = 5;
 

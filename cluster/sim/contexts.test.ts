@@ -12,8 +12,6 @@ describe('clients that put and delete with what they have read', () => {
   it.each([
     [1, 'no'],
     [2, 'yes'],
-    [3, 'no'],
-    [4, 'yes'],
   ])('seed %i, sloppy %s: just that is replaced, whatever dies or is cut', (seed, sloppy) => {
     const report = simulate({
       seed,

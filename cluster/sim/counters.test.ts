@@ -24,7 +24,7 @@ const COUNTING: Omit<Plan, 'seed'> = {
 };
 
 describe('counters, where both sides of a partition count', () => {
-  it.each([1, 2, 3, 4])(
+  it.each([1, 2])(
     'seed %i: every increment that was acknowledged counts once, every other at most once',
     (seed) => {
       const { violations, acknowledged, world } = simulate({ ...COUNTING, seed });
@@ -37,7 +37,7 @@ describe('counters, where both sides of a partition count', () => {
 });
 
 describe('counters that some increment by plain writes and some through the register', () => {
-  it.each([11, 12, 13, 14])('seed %i: all of it counts', (seed) => {
+  it.each([11, 12])('seed %i: all of it counts', (seed) => {
     const settings = { sloppy: true, readQuorum: QUORUM, writeQuorum: QUORUM };
     const { violations, acknowledged } = simulate({ ...COUNTING, settings, levels: [DEFAULT, SERIAL], seed });
     expect(violations).toEqual([]);

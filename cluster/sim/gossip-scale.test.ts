@@ -4,10 +4,11 @@ import { GossipWorld } from './gossip-world.js';
 
 const HOUR_MS = 3_600_000;
 
+// `npm run bench:gossip` is the long run.
 describe('gossip among many, one message in a hundred lost', () => {
   it.each([
     [10, 30],
-    [100, 8],
+    [100, 4],
   ])('of %i nodes all know of one death within log2(n) + 3 rounds', (nodes, seeds) => {
     const { rumour, death } = knowDeath(nodes, seeds);
     expect(Math.max(...rumour)).toBeLessThanOrEqual(roundsAllowed(nodes));
@@ -17,8 +18,8 @@ describe('gossip among many, one message in a hundred lost', () => {
   });
 
   it.each([
-    [10, 4 * HOUR_MS],
-    [100, HOUR_MS / 10],
+    [10, HOUR_MS],
+    [100, HOUR_MS / 30],
   ])('of %i nodes none is suspected while all live', (nodes, ms) => {
     expect(keepPeace(nodes, 1, ms)).toEqual({ suspicions: 0, downs: 0 });
   });

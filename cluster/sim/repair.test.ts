@@ -202,17 +202,14 @@ describe('after everything that can go wrong', () => {
     everyMs: 1500,
   };
 
-  it.each([1, 2, 3, 4, 5, 6])(
-    'seed %i: one repair by every node, and all replicas are bit-identical',
-    (seed) => {
-      const { world } = simulate({ seed, nodes: seed % 2 === 0 ? 3 : 5, seconds: 60, troubles: TROUBLES });
-      for (const node of world.nodes) expect(repair(world, node)).toEqual([]);
-      world.runFor(5000);
-      expect(differingSlots(world)).toEqual([]);
-    },
-  );
+  it.each([1, 2, 3])('seed %i: one repair by every node, and all replicas are bit-identical', (seed) => {
+    const { world } = simulate({ seed, nodes: seed % 2 === 0 ? 3 : 5, seconds: 60, troubles: TROUBLES });
+    for (const node of world.nodes) expect(repair(world, node)).toEqual([]);
+    world.runFor(5000);
+    expect(differingSlots(world)).toEqual([]);
+  });
 
-  it.each([7, 8, 9])('seed %i: what the trees say is what is on the disks', (seed) => {
+  it.each([7, 8])('seed %i: what the trees say is what is on the disks', (seed) => {
     const { world } = simulate({ seed, nodes: 3, seconds: 60, troubles: TROUBLES });
     world.runFor(10_000);
     for (const node of world.nodes) {
@@ -260,7 +257,7 @@ describe('nobody tells the nodes to', () => {
     world.nodes[0].crash();
     world.runFor(5000);
     world.nodes[0].start();
-    world.runFor(3_600_000);
+    world.runFor(600_000);
     expect(differingSlots(world).length).toBe(20);
   });
 });

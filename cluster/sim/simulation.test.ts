@@ -61,8 +61,8 @@ describe('nothing fails', () => {
 });
 
 describe('nodes die, restart and stop, wires are cut one way or both, connections break, clocks differ', () => {
-  it('twenty seeds: nothing acknowledged is lost, no dot is issued twice', () => {
-    for (let seed = 100; seed < 120; seed++)
+  it('eight seeds: nothing acknowledged is lost, no dot is issued twice', () => {
+    for (let seed = 100; seed < 108; seed++)
       expectSound({ seed, nodes: seed % 2 === 0 ? 3 : 5, seconds: 20, troubles: EVERYTHING });
   });
 

@@ -1,7 +1,15 @@
-import { testSwarms } from './swarm.test-support.js';
+import { describe, expect, it } from 'vitest';
+import { runSeed } from './run-seed.js';
 
-testSwarms([
-  { name: 'plain commands', seeds: 60, options: { minutes: 0.5 } },
-  { name: 'contexts', seeds: 20, options: { minutes: 0.5, contexts: true } },
-  { name: 'steps that have to be linearizable', seeds: 40, options: { minutes: 0.3, serial: true } },
-]);
+// Some seeds in every test run; `npm run simulate` has as many as one likes.
+describe.each([
+  { name: 'plain commands', seeds: 20, options: { minutes: 0.5 } },
+  { name: 'contexts', seeds: 8, options: { minutes: 0.5, contexts: true } },
+  { name: 'steps that have to be linearizable', seeds: 16, options: { minutes: 0.3, serial: true } },
+  { name: 'an elastic ring', seeds: 8, options: { minutes: 0.4, elastic: true } },
+  { name: 'steps on an elastic ring', seeds: 8, options: { minutes: 0.4, elastic: true, serial: true } },
+])('any faults, any settings: $name', { timeout: 300_000 }, ({ seeds, options }) => {
+  it.each(Array.from({ length: seeds }, (_, i) => i + 1))('seed %i', (seed) => {
+    expect(runSeed({ seed, nodes: 5, lines: 0, twice: false, ...options }).violations).toEqual([]);
+  });
+});

@@ -9,7 +9,10 @@ import { WiredCluster } from '../harness/wired-cluster.js';
 
 const CLIENTS = 20;
 const LOCK_MS = 2000;
-const ROUNDS = 15;
+/** The partition moves so often at least, and goes on until the lock has been held often enough. */
+const LEAST_ROUNDS = 7;
+const MOST_ROUNDS = 30;
+const ENOUGH_HOLDS = 3;
 const ROUND_MS = 1000;
 
 let cluster: WiredCluster;
@@ -33,7 +36,7 @@ describe('20 clients fight for SET lock id NX PX 2000', { timeout: 120_000 }, ()
     const fight = new LockFight('lock', LOCK_MS);
     const clients = actors(tally);
     const fighting = Promise.all(clients.map((actor) => fight.fight(actor)));
-    for (let round = 0; round < ROUNDS; round++) {
+    for (let round = 0; round < (fight.holds.length < ENOUGH_HOLDS ? MOST_ROUNDS : LEAST_ROUNDS); round++) {
       // One after the other is alone, or two are with five nodes: the majority can always go on.
       const alone = count === 3 ? [round % 3] : [round % 5, (round + 2) % 5];
       cluster.wires.heal();
@@ -51,6 +54,6 @@ describe('20 clients fight for SET lock id NX PX 2000', { timeout: 120_000 }, ()
     expect(fencesBackwards(fight.holds)).toEqual([]);
     expect([...tally.strange.keys()]).toEqual([]);
     // One after the other for up to two seconds each; with none it would prove nothing.
-    expect(fight.holds.length).toBeGreaterThan(2);
+    expect(fight.holds.length).toBeGreaterThanOrEqual(ENOUGH_HOLDS);
   });
 });

@@ -5,7 +5,9 @@ import { RespConnection } from './connection.js';
 import { freePorts } from './ports.js';
 import { TestProcess } from './process.js';
 
-const MAIN = resolve('dist/server/main.js');
+export const MAIN = resolve('dist/server/main.js');
+/** The same program in fewer files, where tests have made it (`bundle.ts`). */
+const NODE_MAIN = process.env['BUNDLED_MAIN'] ?? MAIN;
 const HOST = '127.0.0.1';
 const READY_PATIENCE_MS = 20_000;
 
@@ -18,7 +20,7 @@ export function temporaryFolder(): { path: string; remove(): void } {
 }
 
 /** `ringkv server` with settings given as environment variables; not waited for. */
-export function spawnRingKV(settings: Record<string, string>, main = MAIN): TestProcess {
+export function spawnRingKV(settings: Record<string, string>, main = NODE_MAIN): TestProcess {
   const env: Record<string, string> = { RINGKV_LOG_LEVEL: 'info' };
   for (const [name, value] of Object.entries(settings))
     env[`RINGKV_${name.toUpperCase().replaceAll('-', '_')}`] = value;
@@ -34,7 +36,7 @@ export class RingNode {
     readonly dir: string,
     private readonly settings: Record<string, string>,
     /** The program of its next start: that of another build, say. */
-    public main = MAIN,
+    public main = NODE_MAIN,
   ) {}
 
   /** Starts it; resolves when it listens. */
@@ -78,7 +80,7 @@ export class RingNode {
   /** What a readiness probe is told. */
   async isReady(): Promise<boolean> {
     const flags = ['health', '--ready', '--port', String(this.port)];
-    return (await new TestProcess(process.execPath, [MAIN, ...flags]).ended()) === 0;
+    return (await new TestProcess(process.execPath, [NODE_MAIN, ...flags]).ended()) === 0;
   }
 }
 
@@ -97,7 +99,7 @@ export class RingCluster {
     count: number,
     settings: Record<string, string> = {},
     seedHost = HOST,
-    main = MAIN,
+    main = NODE_MAIN,
   ): Promise<RingCluster> {
     const ports = await freePorts(count * 2);
     const folder = temporaryFolder();

@@ -7,6 +7,8 @@ const ENTRANCES = new Set([
   'server/process/child-node.ts',
   'server/start-node.ts',
   'server/page/main.ts',
+  'compat-tests/harness/bundle.ts',
+  'compat-tests/harness/ensure-redis.ts',
   'compat-tests/harness/screenshot.ts',
   'storage/engine/copy-binaries.ts',
   'bench/run.ts',
@@ -30,7 +32,6 @@ const ENTRANCES = new Set([
   'cluster/sim/cli/worker.ts',
   'bench/micro/decoder.ts',
   'bench/micro/hot-keys.ts',
-  'cluster/sim/gossip-main.ts',
   'storage/buffer-latin1.d.ts',
 ]);
 
@@ -141,7 +142,6 @@ function unusedFiles(files: readonly SourceFile[]): string[] {
   return files
     .filter(({ path }) => !path.endsWith('.test.ts') && !ENTRANCES.has(path) && !used.has(path))
     .filter(({ path }) => !path.startsWith('examples/'))
-    .filter(({ path }) => path !== 'compat-tests/harness/ensure-redis.ts')
     .map(({ path }) => `${path}: nobody imports it`);
 }
 

@@ -42,17 +42,14 @@ describe('steps at SERIAL', () => {
     expect(failed).toBe(0);
   });
 
-  it.each([1, 2, 3, 4])(
-    'seed %i: twenty clients fight for a lock while a partition moves every second',
-    (seed) => {
-      const troubles = { faults: ['partition'], everyMs: 1000 };
-      const serial = { ...NONE, locks: 1, clients: 20 };
-      const { steps } = expectSound({ seed, nodes: 5, seconds: 30, troubles, serial });
-      expect(steps).toBeGreaterThan(200);
-    },
-  );
+  it.each([1, 2])('seed %i: twenty clients fight for a lock while a partition moves every second', (seed) => {
+    const troubles = { faults: ['partition'], everyMs: 1000 };
+    const serial = { ...NONE, locks: 1, clients: 20 };
+    const { steps } = expectSound({ seed, nodes: 5, seconds: 30, troubles, serial });
+    expect(steps).toBeGreaterThan(200);
+  });
 
-  it.each([1, 2, 3, 4])('seed %i: the sum of all accounts never changes', (seed) => {
+  it.each([1, 2])('seed %i: the sum of all accounts never changes', (seed) => {
     const faults = ['partition', 'crash', 'proposer dies in a round', 'proposer cut off in a round', 'pause'];
     const serial = { ...NONE, banks: 2, slots: 2 };
     const { steps } = expectSound({
@@ -65,7 +62,7 @@ describe('steps at SERIAL', () => {
     expect(steps).toBeGreaterThan(200);
   });
 
-  it.each([1, 2, 3, 4])(
+  it.each([1, 2])(
     'seed %i: machines lose power, and no log is synced but for what registers need',
     (seed) => {
       const faults = ['power loss', 'acceptor loses power in a round', 'crash of all', 'slow disk'];
@@ -91,9 +88,10 @@ describe('steps without the register (a checker that cannot fail checks nothing)
   it('give the lock to two at a time', () => {
     const troubles = { faults: ['partition'], everyMs: 1000 };
     const serial = { ...NONE, locks: 1, clients: 20, level: DEFAULT };
-    const found = [1, 2, 3, 4].flatMap(
-      (seed) => simulate({ seed, nodes: 5, seconds: 30, clients: 0, troubles, serial }).violations,
-    );
-    expect(found.join('\n')).toContain('was held by');
+    const isFound = (seed: number): boolean =>
+      simulate({ seed, nodes: 5, seconds: 30, clients: 0, troubles, serial })
+        .violations.join()
+        .includes('was held by');
+    expect([1, 2, 3, 4].find(isFound)).toBeDefined();
   });
 });

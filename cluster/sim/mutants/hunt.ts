@@ -20,14 +20,14 @@ export interface Catch {
   readonly without: string;
 }
 
-/** Runs seed after seed with the mistake in, until the checker finds something wrong. */
-export function hunt(name: string, mostSeeds: number): Catch {
+/** Runs seed after seed with the mistake in, until the checker finds something wrong. Short runs find a gross mistake sooner. */
+export function hunt(name: string, mostSeeds: number, mostSeconds = Number.POSITIVE_INFINITY): Catch {
   const mutant = MUTANTS.get(name);
   if (mutant === undefined) throw new Error(`there is no mutant called ${name}`);
   const { mistake } = mutant;
   for (let seed = 1; seed <= mostSeeds; seed++) {
     const run = (): readonly string[] =>
-      mutant.scenario?.(seed) ?? simulate(planFor(mutant, seed)).violations;
+      mutant.scenario?.(seed) ?? simulate(planFor(mutant, seed, mostSeconds)).violations;
     const violation = firstViolation(run, mutant.make());
     // A mistake that breaks the run off shows itself, and proves nothing of the checks.
     if (violation === '' || violation.startsWith(BROKEN_OFF)) continue;
@@ -46,13 +46,14 @@ function firstViolation(run: () => readonly string[], undo: () => void): string 
   }
 }
 
-function planFor({ faults, everyMs = EVERY_MS, plan = {} }: Mutant, seed: number): Plan {
+function planFor({ faults, everyMs = EVERY_MS, plan = {} }: Mutant, seed: number, mostSeconds: number): Plan {
   const base = swarmPlan({ seed, nodes: NODES, minutes: MINUTES });
   const usual = { replicas: 3, readQuorum: QUORUM, writeQuorum: QUORUM };
   return {
     ...base,
     levels: [DEFAULT],
     ...plan,
+    seconds: Math.min(plan.seconds ?? base.seconds, mostSeconds),
     rounds: 1,
     settings: { ...base.settings, ...usual, ...plan.settings },
     troubles: { faults, everyMs },

@@ -1,0 +1,23 @@
+import { pathToFileURL } from 'node:url';
+import { build } from 'rolldown';
+import { MAIN, temporaryFolder } from './servers.js';
+
+/**
+ * Before tests with servers: joins the compiled program into a few files, for the nodes of `servers.ts`. The tests start hundreds of nodes, and half
+ * of a start goes into finding and reading modules. Tests of the command line, the package and the operator's guide run `dist/` itself.
+ */
+export default async function setup(): Promise<() => void> {
+  const { path, remove } = temporaryFolder();
+  await build({
+    input: MAIN,
+    platform: 'node',
+    output: { dir: path, entryFileNames: 'main.mjs', chunkFileNames: '[name].mjs' },
+    plugins: [{ name: 'modules find their files in dist/', transform: withOwnUrl }],
+  });
+  process.env['BUNDLED_MAIN'] = `${path}/main.mjs`;
+  return remove;
+}
+
+function withOwnUrl(code: string, path: string): string {
+  return code.replaceAll('import.meta.url', JSON.stringify(pathToFileURL(path).href));
+}
