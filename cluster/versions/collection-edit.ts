@@ -1,6 +1,12 @@
 import { type Collection, encodeCollection } from '../../storage/records/collection.js';
 import { collectionVersion } from '../../storage/records/collection-version.js';
-import { advanced, type Context, type Dot, joinContexts } from '../../storage/records/context.js';
+import {
+  advanced,
+  type Context,
+  contextDominates,
+  type Dot,
+  joinContexts,
+} from '../../storage/records/context.js';
 import type { Int } from '../../storage/records/counter.js';
 import { changed, ordered } from '../../storage/records/element-draft.js';
 import { type KeyRecord, makeRecord, STRING, TOMBSTONE, type Version } from '../../storage/records/record.js';
@@ -40,8 +46,11 @@ export type Edit = Change | Insertion | Part;
  * knows. Elsewhere nobody else changes the key, and the command changes nothing, as in Redis.
  */
 export function neededEdits(edits: readonly Edit[], isReplicaAway: boolean): readonly Edit[] {
-  if (isReplicaAway) return edits;
-  return edits.filter((edit) => edit.to !== undefined || ('expireAt' in edit && edit.expireAt !== undefined));
+  return isReplicaAway || edits.every(changes) ? edits : edits.filter(changes);
+}
+
+function changes(edit: Edit): boolean {
+  return edit.to !== undefined || ('expireAt' in edit && edit.expireAt !== undefined);
 }
 
 const EMPTY: Collection = { context: [], elements: new Map() };
@@ -68,6 +77,7 @@ export function edited(
       const name = 'at' in edit ? positions.next(edit.at) : edit.name;
       if (edit.to === null) draft.delete(name);
       else if ('partOf' in edit) draft.set(name, { ...draft.get(edit.partOf)!, payload: edit.to });
+      else if (typeof edit.to === 'string') draft.set(name, textElement(edit, edit.to, dot));
       else draft.set(name, elementOf(edit, draft.get(name), now, dot, writers));
     }
   });
@@ -87,7 +97,11 @@ function tombstone(context: Context, writers: WriterTable): Content {
   return { type: TOMBSTONE, payload: encodeCollection({ ...EMPTY, context }, writers), expireAt: 0 };
 }
 
-/** `to` is not null. */
+function textElement({ expireAt }: Partial<Change>, payload: string, { writer, hlc }: Dot): Version {
+  return { writer, hlc, type: STRING, expireAt: expireAt ?? 0, payload };
+}
+
+/** Of what is added to, or keeps what it holds. */
 function elementOf(
   { to, expireAt }: Partial<Change>,
   before: Version | undefined,
@@ -95,11 +109,11 @@ function elementOf(
   { writer, hlc }: Dot,
   writers: WriterTable,
 ): Version {
-  if (typeof to === 'string') return { writer, hlc, type: STRING, expireAt: expireAt ?? 0, payload: to };
   const record = before === undefined ? null : makeRecord([before.writer, before.hlc], [before]);
-  const content = to
-    ? incremented(record, now, writer, hlc, to.add, writers)
-    : { ...unchanged(record!, now, writers), expireAt: before!.expireAt };
+  const content =
+    typeof to === 'object' && to !== null
+      ? incremented(record, now, writer, hlc, to.add, writers)
+      : { ...unchanged(record!, now, writers), expireAt: before!.expireAt };
   return { writer, hlc, ...content, expireAt: expireAt ?? content.expireAt };
 }
 
@@ -141,6 +155,8 @@ export function begun(
  * be: those stay known.
  */
 function contextOf(record: KeyRecord | null, before: Collection, dot: Dot, writers: WriterTable): Context {
+  if (record !== null && contextDominates(record.context, before.context))
+    return advanced(record.context, dot, writers);
   const kept = writersOf(before.elements);
   const known = before.context.filter((_, i) => kept.has(before.context[i & ~1]));
   return advanced(joinContexts(record?.context ?? [], known, writers), dot, writers);

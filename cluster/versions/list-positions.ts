@@ -36,16 +36,19 @@ export class ListPositions {
   }
 
   private name(side: typeof BEFORE | typeof BEHIND): string {
-    const out = Buffer.allocUnsafe(BYTES);
     const { writer, hlc } = this.dot;
-    out[0] = BEHIND;
-    out.writeUIntBE(Math.floor(hlc / 2 ** 32), 1, HLC_BYTES - 4);
-    out.writeUInt32BE(hlc % 2 ** 32, HLC_BYTES - 3);
-    out.writeUInt32BE(this.made++, 1 + HLC_BYTES);
-    out.writeUInt32BE(this.writers.hashA[writer], 1 + HLC_BYTES + INDEX_BYTES);
-    if (side === BEHIND) return out.latin1Slice();
-    for (let i = 1; i < BYTES - 4; i++) out[i] ^= 0xff;
-    out[0] = BEFORE;
-    return out.latin1Slice();
+    const flip = side === BEFORE ? -1 : 0;
+    const high = Math.floor(hlc / 2 ** 32) ^ flip;
+    const low = hlc ^ flip;
+    const index = this.made++ ^ flip;
+    const who = this.writers.hashA[writer];
+    // biome-ignore format: a line for each number, highest byte first
+    return String.fromCharCode(
+      side,
+      (high >>> 16) & 0xff, (high >>> 8) & 0xff, high & 0xff,
+      low >>> 24, (low >>> 16) & 0xff, (low >>> 8) & 0xff, low & 0xff,
+      index >>> 24, (index >>> 16) & 0xff, (index >>> 8) & 0xff, index & 0xff,
+      who >>> 24, (who >>> 16) & 0xff, (who >>> 8) & 0xff, who & 0xff,
+    );
   }
 }

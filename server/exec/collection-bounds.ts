@@ -1,3 +1,4 @@
+import type { Edit } from '../../cluster/versions/collection-edit.js';
 import type { Content } from '../../cluster/versions/increment.js';
 import { bytesOf, ELEMENT_OVERHEAD, memoryOf } from '../../storage/records/collection-version.js';
 import { RECORDS_IN_PARTS } from '../../storage/records/version-type.js';
@@ -34,7 +35,24 @@ export function refuseTooMany(
     count++;
     for (const text of texts) if (typeof text === 'string') bytes += text.length;
   }
-  bytes += count * LEAST_BYTES;
+  refuseTexts(server, count, bytes);
+}
+
+/** The same for the edits that are no removals. Returns how many these are. */
+export function refuseTooManyAdded(server: ServerContext, edits: readonly Edit[]): number {
+  let bytes = 0;
+  let count = 0;
+  for (const edit of edits) {
+    if (edit.to === null) continue;
+    count++;
+    bytes += ('name' in edit ? edit.name.length : 0) + (typeof edit.to === 'string' ? edit.to.length : 0);
+  }
+  refuseTexts(server, count, bytes);
+  return count;
+}
+
+function refuseTexts(server: ServerContext, count: number, textBytes: number): void {
+  const bytes = textBytes + count * LEAST_BYTES;
   refuse(server, bytes, bytes + count * ELEMENT_OVERHEAD);
 }
 

@@ -26,7 +26,7 @@ import type { ClientState } from '../net/client.js';
 import type { ConflictPolicy } from '../policies/conflict-policies.js';
 import { isLive } from '../policies/is-live.js';
 import { ReplyWriter } from '../resp/reply.js';
-import { refuseTooLarge, refuseTooMany } from './collection-bounds.js';
+import { refuseTooLarge, refuseTooMany, refuseTooManyAdded } from './collection-bounds.js';
 import { CollectionView, NO_ELEMENTS } from './collection-view.js';
 import { unknownToSome } from './collections-known.js';
 import { CommandError } from './command-error.js';
@@ -239,15 +239,11 @@ export class CommandCall extends Request implements ServerCall {
     const edits = neededEdits(all, server.topology()?.missesReplica(this.places[index].slot) === true);
     if (edits.length === 0) return;
     const { writers } = this.coordinatorOfRecords;
-    const added = edits.flatMap((one) => (one.to === null ? [] : [one]));
-    refuseTooMany(
-      this.server,
-      added.map((one) => ['name' in one ? one.name : '', typeof one.to === 'string' ? one.to : '']),
-    );
+    const adds = refuseTooManyAdded(this.server, edits) > 0;
     this.changeAt(index, (record, dot) => {
       const content = edited(record, now, dot, type, edits, writers);
       // A removal is never refused: it may be the second half of a move, and what two sides of a partition have made together may be too large.
-      return added.length === 0 ? content : this.allowed(content);
+      return adds ? this.allowed(content) : content;
     });
   }
 

@@ -60,8 +60,8 @@ export class LargeVersion implements Version {
 
   /** The length of `payload`. */
   get bytes(): number {
-    const { sum } = this.collection.elements;
-    return headerBytes(this.collection, sum.firstExpiry !== 0) + sum.bytes;
+    const { elements } = this.collection;
+    return headerBytes(this.collection, elements.firstExpiry !== 0) + elements.bytes;
   }
 }
 
@@ -79,7 +79,7 @@ export function collectionVersion(
 ): Version {
   const { context, elements } = collection;
   if (elements instanceof LargeElements) {
-    if (elements.sum.bytes >= LARGE.downTo)
+    if (elements.bytes >= LARGE.downTo)
       return new LargeVersion(writer, hlc, type, expireAt, { context, elements }, writers);
   } else if (elements.size > LARGE.above)
     return largeVersion({ writer, hlc, type, expireAt }, collection, writers);
@@ -149,7 +149,7 @@ export function oldestIn(version: Version): number {
 export function firstFieldExpiry(version: { readonly type: VersionType; readonly payload: string }): number {
   if (version.type !== HASH) return 0;
   return version instanceof LargeVersion
-    ? version.collection.elements.sum.firstExpiry
+    ? version.collection.elements.firstExpiry
     : firstExpiry(version.payload);
 }
 

@@ -49,6 +49,9 @@ const HEADER_BYTES = 1 + 8 + 8 + 2;
 const ELEMENT_BYTES = 5 + 1 + 2 + 8 + 5;
 /** Up to here a call into Node takes longer than the characters. */
 const SHORT_TEXT = 24;
+/** Small collections are encoded here. */
+const SCRATCH = Buffer.allocUnsafeSlow(32 * 1024);
+const SCRATCH_VIEW = new DataView(SCRATCH.buffer);
 const COUNTED = 1;
 const EXPIRES = 2;
 
@@ -79,31 +82,42 @@ export function encodeCollection(
     const { expireAt } = element;
     if (expireAt !== 0 && (firstExpiry === 0 || expireAt < firstExpiry)) firstExpiry = expireAt;
   }
-  const out = Buffer.allocUnsafe(bytes);
+  const out = bytes <= SCRATCH.length ? SCRATCH : Buffer.allocUnsafe(bytes);
+  const view = out === SCRATCH ? SCRATCH_VIEW : new DataView(out.buffer, out.byteOffset, bytes);
   out[0] = firstExpiry !== 0 ? EXPIRING : isNewerStream(ofType, last) ? NEWER_STREAM : LAYOUT;
   let at = out.writeDoubleBE(oldest, OLDEST_AT);
   if (firstExpiry !== 0) at = out.writeDoubleBE(firstExpiry, at);
   at = out.writeUInt16BE(context.length >> 1, at);
-  const places = new Map<number, number>();
   for (let i = 0; i < context.length; i += 2) {
-    places.set(context[i], i >> 1);
     out.set(writers.bytes(context[i]), at);
     at = out.writeDoubleBE(context[i + 1], at + WRITER_BYTES);
   }
+  let place = 0;
   for (const [name, { type, writer, hlc, expireAt, payload }] of elements) {
     at = writeText(name, out, at);
     out[at++] = (type === COUNTER ? COUNTED : 0) | (expireAt === 0 ? 0 : EXPIRES);
-    at = out.writeDoubleBE(hlc, out.writeUInt16BE(places.get(writer)!, at));
+    if (context[place] !== writer) place = placeIn(context, writer);
+    view.setUint16(at, place >> 1);
+    view.setFloat64(at + 2, hlc);
+    at += 10;
     if (expireAt !== 0) at = out.writeDoubleBE(expireAt, at);
     at = writeText(payload, out, at);
   }
   const encoded = out.latin1Slice(0, at);
+  previous = latest;
   latest = { encoded, writers, collection };
   return encoded;
 }
 
+function placeIn(context: Context, writer: number): number {
+  for (let i = 0; i < context.length; i += 2) if (context[i] === writer) return i;
+  return 0;
+}
+
 /** A command looks at a collection and then changes it, and the next one often does the same with the same. Nobody changes what is here. */
 let latest: { encoded: string; writers: WriterTable; collection: Collection } | undefined;
+/** What the one that was encoded last takes the place of, mostly. */
+let previous: typeof latest;
 
 export function decodeCollection(encoded: string, writers: WriterTable): Collection {
   if (latest?.encoded !== encoded || latest.writers !== writers)
@@ -113,6 +127,7 @@ export function decodeCollection(encoded: string, writers: WriterTable): Collect
 
 /** The context of an encoded collection alone. */
 export function seenIn(encoded: string, writers: WriterTable): Context {
+  if (previous?.encoded === encoded && previous.writers === writers) return previous.collection.context;
   const start = contextStart(encoded.charCodeAt(0));
   const seen = (encoded.charCodeAt(start) << 8) | encoded.charCodeAt(start + 1);
   const bytes = Buffer.from(encoded.slice(0, start + 2 + seen * SEEN_BYTES), 'latin1');

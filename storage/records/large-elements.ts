@@ -59,6 +59,8 @@ export class LargeElements implements ElementMap {
   private index: unknown;
   /** Since `origin`. */
   private changes = 0;
+  /** `sum.bytes` while no element expires, which follows from each change at once; -1: it is not known, or one does. */
+  private plainBytes = -1;
 
   private constructor(
     readonly tree: Tree,
@@ -84,6 +86,15 @@ export class LargeElements implements ElementMap {
     return this.tree.measure(SUM);
   }
 
+  /** Those of `sum`, which takes longer to know: each command asks for these two, and only each commit for the rest. */
+  get bytes(): number {
+    return this.plainBytes < 0 ? this.sum.bytes : this.plainBytes;
+  }
+
+  get firstExpiry(): number {
+    return this.plainBytes < 0 ? this.sum.firstExpiry : 0;
+  }
+
   get(name: string): Element | undefined {
     return this.tree.get(this.placeOf(name));
   }
@@ -101,22 +112,22 @@ export class LargeElements implements ElementMap {
   }
 
   with(name: string, version: Version): LargeElements {
-    return this.next(this.tree.with(elementOf(name, this.areByName, version)));
+    const element = elementOf(name, this.areByName, version);
+    return this.exchange(element, element);
   }
 
   /** Many that lie close together take less time at once than one after the other. */
   withAll(versions: ReadonlyMap<string, Version>): LargeElements {
     if (versions.size === 0) return this;
-    const all = Array.from(versions, ([name, version]) => elementOf(name, this.areByName, version));
-    const areFew = all.length <= FEW || (!this.areByName && all.length * FAR_APART < this.size);
-    if (!areFew) return this.next(this.tree.withAll(all.sort(byPlace)), all.length);
-    let { tree } = this;
-    for (const element of all) {
-      // The sum of the next tree follows from this one's, without a look at any other node.
-      tree.measure(SUM);
-      tree = tree.with(element);
+    const { size } = versions;
+    if (size <= FEW || (!this.areByName && size * FAR_APART < this.size)) {
+      let next: LargeElements = this;
+      for (const [name, version] of versions) next = next.with(name, version);
+      return next;
     }
-    return this.next(tree, all.length);
+    const all: Element[] = [];
+    for (const [name, version] of versions) all.push(elementOf(name, this.areByName, version));
+    return this.next(this.tree.withAll(all.sort(byPlace)), size);
   }
 
   withDifferences(differences: Iterable<Difference>): LargeElements {
@@ -136,7 +147,7 @@ export class LargeElements implements ElementMap {
   }
 
   without(name: string): LargeElements {
-    return this.next(this.tree.without(this.placeOf(name)));
+    return this.exchange(this.placeOf(name), undefined);
   }
 
   /** Tells which elements are others in `later`, with the new one; undefined: it is gone. */
@@ -161,6 +172,14 @@ export class LargeElements implements ElementMap {
     return index;
   }
 
+  private exchange(place: Place, come: Element | undefined): LargeElements {
+    const gone = this.tree.get(place);
+    const next = this.next(come === undefined ? this.tree.without(place) : this.tree.with(come));
+    if (this.firstExpiry === 0 && !come?.expireAt)
+      next.plainBytes = this.bytes - bytesIn(gone) + bytesIn(come);
+    return next;
+  }
+
   private next(tree: Tree, changes = 1): LargeElements {
     const origin = this.index === undefined ? this.origin : this;
     // What is too old keeps too much in memory.
@@ -178,6 +197,10 @@ export class LargeElements implements ElementMap {
 function elementOf(name: string, areByName: boolean, version: Version): Element {
   const { writer, hlc, type, expireAt, payload } = version;
   return new Element(name, hashOf(name, areByName), writer, hlc, type, expireAt, payload);
+}
+
+function bytesIn(element: Element | undefined): number {
+  return element === undefined ? 0 : elementBytes(element.name, element);
 }
 
 export function hashOf(name: string, areByName: boolean): number {
@@ -203,10 +226,10 @@ function sumOf(elements: readonly Element[]): Sum {
   for (const element of elements) {
     const { name, hlc, writer, expireAt } = element;
     bytes += elementBytes(name, element);
-    checksum = (checksum + Math.imul((hlc % 2 ** 32) | 0, 0x9e3779b1) + Math.floor(hlc / 2 ** 32)) | 0;
+    checksum = (checksum + Math.imul(hlc | 0, 0x9e3779b1) + Math.floor(hlc / 2 ** 32)) | 0;
     oldest = least(oldest, ageOf(element));
     firstExpiry = least(firstExpiry, expireAt);
-    if (!writers.includes(writer)) writers.push(writer);
+    if (writers[0] !== writer && !writers.includes(writer)) writers.push(writer);
   }
   return { bytes, checksum, oldest, firstExpiry, writers };
 }
@@ -222,8 +245,7 @@ function joined(sums: readonly Sum[]): Sum {
     checksum = (checksum + sum.checksum) | 0;
     oldest = least(oldest, sum.oldest);
     firstExpiry = least(firstExpiry, sum.firstExpiry);
-    if (!sum.writers.every((writer) => writers.includes(writer)))
-      writers = [...new Set([...writers, ...sum.writers])];
+    writers = united(writers, sum.writers);
   }
   return { bytes, checksum, oldest, firstExpiry, writers };
 }
@@ -240,10 +262,14 @@ function exchanged(all: Sum, gone: Sum, come: Sum): Sum | undefined {
     checksum: (all.checksum - gone.checksum + come.checksum) | 0,
     oldest: least(all.oldest, come.oldest),
     firstExpiry: least(all.firstExpiry, come.firstExpiry),
-    writers: come.writers.every((writer) => writers.includes(writer))
-      ? writers
-      : [...new Set([...writers, ...come.writers])],
+    writers: united(writers, come.writers),
   };
+}
+
+function united(some: readonly number[], more: readonly number[]): readonly number[] {
+  let all = some;
+  for (const writer of more) if (all[0] !== writer && !all.includes(writer)) all = [...all, writer];
+  return all;
 }
 
 /** The least of all has gone, and the next one is not known. */

@@ -249,14 +249,17 @@ export class SortedTree<K, E extends K> {
   private merged(node: Node<E>, items: readonly E[]): readonly Node<E>[] {
     if (isLeaf(node)) return grouped(this.mergedItems(node.parts, items), leaf);
     const parts: Node<E>[] = [];
-    let from = 0;
-    for (const [i, part] of node.parts.entries()) {
-      const isLast = i + 1 === node.parts.length;
-      const to = isLast ? items.length : this.firstFrom(items, node.firsts[i + 1]);
-      if (to === from) parts.push(part);
-      else parts.push(...this.merged(part, items.slice(from, to)));
+    let kept = 0;
+    for (let from = 0; from < items.length; kept++) {
+      for (const at = this.childFor(node, items[from]); kept < at; ) parts.push(node.parts[kept++]);
+      const isLast = kept + 1 === node.parts.length;
+      const to = isLast ? items.length : this.firstFrom(items, node.firsts[kept + 1]);
+      const made = this.merged(node.parts[kept], items.slice(from, to));
+      if (to - from === items.length && made.length === 1) return [withChild(node, kept, made[0])];
+      for (const part of made) parts.push(part);
       from = to;
     }
+    while (kept < node.parts.length) parts.push(node.parts[kept++]);
     return grouped(parts, branch);
   }
 
@@ -328,7 +331,8 @@ function cut<T, E>(
 
 /** As few nodes as hold all parts, of about the same size. */
 function grouped<T, E>(parts: readonly T[], make: (parts: readonly T[]) => Node<E>): readonly Node<E>[] {
-  const count = Math.max(1, Math.ceil(parts.length / MOST));
+  if (parts.length <= MOST) return [make(parts.slice())];
+  const count = Math.ceil(parts.length / MOST);
   const startOf = (i: number): number => Math.floor((i * parts.length) / count);
   return Array.from({ length: count }, (_, i) => make(parts.slice(startOf(i), startOf(i + 1))));
 }

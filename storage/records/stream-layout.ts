@@ -177,8 +177,8 @@ export function namesFrom(row: Row, first: string, end = behind(first)): string[
 }
 
 /** The highest id that the stream has ever had. The facts tell it only where that entry is gone. */
-export function lastIdIn(row: Row, { lastId }: StreamFacts): string {
-  const last = row.nameAt(row.countBefore(GROUP) - 1);
+export function lastIdIn(row: Row, { lastId }: StreamFacts, behindEntries = row.countBefore(GROUP)): string {
+  const last = row.nameAt(behindEntries - 1);
   return last?.startsWith(ENTRY) === true && idIn(last) > lastId ? idIn(last) : lastId;
 }
 

@@ -5,14 +5,15 @@ const LONG = 1024;
 
 /** Several byte strings as one: a line of their lengths, then the strings. undefined: no string can be so long. */
 export function packStrings(strings: readonly string[]): string | undefined {
-  const lengths: number[] = [];
-  let sum = 1;
+  let lengths = '';
+  let sum = 0;
   for (const { length } of strings) {
-    lengths.push(length);
-    sum += length + String(length).length + 1;
+    lengths += `${length} `;
+    sum += length;
   }
-  if (sum > constants.MAX_STRING_LENGTH) return undefined;
-  return `${lengths.map((length) => `${length} `).join('')}\n${strings.join('')}`;
+  if (lengths.length + 1 + sum > constants.MAX_STRING_LENGTH) return undefined;
+  // Joined, it is one piece in memory.
+  return [lengths, '\n', ...strings].join('');
 }
 
 /** Of bytes (latin1). V8 keeps the whole of a long string in memory for as long as there is a part of it: a copy lets it go. */

@@ -126,6 +126,8 @@ function runWith({ row, elements }: Stream, delivery: string): string | undefine
 /** Changes a stream. Where something happens to one delivery of a run, the others get elements of their own. */
 export function editStream(call: Call, key: string, stream: Stream, edits: readonly Edit[]): void {
   if (edits.length === 0) return;
+  if (!edits.some((edit) => 'name' in edit && edit.name.startsWith(PENDING)))
+    return call.edit(key, STREAM, edits);
   const runs = new Map<string, Set<string>>();
   const left = edits.filter((edit) => {
     const run = 'name' in edit && edit.name.startsWith(PENDING) ? runWith(stream, edit.name) : undefined;

@@ -73,8 +73,9 @@ export function parseOpenId(text: string): bigint | undefined {
 /** The id behind this one; undefined: it is the last there is. */
 export function nextId(id: string): string | undefined {
   if (id === LAST_ID) return undefined;
-  const [ms, sequence] = halvesOf(id).map(BigInt);
-  return sequence === MOST ? idOf(ms + 1n, 0) : idOf(ms, sequence + 1n);
+  const [ms, sequence] = halvesOf(id);
+  if (typeof sequence === 'number') return idOf(ms, sequence + 1);
+  return sequence === MOST ? idOf(BigInt(ms) + 1n, 0) : idOf(ms, sequence + 1n);
 }
 
 function previousId(id: string): string | undefined {

@@ -33,7 +33,7 @@ export class Stream {
     this.facts = decodeFacts(elements.get(FACTS));
     this.firstEntry = this.row.countBefore(ENTRY);
     this.behindEntries = this.row.countBefore(GROUP);
-    this.lastId = lastIdIn(this.row, this.facts);
+    this.lastId = lastIdIn(this.row, this.facts, this.behindEntries);
   }
 
   get exists(): boolean {

@@ -1,0 +1,13 @@
+import { expect, it } from 'vitest';
+import { WriterTable, writerId } from '../../storage/records/writers.js';
+import { ListPositions } from './list-positions.js';
+
+it('positions have the bytes that are on disks', () => {
+  const writers = new WriterTable();
+  const writer = writers.index(writerId('1'.repeat(32), 0));
+  const positions = new ListPositions({ writer, hlc: 0x0312_a456_f89a_bc }, writers);
+  const hex = (['last', 'first'] as const).map((end) =>
+    Buffer.from(positions.next(end), 'latin1').toString('hex'),
+  );
+  expect(hex).toEqual(['010312a456f89abc00000000873dcdcb', '00fced5ba9076543fffffffe873dcdcb']);
+});
