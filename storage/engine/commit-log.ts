@@ -1,3 +1,4 @@
+import { AppendStalls } from './append-stalls.js';
 import type { DroppedLog } from './dropped-log.js';
 import type { Done } from './engine.js';
 import type { LogFile } from './log-file.js';
@@ -14,9 +15,6 @@ export interface CommitLogOptions {
 const DEFAULTS: CommitLogOptions = { longBytes: 8 << 20, turnEveryMs: 1000 };
 /** What is longer is not written while the event loop waits. */
 const AT_ONCE_BYTES = 256 * 1024;
-/** A disk that takes so long for an append is busy, and for a while the event loop does not wait for it. */
-const SLOW_MS = 2;
-const SLOW_FOR_MS = 1000;
 
 /** In RocksDB's words, which those above know. */
 function refusalOf(error: NodeJS.ErrnoException): Error {
@@ -33,7 +31,7 @@ export class CommitLog {
   private file: LogFile;
   private other: LogFile;
   private turnedAt = Number.NEGATIVE_INFINITY;
-  private slowUntil = Number.NEGATIVE_INFINITY;
+  private readonly stalls = new AppendStalls();
   /** Bytes may be left of a frame that was refused, or the disk has failed to sync: nothing may follow before `clear`. */
   isBroken = false;
   /** Some of the other file may not be synced. */
@@ -59,14 +57,13 @@ export class CommitLog {
       done(error && refusalOf(error));
     };
     const began = performance.now();
-    if (bytes.length > AT_ONCE_BYTES || began < this.slowUntil) return file.appendLater(bytes, end);
+    if (bytes.length > AT_ONCE_BYTES || this.stalls.isBusy(began)) return file.appendLater(bytes, end);
     try {
       file.append(bytes);
     } catch (error) {
       return end(error as Error);
     }
-    const now = performance.now();
-    if (now - began > SLOW_MS) this.slowUntil = now + SLOW_FOR_MS;
+    this.stalls.appended(began, performance.now());
     end(null);
   }
 

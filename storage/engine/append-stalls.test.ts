@@ -1,0 +1,27 @@
+import { expect, it } from 'vitest';
+import { AppendStalls } from './append-stalls.js';
+
+/** When the disk first counts as busy, ms; -1: not within 10 s. */
+function busyFrom(stallMs: number, everyMs: number): number {
+  const stalls = new AppendStalls();
+  for (let began = 0; began < 10_000; began += everyMs) {
+    stalls.appended(began, began + stallMs);
+    if (stalls.isBusy(began + stallMs)) return began + stallMs;
+  }
+  return -1;
+}
+
+it('a process that loses its core ten times a second goes on appending by itself', () => {
+  expect(busyFrom(6, 100)).toBe(-1);
+});
+
+it('one long stall, or many short ones, leave appends to another thread', () => {
+  expect(busyFrom(30, 5000)).toBe(30);
+  expect(busyFrom(5, 10)).toBe(55);
+});
+
+it('a busy disk is tried again after a second', () => {
+  const stalls = new AppendStalls();
+  stalls.appended(0, 100);
+  expect([stalls.isBusy(1099), stalls.isBusy(1100)]).toEqual([true, false]);
+});
