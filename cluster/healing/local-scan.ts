@@ -14,7 +14,8 @@ export interface ScanPlace {
 /** Rows looked at for each key wanted, at most, before a scan returns with less: dead rows must not hold up a node. */
 const ROWS_PER_KEY = 10;
 const ROWS_AT_LEAST = 1000;
-const MAX_ROWS_PER_READ = 256;
+/** As many as RocksDB's binding brings in one trip. */
+const MAX_ROWS_PER_READ = 1000;
 /** What a row is guessed to take, so that a small scan does not fetch rows it will throw away. */
 const ROW_BYTES = 200;
 /** A scan returns with less when its keys are so long together, bytes: an answer to another node is one message. */

@@ -60,6 +60,63 @@ describe('FLUSHALL', () => {
   });
 });
 
+describe('the keys in the cache', () => {
+  /** Of a node that has found its disk empty at its start. */
+  function written(): StoreBench {
+    const bench = new StoreBench();
+    bench.store.uncached.begin();
+    bench.store.uncached.end();
+    bench.put('here', 'v');
+    bench.put('deleted', null);
+    bench.put('expired', 'v', 1, NOW - 1);
+    return bench;
+  }
+
+  /** null: the disk has to be walked. */
+  function listed(bench: StoreBench, node = ALONE): string[] | null | undefined {
+    const keys: string[] = [];
+    let told: string[] | null | undefined;
+    keyspaceOf(bench, new HybridClock(0, () => 1000), new FlushMarks(1), node).eachCached(
+      0,
+      (key) => keys.push(key),
+      (isAll) => {
+        told = isAll ? keys : null;
+      },
+    );
+    bench.settle();
+    return told;
+  }
+
+  it('are listed without the deleted and the expired', () => {
+    expect(listed(written())).toEqual(['here']);
+  });
+
+  it('are not all once one has left the cache, until a flush voids it', () => {
+    const bench = written();
+    bench.settle();
+    bench.cacheBytes = 0;
+    for (let i = 0; i < 3; i++) bench.read('another');
+    expect(listed(bench)).toBeNull();
+    bench.flushedUpTo = () => 1;
+    expect(listed(bench)).toEqual([]);
+  });
+
+  it('are not all while nobody knows what the disk holds', () => {
+    expect(listed(new StoreBench())).toBeNull();
+  });
+
+  it('are not all where other nodes have slots that this one has not', () => {
+    const topology = new Topology(membersOf(2), 0, 1, 8);
+    expect(listed(written(), { topology } as unknown as Peers)).toBeNull();
+  });
+
+  it('do not count when one of them could not be written', () => {
+    const bench = written();
+    bench.writeFailure = new Error('the disk is full');
+    expect(listed(bench)).toBeNull();
+  });
+});
+
 describe('a replica that has yet to learn of the ring by which it is asked', () => {
   /** When, and how, SCAN and DBSIZE end for a client of another node, if it learns after so many ms. */
   function ends(learnsAt: number): { scan: string; size: string } {

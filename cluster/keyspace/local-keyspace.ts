@@ -1,14 +1,18 @@
 import type { LiveCounts } from '../../storage/indexes/live-counts.js';
 import { SLOTS } from '../../storage/records/key-layout.js';
 import { type KeyRecord, STRING, type VersionType, visible } from '../../storage/records/record.js';
+import type { RecordEntry } from '../../storage/records/record-cache.js';
 import type { RecordStore } from '../../storage/records/record-store.js';
 import type { Clock } from '../environment.js';
 import { ENOUGH_BYTES, type IsThere, scanLocal } from '../healing/local-scan.js';
+import { LongWork } from '../long-work.js';
 
 /** A cursor is the place of the next key, slot and hash in one number. */
 export const HASHES = 2 ** 32;
 /** Stretches of neighbouring slots that are looked through for one answer. */
 const MOST_STRETCHES = 256;
+/** Cached keys looked at in one piece. */
+const CACHED_AT_ONCE = 2000;
 
 /** Where policies for concurrent versions make a key of what is none by its newest version. */
 export interface ShownByPolicy {
@@ -28,6 +32,8 @@ export type LocalDone = (failure: string | null, keys: string[], next: number) =
 
 /** The keys that this node's own disk holds, listed and counted. */
 export class LocalKeyspace {
+  private readonly work: LongWork;
+
   constructor(
     private readonly store: RecordStore,
     private readonly counts: LiveCounts,
@@ -36,7 +42,26 @@ export class LocalKeyspace {
     private readonly byPolicy: ShownByPolicy | undefined,
     /** A walk over the rows has ended in an error. */
     private readonly unreadable: (error: Error) => void,
-  ) {}
+  ) {
+    this.work = new LongWork(clock);
+  }
+
+  /** Visits the keys without a walk over the disk, which takes ten times as long. Not `isAll`: the cache does not know them all. */
+  eachCached(db: number, visit: (key: string) => void, done: (isAll: boolean) => void): void {
+    const { store } = this;
+    const entries = store.allOf(db);
+    if (entries === undefined) return done(false);
+    const { failedSeq } = store;
+    const isThere = this.thereIn(db, undefined);
+    let isAll = true;
+    const look = ({ key, record }: RecordEntry): void => {
+      if (record === undefined) isAll = false;
+      else if (isThere(key, record)) visit(key);
+    };
+    // What the cache is ahead of the log is not told before it is there.
+    const end = (): void => store.whenSettled(() => done(isAll && store.failedSeq === failedSeq));
+    this.work.each(entries, CACHED_AT_ONCE, look, end);
+  }
 
   /** About `count` keys from that hash of that slot on, in the slots before `end`, perhaps of one type only; `next` is 0 at the end of all. */
   scan(

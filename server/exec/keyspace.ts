@@ -9,7 +9,7 @@ export interface ScanItem {
 export interface Keyspace {
   /**
    * From `cursor` (0 = from the start) on, about `count` live keys; `next` 0 = the end. What was there all the time is
-   * returned at least once; with a `type` only keys of it. A cursor is a non-negative safe integer. `error` is a whole Redis error line without the `-`.
+   * returned, and no key twice; with a `type` only keys of it. A cursor is a non-negative safe integer. `error` is a whole Redis error line without the `-`.
    */
   scan(
     db: number,
@@ -18,6 +18,8 @@ export interface Keyspace {
     done: (error: string | null, next: number, items: ScanItem[]) => void,
     type?: VersionType,
   ): void;
+  /** Visits each live key once, in no order, if this node has them all in memory. Not `isAll`: what was visited does not count. */
+  eachCached(db: number, visit: (key: string) => void, done: (isAll: boolean) => void): void;
   size(db: number, done: (error: string | null, keys: number) => void): void;
   /** The live keys of one slot. */
   slotSize(db: number, slot: number, done: (error: string | null, keys: number) => void): void;

@@ -156,7 +156,8 @@ export class RocksEngine implements StorageEngine {
       keys: true,
       values: range.keysOnly !== true,
       keyAsBuffer: true,
-      valueAsBuffer: true,
+      // Otherwise the binding makes an empty buffer for each row, which costs as much as reading the row.
+      valueAsBuffer: range.keysOnly !== true,
       fillCache: false,
       highWaterMark: range.aheadBytes ?? ITERATOR_BYTES,
     });

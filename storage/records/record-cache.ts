@@ -263,6 +263,10 @@ export class RecordCache {
     this.uncached.addKey(entry.hash);
   }
 
+  entriesOf(db: number): RecordEntry[] {
+    return [...(this.dbs[db]?.values() ?? [])];
+  }
+
   forEach(visit: (entry: RecordEntry) => void): void {
     for (const map of this.dbs) if (map) for (const entry of map.values()) visit(entry);
   }

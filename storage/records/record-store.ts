@@ -115,10 +115,13 @@ export class RecordStore implements CommitHost {
   /** How many of the cached entries are so. */
   count(isSo: (entry: RecordEntry) => boolean): number {
     let count = 0;
-    this.cache.forEach((entry) => {
-      if (isSo(entry)) count++;
-    });
+    this.cache.forEach((entry) => void (isSo(entry) && count++));
     return count;
+  }
+
+  /** The cached entries of a database; undefined: the disk may have keys that they lack. */
+  allOf(db: number): RecordEntry[] | undefined {
+    return this.uncached.isVoid(db, this.flushedUpTo(db)) ? this.cache.entriesOf(db) : undefined;
   }
 
   /** Bytes put but not yet handed to the engine: what back-pressure looks at. */

@@ -8,8 +8,8 @@ import { globMatch } from './glob.js';
 const STEP = 10_000;
 /** What a key costs in a reply beside its name, bytes. */
 const KEY_BYTES = 16;
-/** Without a limit of the operator's: V8 holds no more in a set. */
-const MOST_KEYS = 2 ** 24 - STEP;
+/** Without a limit of the operator's the reply has a bound too. */
+const MOST_KEYS = 2 ** 24;
 
 const TOO_MANY =
   'ERR so many keys are found that the reply would exceed client-output-buffer-limit: use SCAN';
@@ -31,33 +31,55 @@ export const keysCommand: ServerCommandSpec = {
     const { reply, done } = call.later();
     const { keyspace, settings } = call.server;
     const limit = settings.values.clientOutputBufferLimit.normal.hard || Number.POSITIVE_INFINITY;
-    // Written as they are found: a million of them at the end would hold others up.
-    const names = new ReplyWriter();
-    collectKeys(keyspace, call.db, call.argv[1], limit, names, (error, count) => {
-      if (error !== null) {
-        reply.error(error);
-      } else {
-        reply.array(count);
-        reply.raw(names.take());
+    const { db } = call;
+    const [, pattern] = call.argv;
+    const tell = (error: string | null, found: FoundKeys): void => {
+      if (error !== null || found.areTooMany) reply.error(error ?? TOO_MANY);
+      else {
+        reply.array(found.count);
+        reply.raw(found.names.take());
       }
       done();
+    };
+    const cached = new FoundKeys(pattern, limit);
+    keyspace.eachCached(db, cached.take, (isAll) => {
+      if (isAll) return tell(null, cached);
+      const scanned = new FoundKeys(pattern, limit);
+      scanAll(keyspace, db, scanned, (error) => tell(error, scanned));
     });
   },
 };
 
-/** Writes them into `names`, no more than `limit` bytes, and tells how many they are. */
-function collectKeys(
+/** The keys that match, written as they are found: a million of them at the end would hold others up. */
+class FoundKeys {
+  readonly names = new ReplyWriter();
+  count = 0;
+  private bytes = 0;
+
+  constructor(
+    private readonly pattern: string,
+    private readonly mostBytes: number,
+  ) {}
+
+  get areTooMany(): boolean {
+    return this.bytes > this.mostBytes || this.count > MOST_KEYS;
+  }
+
+  readonly take = (key: string): void => {
+    if (this.areTooMany || !globMatch(this.pattern, key)) return;
+    this.count++;
+    this.bytes += key.length + KEY_BYTES;
+    this.names.bulk(key);
+  };
+}
+
+function scanAll(
   keyspace: Keyspace,
   db: number,
-  pattern: string,
-  limit: number,
-  names: ReplyWriter,
-  done: (error: string | null, count: number) => void,
+  found: FoundKeys,
+  done: (error: string | null) => void,
 ): void {
-  // A scan may find a key twice.
-  const found = new Set<string>();
   let cursor = 0;
-  let bytes = 0;
   let running = false;
   let goOn = true;
   // A keyspace may answer at once or later: a loop here, so that many answers at once do not pile up on the stack.
@@ -68,16 +90,10 @@ function collectKeys(
     while (goOn) {
       goOn = false;
       keyspace.scan(db, cursor, STEP, (error, next, items) => {
-        if (error !== null) return done(error, 0);
-        for (const { key } of items) {
-          if (!globMatch(pattern, key) || found.has(key)) continue;
-          found.add(key);
-          names.bulk(key);
-          bytes += key.length + KEY_BYTES;
-        }
-        if (bytes > limit || found.size > MOST_KEYS) return done(TOO_MANY, 0);
+        if (error !== null) return done(error);
+        for (const { key } of items) found.take(key);
         cursor = next;
-        if (next === 0) done(null, found.size);
+        if (next === 0 || found.areTooMany) done(null);
         else steps();
       });
     }

@@ -38,6 +38,10 @@ export class FakeKeyspace implements Keyspace {
     done(this.error, next < this.keys.length ? next : 0, items);
   }
 
+  eachCached(_db: number, _visit: (key: string) => void, done: (isAll: boolean) => void): void {
+    done(false);
+  }
+
   size(_db: number, done: (error: string | null, keys: number) => void): void {
     done(this.error, this.keys.length);
   }
