@@ -5,6 +5,7 @@ import { Redis } from 'ioredis';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { parseLine, printLine } from '../server/config/config-line.js';
 import { Settings } from '../server/config/settings.js';
+import { takeRedisFlags } from '../server/process/redis-flags.js';
 import { freePorts } from './harness/ports.js';
 import { TestProcess } from './harness/process.js';
 import { temporaryFolder } from './harness/servers.js';
@@ -79,11 +80,22 @@ describe('a config file of Redis', () => {
     await redis.config('REWRITE');
     redis.disconnect();
     await server.stop();
-    const flags = ['server', file, '--dir', join(folder.path, 'data')];
+    const flags = [
+      'server',
+      file,
+      '--save',
+      '60',
+      '1',
+      '--dir',
+      join(folder.path, 'data'),
+      '--lua-time-limit',
+      '77',
+    ];
     const node = new TestProcess(process.execPath, [resolve('dist/server/main.js'), ...flags]);
     try {
       await node.says(/listening on/);
       const app = new Redis({ port, host: '127.0.0.1', username: 'app', password: 'of app' });
+      expect(await app.config('GET', 'busy-reply-threshold')).toEqual(['busy-reply-threshold', '77']);
       expect(await app.config('SET', 'requirepass', 'new')).toBe('OK');
       expect(await app.config('REWRITE')).toBe('OK');
       await app.quit();
@@ -93,5 +105,33 @@ describe('a config file of Redis', () => {
     } finally {
       await node.stop();
     }
+  });
+});
+
+describe('the flags of redis-server', () => {
+  const load = (line: string, own = {}, env = {}): Settings =>
+    Settings.load({ flags: { ...takeRedisFlags(line.split(' ')).flags, ...own }, env });
+
+  it('are told from ours, whose values may look like them', () => {
+    const args = ['a.conf', '--save', '', '--requirepass', '--bind', '--rebuild', '--hz=5', '--sav', '1'];
+    expect(takeRedisFlags(args)).toEqual({
+      flags: { save: '', hz: '5' },
+      rest: ['a.conf', '--requirepass', '--bind', '--rebuild', '--sav', '1'],
+    });
+  });
+
+  it('mean what the lines of a file mean, and count more than the environment', () => {
+    const line = '--bind 127.0.0.1 -::1 --loglevel warning --appendonly yes --save 60 1';
+    const { values, notes } = load(line, {}, { RINGKV_HOST: '127.0.0.2' });
+    expect(values).toMatchObject({ host: '127.0.0.1 -::1', logLevel: 'warn' });
+    expect(notes).toEqual(['settings of Redis without effect here: appendonly, save']);
+    const own = { port: '0', 'tls-cert-file': 'a.crt', 'tls-key-file': 'a.key', 'tls-auth-clients': 'no' };
+    expect(load('--tls-port 6380', own).values).toMatchObject({ port: 6380, tls: 'yes' });
+  });
+
+  it('are all named where the data would fare otherwise', () => {
+    expect(() => load('--replicaof primary 6379 --maxmemory 1gb --maxmemory-policy allkeys-lru')).toThrow(
+      /the flag --replicaof cannot be had.*\n.*the flag --maxmemory-policy cannot be had/,
+    );
   });
 });

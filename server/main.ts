@@ -1,5 +1,5 @@
 #!/usr/bin/env node
-import { type Actions, commandLine } from './process/cli.js';
+import { type Actions, runCommandLine } from './process/cli.js';
 
 // Each command loads only what it needs: probes run `ringkv health` every few seconds.
 const actions: Actions = {
@@ -10,4 +10,4 @@ const actions: Actions = {
   ready: async (node, password) => (await import('./process/healthcheck.js')).checkReady(node, password),
   check: async (options) => (await import('./process/check-database.js')).runCheck(options),
 };
-await (await commandLine(actions, process.argv[2])).parseAsync();
+await runCommandLine(actions, process.argv.slice(2));

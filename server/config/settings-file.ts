@@ -24,10 +24,14 @@ export interface SettingsFile {
   readonly notes: readonly string[];
 }
 
-/** Reads a config file of RingKV, Redis or Valkey. */
-export function readSettingsFile(path: string): SettingsFile {
+export function isOnlyOfRedis(name: string): boolean {
+  return !Object.hasOwn(ROWS, name) && (Object.hasOwn(REDIS_SETTINGS, name) || hasNoEffect(name));
+}
+
+/** Reads a config file of RingKV, Redis or Valkey, if there is a path, and as Redis does `flags` as its last lines. */
+export function readSettingsFile(path: string, flags: readonly GivenSetting[]): SettingsFile {
   const wrong: string[] = [];
-  const lines = readConfigFile(path, wrong);
+  const lines = [...(path === '' ? [] : readConfigFile(path, wrong)), ...flags.map(lineOf)];
   const given = (name: string): string | undefined => {
     const last = lines.findLast((line) => line.name === name);
     return last && textOf(last);
@@ -55,6 +59,10 @@ export function readSettingsFile(path: string): SettingsFile {
       .filter(({ name, wasReadOtherwise }) => wasReadOtherwise && ROWS[name] !== undefined)
       .map(({ name, source }) => `${source}: quotes and backslashes of ${name} are read as Redis reads them`),
   };
+}
+
+function lineOf({ name, value, source }: GivenSetting): ConfigLine {
+  return { name, words: [value], whole: value, wasReadOtherwise: false, source };
 }
 
 /** Which setting a line of a config file sets. */

@@ -5,7 +5,7 @@ import { printLine } from './config-line.js';
 import { conflictsIn, unprotectedHosts } from './conflicts.js';
 import { defaultsWithin, memoryLimitOf } from './memory-budget.js';
 import type { SettingRow } from './setting-row.js';
-import { type GivenSetting, readSettingsFile, settingOf } from './settings-file.js';
+import { type GivenSetting, isOnlyOfRedis, readSettingsFile, settingOf } from './settings-file.js';
 import { camelCase, SETTINGS, type SettingName, type SettingValues } from './table.js';
 import { wordsOf } from './words.js';
 
@@ -20,6 +20,7 @@ const FIXED: Readonly<Record<string, string>> = {
   save: '',
 };
 
+const FLAG = 'the flag --';
 const ROWS = SETTINGS as Readonly<Record<string, SettingRow>>;
 
 export interface SettingInputs {
@@ -50,19 +51,24 @@ export class Settings {
     const { flags, env } = inputs;
     const settings = new Settings(inputs);
     const wrong: string[] = [];
-    const above = [
-      ...readEnvironment(env, wrong),
-      ...Object.entries(flags).map(([name, value]) => ({ name, value, source: `the flag --${name}` })),
-    ];
-    const path = above.findLast(({ name }) => name === 'config')?.value ?? '';
-    const file = path === '' ? undefined : readSettingsFile(path);
-    const all = [...(file?.settings ?? []), ...above];
+    const given = Object.entries(flags).map(([name, value]) => ({ name, value, source: `${FLAG}${name}` }));
+    // Beside a `tls-port`, port 0 means what it means to Redis.
+    const ofRedis = given.filter(
+      ({ name }) => isOnlyOfRedis(name) || (name === 'port' && 'tls-port' in flags),
+    );
+    const environment = readEnvironment(env, wrong);
+    const own = given.filter((one) => !ofRedis.includes(one));
+    const path = [...environment, ...own].findLast(({ name }) => name === 'config')?.value ?? '';
+    const file = readSettingsFile(path, ofRedis);
+    const isFlag = ({ source }: GivenSetting): boolean => source.startsWith(FLAG);
+    const inFile = file.settings.filter((one) => !isFlag(one));
+    const all = [...inFile, ...environment, ...file.settings.filter(isFlag), ...own];
     settings.fitDefaults(all.findLast(({ name }) => name === 'memory-limit')?.value ?? 'auto');
-    wrong.push(...(file?.wrong ?? []), ...all.flatMap((one) => settings.take(one)));
+    wrong.push(...file.wrong, ...all.flatMap((one) => settings.take(one)));
     if (wrong.length === 0) wrong.push(...conflictsIn(settings.values));
     if (wrong.length > 0) throw new SettingError(wrong.join('\n'));
-    if (file !== undefined) settings.notes.push(...file.notes);
-    if (file !== undefined && file.idle.length > 0) {
+    settings.notes.push(...file.notes);
+    if (file.idle.length > 0) {
       settings.notes.push(`settings of Redis without effect here: ${file.idle.join(', ')}`);
       if (!all.some(({ name }) => name === 'host'))
         settings.notes.push('there is no bind line: Redis would listen on all addresses, RingKV does on one');

@@ -20,8 +20,16 @@ export interface Actions {
 /** Probes run these every few seconds. The commands that take settings are left out, for the table of settings takes longer to load than all the rest. */
 const QUICK: ReadonlySet<string | undefined> = new Set(['health', '--version', '-V']);
 
+export async function runCommandLine(actions: Actions, args: readonly string[]): Promise<void> {
+  const [asked] = args;
+  const { flags, rest } =
+    asked === 'server' ? (await import('./redis-flags.js')).takeRedisFlags(args) : { flags: {}, rest: args };
+  const server: Actions['server'] = (own) => actions.server({ ...flags, ...own });
+  await (await commandLine({ ...actions, server }, asked)).parseAsync(rest, { from: 'user' });
+}
+
 /** The program's commands, of which `asked` is to be run. */
-export async function commandLine(actions: Actions, asked: string | undefined): Promise<Command> {
+async function commandLine(actions: Actions, asked: string | undefined): Promise<Command> {
   const program = new Command('ringkv')
     .description('A leaderless replicated key-value store that speaks the Redis protocol')
     .version(VERSION)

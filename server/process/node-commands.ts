@@ -12,7 +12,7 @@ export function addNodeCommands(
 ): void {
   const server = program
     .command('server')
-    .description('run a node')
+    .description('run a node; it also takes the flags of redis-server, such as --bind and --appendonly')
     .argument('[file]', 'config file, as --config, of RingKV, Redis or Valkey');
   addSettings(server, new Set()).action((file: string | undefined, options: { config?: string }) => {
     if (file !== undefined && options.config !== undefined)
