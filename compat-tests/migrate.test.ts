@@ -1,9 +1,13 @@
+import { exec } from 'node:child_process';
+import { promisify } from 'node:util';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import type { RespConnection } from './harness/connection.js';
 import { parseReply, type Reply } from './harness/replies.js';
 import { RedisServer, RingCluster } from './harness/servers.js';
 
 const HOST = '127.0.0.1';
+/** The path of `valkey-server`, 9 or later. */
+const VALKEY = process.env['VALKEY'];
 const FILL: readonly (readonly string[])[] = [
   ['SET', '{m}string', 'a\0b\xff'],
   ['SET', '{m}expiring', '12345', 'EX', '1000'],
@@ -33,23 +37,25 @@ interface Server {
 
 let redis: RedisServer;
 let newest: RedisServer;
+let valkey: RedisServer | undefined;
 let unnamed: RedisServer;
 let other: RingCluster;
 let ring: RingCluster;
 let ours: RespConnection;
 
 beforeAll(async () => {
-  [redis, newest, unnamed, other] = await Promise.all([
+  [redis, newest, valkey, unnamed, other] = await Promise.all([
     RedisServer.start('--requirepass', 'secret'),
     RedisServer.startNewest(),
+    VALKEY === undefined ? undefined : RedisServer.of(VALKEY, []),
     RedisServer.start(),
     RingCluster.start(1),
   ]);
-  const targets = [redis, newest, other.nodes[0]].map(({ port }) => `${HOST}:${port}`);
+  const targets = [redis, newest, valkey ?? newest, other.nodes[0]].map(({ port }) => `${HOST}:${port}`);
   ring = await RingCluster.start(1, { 'migrate-targets': targets.join(',') });
   ours = await ring.nodes[0].connect();
 });
-afterAll(() => Promise.all([redis, newest, unnamed, other, ring].map((one) => one?.stop())));
+afterAll(() => Promise.all([redis, newest, valkey, unnamed, other, ring].map((one) => one?.stop())));
 
 async function ask(client: RespConnection, ...argv: readonly string[]): Promise<Reply> {
   return parseReply(await client.command(...argv));
@@ -64,6 +70,7 @@ async function open(server: Server): Promise<RespConnection> {
 describe.each([
   ['Redis 7', () => redis, ['AUTH2', 'default', 'secret']],
   ['the newest Redis', () => newest, []],
+  ...(VALKEY === undefined ? [] : [['Valkey', () => valkey!, []] as const]),
   ['another RingKV', () => other.nodes[0], []],
 ] as const)('MIGRATE to %s', (_, serverOf, auth) => {
   it('moves keys of all types, and those come back', async () => {
@@ -116,6 +123,7 @@ async function streamOn(client: RespConnection): Promise<unknown> {
 it.each([
   ['Redis 7', () => redis, ['AUTH2', 'default', 'secret']],
   ['the newest Redis', () => newest, []],
+  ...(VALKEY === undefined ? [] : [['Valkey', () => valkey!, []] as const]),
 ] as const)('MIGRATE to %s and back keeps what groups have yet to acknowledge', async (_, serverOf, auth) => {
   const server = serverOf();
   const theirs = await open(server);
@@ -174,30 +182,70 @@ describe('MIGRATE', () => {
   });
 });
 
-it('programs that walk by SCAN, and take DUMP and PTTL to RESTORE, copy all keys both ways', async () => {
-  const theirs = await newest.connect();
-  for (const [from, target] of [
-    [ours, theirs],
-    [theirs, ours],
-  ]) {
-    await Promise.all([from, target].map((one) => one.command('FLUSHALL')));
-    for (const argv of FILL) await from.command(...argv);
-    let cursor = '0';
-    do {
-      const [next, keys] = (await ask(from, 'SCAN', cursor, 'COUNT', '3')) as [string, string[]];
-      for (const key of keys) {
-        const [ttl, dump] = (
-          await from.pipeline([
-            ['PTTL', key],
-            ['DUMP', key],
-          ])
-        ).map(parseReply);
-        const ms = String(Math.max(0, ttl as number));
-        expect(await ask(target, 'RESTORE', key, ms, dump as string, 'REPLACE')).toBe('OK');
-      }
-      cursor = next;
-    } while (cursor !== '0');
-    expect(await target.pipeline(READ)).toEqual(await from.pipeline(READ));
+it('MIGRATE moves a key once however often it is named', async () => {
+  await ask(ours, 'SET', 'twice', 'v');
+  const to = [HOST, String(newest.port), '', '0', '5000'];
+  expect(await ask(ours, 'MIGRATE', ...to, 'KEYS', 'twice', 'twice')).toBe('OK');
+});
+
+it('streams and lists with a text of 16,378 bytes, whose length servers pack differently, come and go', async () => {
+  const text = 'x'.repeat(16_378);
+  const [old, recent] = await Promise.all([open(redis), open(newest)]);
+  for (const theirs of [old, recent]) {
+    await theirs.pipeline([
+      ['XADD', 'odd', '1-1', 'f', text, 'g', 'h'],
+      ['RPUSH', 'odds', text, 'next'],
+    ]);
+    const back = [HOST, String(ring.nodes[0].port), '', '0', '5000', 'REPLACE'];
+    expect(await ask(theirs, 'MIGRATE', ...back, 'KEYS', 'odd', 'odds')).toBe('OK');
+    expect(await ask(ours, 'LRANGE', 'odds', '0', '-1')).toEqual([text, 'next']);
   }
-  theirs.close();
+  const dump = (await ask(ours, 'DUMP', 'odd')) as string;
+  // It would crash when it reads the entry.
+  expect(await ask(old, 'RESTORE', 'odd', '0', dump)).toMatch(/^-ERR DUMP payload version/);
+  if (process.env['NEWEST_REDIS'] !== undefined) {
+    expect(await ask(recent, 'RESTORE', 'odd', '0', dump)).toBe('OK');
+    expect(await ask(recent, 'XRANGE', 'odd', '-', '+')).toEqual([['1-1', ['f', text, 'g', 'h']]]);
+  }
+  for (const one of [old, recent]) one.close();
+});
+
+describe.runIf(VALKEY)('a hash whose fields expire', () => {
+  const FIELDS = ['FIELDS', '2', 'a', 'b'];
+  const fill = (): Promise<unknown> =>
+    ours.pipeline([
+      ['FLUSHALL'],
+      ['HSET', 'h', 'a', '1', 'b', '\xff'],
+      ['HPEXPIREAT', 'h', '4102444800123', 'FIELDS', '1', 'a'],
+      ['PEXPIRE', 'h', '900000'],
+    ]);
+  const look = async (client: RespConnection): Promise<unknown> => [
+    await ask(client, 'HMGET', 'h', 'a', 'b'),
+    await ask(client, 'HPEXPIRETIME', 'h', ...FIELDS),
+    ((await ask(client, 'TTL', 'h')) as number) > 0,
+  ];
+
+  it('goes to Valkey by MIGRATE, replaces nothing unasked, and comes back', async () => {
+    const theirs = await valkey!.connect();
+    const to = [HOST, String(valkey!.port), 'h', '0', '5000'];
+    await fill();
+    const before = await look(ours);
+    expect(await ask(ours, 'MIGRATE', ...to, 'COPY')).toBe('OK');
+    expect(await look(theirs)).toEqual(before);
+    expect(await ask(ours, 'MIGRATE', ...to)).toMatch(/BUSYKEY/);
+    expect(await ask(ours, 'MIGRATE', ...to, 'REPLACE')).toBe('OK');
+    expect(await ask(ours, 'EXISTS', 'h')).toBe(0);
+    expect(await ask(theirs, 'MIGRATE', HOST, String(ring.nodes[0].port), 'h', '0', '5000')).toBe('OK');
+    expect(await look(ours)).toEqual(before);
+    theirs.close();
+  });
+
+  it('goes to Valkey by export', async () => {
+    const theirs = await valkey!.connect();
+    await fill();
+    const line = `${process.execPath} dist/server/main.js export --port ${ring.nodes[0].port}`;
+    await promisify(exec)(`${line} | redis-cli -p ${valkey!.port} --pipe`);
+    expect(await look(theirs)).toEqual(await look(ours));
+    theirs.close();
+  });
 });

@@ -1,4 +1,5 @@
 import { DEFAULT } from '../../cluster/replication/levels.js';
+import { dumpForValkey } from '../commands/generic/dump-format.js';
 import type { ServerCall } from '../exec/server-call.js';
 import { Target, TargetError } from './target.js';
 
@@ -23,6 +24,10 @@ const DELETE_COPIED =
   "if redis.call('DUMP', KEYS[1]) ~= ARGV[1] then return 0 end return redis.call('DEL', KEYS[1])";
 const CHANGED = 'ERR a key was changed while it was copied, and is still here: migrate it again with REPLACE';
 const NO_KEY = '+NOKEY';
+const UNKNOWN_FORMAT = /^-ERR (DUMP payload version|Bad data format)/;
+/** What PTTL says of keys that do not expire, and of those that are not there. */
+const FOR_EVER = ':-1\r\n';
+const GONE = ':-2\r\n';
 
 interface Copied {
   readonly key: string;
@@ -70,19 +75,24 @@ class Mover {
   }
 
   private async moveSome(keys: readonly string[]): Promise<void> {
-    const { copies, replaces } = this.wanted;
+    const { copies } = this.wanted;
     const copied: Copied[] = [];
     for (const key of keys) {
       const one = await this.read(key);
       if (one !== undefined) copied.push(one);
     }
-    const replies = await this.target.send(
-      copied.map(({ key, ttl, dump }) => ['RESTORE', key, ttl, dump, ...(replaces ? ['REPLACE'] : [])]),
-    );
-    for (const [i, reply] of replies.entries()) {
+    const replies = await this.restore(copied);
+    for (const [i, first] of replies.entries()) {
+      const dump = UNKNOWN_FORMAT.test(first) ? dumpForValkey(copied[i].dump) : undefined;
+      const [reply] = dump === undefined ? [first] : await this.restore([{ ...copied[i], dump }]);
       this.note(reply);
       if (!reply.startsWith('-') && !copies) await this.remove(copied[i]);
     }
+  }
+
+  private restore(copied: readonly Copied[]): Promise<readonly string[]> {
+    const options = this.wanted.replaces ? ['REPLACE'] : [];
+    return this.target.send(copied.map(({ key, ttl, dump }) => ['RESTORE', key, ttl, dump, ...options]));
   }
 
   /** Undefined: it is gone, or cannot be copied. */
@@ -91,9 +101,10 @@ class Mover {
     const dump = await ask(this.call, ['DUMP', key]);
     const failure = [ttl, dump].find((reply) => reply.startsWith('-'));
     if (failure !== undefined) this.failure ??= failure.trimEnd();
-    if (failure !== undefined || !dump.startsWith('$') || dump.startsWith('$-')) return undefined;
-    // -1: it never expires.
-    const ms = Math.max(0, Number(ttl.slice(1)));
+    if (failure !== undefined || ttl === GONE || !dump.startsWith('$') || dump.startsWith('$-'))
+      return undefined;
+    // To RESTORE 0 means for ever, not that the key is in its last millisecond.
+    const ms = ttl === FOR_EVER ? 0 : Math.max(1, Number(ttl.slice(1)));
     return { key, ttl: String(ms), dump: dump.slice(dump.indexOf('\r\n') + 2, -2) };
   }
 
@@ -111,7 +122,7 @@ class Mover {
 
 async function present(call: ServerCall, keys: readonly string[]): Promise<readonly string[]> {
   const found: string[] = [];
-  for (const key of keys) if ((await ask(call, ['EXISTS', key])) !== ':0\r\n') found.push(key);
+  for (const key of new Set(keys)) if ((await ask(call, ['EXISTS', key])) !== ':0\r\n') found.push(key);
   return found;
 }
 

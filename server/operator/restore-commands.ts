@@ -1,6 +1,6 @@
 import { constants } from 'node:buffer';
 import { HASH, LIST, SET, SORTED_SET } from '../../storage/records/version-type.js';
-import { collectionOf } from '../commands/generic/rdb-collections.js';
+import { collectionOf, hasFieldExpiry } from '../commands/generic/rdb-collections.js';
 import { STREAM_TYPES } from '../commands/generic/rdb-stream.js';
 import { commandBytes } from './command-bytes.js';
 
@@ -25,7 +25,8 @@ export function restoreCommands(key: Buffer, dump: Buffer, expireAt: number): Bu
     commandBytes([name, key, ...args.map((one) => Buffer.from(one, 'latin1'))]);
   // Only RESTORE brings back all that a stream knows of its groups.
   const isWhole = dump.length <= SHORT_DUMP_BYTES || STREAM_TYPES.has(dump[0]);
-  const collection = isWhole ? 'other' : collectionOf(dump, constants.MAX_LENGTH);
+  // Redis and Valkey refuse each other's dumps of fields that expire, and have the same commands for them.
+  const collection = isWhole && !hasFieldExpiry(dump[0]) ? 'other' : collectionOf(dump, constants.MAX_LENGTH);
   if (collection === 'other')
     return commandBytes(['RESTORE', key, String(expireAt), dump, 'REPLACE', 'ABSTTL']);
   const [adding, argumentsOf] = ADDING[collection.type];

@@ -3,9 +3,15 @@ import zlib from 'node:zlib';
 import { type CollectionType, STREAM } from '../../../storage/records/version-type.js';
 import type { Elements } from '../spec.js';
 import { crc64 } from './crc64.js';
-import { collectionOf, packedCollection, packedExpiring } from './rdb-collections.js';
+import {
+  collectionOf,
+  hasFieldExpiry,
+  packedCollection,
+  packedExpiring,
+  packedForValkey,
+} from './rdb-collections.js';
 import type { DumpedCollection } from './rdb-reader.js';
-import { packedStream, VERSION_WITH_STREAMS } from './rdb-stream.js';
+import { packedStream } from './rdb-stream.js';
 import { packedString, stringAt } from './rdb-string.js';
 
 /** What values are in an RDB file. */
@@ -14,6 +20,8 @@ const RDB_STRING = 0;
 const VERSION = 6;
 /** The first that has fields of hashes that expire. */
 const VERSION_WITH_FIELD_EXPIRY = 12;
+/** Valkey's first that has them. */
+const VALKEY_VERSION = 80;
 const CHECKSUM_BYTES = 8;
 const FOOTER_BYTES = 2 + CHECKSUM_BYTES;
 /** Type, length and footer, at most. */
@@ -36,11 +44,18 @@ export function encodeDump(payload: string): string {
 }
 
 export function encodeCollectionDump(type: CollectionType, elements: Elements): string {
-  if (type === STREAM) return framed(packedStream(elements), VERSION_WITH_STREAMS);
+  if (type === STREAM) return framed(...packedStream(elements));
   const expiring = packedExpiring(elements);
   return expiring === undefined
     ? framed(packedCollection(type, elements))
     : framed(expiring, VERSION_WITH_FIELD_EXPIRY);
+}
+
+/** One of our dumps as Valkey has it; undefined: it takes the same as Redis. They differ in hashes with fields that expire. */
+export function dumpForValkey(dump: string): string | undefined {
+  if (!hasFieldExpiry(dump.charCodeAt(0))) return undefined;
+  const hash = collectionOf(Buffer.from(dump, 'latin1'), constants.MAX_LENGTH);
+  return hash === 'other' ? undefined : framed(packedForValkey(hash), VALKEY_VERSION);
 }
 
 /** What a dump holds. */

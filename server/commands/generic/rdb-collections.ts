@@ -6,7 +6,7 @@ import type { Elements } from '../spec.js';
 import { intset, listpack, type Unpack, ziplist } from './rdb-packed.js';
 import { Damage, type DumpedCollection, Reader } from './rdb-reader.js';
 import { readStream, STREAM_TYPES } from './rdb-stream.js';
-import { packedLength, packedString } from './rdb-string.js';
+import { packedLength, packedString, packedTime } from './rdb-string.js';
 
 type Parts = 'names' | 'values' | 'both' | 'scores' | 'binary scores' | 'expiry and both' | 'both and expiry';
 
@@ -36,6 +36,8 @@ const PACKED: Readonly<Record<number, { readonly type: CollectionType; readonly 
 /** Hashes with fields that expire, which Redis has had since 7.4: the first expiry comes before all else. */
 const EXPIRING = 24;
 const EXPIRING_PACKED = 25;
+/** The same in Valkey 9: each field's expiry follows its value. */
+const VALKEY_EXPIRING = 22;
 
 /** Lists of packed parts. */
 const QUICKLIST = 14;
@@ -66,10 +68,12 @@ function read(reader: Reader): DumpedCollection {
     if (left < 0) throw new CommandError(DUMP_TOO_LARGE);
     texts.push(text);
   }
-  const [rdbType] = reader.bytes;
-  return hasFirstExpiry(rdbType) || ONE_BY_ONE[rdbType]?.parts === 'both and expiry'
-    ? inTriples(texts)
-    : inPairs(type, texts);
+  return hasFieldExpiry(reader.bytes[0]) ? inTriples(texts) : inPairs(type, texts);
+}
+
+/** Whether a value that begins with this byte is a hash with fields that expire. */
+export function hasFieldExpiry(rdbType: number): boolean {
+  return hasFirstExpiry(rdbType) || rdbType === VALKEY_EXPIRING;
 }
 
 function hasFirstExpiry(rdbType: number): boolean {
@@ -142,13 +146,19 @@ export function packedExpiring(elements: Elements): readonly Buffer[] | undefine
   const expiries = Array.from(elements.names(), (name) => elements.expiryOf(name)).filter((one) => one !== 0);
   if (expiries.length === 0) return undefined;
   const first = expiries.reduce((least, one) => Math.min(least, one));
-  const time = Buffer.alloc(8);
-  time.writeBigUInt64LE(BigInt(first));
-  const out = [Buffer.from([EXPIRING]), time, packedLength(elements.size)];
+  const out = [Buffer.from([EXPIRING]), packedTime(first), packedLength(elements.size)];
   for (const [name, value] of elements) {
     const expireAt = elements.expiryOf(name);
     out.push(packedLength(expireAt && expireAt - first + 1), ...packedString(name), ...packedString(value));
   }
+  return out;
+}
+
+/** A hash with fields that expire: see `VALKEY_EXPIRING`. */
+export function packedForValkey({ elements }: DumpedCollection): readonly Buffer[] {
+  const out = [Buffer.from([VALKEY_EXPIRING]), packedLength(elements.length)];
+  for (const [name, value, expireAt] of elements)
+    out.push(...packedString(name), ...packedString(value), packedTime(expireAt || -1));
   return out;
 }
 

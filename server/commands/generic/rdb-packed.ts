@@ -48,7 +48,8 @@ export function listpack(bytes: Buffer): string[] | undefined {
     at += head + length;
     if (at > bytes.length) return undefined;
     texts.push(text ?? bytes.latin1Slice(start + head, at));
-    at += lengthBytes(at - start);
+    // Redis 7.0 puts a zero in front of some lengths: see `isDisputed`.
+    at += lengthBytes(at - start) + (isDisputed(at - start) && bytes[at] === 0 ? 1 : 0);
   }
   return at === bytes.length - 1 ? texts : undefined;
 }
@@ -58,6 +59,11 @@ function lengthBytes(length: number): number {
   let bytes = 1;
   for (let left = length >> 7; left > 0; left >>= 7) bytes++;
   return bytes;
+}
+
+/** Whether this length of an entry, told once more behind it, takes a byte more in Redis 7.0 than in Redis 8 and Valkey 9. */
+export function isDisputed(length: number): boolean {
+  return length === 2 ** 14 - 1 || length === 2 ** 21 - 1 || length === 2 ** 28 - 1;
 }
 
 /** Bytes of a ziplist's integers, by their kind. */

@@ -17,18 +17,29 @@ import type { Elements } from '../spec.js';
 import { type ConsumerGroup, groupsOf } from '../streams/group.js';
 import { type Entry, entryTexts, Stream } from '../streams/stream.js';
 import { halvesOf, idOf } from '../streams/stream-id.js';
-import { listpack } from './rdb-packed.js';
+import { isDisputed, listpack } from './rdb-packed.js';
 import { Damage, type DumpedCollection, type Reader } from './rdb-reader.js';
-import { packedLength, packedString } from './rdb-string.js';
+import { packedLength, packedString, packedTime } from './rdb-string.js';
 
-/** Of Redis 5, 7.0, 7.2 and 8.8. RingKV writes that of 7.0, which all later ones read. */
+/** Of Redis 5, 7.0, 7.2, 8.6 and 8.8. RingKV writes that of 7.0, which all later ones read. */
 const SINCE_5 = 15;
 const SINCE_7_0 = 19;
 const SINCE_7_2 = 21;
+const SINCE_8_6 = 26;
 const SINCE_8_8 = 27;
-export const STREAM_TYPES: ReadonlySet<number> = new Set([SINCE_5, SINCE_7_0, SINCE_7_2, SINCE_8_8]);
+export const STREAM_TYPES: ReadonlySet<number> = new Set([
+  SINCE_5,
+  SINCE_7_0,
+  SINCE_7_2,
+  SINCE_8_6,
+  SINCE_8_8,
+]);
 /** The first RDB version with `SINCE_7_0`. */
-export const VERSION_WITH_STREAMS = 10;
+const VERSION_WITH_STREAMS = 10;
+/** Redis 7.0 refuses it; Redis 8 and Valkey 9 take it. */
+const VERSION_AFTER_7_0 = 11;
+/** Of a text of 4,096 bytes or more in a listpack. */
+const LONG_HEAD_BYTES = 5;
 
 const DELETED = 1;
 const SAME_FIELDS = 2;
@@ -128,13 +139,16 @@ function groupIn(reader: Reader, type: number, id: () => string): Part[] {
   return found;
 }
 
-/** As an RDB file has it, with its type in front. */
-export function packedStream(elements: Elements): readonly Buffer[] {
+/** As an RDB file has it, with its type in front, and the version of the format that it needs. */
+export function packedStream(elements: Elements): readonly [parts: readonly Buffer[], version: number] {
+  let version = VERSION_WITH_STREAMS;
   const stream = new Stream(elements);
   const { length, lastId, facts, added } = stream;
   const out = [Buffer.from([SINCE_7_0]), packedLength(Math.ceil(length / NODE_ENTRIES))];
   for (let at = 0; at < length; at += NODE_ENTRIES) {
     const entries = stream.slice(at, at + NODE_ENTRIES);
+    // Redis 7.0 would take it unchecked, and crash when it reads the entry.
+    if (entries.some(hasDisputedText)) version = VERSION_AFTER_7_0;
     out.push(...packedString(entries[0][0]), ...packedString(packedEntries(entries).latin1Slice()));
   }
   const first = length === 0 ? FIRST_ID : stream.slice(0, 1)[0][0];
@@ -142,7 +156,11 @@ export function packedStream(elements: Elements): readonly Buffer[] {
   const groups = groupsOf(stream);
   out.push(packedLength(added), packedLength(groups.length));
   for (const group of groups) out.push(...packedGroup(group));
-  return out;
+  return [out, version];
+}
+
+function hasDisputedText([, payload]: Entry): boolean {
+  return entryTexts(payload).some(({ length }) => isDisputed(LONG_HEAD_BYTES + length));
 }
 
 function packedGroup(group: ConsumerGroup): readonly Buffer[] {
@@ -151,14 +169,14 @@ function packedGroup(group: ConsumerGroup): readonly Buffer[] {
   const pending = [...group.pendingFrom(FIRST_ID)];
   const out = [...packedString(name), ...packedId(state.lastId), read, packedLength(pending.length)];
   for (const { id, time, count } of pending)
-    out.push(Buffer.from(id, 'latin1'), timeOf(time), unsigned(BigInt(count)));
+    out.push(Buffer.from(id, 'latin1'), packedTime(time), unsigned(BigInt(count)));
   // Redis 7 does not know entries without a consumer: there they belong to one without a name.
   const hasOrphans = pending.some(({ consumer }) => consumer === undefined);
   const all = hasOrphans && !consumers.some((one) => one.name === '') ? [...consumers, NOBODY] : consumers;
   out.push(packedLength(all.length));
   for (const one of all) {
     const own = pending.filter(({ consumer = '' }) => consumer === one.name);
-    out.push(...packedString(one.name), timeOf(one.seen), packedLength(own.length));
+    out.push(...packedString(one.name), packedTime(one.seen), packedLength(own.length));
     for (const { id } of own) out.push(Buffer.from(id, 'latin1'));
   }
   return out;
@@ -173,12 +191,6 @@ function packedId(id: string): readonly Buffer[] {
 function unsigned(n: bigint): Buffer {
   const out = Buffer.alloc(9, 0x81);
   out.writeBigUInt64BE(n, 1);
-  return out;
-}
-
-function timeOf(ms: number): Buffer {
-  const out = Buffer.alloc(8);
-  out.writeBigInt64LE(BigInt(ms));
   return out;
 }
 
@@ -232,7 +244,7 @@ function packedText(text: string): Buffer {
   const bytes = Buffer.from(text, 'latin1');
   if (length < 64) return Buffer.concat([Buffer.from([0x80 | length]), bytes]);
   if (length < 4096) return Buffer.concat([Buffer.from([0xe0 | (length >> 8), length & 0xff]), bytes]);
-  const head = Buffer.alloc(5, 0xf0);
+  const head = Buffer.alloc(LONG_HEAD_BYTES, 0xf0);
   head.writeUInt32LE(length, 1);
   return Buffer.concat([head, bytes]);
 }

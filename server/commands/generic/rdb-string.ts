@@ -81,3 +81,10 @@ export function packedLength(length: number): Buffer {
   out.writeUInt32BE(length, 1);
   return out;
 }
+
+/** Unix ms. */
+export function packedTime(ms: number): Buffer {
+  const out = Buffer.alloc(8);
+  out.writeBigInt64LE(BigInt(ms));
+  return out;
+}
