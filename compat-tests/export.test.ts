@@ -3,6 +3,7 @@ import { resolve } from 'node:path';
 import { promisify } from 'node:util';
 import { afterAll, beforeAll, expect, it } from 'vitest';
 import type { RespConnection } from './harness/connection.js';
+import { redisShake, riotDumps, riotValues } from './harness/copy-programs.js';
 import { RedisServer, RingCluster } from './harness/servers.js';
 
 const MAIN = resolve('dist/server/main.js');
@@ -139,6 +140,50 @@ it('brings back collections that are too large for one RESTORE', { timeout: 2 * 
     ['ZRANGE', 'sorted', '0', '-1', 'WITHSCORES'],
   ];
   expect(await ours.pipeline(looks)).toEqual(await theirs.pipeline(looks));
+  ours.close();
+  theirs.close();
+});
+
+it.each([
+  ['RedisShake', redisShake, '5'],
+  ['RIOT', riotDumps, '0'],
+  ['RIOT --struct', riotValues, '0'],
+] as const)('the commands of %s copy all types from a Redis, and back', async (_, program, db) => {
+  const [ours, theirs] = await Promise.all([cluster.nodes[1].connect(), redis.connect()]);
+  const names = Array.from({ length: 200 }, (_, i) => `\xfe ${i}`);
+  const looks = [
+    ['SELECT', db],
+    ['GET', 'text \xff'],
+    ['LRANGE', 'list', '0', '-1'],
+    ['SORT', 'set'],
+    ['HMGET', 'hash', ...names],
+    ['ZRANGE', 'sorted', '0', '-1', 'WITHSCORES'],
+    ['XRANGE', 'events', '-', '+'],
+    ['EXPIRE', 'list', '900', 'XX'],
+    ['TTL', 'set'],
+    ['DBSIZE'],
+  ];
+  await theirs.pipeline([
+    ['FLUSHALL'],
+    ['SELECT', db],
+    ['SET', 'text \xff', '\0\xfe'],
+    ['RPUSH', 'list', ...names],
+    ['EXPIRE', 'list', '900'],
+    ['SADD', 'set', '3', '-1'],
+    ['HSET', 'hash', ...names],
+    ['ZADD', 'sorted', '-inf', 'a', '1.5', 'b'],
+    ['XADD', 'events', '1-1', 'f', 'v'],
+  ]);
+  const before = await theirs.pipeline(looks);
+  for (const [from, to] of [
+    [theirs, ours],
+    [ours, theirs],
+  ]) {
+    await to.command('FLUSHALL');
+    await program(from, to);
+    // DBSIZE asks one replica of each slot, and the program asks one node for its databases.
+    await expect.poll(() => to.pipeline(looks), { timeout: PATIENCE_MS }).toEqual(before);
+  }
   ours.close();
   theirs.close();
 });
