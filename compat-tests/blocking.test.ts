@@ -62,6 +62,29 @@ describe('clients that wait on three nodes', { timeout: 60_000 }, () => {
     expect(await connection.command('BRPOP', ...QUEUES, '0.05')).toBe('*-1\r\n');
   });
 
+  it('leave those before them their share, however many elements they ask for', async () => {
+    // One of the nodes coordinates the key, and its client is the quicker one.
+    for (const node of [0, 1, 2]) {
+      const first = await wait((node + 1) % 3, 'BLPOP', 'line', '0');
+      const second = await wait(node, 'BLMPOP', '0', '1', 'line', 'LEFT', 'COUNT', '5');
+      await admins[0].command('RPUSH', 'line', 'a', 'b');
+      expect(await second.reply).toBe('*2\r\n$4\r\nline\r\n*1\r\n$1\r\nb\r\n');
+      expect(await first.reply).toBe(popped('line', 'a'));
+    }
+  });
+
+  it('claim what a consumer gives back', async () => {
+    await admins[0].pipeline([
+      ['XGROUP', 'CREATE', 'log', 'g', '0', 'MKSTREAM'],
+      ['XADD', 'log', '1-1', 'f', 'v'],
+      ['XREADGROUP', 'GROUP', 'g', 'first', 'STREAMS', 'log', '>'],
+    ]);
+    const claiming = 'XREADGROUP GROUP g second BLOCK 0 CLAIM 900000 STREAMS log >';
+    const { reply } = await wait(1, ...claiming.split(' '));
+    await admins[2].command('XNACK', 'log', 'g', 'FAIL', 'IDS', '1', '1-1');
+    expect(await reply).toContain('1-1');
+  });
+
   it('take nothing when they are gone', async () => {
     const gone = await wait(0, 'BLPOP', 'line', '0');
     const next = await wait(1, 'BLPOP', 'line', '0');

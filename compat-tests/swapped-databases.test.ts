@@ -23,7 +23,15 @@ it('a node alone whose databases are swapped takes nobody in until they are swap
   await first.start();
   await first.serves();
   expect(await tell(first, 'SET', 'k', 'v')).toBe('+OK\r\n');
+  await tell(first, 'RPUSH', 'jobs', 'job');
+  // Who waits does so in the database that has the number.
+  const worker = await first.connect();
+  await worker.command('SELECT', '1');
+  const popped = worker.command('BLPOP', 'jobs', '0');
+  await until('it waits', async () => /blocked_clients:1/.test(await tell(first, 'INFO', 'clients')));
   expect(await tell(first, 'SWAPDB', '0', '1')).toBe('+OK\r\n');
+  expect(await popped).toContain('job\r\n');
+  worker.close();
   nodes.push(second);
   await second.start();
   await until('it is told why', async () => /databases are swapped/.test(await tell(second, 'GET', 'k')));

@@ -215,6 +215,7 @@ export class ServerAssembly {
       maySwap: () => node.ready && node.topology.alone && !cluster.ring.isChanging,
       missing: () => (node.ready ? null : this.executor.formingText),
       save: (mapping, done) => {
+        this.blocking.blocking.swapped();
         store.putRow(DATABASES_ROW, jsonRow(mapping));
         store.whenSettled((error) => {
           done(
@@ -252,7 +253,7 @@ export class ServerAssembly {
       maxBytes: () => settings.values.hotKeyCacheSize,
       elapsedMs: systemClock.elapsed,
     });
-    this.cluster.changes.onFlushed = () => hotReads.clear();
+    this.cluster.changes.onFlushed.push(() => hotReads.clear());
     // While it is off nobody tells it of writes.
     settings.onChange('hot-key-cache-ms', () => hotReads.clear());
     return hotReads;

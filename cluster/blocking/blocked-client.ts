@@ -25,6 +25,8 @@ export interface BlockingCommand {
   readonly slots: readonly number[];
   /** 0: it waits for ever. */
   readonly timeoutMs: number;
+  /** Time alone may bring it something: it asks for its places every second. */
+  readonly isRestless?: boolean;
   visit(visit: Visit, done: VisitDone): void;
   /** There is nothing to be had at once. */
   blocked(): void;
@@ -130,6 +132,13 @@ export class BlockedClient {
   askAgain(): void {
     const { self } = this.host.topology();
     for (const stand of this.stands) if (stand.coordinator !== self) stand.wants ??= 'place';
+    this.go();
+  }
+
+  /** Asks for its places again, also at its own node. */
+  lookAgain(): void {
+    if (!this.isBlocked) return;
+    for (const stand of this.stands) stand.wants ??= 'place';
     this.go();
   }
 

@@ -16,6 +16,7 @@ export class BlockedClients {
   private readonly clients = new Map<number, BlockedClient>();
   private readonly homeless = new Set<BlockedClient>();
   private readonly failed = new Set<BlockedClient>();
+  private readonly restless = new Set<BlockedClient>();
   private readonly host: BlockedClientHost;
   private polled = this.clients.values();
   private pollsDue = 0;
@@ -38,6 +39,7 @@ export class BlockedClients {
         this.clients.delete(client.id);
         this.homeless.delete(client);
         this.failed.delete(client);
+        this.restless.delete(client);
       },
     };
   }
@@ -51,6 +53,7 @@ export class BlockedClients {
     const client = new BlockedClient(this.host, this.nextId, command);
     this.nextId = this.nextId === 0xffffffff ? 1 : this.nextId + 1;
     this.clients.set(client.id, client);
+    if (command.isRestless) this.restless.add(client);
     return client;
   }
 
@@ -78,6 +81,7 @@ export class BlockedClients {
       this.retryAt = elapsedMs + RETRY_MS;
       for (const client of this.failed) if (client.missesPlace()) this.homeless.add(client);
       this.failed.clear();
+      for (const client of this.restless) client.lookAgain();
     }
     let moved = 0;
     for (const client of this.homeless) {

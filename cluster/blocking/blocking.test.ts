@@ -60,19 +60,19 @@ class World {
     this.events.runUntil(this.events.now + ms);
   }
 
-  wait(timeoutMs = 0): Waiting {
-    return new Waiting(this, timeoutMs);
+  wait(timeoutMs = 0, most = 1): Waiting {
+    return new Waiting(this, timeoutMs, most);
   }
 
-  visit(visit: Visit, take: (element: string) => void, done: VisitDone): void {
+  visit(visit: Visit, most: number, take: (element: string) => void, done: VisitDone): void {
     const coordinator = this.topology.firstLive[KEY.slot];
     this.visits.push(visit);
     this.send(() => {
       const queues = this.coordinators[coordinator];
       const waiter = { peer: NODE, id: visit.id };
-      if (visit.takes && queues.mayTake(KEY, waiter, this.list.length)) {
+      if (visit.takes && queues.mayTake({ ...KEY, most }, waiter, this.list.length)) {
         queues.leave(waiter);
-        const element = this.list.shift()!;
+        const element = this.list.splice(0, most).join('');
         this.changed();
         const failure = this.nextFailure;
         this.nextFailure = null;
@@ -81,7 +81,7 @@ class World {
           done(0, failure);
         });
       }
-      const ticket = queues.join(KEY, null, waiter, visit.ticket);
+      const ticket = queues.join({ ...KEY, most }, null, waiter, visit.ticket);
       this.send(() => done(ticket, null));
     });
   }
@@ -118,13 +118,14 @@ class Waiting {
   constructor(
     private readonly world: World,
     readonly timeoutMs: number,
+    private readonly most: number,
   ) {
     this.client = world.clients.add(this);
     this.client.go();
   }
 
   visit(visit: Visit, done: VisitDone): void {
-    this.world.visit(visit, (element) => (this.got = element), done);
+    this.world.visit(visit, this.most, (element) => (this.got = element), done);
   }
 
   blocked(): void {}
@@ -155,6 +156,19 @@ it.each([1, 2, 3])('seed %i: who came first is served first', (seed) => {
   world.run(20);
   expect([b.got, c.got].sort()).toEqual(['2', '3']);
   expect(late.ending).toBe(null);
+});
+
+it.each([1, 2, 3, 4, 5, 6])('seed %i: who takes many leaves those before it their share', (seed) => {
+  const world = new World(seed);
+  const all = [1, 5, 1].map((most) => {
+    const one = world.wait(0, most);
+    world.run(10);
+    return one;
+  });
+  world.push('1', '2', '3');
+  const late = world.wait(0, 5);
+  world.run(50);
+  expect([...all, late].map(({ got }) => got)).toEqual(['1', '23', null, null]);
 });
 
 it('nothing is taken for a client that is gone, and the next one is served in its place', () => {

@@ -67,6 +67,7 @@ export class Blocking implements NodePart {
       watch: (isNeeded) =>
         changes.watch(isNeeded ? (entry, record) => this.queues.changed(entry, record) : null),
     });
+    changes.onFlushed.push(() => this.queues.flushed());
     node.addPart(this);
     // Whoever is called begins in this turn.
     turn.addStage('commands', () => this.queues.flush());
@@ -76,6 +77,12 @@ export class Blocking implements NodePart {
   get isKnown(): boolean {
     const { peers, alive } = this.host.node.topology;
     return peers.every((peer) => alive[peer] === 0 || this.transport.versionOf(peer) >= SINCE);
+  }
+
+  /** The numbers of databases mean others than before, on a node alone: its clients wait for other keys. */
+  swapped(): void {
+    this.queues.forget(SELF);
+    this.clients.forgottenBy(SELF);
   }
 
   onMessage(type: number, peer: PeerId, body: FrameReader): boolean {

@@ -1,4 +1,5 @@
 import type { KeyRecord } from '../../storage/records/record.js';
+import { isForGroup } from '../../storage/records/stream-layout.js';
 import { type CollectionType, STREAM } from '../../storage/records/version-type.js';
 import type { PeerId } from '../rpc/transport.js';
 
@@ -13,6 +14,8 @@ export interface AwaitedKey {
   readonly type: CollectionType;
   /** What of a stream, as `available` takes it; else ''. */
   readonly of?: string;
+  /** So many elements the client takes at most; by default one. */
+  readonly most?: number;
 }
 
 /** A waiting client: the node it is connected to, and its number there. */
@@ -47,22 +50,29 @@ interface Place extends Waiter {
   readonly queue: Queue;
   readonly type: CollectionType;
   readonly of: string;
+  readonly most: number;
   ticket: number;
   /** By `elapsedMs`; 0: it was not called. */
   calledAt: number;
 }
+
+/** Stands for all elements: more than a collection has, and sums of it are exact. */
+const ALL = 2 ** 32;
 
 const NOTHING: Stock = { type: null, count: 0 };
 
 /** Who waits for one key, in the order of their tickets. */
 class Queue {
   places = new Map<number, Place>();
+  /** Elements that those who were called may take. */
   called = 0;
-  /** How many wait for the same. */
+  /** Elements that those may take who wait for the same. */
   readonly waiting = new Map<string, number>();
   /** What the key holds since the last look; null: the same as then. */
   news: { readonly record: KeyRecord | null } | null = null;
   stock: Stock = NOTHING;
+  /** It may have been flushed since the last look. */
+  isInDoubt = false;
   private lastTicket = 0;
   private isSorted = true;
 
@@ -78,7 +88,7 @@ class Queue {
 
   add(place: Place): void {
     this.places.set(nameOf(place), place);
-    this.waiting.set(place.of, (this.waiting.get(place.of) ?? 0) + 1);
+    this.waiting.set(place.of, (this.waiting.get(place.of) ?? 0) + place.most);
     // Who waited at another coordinator before has an old ticket.
     if (place.ticket < this.lastTicket) this.isSorted = false;
     else this.lastTicket = place.ticket;
@@ -86,10 +96,10 @@ class Queue {
 
   delete(place: Place): void {
     this.places.delete(nameOf(place));
-    const others = this.waiting.get(place.of)! - 1;
+    const others = this.waiting.get(place.of)! - place.most;
     if (others > 0) this.waiting.set(place.of, others);
     else this.waiting.delete(place.of);
-    if (place.calledAt > 0) this.called--;
+    if (place.calledAt > 0) this.called -= place.most;
   }
 
   inOrder(): Iterable<Place> {
@@ -104,7 +114,7 @@ class Queue {
 /**
  * The clients of all nodes that wait for keys which this node coordinates.
  *
- * Promise: who came first is called first, as many as there are elements. Nothing is taken for anybody here: the client's node sends an
+ * Promise: who came first is called first, and no client takes what is due to one before it. Nothing is taken for anybody here: the client's node sends an
  * ordinary pop when its client is called, so a client that is gone takes nothing.
  */
 export class WaitQueues {
@@ -123,13 +133,14 @@ export class WaitQueues {
     return this.placesOf.size;
   }
 
-  /** Whether a client may take one of the key's `count` elements: those who wait already come first. */
+  /** Whether a client may take its share of the key's `count` elements: those who wait already come first. */
   mayTake(key: AwaitedKey, waiter: Waiter, count: number): boolean {
     const queue = this.queues.get(queueName(key));
     const place = queue?.places.get(nameOf(waiter));
     const { of = '' } = key;
     if (queue === undefined || (place !== undefined && place.calledAt > 0)) return count > 0;
-    return count > (queue.waiting.get(of) ?? 0) - (place?.of === of ? 1 : 0);
+    const due = (queue.waiting.get(of) ?? 0) - (place?.of === of ? place.most : 0);
+    return isEnough(count, due, mostOf(key));
   }
 
   /** From now on the client waits for the key, which holds `record`. `ticket`: what it got when it began to wait, or 0. Returns its ticket. */
@@ -145,7 +156,16 @@ export class WaitQueues {
     if (before !== undefined) this.remove(before);
     const { peer, id } = waiter;
     const { type, of = '' } = key;
-    const place = { peer, id, queue, type, of, ticket: ticket || this.nextTicket(), calledAt: 0 };
+    const place = {
+      peer,
+      id,
+      queue,
+      type,
+      of,
+      most: mostOf(key),
+      ticket: ticket || this.nextTicket(),
+      calledAt: 0,
+    };
     queue.add(place);
     const places = this.placesOf.get(nameOf(waiter));
     if (places === undefined) this.placesOf.set(nameOf(waiter), [place]);
@@ -167,6 +187,20 @@ export class WaitQueues {
     if (queue === undefined) return;
     queue.news = { record };
     this.plan(queue);
+  }
+
+  /** It is the client's turn, whatever the key holds. */
+  callNow(key: AwaitedKey, waiter: Waiter): void {
+    const place = this.queues.get(queueName(key))?.places.get(nameOf(waiter));
+    if (place?.calledAt === 0) this.callPlace(place, this.host.elapsedMs());
+  }
+
+  /** Keys may be gone without a change of their own. Who waits for a group has to hear of its end. */
+  flushed(): void {
+    for (const queue of this.queues.values()) {
+      queue.isInDoubt = queue.hasReaders;
+      if (queue.isInDoubt) this.plan(queue);
+    }
   }
 
   /** Its connection has ended, or nothing is heard of it: its clients' turns would pass unused. False: it had none. */
@@ -212,32 +246,34 @@ export class WaitQueues {
     queue.news = null;
     const { type, count, available } = queue.stock;
     if (available && queue.hasReaders) this.callReaders(queue, available);
-    let free = count - queue.called;
-    if (free <= 0) return;
+    queue.isInDoubt = false;
+    if (type === STREAM || count <= queue.called) return;
     const at = this.host.elapsedMs();
     for (const place of queue.inOrder()) {
-      if (place.calledAt > 0 || place.type !== type || type === STREAM) continue;
+      if (place.calledAt > 0 || place.type !== type) continue;
+      if (!isEnough(count, queue.called, place.most)) return;
       this.callPlace(place, at);
-      if (--free === 0) return;
     }
   }
 
   /** An entry of a stream is for every client that reads it, and for one of each group. */
   private callReaders(queue: Queue, available: (of: string) => number): void {
-    const left = new Map<string, number>();
+    const shares = new Map<string, { readonly count: number; due: number }>();
     const at = this.host.elapsedMs();
     for (const place of queue.inOrder()) {
       if (place.type !== STREAM) continue;
-      const count = left.get(place.of) ?? available(place.of);
-      left.set(place.of, count - 1);
-      if (count > 0 && place.calledAt === 0) this.callPlace(place, at);
+      const share = shares.get(place.of) ?? { count: available(place.of), due: 0 };
+      shares.set(place.of, share);
+      const isDue = isEnough(share.count, share.due, place.most) || (queue.isInDoubt && isForGroup(place.of));
+      share.due += place.most;
+      if (isDue && place.calledAt === 0) this.callPlace(place, at);
     }
   }
 
   private callPlace(place: Place, at: number): void {
     const { queue } = place;
     place.calledAt = at;
-    queue.called++;
+    queue.called += place.most;
     this.calls.push({ place, at });
     this.host.call(place, queue.slot);
   }
@@ -266,6 +302,15 @@ export class WaitQueues {
 
 /** After a failover tickets of several coordinators stand in one queue: they go by the clock. */
 const TICKETS_A_MS = 1000;
+
+function mostOf({ most = 1 }: AwaitedKey): number {
+  return Math.min(most, ALL);
+}
+
+/** Whether a client may take up to `most` of `count` elements, of which `due` are for those before it, who may come later than it does. */
+function isEnough(count: number, due: number, most: number): boolean {
+  return due === 0 ? count > 0 : count >= due + most;
+}
 
 function nameOf({ peer, id }: Waiter): number {
   return peer * 2 ** 32 + id;

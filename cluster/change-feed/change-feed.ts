@@ -39,7 +39,7 @@ const LET_GO_EVERY_MS = 10_000;
 export class ChangeFeed {
   readonly messages = [Message.Follow, Message.Changed, Message.ChangesLost, Message.FeedPulse];
   /** A database was flushed on this node, for whoever keeps something of it for a moment. */
-  onFlushed: () => void = () => {};
+  readonly onFlushed: (() => void)[] = [];
   private readonly followers: Followers;
   private readonly following: Following;
   private listener: ChangeListener | null = null;
@@ -97,7 +97,7 @@ export class ChangeFeed {
   flushed(): void {
     this.listener?.flushed();
     this.followers.allChanged();
-    this.onFlushed();
+    for (const tell of this.onFlushed) tell();
   }
 
   /** The end of a turn. */

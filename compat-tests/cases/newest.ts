@@ -11,6 +11,46 @@ export const newestCases: Cases = {
     EVAL "return redis.call('BLPOP', KEYS[1], 0)" 1 k
     EVAL "return redis.call('BLMOVE', KEYS[1], KEYS[2], 'LEFT', 'LEFT', 0)" 2 k {k}2
     LRANGE {k}2 0 -1`,
+  'ZUNION and ZINTER count': `
+    ZADD k 5 a inf b
+    SADD {k}s a c
+    ZUNION 2 k {k}s AGGREGATE COUNT WITHSCORES
+    ZINTERSTORE {k}to 2 k {k}s WEIGHTS 2 0.5 AGGREGATE COUNT
+    ZSCORE {k}to a`,
+  'groups, and entries that are gone, have yet to come or are named twice': `
+    XGROUP CREATE k g 0 MKSTREAM
+    XADD k 1 f v
+    XADD k 2 f v
+    XADD k 3 f v
+    XADD k 4 f v
+    XCLAIM k g c 0 4 FORCE
+    XREADGROUP GROUP g c COUNT 3 STREAMS k >
+    XNACK k g SILENT IDS 2 4 4
+    XNACK k g FAIL IDS 1 x RETRYCOUNT x
+    XDEL k 1
+    XDELEX k ACKED IDS 3 1 9 0-1
+    XDELEX k DELREF IDS 1 1
+    XACK k g 1
+    XTRIM k DELREF MAXLEN ~ 2
+    XCLAIM k g d 0 3 FORCE JUSTID
+    XREADGROUP GROUP g c STREAMS k +
+    XGROUP SETID k g +
+    XINFO GROUPS k
+    XGROUP SETID k g -
+    XINFO GROUPS k`,
+  'a group reads all its streams, also where it would wait': `
+    XGROUP CREATE k g 0 MKSTREAM
+    XGROUP CREATE {k}2 g 0 MKSTREAM
+    XADD k 1 f v
+    XADD {k}2 1 f v
+    XREADGROUP GROUP g c BLOCK 9000 STREAMS k {k}2 > >
+    XREADGROUP GROUP g c BLOCK 9000 STREAMS k {k}2 0 0
+    XREAD BLOCK 9223372036854775807 STREAMS k $`,
+  'who waits for a group hears of a flush': `
+    XGROUP CREATE k g 0 MKSTREAM
+    B& XREADGROUP GROUP g c BLOCK 9000 STREAMS k >
+    FLUSHDB
+    B: PING`,
   'HEXPIRE: times, conditions and where they stand': `
     SET {k}s v
     HSET k a 1 b 2 c 3

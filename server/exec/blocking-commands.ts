@@ -71,6 +71,7 @@ export class BlockingCommands {
 class BlockedCommand implements BlockingCommand {
   readonly slots: readonly number[];
   readonly timeoutMs: number;
+  readonly isRestless: boolean;
   private readonly late: LateReply;
   private reply: ReplyBytes = '';
 
@@ -81,6 +82,7 @@ class BlockedCommand implements BlockingCommand {
   ) {
     this.slots = [...new Set(awaited.keys.map(slotOf))];
     this.timeoutMs = awaited.timeoutMs;
+    this.isRestless = awaited.isDue !== undefined;
     this.late = call.later();
   }
 

@@ -48,7 +48,7 @@ export class StreamRead {
     const awaited = awaitedBy(call.row.spec, call.argv)!;
     const isFar = awaited.keys.some((key) => slotOf(key) !== slotOf(awaited.keys[0]));
     // A write of several slots only one node can do at once; one that waits takes the first that has something.
-    const readsFirst = isFar ? topology.alone : this.reading.readsFirst;
+    const readsFirst = awaited.keys.length > 1 && (!isFar || topology.alone || this.reading.neverWaits);
     if (call.row.isWrite && !readsFirst) return commands.start(call, awaited);
     this.runAtOnce(call.row, call, (reply) => {
       if (NOTHING.has(reply)) commands.start(call, awaited);

@@ -66,9 +66,10 @@ export class VisitCall extends CommandCall {
         key,
         type: awaited.type,
         of: awaited.of?.(key) ?? '',
+        most: awaited.most ?? 1,
       }),
     );
-    this.chosen = visit.takes ? keys.find((key) => this.mayTake(key))?.key : undefined;
+    this.chosen = visit.takes ? keys.find((key) => this.mayTake(key) || this.isDue(key))?.key : undefined;
     if (this.chosen !== undefined) {
       queues.leave(waiter);
       return super.run(operation);
@@ -76,6 +77,7 @@ export class VisitCall extends CommandCall {
     if (visit.takes && visit.ticket === 0) for (const { key } of keys) awaited.arrives?.(this, key);
     let { ticket } = visit;
     for (const key of keys) ticket = queues.join(key, this.recordOf(key.key), waiter, ticket);
+    if (!visit.takes) for (const key of keys) if (this.isDue(key)) queues.callNow(key, waiter);
     this.reply.take();
     this.reply.raw(`${WAITS}${ticket}`);
   }
@@ -93,6 +95,11 @@ export class VisitCall extends CommandCall {
     if (found === type) return queues.mayTake(place, { peer, id: visit.id }, this.elements(key, type).size);
     // Of the wrong type: an error for who has just come, and nothing to who waits already.
     return found !== TOMBSTONE && (visit.ticket === 0 || isForGroup(of));
+  }
+
+  private isDue({ key, type }: AwaitedKey): boolean {
+    const { awaited } = this.facts;
+    return awaited.isDue !== undefined && this.typeOf(key) === type && awaited.isDue(this, key);
   }
 
   /** What it waits for in this slot. */

@@ -15,6 +15,10 @@ export interface Awaited {
   readonly type: CollectionType;
   /** What of a stream, as `available` takes it. */
   readonly of?: (key: string) => string;
+  /** So many elements it takes at most; by default one. */
+  readonly most?: number;
+  /** Whether time alone has brought it something in this key; undefined: it never does. */
+  readonly isDue?: ((call: Call, key: string) => boolean) | undefined;
   /** The client begins to wait for this key. */
   arrives?(call: Call, key: string): void;
   /** A key that it touches as well. */
@@ -66,8 +70,8 @@ export function blockingRow(row: Omit<CommandSpec, 'run'>, awaits: ParseAwaited)
 export interface Reading extends Omit<Awaited, 'timeoutMs'> {
   /** 0: it waits for ever; undefined: it does not wait. */
   readonly timeoutMs: number | undefined;
-  /** There may be something to read that nobody who waits is called for. */
-  readonly readsFirst?: boolean;
+  /** It has an answer whatever the streams hold. */
+  readonly neverWaits?: boolean;
   /** All keys at once. Replies. */
   readAll(call: ServerCall): void;
   /** The arguments to wait with, which do not depend on when they are read; undefined: they are so already. */
@@ -103,8 +107,12 @@ const MOST_MS = 2 ** 63;
 export function parseTimeout(text: string): number | string {
   const seconds = strtod(text);
   if (seconds === undefined) return 'ERR timeout is not a float or out of range';
-  if (seconds < 0) return 'ERR timeout is negative';
-  const ms = Math.ceil(seconds * 1000);
+  return checkedTimeout(Math.ceil(seconds * 1000));
+}
+
+/** The same ms, or an error line. */
+export function checkedTimeout(ms: number): number | string {
+  if (ms < 0) return 'ERR timeout is negative';
   return ms < MOST_MS ? ms : 'ERR timeout is out of range';
 }
 
@@ -129,7 +137,7 @@ export function timeoutAndKeys<End>(
   const timeoutMs = parseTimeout(argv[1]);
   if (typeof timeoutMs === 'string') return timeoutMs;
   const take: Awaited['take'] = (call, key) => void pop(call, { ...options, keys: [key] });
-  return { timeoutMs, keys: options.keys, type, take, nothing: nullArray };
+  return { timeoutMs, keys: options.keys, most: options.count, type, take, nothing: nullArray };
 }
 
 export const nullArray = (reply: ReplyWriter): void => reply.nullArray();

@@ -11,8 +11,11 @@ type Way = 'union' | 'inter' | 'diff';
 
 /** Infinities of both signs together are 0, as in Redis. */
 const sum: Aggregate = (a, b) => orZero(a + b);
+/** Adds up the weights alone. */
+const count: Aggregate = (a, b) => sum(a, b);
 const AGGREGATES: ReadonlyMap<string, Aggregate> = new Map([
   ['sum', sum],
+  ['count', count],
   ['min', Math.min],
   ['max', Math.max],
 ]);
@@ -74,7 +77,7 @@ function combined(sets: readonly Scores[], way: Way, { weights, aggregate }: Opt
   const found = new Map<string, number>();
   for (const { set, weight } of weighed) {
     for (const [member, score] of set) {
-      const value = orZero(score * weight);
+      const value = aggregate === count ? weight : orZero(score * weight);
       const before = found.get(member);
       found.set(member, before === undefined ? value : aggregate(before, value));
     }
@@ -118,7 +121,7 @@ const WAYS: readonly {
       'O(N)+O(M*log(M)) with N being the sum of the sizes of the input sorted sets, and M being the number of elements in the resulting sorted set.',
     storeComplexity:
       'O(N)+O(M log(M)) with N being the sum of the sizes of the input sorted sets, and M being the number of elements in the resulting sorted set.',
-    options: ' [WEIGHTS weight [weight ...]] [AGGREGATE SUM | MIN | MAX]',
+    options: ' [WEIGHTS weight [weight ...]] [AGGREGATE SUM | MIN | MAX | COUNT]',
   },
   {
     way: 'inter',
@@ -126,7 +129,7 @@ const WAYS: readonly {
     since: '2.0.0',
     complexity:
       'O(N*K)+O(M*log(M)) worst case with N being the smallest input sorted set, K being the number of input sorted sets and M being the number of elements in the resulting sorted set.',
-    options: ' [WEIGHTS weight [weight ...]] [AGGREGATE SUM | MIN | MAX]',
+    options: ' [WEIGHTS weight [weight ...]] [AGGREGATE SUM | MIN | MAX | COUNT]',
   },
   {
     way: 'diff',

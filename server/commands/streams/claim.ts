@@ -84,7 +84,7 @@ function xclaim(call: Call): void {
     if (before === undefined && !isForced && !counts.has(id)) continue;
     const since = counts.has(id) ? time : before?.time;
     if (since !== undefined && idle > 0 && now - since < idle) continue;
-    const former = counts.get(id) ?? before?.count ?? 0;
+    const former = counts.get(id) ?? before?.count ?? 1;
     const tries = count ?? (onlyIds ? former : oneMore(former));
     counts.set(id, tries);
     edits.push(group.delivery(id, { consumer, time, count: tries }));

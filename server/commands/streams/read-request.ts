@@ -1,4 +1,5 @@
 import { Errors } from '../../exec/errors.js';
+import { checkedTimeout } from '../collections/blocking.js';
 import { parseInt64 } from '../numbers.js';
 import type { KeyRef } from '../spec.js';
 
@@ -52,8 +53,9 @@ export function parseRead(argv: readonly string[]): ReadRequest | string {
     if (option === 'block' && left > 0) {
       const ms = parseInt64(argv[++i]);
       if (ms === undefined) return 'ERR timeout is not an integer or out of range';
-      if (ms < 0) return 'ERR timeout is negative';
-      timeoutMs = Number(ms);
+      const checked = checkedTimeout(Number(ms));
+      if (typeof checked === 'string') return checked;
+      timeoutMs = checked;
     } else if (option === 'count' && left > 0) {
       const most = parseInt64(argv[++i]);
       if (most === undefined) return Errors.notInteger;

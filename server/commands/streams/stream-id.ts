@@ -93,17 +93,22 @@ export interface Interval {
 /** What XRANGE and its like take: `-`, `+`, an id, or `(` and an id that is not meant. Or an error line. */
 export function parseInterval(start: string, end: string): Interval | string {
   const isOpen = [start, end].map((text) => text.length > 1 && text.startsWith('('));
-  const from = bound(isOpen[0] ? start.slice(1) : start, 0, isOpen[0]);
+  const from = parseBound(isOpen[0] ? start.slice(1) : start, 0, isOpen[0]);
   if (from === undefined) return INVALID_ID;
   const first = isOpen[0] ? nextId(from) : from;
   if (first === undefined) return 'ERR invalid start ID for the interval';
-  const to = bound(isOpen[1] ? end.slice(1) : end, MOST, isOpen[1]);
+  const to = parseBound(isOpen[1] ? end.slice(1) : end, MOST, isOpen[1]);
   if (to === undefined) return INVALID_ID;
   const last = isOpen[1] ? previousId(to) : to;
   return last === undefined ? 'ERR invalid end ID for the interval' : { from: first, to: last };
 }
 
-function bound(text: string, otherwise: number | bigint, isStrict: boolean): string | undefined {
+/** An id or, unless `isStrict`, `-` or `+`. */
+export function parseBound(
+  text: string,
+  otherwise: number | bigint = 0,
+  isStrict = false,
+): string | undefined {
   if (text === '-' && !isStrict) return FIRST_ID;
   if (text === '+' && !isStrict) return LAST_ID;
   return parseId(text, otherwise);

@@ -117,13 +117,20 @@ export function parseTrimOptions(argv: readonly string[], isAdd: boolean): TrimO
 }
 
 /** How many of the first entries go, once `added` is there as well. */
-function countOf({ maxLength, minId, isRough, limit }: Trim, stream: Stream, added?: string): number {
+function countOf(
+  { maxLength, minId, isRough, limit, references }: Trim,
+  stream: Stream,
+  added?: string,
+): number {
   const length = stream.length + (added === undefined ? 0 : 1);
   const behind = added !== undefined && minId !== undefined && added < minId ? 1 : 0;
   const all = minId === undefined ? Math.max(0, length - maxLength!) : stream.countBefore(minId) + behind;
   if (!isRough) return all;
   const whole = all === length ? length : all - (all % BLOCK);
-  return limit === 0 || whole <= limit ? whole : limit - (limit % BLOCK);
+  // Where groups have a say Redis looks at each entry, and so also goes into a block that stays.
+  const goes = references === 'keepref' ? whole : all;
+  const touched = Math.min(length, Math.ceil(goes / BLOCK) * BLOCK);
+  return limit === 0 || touched <= limit ? goes : limit - (limit % BLOCK);
 }
 
 /** The ids of the entries that go, `added` among them if it does not even stay itself. */

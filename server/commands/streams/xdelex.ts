@@ -53,13 +53,16 @@ function deleteEntries(call: Call, words: readonly string[], groupName?: string)
   const outcomes = (ids as string[]).map((id) => {
     const isThere = !seen.has(id) && has(id, group);
     seen.add(id);
+    // Groups may wait for an entry that is gone, or has yet to come.
+    if (!isThere && group === undefined && references === 'acked' && isAwaited(stream, id)) return KEPT;
     if (!isThere) return ABSENT;
     if (group !== undefined) edits.push(group.done(id));
     if (references === 'acked' && isAwaited(stream, id, group?.name)) return KEPT;
     if (stream.entry(id) !== undefined) gone.push(id);
     return DELETED;
   });
-  if (references === 'delref') edits.push(...forgetting(stream, gone));
+  const meant = [...seen].filter((id) => group === undefined || has(id, group));
+  if (references === 'delref') edits.push(...forgetting(stream, meant));
   if (gone.length > 0) edits.push(...stream.deletion(gone));
   editStream(call, key, stream, edits);
   reply.array(texts.length);

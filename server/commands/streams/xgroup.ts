@@ -7,8 +7,8 @@ import { parseInt64 } from '../numbers.js';
 import type { Call, CommandSpec, KeyPositions } from '../spec.js';
 import { editStream } from './deliveries.js';
 import { ConsumerGroup, groupIn, noGroupOf } from './group.js';
-import { BEGINNING, type Stream, streamOf } from './stream.js';
-import { INVALID_ID, parseId } from './stream-id.js';
+import { BEGINNING, streamOf } from './stream.js';
+import { INVALID_ID, parseBound, parseId } from './stream-id.js';
 
 const NO_KEY =
   'ERR The XGROUP subcommand requires the key to exist. Note that for CREATE you may want to use the MKSTREAM option to create an empty stream automatically.';
@@ -36,11 +36,6 @@ function parseOptions(argv: readonly string[], isCreate: boolean): Options | str
   return { makesKey, read };
 }
 
-/** `$` is the last id there is. */
-function idIn(text: string, stream: Stream): string | undefined {
-  return text === '$' ? stream.lastId : parseId(text);
-}
-
 function create(call: Call): void {
   const { argv, reply } = call;
   const options = parseOptions(argv, true);
@@ -48,7 +43,7 @@ function create(call: Call): void {
   const [, , key, name, text] = argv;
   const stream = streamOf(call, key);
   if (!stream.exists && !options.makesKey) return reply.error(NO_KEY);
-  const id = idIn(text, stream);
+  const id = text === '$' ? stream.lastId : parseId(text);
   if (id === undefined) return reply.error(INVALID_ID);
   if (groupIn(stream, name) !== undefined) return reply.error('BUSYGROUP Consumer Group name already exists');
   const read = Math.min(options.read, stream.added);
@@ -72,7 +67,7 @@ function withGroup(run: (call: Call, key: string, group: ConsumerGroup) => void)
 
 const setId = withGroup((call, key, group) => {
   const { argv, reply, now } = call;
-  const id = idIn(argv[4], group.stream);
+  const id = argv[4] === '$' ? group.stream.lastId : parseBound(argv[4]);
   if (id === undefined) return reply.error(INVALID_ID);
   const options = parseOptions(argv, false) as Options;
   const read = Math.min(options.read, group.stream.added);

@@ -1,11 +1,14 @@
-import { beforeNul } from '../../exec/errors.js';
+import { beforeNul, Errors } from '../../exec/errors.js';
 import { addInt64, parseInt64 } from '../numbers.js';
-import { type Call, type CommandSpec, type Edit, ONE_KEY } from '../spec.js';
+import { type Call, type CommandSpec, ONE_KEY } from '../spec.js';
 import { editStream } from './deliveries.js';
 import { groupOf, noGroup } from './group.js';
 import { INVALID_ID, parseId } from './stream-id.js';
 
 type Count = number | bigint;
+
+/** C's INT_MAX. */
+const MOST_IDS = 2 ** 31 - 1;
 
 /** What becomes of the number of deliveries: SILENT takes the last one back, FATAL makes it the highest there is. */
 const MODES: Readonly<Record<string, (count: Count) => Count>> = {
@@ -22,7 +25,7 @@ interface Options {
 
 /** `IDS numids id [id ...] [RETRYCOUNT count] [FORCE]`; or an error line. */
 function parse(words: readonly string[]): Options | string {
-  let ids: readonly (string | undefined)[] = [];
+  let texts: readonly string[] = [];
   let count: Count | undefined;
   let isForced = false;
   for (let i = 0; i < words.length; i++) {
@@ -30,17 +33,20 @@ function parse(words: readonly string[]): Options | string {
     const left = words.length - 1 - i;
     if (option === 'ids' && left > 0) {
       const given = parseInt64(words[++i]);
-      if (given === undefined || given < 1) return 'ERR numids must be a positive integer';
+      if (given === undefined || given < 1 || given > MOST_IDS)
+        return 'ERR numids must be a positive integer';
       if (given > words.length - 1 - i) return "ERR number of IDs doesn't match numids";
-      ids = words.slice(i + 1, i + 1 + Number(given)).map((text) => parseId(text));
-      if (ids.includes(undefined)) return INVALID_ID;
+      texts = words.slice(i + 1, i + 1 + Number(given));
       i += Number(given);
     } else if (option === 'retrycount' && left > 0) {
       count = parseInt64(words[++i]);
-      if (count === undefined || count < 0) return 'ERR Invalid RETRYCOUNT value, must be >= 0';
+      if (count === undefined) return Errors.notInteger;
+      if (count < 0) return 'ERR Invalid RETRYCOUNT value, must be >= 0';
     } else if (option === 'force') isForced = true;
     else return `ERR Unrecognized XNACK option '${beforeNul(words[i])}'`;
   }
+  const ids = texts.map((text) => parseId(text));
+  if (ids.includes(undefined)) return INVALID_ID;
   return { ids: ids as string[], count, isForced };
 }
 
@@ -53,15 +59,20 @@ function run(call: Call): void {
   if (mode === undefined) return reply.error('ERR mode must be SILENT, FAIL, or FATAL');
   const options = parse(argv.slice(4));
   if (typeof options === 'string') return reply.error(options);
-  const edits = new Map<string, Edit>();
+  // An id that is named twice is given back twice.
+  const counts = new Map<string, Count>();
+  let released = 0;
   for (const id of options.ids) {
     const before = group.pending(id);
     if (before === undefined && !(options.isForced && group.stream.entry(id) !== undefined)) continue;
-    const count = options.count ?? mode(before?.count ?? 0);
-    edits.set(id, group.delivery(id, { consumer: undefined, time: 0, count }));
+    counts.set(id, options.count ?? mode(counts.get(id) ?? before?.count ?? 0));
+    released++;
   }
-  editStream(call, key, group.stream, [...edits.values()]);
-  reply.integer(edits.size);
+  const edits = Array.from(counts, ([id, count]) =>
+    group.delivery(id, { consumer: undefined, time: 0, count }),
+  );
+  editStream(call, key, group.stream, edits);
+  reply.integer(released);
 }
 
 export const xnackCommand: CommandSpec = {

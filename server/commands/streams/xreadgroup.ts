@@ -10,8 +10,8 @@ import { writeEntries, writeEntry, writeIdAndTexts } from './stream.js';
 import { INVALID_ID, idText, nextId, parseId } from './stream-id.js';
 import { type Found, writeStreams } from './xread.js';
 
-const NO_DOLLAR =
-  'ERR The $ ID is meaningless in the context of XREADGROUP: you want to read the history of this consumer by specifying a proper ID, or use the > ID to get new messages. The $ ID would just return an empty result set.';
+const meaningless = (id: string): string =>
+  `ERR The ${id} ID is meaningless in the context of XREADGROUP: you want to read the history of this consumer by specifying a proper ID, or use the > ID to get new messages. The ${id} ID would just return an empty result set.`;
 /** So long the time at which a consumer was seen may lag behind while it gets nothing, ms: each change of it is a write. */
 const SEEN_EVERY_MS = 1000;
 
@@ -26,12 +26,21 @@ export function seen(call: Call, group: ConsumerGroup, name: string, isActive: b
   return [group.consumerEdit({ name, seen: now, active: isActive ? now : (before?.active ?? -1) })];
 }
 
+function isClaimable({ now }: Call, group: ConsumerGroup, { id, time }: Pending, claim: number): boolean {
+  return now - time >= claim && group.stream.entry(id) !== undefined;
+}
+
+function hasClaimable(call: Call, key: string, name: string, claim: number): boolean {
+  const group = groupOf(call, key, name);
+  if (group === undefined) return false;
+  for (const one of group.pendingFrom(FIRST_ID)) if (isClaimable(call, group, one, claim)) return true;
+  return false;
+}
+
 /** Deliveries that have waited for so long, those first that have waited longest. */
-function waiting({ now }: Call, group: ConsumerGroup, { claim, count }: ReadRequest): readonly Pending[] {
+function waiting(call: Call, group: ConsumerGroup, { claim, count }: ReadRequest): readonly Pending[] {
   if (claim === undefined) return [];
-  const found = [...group.pendingFrom(FIRST_ID)].filter(
-    ({ id, time }) => now - time >= claim && group.stream.entry(id) !== undefined,
-  );
+  const found = [...group.pendingFrom(FIRST_ID)].filter((one) => isClaimable(call, group, one, claim));
   return found.sort((a, b) => a.time - b.time).slice(0, count);
 }
 
@@ -114,7 +123,7 @@ function takeAgain(after: string): Take {
 /** Or an error line. */
 function takeOf(text: string): Take | string {
   if (text === '>') return takeNew;
-  if (text === '$') return NO_DOLLAR;
+  if (text === '$' || text === '+') return meaningless(text);
   const id = parseId(text);
   return id === undefined ? INVALID_ID : takeAgain(id);
 }
@@ -142,7 +151,7 @@ function read(call: ServerCall, request: ReadRequest, only?: string): void {
 function parseReading(argv: readonly string[]): Reading | string {
   const request = parseRead(argv);
   if (typeof request === 'string') return request;
-  const { keys, ids, timeoutMs } = request;
+  const { keys, ids, timeoutMs, claim } = request;
   const group = request.group!;
   return {
     timeoutMs,
@@ -157,7 +166,9 @@ function parseReading(argv: readonly string[]): Reading | string {
     nothing: nullArray,
     readAll: (call) => read(call, request),
     fix: undefined,
-    readsFirst: request.claim !== undefined,
+    most: request.count,
+    isDue: claim === undefined ? undefined : (call, key) => hasClaimable(call, key, group, claim),
+    neverWaits: ids.some((id) => id !== '>'),
   };
 }
 
@@ -172,7 +183,7 @@ export const xreadgroupCommand: ServerCommandSpec = readingRow(
     group: 'stream',
     summary:
       'Return new entries from a stream using a consumer group, or access the history of the pending entries for a given consumer. Can block.',
-    note: 'Who waits with CLAIM is woken by new entries, and not when others have had theirs for that long',
+    note: 'Who waits with CLAIM gets what others have had for that long, or have given back, up to a second late',
     complexity:
       'For each stream mentioned: O(M) with M being the number of elements returned. If M is constant (e.g. always asking for the first 10 elements with COUNT), you can consider it O(1). On the other side when XREADGROUP blocks, XADD will pay the O(N) time in order to serve the N clients blocked on the stream getting new data.',
     syntax:
