@@ -380,6 +380,13 @@ export const knownDifferences: readonly KnownDifference[] = [
     ringkv: /^-ERR FLUSHALL, FLUSHDB and SWAPDB are not allowed from script/,
   },
   {
+    what: 'cjson.new in scripts',
+    reason: 'there is one cjson, whose settings a script can change',
+    script: 'EVAL "return cjson.new().encode(1)" 0',
+    redis: /^\$1/,
+    ringkv: /^-ERR user_script:1: attempt to call field 'new'/,
+  },
+  {
     what: 'scripts with keys in several slots',
     reason: 'as in a Redis cluster',
     script: "EVAL \"redis.call('set', 'a', 1) return redis.call('get', 'b')\" 0",

@@ -152,6 +152,7 @@ export class ServerAssembly {
     const { node, store } = cluster;
     // The others first: what own clients still ask is best done without them turning to this node.
     this.blocking.stop();
+    this.server.scripts.long.stop();
     const retired = new Promise<void>((resolve) => cluster.retire(resolve));
     const elsewhere = (): string | null =>
       node.ready ? otherNode(node.topology, systemRandom.next()) : null;

@@ -154,7 +154,40 @@ export const scriptCases: Cases = {
     local co = coroutine.wrap(function() redis.call('nope') end) co()
     local function f() return f() + 1 end return f()
     local function f() return string.gsub('x', '.', f) end return f()`),
+  'round numbers as arguments': evaluated(`
+    return redis.call('incrby', KEYS[1], 1e8)
+    return redis.call('pexpireat', KEYS[1], 4e12)
+    redis.call('set', KEYS[1], -1e16) return redis.call('get', KEYS[1])`),
+  'all keys, with those that the script has made and deleted': evaluated(`
+    redis.call('set', KEYS[1], 1) return {redis.call('keys', '*'), redis.call('keys', 'b*'), redis.call('dbsize'), redis.call('randomkey')}
+    redis.call('del', KEYS[1]) redis.call('sadd', KEYS[2], 1) return {redis.call('keys', '*'), redis.call('dbsize')}
+    local n = 0 while #redis.call('keys', 'b*') > 0 do n = n + redis.call('del', KEYS[2]) end return n
+    redis.call('set', KEYS[1], 1) redis.call('sadd', KEYS[2], 1) local at, all = '0', {} repeat local r = redis.call('scan', at, 'count', 100000, 'type', 'set') at = r[1] for _, k in ipairs(r[2]) do all[#all + 1] = k end until at == '0' return all`),
+  'first lines with more white space': `
+    EVAL "#!lua flags=\\nreturn 1" 0
+    EVAL "#!lua  flags=no-writes \\r\\nreturn 1" 0`,
+  'what a user may do': evaluated(`
+    return redis.acl_check_cmd('get', 'a')
+    return redis.acl_check_cmd('nope')
+    return redis.acl_check_cmd()`),
+  'a setting of cjson with arguments left out': evaluated(`
+    cjson.encode_sparse_array(true) local text = cjson.encode({[100] = 2}) cjson.encode_sparse_array(false) return text`),
+  'names of functions in any case': `
+    FUNCTION LOAD "#!lua name=one\\nredis.register_function('Seven', function() return 7 end)"
+    FCALL seven 0
+    FUNCTION LOAD "#!lua name=two\\nredis.register_function('SEVEN', function() return 8 end)"
+    FUNCTION FLUSH`,
+  'a script that its transaction loads': `
+    MULTI
+    SCRIPT LOAD "return 22"
+    EVALSHA 8d5adea2ca583454048586d8bdf28e687182ae8e 1 a{x}
+    EXEC`,
   'the sandbox': evaluated(`
+    table.insert(redis, 1)
+    return type(loadstring(string.dump(function() end)))
+    local code = string.dump(function() end) return type(load(function() local piece = code code = nil return piece end))
+    local code = 'return 3' return load(function() local piece = code code = nil return piece end)()
+    return select(2, loadstring('x x'))
     x = 1
     return x
     return io

@@ -4,6 +4,7 @@ import { importsOf, isProgram, type SourceFile } from './sources.js';
 const ENTRANCES = new Set([
   'server/main.ts',
   'server/docs/main.ts',
+  'server/scripts/lua-worker.ts',
   'server/process/child-node.ts',
   'server/start-node.ts',
   'server/page/main.ts',

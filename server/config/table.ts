@@ -397,8 +397,8 @@ export const SETTINGS = {
   ),
   'busy-reply-threshold': row(
     integer(0, 3_600_000),
-    '500',
-    'A script that runs for longer is ended, and nothing of it applied; the node serves nobody else meanwhile. 0 = never.',
+    '5000',
+    'While a script runs for longer, the clients of its node are answered BUSY, until it ends or `SCRIPT KILL` ends it. 0 = never, and a script keeps its node from all other work for as long as it runs.',
     mutableMs,
   ),
   'slowlog-log-slower-than': row(

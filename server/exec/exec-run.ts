@@ -1,26 +1,22 @@
 import { NotAtHand, Operation } from '../../cluster/replication/operation.js';
-import { Request } from '../../cluster/replication/request.js';
 import { slotOf } from '../../cluster/ring/slot.js';
 import { type KeyRecord, visible, written } from '../../storage/records/record.js';
 import type { WriterTable } from '../../storage/records/writers.js';
 import type { KeyRef } from '../commands/spec.js';
-import type { CommandRow } from '../commands/table.js';
 import type { ClientState } from '../net/client.js';
 import type { ReplyBytes } from '../resp/reply.js';
+import { ScriptTimeout } from '../scripts/lua/engine.js';
 import { ScriptNeeds } from '../scripts/script-needs.js';
-import { endOfScript, runScript, type ScriptStep } from '../scripts/script-run.js';
+import { endOfScript, runScript, TOO_LONG } from '../scripts/script-run.js';
 import type { RemoteSettings } from './call-codec.js';
-import { type CallOwner, type CommandCall, haveDatabases, type Whole } from './command-call.js';
+import type { CallOwner, CommandCall } from './command-call.js';
 import { CommandError } from './command-error.js';
 import type { Executor } from './executor.js';
-import { type ReachedKeys, ReachingCall } from './reaching-call.js';
+import { KeyGuess } from './scratch-step.js';
 import { hasPeers, isSerial } from './serial.js';
+import { NOBODY_ELSE, NOT_LOCAL, type QueuedCommand, Step } from './step.js';
 
-export interface QueuedCommand {
-  readonly argv: readonly string[];
-  readonly row: CommandRow;
-  readonly db: number;
-}
+export type { QueuedCommand };
 
 export interface WatchedKey extends KeyRef {
   /** `fingerprint` when it was watched. */
@@ -42,32 +38,31 @@ const ALIVE = '+';
 const GONE = '-';
 
 /** Set and deleted again is a change. A deleted key that was flushed is none: nobody has touched it. */
-function isChanged(then: string, now: string): boolean {
+export function isChanged(then: string, now: string): boolean {
   return then !== now && !(now === '' && then.startsWith(GONE));
 }
 
 /** An error line, null when a watched key had changed, or a reply per command. */
 export type ExecDone = (outcome: string | null | readonly ReplyBytes[]) => void;
 
-const NOT_LOCAL = 'ERR Script attempted to access a non local key in a cluster node';
-const NOBODY_ELSE: CallOwner = { ran: () => {}, finished: () => {} };
+/** After so many runs that lacked something the next keys are guessed. Most scripts lack a key or two. */
+const GUESS_AFTER = 4;
+/** Runs that lacked something may take so many turns together. */
+const TURNS = 2;
+const OUT_OF_TIME = new NotAtHand((done) => done());
 
 /**
  * EXEC: the queued commands in one step, on all of their records at once. Where a key is watched, or a command in it is linearizable by
  * itself, so is the whole.
  */
-export class ExecRun extends Request implements CallOwner, ScriptStep, ReachedKeys, Whole {
+export class ExecRun extends Step implements CallOwner {
   /** Told when it has run, or found that a watched key had changed. */
   hasRun: (aborted: boolean) => void = () => {};
   /** Takes a run to where it has to be: one that follows on this, with keys that a script has turned out to need. */
   begin: (run: ExecRun) => void = (run) => run.start();
   private readonly mayReach: boolean;
-  private operation: Operation | null = null;
   /** What the last run was lacking: it has not taken place. */
   private lacks: NotAtHand | null = null;
-  notices: (() => void)[] | null = null;
-  /** What scripts publish: when it is certain that they have run. */
-  readonly publishes: QueuedCommand[] = [];
   private readonly replies: ReplyBytes[] = [];
   /** Of the commands with keys, where these go through a register and the others have to wait until they have. */
   private repliesWithKeys: readonly ReplyBytes[] | null = null;
@@ -78,17 +73,17 @@ export class ExecRun extends Request implements CallOwner, ScriptStep, ReachedKe
   private over = false;
 
   constructor(
-    private readonly executor: Executor,
-    private readonly client: ClientState,
-    private readonly settings: RemoteSettings,
-    private readonly queued: readonly QueuedCommand[],
-    private readonly watches: readonly WatchedKey[],
+    executor: Executor,
+    client: ClientState,
+    settings: RemoteSettings,
+    readonly queued: readonly QueuedCommand[],
+    readonly watches: readonly WatchedKey[],
     now: number,
     private readonly done: ExecDone,
-    private readonly physical = executor.server.physicalDatabases(),
-    readonly needs = new ScriptNeeds(),
+    physical = executor.server.physicalDatabases(),
+    needs = new ScriptNeeds(),
   ) {
-    super();
+    super(executor, client, settings, physical, needs);
     this.now = now;
     this.mayReach = queued.some(({ row }) => row.reaches);
     // Scripts that only read are reads, which any node can run.
@@ -116,6 +111,9 @@ export class ExecRun extends Request implements CallOwner, ScriptStep, ReachedKe
     // Of a try on this node that its register handed on.
     this.aborted = false;
     this.repliesWithKeys = null;
+    this.lacks = null;
+    this.notices = null;
+    this.publishes.length = 0;
     this.runAll(remote);
     this.finish(null);
   }
@@ -123,6 +121,8 @@ export class ExecRun extends Request implements CallOwner, ScriptStep, ReachedKe
   run(operation: Operation): void {
     this.operation = operation;
     this.notices = null;
+    this.publishes.length = 0;
+    this.lacks = null;
     const { writers } = this.executor.coordinator;
     this.aborted = this.watches.some(({ db, key, state }) =>
       isChanged(state, fingerprint(operation.record(this.placeOf(db, key)), this.now, writers)),
@@ -135,12 +135,17 @@ export class ExecRun extends Request implements CallOwner, ScriptStep, ReachedKe
 
   finish(failure: string | null): void {
     if (failure !== null) return this.conclude(failure);
+    if (this.lacks === OUT_OF_TIME) return this.conclude(TOO_LONG);
     if (this.lacks !== null) return this.lacks.obtain(() => this.follow());
     this.recordsDone = true;
-    for (const command of this.publishes) this.newCall(command, NOBODY_ELSE).runWithoutKeys();
+    let told = 0;
+    for (const command of this.publishes) {
+      while (told < command.behind) this.notices![told++]();
+      this.newCall(command, NOBODY_ELSE).runWithoutKeys();
+    }
     if (this.repliesWithKeys !== null && !this.aborted) this.runAll(this.repliesWithKeys);
     this.finishIfDone();
-    for (const tell of this.notices ?? []) tell();
+    for (const tell of this.notices?.slice(told) ?? []) tell();
   }
 
   ran(): void {}
@@ -164,10 +169,29 @@ export class ExecRun extends Request implements CallOwner, ScriptStep, ReachedKe
 
   /** The same with scripts among them, which may turn out to lack something: then nothing was done. */
   private runScripts(): ReplyBytes[] | null {
-    this.publishes.length = 0;
-    const replies = this.operation!.runAsDraft(() => this.runWithKeys());
-    this.lacks = replies instanceof NotAtHand ? replies : null;
-    return replies instanceof NotAtHand ? null : replies;
+    const { needs, executor } = this;
+    const startMs = executor.server.preciseNow();
+    const replies = needs.isLong ? OUT_OF_TIME : this.operation!.runAsDraft(() => this.runWithKeys());
+    if (!(replies instanceof NotAtHand)) return replies;
+    if (replies !== OUT_OF_TIME && ++needs.misses >= GUESS_AFTER) this.guessKeys();
+    needs.spentMs += executor.server.preciseNow() - startMs;
+    const { turnMs } = executor.server.scripts.long;
+    needs.isLong =
+      replies === OUT_OF_TIME || (this.mayTakeLong && turnMs > 0 && needs.spentMs > TURNS * turnMs);
+    this.lacks = needs.isLong ? OUT_OF_TIME : replies;
+    return null;
+  }
+
+  /** Not a piece of a long EXEC: that has begun to write, and holds its keys. */
+  private get mayTakeLong(): boolean {
+    return this.hold === null && this.queued.some(({ row }) => row.isScript);
+  }
+
+  /** Not for functions: their libraries could remember what a guess has made up. */
+  private guessKeys(): void {
+    const [script] = this.queued;
+    if (this.queued.length === 1 && this.count > 0 && script.row.spec.name.startsWith('eval'))
+      new KeyGuess(this, this.operation!).guess(script);
   }
 
   private runScript(call: CommandCall): void {
@@ -177,6 +201,7 @@ export class ExecRun extends Request implements CallOwner, ScriptStep, ReachedKe
       this.operation!.runPart(() => runScript(this, call));
     } catch (thrown) {
       if (thrown instanceof NotAtHand) throw thrown;
+      if (thrown instanceof ScriptTimeout && this.mayTakeLong) throw OUT_OF_TIME;
       this.publishes.length = published;
       this.notices?.splice(told);
       call.reply.take();
@@ -193,13 +218,6 @@ export class ExecRun extends Request implements CallOwner, ScriptStep, ReachedKe
     next.begin = this.begin;
     next.takeOver(this);
     this.begin(next);
-  }
-
-  runWithin(command: QueuedCommand, resp: 2 | 3, owner: CallOwner): CommandCall {
-    const call = this.newCall(command, owner);
-    call.reply.resp = resp;
-    this.runOne(call);
-    return call;
   }
 
   /** `withKeys`: the replies of the commands with keys, which have run. */
@@ -219,30 +237,9 @@ export class ExecRun extends Request implements CallOwner, ScriptStep, ReachedKe
     }
   }
 
-  private newCall({ argv, row, db }: QueuedCommand, owner: CallOwner): CommandCall {
-    const call = row.spec.reaches ? new ReachingCall(this.executor, this) : this.executor.newCall();
-    call.init(argv, row, this.client, owner, this.now);
-    call.db = db;
-    call.reply.resp = this.settings.resp;
-    return call;
-  }
-
   private runOne(call: CommandCall): void {
-    if (call.row.isScript) return this.runScript(call);
-    const keys = call.row.hasKeys ? call.row.keysOf(call.argv, call.db) : [];
-    if (!haveDatabases(keys, this.physical)) {
-      call.join(this, []);
-      return call.runWithoutKeys();
-    }
-    call.physical = this.physical;
-    call.takeKeys(keys);
-    // All its writes are this transaction's: they travel together, and are confirmed together.
-    call.join(
-      this,
-      keys.map(({ db, key }) => this.placeOf(db, key)),
-    );
-    call.run(this.operation);
-    call.finish(null);
+    if (call.row.isScript) this.runScript(call);
+    else this.runCommand(call);
   }
 
   private take({ db, key }: KeyRef): void {
@@ -250,32 +247,20 @@ export class ExecRun extends Request implements CallOwner, ScriptStep, ReachedKe
       this.addKey(this.physical[db], slotOf(key), key);
   }
 
-  private has({ db, key }: KeyRef): boolean {
-    return this.indexOf(this.physical[db], key) !== -1;
-  }
-
-  private placeOf(db: number, key: string): number {
-    const place = this.indexOf(this.physical[db], key);
-    return place === -1 ? this.reach({ db, key }) : place;
-  }
-
   /** A script touches a key that was not declared. */
-  private reach(ref: KeyRef): number {
+  protected reach(ref: KeyRef): number {
     if (!this.mayReach) throw new Error('a transaction touches a key it has not fetched');
-    const { node } = this.executor;
     const { db, key } = ref;
     const slot = slotOf(key);
     const isElsewhere = this.count > 0 && slot !== this.places[0].slot;
-    if (isElsewhere && !node.topology.alone && (this.isWrite || this.serial))
-      throw new CommandError(NOT_LOCAL);
+    if (isElsewhere && this.isBound) throw new CommandError(NOT_LOCAL);
     this.needs.keys.push(ref);
     return this.operation!.reach(this.physical[db], slot, key);
   }
 
   reachAll(refs: readonly KeyRef[]): readonly number[] | 'lacking' | 'elsewhere' {
     const lacking = refs.filter((ref) => !this.has(ref));
-    const isBound = !this.executor.node.topology.alone && (this.isWrite || this.serial);
-    if (isBound && lacking.some(({ key }) => slotOf(key) !== this.places[0].slot)) return 'elsewhere';
+    if (this.isBound && lacking.some(({ key }) => slotOf(key) !== this.places[0].slot)) return 'elsewhere';
     for (const ref of lacking) this.needs.keys.push(ref);
     return lacking.length > 0 ? 'lacking' : refs.map(({ db, key }) => this.placeOf(db, key));
   }

@@ -4,6 +4,7 @@ import { Errors } from './errors.js';
 import { type ExecDone, ExecRun } from './exec-run.js';
 import type { Executor } from './executor.js';
 import { ForwardedExec } from './forwarded-exec.js';
+import { endOrGoOn } from './long-script.js';
 import { hasPeers } from './serial.js';
 
 /** Whether keys in any slot may be touched: then nothing of its connection overtakes it. In a cluster they are where the declared ones are. */
@@ -25,12 +26,13 @@ export function startScript(executor: Executor, call: CommandCall): void {
   const settings = { db, resp: call.reply.resp, readLevel, writeLevel };
   const reader = row.spec.readsAs?.(argv);
   const queued = [{ argv, row: reader === undefined ? row : executor.server.table.named(reader)!, db }];
-  const done: ExecDone = (outcome) => {
+  const answer: ExecDone = (outcome) => {
     if (typeof outcome === 'string') return call.finish(outcome);
     call.reply.raw(outcome![0]);
     call.finish(null);
   };
-  const run = new ExecRun(executor, client, settings, queued, [], now, done);
+  const done: ExecDone = (outcome) => endOrGoOn(run, outcome, answer);
+  const run: ExecRun = new ExecRun(executor, client, settings, queued, [], now, done);
   run.hasRun = () => {
     if (run.serial || call.hasRun) return;
     call.hasRun = true;

@@ -14,6 +14,7 @@ import type { Executor } from './executor.js';
 import { ForwardedExec } from './forwarded-exec.js';
 import { ForwardedWatch } from './forwarded-watch.js';
 import { LongExec } from './long-exec.js';
+import { endOrGoOn } from './long-script.js';
 import { type WatchDone, WatchRead } from './watch-read.js';
 
 /** What an argument costs in memory beside its bytes, about. */
@@ -163,6 +164,9 @@ export class Transaction {
     this.discard();
     if (unguarded.length > 0) return call.reply.error(UNGUARDED);
     if (spoiled) return call.reply.error('EXECABORT Transaction discarded because of previous errors.');
+    // They are answered after the scripts have run, which may need them.
+    for (const { row, argv } of queued)
+      if (row.spec.name === 'script|load') call.server.scripts.take(argv[2]);
     const late = call.later();
     this.place(call, queued, watches, (outcome) => {
       if (outcome !== null) this.executor.server.stats.finishedTogether(queued, call, outcome);
@@ -212,7 +216,7 @@ export class Transaction {
   }
 
   /** Here or on the coordinator of its slot. Of very many commands some at a time are looked at, so that others have their turn. */
-  private place(
+  place(
     call: CommandCall,
     queued: readonly QueuedCommand[],
     watches: readonly WatchedKey[],
@@ -248,7 +252,7 @@ export class Transaction {
     const { hotReads } = executor.server;
     const end: ExecDone = (outcome) => {
       if (hotReads.on) hotReads.written(run);
-      done(outcome);
+      endOrGoOn(run, outcome, done);
     };
     const run = new ExecRun(executor, client, settings, queued, watches, call.now, end);
     if (run.count === 0) return run.start();

@@ -51,6 +51,7 @@ export class SessionBench {
     topology: () => null,
     nowMs: () => this.now,
     preciseNow: () => this.now,
+    scripts: { long: { refuses: () => false } },
   } as unknown as ServerContext;
   readonly session: Session;
 

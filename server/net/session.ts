@@ -292,6 +292,8 @@ export class Session implements CallOwner {
     if (!client.authenticated && !row.noAuth) return Errors.noAuth;
     if (client.subscribed && client.resp === 2 && !ALLOWED_SUBSCRIBED.has(row.spec.name))
       return Errors.onlySubscribed(row.spec.name);
+    const { long } = this.host.executor.server.scripts;
+    if (long.refuses(client) && !row.spec.flags.includes('allow_busy')) return long.busyLine;
     return row.noMulti && client.transaction.active ? Errors.notInMulti : null;
   }
 

@@ -42,11 +42,15 @@ export class FunctionLibraries {
     return all;
   }
 
+  /** In any case, as in Redis. */
   find(name: string): { readonly library: Library; readonly entry: LuaFunction } | undefined {
     for (const library of this.all.values()) {
       const entry = library.functions.get(name);
       if (entry !== undefined) return { library, entry };
     }
+    for (const library of this.all.values())
+      for (const entry of library.functions.values())
+        if (entry.name.toLowerCase() === name.toLowerCase()) return { library, entry };
     return undefined;
   }
 
@@ -95,9 +99,11 @@ export class FunctionLibraries {
     const functions = this.engine.library(code);
     if (typeof functions === 'string') return functions;
     if (functions.size === 0) return 'ERR No functions registered';
+    const taken = new Set<string>();
     for (const other of others.values())
-      for (const taken of other.functions.keys())
-        if (other.name !== name && functions.has(taken)) return `ERR Function ${taken} already exists`;
+      if (other.name !== name) for (const one of other.functions.keys()) taken.add(one.toLowerCase());
+    for (const one of functions.keys())
+      if (taken.has(one.toLowerCase())) return `ERR Function ${one} already exists`;
     return { name, code, functions };
   }
 }

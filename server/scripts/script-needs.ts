@@ -6,4 +6,9 @@ export class ScriptNeeds {
   readonly keys: KeyRef[] = [];
   /** What is asked of other nodes, or of the disk: replies by the question. */
   readonly answers = new Map<string, string>();
+  /** Runs that lacked something, and the time that they took, ms. */
+  misses = 0;
+  spentMs = 0;
+  /** They have used up their turn: no further run is tried in the node's own thread. */
+  isLong = false;
 }

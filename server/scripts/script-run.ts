@@ -6,59 +6,82 @@ import type { CommandRow } from '../commands/table.js';
 import type { CallOwner, CommandCall } from '../exec/command-call.js';
 import { CommandError } from '../exec/command-error.js';
 import { Errors } from '../exec/errors.js';
-import type { QueuedCommand } from '../exec/exec-run.js';
 import { hasPeers, levelOf } from '../exec/serial.js';
+import type { QueuedCommand } from '../exec/step.js';
 import { Kind } from '../pubsub/client-subscriptions.js';
 import { isError, type ReplyBytes } from '../resp/reply.js';
-import { ScriptTimeout } from './lua/engine.js';
+import { type ScriptInput, ScriptTimeout } from './lua/engine.js';
 import type { ScriptCalls } from './lua/redis-library.js';
+import { LOOKS_AT_ALL, type OwnWrite, withOwnWrites } from './own-writes.js';
 import type { ScriptNeeds } from './script-needs.js';
 import type { Program } from './scripts.js';
+
+/** A PUBLISH of a script, which comes behind so many notices. */
+export interface Publish extends QueuedCommand {
+  readonly behind: number;
+}
 
 /** The step that a script is a part of: an EXEC, or nothing but the script. */
 export interface ScriptStep {
   readonly needs: ScriptNeeds;
   /** Commands to run when the step is over. */
-  readonly publishes: QueuedCommand[];
+  readonly publishes: Publish[];
+  /** Keyspace notifications so far. */
+  readonly notices: readonly unknown[] | null;
+  /** The keys of a database that it has made or deleted so far. `among`: of these alone. */
+  ownWrites(db: number, among: readonly string[] | null): OwnWrite[];
   /** Runs a command on the step's records. Throws `NotAtHand` where one is lacking. */
   runWithin(command: QueuedCommand, resp: 2 | 3, owner: CallOwner): CommandCall;
 }
 
 const NO_SCRIPT = 'NOSCRIPT No matching script. Please use EVAL.';
 const FLUSHES = 'ERR FLUSHALL, FLUSHDB and SWAPDB are not allowed from script';
-const ENDED = 'nothing of it was applied';
+export const ENDED = 'nothing of it was applied';
+/** How a run ends that has used up its turn. The node of its client goes on with it; older nodes hand it on as it is, so it is frozen. */
+export const TOO_LONG = `ERR the script ran for longer than busy-reply-threshold allows; ${ENDED}`;
 const SHA_LENGTH = 40;
 const NOTICE = 2;
 const PUBLISHES: ReadonlySet<string> = new Set(['publish', 'spublish']);
 
 /** Runs the script of an EVAL or its like, and writes the one reply. What it throws says that nothing may be left of the run. */
 export function runScript(step: ScriptStep, call: CommandCall): void {
-  const { argv, reply, server } = call;
+  const prepared = prepareScript(step, call);
+  if (typeof prepared === 'string') call.reply.error(prepared);
+  else call.server.scripts.run(prepared.program, prepared.input, prepared.calls, call.reply);
+}
+
+interface Prepared {
+  readonly program: Program;
+  readonly input: ScriptInput;
+  readonly calls: ScriptCalls;
+}
+
+/** All that a run needs, or an error line. Throws `NotAtHand` for a script that other nodes may know. */
+export function prepareScript(step: ScriptStep, call: CommandCall): Prepared | string {
+  const { argv, server } = call;
   const isFunction = call.row.spec.name.startsWith('fcall');
   const program = isFunction
     ? (server.scripts.functionProgram(argv[1]) ?? 'ERR Function not found')
     : programOf(step, call);
-  if (typeof program === 'string') return reply.error(program);
+  if (typeof program === 'string') return program;
   const count = parseInt64(argv[2]);
-  if (count === undefined)
-    return reply.error(isFunction ? 'ERR Bad number of keys provided' : Errors.notInteger);
-  if (count > argv.length - 3) return reply.error("ERR Number of keys can't be greater than number of args");
-  if (count < 0) return reply.error("ERR Number of keys can't be negative");
+  if (count === undefined) return isFunction ? 'ERR Bad number of keys provided' : Errors.notInteger;
+  if (count > argv.length - 3) return "ERR Number of keys can't be greater than number of args";
+  if (count < 0) return "ERR Number of keys can't be negative";
   const isReader = call.row.spec.script === 'reads';
   const { flags } = program;
   if (flags?.has('no-cluster') && hasPeers(server))
-    return reply.error("ERR Can not run script on cluster, 'no-cluster' flag is set.");
+    return "ERR Can not run script on cluster, 'no-cluster' flag is set.";
   if (isReader && flags !== null && !flags.has('no-writes'))
-    return reply.error('ERR Can not execute a script with write flag using *_ro command.');
+    return 'ERR Can not execute a script with write flag using *_ro command.';
   const keys = countedKeys(2, argv);
   const calls = new ScriptRun(step, call, isReader || flags?.has('no-writes') === true);
-  program.run({ keys, args: argv.slice(3 + keys.length) }, calls, reply);
+  return { program, input: { keys, args: argv.slice(3 + keys.length) }, calls };
 }
 
 /** What the client is told of a script that ended in its middle, or undefined: it is no such end. */
 export function endOfScript(thrown: unknown): string {
-  if (thrown instanceof ScriptTimeout)
-    return `ERR the script ran for longer than busy-reply-threshold allows; ${ENDED}`;
+  if (thrown instanceof ScriptTimeout) return TOO_LONG;
   return `ERR the script ended with ${(thrown as Error).message}; ${ENDED}`;
 }
 
@@ -111,11 +134,20 @@ class ScriptRun implements ScriptCalls {
   private run(argv: readonly string[], row: CommandRow): string {
     if (PUBLISHES.has(row.spec.name)) return this.publish(argv, row);
     try {
-      return row.hasKeys ? this.runWithKeys(argv, row) : this.runWithoutKeys(argv, row);
+      if (row.hasKeys) return this.runWithKeys(argv, row);
+      const { name } = row.spec;
+      const reply = this.runWithoutKeys(argv, row);
+      return LOOKS_AT_ALL.has(name)
+        ? withOwnWrites(name, argv, reply, (among) => this.step.ownWrites(this.db, among))
+        : reply;
     } catch (thrown) {
       if (thrown instanceof CommandError) return `-${thrown.message}\r\n`;
       throw thrown;
     }
+  }
+
+  isCommand(argv: string[]): boolean {
+    return this.whole.server.table.find(argv) !== undefined;
   }
 
   log(level: number, text: string): void {
@@ -137,7 +169,7 @@ class ScriptRun implements ScriptCalls {
 
   /** Once, however often the script has to run: afterwards. How many will get it is known now. */
   private publish(argv: readonly string[], row: CommandRow): string {
-    this.step.publishes.push({ argv, row, db: this.db });
+    this.step.publishes.push({ argv, row, db: this.db, behind: this.step.notices?.length ?? 0 });
     const kind = row.spec.name === 'publish' ? Kind.Channel : Kind.ShardChannel;
     let clients = 0;
     for (const listeners of this.whole.server.subscribers.cluster.everywhere())
@@ -174,6 +206,6 @@ class ScriptRun implements ScriptCalls {
   }
 }
 
-function asText(reply: ReplyBytes): string {
+export function asText(reply: ReplyBytes): string {
   return typeof reply === 'string' ? reply : reply.join('');
 }

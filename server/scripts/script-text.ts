@@ -31,11 +31,15 @@ export function readScript(body: string): Script | string {
   if (!body.startsWith('#!')) return { sha, body, flags: null, code: body };
   const end = body.indexOf('\n');
   if (end < 0) return 'ERR Invalid script shebang';
-  const [engine, ...options] = body.slice(0, end).split(' ');
+  const [engine, ...options] = body
+    .slice(0, end)
+    .trimEnd()
+    .split(/[ \t]+/);
   if (engine !== '#!lua') return `ERR Unexpected engine in script shebang: ${engine}`;
   const flags = new Set<string>();
   for (const option of options) {
     if (!option.startsWith('flags=')) return `ERR Unknown lua shebang option: ${option}`;
+    if (option === 'flags=') continue;
     for (const flag of option.slice('flags='.length).split(',')) {
       if (!FLAGS.has(flag)) return `ERR Unexpected flag in script shebang: ${flag}`;
       flags.add(flag);

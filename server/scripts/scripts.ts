@@ -1,7 +1,8 @@
 import type { ReplyWriter } from '../resp/reply.js';
 import { FunctionLibraries } from './functions.js';
 import type { LibraryStore } from './library-store.js';
-import { LuaEngine, type ScriptInput } from './lua/engine.js';
+import { LongScripts, NOT_BUSY } from './long-scripts.js';
+import { LuaEngine, type ScriptInput, type Source } from './lua/engine.js';
 import type { ScriptCalls } from './lua/redis-library.js';
 import { readScript, type Script, sha1hex } from './script-text.js';
 
@@ -24,13 +25,17 @@ const MOST_TRIES = 20;
 /** A script or a function, ready to run. */
 export interface Program {
   readonly flags: ReadonlySet<string> | null;
-  readonly run: (input: ScriptInput, calls: ScriptCalls, reply: ReplyWriter) => void;
+  readonly source: Source;
 }
 
 /** Questions between nodes, by their first letter; what follows is a name or a body. */
 const GET = 'g';
 const LOAD = 'l';
 const FLUSH = 'f';
+/** With a `FUNCTION` behind it for FUNCTION KILL. Its answer is an error line, or `KILLED`. */
+const KILL = 'k';
+const FUNCTION = 'f';
+const KILLED = '+';
 /** See `LibraryStore`. */
 export const LIBRARIES = 'F';
 export const YES = '1';
@@ -44,15 +49,17 @@ export class Scripts {
   private readonly passing = new Map<string, Script>();
   private readonly engine: LuaEngine;
   readonly functions: FunctionLibraries;
+  readonly long: LongScripts;
 
   constructor(
     private readonly others: ScriptPeers,
     elapsed: () => number,
-    /** ms */
-    maxMs: () => number,
+    /** `busy-reply-threshold`, ms */
+    thresholdMs: () => number,
     private readonly libraries: LibraryStore,
   ) {
-    this.engine = new LuaEngine(elapsed, maxMs);
+    this.long = new LongScripts(elapsed, thresholdMs);
+    this.engine = new LuaEngine(elapsed, () => this.long.turnMs);
     this.functions = new FunctionLibraries(this.engine, libraries);
   }
 
@@ -78,8 +85,7 @@ export class Scripts {
 
   /** What an EVAL runs. */
   program(script: Script): Program {
-    const { flags } = script;
-    return { flags, run: (input, calls, reply) => this.engine.run(script, input, calls, reply) };
+    return { flags: script.flags, source: script };
   }
 
   /** What an FCALL runs; undefined: there is no such function. */
@@ -87,10 +93,22 @@ export class Scripts {
     const found = this.functions.find(name);
     if (found === undefined) return undefined;
     const { library, entry } = found;
-    return {
-      flags: entry.flags,
-      run: (input, calls, reply) => this.engine.runFunction(library.code, name, input, calls, reply),
-    };
+    return { flags: entry.flags, source: { code: library.code, name: entry.name } };
+  }
+
+  /** In this thread. What `calls` throws comes through, and so does `ScriptTimeout`. */
+  run({ source }: Program, input: ScriptInput, calls: ScriptCalls, reply: ReplyWriter): void {
+    this.engine.runSource(source, input, calls, reply);
+  }
+
+  /** Ends the long script of this node, or else those of the others: a load balancer may have sent its client anywhere. `done` gets an error line, or null. */
+  kill(isFunction: boolean, done: (failure: string | null) => void): void {
+    if (this.long.running !== null) return done(this.long.kill(isFunction));
+    this.askAll(KILL + (isFunction ? FUNCTION : ''), (answers) => {
+      // Older nodes say yes to what they do not know.
+      const refusal = answers.find((answer) => answer !== null && answer !== YES && answer !== NOT_BUSY);
+      done(answers.includes(KILLED) ? null : (refusal ?? NOT_BUSY));
+    });
   }
 
   /** Asks the other nodes for a script; `find` finds it then, if there is one. */
@@ -142,6 +160,7 @@ export class Scripts {
       const script = this.find(text);
       return script === undefined ? '' : YES + script.body;
     }
+    if (question.startsWith(KILL)) return this.long.kill(text === FUNCTION) ?? KILLED;
     if (question.startsWith(LOAD)) {
       const script = readScript(text);
       if (typeof script !== 'string') this.keep(script);

@@ -52,7 +52,7 @@ function functionRow(name: string, row: Row & { readonly note?: string }): Serve
 }
 
 /** The reply of a change: OK, or why not. */
-function changed(call: ServerCall): (failure: string | null) => void {
+export function changed(call: ServerCall): (failure: string | null) => void {
   const late = call.later();
   return (failure) => {
     if (failure === null) late.reply.ok();
@@ -108,10 +108,21 @@ function list({ argv, reply, server }: ServerCall): void {
 }
 
 function stats({ reply, server }: ServerCall): void {
+  const { long } = server.scripts;
+  if (long.isBusy && !long.running!.isFunction) return reply.error(long.busyLine);
   const libraries = [...server.scripts.functions.all.values()];
   reply.map(2);
   reply.bulk('running_script');
-  reply.null();
+  const { running, durationMs } = long;
+  if (!running?.isFunction) reply.null();
+  else {
+    reply.map(3);
+    for (const text of ['name', running.argv[1], 'command']) reply.bulk(text);
+    reply.array(running.argv.length);
+    for (const text of running.argv) reply.bulk(text);
+    reply.bulk('duration_ms');
+    reply.integer(durationMs);
+  }
   reply.bulk('engines');
   reply.map(1);
   reply.bulk('LUA');
@@ -207,7 +218,7 @@ const SUBCOMMANDS: readonly ServerCommandSpec[] = [
     note: 'As `SCRIPT KILL`',
     complexity: 'O(1)',
     syntax: 'FUNCTION KILL',
-    run: ({ reply }) => reply.error('NOTBUSY No scripts in execution right now.'),
+    run: (call) => call.server.scripts.kill(true, changed(call)),
   }),
   { ...helpRow('function', '7.0.0', HELP), group: 'scripting' },
 ];

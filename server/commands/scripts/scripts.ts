@@ -1,7 +1,7 @@
 import type { ServerCommandSpec } from '../../exec/server-call.js';
 import { container, helpRow } from '../container.js';
 import { NO_KEYS } from '../spec.js';
-import { functionCommands } from './functions.js';
+import { changed, functionCommands } from './functions.js';
 
 const NOTE =
   'Keys that are not declared may be touched as well; on a cluster they have to be in the slot of the others';
@@ -123,10 +123,10 @@ const SUBCOMMANDS: readonly ServerCommandSpec[] = [
     arity: 2,
     flags: ['noscript', 'allow_busy'],
     summary: 'Kill the script currently in execution.',
-    note: 'Nothing is ever in execution when this is read: a script that runs for longer than `busy-reply-threshold` is ended by itself',
+    note: 'Also a script that has written: nothing of it is applied. A node that runs none ends those of the other nodes',
     complexity: 'O(1)',
     syntax: 'SCRIPT KILL',
-    run: ({ reply }) => reply.error('NOTBUSY No scripts in execution right now.'),
+    run: (call) => call.server.scripts.kill(false, changed(call)),
   }),
   scriptRow('load', {
     arity: 3,

@@ -6,7 +6,7 @@ import type { ScriptCalls } from './redis-library.js';
 
 // What scripts are answered is compared with redis-server in `compat-tests/cases/scripts.ts`.
 
-const NO_CALLS: ScriptCalls = { resp: 2, command: () => '+OK\r\n', log: () => {} };
+const NO_CALLS: ScriptCalls = { resp: 2, command: () => '+OK\r\n', isCommand: () => true, log: () => {} };
 
 function engineOf(maxMs = 0): (body: string, calls?: ScriptCalls, args?: readonly string[]) => string {
   const engine = new LuaEngine(

@@ -25,7 +25,15 @@ const LOOK_EVERY = 1000;
 const BROKEN = [RangeError, WebAssembly.RuntimeError, LuaPanic];
 
 /** The script has run for too long. */
-export class ScriptTimeout extends Error {}
+export class ScriptTimeout extends Error {
+  /** `place`: where it was, such as `user_script:3`; empty where that is not known. */
+  constructor(readonly place: string) {
+    super();
+  }
+}
+
+/** A script, or a function with the code of its library. */
+export type Source = Script | { readonly code: string; readonly name: string };
 
 /** What a script runs with. */
 export interface ScriptInput {
@@ -83,8 +91,12 @@ export class LuaEngine {
     });
   }
 
-  /** Runs a function of a library that `library` has loaded before. */
-  runFunction(
+  runSource(source: Source, input: ScriptInput, calls: ScriptCalls, reply: ReplyWriter): void {
+    if ('sha' in source) this.run(source, input, calls, reply);
+    else this.runFunction(source.code, source.name, input, calls, reply);
+  }
+
+  private runFunction(
     code: string,
     name: string,
     { keys, args }: ScriptInput,
@@ -183,8 +195,8 @@ export class LuaEngine {
     if (this.loaded !== undefined && this.loaded.scripts.size < MAX_FUNCTIONS) return this.loaded;
     const state = new LuaState(MAX_BYTES);
     const redis = redisLibrary(state, () => this.calls!);
-    const look = (): void => {
-      if (this.elapsed() > this.deadline) throw new ScriptTimeout();
+    const look = (L?: Pointer): void => {
+      if (this.elapsed() > this.deadline) throw new ScriptTimeout(L === undefined ? '' : placeIn(state, L));
     };
     const libraries = {
       redis,
@@ -220,6 +232,17 @@ export class LuaEngine {
     const place = state.api.luaL_ref(state.main, REGISTRY);
     scripts.set(sha, place);
     return place;
+  }
+}
+
+/** Of a thread that a hook has stopped. */
+function placeIn(state: LuaState, L: Pointer): string {
+  try {
+    state.api.luaL_where(L, 0);
+    return state.text(L, -1)!.replace(/: $/, '');
+  } catch {
+    // Lua has no memory for the text. Its error must not come through: a script could catch that.
+    return '';
   }
 }
 

@@ -55,6 +55,8 @@ export function jsonLibrary(state: LuaState): Library {
       return 1;
     },
     encode_sparse_array: (L) => {
+      // What is pushed must not stand where an argument was left out.
+      api.lua_settop(L, 3);
       encoding.convertsSparse = onOff(L, encoding.convertsSparse);
       encoding.sparseRatio = integer(L, 2, encoding.sparseRatio, 0);
       encoding.sparseSafe = integer(L, 3, encoding.sparseSafe, 0);

@@ -10,6 +10,7 @@ export interface ScriptCalls {
   resp: 2 | 3;
   /** Runs a command; its reply. Whatever it throws ends the script, past every `pcall`. */
   command(argv: string[]): string;
+  isCommand(argv: string[]): boolean;
   /** `redis.log` */
   log(level: number, text: string): void;
 }
@@ -80,7 +81,13 @@ export function redisLibrary(state: LuaState, running: () => ScriptCalls): Libra
       running().log(level, texts.filter((text) => text !== undefined).join(' '));
       return 0;
     },
-    acl_check_cmd: constant(true),
+    // The one user may do everything.
+    acl_check_cmd: (L) => {
+      const argv = argumentsOf(state, L);
+      if (typeof argv === 'string') return fail(L, argv.slice('ERR '.length));
+      if (!running().isCommand(argv)) return fail(L, 'Invalid command passed to redis.acl_check_cmd()');
+      return constant(true)(L);
+    },
     breakpoint: constant(false),
     debug: () => 0,
     // Effects are what is replicated here, always.
@@ -120,5 +127,8 @@ function argumentsOf(state: LuaState, L: Pointer): string[] | string {
 }
 
 function numberText(value: number): string {
+  // Whole numbers keep all their digits: `1e+8` is no integer for a command.
+  if (Number.isSafeInteger(value)) return String(value);
+  if (Number.isInteger(value) && Math.abs(value) <= 2 ** 62) return String(BigInt(value));
   return Number.isNaN(value) ? 'nan' : scoreText(value);
 }

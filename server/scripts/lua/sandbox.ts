@@ -32,6 +32,23 @@ return function(err)
   return err
 end`;
 
+/** `load` and `loadstring` without compiled code: see `asSource`. */
+const SOURCE_ONLY = `local load, loadstring, type, byte = load, loadstring, type, string.byte
+local function source(code)
+  if type(code) == 'string' and byte(code) == 27 then return ' ' .. code end
+  return code
+end
+function _G.loadstring(code, name) return loadstring(source(code), name or code) end
+function _G.load(read, name)
+  if type(read) ~= 'function' then return load(read, name) end
+  local isFirst = true
+  return load(function()
+    local piece = read()
+    if isFirst then piece, isFirst = source(piece), false end
+    return piece
+  end, name)
+end`;
+
 /** What a library has by which name; null is a value that is no nil: a null pointer. */
 export type Library = Readonly<Record<string, number | string | null | ((L: Pointer) => number)>>;
 
@@ -62,6 +79,8 @@ export class Sandbox {
     if (state.load(L, ERROR_HANDLER, '=handler') !== null) throw new Error('the error handler is no Lua');
     api.lua_pcall(L, 0, 1, 0);
     this.errorHandler = api.luaL_ref(L, REGISTRY);
+    if (state.load(L, SOURCE_ONLY, '=load') !== null) throw new Error('the loaders are no Lua');
+    api.lua_pcall(L, 0, 0, 0);
     for (const name of REMOVED) {
       api.lua_pushnil(L);
       state.setField(L, GLOBALS, name);
@@ -211,12 +230,15 @@ export class Sandbox {
   /** Functions that look at tables past their metatables, and `pcall`, which returns the text of an error of Redis's. */
   private wrapFunctions(L: Pointer): void {
     const { api, state } = this;
-    for (const name of ['rawset', 'setmetatable'])
-      this.wrap(L, name, (caller, original) => {
-        if (!this.behind.has(api.lua_topointer(caller, 1))) return original(caller);
-        state.pushText(caller, READ_ONLY);
-        return api.lua_error(caller);
-      });
+    const change = (caller: Pointer, original: (L: Pointer) => number): number => {
+      if (!this.behind.has(api.lua_topointer(caller, 1))) return original(caller);
+      state.pushText(caller, READ_ONLY);
+      return api.lua_error(caller);
+    };
+    for (const name of ['rawset', 'setmetatable']) this.wrap(L, name, change);
+    state.getField(L, GLOBALS, 'table');
+    this.wrap(L, 'insert', change, -1);
+    state.pop(L);
     const lookBehind = (caller: Pointer): void => {
       const place = this.behind.get(api.lua_topointer(caller, 1));
       if (place === undefined) return;

@@ -90,6 +90,11 @@ function luaModule(): WebAssembly.Module {
   return compiled;
 }
 
+/** Lua takes a chunk that begins with ESC for compiled code, and does not check that. Behind a space it is a syntax error, as in Redis. */
+function asSource(code: string): string {
+  return code.startsWith('\x1b') ? ` ${code}` : code;
+}
+
 /** Finds its arguments on the thread's stack, and returns how many results it has pushed. */
 type HostFunction = (L: Pointer) => number;
 
@@ -205,8 +210,9 @@ export class LuaState {
   // --- functions ---
 
   /** Loads a chunk and leaves it on the stack; its error line when it is no Lua. `name` as Lua has it: `@file` or `=what`. */
-  load(L: Pointer, code: string, name: string): string | null {
+  load(L: Pointer, given: string, name: string): string | null {
     const { api } = this;
+    const code = asSource(given);
     const bytes = api.malloc(code.length + 1);
     if (bytes === 0) return 'not enough memory';
     this.write(bytes, code);
@@ -223,8 +229,8 @@ export class LuaState {
   }
 
   /** `run` is called after each `count` instructions of the thread, and of those it begins. */
-  hook(run: () => void, count: number): (L: Pointer) => void {
-    const index = this.tabled(asWasm(() => run(), 2, false));
+  hook(run: (L: Pointer) => void, count: number): (L: Pointer) => void {
+    const index = this.tabled(asWasm((L) => run(L), 2, false));
     return (L) => this.api.lua_sethook(L, index, MASK_COUNT, count);
   }
 

@@ -1,0 +1,138 @@
+import { afterAll, beforeAll, describe, expect, it } from 'vitest';
+import type { RespConnection } from './harness/connection.js';
+import { RedisServer, RingCluster } from './harness/servers.js';
+
+const PATIENCE = { timeout: 20_000, interval: 10 };
+const THRESHOLD_MS = '20';
+const ENDLESS = 'local line\nwhile true do end';
+const LIBRARY = "#!lua name=long\nredis.register_function('spin', function() while true do end end)";
+/** Takes five times the threshold of the processor, however fast that is. */
+const LONG = 'local begun = os.clock() while os.clock() < begun + 0.1 do end ';
+
+function untilBusy(client: RespConnection): Promise<void> {
+  return expect.poll(() => client.command('PING'), PATIENCE).toMatch(/^-BUSY /);
+}
+
+/** All that is answered around an endless script, or function, which `killer` ends. */
+async function killed(
+  [caller, other, killer]: readonly RespConnection[],
+  kind: 'SCRIPT' | 'FUNCTION',
+): Promise<string[]> {
+  await caller.command('FUNCTION', 'LOAD', 'REPLACE', LIBRARY);
+  const end = caller.command(...(kind === 'SCRIPT' ? ['EVAL', ENDLESS] : ['FCALL', 'spin']), '1', 'key');
+  await untilBusy(other);
+  const lines = [
+    'MULTI',
+    'GET a',
+    'EXEC',
+    'FUNCTION STATS',
+    `${kind === 'SCRIPT' ? 'FUNCTION' : 'SCRIPT'} KILL`,
+  ];
+  const replies = await other.pipeline(lines.map((line) => line.split(' ')));
+  replies.push(await killer.command(kind, 'KILL'), await end);
+  replies.push(await other.command('PING'), await killer.command(kind, 'KILL'));
+  return replies.map((reply) => reply.replace(/(duration_ms\r\n:)\d+/, '$1'));
+}
+
+describe.each([1, 3])('long scripts on %i nodes', (count) => {
+  let redis: RedisServer;
+  let ring: RingCluster;
+  /** Two of the first node, and one of the last. */
+  let caller: RespConnection;
+  let other: RespConnection;
+  let far: RespConnection;
+
+  beforeAll(async () => {
+    redis = await RedisServer.start('--busy-reply-threshold', THRESHOLD_MS);
+    ring = await RingCluster.start(count, {
+      'busy-reply-threshold': THRESHOLD_MS,
+      // The machine may be busy.
+      'request-timeout': '20000',
+      'heartbeat-timeout': '20000',
+      'phi-threshold': '100',
+    });
+    [caller, other, far] = await Promise.all([0, 0, count - 1].map((node) => ring.nodes[node].connect()));
+  });
+  afterAll(() => Promise.all([redis?.stop(), ring?.stop()]));
+
+  it.each(['SCRIPT', 'FUNCTION'] as const)('BUSY and %s KILL are as in Redis', async (kind) => {
+    const theirs = await Promise.all([0, 1, 2].map(() => redis.connect()));
+    expect(await killed([caller, other, far], kind)).toEqual(await killed(theirs, kind));
+    for (const client of theirs) client.close();
+  });
+
+  it('one that is killed has written nothing', async () => {
+    const end = caller.command('EVAL', `redis.call('set', KEYS[1], 1) ${ENDLESS}`, '1', 'never');
+    await untilBusy(other);
+    if (count > 1) expect(await far.command('GET', 'never')).toBe('$-1\r\n');
+    expect(await other.command('SCRIPT', 'KILL')).toBe('+OK\r\n');
+    expect(await end).toMatch(/^-ERR Script killed/);
+    expect(await other.command('GET', 'never')).toBe('$-1\r\n');
+  });
+
+  it('one that ends has written and published once, and what it has told', async () => {
+    const subscriber = await ring.nodes[count - 1].connect();
+    await subscriber.command('SUBSCRIBE', 'done');
+    await caller.command('SADD', '{t}set', ...Array.from({ length: 100 }, (_, i) => `m${i}`));
+    const script = `local id = redis.call('xadd', '{t}log', 'maxlen', '~', 9, '*', 'f', '*')
+      local taken = redis.call('spop', '{t}set') redis.call('publish', 'done', 'first') ${LONG}
+      return {redis.call('incr', KEYS[1]), id, taken}`;
+    const [reply, next] = await caller.pipeline([
+      ['EVAL', script, '1', '{t}count'],
+      ['GET', '{t}count'],
+    ]);
+    const [, counted, , id, , taken] = reply.split('\r\n');
+    expect([counted, next]).toEqual([':1', '$1\r\n1\r\n']);
+    expect(await far.command('XRANGE', '{t}log', '-', '+')).toMatch(`*1\r\n*2\r\n$${id.length}\r\n${id}\r\n`);
+    expect(await far.command('SISMEMBER', '{t}set', taken)).toBe(':0\r\n');
+    expect(await far.command('SCARD', '{t}set')).toBe(':99\r\n');
+    await caller.command('PUBLISH', 'done', 'second');
+    expect(await subscriber.next()).toContain('first');
+    expect(await subscriber.next()).toContain('second');
+    subscriber.close();
+  });
+
+  it('a transaction with one stays whole, and one that only reads may read any slots', async () => {
+    const script = ['EVAL', `${LONG} return redis.call('incr', KEYS[1])`, '1', 'whole'];
+    const replies = await caller.pipeline([['MULTI'], ['INCR', 'whole'], ['PING'], script, ['EXEC']]);
+    expect(replies.at(-1)).toBe('*3\r\n:1\r\n+PONG\r\n:2\r\n');
+    const reads = `${LONG} return redis.call('mget', 'whole', 'nothing')`;
+    expect(await caller.command('EVAL_RO', reads, '0')).toBe('*2\r\n$1\r\n2\r\n$-1\r\n');
+  });
+
+  it('a loop over many keys that are not at hand does not run once for each', async () => {
+    await caller.command('CONFIG', 'SET', 'busy-reply-threshold', '0');
+    await caller.command('CONFIG', 'RESETSTAT');
+    // Without a declared key it begins on this node, and one that reads stays there.
+    const script = "for i = 1, 300 do redis.call('strlen', 'cold' .. i) end return 1";
+    expect(await caller.command('EVAL_RO', script, '0')).toBe(':1\r\n');
+    const calls = /cmdstat_strlen:calls=(\d+)/.exec(await caller.command('INFO', 'commandstats'))![1];
+    expect(Number(calls)).toBeLessThan(3000);
+  });
+
+  it('before the threshold others are served, and one whose key they change begins again', async () => {
+    await caller.command('CONFIG', 'SET', 'busy-reply-threshold', '600000');
+    // It reads the key, and waits until somebody subscribes.
+    const script = `local seen = redis.call('get', KEYS[1]) or 0
+      while redis.call('pubsub', 'numsub', 'go')[2] == 0 do end
+      return redis.call('set', KEYS[1], seen + 1)`;
+    await caller.command('SET', '{spoiled}', '1');
+    const end = caller.command('EVAL', script, '1', '{spoiled}');
+    // Only a long script makes the wrong kill say BUSY.
+    await expect.poll(() => other.command('FUNCTION', 'KILL'), PATIENCE).toMatch(/^-BUSY /);
+    await other.command('CONFIG', 'RESETSTAT');
+    await expect.poll(() => other.command('INFO', 'commandstats'), PATIENCE).toContain('pubsub|numsub');
+    expect(await other.command('INCRBY', '{spoiled}', '10')).toBe(':11\r\n');
+    await far.command('SUBSCRIBE', 'go');
+    expect(await end).toBe('+OK\r\n');
+    expect(await other.command('GET', '{spoiled}')).toBe('$2\r\n12\r\n');
+  });
+
+  it('a node that stops ends it', async () => {
+    await caller.command('CONFIG', 'SET', 'busy-reply-threshold', THRESHOLD_MS);
+    const end = caller.command('EVAL', ENDLESS, '0');
+    await untilBusy(other);
+    await ring.nodes[0].process.stop('SIGTERM');
+    expect(await end).toMatch(/^-ERR the node is stopping; nothing of the script was applied/);
+  });
+});

@@ -1,0 +1,151 @@
+import { DEFAULT, QUORUM, SERIAL } from '../../cluster/replication/levels.js';
+import { NotAtHand, type Operation } from '../../cluster/replication/operation.js';
+import { Request } from '../../cluster/replication/request.js';
+import { slotOf } from '../../cluster/ring/slot.js';
+import type { ElementMap } from '../../storage/records/collection.js';
+import { LargeElements } from '../../storage/records/large-elements.js';
+import type { KeyRecord } from '../../storage/records/record.js';
+import { visibleCollection } from '../../storage/records/visible.js';
+import type { KeyRef } from '../commands/spec.js';
+import { effectOf } from '../scripts/effects.js';
+import { ScriptNeeds } from '../scripts/script-needs.js';
+import { asText } from '../scripts/script-run.js';
+import type { CallOwner, CommandCall } from './command-call.js';
+import { fingerprint, type WatchedKey } from './exec-run.js';
+import { ScratchStep } from './scratch-step.js';
+import type { QueuedCommand, Step } from './step.js';
+
+/** What a rehearsal may keep of keys and writes, about, in bytes, */
+const MAX_BYTES = 256 << 20;
+/** where a key or a command counts so much beside its texts. */
+const ENTRY_BYTES = 256;
+
+/** An error line that ends a rehearsal. */
+export class RehearsalEnd extends Error {}
+
+/** Reads whole records. */
+class RecordsRead extends Request {
+  private records: (KeyRecord | null)[] = [];
+
+  constructor(private readonly done: (outcome: string | (KeyRecord | null)[]) => void) {
+    super();
+  }
+
+  run(operation: Operation): void {
+    this.records = this.places.map((_, i) => operation.record(i));
+  }
+
+  finish(failure: string | null): void {
+    this.done(failure ?? this.records);
+  }
+}
+
+/** A run that takes its time: it reads each key when it first needs it, and notes what it has seen and what it would write. */
+export class Rehearsal extends ScratchStep {
+  /** Every key that it has touched, as it found it. */
+  readonly watches: WatchedKey[] = [];
+  /** Commands that do to these keys what the run has done. */
+  readonly effects: QueuedCommand[] = [];
+  private wanted: readonly KeyRef[] = [];
+  /** When the first field expires that it has found, Unix ms: a watch does not notice that. */
+  private fieldsLastUntil = Number.POSITIVE_INFINITY;
+  private bytes = 0;
+
+  constructor(like: Step) {
+    const { server } = like.executor;
+    super(like, new ScriptNeeds(), server.nowMs(), server.physicalDatabases());
+  }
+
+  get hasExpiredFields(): boolean {
+    return this.fieldsLastUntil <= this.executor.server.nowMs();
+  }
+
+  /** Does something that may lack a key or an answer, again until it has them. */
+  async patiently<Result>(work: () => Result): Promise<Result> {
+    for (;;) {
+      try {
+        return work();
+      } catch (thrown) {
+        if (!(thrown instanceof NotAtHand)) throw thrown;
+        await new Promise<void>((resolve) => thrown.obtain(resolve));
+        await this.fetch(this.wanted);
+        this.wanted = [];
+      }
+    }
+  }
+
+  async fetch(refs: readonly KeyRef[]): Promise<void> {
+    const { writers } = this.executor.coordinator;
+    const known = refs.filter(({ db }) => this.physical[db] !== undefined);
+    for (const [i, record] of (await this.read(known)).entries()) {
+      const { db, key } = known[i];
+      if (this.has(known[i])) continue;
+      this.keep([key]);
+      this.add(this.physical[db], key, record);
+      this.watches.push({ db, key, state: fingerprint(record, this.now, writers) });
+      const elements = visibleCollection(record, this.now, writers)?.collection.elements;
+      if (elements !== undefined)
+        this.fieldsLastUntil = Math.min(this.fieldsLastUntil, firstExpiry(elements));
+    }
+  }
+
+  /** Whether its keys hold what they held when it read them. Then there was a moment at which all did. */
+  async isCurrent(): Promise<boolean> {
+    const { server, coordinator } = this.executor;
+    const records = await this.read(this.watches);
+    const now = server.nowMs();
+    return this.watches.every(({ state }, i) => state === fingerprint(records[i], now, coordinator.writers));
+  }
+
+  override runWithin(command: QueuedCommand, resp: 2 | 3, owner: CallOwner): CommandCall {
+    const { writes } = this.operation;
+    const call = super.runWithin(command, resp, owner);
+    this.notices = null;
+    if (this.operation.writes === writes) return call;
+    const reply = asText(call.reply.take());
+    call.reply.raw(reply);
+    const argv = effectOf(command.row.spec.name, command.argv, reply);
+    if (argv === null)
+      throw new RehearsalEnd(`ERR a long script cannot change anything with '${command.row.spec.name}'`);
+    this.keep(argv);
+    this.effects.push({ argv, row: this.executor.server.table.find(argv)!, db: command.db });
+    return call;
+  }
+
+  /** Counts what stays in memory until the end. */
+  keep(texts: readonly string[]): void {
+    this.bytes += texts.reduce((sum, { length }) => sum + length, ENTRY_BYTES);
+    if (this.bytes > MAX_BYTES)
+      throw new RehearsalEnd('ERR the script touches more than fits into its memory');
+  }
+
+  protected lacks(refs: readonly KeyRef[]): void {
+    this.wanted = refs;
+    throw new NotAtHand((done) => done());
+  }
+
+  private read(refs: readonly KeyRef[]): Promise<readonly (KeyRecord | null)[]> {
+    if (refs.length === 0) return Promise.resolve([]);
+    const { readLevel } = this.settings;
+    return new Promise((resolve, reject) => {
+      const read = new RecordsRead((outcome) =>
+        typeof outcome === 'string'
+          ? reject(new RehearsalEnd(outcome.replace(/; nothing was read$/, '')))
+          : resolve(outcome),
+      );
+      read.now = this.now;
+      // What the register will compare with is what a majority has.
+      read.readLevel = this.isBound ? QUORUM : readLevel === SERIAL ? DEFAULT : readLevel;
+      for (const { db, key } of refs) read.addKey(this.physical[db], slotOf(key), key);
+      this.executor.coordinator.begin(read);
+    });
+  }
+}
+
+function firstExpiry(elements: ElementMap): number {
+  const times =
+    elements instanceof LargeElements
+      ? [elements.sum.firstExpiry]
+      : Array.from(elements, ([, { expireAt }]) => expireAt);
+  return times.reduce((first, at) => (at === 0 ? first : Math.min(first, at)), Number.POSITIVE_INFINITY);
+}

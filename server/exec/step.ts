@@ -1,0 +1,110 @@
+import type { Operation } from '../../cluster/replication/operation.js';
+import { Request } from '../../cluster/replication/request.js';
+import { type KeyRecord, visible } from '../../storage/records/record.js';
+import type { KeyRef } from '../commands/spec.js';
+import type { CommandRow } from '../commands/table.js';
+import type { ClientState } from '../net/client.js';
+import type { OwnWrite } from '../scripts/own-writes.js';
+import type { ScriptNeeds } from '../scripts/script-needs.js';
+import type { Publish, ScriptStep } from '../scripts/script-run.js';
+import type { RemoteSettings } from './call-codec.js';
+import { type CallOwner, type CommandCall, haveDatabases, type Whole } from './command-call.js';
+import type { Executor } from './executor.js';
+import { type ReachedKeys, ReachingCall } from './reaching-call.js';
+
+export interface QueuedCommand {
+  readonly argv: readonly string[];
+  readonly row: CommandRow;
+  readonly db: number;
+}
+
+export const NOT_LOCAL = 'ERR Script attempted to access a non local key in a cluster node';
+export const NOBODY_ELSE: CallOwner = { ran: () => {}, finished: () => {} };
+
+/** Several commands that run on one set of records. */
+export abstract class Step extends Request implements ScriptStep, ReachedKeys, Whole {
+  notices: (() => void)[] | null = null;
+  /** What scripts publish: when it is certain that they have run. */
+  readonly publishes: Publish[] = [];
+  protected operation: Operation | null = null;
+
+  constructor(
+    readonly executor: Executor,
+    readonly client: ClientState,
+    readonly settings: RemoteSettings,
+    readonly physical: readonly number[],
+    readonly needs: ScriptNeeds,
+  ) {
+    super();
+  }
+
+  abstract reachAll(refs: readonly KeyRef[]): readonly number[] | 'lacking' | 'elsewhere';
+  /** The place of a key that is not among its own yet. */
+  protected abstract reach(ref: KeyRef): number;
+
+  runWithin(command: QueuedCommand, resp: 2 | 3, owner: CallOwner): CommandCall {
+    const call = this.newCall(command, owner);
+    call.reply.resp = resp;
+    this.runCommand(call);
+    return call;
+  }
+
+  newCall({ argv, row, db }: QueuedCommand, owner: CallOwner): CommandCall {
+    const call = row.spec.reaches ? new ReachingCall(this.executor, this) : this.executor.newCall();
+    call.init(argv, row, this.client, owner, this.now);
+    call.db = db;
+    call.reply.resp = this.settings.resp;
+    return call;
+  }
+
+  ownWrites(db: number, among: readonly string[] | null): OwnWrite[] {
+    const { coordinator, server } = this.executor;
+    const isThere = (record: KeyRecord | null): boolean =>
+      visible(record, this.now, coordinator.writers) !== undefined;
+    const writes: OwnWrite[] = [];
+    const places =
+      among?.map((key) => this.indexOf(this.physical[db], key)).filter((place) => place >= 0) ??
+      Array(this.count).keys();
+    for (const i of places) {
+      const [before, now] = [this.places[i].record, this.operation!.record(i)];
+      if (before === now || this.places[i].db !== this.physical[db]) continue;
+      if (isThere(before) === isThere(now)) continue;
+      const { key } = this.places[i];
+      const command = { argv: ['type', key], row: server.table.named('type')!, db };
+      const type = isThere(now) ? this.runWithin(command, 2, NOBODY_ELSE).reply.take() : null;
+      writes.push({ key, type: type === null ? null : String(type).slice(1, -2) });
+    }
+    return writes;
+  }
+
+  /** Whether all its keys have to be in one slot. */
+  get isBound(): boolean {
+    return !this.executor.node.topology.alone && (this.isWrite || this.serial);
+  }
+
+  protected runCommand(call: CommandCall): void {
+    const keys = call.row.hasKeys ? call.row.keysOf(call.argv, call.db) : [];
+    if (!haveDatabases(keys, this.physical)) {
+      call.join(this, []);
+      return call.runWithoutKeys();
+    }
+    call.physical = this.physical;
+    call.takeKeys(keys);
+    // All its writes are this transaction's: they travel together, and are confirmed together.
+    call.join(
+      this,
+      keys.map(({ db, key }) => this.placeOf(db, key)),
+    );
+    call.run(this.operation);
+    call.finish(null);
+  }
+
+  protected has({ db, key }: KeyRef): boolean {
+    return this.indexOf(this.physical[db], key) !== -1;
+  }
+
+  protected placeOf(db: number, key: string): number {
+    const place = this.indexOf(this.physical[db], key);
+    return place === -1 ? this.reach({ db, key }) : place;
+  }
+}
