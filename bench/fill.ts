@@ -1,6 +1,5 @@
-import { once } from 'node:events';
-import { connect } from 'node:net';
 import { VALUE_BYTES } from './measure.js';
+import { open } from './socket.js';
 
 const COMMANDS_PER_CHUNK = 500;
 const CHUNKS_AHEAD = 8;
@@ -13,8 +12,7 @@ export async function fill(
   host = '127.0.0.1',
   valueBytes = VALUE_BYTES,
 ): Promise<void> {
-  const socket = connect({ host, port });
-  await once(socket, 'connect');
+  const socket = await open(port, host);
   const value = 'x'.repeat(valueBytes);
   let sent = 0;
   let received = 0;

@@ -4,7 +4,7 @@ import type { RespConnection } from '../compat-tests/harness/connection.js';
 import { RingCluster, type RingNode } from '../compat-tests/harness/servers.js';
 import { fill } from './fill.js';
 import { cpuSeconds } from './measure.js';
-import { savePart } from './report.js';
+import { savePart, say } from './report.js';
 
 const HELP = `npm run bench:hints -- [--keys 100000] [--dry]
 Writes while one of three nodes is down, starts it again and measures how what it missed is handed over; writes
@@ -47,7 +47,7 @@ interface Drained {
   readonly repaired: number;
 }
 
-if (options.help) process.stdout.write(`${HELP}\n`);
+if (options.help) say(HELP);
 else await main(Number(options.keys));
 
 async function main(keys: number): Promise<void> {
@@ -58,7 +58,7 @@ async function main(keys: number): Promise<void> {
   for (const throttle of THROTTLES) {
     const one = await drain(keys, throttle);
     lines.push(line(one));
-    process.stdout.write(`${lines.at(-1)}\n`);
+    say(`${lines.at(-1)}`);
   }
   if (!options.dry) savePart('npm run bench:hints', lines.join('\n'));
 }

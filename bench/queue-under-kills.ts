@@ -1,7 +1,7 @@
 import { setTimeout as pause } from 'node:timers/promises';
 import { type Seeded, seeded } from '../compat-tests/harness/seeded.js';
 import { RingCluster } from '../compat-tests/harness/servers.js';
-import { ConnectionLost, type Reply } from './faults/resp-client.js';
+import { ConnectionLost, type Reply } from './resp-client.js';
 import { Caller } from './serial/caller.js';
 
 /** Their slots have different coordinators. */

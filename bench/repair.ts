@@ -2,7 +2,7 @@ import { rmSync } from 'node:fs';
 import { parseArgs } from 'node:util';
 import { RingCluster, type RingNode } from '../compat-tests/harness/servers.js';
 import { fill } from './fill.js';
-import { savePart } from './report.js';
+import { savePart, say } from './report.js';
 
 const HELP = `npm run bench:repair -- [--keys 1000000] [--skip-refill] [--dry]
 Fills three nodes, lets one of them miss 100 writes, and measures what it takes to make it equal again: with so many keys, with
@@ -35,7 +35,7 @@ interface Repaired {
   readonly seconds: number;
 }
 
-if (options.help) process.stdout.write(`${HELP}\n`);
+if (options.help) say(HELP);
 else await main(Number(options.keys));
 
 async function main(keys: number): Promise<void> {
@@ -45,7 +45,7 @@ async function main(keys: number): Promise<void> {
   ];
   const say = (line: string): void => {
     lines.push(line);
-    process.stdout.write(`${line}\n`);
+    say(line);
   };
   const once = await repairDifferent(keys, '10mb');
   const within = `${MAX_BYTES / 1e6} MB, ${MAX_SECONDS} s`;

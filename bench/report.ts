@@ -20,13 +20,27 @@ export function savePart(program: string, table: string): void {
   if (page === undefined) throw new Error(`no page has a place for ${program}`);
   const whole = readFileSync(page, 'utf8');
   const at = whole.indexOf(begin);
-  const head = whole.slice(0, at + begin.length);
+  const before = whole.slice(0, at + begin.length);
   const tail = whole.slice(whole.indexOf('<!-- end of the latest run -->', at));
-  writeFileSync(page, `${head}\n${machine()}\n\n${table}\n${tail}`);
+  writeFileSync(page, `${before}\n${machine()}\n\n${table}\n${tail}`);
 }
 
 function machine(): string {
   const [cpu] = cpus();
   const memory = Math.round(totalmem() / 2 ** 30);
   return `${cpus().length} cores (${cpu.model.trim()}), ${memory} GiB, Node.js ${process.version}.`;
+}
+
+/** A line of a Markdown table. */
+export function row(cells: readonly (string | number)[]): string {
+  return `| ${cells.join(' | ')} |`;
+}
+
+/** Its first two lines. */
+export function head(names: readonly string[]): string {
+  return `${row(names)}\n${row(names.map(() => '---'))}`;
+}
+
+export function say(line: string): void {
+  process.stdout.write(`${line}\n`);
 }

@@ -4,7 +4,7 @@ import { planChange, slotShifts } from '../cluster/ring/ring-plan.js';
 import { RingReplicas } from '../cluster/ring/ring-replicas.js';
 import { seat } from '../cluster/ring/ring-seats.js';
 import { dueFirsts, dueReplicas } from '../cluster/ring/ring-share.js';
-import { savePart } from './report.js';
+import { row, savePart, say } from './report.js';
 
 const HELP = `npm run bench:ring -- [--most 1000] [--dry]
 Lets a cluster grow one node at a time, and measures at some sizes how long placement takes, what a lookup costs, how even the shares
@@ -29,7 +29,7 @@ const { values: options } = parseArgs({
 
 const lines: string[] = [];
 
-if (options.help) process.stdout.write(`${HELP}\n`);
+if (options.help) say(HELP);
 else main(Number(options.most));
 
 function main(most: number): void {
@@ -93,7 +93,7 @@ function measure(members: readonly RingMember[], before: readonly RingMember[]):
     (share * n).toFixed(3),
     isGood ? 'yes' : '**no**',
   ];
-  say(`| ${cells.join(' | ')} |`);
+  say(row(cells));
 }
 
 /** Shares where not all are due the same: `n` nodes, of which the last has a weight of its own. */
@@ -154,9 +154,4 @@ function timed<T>(work: () => T): [ms: number, result: T] {
 function newMember(number: number): RingMember {
   const name = `10.0.${number >> 8}.${number & 255}:7600`;
   return { name, tokens: name, rack: '', weight: 1 };
-}
-
-function say(line: string): void {
-  lines.push(line);
-  process.stdout.write(`${line}\n`);
 }

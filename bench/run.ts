@@ -1,3 +1,4 @@
+import { setTimeout as pause } from 'node:timers/promises';
 import { parseArgs } from 'node:util';
 import { RespConnection } from '../compat-tests/harness/connection.js';
 import { defaultRun } from './default-run.js';
@@ -45,7 +46,7 @@ async function main(): Promise<void> {
   const streams: LoadResult[] = [];
   let ofDefault = '';
   try {
-    await new Promise((resolve) => setTimeout(resolve, IDLE_WAIT_MS));
+    await pause(IDLE_WAIT_MS);
     const idle = residentMB(systems.at(-2)!.pids[0]);
     facts.push(fact('memory of an idle node', idle, IDLE_MB, 'MB'));
     for (const system of systems) await prepare(system);

@@ -2,6 +2,7 @@ import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { parseReply } from './differential/reply-tree.js';
 import type { RespConnection } from './harness/connection.js';
 import { RingCluster } from './harness/servers.js';
+import { settles } from './harness/waiting.js';
 
 /** What is compared and set, on a node alone and on a cluster, whichever of its nodes is asked: of five, two hold nothing of a key. */
 describe.each([1, 3, 5])('on %i nodes', (count) => {
@@ -245,11 +246,5 @@ describe('while most home replicas of a key are away', () => {
 
 /** Asks again for as long as it may take until everybody knows who is there. */
 async function until(ask: () => Promise<string>, wanted: RegExp): Promise<void> {
-  const deadline = performance.now() + 20_000;
-  for (;;) {
-    const reply = await ask();
-    if (wanted.test(reply)) return;
-    if (performance.now() > deadline) throw new Error(`answered ${reply}`);
-    await new Promise((resolve) => setTimeout(resolve, 50));
-  }
+  await settles(ask, (reply) => wanted.test(reply));
 }

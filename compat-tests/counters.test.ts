@@ -1,3 +1,4 @@
+import { setTimeout as pause } from 'node:timers/promises';
 import { afterAll, beforeAll, it } from 'vitest';
 import { WiredCluster } from './harness/wired-cluster.js';
 
@@ -10,22 +11,15 @@ beforeAll(async () => {
 });
 afterAll(() => cluster.stop());
 
-async function ask(node: number, ...argv: string[]): Promise<string> {
-  const connection = await cluster.nodes[node].connect();
-  const reply = await connection.command(...argv);
-  connection.close();
-  return reply;
-}
-
 /** For every key, until it is answered so. */
 async function each(node: number, argv: (key: string) => string[], expected: RegExp): Promise<void> {
   const deadline = Date.now() + WITHIN_MS;
   for (const key of KEYS) {
     for (;;) {
-      const reply = await ask(node, ...argv(key));
+      const reply = await cluster.nodes[node].command(...argv(key));
       if (expected.test(reply)) break;
       if (Date.now() > deadline) throw new Error(`${argv(key).join(' ')} on node ${node + 1} gets ${reply}`);
-      await new Promise((resolve) => setTimeout(resolve, 50));
+      await pause(50);
     }
   }
 }

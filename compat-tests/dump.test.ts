@@ -1,3 +1,4 @@
+import { setTimeout as pause } from 'node:timers/promises';
 import fc from 'fast-check';
 import { afterAll, beforeAll, expect, it } from 'vitest';
 import { parseReply } from './differential/reply-tree.js';
@@ -146,8 +147,7 @@ it.each(['no', 'yes'])('takes what MIGRATE of a Redis sends, cluster-enabled %s'
   const client = await source.connect();
   if (enabled === 'yes') {
     await client.command('CLUSTER', 'ADDSLOTSRANGE', '0', '16383');
-    while (!(await client.command('CLUSTER', 'INFO')).includes('cluster_state:ok'))
-      await new Promise((resolve) => setTimeout(resolve, 50));
+    while (!(await client.command('CLUSTER', 'INFO')).includes('cluster_state:ok')) await pause(50);
   }
   for (const key of ['{of}a', '{of}b']) await client.command('SET', key, 'v', 'EX', '1000');
   const to = ['127.0.0.1', String(cluster.nodes[0].port), '', '0', '5000', 'REPLACE'];

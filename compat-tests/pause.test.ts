@@ -1,3 +1,4 @@
+import { setTimeout as pause } from 'node:timers/promises';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { RedisServer, RingCluster } from './harness/servers.js';
 
@@ -18,7 +19,7 @@ describe('CLIENT PAUSE WRITE', () => {
     await admin.command('DEL', 'a');
     expect(await admin.command('CLIENT', 'PAUSE', '60000', 'WRITE')).toBe('+OK\r\n');
     const replies = client.pipeline(commands);
-    await new Promise((resolve) => setTimeout(resolve, 200));
+    await pause(200);
     expect(await admin.command('EXISTS', 'a')).toBe(':0\r\n');
     expect(await admin.command('CLIENT', 'UNPAUSE')).toBe('+OK\r\n');
     expect((await replies).at(-1)).toMatch(/\+OK\r\n$/);

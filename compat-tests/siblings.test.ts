@@ -1,5 +1,6 @@
 import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
+import { setTimeout as pause } from 'node:timers/promises';
 import { afterAll, afterEach, beforeAll, describe, expect, it } from 'vitest';
 import type { RespConnection } from './harness/connection.js';
 import { parseReply, type Reply } from './harness/replies.js';
@@ -376,7 +377,7 @@ describe('versions of both sides of a partition', () => {
       const value = await read();
       if (isWanted(value)) return value;
       if (Date.now() > deadline) throw new Error(`stays ${JSON.stringify(value)}`);
-      await new Promise((resolve) => setTimeout(resolve, 50));
+      await pause(50);
     }
   }
 

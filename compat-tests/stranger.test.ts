@@ -1,4 +1,5 @@
 import { connect } from 'node:net';
+import { setTimeout as pause } from 'node:timers/promises';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import type { RespConnection } from './harness/connection.js';
 import { freePorts } from './harness/ports.js';
@@ -101,7 +102,7 @@ describe('a node that is cut off from the two others', () => {
       batch.forEach((key, j) => {
         outcomes.set(key, replies[j]);
       });
-      await new Promise((resolve) => setTimeout(resolve, 20));
+      await pause(20);
     }
     for (const outcome of outcomes.values())
       expect(outcome).toMatch(
@@ -127,7 +128,7 @@ async function servedAgain(connection: RespConnection): Promise<void> {
     const reply = await connection.command('SET', 'again', 'yes');
     if (reply === '+OK\r\n') return;
     expect(Date.now()).toBeLessThan(deadline);
-    await new Promise((resolve) => setTimeout(resolve, 50));
+    await pause(50);
   }
 }
 

@@ -1,10 +1,10 @@
+import { setTimeout as pause } from 'node:timers/promises';
 import { afterEach, describe, expect, it } from 'vitest';
 import type { RespConnection } from './harness/connection.js';
 import { seeded } from './harness/seeded.js';
 import type { RingNode } from './harness/servers.js';
 import { WiredCluster } from './harness/wired-cluster.js';
 import { CachingClient } from './tracking/caching-client.js';
-import { pause } from './tracking/stage.js';
 
 let cluster: WiredCluster;
 const open: { close(): void }[] = [];

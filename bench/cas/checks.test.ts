@@ -1,3 +1,4 @@
+import { setTimeout as pause } from 'node:timers/promises';
 import { describe, expect, it } from 'vitest';
 import { type CasFigures, measureCas } from './load.js';
 import { bytesAt, bytesField, fieldOf, numberField } from './protobuf.js';
@@ -36,7 +37,7 @@ function memoryStore(honest: boolean): Store {
       values.set(key, value);
     },
     async swap(key, expected, value) {
-      await new Promise((resolve) => setTimeout(resolve, 1));
+      await pause(1);
       const swapped = values.get(key) === expected && (honest || ++swaps % 2 === 0);
       if (swapped) values.set(key, value);
       return { swapped, current: values.get(key) ?? null };

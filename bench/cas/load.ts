@@ -1,3 +1,4 @@
+import { setTimeout as pause } from 'node:timers/promises';
 import { cpuSeconds } from '../measure.js';
 import type { Store, StoreClient } from './store.js';
 
@@ -106,7 +107,7 @@ async function putAtLast(client: StoreClient, key: string, value: string): Promi
       return await client.put(key, value);
     } catch (error) {
       if (tries === FILL_TRIES) throw error;
-      await moments(FILL_AGAIN_MS);
+      await pause(FILL_AGAIN_MS);
     }
   }
 }
@@ -146,9 +147,9 @@ async function runFor(store: Store, steps: readonly Step[], seconds: number): Pr
   };
   const running = Promise.all(steps.map(loop));
   const timing = (async () => {
-    await moments(WARM_UP_MS);
+    await pause(WARM_UP_MS);
     meter.begin();
-    await moments(seconds * 1000);
+    await pause(seconds * 1000);
     return meter.end();
   })();
   try {
@@ -204,8 +205,4 @@ class Meter {
 
 function numbered(client: number, turn: number): string {
   return `${client}:${turn}:`.padEnd(VALUE_BYTES, 'x');
-}
-
-function moments(ms: number): Promise<void> {
-  return new Promise((resolve) => setTimeout(resolve, ms));
 }

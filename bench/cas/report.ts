@@ -1,4 +1,5 @@
 import { median } from '../measure.js';
+import { head, row } from '../report.js';
 import type { CasFigures } from './load.js';
 
 /** What was measured of one system at one work. */
@@ -32,7 +33,7 @@ const HEAD = [
 
 /** The table as Markdown. */
 export function casTable(rows: readonly CasRow[]): string {
-  return [line(HEAD), line(HEAD.map(() => '---')), ...rows.map(rowLine)].join('\n');
+  return [head(HEAD), ...rows.map(rowLine)].join('\n');
 }
 
 /** The medians of several runs. */
@@ -53,7 +54,7 @@ function rowLine({ work, system, runs, goals }: CasRow): string {
   const verdicts = goals.map(
     (goal) => `${goal.share(own).toFixed(2)}: ${goal.reached(own) ? 'yes' : '**no**'}`,
   );
-  return line([
+  return row([
     work,
     system,
     whole(own.successes),
@@ -69,8 +70,4 @@ function rowLine({ work, system, runs, goals }: CasRow): string {
 
 function whole(value: number): string {
   return Math.round(value).toLocaleString('en');
-}
-
-function line(cells: readonly string[]): string {
-  return `| ${cells.join(' | ')} |`;
 }

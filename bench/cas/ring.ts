@@ -1,5 +1,5 @@
 import { RingCluster } from '../../compat-tests/harness/servers.js';
-import { RespClient } from '../faults/resp-client.js';
+import { RespClient } from '../resp-client.js';
 import type { Store, StoreClient, Swap } from './store.js';
 
 const HOST = '127.0.0.1';

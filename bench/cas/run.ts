@@ -1,6 +1,6 @@
 import { spawnSync } from 'node:child_process';
 import { Command } from 'commander';
-import { savePart } from '../report.js';
+import { savePart, say } from '../report.js';
 import { startEtcd } from './etcd.js';
 import { type CasFigures, measureCas, type Work } from './load.js';
 import { type CasRow, casTable, medianOf } from './report.js';
@@ -65,7 +65,7 @@ async function main(): Promise<number> {
   for (let round = 0; round < options.repeat; round++)
     for (const contestant of CONTESTANTS) await measureAll(contestant, runs);
   const table = casTable(rowsOf(runs));
-  process.stdout.write(`\n${table}\n`);
+  say(`\n${table}`);
   if (!options.dry) savePart('npm run bench:cas', table);
   return 0;
 }
@@ -82,7 +82,7 @@ async function measureAll(
       const known = runs.get(nameOf(work, name)) ?? [];
       runs.set(nameOf(work, name), [...known, figures[i]]);
       const rate = `${Math.round(figures[i].successes)} successes/s, p99 ${figures[i].p99.toFixed(1)} ms`;
-      process.stdout.write(`${work.padEnd(24)} ${name.padEnd(30)} ${rate}\n`);
+      say(`${work.padEnd(24)} ${name.padEnd(30)} ${rate}`);
     });
   } finally {
     await store.stop();

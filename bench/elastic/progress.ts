@@ -1,5 +1,6 @@
 import type { RingView } from '../../server/operator/ring-view.js';
 import { progressLine } from '../../server/operator/tables.js';
+import { say } from '../report.js';
 import type { Load } from './load.js';
 
 const SAY_EVERY_MS = 5000;
@@ -15,6 +16,6 @@ export class Progress {
     this.bytes = Math.max(this.bytes, view.bytes);
     if (performance.now() < this.saidMs + SAY_EVERY_MS) return;
     this.saidMs = performance.now();
-    process.stdout.write(`${progressLine(view)}, ${this.load.failures} commands failed\n`);
+    say(`${progressLine(view)}, ${this.load.failures} commands failed`);
   }
 }

@@ -1,3 +1,4 @@
+import { head, row } from '../report.js';
 import { perSecond, type Span } from './load.js';
 
 const KEEPS = 0.7;
@@ -58,8 +59,8 @@ const MOVED = [
 /** What clients noticed, and what moved. */
 export function stepTables(steps: readonly Step[]): string {
   return [
-    ...[row(NOTICED), row(NOTICED.map(() => '---')), ...steps.map(noticed)],
-    ...['', row(MOVED), row(MOVED.map(() => '---')), ...steps.filter(({ keys }) => keys).map(moved)],
+    ...[head(NOTICED), ...steps.map(noticed)],
+    ...['', head(MOVED), ...steps.filter(({ keys }) => keys).map(moved)],
   ].join('\n');
 }
 
@@ -133,8 +134,4 @@ function cpu({ cpuSeconds, requests }: Span): string {
 
 function number(value: number): string {
   return Math.round(value).toLocaleString('en');
-}
-
-function row(cells: readonly string[]): string {
-  return `| ${cells.join(' | ')} |`;
 }

@@ -1,7 +1,7 @@
 import { rmSync } from 'node:fs';
 import { setTimeout as pause } from 'node:timers/promises';
 import { parseArgs } from 'node:util';
-import { savePart } from '../report.js';
+import { savePart, say } from '../report.js';
 import { type Client, ioredis, ioredisCluster, nodeRedis, nodeRedisCluster } from './clients.js';
 import { Load, perSecond, type Span } from './load.js';
 import { Progress } from './progress.js';
@@ -42,7 +42,7 @@ const { values: options } = parseArgs({
   },
 });
 
-if (options.help) process.stdout.write(`${HELP}\n`);
+if (options.help) say(HELP);
 else process.exit(await main());
 
 async function main(): Promise<number> {
@@ -236,8 +236,4 @@ function range(length: number): number[] {
 
 function bold(count: number): string {
   return count === 0 ? '0' : `**${count}**`;
-}
-
-function say(line: string): void {
-  process.stdout.write(`${line}\n`);
 }

@@ -1,6 +1,6 @@
 import { setTimeout as pause } from 'node:timers/promises';
+import { ConnectionLost, type Reply, RespClient } from '../resp-client.js';
 import type { KeyLedger } from './ledger.js';
-import { ConnectionLost, type Reply, RespClient } from './resp-client.js';
 import { EVERYBODY, type Group, type Tally } from './service.js';
 
 const RECONNECT_MS = 50;

@@ -1,3 +1,4 @@
+import { head, row } from '../report.js';
 import type { Outcome } from './campaign.js';
 import { kindOf, type Service } from './service.js';
 
@@ -23,7 +24,7 @@ export function table(outcomes: readonly Outcome[]): string {
   const lines = outcomes.flatMap((outcome) =>
     outcome.services.map((service, i) => line(i === 0 ? facts(outcome) : NO_FACTS, outcome, service)),
   );
-  return [row(HEAD), row(HEAD.map(() => '---')), ...lines].join('\n');
+  return [head(HEAD), ...lines].join('\n');
 }
 
 /** Every error in its own words, for whoever wants to know what a number in the table was. */
@@ -106,8 +107,4 @@ function duration(ms: number): string {
 function some(what: string, examples: readonly string[]): string[] {
   if (examples.length === 0) return [];
   return [`${what}: ${examples.length}`, ...examples.slice(0, 5).map((example) => `  ${example}`)];
-}
-
-function row(cells: readonly string[]): string {
-  return `| ${cells.join(' | ')} |`;
 }

@@ -2,8 +2,8 @@ import { type ChildProcess, spawn } from 'node:child_process';
 import { closeSync, mkdirSync, openSync, readFileSync } from 'node:fs';
 import { join, resolve } from 'node:path';
 import { setTimeout as pause } from 'node:timers/promises';
+import { type Reply, RespClient } from '../resp-client.js';
 import type { Network } from './namespaces.js';
-import { type Reply, RespClient } from './resp-client.js';
 
 const MAIN = resolve('dist/server/main.js');
 const PORT = 6379;

@@ -5,7 +5,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { Command, InvalidArgumentError, Option } from 'commander';
-import { savePart } from '../report.js';
+import { savePart, say } from '../report.js';
 import { type Outcome, suffer } from './campaign.js';
 import { FAULTS, NODES } from './faults.js';
 import { missing, Network } from './namespaces.js';
@@ -74,7 +74,7 @@ async function runInside(network: Network): Promise<number> {
   const outcomes: Outcome[] = [];
   const wrong: string[] = [];
   for (const fault of FAULTS.filter(({ name }) => options.only === undefined || name === options.only)) {
-    process.stdout.write(`${fault.name} ...\n`);
+    say(`${fault.name} ...`);
     try {
       const { rate, seconds } = options;
       const outcome = await suffer(fault, { network, rate, seconds, folder: process.env[FOLDER]! });
@@ -86,9 +86,9 @@ async function runInside(network: Network): Promise<number> {
       wrong.push(`${fault.name}: ${error instanceof Error ? error.message : error}`);
     }
   }
-  process.stdout.write(`\n${table(outcomes)}\n`);
+  say(`\n${table(outcomes)}`);
   if (options.only === undefined) savePart('npm run bench:faults', table(outcomes));
-  for (const line of wrong) process.stdout.write(`${line}\n`);
+  for (const line of wrong) say(line);
   return wrong.length === 0 ? 0 : 1;
 }
 

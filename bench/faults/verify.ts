@@ -1,6 +1,6 @@
 import { setTimeout as pause } from 'node:timers/promises';
+import { type Reply, RespClient } from '../resp-client.js';
 import type { KeyLedger } from './ledger.js';
-import { type Reply, RespClient } from './resp-client.js';
 import type { Ring } from './ring.js';
 
 const BATCH = 200;

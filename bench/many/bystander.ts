@@ -1,3 +1,4 @@
+import { setTimeout as pause } from 'node:timers/promises';
 import { parentPort, workerData } from 'node:worker_threads';
 import { RespConnection } from '../../compat-tests/harness/connection.js';
 
@@ -30,7 +31,7 @@ async function setAgainAndAgain(port: number, index: number): Promise<void> {
       met.lastError = reply.trim();
     }
     sentAt[index] = 0;
-    await new Promise((resolve) => setTimeout(resolve, PAUSE_MS));
+    await pause(PAUSE_MS);
   }
 }
 

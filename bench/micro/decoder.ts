@@ -5,6 +5,7 @@
 import RedisParser from 'redis-parser';
 import { RequestDecoder } from '../../server/resp/decoder.js';
 import { DEFAULT_DECODER_LIMITS } from '../../server/resp/limits.js';
+import { median } from '../measure.js';
 
 const PIPELINE = 16;
 const COMMANDS_PER_RUN = 400_000;
@@ -66,10 +67,6 @@ function run(feed: Feed, chunks: readonly Buffer[]): number {
   const start = process.hrtime.bigint();
   while (commands < COMMANDS_PER_RUN) for (const chunk of chunks) commands += feed(chunk);
   return commands / (Number(process.hrtime.bigint() - start) / 1e9);
-}
-
-function median(values: number[]): number {
-  return values.sort((a, b) => a - b)[values.length >> 1];
 }
 
 const value = 'x'.repeat(100);

@@ -1,6 +1,6 @@
 import { type Answer, History } from '../../cluster/sim/linearizability/history.js';
 import type { Step } from '../../cluster/sim/linearizability/step.js';
-import type { Reply } from '../faults/resp-client.js';
+import type { Reply } from '../resp-client.js';
 import { type Actor, asValue, outcome, perform, type SharedObject, settle } from './shared-object.js';
 
 const ACCOUNTS = 4;

@@ -1,6 +1,6 @@
 import { setTimeout as pause } from 'node:timers/promises';
 import type { Seeded } from '../../compat-tests/harness/seeded.js';
-import { ConnectionLost, type Reply, RespClient } from '../faults/resp-client.js';
+import { ConnectionLost, type Reply, RespClient } from '../resp-client.js';
 
 const HOST = '127.0.0.1';
 /** Above every timeout of the server; a stopped node may need longer, and then nobody knows what came of it. */

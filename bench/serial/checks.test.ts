@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest';
-import { ConnectionLost, type Reply } from '../faults/resp-client.js';
+import { ConnectionLost, type Reply } from '../resp-client.js';
 import { fencesBackwards, overlaps } from './lock-fight.js';
 import { failures, trialTable } from './report.js';
 import { type Fate, Tally } from './tally.js';

@@ -1,5 +1,5 @@
 import { History } from '../../cluster/sim/linearizability/history.js';
-import type { Reply } from '../faults/resp-client.js';
+import type { Reply } from '../resp-client.js';
 import { type Actor, asValue, type Deed, perform, type SharedObject } from './shared-object.js';
 
 const AT_SERIAL = ['KV.AT', 'SERIAL'];

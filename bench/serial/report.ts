@@ -1,3 +1,4 @@
+import { head, row } from '../report.js';
 import type { Trial } from './trial.js';
 
 const HEAD = [
@@ -17,7 +18,7 @@ const HEAD = [
 
 /** The table as Markdown. */
 export function trialTable(trials: readonly Trial[]): string {
-  return [row(HEAD), row(HEAD.map(() => '---')), ...trials.map(line)].join('\n');
+  return [head(HEAD), ...trials.map(line)].join('\n');
 }
 
 /** Everything that must not happen, in words; empty when it did not. */
@@ -43,8 +44,4 @@ function line(trial: Trial): string {
     ...[histories - undecided, undecided, lockHolds].map((count) => count.toLocaleString('en')),
     anomalies.length === 0 ? '0' : `**${anomalies.length}**`,
   ]);
-}
-
-function row(cells: readonly string[]): string {
-  return `| ${cells.join(' | ')} |`;
 }

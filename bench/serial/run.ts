@@ -1,5 +1,5 @@
 import { Command } from 'commander';
-import { savePart } from '../report.js';
+import { savePart, say } from '../report.js';
 import { failures, trialTable } from './report.js';
 import { type Trial, trial } from './trial.js';
 
@@ -16,12 +16,12 @@ const options = new Command('bench:serial')
 
 const trials: Trial[] = [];
 for (const nodes of options.nodes.split(',').map(Number)) {
-  process.stdout.write(`${nodes} nodes, ${options.seconds} s, seed ${options.seed} ...\n`);
+  say(`${nodes} nodes, ${options.seconds} s, seed ${options.seed} ...`);
   const one = await trial({ nodes, seconds: options.seconds, seed: options.seed });
   trials.push(one);
-  for (const line of failures(one)) process.stdout.write(`${line}\n`);
+  for (const line of failures(one)) say(line);
 }
 const table = trialTable(trials);
-process.stdout.write(`\n${table}\n`);
+say(`\n${table}`);
 if (!options.dry) savePart('npm run bench:serial', table);
 process.exitCode = trials.every((one) => failures(one).length === 0) ? 0 : 1;

@@ -1,7 +1,7 @@
 import type { Answer, History, Open } from '../../cluster/sim/linearizability/history.js';
 import type { Step } from '../../cluster/sim/linearizability/step.js';
 import type { Seeded } from '../../compat-tests/harness/seeded.js';
-import { ConnectionLost, type Reply } from '../faults/resp-client.js';
+import { ConnectionLost, type Reply } from '../resp-client.js';
 import type { Caller } from './caller.js';
 import type { Tally } from './tally.js';
 

@@ -1,4 +1,4 @@
-import { ConnectionLost, type Reply } from '../faults/resp-client.js';
+import { ConnectionLost, type Reply } from '../resp-client.js';
 
 /** Errors that say of themselves that nothing was done. */
 const NOT_APPLIED = /not applied|nothing was|^(CLUSTERDOWN|LOADING|OVERLOADED|EXECABORT)\b/;

@@ -1,5 +1,6 @@
 import { readdirSync, readFileSync } from 'node:fs';
 import { connect, type Socket } from 'node:net';
+import { setTimeout as pause } from 'node:timers/promises';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { encode } from '../harness/connection.js';
 import { exchange } from '../harness/exchange.js';
@@ -48,7 +49,7 @@ async function longestWait(trouble: Promise<unknown>): Promise<number> {
     expect(await other.command('SET', 'other', 'served')).toBe('+OK\r\n');
     expect(await other.command('GET', 'other')).toBe('$6\r\nserved\r\n');
     longest = Math.max(longest, performance.now() - began);
-    await new Promise((resolve) => setTimeout(resolve, 5));
+    await pause(5);
   }
   other.close();
   await over;
@@ -73,7 +74,7 @@ describe('a client', () => {
       while (
         (await admin.command('CLIENT', 'LIST')).split('\n').filter((line) => line.includes('id=')).length > 2
       )
-        await new Promise((resolve) => setTimeout(resolve, 20));
+        await pause(20);
     };
     expect(await longestWait(gone())).toBeLessThan(PATIENCE_MS);
     clearInterval(watch);
@@ -139,7 +140,7 @@ describe('garbage', () => {
         const socket = await open();
         socket.resume();
         for (let i = 0; i < 10; i++) socket.write(random.garbage(), 'latin1');
-        await new Promise((resolve) => setTimeout(resolve, random.below(10)));
+        await pause(random.below(10));
         socket.destroy();
       }
     });

@@ -1,3 +1,4 @@
+import { setTimeout as pause } from 'node:timers/promises';
 import { afterEach, describe, expect, it } from 'vitest';
 import { WriteLoad } from '../harness/load.js';
 import { RingCluster, type RingNode } from '../harness/servers.js';
@@ -20,10 +21,6 @@ async function checkOn(load: WriteLoad, nodes: readonly RingNode[]): Promise<voi
     expect(await load.check(connection)).toEqual([]);
     connection.close();
   }
-}
-
-function moments(ms: number): Promise<void> {
-  return new Promise((resolve) => setTimeout(resolve, ms));
 }
 
 describe('kill -9 under a load of writes', { timeout: 180_000 }, () => {
@@ -57,7 +54,7 @@ describe('kill -9 under a load of writes', { timeout: 180_000 }, () => {
       await load.reaches(ENOUGH + 1000 * Math.random());
       await victim.process.stop('SIGKILL');
       await checkWhileWriting(others);
-      await moments(300);
+      await pause(300);
       await load.stop();
       for (const each of loads) await checkOn(each, others);
       await victim.start();

@@ -5,28 +5,13 @@ import type { RespConnection } from '../harness/connection.js';
 import { damageFiles, damageOwnRow, damageRecords, emptyLog } from '../harness/damage.js';
 import { freePorts } from '../harness/ports.js';
 import { TestProcess } from '../harness/process.js';
+import { bulk } from '../harness/replies.js';
 import { RingCluster, type RingNode } from '../harness/servers.js';
+import { until } from '../harness/waiting.js';
 
 const KEYS = Array.from({ length: 400 }, (_, i) => `key ${i}`);
-const PATIENCE_MS = 20_000;
 let cluster: RingCluster;
 afterEach(() => cluster.stop());
-
-const bulk = (value: string): string => `$${value.length}\r\n${value}\r\n`;
-
-/** A figure of INFO's RingKV section. */
-async function figure(connection: RespConnection, name: string): Promise<number> {
-  const info = await connection.command('INFO', 'ringkv');
-  return Number(new RegExp(`^${name}:(\\d+)`, 'm').exec(info)?.[1] ?? Number.NaN);
-}
-
-async function until(holds: () => Promise<boolean>): Promise<void> {
-  const deadline = Date.now() + PATIENCE_MS;
-  while (!(await holds())) {
-    if (Date.now() > deadline) throw new Error('it never came to be');
-    await new Promise((resolve) => setTimeout(resolve, 50));
-  }
-}
 
 /** All have their memory: who starts again without is not asked at ONE before it was compared with the others. */
 async function allAreFull(connection: RespConnection): Promise<void> {
@@ -56,10 +41,10 @@ describe('records that are damaged on one node of three', () => {
     expect(await reader.pipeline(KEYS.map((key) => ['GET', key]))).toEqual(values);
     expect(await writer.pipeline(KEYS.map((key) => ['GET', key]))).toEqual(values);
     // Whoever began to read the disk before may meet one that is replaced by now: it counts again.
-    await until(async () => (await figure(reader, 'repaired_corrupt')) >= 100);
-    expect(await figure(reader, 'corrupt_records')).toBeLessThan(110);
-    expect(await figure(reader, 'unrepaired_corrupt')).toBe(0);
-    expect(await figure(reader, 'quarantined')).toBe(100);
+    await until(async () => (await reader.figure('repaired_corrupt', 'ringkv')) >= 100);
+    expect(await reader.figure('corrupt_records', 'ringkv')).toBeLessThan(110);
+    expect(await reader.figure('unrepaired_corrupt', 'ringkv')).toBe(0);
+    expect(await reader.figure('quarantined', 'ringkv')).toBe(100);
     expect(third.process.output).toMatch(/damaged records on this disk/);
     expect(await reader.command('DBSIZE')).toBe(':400\r\n');
 
@@ -73,8 +58,8 @@ describe('records that are damaged on one node of three', () => {
     await alone.command('KV.CONSISTENCY', 'READ', 'ONE');
     await until(async () => (await alone.command('GET', KEYS[0])) === values[0]);
     expect(await alone.pipeline(KEYS.map((key) => ['GET', key]))).toEqual(values);
-    expect(await figure(alone, 'corrupt_records')).toBe(0);
-    expect(await figure(alone, 'quarantined')).toBe(100);
+    expect(await alone.figure('corrupt_records', 'ringkv')).toBe(0);
+    expect(await alone.figure('quarantined', 'ringkv')).toBe(100);
   });
 });
 
@@ -108,7 +93,7 @@ describe('records that are damaged on a node alone', () => {
     await until(async () => (await client.command('GET', 'c')) === '$-1\r\n');
     await until(async () => (await client.command('GET', 'd')) === '$-1\r\n');
     expect(await client.command('DBSIZE')).toBe(':0\r\n');
-    expect(await figure(client, 'unrepaired_corrupt')).toBe(0);
+    expect(await client.figure('unrepaired_corrupt', 'ringkv')).toBe(0);
   });
 });
 
@@ -131,9 +116,9 @@ describe('a table of the database that is damaged', () => {
     await reader.command('KV.CONSISTENCY', 'READ', 'ONE');
     const values = KEYS.map((key) => bulk(key.repeat(20)));
     expect(await reader.pipeline(KEYS.map((key) => ['GET', key]))).toEqual(values);
-    const found = await figure(reader, 'corrupt_records');
+    const found = await reader.figure('corrupt_records', 'ringkv');
     expect(found).toBeGreaterThan(0);
-    await until(async () => (await figure(reader, 'repaired_corrupt')) === found);
+    await until(async () => (await reader.figure('repaired_corrupt', 'ringkv')) === found);
     expect(await reader.pipeline(KEYS.map((key) => ['GET', key]))).toEqual(values);
     expect(third.process.output).toMatch(/the database in .* is damaged: Corruption: .*--rebuild yes/);
     // A walk that cannot go on here goes on elsewhere.

@@ -1,6 +1,8 @@
+import { setTimeout as pause } from 'node:timers/promises';
 import { afterEach, describe, expect, it } from 'vitest';
-import type { RespConnection } from '../harness/connection.js';
+import { asked } from '../harness/cluster-sight.js';
 import { RingCluster, type RingNode } from '../harness/servers.js';
+import { becomes, settles } from '../harness/waiting.js';
 
 const PATIENCE_MS = 60_000;
 const VALUE = 'x'.repeat(200);
@@ -13,38 +15,27 @@ const KEYS = 600;
 let cluster: RingCluster;
 afterEach(() => cluster.stop());
 
-function pause(ms: number): Promise<void> {
-  return new Promise((resolve) => setTimeout(resolve, ms));
-}
-
-async function withConnection<T>(
-  node: RingNode,
-  use: (connection: RespConnection) => Promise<T>,
-): Promise<T> {
-  const connection = await node.connect();
-  try {
-    return await use(connection);
-  } finally {
-    connection.close();
-  }
-}
-
 /** How many keys the nodes keep for others, all together. */
 async function hintsOn(nodes: readonly RingNode[]): Promise<number> {
   let sum = 0;
   for (const node of nodes) {
-    const reply = await withConnection(node, (connection) => connection.command('KV.HINTS'));
+    const reply = await node.command('KV.HINTS');
     for (const [, count] of reply.matchAll(/\$5\r\nhints\r\n:(\d+)\r\n/g)) sum += Number(count);
   }
   return sum;
 }
 
 async function drained(nodes: readonly RingNode[]): Promise<void> {
-  const deadline = Date.now() + PATIENCE_MS;
-  for (let left = await hintsOn(nodes); left > 0; left = await hintsOn(nodes)) {
-    if (Date.now() > deadline) throw new Error(`${left} hints are still there`);
-    await pause(100);
-  }
+  await settles(
+    () => hintsOn(nodes),
+    (left) => left === 0,
+    PATIENCE_MS,
+  );
+}
+
+/** Until the others know that it is gone. */
+async function noticed(nodes: readonly RingNode[]): Promise<void> {
+  for (const node of nodes) await becomes(node, ['KV.NODES'], /\$4\r\ndown\r\n/);
 }
 
 const nameOf = (i: number): string => `key:${i}`;
@@ -54,7 +45,7 @@ const textOf = (i: number): string => `${nameOf(i)} ${VALUE}`;
 async function writeBy(nodes: readonly RingNode[], count = KEYS): Promise<void> {
   for (const [at, node] of nodes.entries()) {
     const mine = Array.from({ length: count }, (_, i) => i).filter((i) => i % nodes.length === at);
-    const replies = await withConnection(node, (connection) =>
+    const replies = await asked(node, (connection) =>
       connection.pipeline(mine.map((i) => ['SET', nameOf(i), textOf(i)])),
     );
     expect(new Set(replies)).toEqual(new Set(['+OK\r\n']));
@@ -63,7 +54,7 @@ async function writeBy(nodes: readonly RingNode[], count = KEYS): Promise<void> 
 
 /** What the node itself has, without asking another: every key of which it is a replica must be right. */
 async function expectComplete(node: RingNode, count = KEYS): Promise<void> {
-  await withConnection(node, async (connection) => {
+  await asked(node, async (connection) => {
     const all = Array.from({ length: count }, (_, i) => i);
     const places = await connection.pipeline(all.map((i) => ['KV.WHERE', nameOf(i)]));
     const own = all.filter((i) => places[i].includes(`:${node.port}\r\n`));
@@ -72,19 +63,6 @@ async function expectComplete(node: RingNode, count = KEYS): Promise<void> {
     const wrong = own.filter((i, at) => replies[at] !== `$${textOf(i).length}\r\n${textOf(i)}\r\n`);
     expect(wrong.map(nameOf)).toEqual([]);
   });
-}
-
-/** Until the others know that it is gone. */
-async function noticed(nodes: readonly RingNode[]): Promise<void> {
-  for (const node of nodes) {
-    await withConnection(node, async (connection) => {
-      const deadline = Date.now() + PATIENCE_MS;
-      while (!/\$4\r\ndown\r\n/.test(await connection.command('KV.NODES'))) {
-        if (Date.now() > deadline) throw new Error('nobody noticed');
-        await pause(50);
-      }
-    });
-  }
 }
 
 describe('a node that was away', { timeout: 180_000 }, () => {
@@ -98,9 +76,7 @@ describe('a node that was away', { timeout: 180_000 }, () => {
     await victim.start();
     await drained(others);
     await expectComplete(victim, 5000);
-    const [figures] = await Promise.all(
-      others.map((node) => withConnection(node, (connection) => connection.command('INFO', 'ringkv'))),
-    );
+    const [figures] = await Promise.all(others.map((node) => node.command('INFO', 'ringkv')));
     expect(figures).toMatch(/hints_delivered:[1-9]\d*\r\n/);
     expect(figures).toMatch(/hints_dropped:0\r\n/);
   });
@@ -108,23 +84,23 @@ describe('a node that was away', { timeout: 180_000 }, () => {
   it('is shown by KV.HINTS with what it lacks and since when', async () => {
     cluster = await RingCluster.start(3, NO_REPAIR);
     const [victim, one, two] = cluster.nodes;
-    expect(await withConnection(one, (connection) => connection.command('KV.HINTS'))).toBe('*0\r\n');
+    expect(await one.command('KV.HINTS')).toBe('*0\r\n');
     await victim.process.stop('SIGKILL');
     await noticed([one, two]);
     await writeBy([one, two]);
     await pause(200);
-    const reply = await withConnection(one, (connection) => connection.command('KV.HINTS'));
+    const reply = await one.command('KV.HINTS');
     expect(reply).toMatch(new RegExp(`^\\*1\r\n\\*12\r\n.*:${victim.port}\r\n.*waiting\r\n$`, 's'));
     const age = Number(/oldest-ms\r\n:(\d+)\r\n/.exec(reply)![1]);
     expect(age).toBeGreaterThanOrEqual(200);
     expect(age).toBeLessThan(PATIENCE_MS);
   });
 
-  it('gets what stand-ins took in its place; they keep nothing of it', async () => {
+  it('gets what fallbacks took in its place; they keep nothing of it', async () => {
     cluster = await RingCluster.start(5, { ...NO_REPAIR, sloppy: 'yes' });
     const [victim, ...others] = cluster.nodes;
     const keysOn = (node: RingNode): Promise<number> =>
-      withConnection(node, async (connection) => {
+      asked(node, async (connection) => {
         const info = await connection.command('INFO', 'keyspace');
         return Number(/keys=(\d+)/.exec(info)?.[1] ?? 0);
       });

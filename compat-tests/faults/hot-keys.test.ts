@@ -1,10 +1,10 @@
 import { execFile } from 'node:child_process';
+import { setTimeout as pause } from 'node:timers/promises';
 import { promisify } from 'node:util';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import type { RespConnection } from '../harness/connection.js';
 import { RingCluster } from '../harness/servers.js';
 import { CachingClient } from '../tracking/caching-client.js';
-import { pause } from '../tracking/stage.js';
 
 let cluster: RingCluster;
 let near: RespConnection;

@@ -1,3 +1,4 @@
+import { setTimeout as pause } from 'node:timers/promises';
 import { afterEach, describe, expect, it } from 'vitest';
 import type { RespConnection } from '../harness/connection.js';
 import { RingCluster } from '../harness/servers.js';
@@ -20,10 +21,6 @@ const WALKS = [
 let cluster: RingCluster;
 afterEach(() => cluster.stop());
 
-function moments(ms: number): Promise<void> {
-  return new Promise((resolve) => setTimeout(resolve, ms));
-}
-
 /** Clients of one node that set and get without end, and what they felt. */
 class Clients {
   readonly failures: string[] = [];
@@ -42,7 +39,7 @@ class Clients {
   }
 
   async reach(requests: number): Promise<void> {
-    while (this.done < requests) await moments(10);
+    while (this.done < requests) await pause(10);
   }
 
   private async run(connection: RespConnection, client: number): Promise<void> {
@@ -93,7 +90,7 @@ describe('kill -9 of a node under the load of clients of another one', { timeout
         await victim.process.stop('SIGKILL');
         const reached = clients.done;
         await clients.reach(reached + 3000);
-        await moments(1500);
+        await pause(1500);
       }
       await Promise.all([clients.stop(), walks]);
       expect(clients.failures).toEqual([]);

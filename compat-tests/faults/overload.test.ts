@@ -1,3 +1,4 @@
+import { setTimeout as pause } from 'node:timers/promises';
 import { afterEach, describe, expect, it } from 'vitest';
 import type { RespConnection } from '../harness/connection.js';
 import { RingCluster, type RingNode } from '../harness/servers.js';
@@ -8,15 +9,6 @@ afterEach(async () => {
   for (const { process } of cluster.nodes) process.signal('SIGCONT');
   await cluster.stop();
 });
-
-function moments(ms: number): Promise<void> {
-  return new Promise((resolve) => setTimeout(resolve, ms));
-}
-
-async function info(connection: RespConnection, field: string): Promise<number> {
-  const text = await connection.command('INFO');
-  return Number(new RegExp(`^${field}:(\\d+)`, 'm').exec(text)?.[1]);
-}
 
 async function connections(node: RingNode, count: number): Promise<RespConnection[]> {
   return Promise.all(Array.from({ length: count }, () => node.connect()));
@@ -39,16 +31,16 @@ describe('a node whose peers do not answer for a moment, under more requests tha
       open--;
       return { key, reply, ms: performance.now() - began };
     });
-    await moments(300);
-    expect(await info(observer, 'requests_in_flight')).toBeLessThanOrEqual(maxRequests);
-    expect(await info(observer, 'forwards_in_flight')).toBeLessThanOrEqual(maxRequests);
-    expect(await info(observer, 'overloaded')).toBeGreaterThan(keys.length / 2);
+    await pause(300);
+    expect(await observer.figure('requests_in_flight')).toBeLessThanOrEqual(maxRequests);
+    expect(await observer.figure('forwards_in_flight')).toBeLessThanOrEqual(maxRequests);
+    expect(await observer.figure('overloaded')).toBeGreaterThan(keys.length / 2);
     // In their order: behind one that waits nothing is answered.
     expect(open).toBeGreaterThan(0);
     for (const other of others) other.process.signal('SIGCONT');
     const all = await Promise.all(answers);
     const refused = all.filter(({ reply }) => reply.startsWith('-OVERLOADED try again'));
-    expect(refused.length).toBe(await info(observer, 'overloaded'));
+    expect(refused.length).toBe(await observer.figure('overloaded'));
     for (const { key, reply } of all) {
       if (reply === '+OK\r\n') continue;
       expect(reply).toMatch(/^-(OVERLOADED|NOQUORUM) /);
@@ -61,9 +53,9 @@ describe('a node whose peers do not answer for a moment, under more requests tha
       );
       if (replies.every((reply) => reply === '+OK\r\n')) break;
       expect(tries, replies.join('')).toBeLessThan(100);
-      await moments(100);
+      await pause(100);
     }
-    expect(await info(observer, 'requests_in_flight')).toBe(0);
+    expect(await observer.figure('requests_in_flight')).toBe(0);
   });
 
   it('does the same with commands that other nodes forward to it', async () => {
@@ -76,7 +68,7 @@ describe('a node whose peers do not answer for a moment, under more requests tha
     for (const reply of replies) expect(reply).toMatch(/^(\+OK|-OVERLOADED try again|-NOQUORUM)/);
     expect(replies.filter((reply) => reply.startsWith('-OVERLOADED')).length).toBeGreaterThan(0);
     third.process.signal('SIGCONT');
-    expect(await info(observer, 'requests_in_flight')).toBeLessThanOrEqual(20);
+    expect(await observer.figure('requests_in_flight')).toBeLessThanOrEqual(20);
   });
 });
 
@@ -88,10 +80,10 @@ it('a node that was stopped for a while refuses nothing once it goes on', { time
   const replies = clients.flatMap((client, c) =>
     Array.from({ length: 200 }, (_, i) => client.command('SET', `key ${c} ${i}`, 'v')),
   );
-  await moments(1500);
+  await pause(1500);
   node.process.signal('SIGCONT');
   expect(new Set(await Promise.all(replies))).toEqual(new Set(['+OK\r\n']));
-  expect(await info(clients[0], 'overloaded')).toBe(0);
+  expect(await clients[0].figure('overloaded')).toBe(0);
 });
 
 it('more than the wires can carry cuts nobody off: what is too much is refused', {

@@ -1,6 +1,7 @@
 import { rmSync } from 'node:fs';
 import { afterEach, describe, expect, it } from 'vitest';
 import { RingCluster } from '../harness/servers.js';
+import { settles } from '../harness/waiting.js';
 
 type ClusterNode = RingCluster['nodes'][number];
 
@@ -9,21 +10,13 @@ afterEach(() => cluster.stop());
 
 /** What `INFO ringkv` of a node says of registers. */
 async function figures(node: ClusterNode): Promise<Record<string, number>> {
-  const connection = await node.connect();
-  const info = await connection.command('INFO', 'ringkv');
-  connection.close();
+  const info = await node.command('INFO', 'ringkv');
   const rows = [...info.matchAll(/^registers_(\w+):(\d+)\r$/gm)];
   return Object.fromEntries(rows.map(([, name, figure]) => [name, Number(figure)]));
 }
 
 async function until(node: ClusterNode, isSo: (figures: Record<string, number>) => boolean): Promise<void> {
-  const end = Date.now() + 40_000;
-  for (;;) {
-    const now = await figures(node);
-    if (isSo(now)) return;
-    if (Date.now() > end) throw new Error(`in vain: ${JSON.stringify(now)}`);
-    await new Promise((resolve) => setTimeout(resolve, 200));
-  }
+  await settles(() => figures(node), isSo);
 }
 
 async function swap(node: ClusterNode, times: number): Promise<void> {

@@ -1,6 +1,7 @@
 import { rmSync } from 'node:fs';
 import { afterEach, describe, expect, it } from 'vitest';
 import type { RespConnection } from '../harness/connection.js';
+import { bulk } from '../harness/replies.js';
 import { RingCluster, type RingNode } from '../harness/servers.js';
 
 const KEYS = Array.from({ length: 3000 }, (_, i) => `key ${i}`);
@@ -12,10 +13,6 @@ afterEach(() => cluster.stop());
 /** The node's own copies, whatever the others have. */
 async function own(connection: RespConnection, keys: readonly string[]): Promise<string[]> {
   return connection.pipeline(keys.map((key) => ['KV.AT', 'ONE', 'GET', key]));
-}
-
-function bulk(text: string): string {
-  return `$${text.length}\r\n${text}\r\n`;
 }
 
 async function set(

@@ -3,6 +3,8 @@ import { afterAll, afterEach, beforeAll, describe, expect, it } from 'vitest';
 import { History } from '../../cluster/sim/linearizability/history.js';
 import { linearize } from '../../cluster/sim/linearizability/linearize.js';
 import type { RespConnection } from '../harness/connection.js';
+import { bulk } from '../harness/replies.js';
+import { becomes } from '../harness/waiting.js';
 import { WiredCluster } from '../harness/wired-cluster.js';
 
 const KEYS = 50;
@@ -10,7 +12,6 @@ const NOT_APPLIED = /^-NOQUORUM .*(not applied|nothing was read( or written)?)\r
 /** A node that nobody told of the cut finds out by a timeout; one that knows answers at once. */
 const UNAWARE_MS = 3500;
 const AWARE_MS = 500;
-const PATIENCE_MS = 20_000;
 
 let cluster: WiredCluster;
 let to: RespConnection[];
@@ -21,21 +22,8 @@ beforeAll(async () => {
 afterAll(() => cluster.stop());
 afterEach(async () => {
   cluster.wires.heal();
-  for (const node of to.keys()) await becomes(node, ['KV.NODES'], /^(?!.*(suspect|down))/s);
+  for (const node of to.keys()) await becomes(to[node], ['KV.NODES'], /^(?!.*(suspect|down))/s);
 });
-
-const bulk = (text: string): string => `$${text.length}\r\n${text}\r\n`;
-
-/** Asks again while the answer is another one. */
-async function becomes(node: number, argv: readonly string[], expected: RegExp): Promise<string> {
-  const deadline = performance.now() + PATIENCE_MS;
-  for (;;) {
-    const reply = await to[node].command(...argv);
-    if (expected.test(reply)) return reply;
-    if (performance.now() > deadline) throw new Error(`${argv.join(' ')} on node ${node + 1} stays ${reply}`);
-    await pause(50);
-  }
-}
 
 describe('operations that compare, on real nodes', { timeout: 120_000 }, () => {
   it('of clients of all nodes that want to be first, exactly one is', async () => {
@@ -111,25 +99,25 @@ describe('a node alone behind a cut', { timeout: 120_000 }, () => {
       expect(await to[0].command(...argv)).toMatch(/^-NOQUORUM/);
       expect(performance.now() - began).toBeLessThan(UNAWARE_MS);
     }
-    await becomes(0, ['KV.NODES'], /((suspect|down).*){2}/s);
+    await becomes(to[0], ['KV.NODES'], /((suspect|down).*){2}/s);
     for (const argv of deeds('from the cut off side')) {
       const began = performance.now();
       expect(await to[0].command(...argv), argv.join(' ')).toMatch(NOT_APPLIED);
       expect(performance.now() - began).toBeLessThan(AWARE_MS);
     }
-    await becomes(1, ['CAS', 'cut', 'before', 'from the majority'], /^:1/);
+    await becomes(to[1], ['CAS', 'cut', 'before', 'from the majority'], /^:1/);
     expect(await to[2].command('KV.AT', 'SERIAL', 'GET', 'cut')).toBe(bulk('from the majority'));
     cluster.wires.heal();
-    await becomes(0, ['KV.AT', 'SERIAL', 'GET', 'cut'], /from the majority/);
+    await becomes(to[0], ['KV.AT', 'SERIAL', 'GET', 'cut'], /from the majority/);
   });
 
   it('reads at ONE what is old, and the checker of all these runs finds that out', async () => {
     const history = new History(['stale']);
     await to[1].command('SET', 'stale', 'old');
-    await becomes(0, ['KV.AT', 'ONE', 'GET', 'stale'], /old/);
+    await becomes(to[0], ['KV.AT', 'ONE', 'GET', 'stale'], /old/);
     cluster.wires.part([0], [1, 2]);
     const written = history.ask('b', { do: 'set', value: 'new' }, ['stale']);
-    await becomes(1, ['KV.AT', 'SERIAL', 'SET', 'stale', 'new'], /^\+OK/);
+    await becomes(to[1], ['KV.AT', 'SERIAL', 'SET', 'stale', 'new'], /^\+OK/);
     written.answered({ reply: 'OK' });
     const read = history.ask('a', { do: 'get' }, ['stale']);
     const reply = await to[0].command('KV.AT', 'ONE', 'GET', 'stale');
@@ -173,7 +161,7 @@ describe('all nodes killed at once', { timeout: 120_000 }, () => {
     await Promise.all(cluster.nodes.map((node) => node.serves()));
     to = await Promise.all(cluster.nodes.map((node) => node.connect()));
     for (let i = 0; i < KEYS; i++)
-      await becomes(i % 3, ['KV.AT', 'SERIAL', 'GET', `kept:${i}`], /^\$\d+\r\n\d+\r\n$/);
+      await becomes(to[i % 3], ['KV.AT', 'SERIAL', 'GET', `kept:${i}`], /^\$\d+\r\n\d+\r\n$/);
     expect(new Set(await to[1].pipeline(deeds))).toEqual(new Set([':0\r\n']));
   });
 });

@@ -1,5 +1,6 @@
 import { type ChildProcess, spawn, spawnSync } from 'node:child_process';
 import type { Readable, Writable } from 'node:stream';
+import { setTimeout as pause } from 'node:timers/promises';
 import { temporaryFolder } from './servers.js';
 
 const PROGRAMS = ['chromium', 'chromium-browser', 'google-chrome', 'google-chrome-stable'];
@@ -89,7 +90,7 @@ export class BrowserPage {
       const text = await this.value<string>('document.body?.innerText ?? ""');
       if (pattern.test(text)) return;
       if (Date.now() > deadline) throw new Error(`the page never said ${pattern}:\n${text}`);
-      await new Promise((resolve) => setTimeout(resolve, LOOK_EVERY_MS));
+      await pause(LOOK_EVERY_MS);
     }
   }
 

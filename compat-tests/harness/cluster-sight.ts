@@ -3,6 +3,7 @@ import { parseReply } from '../differential/reply-tree.js';
 import type { RespConnection } from './connection.js';
 import type { RingNode } from './servers.js';
 import type { SmartClient } from './smart-clients.js';
+import { settles } from './waiting.js';
 
 export const KEYS: readonly string[] = Array.from({ length: 200 }, (_, i) => `key:${i}`);
 /** "Within a second or two", and what a busy machine adds. */
@@ -19,7 +20,7 @@ export async function asked<T>(node: RingNode, ask: (connection: RespConnection)
 
 /** By slot: the port of its coordinator, as this node sees it. */
 export async function coordinators(node: RingNode): Promise<number[]> {
-  const slots = parseReply(await asked(node, (connection) => connection.command('CLUSTER', 'SLOTS')));
+  const slots = parseReply(await node.command('CLUSTER', 'SLOTS'));
   const ports: number[] = [];
   for (const { elements } of slots.elements) {
     const [start, end, master] = elements;
@@ -41,9 +42,5 @@ export async function until(
   holds: () => Promise<boolean> | boolean,
   patienceMs = SOON_MS,
 ): Promise<void> {
-  const deadline = Date.now() + patienceMs;
-  while (!(await holds())) {
-    if (Date.now() > deadline) throw new Error(`not within ${patienceMs} ms: ${what}`);
-    await new Promise((resolve) => setTimeout(resolve, 50));
-  }
+  await settles(holds, Boolean, patienceMs, what);
 }

@@ -32,9 +32,20 @@ export class RespConnection {
     });
   }
 
+  /** One command on a connection of its own. */
+  static async once(port: number, argv: readonly string[]): Promise<string> {
+    const connection = await RespConnection.open(port);
+    return connection.command(...argv).finally(() => connection.close());
+  }
+
   /** Sends one command of binary-safe latin1 arguments; resolves with the reply's bytes. */
   command(...argv: string[]): Promise<string> {
     return this.raw(encode(argv));
+  }
+
+  /** A number of INFO; NaN: it has none of that name. */
+  async figure(name: string, ...sections: string[]): Promise<number> {
+    return Number(new RegExp(`^${name}:(\\d+)`, 'm').exec(await this.command('INFO', ...sections))?.[1]);
   }
 
   /** Sends all at once; resolves with the replies in order. */

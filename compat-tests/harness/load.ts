@@ -1,3 +1,4 @@
+import { setTimeout as pause } from 'node:timers/promises';
 import type { RespConnection } from './connection.js';
 
 const KEYS_PER_WRITER = 64;
@@ -38,7 +39,7 @@ export class WriteLoad {
     while (this.acknowledged < acknowledged) {
       if (Date.now() > deadline)
         throw new Error(`only ${this.acknowledged} writes: ${this.errors.slice(0, 3)}`);
-      await new Promise((resolve) => setTimeout(resolve, 5));
+      await pause(5);
     }
   }
 

@@ -1,5 +1,6 @@
 import { type ChildProcess, type StdioOptions, spawn } from 'node:child_process';
 import { once } from 'node:events';
+import { setTimeout as pause } from 'node:timers/promises';
 
 const START_PATIENCE_MS = 20_000;
 
@@ -40,7 +41,7 @@ export class TestProcess {
       const found = pattern.exec(this.output);
       if (found !== null) return found;
       if (!this.running || Date.now() > deadline) throw new Error(`never said ${pattern}:\n${this.output}`);
-      await new Promise((resolve) => setTimeout(resolve, 20));
+      await pause(20);
     }
   }
 

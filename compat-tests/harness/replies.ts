@@ -26,3 +26,8 @@ function parseAt(bytes: string, at: number): [reply: Reply, end: number] {
   }
   return [items, end];
 }
+
+/** The bytes of a reply with this text. */
+export function bulk(text: string): string {
+  return `$${text.length}\r\n${text}\r\n`;
+}

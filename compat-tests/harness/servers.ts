@@ -1,6 +1,7 @@
 import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join, resolve } from 'node:path';
+import { setTimeout as pause } from 'node:timers/promises';
 import { RespConnection } from './connection.js';
 import { freePorts } from './ports.js';
 import { TestProcess } from './process.js';
@@ -63,18 +64,20 @@ export class RingNode {
   async serves(): Promise<void> {
     const deadline = Date.now() + READY_PATIENCE_MS;
     for (let tries = 1; ; tries++) {
-      const connection = await this.connect();
-      const reply = await connection.command('EXISTS', 'is it ready');
-      connection.close();
+      const reply = await this.command('EXISTS', 'is it ready');
       if (!reply.startsWith('-') || reply.startsWith('-MOVED ')) return;
       if (Date.now() > deadline)
         throw new Error(`never served, asked ${tries} times: ${reply}\n${this.process.output}`);
-      await new Promise((resolve) => setTimeout(resolve, 50));
+      await pause(50);
     }
   }
 
   connect(): Promise<RespConnection> {
     return RespConnection.open(this.port);
+  }
+
+  command(...argv: string[]): Promise<string> {
+    return RespConnection.once(this.port, argv);
   }
 
   /** What a readiness probe is told. */
@@ -176,6 +179,10 @@ export class RedisServer {
 
   connect(): Promise<RespConnection> {
     return RespConnection.open(this.port);
+  }
+
+  command(...argv: string[]): Promise<string> {
+    return RespConnection.once(this.port, argv);
   }
 
   async stop(): Promise<void> {

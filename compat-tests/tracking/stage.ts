@@ -1,4 +1,5 @@
 import { connect, type Socket } from 'node:net';
+import { setTimeout as pause } from 'node:timers/promises';
 import { expect } from 'vitest';
 import { encode } from '../harness/connection.js';
 
@@ -143,8 +144,4 @@ export class Stage {
       'id=$1 flags=$2 sub=$3 redir=$4\n',
     );
   }
-}
-
-export function pause(ms: number): Promise<void> {
-  return new Promise((resolve) => setTimeout(resolve, ms));
 }
