@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest';
-import { hunt } from './mutants/hunt.js';
+import { hunt, SHORT_RUN_SECONDS } from './mutants/hunt.js';
 import type { Sight } from './sight.js';
 import type { Mix } from './sim-client.js';
 import type { SimNode } from './sim-node.js';
@@ -28,7 +28,7 @@ describe('clients that put and delete with what they have read', () => {
   });
 
   it.each(['put over the unseen', 'put over nothing'])('would be found out: %s', (name) => {
-    const { seed, without } = hunt(name, 3);
+    const { seed, without } = hunt(name, 15, SHORT_RUN_SECONDS);
     expect([seed === undefined, without]).toEqual([false, '']);
   });
 });

@@ -1,6 +1,6 @@
 import { describe, expect, it } from 'vitest';
 import { ALL } from '../replication/levels.js';
-import { hunt } from './mutants/hunt.js';
+import { hunt, SHORT_RUN_SECONDS } from './mutants/hunt.js';
 import { SimWorld } from './sim-world.js';
 import { type Plan, simulate } from './simulation.js';
 
@@ -56,7 +56,7 @@ describe('walks of the keyspace', () => {
   });
 
   it('would be found out if a replica that is only becoming one answered', () => {
-    const { seed, without } = hunt('gaining homes answer walks', 5);
+    const { seed, without } = hunt('gaining replicas answer walks', 15, SHORT_RUN_SECONDS);
     expect([seed === undefined, without]).toEqual([false, '']);
   });
 });

@@ -15,20 +15,23 @@ const EARLY_MS = 60_000;
 export const healingMutants: readonly Mutant[] = [
   {
     name: 'hint dropped early',
-    mistake: 'a stand-in takes a hint, and the copy with it, for delivered once it is sent',
+    mistake: 'a fallback takes a hint, and the copy with it, for delivered once it is sent',
     faults: ['crash', 'partition', 'broken connection'],
     plan: { settings: { sloppy: true, maxHintsBytes: 1 << 20 } },
     make: () =>
       replace<
-        { settle(id: number, request: unknown, ok: boolean): void; requests: Map<number, unknown> },
-        [number, number, unknown, number],
+        {
+          settle(request: unknown, ok: boolean): void;
+          requests: { take(peer: number, id: number): unknown };
+        },
+        [peer: number, type: number, id: number],
         boolean
       >(
         Handoff.prototype,
         'write',
         () =>
-          function (_peer, id) {
-            this.settle(id, this.requests.get(id), true);
+          function (peer, _type, id) {
+            this.settle(this.requests.take(peer, id), true);
             return true;
           },
       ),

@@ -1,6 +1,8 @@
 import { describe, expect, it } from 'vitest';
 import { MUTANTS } from './all.js';
-import { hunt } from './hunt.js';
+import { hunt, SHORT_RUN_SECONDS } from './hunt.js';
+
+const FOUND = { seed: expect.any(Number), without: '' };
 
 describe('a deliberate mistake in the protocol is found (all of them: npm run simulate -- --mutants)', () => {
   it('there are enough of them', () => {
@@ -20,7 +22,6 @@ describe('a deliberate mistake in the protocol is found (all of them: npm run si
     'fallback with a vote',
     'value in flight left alone',
     'promises forgotten at restart',
-    'new homes not written to',
     'ring goes on by itself',
     'sealed in name only',
     'removal without context',
@@ -30,8 +31,11 @@ describe('a deliberate mistake in the protocol is found (all of them: npm run si
     'reached as it was',
     'group set back by a merge',
     'delivery without a trace',
-  ])('%s', (name) => {
-    const { seed, violation, without } = hunt(name, 5);
-    expect([seed === undefined, violation === '', without]).toEqual([false, false, '']);
+  ])('%s', { timeout: 300_000 }, (name) => {
+    expect(hunt(name, 15, SHORT_RUN_SECONDS)).toMatchObject(FOUND);
+  });
+
+  it('new replicas not written to, which takes longer runs', { timeout: 300_000 }, () => {
+    expect(hunt('new replicas not written to', 5)).toMatchObject(FOUND);
   });
 });

@@ -6,8 +6,12 @@ import type { Mutant } from './mutant.js';
 
 const NODES = 5;
 const MINUTES = 2;
+/** Enough for gross mistakes. */
+export const SHORT_RUN_SECONDS = 20;
 const EVERY_MS = 2000;
 const BROKEN_OFF = 'the run broke off';
+/** What comes of a patch that no longer fits the code. */
+const MISFIT = / died of TypeError/;
 
 /** How a mutant fared. */
 export interface Catch {
@@ -20,7 +24,7 @@ export interface Catch {
   readonly without: string;
 }
 
-/** Runs seed after seed with the mistake in, until the checker finds something wrong. Short runs find a gross mistake sooner. */
+/** Runs seed after seed with the mistake in, until the checker finds something wrong. */
 export function hunt(name: string, mostSeeds: number, mostSeconds = Number.POSITIVE_INFINITY): Catch {
   const mutant = MUTANTS.get(name);
   if (mutant === undefined) throw new Error(`there is no mutant called ${name}`);
@@ -30,7 +34,7 @@ export function hunt(name: string, mostSeeds: number, mostSeconds = Number.POSIT
       mutant.scenario?.(seed) ?? simulate(planFor(mutant, seed, mostSeconds)).violations;
     const violation = firstViolation(run, mutant.make());
     // A mistake that breaks the run off shows itself, and proves nothing of the checks.
-    if (violation === '' || violation.startsWith(BROKEN_OFF)) continue;
+    if (violation === '' || violation.startsWith(BROKEN_OFF) || MISFIT.test(violation)) continue;
     return { name, mistake, seed, violation, without: firstViolation(run, () => {}) };
   }
   return { name, mistake, seed: undefined, violation: '', without: '' };

@@ -74,7 +74,7 @@ export const quorumMutants: readonly Mutant[] = [
   },
   {
     name: 'fallback in strict mode',
-    mistake: 'with `sloppy no` a node beyond the home replicas counts as one of them',
+    mistake: 'with `sloppy no` a node beyond the replicas counts as one of them',
     faults: ['partition', 'partial partition'],
     plan: { settings: { sloppy: false } },
     make: () =>

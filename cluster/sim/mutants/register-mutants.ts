@@ -1,15 +1,17 @@
 import { Acceptor, type Vote } from '../../consensus/acceptor.js';
 import { type Ballot, compareBallots, NO_BALLOT } from '../../consensus/ballot.js';
-import { Batch, type Task } from '../../consensus/batch.js';
+import { Batch } from '../../consensus/batch.js';
 import { DamagedKeyRecovery } from '../../consensus/damaged-key-recovery.js';
 import { Leader } from '../../consensus/leader.js';
 import type { LeaderWorld } from '../../consensus/leader-world.js';
 import { PendingProposals } from '../../consensus/pending-proposals.js';
 import { PreparePhase } from '../../consensus/prepare-phase.js';
 import type { SavedRegisters } from '../../consensus/register-rows.js';
+import type { AskAnswer } from '../../consensus/register-wire.js';
 import { Registers } from '../../consensus/registers.js';
 import type { RetryQueue } from '../../consensus/retry-queue.js';
-import type { Ask, AskAnswer, Round } from '../../consensus/rounds.js';
+import type { Ask, Round } from '../../consensus/rounds.js';
+import type { Task } from '../../consensus/task.js';
 import { VoteRecovery } from '../../consensus/vote-recovery.js';
 import { Voter } from '../../consensus/voter.js';
 import type { Topology } from '../../ring/topology.js';
@@ -100,7 +102,7 @@ export const registerMutants: readonly Mutant[] = [
     SELDOM_MS,
   ),
   mutant(
-    'units forgotten at restart',
+    'proposals forgotten at restart',
     'a node that starts again knows nothing of what it has accepted',
     [...IN_ROUNDS, 'crash', 'crash of all', 'acceptor loses power in a round'],
     () => restoring((saved) => ({ ...saved, proposals: [] })),
@@ -166,7 +168,7 @@ export const registerMutants: readonly Mutant[] = [
   ),
   mutant(
     'fallback with a vote',
-    'where home replicas are dead, who stands in for them votes in their place',
+    'where replicas are dead, who stands in for them votes in their place',
     ['partition', 'partial partition', 'crash', ...IN_ROUNDS],
     () => {
       const undo = [
@@ -225,7 +227,7 @@ export const registerMutants: readonly Mutant[] = [
   ),
   mutant(
     'records of an earlier lease',
-    'a leader that was not one for a while goes by what it knew before, and homes that know better vote for it',
+    'a leader that was not one for a while goes by what it knew before, and replicas that know better vote for it',
     IN_ROUNDS,
     () => unopposed(changeWorld((world) => ({ ...world, takeLease: () => 1 }))),
   ),
@@ -234,7 +236,7 @@ export const registerMutants: readonly Mutant[] = [
   ),
   mutant(
     'put away early',
-    'an acceptor forgets a unit that was chosen before its data rows are in the log, and homes that know better vote for what follows',
+    'an acceptor forgets a proposal that was chosen before its data rows are in the log, and replicas that know better vote for what follows',
     ['full disk', 'power loss', 'crash of all'],
     () =>
       unopposed(
@@ -293,7 +295,7 @@ export const registerMutants: readonly Mutant[] = [
   ),
   mutant(
     'damage made good by one',
-    'what one other home has takes the place of a damaged record',
+    'what one other replica has takes the place of a damaged record',
     ['lost disk beside one that missed something'],
     () =>
       replace<object, [readonly AskAnswer[]], unknown>(

@@ -53,8 +53,8 @@ const mutant = mutantsOf(
 /** Mistakes in the rules by which slots move, and the ring is changed. */
 export const ringMutants: readonly Mutant[] = [
   mutant(
-    'gaining homes answer walks',
-    'a home that is only becoming one answers SCAN by itself',
+    'gaining replicas answer walks',
+    'a replica that is only becoming one answers SCAN by itself',
     CHANGES,
     () =>
       replace(
@@ -68,8 +68,8 @@ export const ringMutants: readonly Mutant[] = [
     { walks: { clients: 4, thinkMs: 20, level: ALL } },
   ),
   mutant(
-    'new homes not written to',
-    'while slots move, writes go to the old homes alone, whose quorum is enough',
+    'new replicas not written to',
+    'while slots move, writes go to the old replicas alone, whose quorum is enough',
     CHANGES,
     () => {
       const counted = replace<Sides, [number], ReplicaList>(
@@ -102,7 +102,7 @@ export const ringMutants: readonly Mutant[] = [
   ),
   mutant(
     'incomplete owners obeyed',
-    'new homes answer reads alone as soon as they are written to, before they have what was written before',
+    'new replicas answer reads alone as soon as they are written to, before they have what was written before',
     CHANGES,
     () =>
       replace<Sides, [number], ReplicaList>(
@@ -116,8 +116,8 @@ export const ringMutants: readonly Mutant[] = [
       ),
   ),
   mutant(
-    'homes of both sides counted alike',
-    'a quorum of old and new homes together is as large as without a change, and need not hold a quorum of the old ones',
+    'replicas of both sides counted alike',
+    'a quorum of old and new replicas together is as large as without a change, and need not hold a quorum of the old ones',
     [...CHANGES, ...IN_STEPS, 'partition', 'partial partition'],
     () =>
       replace<Sides, [number, Level, Level], number>(
@@ -135,7 +135,7 @@ export const ringMutants: readonly Mutant[] = [
   ),
   mutant(
     'two majorities of a register',
-    'a round among old and new homes together is decided by as few as a majority of the old ones',
+    'a round among old and new replicas together is decided by as few as a majority of the old ones',
     [...CHANGES, ...IN_STEPS, 'partition'],
     () =>
       replace<Sides, [number], number>(
@@ -186,7 +186,7 @@ export const ringMutants: readonly Mutant[] = [
   ),
   mutant(
     'sealed in name only',
-    'the new homes serve alone before they have made sure that they have everything',
+    'the new replicas serve alone before they have made sure that they have everything',
     CHANGES,
     () => replace(Sealing.prototype, 'isEnough', () => () => true),
     READS_OF_ONE,
@@ -206,8 +206,8 @@ export const ringMutants: readonly Mutant[] = [
     READS_OF_ONE,
   ),
   mutant(
-    'one old home asked',
-    'a new home makes sure of a slot with a single one of the old homes',
+    'one old replica asked',
+    'a new replica makes sure of a slot with a single one of the old replicas',
     [...CHANGES, 'crash', 'partition', 'partial partition'],
     () =>
       replace<Sealed, [number], boolean>(
@@ -228,7 +228,7 @@ interface Sides {
   readonly other: Placement | null;
 }
 
-/** What a duty of `sealed` knows of the old replicas. */
+/** What a task of `sealed` knows of the old replicas. */
 interface Sealed {
   readonly sources: ReadonlyMap<number, { readonly isTaken: boolean; readonly todo: ReadonlySet<number> }>;
 }

@@ -77,8 +77,8 @@ export const versionMutants: readonly Mutant[] = [
       })),
   },
   {
-    name: 'stand-in under an old name',
-    mistake: 'a stand-in that has handed its copy over goes on under the name it made it with',
+    name: 'fallback under an old name',
+    mistake: 'a fallback that has handed its copy over goes on under the name it made it with',
     faults: ['partition', 'crash', 'one-way cut'],
     plan: { settings: { sloppy: true, readQuorum: 1, writeQuorum: 1 }, keys: 10 },
     make: () => replace(OwnWriters.prototype, 'forgot', () => () => {}),
