@@ -5,7 +5,7 @@ import { metaKey } from '../storage/records/key-layout.js';
 import { forgetMemory, readRegisters, type SavedRegisters } from './consensus/register-rows.js';
 import { FLUSHING_ROW } from './healing/sweeper.js';
 import { FLUSH_ROW } from './keyspace/flushing.js';
-import { LIVES_ROW, MEMBERS_ROW, type SavedStarts } from './membership/members.js';
+import { MEMBERS_ROW, type SavedStarts, STARTS_ROW } from './membership/members.js';
 import { RING_VOTES_ROW, readVotes, type Votes } from './ring/changes/ring-acceptor.js';
 import { parseSavedRing, type SavedRing } from './ring/saved-ring.js';
 import type { HybridClock } from './versions/hlc.js';
@@ -61,7 +61,7 @@ export function readFacts(
     FLUSH_ROW,
     MEMBERS_ROW,
     RING_VOTES_ROW,
-    LIVES_ROW,
+    STARTS_ROW,
     COUNTS_ROW,
     TREES_ROW,
     FLUSHING_ROW,

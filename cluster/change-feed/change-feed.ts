@@ -33,7 +33,7 @@ const LET_GO_EVERY_MS = 10_000;
  * Promise: a value that a read of this node has returned after `follow(slot)` is either still what every replica that was asked has, or
  * `changed`, `lost` or `flushed` has come, or comes as soon as the change is known to a replica this node is connected with. A
  * request follows behind the `Follow` on the same connection, so who answers a read tells of everything that comes after. Every
- * replica tells of what is put into its record store, by whatever way it came there: writes, repairs, handed-over hints, units of registers,
+ * replica tells of what is put into its record store, by whatever way it came there: writes, repairs, handed-over hints, proposals of registers,
  * expiry. What cannot be told for certain is told as lost.
  */
 export class ChangeFeed {

@@ -5,12 +5,12 @@ import type { Operation } from '../replication/operation.js';
 import { Request } from '../replication/request.js';
 import { HybridClock, hlcFromMs } from '../versions/hlc.js';
 import { highestHlc, supersede } from '../versions/version.js';
-import { Batch, type Task } from './batch.js';
-import type { LeaderWorld } from './leader-world.js';
+import { Batch, type BatchWorld } from './batch.js';
 import { AcceptorBench, SLOT } from './register.test-support.js';
 import { operationOf } from './registers.test-support.js';
 import { TOLD_AT_ONCE } from './retry-queue.js';
 import { SerialNames } from './serial-names.js';
+import type { Task } from './task.js';
 
 const NOW = Date.UTC(2026, 0, 1);
 const MAX_DRIFT = 500;
@@ -44,7 +44,7 @@ class Step extends Request {
 }
 
 let bench: AcceptorBench;
-let world: LeaderWorld;
+let world: BatchWorld;
 let batch: Batch;
 let elapsed: number;
 /** How those ended that were refused: null is no failure. */
@@ -75,7 +75,7 @@ beforeEach(() => {
       operation.request.run(operation);
     },
     end: (_: Task, failure: string | null) => void refused.push(failure),
-  } as unknown as LeaderWorld;
+  } as unknown as BatchWorld;
 });
 
 function entriesOf(keys: readonly string[]): RecordEntry[] {

@@ -6,22 +6,11 @@ import { highestHlc, seenOf, supersede, witnessed } from '../versions/version.js
 import type { LeaderWorld } from './leader-world.js';
 import { bytesToSend, type ProposalKey } from './proposal.js';
 import { TOLD_AT_ONCE } from './retry-queue.js';
+import type { Task } from './task.js';
 
-/** An operation on its way through a register. */
-export interface Task {
-  readonly operation: Operation;
-  /** Of its places, in their order, pinned. */
-  readonly entries: RecordEntry[];
-  /** When it came, by `Clock.elapsed`. */
-  readonly sinceMs: number;
-  /** It is known not to write. */
-  readsOnly: boolean;
-  /** A majority has confirmed the lease since it came. */
-  confirmed: boolean;
-  /** A round went without it, since no majority had confirmed what it has read: it is asked for next, whoever else writes. */
-  passedOver: boolean;
-  /** All it was told is what its round decides. */
-  decided: boolean;
+export interface BatchWorld extends LeaderWorld {
+  /** Runs the operation; its writes go to the batch. */
+  runs(batch: Batch, operation: Operation): void;
 }
 
 const TOO_FAR_AHEAD = "the key's newest version is further ahead of this node's clock than max-clock-drift";
@@ -51,7 +40,7 @@ export class Batch {
   private running: { task: Task; wrote: boolean } | undefined;
 
   constructor(
-    private readonly world: LeaderWorld,
+    private readonly world: BatchWorld,
     private readonly tasks: readonly Task[],
   ) {}
 

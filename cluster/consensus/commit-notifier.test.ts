@@ -62,7 +62,7 @@ describe('a proposal that was chosen', () => {
       },
       [],
     ],
-  ])('goes to all as records where a home %s', (_what, failed, happens, told) => {
+  ])('goes to all as records where a replica %s', (_what, failed, happens, told) => {
     happens();
     expect(commitNotifier.chosen(round([0, 1], failed))).toBe(false);
     expect(log).toEqual([...told, 'over 5']);
@@ -80,7 +80,7 @@ describe('a proposal that was chosen', () => {
       },
     ],
     ['may be none any more', () => commitNotifier.replicasChanged()],
-  ])('is spread later where a home %s', (_what, happens) => {
+  ])('is spread later where a replica %s', (_what, happens) => {
     commitNotifier.chosen(round([0, 1]));
     happens();
     expect(log).toEqual(['settled 1', 'settled 2', 'over 5', 'spread']);

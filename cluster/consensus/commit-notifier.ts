@@ -1,7 +1,8 @@
 import type { Vote } from './acceptor.js';
 import type { LeaderWorld } from './leader-world.js';
 import { type Proposal, travelMs } from './proposal.js';
-import { type Round, SETTLED_SINCE } from './rounds.js';
+import { SETTLED_SINCE } from './register-wire.js';
+import type { Round } from './rounds.js';
 
 /** A replica that has not accepted a chosen proposal by then is sent its records, ms; a large proposal has longer. */
 const LATE_MS = 300;
@@ -17,7 +18,7 @@ interface Told {
 
 /**
  * Tells the other replicas of a slot what has been chosen there. Who has accepted a proposal has all of it and needs only to hear that it was
- * chosen; should it never hear of it, it finds out as after any lost round (`held-proposals.ts`). Also those are told whose vote is still to come, before
+ * chosen; should it never hear of it, it finds out as after any lost round (`pending-proposals.ts`). Also those are told whose vote is still to come, before
  * the client is: it may look for its key there next.
  *
  * Where some replica is away, fails or is late, the records go to all of them as an ordinary write group, which keeps hints for those that do

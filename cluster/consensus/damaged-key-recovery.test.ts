@@ -9,8 +9,8 @@ import { FrameReader } from '../transport/frame-reader.js';
 import { NO_BALLOT } from './ballot.js';
 import type { Proposal } from './proposal.js';
 import { ballot, SLOT } from './register.test-support.js';
+import { type AskAnswer, DAMAGE_SINCE } from './register-wire.js';
 import { RegistersBench } from './registers.test-support.js';
-import { type AskAnswer, DAMAGE_SINCE } from './rounds.js';
 
 const A = '{t}a';
 const B = '{t}b';

@@ -7,7 +7,8 @@ import { NO_BALLOT } from './ballot.js';
 import { InheritedProposals } from './inherited-proposals.js';
 import type { LeaderWorld } from './leader-world.js';
 import type { Question } from './prepare-phase.js';
-import { type AskAnswer, otherReplicas } from './rounds.js';
+import type { AskAnswer } from './register-wire.js';
+import { otherReplicas } from './round-time.js';
 
 /** What was asked of all other replicas of a key. */
 class KeyRecovery implements Question {

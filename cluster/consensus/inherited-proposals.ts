@@ -58,7 +58,7 @@ export class InheritedProposals {
 
 /**
  * What of a proposal has to be proposed again, by what a majority holds of its keys, which is in the entries: nothing if it is an orphan
- * (`held-proposals.ts`), or all of it has been seen.
+ * (`pending-proposals.ts`), or all of it has been seen.
  */
 export function adoptable(
   { keys }: Proposal,

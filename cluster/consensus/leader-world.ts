@@ -1,15 +1,13 @@
 import type { RecordEntry } from '../../storage/records/record-cache.js';
 import type { RecordStore } from '../../storage/records/record-store.js';
-import type { Operation } from '../replication/operation.js';
 import type { Topology } from '../ring/topology.js';
 import type { HybridClock } from '../versions/hlc.js';
 import type { Acceptor } from './acceptor.js';
 import type { Ballot } from './ballot.js';
-import type { Batch, Task } from './batch.js';
-import type { Leader } from './leader.js';
 import type { Proposal } from './proposal.js';
 import type { KeyHeld } from './register-wire.js';
 import type { SerialNames } from './serial-names.js';
+import type { Task } from './task.js';
 
 /** What the leaders of one node share, and what they do to the world (`registers.ts`). */
 export interface LeaderWorld {
@@ -28,14 +26,9 @@ export interface LeaderWorld {
   chance(): number;
   /** ms */
   requestTimeout(): number;
-  /** A number for a question or a proposal; its answers come to the leader until `over`. */
-  takeId(leader: Leader): number;
+  /** No more answers to that question or proposal are wanted. */
   over(id: number): void;
   takeLease(): number;
-  /** `advance` is to be called at the end of this turn. */
-  plan(leader: Leader): void;
-  /** Nothing may run for now; `advance` is called when it may. */
-  isPaused(leader: Leader): boolean;
   /** Fetches the records of these entries, and waits for the log to have them; `failure` is a reason without its outcome, or null. */
   load(entries: readonly RecordEntry[], done: (failure: string | null) => void): void;
   /** The entries of all keys of the proposals, in their order, pinned. */
@@ -55,9 +48,17 @@ export interface LeaderWorld {
   sendSettled(peer: number, proposal: Proposal): void;
   /** What there is of the proposal's keys by now goes to their other replicas, with hints for those that do not confirm it. */
   spread(proposal: Proposal): void;
-  /** Runs the operation; its writes go to the batch. */
-  runs(batch: Batch, operation: Operation): void;
   end(task: Task, failure: string | null): void;
   /** It has to be led elsewhere; nothing has been done of it. */
   move(task: Task, reason: string): void;
+}
+
+/** Who calls the leaders of a node. */
+export interface LeaderCalls<Leader> {
+  /** A number for a question or a proposal; its answers come to the leader until `over`. */
+  takeId(leader: Leader): number;
+  /** `advance` is to be called at the end of this turn. */
+  plan(leader: Leader): void;
+  /** Nothing may run for now; `advance` is called when it may. */
+  isPaused(leader: Leader): boolean;
 }

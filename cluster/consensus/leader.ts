@@ -1,39 +1,34 @@
 import type { RecordEntry } from '../../storage/records/record-cache.js';
 import type { Vote } from './acceptor.js';
 import { type Ballot, compareBallots, NO_BALLOT, nextBallot } from './ballot.js';
-import { Batch, type Task } from './batch.js';
+import { Batch, type BatchWorld } from './batch.js';
 import { CommitNotifier } from './commit-notifier.js';
 import { InheritedProposals } from './inherited-proposals.js';
-import type { LeaderWorld } from './leader-world.js';
+import type { LeaderCalls } from './leader-world.js';
 import { LeaseReads } from './lease-reads.js';
 import { PreparePhase } from './prepare-phase.js';
 import type { Proposal } from './proposal.js';
 import { RetryQueue } from './retry-queue.js';
-import { RoundTime } from './round-time.js';
+import { otherReplicas, RoundTime } from './round-time.js';
 import {
   type Ask,
   Backoff,
   Doubts,
-  entriesOf,
-  hindered,
-  inDoubt,
   isHopeless,
   isUnsent,
   NOT_REPLICA,
-  needing,
-  notApplied,
-  otherReplicas,
   type Round,
-  takeLate,
-  tooLate,
   unknownOf,
 } from './rounds.js';
+import { entriesOf, hindered, inDoubt, needing, notApplied, type Task, takeLate, tooLate } from './task.js';
 
 const TOO_LARGE =
   'NOQUORUM what would be written at once is too large for a message between nodes; the write was not applied';
 const DAMAGED = "NOQUORUM the key's stored value is damaged, and too few other home replicas can tell of it";
 /** Operations wait so long for replicas that are there and do not vote yet, ms. */
 const PATIENCE_MS = 1500;
+
+export type LeaderHost = BatchWorld & LeaderCalls<Leader>;
 
 /**
  * Leads the register of one slot on this node: a proposer of CASPaxos (Rystsov 2018) for all keys of the slot at once.
@@ -59,7 +54,7 @@ export class Leader {
   private kept: readonly RecordEntry[] = [];
   private readonly leaseReads: LeaseReads;
   private wanted = false;
-  readonly asking: PreparePhase;
+  readonly preparePhase: PreparePhase;
   private readonly commitNotifier: CommitNotifier;
   private round: Round | null = null;
   private loading = false;
@@ -70,11 +65,12 @@ export class Leader {
 
   constructor(
     readonly slot: number,
-    private readonly world: LeaderWorld,
+    private readonly world: LeaderHost,
   ) {
     this.leaseReads = new LeaseReads(slot, world);
     this.commitNotifier = new CommitNotifier(slot, world);
-    this.asking = new PreparePhase(world, this, {
+    this.preparePhase = new PreparePhase(slot, world, {
+      takeId: () => world.takeId(this),
       ended: (ask) => this.askEnds(ask),
       lost: (promised) => this.lose(promised),
       hopeless: (answers, needed) =>
@@ -89,7 +85,7 @@ export class Leader {
   }
 
   get busy(): boolean {
-    return this.asking.busy || this.round !== null || this.loading;
+    return this.preparePhase.busy || this.round !== null || this.loading;
   }
 
   get waiting(): number {
@@ -126,7 +122,7 @@ export class Leader {
     this.runNext();
   }
 
-  // --- asking ---
+  // --- the prepare phase ---
 
   private askFor(entries: readonly RecordEntry[]): void {
     if (this.isLoading(entries)) return;
@@ -142,7 +138,7 @@ export class Leader {
     const isWhole = this.lease !== 0 && this.leaseReads.isWhole;
     const isOpen = ({ lease, heard }: RecordEntry): boolean => !isWhole && (lease !== this.lease || !heard);
     const isRead = this.queue.first().some((task) => task.readsOnly && task.entries.some(isOpen));
-    this.asking.start(this.ballot, entries, [...this.queue.waiting], isRead);
+    this.preparePhase.start(this.ballot, entries, [...this.queue.waiting], isRead);
   }
 
   /** Too few vote though enough are there: some may have started only now. It is tried again for a while. */
@@ -350,7 +346,7 @@ export class Leader {
   /** Somebody else leads, or nobody can tell: what was proposed is in doubt. */
   private lose(promised: Ballot): void {
     const { world } = this;
-    this.asking.drop();
+    this.preparePhase.drop();
     const round = this.endRound();
     this.lease = 0;
     this.inherited.clear();
@@ -390,7 +386,7 @@ export class Leader {
   }
 
   peerDown(peer: number): void {
-    this.asking.peerDown(peer);
+    this.preparePhase.peerDown(peer);
     this.commitNotifier.peerDown(peer);
     const { round } = this;
     round?.time.peerDown(peer);
@@ -410,7 +406,7 @@ export class Leader {
     this.expire(now);
     this.commitNotifier.tick(now);
     const { round } = this;
-    if (round === null) this.asking.tick(now);
+    if (round === null) this.preparePhase.tick(now);
     else if (round.time.tick(now)) this.resend(round, now);
     else this.lose(NO_BALLOT);
     this.advance();

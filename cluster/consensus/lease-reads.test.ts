@@ -61,7 +61,7 @@ describe('what a leader has found of a key', () => {
       },
     ],
     ['was waited for in vain', () => told([0, 1], true)],
-  ])('is written once more where a home %s', (_, happens) => {
+  ])('is written once more where a replica %s', (_, happens) => {
     happens();
     expect([entry.heard, entry.unstable]).toEqual([true, true]);
     told([0, 1]);

@@ -9,7 +9,7 @@ import { type Ask, isAwaited, mergeAnswers, tellersOf } from './rounds.js';
  *
  * Two things could be in the way. No majority may hold the record as it is. And a replica that did not answer may have accepted a write that
  * nobody else knows of, which whoever leads after its return has to complete (cassandra#12126). Against both helps to write once more what is
- * there: a proposal that has not seen it is an orphan then (`held-proposals.ts`).
+ * there: a proposal that has not seen it is an orphan then (`pending-proposals.ts`).
  */
 export class LeaseReads {
   /** Replicas that have told all they hold of the slot since this node leads: what they accept from then on is its own, or ends its lead. */

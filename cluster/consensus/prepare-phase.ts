@@ -1,18 +1,10 @@
 import type { RecordEntry } from '../../storage/records/record-cache.js';
 import { type Ballot, NO_BALLOT } from './ballot.js';
-import type { Task } from './batch.js';
-import type { Leader } from './leader.js';
 import type { LeaderWorld } from './leader-world.js';
-import { RoundTime } from './round-time.js';
-import {
-  type Ask,
-  type AskAnswer,
-  awaited,
-  isAwaited,
-  isHopeless,
-  otherReplicas,
-  tellersOf,
-} from './rounds.js';
+import type { AskAnswer } from './register-wire.js';
+import { otherReplicas, RoundTime } from './round-time.js';
+import { type Ask, awaited, isAwaited, isHopeless, tellersOf } from './rounds.js';
+import type { Task } from './task.js';
 
 /** A patient question waits so long for those that no majority needs, ms. */
 const PATIENT_MS = 50;
@@ -21,6 +13,8 @@ const SOUND_MS = 1000;
 
 /** What a leader hears of its questions; not called from inside `start` but for `lost` and `hopeless`. */
 export interface PrepareEvents {
+  /** A question begins: its number. */
+  takeId(): number;
   /** A majority has promised, this node among them. The entries stay pinned until it returns. */
   ended(ask: Ask): void;
   /** An acceptor has promised more. */
@@ -42,14 +36,10 @@ export class PreparePhase implements Question {
   private ask: Ask | null = null;
 
   constructor(
+    readonly slot: number,
     private readonly world: LeaderWorld,
-    private readonly leader: Leader,
     private readonly events: PrepareEvents,
   ) {}
-
-  get slot(): number {
-    return this.leader.slot;
-  }
 
   get busy(): boolean {
     return this.ask !== null;
@@ -62,12 +52,11 @@ export class PreparePhase implements Question {
 
   /** `tasks`: who waits now. `patient`: see `Ask`. */
   start(ballot: Ballot, entries: readonly RecordEntry[], tasks: readonly Task[], patient: boolean): void {
-    const { world, leader } = this;
-    const { slot } = leader;
+    const { world, slot } = this;
     const answers = new Map<number, AskAnswer>();
     const failed = new Set<number>();
     const ask: Ask = {
-      id: world.takeId(leader),
+      id: this.events.takeId(),
       ballot,
       entries,
       own: entries.map(({ record }) => record ?? null),
@@ -119,7 +108,7 @@ export class PreparePhase implements Question {
     const { id, ballot, entries, own } = ask;
     // When it is sent again our records may be others: "the same as yours" is to mean one thing.
     const held = entries.map(({ db, key }, i) => ({ db, key, record: own[i] }));
-    if (!this.world.sendPrepare(peer, id, this.leader.slot, ballot, held)) ask.failed.add(peer);
+    if (!this.world.sendPrepare(peer, id, this.slot, ballot, held)) ask.failed.add(peer);
   }
 
   private take(ask: Ask, peer: number, answer: AskAnswer): void {
@@ -136,10 +125,10 @@ export class PreparePhase implements Question {
   private mayEnd(ask: Ask): void {
     if (this.ask !== ask) return;
     const { topology, self, store, requestTimeout } = this.world;
-    const needed = topology().majorityOf(this.leader.slot);
+    const needed = topology().majorityOf(this.slot);
     if (ask.answers.size >= needed && ask.answers.has(self())) {
       const { lasted } = ask.time;
-      const { slot } = this.leader;
+      const { slot } = this;
       if (ask.patient && lasted < PATIENT_MS && isAwaited(topology(), slot, ask)) return;
       const isUntold =
         lasted < Math.min(SOUND_MS, requestTimeout() / 2) &&
@@ -149,7 +138,7 @@ export class PreparePhase implements Question {
       this.release(ask);
       this.events.ended(ask);
       for (const entry of ask.entries) store.unpin(entry);
-    } else if (isHopeless(topology(), this.leader.slot, ask.failed)) {
+    } else if (isHopeless(topology(), this.slot, ask.failed)) {
       this.release(ask);
       this.events.hopeless(ask.answers.size, needed);
     }

@@ -6,10 +6,10 @@ import { slotOf } from '../ring/slot.js';
 import { witnessed } from '../versions/version.js';
 import { decodeProposal, encodeProposal, type Proposal, type ProposalKey, sameProposal } from './proposal.js';
 import { ballot, SLOT } from './register.test-support.js';
-import { serialTwin } from './serial-names.js';
+import { serialNameOf } from './serial-names.js';
 
 const writers = new WriterTable();
-const serial = writers.index(serialTwin(writerId('b'.repeat(32), 3)));
+const serial = writers.index(serialNameOf(writerId('b'.repeat(32), 3)));
 const plain = writers.index(writerId('c'.repeat(32), 0));
 const UNDER = ballot(7);
 

@@ -10,7 +10,7 @@ import type { Proposal } from './proposal.js';
  *     'u' slot:u16 round:f64 proposer     -> crc:u32 proposal: what it has accepted and does not know the outcome of
  */
 /**
- * WHOLE while this node remembers all it ever promised and accepted (`memory.ts`); LOST when it is known not to. A disk without it is new, and
+ * WHOLE while this node remembers all it ever promised and accepted (`vote-recovery.ts`); LOST when it is known not to. A disk without it is new, and
  * has never been voted with.
  */
 export const MEMORY_ROW = metaKey('registers');

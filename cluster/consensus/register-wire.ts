@@ -1,4 +1,10 @@
-import { CORRUPT, decodeRecord, encodedBytes, encodeRecord } from '../../storage/records/record.js';
+import {
+  CORRUPT,
+  decodeRecord,
+  encodedBytes,
+  encodeRecord,
+  type KeyRecord,
+} from '../../storage/records/record.js';
 import type { RecordEntry } from '../../storage/records/record-cache.js';
 import type { WriterTable } from '../../storage/records/writers.js';
 import { slotOf } from '../ring/slot.js';
@@ -9,7 +15,26 @@ import { digestA, digestB } from '../versions/version.js';
 import type { Vote } from './acceptor.js';
 import { type Ballot, readBallot, writeBallot } from './ballot.js';
 import { changedKeys, decodeProposal, encodeProposal, type Proposal } from './proposal.js';
-import { type AskAnswer, DAMAGE_SINCE, type ToldRecord } from './rounds.js';
+
+/**
+ * What an acceptor says to a question: its vote, the proposals it holds, and of each key asked for its record if it is not ours. `damaged` only to
+ * somebody who asks for no vote: it cannot tell of the key's record, and nobody ever will (`damaged-key-recovery.ts`).
+ */
+export interface AskAnswer {
+  readonly vote: Vote['vote'] | 'damaged';
+  readonly promised: Ballot;
+  readonly proposals: readonly Proposal[];
+  readonly records: readonly ToldRecord[];
+}
+
+/** undefined: the same as ours. CORRUPT: it is damaged there, so that replica has no say in what there is of the key. */
+export type ToldRecord = KeyRecord | null | undefined | typeof CORRUPT;
+
+/** The version of the bus protocol since which a replica understands that what it has accepted was chosen. */
+export const SETTLED_SINCE = 3;
+
+/** And since which a leader understands that a replica cannot read some of the records it is asked for. */
+export const DAMAGE_SINCE = 4;
 
 /** Their places are on the wire: frozen. */
 const VOTES = ['yes', 'no', 'none', 'lacks'] as const;

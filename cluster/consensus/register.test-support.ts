@@ -10,7 +10,7 @@ import { type Ballot, proposerName } from './ballot.js';
 import { PendingProposals } from './pending-proposals.js';
 import { encodeProposal, type Proposal, type ProposalKey } from './proposal.js';
 import { readRegisters, type SavedRegisters } from './register-rows.js';
-import { serialTwin } from './serial-names.js';
+import { serialNameOf } from './serial-names.js';
 
 /** All keys of these tests are in it: they begin with `{t}`. */
 export const SLOT = slotOf('{t}');
@@ -59,7 +59,7 @@ export class AcceptorBench {
   }
 
   private serialWriter(digit: string): number {
-    return this.writers.index(serialTwin(writerId(digit.repeat(32), 0)));
+    return this.writers.index(serialNameOf(writerId(digit.repeat(32), 0)));
   }
 
   /** A record with one new version above what `on` has. */

@@ -12,16 +12,17 @@ import type { FrameReader } from '../transport/frame-reader.js';
 import type { HybridClock } from '../versions/hlc.js';
 import { Acceptor } from './acceptor.js';
 import { isOf } from './ballot.js';
-import type { Batch, Task } from './batch.js';
+import type { Batch } from './batch.js';
 import { DamagedKeyRecovery } from './damaged-key-recovery.js';
-import { Leader } from './leader.js';
-import type { LeaderWorld } from './leader-world.js';
+import { Leader, type LeaderHost } from './leader.js';
 import { type Pending, PendingProposals } from './pending-proposals.js';
 import { encodeProposal, type Proposal, travelMs } from './proposal.js';
 import type { SavedRegisters } from './register-rows.js';
-import { RegisterWire } from './register-wire.js';
-import { NOT_REPLICA, notApplied, otherReplicas, type ToldRecord } from './rounds.js';
+import { RegisterWire, type ToldRecord } from './register-wire.js';
+import { otherReplicas } from './round-time.js';
+import { NOT_REPLICA } from './rounds.js';
 import type { SerialNames } from './serial-names.js';
+import { notApplied, type Task } from './task.js';
 import { Voter } from './voter.js';
 
 const CROSS_SLOT = "CROSSSLOT Keys in request don't hash to the same slot";
@@ -71,7 +72,7 @@ export class Registers implements SerialOperations {
   private readonly askers = new Map<number, Leader>();
   /** Since when each peer can be asked, by `Clock.elapsed`. */
   private readonly upSinceMs: number[] = [];
-  private readonly world: LeaderWorld;
+  private readonly world: LeaderHost;
   private readonly voter: Voter;
   private readonly wire: RegisterWire;
   private nextLease = 1;
@@ -222,7 +223,7 @@ export class Registers implements SerialOperations {
 
   private onPromise(peer: number, body: FrameReader): boolean {
     const request = body.u32();
-    const question = this.recoveries.get(request) ?? this.askers.get(request)?.asking;
+    const question = this.recoveries.get(request) ?? this.askers.get(request)?.preparePhase;
     // Late: nobody is interested any more.
     if (question === undefined) return body.ok;
     const answer = this.wire.readPromise(body, question.slot, question.entries);
@@ -317,7 +318,7 @@ export class Registers implements SerialOperations {
     );
   }
 
-  private makeWorld(): LeaderWorld {
+  private makeWorld(): LeaderHost {
     const { options } = this;
     const { store, clock } = options;
     return {

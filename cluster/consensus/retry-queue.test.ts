@@ -1,7 +1,7 @@
 import { beforeEach, describe, expect, it } from 'vitest';
 import type { Operation } from '../replication/operation.js';
-import type { Task } from './batch.js';
 import { RetryQueue, TOLD_AT_ONCE } from './retry-queue.js';
+import type { Task } from './task.js';
 
 function task(deadline = 1000): Task {
   const operation = { deadline } as Operation;

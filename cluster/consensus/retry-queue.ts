@@ -1,5 +1,4 @@
-import type { Task } from './batch.js';
-import { firstOf, takeLate } from './rounds.js';
+import { firstOf, type Task, takeLate } from './task.js';
 
 /** Of those that a round has beaten, so many are told with it. */
 export const TOLD_AT_ONCE = 4;

@@ -1,9 +1,36 @@
+import type { Topology } from '../ring/topology.js';
 import type { LeaderWorld } from './leader-world.js';
-import { otherReplicas, Resending } from './rounds.js';
+
+/** A question or a proposal that was not answered is sent again after so long, ms. */
+const RESEND_MS = 300;
+
+/** When to send again: at longer and longer intervals, for what is large takes its time, and copies of it would take more. */
+export class Resending {
+  private intervalMs = RESEND_MS;
+  private dueMs: number;
+
+  constructor(now: number) {
+    this.dueMs = now + RESEND_MS;
+  }
+
+  /** It is counted as sent again. */
+  isDue(now: number): boolean {
+    if (now < this.dueMs) return false;
+    this.intervalMs *= 2;
+    this.dueMs = now + this.intervalMs;
+    return true;
+  }
+}
+
+/** The other replicas of the slot that can be asked. */
+export function otherReplicas(topology: Topology, slot: number): number[] {
+  const { alive, self } = topology;
+  return [...topology.replicas(slot)].filter((replica) => replica !== self && alive[replica] === 1);
+}
 
 /**
  * What was asked or proposed longer ago is void, ms: answers to it count no more. So after a little more than that nobody counts on votes
- * that were given in a life before (`memory.ts`).
+ * that were given in a life before (`vote-recovery.ts`).
  */
 export const ROUND_LIFE_MS = 10_000;
 

@@ -1,8 +1,9 @@
 import { describe, expect, it } from 'vitest';
 import { RecordEntry } from '../../storage/records/record-cache.js';
 import type { Operation } from '../replication/operation.js';
-import type { Task } from './batch.js';
-import { Backoff, firstOf, hindered, Resending } from './rounds.js';
+import { Resending } from './round-time.js';
+import { Backoff } from './rounds.js';
+import { firstOf, hindered, type Task } from './task.js';
 
 function taskOf(keys: number): Task {
   return {

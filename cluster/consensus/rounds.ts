@@ -2,59 +2,14 @@ import { isLarge } from '../../storage/records/bodies.js';
 import { CORRUPT, type KeyRecord } from '../../storage/records/record.js';
 import type { RecordEntry } from '../../storage/records/record-cache.js';
 import { applyRecord } from '../replication/apply.js';
-import type { Operation } from '../replication/operation.js';
 import type { Topology } from '../ring/topology.js';
 import { sameRecord } from '../versions/version.js';
-import type { Vote } from './acceptor.js';
 import type { Ballot } from './ballot.js';
-import type { Task } from './batch.js';
 import type { LeaderWorld } from './leader-world.js';
 import { type Proposal, sameProposal } from './proposal.js';
-import type { RoundTime } from './round-time.js';
-
-/**
- * What an acceptor says to a question: its vote, the proposals it holds, and of each key asked for its record if it is not ours. `damaged` only to
- * somebody who asks for no vote: it cannot tell of the key's record, and nobody ever will (`damaged-key-recovery.ts`).
- */
-export interface AskAnswer {
-  readonly vote: Vote['vote'] | 'damaged';
-  readonly promised: Ballot;
-  readonly proposals: readonly Proposal[];
-  readonly records: readonly ToldRecord[];
-}
-
-/** undefined: the same as ours. CORRUPT: it is damaged there, so that replica has no say in what there is of the key. */
-export type ToldRecord = KeyRecord | null | undefined | typeof CORRUPT;
-
-/** The version of the bus protocol since which a replica understands that what it has accepted was chosen. */
-export const SETTLED_SINCE = 3;
-/** And since which a leader understands that a replica cannot read some of the records it is asked for. */
-export const DAMAGE_SINCE = 4;
-
-/** Operations of one round at most. */
-const MAX_BATCH = 1024;
-/** Keys of theirs that are enough. */
-const MAX_KEYS = 10_000;
-/** A question or a proposal that was not answered is sent again after so long, ms. */
-const RESEND_MS = 300;
-
-/** When to send again: at longer and longer intervals, for what is large takes its time, and copies of it would take more. */
-export class Resending {
-  private intervalMs = RESEND_MS;
-  private dueMs: number;
-
-  constructor(now: number) {
-    this.dueMs = now + RESEND_MS;
-  }
-
-  /** It is counted as sent again. */
-  isDue(now: number): boolean {
-    if (now < this.dueMs) return false;
-    this.intervalMs *= 2;
-    this.dueMs = now + this.intervalMs;
-    return true;
-  }
-}
+import type { AskAnswer } from './register-wire.js';
+import { otherReplicas, type RoundTime } from './round-time.js';
+import { type Task, takeLate } from './task.js';
 
 /** Who has lost its lease some times in a row leaves the others a while, ms. */
 const BACKOFF_MS = 40;
@@ -142,12 +97,6 @@ export interface Round {
   readonly time: RoundTime;
 }
 
-/** The other replicas of the slot that can be asked. */
-export function otherReplicas(topology: Topology, slot: number): number[] {
-  const { alive, self } = topology;
-  return [...topology.replicas(slot)].filter((replica) => replica !== self && alive[replica] === 1);
-}
-
 /** Replicas that can be asked and may still answer. */
 export function awaited(topology: Topology, slot: number, { answers, failed }: Ask): readonly number[] {
   return otherReplicas(topology, slot).filter((peer) => !answers.has(peer) && !failed.has(peer));
@@ -165,53 +114,7 @@ export function isHopeless(topology: Topology, slot: number, failed: ReadonlySet
   return possible < topology.majorityOf(slot);
 }
 
-const LOST = 'NOQUORUM it is not known in time whether the round of the register was completed';
-
 export const NOT_REPLICA = 'NOQUORUM this node is no home replica of the key: no round can be led here';
-
-export function notApplied(reason: string, { isWrite }: Operation): string {
-  return `${reason}; ${isWrite ? 'the write was not applied' : 'nothing was read or written'}`;
-}
-
-/** For one whose turn has not come. */
-export function tooLate({ operation }: Task): string {
-  return notApplied(LOST, operation);
-}
-
-/** For one of a round that was proposed. */
-export function inDoubt({ operation }: Task): string {
-  return `${LOST}; ${operation.isWrite ? 'the write may have been applied' : 'nothing was read'}`;
-}
-
-/** Those of the list whose turn it is: no more than one question should ask for. */
-export function firstOf(tasks: readonly Task[]): Task[] {
-  let keys = 0;
-  let count = 0;
-  while (count < tasks.length && count < MAX_BATCH && keys < MAX_KEYS) keys += tasks[count++].entries.length;
-  return tasks.slice(0, count);
-}
-
-/** Each once. */
-export function entriesOf(tasks: readonly Task[]): RecordEntry[] {
-  return [...new Set(tasks.flatMap(({ entries }) => entries))];
-}
-
-/** Those that need any of these entries that could not be read. If none does, proposals that come before them all do. */
-export function hindered(tasks: readonly Task[], entries: readonly RecordEntry[]): readonly Task[] {
-  const some = needing(tasks, new Set(entries.filter(({ record }) => record === undefined)));
-  return some.length > 0 ? some : tasks;
-}
-
-export function needing(tasks: readonly Task[], entries: ReadonlySet<RecordEntry>): readonly Task[] {
-  return tasks.filter((task) => task.entries.some((entry) => entries.has(entry)));
-}
-
-/** Takes out of the list who waits no longer. */
-export function takeLate(tasks: Task[], now: number): Task[] {
-  const late = tasks.filter(({ operation }) => operation.deadline <= now);
-  for (const task of late) tasks.splice(tasks.indexOf(task), 1);
-  return late;
-}
 
 /** Operations of rounds that were neither won nor certainly lost. */
 export class Doubts {

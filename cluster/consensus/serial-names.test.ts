@@ -1,6 +1,6 @@
 import { describe, expect, it } from 'vitest';
 import { WriterTable, writerId } from '../../storage/records/writers.js';
-import { isSerial, SerialNames, serialTwin, serialWriterId } from './serial-names.js';
+import { isSerial, SerialNames, serialNameOf, serialWriterId } from './serial-names.js';
 
 const NODE = 'b'.repeat(32);
 
@@ -19,7 +19,7 @@ describe('names of serial versions', () => {
     expect(new Set(ids).size).toBe(ids.length);
     for (const id of ids) expect(isSerial(writers, writers.index(id))).toBe(true);
     expect(isSerial(writers, writers.index(writerId(NODE, 3)))).toBe(false);
-    expect(serialWriterId(NODE, 3)).toBe(serialTwin(writerId(NODE, 3)));
+    expect(serialWriterId(NODE, 3)).toBe(serialNameOf(writerId(NODE, 3)));
   });
 
   it('are one for all keys, until a version of one was not chosen', () => {

@@ -8,14 +8,14 @@ const MARK = 0x80;
 const INCARNATION_AT = 16;
 
 /** The name under which the node of this writer makes serial versions. */
-export function serialTwin(id: string): string {
+export function serialNameOf(id: string): string {
   const first = String.fromCharCode(id.charCodeAt(INCARNATION_AT) | MARK);
   return id.slice(0, INCARNATION_AT) + first + id.slice(INCARNATION_AT + 1);
 }
 
 /** The common name of a node (32 hex digits) in one of its lives; after 32,768 of them they begin anew. */
 export function serialWriterId(nodeId: string, life: number): string {
-  return serialTwin(writerId(nodeId, life & 0x7fff));
+  return serialNameOf(writerId(nodeId, life & 0x7fff));
 }
 
 export function isSerial(writers: WriterTable, writer: number): boolean {

@@ -310,7 +310,7 @@ describe('a node with a damaged row', () => {
 
   it.each([
     ['promise', promiseRow(SLOT)],
-    ['unit', proposalRow({ slot: SLOT, ballot: ballot(5) })],
+    ['proposal', proposalRow({ slot: SLOT, ballot: ballot(5) })],
   ])('does not vote in the slot of that %s, until it has taken over what others remember', (_, row) => {
     damage(row);
     expect([damaged.memory.mayVote(SLOT), damaged.memory.mayVote(SLOT + 1)]).toEqual([false, true]);

@@ -97,8 +97,8 @@ describe('a member that is no replica of the slot any more', () => {
   });
 
   it.each([
-    ['longer than hint-window, and a home refused it', 10, false],
-    ['less, and a home had to wait for a damaged copy', 1000, HintAnswer.Damaged],
+    ['longer than hint-window, and a replica refused it', 10, false],
+    ['less, and a replica had to wait for a damaged copy', 1000, HintAnswer.Damaged],
   ])('the others are sent it again: away for %s', (_, window, answer) => {
     bench.windowSeconds = window;
     const { slot, from } = taken();

@@ -568,7 +568,7 @@ describe('a replica that is asked', () => {
       'the tombstone beside a value',
       () => ({ ...tombstone(), siblings: [...tombstone().siblings, ...bench.record('old', 5).siblings] }),
     ],
-  ])('does not agree as a home that has %s, and drops nothing', (_, record) => {
+  ])('does not agree as a replica that has %s, and drops nothing', (_, record) => {
     bench.put('k', record(), bench.second);
     expect(bench.asked('k', bench.second, tombstone())).toBe(false);
     expect(bench.asked('k', bench.second, tombstone(), true)).toBe(false);

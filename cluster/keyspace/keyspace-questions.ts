@@ -41,7 +41,7 @@ export function isGone(failure: CallFailure | null): boolean {
 
 /**
  * Asks again when whoever was asked had not the slots, or was gone: at once if this node has learnt of another ring, or of somebody who came or went, since its
- * `trustEpoch` was this; else as soon as it does, and every so often, for it may be the other one who has yet to learn. `until`: what the try before was given.
+ * `membershipVersion` was this; else as soon as it does, and every so often, for it may be the other one who has yet to learn. `until`: what the try before was given.
  */
 export function askAgain(
   { topology, forwarder }: Peers,

@@ -37,7 +37,7 @@ export interface DetectorEffects {
 }
 
 /** A question put to other members about a peer that is not heard. */
-interface KeyRecovery {
+interface IndirectProbe {
   readonly number: number;
   readonly peer: PeerId;
   readonly askedAt: number;
@@ -74,8 +74,8 @@ export class FailureDetector {
   private sparedUntil = new Float64Array();
   private seen = new Float64Array();
   private returning = new Uint8Array();
-  private readonly inquiries = new Map<PeerId, KeyRecovery>();
-  private readonly byNumber = new Map<number, KeyRecovery>();
+  private readonly indirectProbes = new Map<PeerId, IndirectProbe>();
+  private readonly byNumber = new Map<number, IndirectProbe>();
   private nextNumber = 1;
 
   constructor(
@@ -109,8 +109,8 @@ export class FailureDetector {
     this.silent[peer] = 0;
     this.deaf[peer] = 0;
     this.returning[peer] = 0;
-    const inquiry = this.inquiries.get(peer);
-    if (inquiry !== undefined) this.close(inquiry);
+    const indirect = this.indirectProbes.get(peer);
+    if (indirect !== undefined) this.close(indirect);
   }
 
   private makeRoom(peers: number): void {
@@ -173,7 +173,7 @@ export class FailureDetector {
     if (this.watched[peer] !== 1) return;
     this.connected[peer] = 0;
     this.judge(peer);
-    this.inquire(peer);
+    this.probeIndirectly(peer);
   }
 
   /** The peer says whether it hears us. */
@@ -184,10 +184,10 @@ export class FailureDetector {
 
   /** An answer to a probe: `heard` by the peer itself or by a member that asked it. False: it is none of ours, or old. */
   answered(number: number, heard: boolean): boolean {
-    const inquiry = this.byNumber.get(number);
-    if (inquiry === undefined) return false;
-    if (heard) inquiry.heard = true;
-    else inquiry.unheard++;
+    const indirect = this.byNumber.get(number);
+    if (indirect === undefined) return false;
+    if (heard) indirect.heard = true;
+    else indirect.unheard++;
     return true;
   }
 
@@ -202,7 +202,7 @@ export class FailureDetector {
     const threshold = this.options.threshold();
     for (let peer = 0; peer < this.watched.length; peer++) {
       if (this.watched[peer] === 0) continue;
-      if (this.connected[peer] === 0) this.inquire(peer);
+      if (this.connected[peer] === 0) this.probeIndirectly(peer);
       else this.listen(peer, threshold);
     }
   }
@@ -222,7 +222,7 @@ export class FailureDetector {
       this.returning[peer] = 0;
       if (this.silent[peer] === 0) this.setSilent(peer, 1);
     }
-    this.inquire(peer);
+    this.probeIndirectly(peer);
   }
 
   private setSilent(peer: PeerId, silent: 0 | 1): void {
@@ -240,28 +240,28 @@ export class FailureDetector {
   }
 
   /** Puts the question whether anybody hears the peer, or draws the conclusion from the answers. */
-  private inquire(peer: PeerId): void {
+  private probeIndirectly(peer: PeerId): void {
     if (this.effects.isDown(peer) || this.awake < this.sparedUntil[peer]) return;
-    const inquiry = this.inquiries.get(peer);
-    if (inquiry === undefined) {
+    const indirect = this.indirectProbes.get(peer);
+    if (indirect === undefined) {
       this.ask(peer);
       return;
     }
-    const waited = this.awake - inquiry.askedAt;
-    if (waited >= ANSWER_MS && !inquiry.heard && !this.hears(peer) && this.condemned(inquiry)) {
-      this.close(inquiry);
+    const waited = this.awake - indirect.askedAt;
+    if (waited >= ANSWER_MS && !indirect.heard && !this.hears(peer) && this.condemned(indirect)) {
+      this.close(indirect);
       this.effects.down(peer);
     } else if (waited >= ASK_AGAIN_MS) this.ask(peer);
   }
 
-  private condemned({ peer, asked, unheard }: KeyRecovery): boolean {
+  private condemned({ peer, asked, unheard }: IndirectProbe): boolean {
     if (unheard > 0) return true;
     // Nobody answered: perhaps it is us who are cut off.
     return asked === 0 && this.awake - this.lostAt[peer] >= ALONE_MS;
   }
 
   private ask(peer: PeerId): void {
-    const old = this.inquiries.get(peer);
+    const old = this.indirectProbes.get(peer);
     if (old !== undefined) this.close(old);
     const helpers = sample(
       this.usablePeers().filter((one) => one !== peer),
@@ -271,15 +271,15 @@ export class FailureDetector {
     const number = this.nextNumber;
     this.nextNumber = number === 0xffffffff ? 1 : number + 1;
     const askedAt = this.awake;
-    const inquiry = { number, peer, askedAt, asked: helpers.length, heard: false, unheard: 0 };
-    this.inquiries.set(peer, inquiry);
-    this.byNumber.set(number, inquiry);
+    const indirect = { number, peer, askedAt, asked: helpers.length, heard: false, unheard: 0 };
+    this.indirectProbes.set(peer, indirect);
+    this.byNumber.set(number, indirect);
     if (this.connected[peer] === 1) this.effects.probe(peer, number);
     for (const helper of helpers) this.effects.askFor(helper, peer, number);
   }
 
-  private close({ peer, number }: KeyRecovery): void {
-    this.inquiries.delete(peer);
+  private close({ peer, number }: IndirectProbe): void {
+    this.indirectProbes.delete(peer);
     this.byNumber.delete(number);
   }
 }

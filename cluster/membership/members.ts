@@ -40,7 +40,7 @@ const OF_CLIENTS: ReadonlySet<number> = new Set([Message.Forward, Message.Query,
 /** The row in which the ring is kept, and who is in it. */
 export const MEMBERS_ROW = metaKey('members');
 /** The row with the latest lives of all nodes met. */
-export const LIVES_ROW = metaKey('lives');
+export const STARTS_ROW = metaKey('lives');
 
 export type SavedStarts = Readonly<Record<string, ProcessStart>>;
 
@@ -57,7 +57,7 @@ export class Members implements RingHost {
   private settledAt = 0;
   private nextPeer: PeerId = SELF + 1;
   private readonly addressOfPeer: string[] = [];
-  private readonly lives: ProcessStarts;
+  private readonly starts: ProcessStarts;
   private topology: Topology | undefined;
   /** The ring on the disk, or on its way there: it may be newer than the one in use. */
   private kept: RingState | undefined;
@@ -80,7 +80,7 @@ export class Members implements RingHost {
     private readonly clocks: ClockGuard,
     private readonly events: MemberEvents,
   ) {
-    this.lives = new ProcessStarts(savedStarts);
+    this.starts = new ProcessStarts(savedStarts);
     this.whereabouts = new Whereabouts(membership, transport);
   }
 
@@ -283,7 +283,7 @@ export class Members implements RingHost {
       return { accept: false, reason: NOT_YET };
     const reason =
       this.membership.objection(greeting) ??
-      this.lives.objection(greeting) ??
+      this.starts.objection(greeting) ??
       this.clocks.greeted(greeting.busAddress, greeting.clock);
     if (reason !== null) return { accept: false, reason };
     if (this.nextPeer >= MAX_PEERS) return { accept: false, reason: 'too many addresses were met' };
@@ -293,8 +293,8 @@ export class Members implements RingHost {
       return { accept: false, reason: `another node is connected as ${greeting.busAddress}` };
     }
     // Synced: a new disk that takes over votes relies on this node to remember whose place it has.
-    if (this.lives.met(greeting, this.membership.members))
-      this.store.putSynced(LIVES_ROW, jsonRow(this.lives.all));
+    if (this.starts.met(greeting, this.membership.members))
+      this.store.putSynced(STARTS_ROW, jsonRow(this.starts.all));
     this.membership.letIn(greeting);
     this.greetings[peer] = greeting;
     return { accept: true, peer };

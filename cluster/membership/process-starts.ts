@@ -19,9 +19,9 @@ export interface Outlived {
 }
 
 /** Identities remembered: a cluster of a thousand nodes that all lose their disks three times. The longest known that is no member's goes first. */
-const MAX_LIVES = 4096;
+const MAX_STARTS = 4096;
 /** A disk that was replaced may have been started so often at most without having been met. */
-const UNSEEN_LIVES = 1000;
+const UNSEEN_STARTS = 1000;
 /** That of no process. */
 const NO_BOOT = -1;
 
@@ -33,15 +33,15 @@ const NO_BOOT = -1;
  * So has a disk in whose place another was met: it knows nothing of what was chosen since with the votes of that one.
  */
 export class ProcessStarts {
-  private readonly lives: Map<string, ProcessStart>;
+  private readonly starts: Map<string, ProcessStart>;
 
   constructor(saved: Readonly<Record<string, ProcessStart>> = {}) {
-    this.lives = new Map(Object.entries(saved));
+    this.starts = new Map(Object.entries(saved));
   }
 
   /** Why this node cannot be let in; null when it can. */
   objection({ nodeId, life, boot }: Greeting): string | null {
-    const known = this.lives.get(nodeId);
+    const known = this.starts.get(nodeId);
     if (known === undefined || life > known.life || (life === known.life && boot === known.boot)) return null;
     return `its data folder is older than what was seen of it: life ${known.life}, incarnation ${known.incarnation}`;
   }
@@ -51,31 +51,31 @@ export class ProcessStarts {
     { nodeId, life, boot, incarnation, busAddress: address }: Greeting,
     members: readonly Pick<Member, 'nodeId'>[],
   ): boolean {
-    const known = this.lives.get(nodeId);
+    const known = this.starts.get(nodeId);
     if (known?.life === life && known.boot === boot && known.address === address) return false;
-    this.lives.delete(nodeId);
+    this.starts.delete(nodeId);
     this.outlive(address);
-    if (this.lives.size === MAX_LIVES) this.forgetOne(members);
-    this.lives.set(nodeId, { life, boot, incarnation, address });
+    if (this.starts.size === MAX_STARTS) this.forgetOne(members);
+    this.starts.set(nodeId, { life, boot, incarnation, address });
     return true;
   }
 
   /** Whoever was at this address until now is not let in again with the memory it has. */
   private outlive(address: string): void {
-    for (const [nodeId, one] of this.lives)
+    for (const [nodeId, one] of this.starts)
       if (one.address === address)
-        this.lives.set(nodeId, { ...one, life: one.life + UNSEEN_LIVES, boot: NO_BOOT, address: '' });
+        this.starts.set(nodeId, { ...one, life: one.life + UNSEEN_STARTS, boot: NO_BOOT, address: '' });
   }
 
   private forgetOne(members: readonly Pick<Member, 'nodeId'>[]): void {
     const present = new Set(members.map(({ nodeId }) => nodeId));
-    const known = [...this.lives.keys()];
-    this.lives.delete(known.find((nodeId) => !present.has(nodeId)) ?? known[0]);
+    const known = [...this.starts.keys()];
+    this.starts.delete(known.find((nodeId) => !present.has(nodeId)) ?? known[0]);
   }
 
   /** To be kept on disk, and given to the constructor. */
   get all(): Readonly<Record<string, ProcessStart>> {
-    return Object.fromEntries(this.lives);
+    return Object.fromEntries(this.starts);
   }
 }
 

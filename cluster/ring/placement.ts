@@ -1,7 +1,7 @@
 import { SLOTS } from '../../storage/records/key-layout.js';
 import { majority } from '../replication/levels.js';
+import type { Member } from './member.js';
 import { buildRing } from './ring.js';
-import type { Member } from './topology.js';
 
 /** The replicas of some slots, and who stands in for them. */
 export interface ReplicaList {

@@ -1,5 +1,26 @@
 import type { Placement, ReplicaList } from './placement.js';
-import type { Fallback, ReplicaSet } from './topology.js';
+
+/** A node beyond the replicas that takes the writes of a dead one. Another type than a replica: never counted as one. */
+export interface Fallback {
+  readonly member: number;
+  /** The replica it keeps hints for. */
+  readonly replica: number;
+}
+
+/** Who takes the writes of a group of slots while nobody comes or goes. */
+export interface ReplicaSet {
+  /** Live replicas without this node. */
+  readonly peers: readonly number[];
+  /** This node is a replica. */
+  readonly includesSelf: boolean;
+  readonly fallbacks: readonly Fallback[];
+  /** The replica this node stands in for; -1: none. */
+  readonly standsFor: number;
+  /** Dead replicas that nobody stands in for: who coordinates keeps a hint for them. */
+  readonly missing: readonly number[];
+  /** How many can confirm a write: live replicas and fallbacks. */
+  readonly reachable: number;
+}
 
 /**
  * The replica set of each slot, made anew when somebody comes or goes: the live replicas, and for each dead one the next

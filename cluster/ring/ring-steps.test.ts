@@ -76,7 +76,7 @@ it('a node that is no replica of the key any more asks as many replicas as if it
 it.each([
   ['a read', null],
   ['a write', 'v'],
-])('the only home that is left lets %s wait for what all homes have chosen together', (_, append) => {
+])('the only replica that is left lets %s wait for what all replicas have chosen together', (_, append) => {
   bench = new CoreBench(3);
   bench.inCache('k', bench.record('old', 1));
   turn(ringOf('clearing', [0, 1, 2], [0]));

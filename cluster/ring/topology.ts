@@ -1,39 +1,11 @@
 import { SLOTS } from '../../storage/records/key-layout.js';
 import { type Level, replicasNeeded } from '../replication/levels.js';
 import { everybody, firstRing, isJoint, type RingState } from './changes/ring-state.js';
+import type { Member } from './member.js';
 import { joined, meeting, onBothSides, type Placement, placed, type ReplicaList } from './placement.js';
-import { ReplicaSets } from './replica-sets.js';
-import type { RingMember } from './ring.js';
+import { type Fallback, type ReplicaSet, ReplicaSets } from './replica-sets.js';
 
-export interface Member extends RingMember {
-  /** 32 hex digits. */
-  readonly nodeId: string;
-  /** `host:port` of the bus and of the front door, as others reach it. */
-  readonly busAddress: string;
-  readonly clientAddress: string;
-}
-
-/** A node beyond the replicas that takes the writes of a dead one. Another type than a replica: never counted as one. */
-export interface Fallback {
-  readonly member: number;
-  /** The replica it keeps hints for. */
-  readonly replica: number;
-}
-
-/** Who takes the writes of a group of slots while nobody comes or goes. */
-export interface ReplicaSet {
-  /** Live replicas without this node. */
-  readonly peers: readonly number[];
-  /** This node is a replica. */
-  readonly includesSelf: boolean;
-  readonly fallbacks: readonly Fallback[];
-  /** The replica this node stands in for; -1: none. */
-  readonly standsFor: number;
-  /** Dead replicas that nobody stands in for: who coordinates keeps a hint for them. */
-  readonly missing: readonly number[];
-  /** How many can confirm a write: live replicas and fallbacks. */
-  readonly reachable: number;
-}
+export type { Fallback, Member, ReplicaSet };
 
 /** No live replica. */
 export const NOBODY = 0xffff;

@@ -17,14 +17,14 @@ export type HelloVerdict =
   /** The reason is sent to the other side and logged on both. */
   | { readonly accept: false; readonly reason: string };
 
-/** How an attempt to reach an address ended. Every attempt is reported; all but `self` and `twin` are repeated when needed. */
+/** How an attempt to reach an address ended. Every attempt is reported; all but `self` and `duplicate` are repeated when needed. */
 export type DialOutcome =
   /** The node at this address is connected (by this attempt, or it already was by another connection). */
   | { readonly kind: 'up'; readonly nodeId: NodeIdHex }
   /** The address is our own. It is not dialled again. */
   | { readonly kind: 'self' }
   /** Another process runs with our node id: a copied data folder. It is not dialled again. */
-  | { readonly kind: 'twin' }
+  | { readonly kind: 'duplicate' }
   /** The node at this address will not talk to us. */
   | { readonly kind: 'refused'; readonly nodeId: NodeIdHex; readonly reason: string }
   /** We will not talk to the node at this address, by the verdict on its greeting. */

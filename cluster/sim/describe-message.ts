@@ -131,12 +131,7 @@ export class Describer {
       }
       case Message.ReapAsk: {
         const drop = body.u8() === 1;
-        const keys: string[] = [];
-        for (let left = body.u16(); left > 0; left--) {
-          keys.push(this.place(body));
-          body.u32();
-          body.u32();
-        }
+        const keys = this.tombstones(body);
         this.keysOf.set(asked, keys);
         return { text: `${id} ${drop ? 'forget' : 'forget?'} ${keys}`, keys };
       }
@@ -156,6 +151,15 @@ export class Describer {
       default:
         return { text: `${id}`, keys: this.keysOf.get(answered) ?? [] };
     }
+  }
+
+  private tombstones(body: FrameReader): string[] {
+    return Array.from({ length: body.u16() }, () => {
+      const key = this.place(body);
+      body.u32();
+      body.u32();
+      return key;
+    });
   }
 
   private keyed(body: FrameReader): Described {

@@ -197,10 +197,10 @@ it.each([
   [
     103,
     2,
-    'a stand-in that had handed its copy over went on under the same name, and covered an acknowledged write',
+    'a fallback that had handed its copy over went on under the same name, and covered an acknowledged write',
   ],
-  [222, 2, 'a stand-in gave its copy to a home that had one already, after the hint window'],
-  [8076, 3, 'a stand-in was left with a record and no hint, when the disk was full and the node died'],
+  [222, 2, 'a fallback gave its copy to a replica that had one already, after the hint window'],
+  [8076, 3, 'a fallback was left with a record and no hint, when the disk was full and the node died'],
   [7, 2, 'after a full disk nothing was swept until a client wrote again'],
 ])('swarm seed %i: %s minutes in which %s', (seed, minutes) => {
   expect(runSeed({ seed, minutes, nodes: 5, lines: 0, twice: false }).violations).toEqual([]);

@@ -105,7 +105,7 @@ function votersLack({ nodes }: SimWorld): readonly string[] {
   return nodes.flatMap(({ address, life }) => {
     const { memory, registers } = life!.assembly;
     const lacks: string[] = memory.complete ? [] : [`${address} does not remember what it voted`];
-    if (registers.held.size > 0) lacks.push(`${address} does not settle ${registers.held.size} units`);
+    if (registers.held.size > 0) lacks.push(`${address} does not settle ${registers.held.size} proposals`);
     return lacks;
   });
 }

@@ -103,20 +103,23 @@ describe.each([1, 2])('no state is left behind when replicas change (scylladb#52
     expect(leaver.running).toBe(false);
   });
 
-  it.each<Phase>(['copying', 'joint', 'sealed', 'clearing'])('a home dies in %s, and comes back', (phase) => {
-    const world = formed(seed, 3);
-    write(world, 'before');
-    world.addNode().start();
-    expect(world.runUntil(() => ringOf(world.nodes[0])?.phase === phase, CHANGED_WITHIN_MS)).toBe(true);
-    world.nodes[1].crash();
-    write(world, 'meanwhile', false);
-    world.nodes[1].start();
-    changes(world, 4);
-    expect(
-      world.runUntil(() => world.nodes.every(({ life }) => life!.assembly.hints.count === 0), 60_000),
-    ).toBe(true);
-    expectInPlace(world);
-  });
+  it.each<Phase>(['copying', 'joint', 'sealed', 'clearing'])(
+    'a replica dies in %s, and comes back',
+    (phase) => {
+      const world = formed(seed, 3);
+      write(world, 'before');
+      world.addNode().start();
+      expect(world.runUntil(() => ringOf(world.nodes[0])?.phase === phase, CHANGED_WITHIN_MS)).toBe(true);
+      world.nodes[1].crash();
+      write(world, 'meanwhile', false);
+      world.nodes[1].start();
+      changes(world, 4);
+      expect(
+        world.runUntil(() => world.nodes.every(({ life }) => life!.assembly.hints.count === 0), 60_000),
+      ).toBe(true);
+      expectInPlace(world);
+    },
+  );
 
   it.each<Phase>(['copying', 'joint', 'sealed', 'clearing'])(
     'who joins dies in %s, and comes back',

@@ -81,7 +81,9 @@ export function replicasDiffer(nodes: readonly SimNode[]): Difference[] {
     const texts = replicas.map((node) => said(held.get(node)));
     const strangers = [...held.keys()].filter((node) => !replicas.includes(node));
     if (strangers.length > 0)
-      return [{ key, text: `${key}: ${strangers.map(addressOf).join(', ')} holds it and is no home of it` }];
+      return [
+        { key, text: `${key}: ${strangers.map(addressOf).join(', ')} holds it and is no replica of it` },
+      ];
     const rows = replicas.map((node) => held.get(node)?.bytes.latin1Slice());
     if (texts.every((text, i) => text === texts[0] && rows[i] === rows[0])) return [];
     const all = replicas.map((node, i) => `${node.address} has ${texts[i]}`).join('; ');

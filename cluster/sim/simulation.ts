@@ -157,7 +157,7 @@ function lossesBorne(plan: Plan): number {
 }
 
 /**
- * Whether every read has to show every write acknowledged before it, as long as no replica has forgotten anything: it is on as many replica
+ * Whether every read has to show every write acknowledged before it, as long as no replica has forgotten anything: it is on as many
  * replicas as its level says, and one of them is among those that are read.
  */
 function readsAreFresh(plan: Plan, { faults }: Troubles): boolean {

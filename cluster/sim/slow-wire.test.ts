@@ -72,7 +72,7 @@ it('a large value that has to be written once more before it is told, since a re
   carried = 0;
   world.network.bandwidth = () => 100;
   replicas[0].crash();
-  // As a unit, as a record beside the hint for who is away, and as that hint.
+  // As a proposal, as a record beside the hint for who is away, and as that hint.
   expect(read(replicas[1], value)).toBe(3);
 });
 
@@ -82,6 +82,6 @@ it('a replica that dies while a large value is on its way to it is done without'
   const value = 'x'.repeat(6_000_000);
   swapIn(value);
   replicas[2].crash(true);
-  // As a unit, as a record, and as the hint for who is away.
+  // As a proposal, as a record, and as the hint for who is away.
   expect(read(replicas[0], value)).toBe(3);
 });

@@ -5,7 +5,7 @@ import type { SimNode } from './sim-node.js';
 /** First bytes of rows that are about a slot, which follows. */
 const KINDS = [
   ['promises', promiseRow(0)[0]],
-  ['units', proposalRow({ slot: 0, ballot: NO_BALLOT })[0]],
+  ['proposals', proposalRow({ slot: 0, ballot: NO_BALLOT })[0]],
 ] as const;
 
 /** What nodes have on their disks of registers whose replica they are not, in words. All nodes run. */

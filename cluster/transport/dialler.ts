@@ -92,7 +92,7 @@ export class Dialler {
       return;
     }
     target.reportedUp = false;
-    target.pointless = outcome.kind === 'self' || outcome.kind === 'twin';
+    target.pointless = outcome.kind === 'self' || outcome.kind === 'duplicate';
     // Before the report: the node may forget the address in it.
     if (!target.pointless) this.retry(target);
     this.host.report(target.name, outcome);

@@ -19,7 +19,7 @@ export function hasDuplicateNode(name: string, options: TcpTransportOptions): Pr
   const address = parseAddress(name);
   if (address === undefined) return Promise.resolve(false);
   return new Promise((resolve) => {
-    let isTwin = false;
+    let isDuplicate = false;
     const owner: LinkOwner = {
       limits: limitsWith({ ...limits, handshakeMs: ANSWER_MS }),
       counters: newCounters(),
@@ -29,13 +29,13 @@ export function hasDuplicateNode(name: string, options: TcpTransportOptions): Pr
         return () => clock.clearTimer(timer);
       },
       onProven: (link, remote) => {
-        isTwin = remote.nodeId === nodeId;
+        isDuplicate = remote.nodeId === nodeId;
         link.close('seen');
         return false;
       },
       onControl: () => {},
       onMessage: () => false,
-      onClosed: () => resolve(isTwin),
+      onClosed: () => resolve(isDuplicate),
     };
     const boot = randomBytes(BOOT_BYTES).toString('hex');
     const nonce = randomBytes(NONCE_BYTES).toString('hex');

@@ -166,10 +166,10 @@ describe('one connection per pair', () => {
   });
 
   it('a second process with the same id is not taken for oneself', async () => {
-    const [a, twin] = [await node('a'), await node('a')];
-    a.transport.connect(twin.address);
+    const [a, duplicate] = [await node('a'), await node('a')];
+    a.transport.connect(duplicate.address);
     await until('it knows', () => a.events.length > 0);
-    expect(a.events).toEqual(['dial twin']);
+    expect(a.events).toEqual(['dial duplicate']);
     expect(a.logged.join()).toContain('copied data folder');
   });
 });

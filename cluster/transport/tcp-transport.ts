@@ -208,7 +208,7 @@ export class TcpTransport implements Transport, LinkOwner, DialHost {
   }
 
   report(address: string, outcome: DialOutcome): void {
-    if (outcome.kind === 'twin') {
+    if (outcome.kind === 'duplicate') {
       this.log.error(
         { address, node: this.nodeId },
         'another process has this node id: a copied data folder',
@@ -287,7 +287,7 @@ export class TcpTransport implements Transport, LinkOwner, DialHost {
   /** Somebody with the secret shows our own id. The listening side waits for the dialling one to find out and close. */
   private metOwnId(link: Link, self: boolean): boolean {
     if (!link.dialler) return true;
-    this.outcomes.set(link, { kind: self ? 'self' : 'twin' });
+    this.outcomes.set(link, { kind: self ? 'self' : 'duplicate' });
     link.close(self ? 'this is ourselves' : 'a node with our own id');
     return false;
   }

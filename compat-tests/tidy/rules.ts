@@ -52,7 +52,7 @@ const MAY_IMPORT: readonly (readonly [room: RegExp, allowed: RegExp])[] = [
   [
     new RegExp(`^${PROTOCOL}`),
     new RegExp(
-      `^(${PROTOCOL}|cluster/(environment|node-context|part|settings)\\.ts$|cluster/transport/frame-(reader|writer)\\.ts$|storage/|murmurhash$)`,
+      `^(${PROTOCOL}|cluster/(environment|long-work|node-context|part|settings)\\.ts$|cluster/transport/frame-(reader|writer)\\.ts$|storage/|murmurhash$)`,
     ),
   ],
   [SIMULATOR_PROGRAM, /^(cluster\/|node:(child_process|os|url)$|commander$)/],
@@ -101,6 +101,9 @@ const BANNED_IN_CLUSTER: readonly (readonly [what: RegExp, instead: string])[] =
   [/\bfetch\(|from 'node:(net|tls|fs|os|child_process)/, 'Transport or the storage engine'],
 ];
 
+/** Here files may refer to each other's types in a circle. The list may only become shorter. */
+const TYPE_CIRCLES = /^(server|storage\/records|cluster\/(replication|sim))\//;
+
 const MAX_LINES = 450;
 
 /** Every breach of the rules, as `path: what`. */
@@ -146,7 +149,6 @@ function unusedFiles(files: readonly SourceFile[]): string[] {
     .map(({ path }) => `${path}: nobody imports it`);
 }
 
-/** Cycles between folders' files that exist at run time; types may refer to each other. */
 function importCycles(files: readonly SourceFile[]): string[] {
   const byPath = new Map(files.map((file) => [file.path, file]));
   const state = new Map<string, 'open' | 'done'>();
@@ -159,7 +161,8 @@ function importCycles(files: readonly SourceFile[]): string[] {
       return;
     }
     state.set(path, 'open');
-    for (const target of importsOf({ path, text: withoutTypes(file.text) })) visit(target, [...way, path]);
+    const text = TYPE_CIRCLES.test(path) ? withoutTypes(file.text) : file.text;
+    for (const target of importsOf({ path, text })) visit(target, [...way, path]);
     state.set(path, 'done');
   };
   for (const { path } of files) visit(path, []);

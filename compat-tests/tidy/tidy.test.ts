@@ -21,6 +21,7 @@ describe('the rules can be broken (a checker that cannot fail checks nothing)', 
       "import { Session } from '../net/session.js';",
       'must not know server/net/session.ts',
     ],
+    ['cluster/ring/bad.ts', "import type { A } from './bad.js';", 'imports itself'],
     ['server/bad.ts', 'export const x = 1;', 'nobody imports it'],
     ['server/bad.ts', '\n'.repeat(500), 'lines'],
   ])('%s: %s', (path, text, expected) => {

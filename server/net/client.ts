@@ -32,7 +32,6 @@ export class ClientState {
   /** Unix ms. */
   lastCommandMs: number;
   lastCommand = 'NULL';
-  commandsServed = 0;
   bytesIn = 0;
   bytesOut = 0;
   /** Commands queued by MULTI, -1 outside a transaction (as CLIENT LIST prints it). */

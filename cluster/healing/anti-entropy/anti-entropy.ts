@@ -11,6 +11,7 @@ import { TokenBucket } from '../token-bucket.js';
 import { Intake } from './intake.js';
 import { PastSums } from './past-sums.js';
 import { leads, PeerRepair, type RepairFigures } from './peer-repair.js';
+import { repairRange } from './range-repair.js';
 import { Responder, type StreamedKeys } from './responder.js';
 import { Session, type SessionPlan, type Way } from './session.js';
 import { SharedSlots, type Sum } from './shared-slots.js';
@@ -338,7 +339,8 @@ export class AntiEntropy {
     plan: SessionPlan,
     ended: (failure: string | null, refused: boolean) => void,
   ): Session {
-    return new Session(peer, plan, this.ground, this.shared(peer), () => this.context.requests.next(), ended);
+    const nextRequest = (): number => this.context.requests.next();
+    return new Session(peer, plan, this.ground, this.shared(peer), nextRequest, repairRange, ended);
   }
 
   // --- who is next ---

@@ -294,3 +294,7 @@ function sumsOf({ hashes, a, b }: RangeList): Map<number, Sum> {
 function sorted(byHash: ReadonlyMap<number, Sum>): number[] {
   return [...byHash.keys()].sort((x, y) => x - y);
 }
+
+export function repairRange(session: Session, range: DifferingRange, done: () => void): void {
+  new RangeRepair(session, range, done).start();
+}

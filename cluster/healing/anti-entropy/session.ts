@@ -5,7 +5,6 @@ import type { PeerId } from '../../rpc/transport.js';
 import type { FrameReader } from '../../transport/frame-reader.js';
 import type { Taken } from './intake.js';
 import { type DifferingRange, differingRanges, leavesOf } from './leaf-compare.js';
-import { RangeRepair } from './range-repair.js';
 import { countStreamed, type RepairGround } from './responder.js';
 import { GROUPS, type SharedSlots, SLOTS_PER_GROUP, type Sum, same } from './shared-slots.js';
 import { Depth, End, MAX_PLACES, type Offer, type SentRecord, type Wire } from './wire.js';
@@ -91,6 +90,7 @@ export class Session {
     readonly ground: RepairGround,
     private readonly shared: SharedSlots,
     readonly nextRequest: () => number,
+    private readonly repairRange: (session: Session, range: DifferingRange, done: () => void) => void,
     private readonly ended: SessionEnd,
   ) {
     this.worker = plan.isStream ? ground.streamer : ground.worker;
@@ -326,7 +326,7 @@ export class Session {
       const range = this.ranges.shift();
       if (range === undefined) break;
       this.active++;
-      new RangeRepair(this, range, () => this.rangeDone(range)).start();
+      this.repairRange(this, range, () => this.rangeDone(range));
     }
     // The next slots are compared before the last ones are done, so that there is always work.
     if (this.ranges.length < RANGES_AT_ONCE && !this.comparing && !this.closed) this.nextSlots();

@@ -134,7 +134,7 @@ export class RingBus {
   /** Whether messages overtake each other. */
   disorder = false;
   readonly cut = new Set<string>();
-  private readonly lives = new Map<string, number>();
+  private readonly starts = new Map<string, number>();
   private flying: Flying[] = [];
   private seed: number;
 
@@ -173,8 +173,8 @@ export class RingBus {
 
   /** Starts on an empty disk, or on this one. */
   start(name: string, first: RingState | undefined, disk?: StoreBench, nodeId?: string): RingNode {
-    const life = (this.lives.get(name) ?? 0) + 1;
-    this.lives.set(name, life);
+    const life = (this.starts.get(name) ?? 0) + 1;
+    this.starts.set(name, life);
     const id = nodeId ?? (life === 1 ? name : `${name}${life}`);
     const node = new RingNode(this, name, life, first, disk ?? new StoreBench(), id);
     this.nodes.set(name, node);

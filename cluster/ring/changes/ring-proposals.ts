@@ -1,5 +1,6 @@
 import { type Ballot, compareBallots } from '../../consensus/ballot.js';
-import { Backoff, Resending } from '../../consensus/rounds.js';
+import { Resending } from '../../consensus/round-time.js';
+import { Backoff } from '../../consensus/rounds.js';
 import { majority } from '../../replication/levels.js';
 import type { AcceptedRing, RingVote } from './ring-acceptor.js';
 import { parseRing, ringText, sameRing } from './ring-json.js';

@@ -1,4 +1,4 @@
-import type { Member } from '../topology.js';
+import type { Member } from '../member.js';
 
 /**
  * Where a change of the ring is. Between `stable` and the next `stable` slots move from the members A to the members B:

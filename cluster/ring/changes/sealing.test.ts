@@ -55,7 +55,7 @@ describe('a node to which slots come', () => {
     expect([node.get(slots[0], 'early'), node.get(slots[1], 'late')]).toEqual(['2', '3']);
   });
 
-  it('takes over registers before rows are compared: a unit settled in between is in the rows', () => {
+  it('takes over registers before rows are compared: a proposal settled in between is in the rows', () => {
     ring.pass(3000);
     expect(node.streams).toEqual([]);
     expect(node.takingOver.map(({ peer }) => peer).sort()).toEqual([0, 1, 2]);

@@ -13,7 +13,7 @@ const LOOK_EVERY_MS = 500;
 
 /** What was taken over from one of the replicas that have everything. */
 class Source {
-  /** Promises and units are asked for, or are not to be before that time, */
+  /** Promises and proposals are asked for, or are not to be before that time, */
   isAsked = false;
   askAtMs = 0;
   /** and are on this node's disk. */
@@ -29,7 +29,7 @@ class Source {
  * they alone were the replicas; so of what they have taken, a replica that is known to be in this phase knows all it will ever know. And whatever is
  * written since goes to the new replicas as well.
  *
- * From each of enough replicas: first promises and units of the registers, then the data rows. In this order: a unit that is settled in between
+ * From each of enough replicas: first promises and proposals of the registers, then the data rows. In this order: a proposal that is settled in between
  * is found in the rows.
  *
  * How many are enough: as many as meet every acknowledged write and every majority; if some of them are gone for good, all that are left. And

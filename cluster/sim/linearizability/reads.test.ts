@@ -23,7 +23,7 @@ describe('a read at SERIAL, and a compare that fails', () => {
 
   // A cache in which not even two of the records have room.
   it.each([1 << 20, 1 << 10])(
-    'write nothing while a home is away that had told all it held (cache of %i bytes)',
+    'write nothing while a replica is away that had told all it held (cache of %i bytes)',
     (cacheBytes) => {
       const ward = new Ward(1, { cacheBytes });
       const { replicas, world } = ward;

@@ -7,7 +7,7 @@ import { WRITER_BYTES, type WriterTable } from '../../../storage/records/writers
  *     base64url( u8 format | per writer: 18 bytes id, f64 hlc | 8 bytes of an HMAC over all of that, database and key )
  *
  * The HMAC's key is the cluster's secret: a token that is garbled, made up, or of another key is refused by every node. A node
- * alone may have no secret; it takes nothing on trust from a token (`cluster/versions/seen.ts`), and remembers no writer because of one.
+ * alone may have no secret; it takes nothing on trust from a token (`cluster/versions/admit-context.ts`), and remembers no writer because of one.
  */
 const FORMAT = 1;
 const ENTRY_BYTES = WRITER_BYTES + 8;

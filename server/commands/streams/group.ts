@@ -42,10 +42,6 @@ export class ConsumerGroup extends Deliveries {
     this.missedPrefix = ofGroup(MISSED, name);
   }
 
-  get missedCount(): number {
-    return this.count(this.missedPrefix);
-  }
-
   get consumers(): readonly Consumer[] {
     return this.under(this.consumerPrefix).map(([name, payload]) =>
       consumerOf(name.slice(this.consumerPrefix.length), payload),
@@ -108,11 +104,6 @@ export class ConsumerGroup extends Deliveries {
     if (stream.added === 0) return 0;
     const read = positionOf(stream, state);
     return read < 0 ? undefined : stream.added - read;
-  }
-
-  private count(prefix: string): number {
-    const { row } = this.stream;
-    return row.countBefore(behind(prefix)) - row.countBefore(prefix);
   }
 
   /** The names of all that it has of this kind. */

@@ -1,0 +1,71 @@
+import type { RecordEntry } from '../../storage/records/record-cache.js';
+import type { Operation } from '../replication/operation.js';
+
+/** An operation on its way through a register. */
+export interface Task {
+  readonly operation: Operation;
+  /** Of its places, in their order, pinned. */
+  readonly entries: RecordEntry[];
+  /** When it came, by `Clock.elapsed`. */
+  readonly sinceMs: number;
+  /** It is known not to write. */
+  readsOnly: boolean;
+  /** A majority has confirmed the lease since it came. */
+  confirmed: boolean;
+  /** A round went without it, since no majority had confirmed what it has read: it is asked for next, whoever else writes. */
+  passedOver: boolean;
+  /** All it was told is what its round decides. */
+  decided: boolean;
+}
+
+/** Operations of one round at most. */
+const MAX_BATCH = 1024;
+
+/** Keys of theirs that are enough. */
+const MAX_KEYS = 10_000;
+
+const LOST = 'NOQUORUM it is not known in time whether the round of the register was completed';
+
+export function notApplied(reason: string, { isWrite }: Operation): string {
+  return `${reason}; ${isWrite ? 'the write was not applied' : 'nothing was read or written'}`;
+}
+
+/** For one whose turn has not come. */
+export function tooLate({ operation }: Task): string {
+  return notApplied(LOST, operation);
+}
+
+/** For one of a round that was proposed. */
+export function inDoubt({ operation }: Task): string {
+  return `${LOST}; ${operation.isWrite ? 'the write may have been applied' : 'nothing was read'}`;
+}
+
+/** Those of the list whose turn it is: no more than one question should ask for. */
+export function firstOf(tasks: readonly Task[]): Task[] {
+  let keys = 0;
+  let count = 0;
+  while (count < tasks.length && count < MAX_BATCH && keys < MAX_KEYS) keys += tasks[count++].entries.length;
+  return tasks.slice(0, count);
+}
+
+/** Each once. */
+export function entriesOf(tasks: readonly Task[]): RecordEntry[] {
+  return [...new Set(tasks.flatMap(({ entries }) => entries))];
+}
+
+/** Those that need any of these entries that could not be read. If none does, proposals that come before them all do. */
+export function hindered(tasks: readonly Task[], entries: readonly RecordEntry[]): readonly Task[] {
+  const some = needing(tasks, new Set(entries.filter(({ record }) => record === undefined)));
+  return some.length > 0 ? some : tasks;
+}
+
+export function needing(tasks: readonly Task[], entries: ReadonlySet<RecordEntry>): readonly Task[] {
+  return tasks.filter((task) => task.entries.some((entry) => entries.has(entry)));
+}
+
+/** Takes out of the list who waits no longer. */
+export function takeLate(tasks: Task[], now: number): Task[] {
+  const late = tasks.filter(({ operation }) => operation.deadline <= now);
+  for (const task of late) tasks.splice(tasks.indexOf(task), 1);
+  return late;
+}
