@@ -100,6 +100,12 @@ describe.each([1, 3])('long scripts on %i nodes', (count) => {
     expect(await caller.command('EVAL_RO', reads, '0')).toBe('*2\r\n$1\r\n2\r\n$-1\r\n');
   });
 
+  it('a transaction that watches, as theirs do, may change one key very often', async () => {
+    const fields = Array.from({ length: 1500 }, (_, i) => ['HSET', 'wide', `${i}`, 'x'.repeat(1000)]);
+    await caller.pipeline([['WATCH', 'wide'], ['MULTI'], ...fields]);
+    expect((await caller.command('EXEC')).slice(0, 100)).toMatch(/^\*1500\r\n:1/);
+  });
+
   it('a loop over many keys that are not at hand does not run once for each', async () => {
     await caller.command('CONFIG', 'SET', 'busy-reply-threshold', '0');
     await caller.command('CONFIG', 'RESETSTAT');

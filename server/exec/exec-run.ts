@@ -127,8 +127,7 @@ export class ExecRun extends Step implements CallOwner {
     this.aborted = this.watches.some(({ db, key, state }) =>
       isChanged(state, fingerprint(operation.record(this.placeOf(db, key)), this.now, writers)),
     );
-    if (this.mayReach && !this.aborted) this.repliesWithKeys = this.runScripts();
-    else if (this.serial && !this.aborted) this.repliesWithKeys = this.runWithKeys();
+    if ((this.mayReach || this.serial) && !this.aborted) this.repliesWithKeys = this.runAsDraft();
     else if (!this.aborted) this.runAll();
     if (this.lacks === null) this.hasRun(this.aborted);
   }
@@ -167,8 +166,8 @@ export class ExecRun extends Step implements CallOwner {
       });
   }
 
-  /** The same with scripts among them, which may turn out to lack something: then nothing was done. */
-  private runScripts(): ReplyBytes[] | null {
+  /** The same as a draft: a register gets each key once, and where a script turns out to lack something nothing was done. */
+  private runAsDraft(): ReplyBytes[] | null {
     const { needs, executor } = this;
     const startMs = executor.server.preciseNow();
     const replies = needs.isLong ? OUT_OF_TIME : this.operation!.runAsDraft(() => this.runWithKeys());
