@@ -96,12 +96,14 @@ b> CONFIG SET notify-keyspace-events (empty)
 a> SET k 1`,
   },
   {
-    what: 'keyspace notifications of commands that may wait, and of scripts',
+    what: 'keyspace notifications of commands that may wait or count their keys, and of scripts',
     lines: `
 s> PSUBSCRIBE *
 b> CONFIG SET notify-keyspace-events EA
 a> RPUSH {l-} 1 2 3 4 5 ; BLPOP {l-} 0 ; BRPOP {l-} 0 ; BLMOVE {l-} {l-}2 LEFT RIGHT 0 ; BRPOPLPUSH {l-} {l-}2 0
 a> BLMPOP 0 2 {l-}no {l-} LEFT ; ZADD z 1 a 2 b 3 c ; BZPOPMIN z 0 ; BZPOPMAX z 0 ; BZMPOP 0 1 z MAX ; DEL {l-}2
+a> ZADD {z-} 1 a ; ZUNIONSTORE {z-}u 1 {z-} ; ZINTERSTORE {z-}u 2 {z-} {z-}u ; ZDIFFSTORE {z-}d 1 {z-}
+a> ZDIFFSTORE {z-}d 2 {z-} {z-}u ; DEL {z-} {z-}u
 a> EVAL redis.call('set',KEYS[1],1)redis.call('publish','between',1)redis.call('del',KEYS[1]) 1 k
 b> CONFIG SET notify-keyspace-events (empty)`,
   },

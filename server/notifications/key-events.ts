@@ -217,7 +217,10 @@ function hasExpired(call: CommandCall, key: string, db: number): boolean {
 function eventsIn(call: CommandCall, touched: ReadonlyMap<string, Touched>): KeyEvent[] {
   const { row, argv } = call;
   const gone = new Set<Touched>();
-  const byKey = row.keysOf(argv, call.db).map(({ db, key }, place) => {
+  const keys = row.keysOf(argv, call.db);
+  // ZUNIONSTORE and its like: the row names the destination last, though it stands first.
+  const isTurned = row.spec.counted !== undefined && row.spec.keys.first > 0;
+  const byKey = (isTurned ? [keys.at(-1)!, ...keys.slice(0, -1)] : keys).map(({ db, key }, place) => {
     const one = touched.get(`${db}:${key}`);
     if (one === undefined) return [];
     const is = call.exists(key, db);
