@@ -184,6 +184,8 @@ export const scriptCases: Cases = {
     EXEC`,
   'the sandbox': evaluated(`
     table.insert(redis, 1)
+    return loadstring()
+    return load(5)
     return type(loadstring(string.dump(function() end)))
     local code = string.dump(function() end) return type(load(function() local piece = code code = nil return piece end))
     local code = 'return 3' return load(function() local piece = code code = nil return piece end)()

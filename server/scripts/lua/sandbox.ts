@@ -1,6 +1,6 @@
 import { NumberSequence } from './number-sequence.js';
 import { PatternGuard, SEARCHES } from './pattern-guard.js';
-import { GLOBALS, type LuaApi, type LuaState, LuaType, type Pointer, REGISTRY } from './state.js';
+import { asSource, GLOBALS, type LuaApi, type LuaState, LuaType, type Pointer, REGISTRY } from './state.js';
 
 /** What Redis's Lua does not have. */
 const REMOVED = [
@@ -32,21 +32,14 @@ return function(err)
   return err
 end`;
 
-/** `load` and `loadstring` without compiled code: see `asSource`. */
-const SOURCE_ONLY = `local load, loadstring, type, byte = load, loadstring, type, string.byte
-local function source(code)
-  if type(code) == 'string' and byte(code) == 27 then return ' ' .. code end
-  return code
-end
-function _G.loadstring(code, name) return loadstring(source(code), name or code) end
-function _G.load(read, name)
-  if type(read) ~= 'function' then return load(read, name) end
-  local isFirst = true
-  return load(function()
-    local piece = read()
-    if isFirst then piece, isFirst = source(piece), false end
-    return piece
-  end, name)
+/** Makes of the reader that `load` is given one that does what `asSource` does. */
+const SOURCE_READER = `local read = ...
+local isFirst = true
+return function()
+  local piece = read()
+  if isFirst and type(piece) == 'string' and piece:byte() == 27 then piece = ' ' .. piece end
+  isFirst = false
+  return piece
 end`;
 
 /** What a library has by which name; null is a value that is no nil: a null pointer. */
@@ -79,8 +72,6 @@ export class Sandbox {
     if (state.load(L, ERROR_HANDLER, '=handler') !== null) throw new Error('the error handler is no Lua');
     api.lua_pcall(L, 0, 1, 0);
     this.errorHandler = api.luaL_ref(L, REGISTRY);
-    if (state.load(L, SOURCE_ONLY, '=load') !== null) throw new Error('the loaders are no Lua');
-    api.lua_pcall(L, 0, 0, 0);
     for (const name of REMOVED) {
       api.lua_pushnil(L);
       state.setField(L, GLOBALS, name);
@@ -90,6 +81,7 @@ export class Sandbox {
       state.setField(L, GLOBALS, name);
     }
     this.wrapFunctions(L);
+    this.refuseCompiledCode(L);
     this.guardSearches(L, look);
     this.replaceRandom(L);
     for (const name of ['string', 'table', 'math', 'coroutine', ...Object.keys(libraries)]) {
@@ -267,6 +259,25 @@ export class Sandbox {
       if (state.getField(caller, -1, 'err') === LuaType.string) api.lua_replace(caller, -2);
       else state.pop(caller);
       return results;
+    });
+  }
+
+  private refuseCompiledCode(L: Pointer): void {
+    const { api, state } = this;
+    this.wrap(L, 'loadstring', (caller, original) => {
+      state.pushText(caller, asSource(state.argument(caller, 1)));
+      api.lua_replace(caller, 1);
+      return original(caller);
+    });
+    if (state.load(L, SOURCE_READER, '=reader') !== null) throw new Error('the reader is no Lua');
+    const reader = api.luaL_ref(L, REGISTRY);
+    this.wrap(L, 'load', (caller, original) => {
+      api.luaL_checktype(caller, 1, LuaType.function);
+      api.lua_rawgeti(caller, REGISTRY, reader);
+      api.lua_pushvalue(caller, 1);
+      if (api.lua_pcall(caller, 1, 1, 0) !== 0) return api.lua_error(caller);
+      api.lua_replace(caller, 1);
+      return original(caller);
     });
   }
 

@@ -74,6 +74,7 @@ export const LuaType = {
   number: 3,
   string: 4,
   table: 5,
+  function: 6,
 } as const;
 
 export const REGISTRY = -10000;
@@ -91,7 +92,7 @@ function luaModule(): WebAssembly.Module {
 }
 
 /** Lua takes a chunk that begins with ESC for compiled code, and does not check that. Behind a space it is a syntax error, as in Redis. */
-function asSource(code: string): string {
+export function asSource(code: string): string {
   return code.startsWith('\x1b') ? ` ${code}` : code;
 }
 
