@@ -27,6 +27,7 @@ const mutableBytes = { mutable: true, unit: 'bytes' } as const;
 
 /** From the port for clients to the one for other nodes, as in Redis Cluster. */
 export const BUS_PORT_OFFSET = 10_000;
+export const LEAST_MEMORY_BYTES = 384 * MB;
 
 /** What a node is known by in the ring: a ring with longer texts would be formed, and read by nobody when the nodes start again (`ring-json.ts`). */
 const ringName = text('up to 255 characters', /^.{0,255}$/);
@@ -295,7 +296,7 @@ export const SETTINGS = {
   }),
   'tcp-backlog': row(integer(1, 65535), '511', 'Connections waiting to be accepted.'),
   'memory-limit': row(
-    memoryOrAuto(384 * MB, 65_536 * GB),
+    memoryOrAuto(LEAST_MEMORY_BYTES, 65_536 * GB),
     'auto',
     'Memory that the node fits itself into; auto = that of the container or machine. The defaults of `cache-size`, `row-cache-size`, `max-hints-bytes`, `max-pending-write-bytes` and `client-output-buffer-limit` follow it; those shown are for 2 GB.',
   ),

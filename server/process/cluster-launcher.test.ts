@@ -3,10 +3,21 @@ import { settingsOfNodes } from './cluster-launcher.js';
 
 it('gives each node of a cluster on one machine ports and a folder of its own', () => {
   const options = { nodes: 2, port: 7001, dir: 'data' };
-  expect(settingsOfNodes(options, { 'http-port': '8080', rack: 'a' })).toEqual([
+  expect(settingsOfNodes(options, { 'http-port': '8080', rack: 'a' })).toMatchObject([
     { port: '7001', dir: 'data/node-1', 'http-port': '8080', rack: 'a' },
     { port: '7002', dir: 'data/node-2', 'http-port': '8081', rack: 'a' },
   ]);
   const anyPort = settingsOfNodes(options, { 'http-port': '0' });
   expect(anyPort.map((one) => one['http-port'])).toEqual(['0', '0']);
+});
+
+it("divides the machine's memory among the nodes, unless they are given a limit", () => {
+  const GB = 2 ** 30;
+  const limitOf = (nodes: number, flags: Record<string, string>) =>
+    settingsOfNodes({ nodes, port: 7001, dir: 'data' }, flags, 6 * GB)[0]['memory-limit'];
+  expect(limitOf(3, {})).toBe(String(2 * GB));
+  expect(limitOf(3, { 'memory-limit': 'AUTO' })).toBe(String(2 * GB));
+  expect(limitOf(3, { 'memory-limit': '1gb' })).toBe('1gb');
+  // No node starts with less.
+  expect(limitOf(50, {})).toBe(String(384 * 2 ** 20));
 });

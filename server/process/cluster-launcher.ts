@@ -4,7 +4,8 @@ import { mkdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { listenAddresses } from '../../cluster/transport/listen-address.js';
-import { BUS_PORT_OFFSET } from '../config/table.js';
+import { memoryLimitOf } from '../config/memory-budget.js';
+import { BUS_PORT_OFFSET, LEAST_MEMORY_BYTES } from '../config/table.js';
 import { EXIT_FAILED, EXIT_SETTINGS } from './exit-codes.js';
 
 export interface ClusterOptions {
@@ -63,14 +64,20 @@ export async function runCluster(options: ClusterOptions, flags: Record<string, 
   process.exitCode = codes.some((code) => code !== 0) ? 1 : 0;
 }
 
-/** What each node is started with: it has a folder and ports of its own. */
+/** What each node is started with: it has a folder, ports and a share of the memory of its own. */
 export function settingsOfNodes(
   { nodes, port, dir }: ClusterOptions,
   shared: Readonly<Record<string, string>>,
+  machineBytes = memoryLimitOf({ memoryLimit: 'auto' }),
 ): Record<string, string>[] {
   const http = Number(shared['http-port'] ?? process.env['RINGKV_HTTP_PORT'] ?? -1);
+  const limit = shared['memory-limit'] ?? process.env['RINGKV_MEMORY_LIMIT'] ?? 'auto';
   return Array.from({ length: nodes }, (_, i) => ({
     ...shared,
+    // Left to itself, each would fit itself into all of the machine.
+    ...(/^auto$/i.test(limit) && {
+      'memory-limit': String(Math.max(LEAST_MEMORY_BYTES, Math.floor(machineBytes / nodes))),
+    }),
     port: String(port + i),
     dir: join(dir, `node-${i + 1}`),
     // 0 and -1 mean the same for all.
