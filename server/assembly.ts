@@ -341,6 +341,7 @@ export class ServerAssembly {
       loads: (done) => cluster.loads.ask(done),
       reports: (done) => askReports(node, reportOf(this.server), done),
       hints: () => (node.ready ? cluster.handoff.figures() : null),
+      diskTroubles: () => ({ refuses: cluster.store.writeError !== null, damaged: cluster.damaged.open }),
       memberViews: () => cluster.gossip.views(),
       links: () =>
         bus.transport.openLinks().map(({ since, ...link }) => ({

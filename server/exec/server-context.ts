@@ -95,6 +95,8 @@ export interface ServerContext {
   repair(): RepairControl | null;
   /** Who has missed writes that are kept for it; null while the cluster is forming. */
   hints(): readonly HandoffFigures[] | null;
+  /** Whether the disk refuses writes, and how many damaged records are not replaced yet. */
+  diskTroubles(): { readonly refuses: boolean; readonly damaged: number };
   /** The members by their numbers, as this node sees them; empty while the cluster is forming. */
   memberViews(): readonly MemberView[];
   /** The connections to other members. */

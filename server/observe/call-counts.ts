@@ -5,16 +5,15 @@ const COUNTED_LEVELS = ['serial', 'all', 'quorum', 'default', 'one', 'two', 'mor
 
 /** How often a command was called, by its level and by what came of it. */
 export class CallCounts {
+  /** A field, since each scrape and each second's sample ask it of every command. */
+  all = 0;
   /** Of each level those that went well, and then those that ended in an error. */
   private readonly counts = new Float64Array(2 * COUNTED_LEVELS.length);
 
   /** On the hot path. */
   add(level: Level, failed: boolean): void {
     this.counts[2 * Math.min(level - SERIAL, COUNTED_LEVELS.length - 1) + (failed ? 1 : 0)]++;
-  }
-
-  get all(): number {
-    return this.counts.reduce((sum, count) => sum + count, 0);
+    this.all++;
   }
 
   get failed(): number {
@@ -31,5 +30,6 @@ export class CallCounts {
 
   reset(): void {
     this.counts.fill(0);
+    this.all = 0;
   }
 }

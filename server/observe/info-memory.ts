@@ -5,6 +5,8 @@ import type { ServerContext } from '../exec/server-context.js';
 import type { InfoFields } from './info-sections.js';
 import { usedMemory } from './used-memory.js';
 
+const MACHINE_BYTES = totalmem();
+
 export function memory(server: ServerContext, store: RecordStore): InfoFields {
   const used = usedMemory();
   const peak = Math.max(used, server.stats.memoryPeak);
@@ -17,8 +19,8 @@ export function memory(server: ServerContext, store: RecordStore): InfoFields {
     used_memory_peak: peak,
     used_memory_peak_human: human(peak),
     used_memory_peak_perc: `${((used * 100) / peak).toFixed(2)}%`,
-    total_system_memory: totalmem(),
-    total_system_memory_human: human(totalmem()),
+    total_system_memory: MACHINE_BYTES,
+    total_system_memory_human: human(MACHINE_BYTES),
     maxmemory: 0,
     maxmemory_human: '0B',
     maxmemory_policy: 'noeviction',

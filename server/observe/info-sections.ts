@@ -295,12 +295,15 @@ function keyspace({ counts, server }: InfoSources): InfoFields {
   return fields;
 }
 
+/** `keysSent` as `keys_sent`, of those that were asked for. */
+const snakeNames = new Map<string, string>();
+
 /** `writes` of the bus as `bus_writes`. */
 function prefixed(part: string, counters: object): InfoFields {
-  return Object.fromEntries(
-    Object.entries(counters).map(([name, value]) => [
-      `${part}_${name.replace(/[A-Z]/g, (letter) => `_${letter.toLowerCase()}`)}`,
-      Number(value),
-    ]),
-  );
+  const fields: Record<string, number> = {};
+  for (const name in counters) {
+    if (!snakeNames.has(name)) snakeNames.set(name, name.replace(/[A-Z]/g, '_$&').toLowerCase());
+    fields[`${part}_${snakeNames.get(name)}`] = Number(counters[name as keyof object]);
+  }
+  return fields;
 }

@@ -36,7 +36,8 @@ export type NodeReport = z.infer<typeof nodeReport>;
 
 export function reportOf(server: ServerContext): NodeReport {
   const { bavail, blocks, bsize } = statfsSync(server.settings.values.dir);
-  const { Persistence, RingKV, TLS = {} } = server.infoSections();
+  const { refuses, damaged } = server.diskTroubles();
+  const { TLS = {} } = server.infoSections();
   const ends = [TLS['tls_server_cert_expires_in_seconds'], TLS['tls_ca_cert_expires_in_seconds']]
     .map(Number)
     .filter(Number.isFinite);
@@ -47,8 +48,8 @@ export function reportOf(server: ServerContext): NodeReport {
     memoryBytes: process.memoryUsage.rss(),
     diskSize: blocks * bsize,
     diskFree: bavail * bsize,
-    writeError: Persistence['aof_last_write_status'] === 'ok' ? '' : 'its disk refuses writes',
-    damagedRecords: Number(RingKV['unrepaired_corrupt']),
+    writeError: refuses ? 'its disk refuses writes' : '',
+    damagedRecords: damaged,
     certificateSeconds: ends.length === 0 ? null : Math.min(...ends),
     hints: (server.hints() ?? []).map(({ target, count, bytes, oldestMs, delivering }) => ({
       ...{ member: target, count, bytes, delivering },

@@ -68,7 +68,7 @@ function sampled(table: CommandTable, at: number): Sample {
   const calls = { read: 0, write: 0 };
   const histograms = { read: latencyHistogram(), write: latencyHistogram() };
   for (const row of table.everyRow()) {
-    if (!isTimed(row) || row.calls === 0) continue;
+    if (row.calls === 0 || !isTimed(row)) continue;
     const kind = kindOf(row);
     const sum = histograms[kind];
     for (let bucket = 0; bucket < sum.length; bucket++) {

@@ -63,6 +63,7 @@ export class TestDesk {
       formingText: () => 'CLUSTERDOWN The cluster is forming',
       topology: () => this.topology,
       hints: () => this.hints,
+      diskTroubles: () => ({ refuses: false, damaged: 0 }),
       repair: () => this.repair,
       ring: () => this.ring,
       ringFigures: () => this.topology && new RingMeter().figures(this.topology, this.views, this.holding),
