@@ -1,11 +1,13 @@
 import { execFile } from 'node:child_process';
+import { once } from 'node:events';
 import { readFileSync } from 'node:fs';
 import { connect } from 'node:net';
 import { promisify } from 'node:util';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import type { ClusterView } from '../server/page/cluster-view.js';
+import { certificates } from './harness/certificates.js';
 import { freePorts } from './harness/ports.js';
-import { RingCluster } from './harness/servers.js';
+import { RingCluster, temporaryFolder } from './harness/servers.js';
 
 const run = promisify(execFile);
 
@@ -39,6 +41,22 @@ it('does not keep a node from stopping while a body never comes', async () => {
   await expect.poll(async () => (await fetch(`http://127.0.0.1:${port}/health`)).status).toBe(200);
   expect(await cluster.nodes[0].process.stop()).toBe(0);
   await answer.catch(() => {});
+});
+
+it('speaks TLS with the certificate of the node', async () => {
+  const folder = temporaryFolder();
+  const { ca, cert, key } = await certificates(folder.path, 'ours');
+  const files = { 'tls-cert-file': cert, 'tls-key-file': key };
+  const cluster = await RingCluster.start(1, { 'http-port': '0', 'http-tls': 'yes', ...files });
+  try {
+    const url = `${await cluster.nodes[0].httpUrl()}/kv/a`;
+    const put = ['-s', '--cacert', ca, '-X', 'PUT', '-d', '{"value":""}'];
+    expect((await run('curl', [...put, url.replace('http', 'https')])).stdout).toContain('"version"');
+    await expect(run('curl', [...put, url])).rejects.toThrow();
+  } finally {
+    await cluster.stop();
+    folder.remove();
+  }
 });
 
 describe('the HTTP port', () => {
@@ -98,6 +116,53 @@ describe('the HTTP port', () => {
     expect((await kv('swap')).status).toBe(404);
   });
 
+  it('heeds every condition, whatever tags it names', async () => {
+    const put = (headers: Record<string, string>) => kv('tags', 'PUT', { value: 'MQ==' }, headers);
+    const etag = (await put({})).headers.get('etag')!;
+    for (const known of [`W/${etag}`, `"other", ${etag}`, '*']) {
+      const headers = { 'if-none-match': known };
+      const answers = [await kv('tags', 'GET', undefined, headers), await put(headers)];
+      answers.push(await kv('tags', 'DELETE', undefined, headers));
+      expect(answers.map(({ status }) => status)).toEqual([304, 412, 412]);
+    }
+    expect((await put({ 'if-match': '"other"' })).status).toBe(412);
+    expect((await put({ 'if-match': `"other", ${etag}` })).status).toBe(200);
+    expect((await put({ 'if-match': `"other", ${etag}` })).status).toBe(412);
+    expect((await put({ 'if-none-match': etag })).status).toBe(200);
+  });
+
+  it('takes a key for no path, and one of 64 KB too', async () => {
+    const connection = await cluster.nodes[0].connect();
+    const long = '\xff'.repeat(1 << 16);
+    const keys = { '%2E%2E': '..', 'a/../b': 'a/../b', 'a\\b': 'a\\b', ['%FF'.repeat(long.length)]: long };
+    for (const [path, key] of Object.entries(keys)) {
+      await said(
+        port,
+        `PUT /kv/${path}?ttl_seconds=900 HTTP/1.0\r\ncontent-length: 16\r\n\r\n{"value":"MQ=="}`,
+      );
+      expect(await connection.command('TTL', key)).toMatch(/^:[89]\d\d\r/);
+    }
+  });
+
+  it('asks for a body only if it is going to take it, and counts one that does not tell its length', async () => {
+    const head =
+      'PUT /kv/a HTTP/1.1\r\nhost: a\r\nconnection: close\r\ncontent-type: application/octet-stream\r\n';
+    const statuses = async (rest: string) => statusesIn(await said(port, head + rest));
+    expect(await statuses('expect: 100-continue\r\ncontent-length: 9000000\r\n\r\n')).toEqual([413]);
+    expect(await statuses('expect: 100-continue\r\ncontent-length: 1\r\n\r\n1')).toEqual([100, 200]);
+    const chunked = 'transfer-encoding: chunked\r\n\r\n';
+    expect(await statuses(`${chunked}1\r\n1\r\n0\r\n\r\n`)).toEqual([200]);
+    expect(await statuses(`${chunked}100001\r\n${'x'.repeat(0x100001)}`)).toEqual([413]);
+  });
+
+  it('answers 503 while the node takes no further clients', async () => {
+    const connection = await cluster.nodes[0].connect();
+    await connection.command('CONFIG', 'SET', 'maxclients', '1');
+    const answer = await said(port, 'GET /kv/a HTTP/1.0\r\n\r\n');
+    await connection.command('CONFIG', 'SET', 'maxclients', '1000');
+    expect(answer).toMatch(/^HTTP\/1.1 503.*max number of clients/s);
+  });
+
   it('answers the requests of a connection in turn, whatever the one before left behind', async () => {
     const connection = await cluster.nodes[0].connect();
     await connection.command('HSET', 'hash', 'a', '1');
@@ -117,6 +182,9 @@ describe('the HTTP port', () => {
     ['a', 'POST', {}, 405],
     ['a', 'PUT', [], 400],
     ['a', 'PUT', { value: 'not base64!' }, 400],
+    ['a', 'PUT', { value: 'M' }, 400],
+    ['a', 'PUT', { value: '', consistency: { toString: 1 } }, 400],
+    ['a', 'PUT', { value: Buffer.alloc((1 << 20) + 1).toString('base64') }, 413],
     ['a', 'PUT', { value: '', ttl_seconds: -1 }, 400],
     ['a', 'PUT', { value: '', if_version: 'x' }, 400],
     ['a', 'PUT', { value: 'a'.repeat(2 << 20) }, 413],
@@ -157,6 +225,15 @@ describe('the HTTP port', () => {
     ]);
   });
 
+  it('says nothing in its log of a client that goes away in the middle of a body', async () => {
+    const socket = connect(port, '127.0.0.1');
+    socket.write('PUT /kv/a HTTP/1.1\r\nhost: a\r\nexpect: 100-continue\r\ncontent-length: 9\r\n\r\n');
+    await once(socket, 'data');
+    await once(socket.end('{').resume(), 'close');
+    await kv('a', 'PUT', { value: '' });
+    expect(cluster.nodes[0].process.output).not.toContain('a command has failed');
+  });
+
   it('shows the cluster as JSON', async () => {
     const view = (await (await fetch(`${url}/cluster`)).json()) as ClusterView;
     expect(view).toMatchObject({
@@ -182,6 +259,31 @@ describe('the HTTP port', () => {
     );
     expect(used.size).toBeGreaterThan(10);
     expect([...used].filter((name) => !known.has(name))).toEqual([]);
+  });
+
+  it('knows the users of the port for Redis clients, for as long as the node does', async () => {
+    const connection = await cluster.nodes[0].connect();
+    const bytes = (text: string): string => Buffer.from(text).toString('latin1');
+    await connection.command(
+      'CONFIG',
+      'SET',
+      'requirepass',
+      bytes('pä:ss'),
+      'user',
+      'reports s3cret read one',
+    );
+    const socket = connect(port, '127.0.0.1');
+    const status = async (authorization: string): Promise<number[]> => {
+      socket.write(`HEAD /metrics HTTP/1.1\r\nhost: a\r\nauthorization: ${authorization}\r\n\r\n`);
+      return statusesIn(String(await once(socket, 'data')));
+    };
+    const reports = `Basic ${btoa('reports:s3cret')}`;
+    const statuses = [await status('Bearer pä:ss'), await status(reports)];
+    await connection.command('CONFIG', 'SET', 'user', '');
+    statuses.push(await status(reports));
+    socket.destroy();
+    await connection.command('CONFIG', 'SET', 'requirepass', '');
+    expect(statuses.flat()).toEqual([200, 200, 401]);
   });
 
   it('gives a stranger nothing but health', async () => {

@@ -76,6 +76,13 @@ describe.skipIf(!isHere)('examples/monitoring (skipped where there is no Prometh
     expect(execFileSync('promtool', ['check', 'metrics'], { input: metrics }).toString()).toBe('');
   });
 
+  it('tells 0 of each other member while it misses nothing', async () => {
+    const metrics = await (await fetch(`http://${targets[0]}/metrics`)).text();
+    for (const { port } of cluster.nodes.slice(1))
+      for (const name of ['hints', 'lag_seconds'])
+        expect(metrics).toContain(`\nringkv_member_${name}{member="127.0.0.1:${port}"} 0\n`);
+  });
+
   it('is silent while all is well, and names the node that was killed', async () => {
     const looked = `min(count_over_time(up{job="ringkv"}[1m])) >= ${LOOKS} and sum(up{job="ringkv"}) == 3`;
     await expect.poll(() => query(looked), { timeout: 20_000 }).toHaveLength(1);

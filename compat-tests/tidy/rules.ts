@@ -82,7 +82,10 @@ const MAY_IMPORT: readonly (readonly [room: RegExp, allowed: RegExp])[] = [
     /^server\/page\//,
     /^(server\/page\/|server\/operator\/units\.ts$|server\/plan\/|cluster\/ring\/(ring[\w-]*|slot)\.ts$|preact$)/,
   ],
-  [/^server\/http\//, /^(server\/|cluster\/|node:|redis-parser$)/],
+  [
+    /^server\/http\//,
+    /^(server\/|cluster\/|node:|redis-parser$|hono(\/|$)|@hono\/node-server$|prom-client$)/,
+  ],
   [/^server\//, /^(server\/|cluster\/|storage\/|node:|pino|zod$|commander$)/],
   [
     /^bench\//,

@@ -3,8 +3,7 @@ import type { ServerContext } from '../exec/server-context.js';
 import type { Metric, Sample } from './exposition.js';
 
 /** Commands by name, level and outcome. There are only so many of each, whatever clients send. */
-export function commandMetrics({ table, stats }: ServerContext): Metric[] {
-  const rows = [...table.everyRow()].filter((row) => row.calls + row.rejectedCalls > 0);
+export function commandMetrics({ stats }: ServerContext, rows: readonly CommandRow[]): Metric[] {
   const of = (value: (row: CommandRow) => number): Sample[] =>
     rows.map((row) => [{ command: row.spec.name }, value(row)]);
   return [

@@ -1,3 +1,4 @@
+import type { CommandRow } from '../commands/table.js';
 import type { ServerContext } from '../exec/server-context.js';
 import { usecOf } from '../observe/latency-histogram.js';
 import { isTimed, KINDS, type Kind, kindOf, percentilesMs } from '../observe/recent-load.js';
@@ -8,8 +9,8 @@ const POWERS = 32;
 const QUANTILES = ['0.5', '0.99', '0.999'];
 
 /** How long commands with keys take: since the start, to add up and to compare; and of late, exactly. */
-export function durations(server: ServerContext): Metric[] {
-  const totals = KINDS.map((kind) => [kind, totalOf(server, kind)] as const);
+export function durations(server: ServerContext, rows: readonly CommandRow[]): Metric[] {
+  const totals = KINDS.map((kind) => [kind, totalOf(rows, kind)] as const);
   const sums = totals.flatMap(([kind, { calls, seconds }]): Metric['samples'][number][] => [
     [{ kind }, seconds, '_sum'],
     [{ kind }, calls, '_count'],
@@ -30,12 +31,12 @@ export function durations(server: ServerContext): Metric[] {
   ];
 }
 
-function totalOf({ table }: ServerContext, kind: Kind) {
+function totalOf(rows: readonly CommandRow[], kind: Kind) {
   const below = new Float64Array(POWERS);
   let calls = 0;
   let seconds = 0;
-  for (const row of table.everyRow()) {
-    if (!isTimed(row) || row.calls === 0 || kindOf(row) !== kind) continue;
+  for (const row of rows) {
+    if (!isTimed(row) || kindOf(row) !== kind) continue;
     seconds += row.usec / 1e6;
     for (let bucket = 0; bucket < row.histogram.length; bucket++) {
       const count = row.histogram[bucket];

@@ -1,7 +1,9 @@
+import { prometheusContentType, Registry } from 'prom-client';
+
 /** One series: what tells it from the others of its name, and its value. */
 export type Sample = readonly [labels: Readonly<Record<string, string>>, value: number];
 
-/** A metric in Prometheus's text format (https://prometheus.io/docs/instrumenting/exposition_formats/). */
+/** What the node has counted by itself: the library's own counters and histograms would be work for each request. */
 export interface Metric {
   readonly name: string;
   readonly help: string;
@@ -10,25 +12,17 @@ export interface Metric {
   readonly samples: readonly (Sample | readonly [...Sample, ending: string])[];
 }
 
-export const EXPOSITION_TYPE = 'text/plain; version=0.0.4; charset=utf-8';
+export const EXPOSITION_TYPE = prometheusContentType;
 
-export function exposition(metrics: readonly Metric[]): string {
-  return metrics.map(textOf).join('');
+/** In Prometheus's text format, without the figures that are not known. */
+export function exposition(metrics: readonly Metric[]): Promise<string> {
+  const registry = new Registry();
+  for (const { name, help, type, samples } of metrics) {
+    const values = samples
+      .filter(([, value]) => !Number.isNaN(value))
+      .map(([labels, value, ending = '']) => ({ labels, value, metricName: name + ending }));
+    // A registry asks a metric for no more than this, though its types name the library's classes.
+    registry.registerMetric({ name, get: () => ({ name, help, type, values }) } as never);
+  }
+  return registry.metrics();
 }
-
-function textOf({ name, help, type, samples }: Metric): string {
-  const lines = [`# HELP ${name} ${help}`, `# TYPE ${name} ${type}`];
-  for (const [labels, value, ending = ''] of samples)
-    if (!Number.isNaN(value)) lines.push(`${name}${ending}${labelText(labels)} ${numberText(value)}`);
-  return `${lines.join('\n')}\n`;
-}
-
-function labelText(labels: Sample[0]): string {
-  const parts = Object.entries(labels).map(([name, value]) => `${name}="${escaped(value)}"`);
-  return parts.length === 0 ? '' : `{${parts.join()}}`;
-}
-
-const escaped = (value: string): string =>
-  value.replace(/[\\"\n]/g, (char) => (char === '\n' ? '\\n' : `\\${char}`));
-
-const numberText = (value: number): string => (value === Number.POSITIVE_INFINITY ? '+Inf' : String(value));

@@ -65,6 +65,8 @@ export class InnerClient {
       returnBuffers: true,
     });
     this.socket.on('data', (bytes) => parser.execute(bytes));
+    // The node has ended the session, as for `timeout` or `maxclients`: no further reply comes.
+    this.socket.on('end', () => this.close());
     this.socket.on('close', () => {
       for (const tell of this.waiting.splice(0)) tell(new Error('ERR the connection was closed'));
     });

@@ -1,77 +1,42 @@
 import { hlcToMs } from '../../cluster/versions/hlc.js';
+import { isVersionText } from '../../server/commands/ringkv/dots.js';
 import { Errors } from '../exec/errors.js';
-import { type Answer, errorAnswer, json, refuse, sound } from './answer.js';
+import { answer, errorAnswer, json, refuse, sound } from './answer.js';
 import type { InnerClient, Reply } from './inner-client.js';
+import { type KeyRequest, keyOf, levelOf, type Put, putOf, RAW, tagsOf } from './kv-request.js';
 
-/** A request for one key, read and checked. */
-export interface KeyRequest {
-  readonly method: string;
-  /** As it is in the path, percent-encoded. */
-  readonly rawKey: string;
-  readonly query: URLSearchParams;
-  readonly headers: Readonly<Record<string, string | string[] | undefined>>;
-  /** The whole body; only PUT has one. */
-  readonly body: Buffer;
+type Command = readonly (string | Buffer)[];
+
+/** What the headers ask of the key's version. */
+interface Conditions {
+  readonly oneOf: readonly string[] | undefined;
+  readonly noneOf: readonly string[] | undefined;
 }
 
-const RAW = 'application/octet-stream';
-
-/** What PUT is asked to do, whether by JSON or by headers. */
-interface Put {
-  readonly value: Buffer;
-  readonly ttlSeconds: number | undefined;
-  /** Only if this is the present version; null: only if there is none. */
-  readonly ifVersion: string | null | undefined;
-}
-
-/** `/kv/{key}`: the value, its version as ETag, and compare-and-swap. `at` gives a client whose commands run at that level. */
-export async function serveKey(
-  request: KeyRequest,
-  at: (level: string | undefined) => Promise<InnerClient>,
-): Promise<Answer> {
-  const key = keyOf(request.rawKey);
-  const { method, query } = request;
-  if (method === 'GET' || method === 'HEAD') {
-    const client = await at(levelOf(query.get('consistency') ?? undefined));
-    return query.get('siblings') === '1' ? siblings(client, key) : get(client, key, request);
-  }
-  if (method === 'PUT') {
-    const { put, level } = putOf(request);
-    // Whether the version is still the same can only be decided by a majority.
-    return write(await at(put.ifVersion === undefined ? level : 'serial'), key, put);
-  }
-  return remove(client(request, at), key, header(request, 'if-match'));
-}
-
-function client(
-  request: KeyRequest,
-  at: (level: string | undefined) => Promise<InnerClient>,
-): Promise<InnerClient> {
-  const isConditional = header(request, 'if-match') !== undefined;
-  return at(isConditional ? 'serial' : levelOf(request.query.get('consistency') ?? undefined));
-}
-
-async function get(client: InnerClient, key: Buffer, request: KeyRequest): Promise<Answer> {
+/** The value, with its version as ETag. */
+export async function getKey(c: KeyRequest): Promise<Response> {
+  const key = keyOf(c);
+  const client = await c.var.visitor.clientAt(levelOf(c.req.query('consistency')));
   const [value, , version] = sound(await client.command('KV.GET', key)) as readonly (Buffer | null)[];
   if (value === null) return json(404, { error: 'key_not_found' });
   const found = versionOf(version);
-  const headers = { etag: `"${found.version}"` };
-  if (header(request, 'if-none-match') === headers.etag) return { status: 304, headers };
-  if (header(request, 'accept')?.includes(RAW))
-    return { status: 200, headers: { ...headers, 'content-type': RAW }, body: value };
-  return json(200, { key: text(key), value: value.toString('base64'), ...found }, headers);
+  const headers = { etag: `"${found.version}"`, vary: 'accept' };
+  if (c.req.header('accept')?.includes(RAW)) return answer(200, RAW, value, headers);
+  return json(200, { key: key.toString(), value: value.toString('base64'), ...found }, headers);
 }
 
 /** All concurrent versions, newest first. */
-async function siblings(client: InnerClient, key: Buffer): Promise<Answer> {
+export async function getSiblings(c: KeyRequest): Promise<Response> {
+  const key = keyOf(c);
+  const client = await c.var.visitor.clientAt(levelOf(c.req.query('consistency')));
   const reply = sound(await client.command('KV.SIBLINGS', key)) as readonly [Buffer, readonly Reply[]];
   const [context, versions] = reply;
   if (versions.length === 0) return json(404, { error: 'key_not_found' });
   // A collection, as GET says without siblings.
   if ((versions as readonly [Reply][]).some(([value]) => Array.isArray(value)))
-    return errorAnswer(new Error(Errors.wrongType));
+    return errorAnswer(Errors.wrongType);
   return json(200, {
-    key: text(key),
+    key: key.toString(),
     context: context.toString(),
     siblings: (versions as readonly [Buffer | null, Buffer, Buffer, number][]).map(
       ([value, dot, , timestamp]) => ({
@@ -83,25 +48,24 @@ async function siblings(client: InnerClient, key: Buffer): Promise<Answer> {
   });
 }
 
-async function write(client: InnerClient, key: Buffer, put: Put): Promise<Answer> {
+export async function putKey(c: KeyRequest): Promise<Response> {
+  const key = keyOf(c);
+  const asked = await putOf(c);
+  const conditions = asked.ifVersion === undefined ? conditionsOf(c) : undefined;
+  const ifVersion = conditions === undefined ? asked.ifVersion : asVersion(conditions);
+  // Whether the version is still the same can only be decided by a majority.
+  const isConditional = conditions !== undefined || ifVersion !== undefined;
+  const client = await c.var.visitor.clientAt(isConditional ? 'serial' : asked.level);
+  if (conditions !== undefined && ifVersion === undefined) await watch(client, key, conditions);
   // One step, so that the version told is that of this write.
-  const queued = [
-    client.command('MULTI'),
-    client.command(...writeCommand(key, put)),
-    client.command('KV.GET', key),
-  ];
-  const result = await client.command('EXEC');
-  for (const reply of await Promise.all(queued)) sound(reply);
-  const replies = sound(result) as readonly Reply[] | null;
-  if (replies === null) return changed();
-  const [done, now] = replies;
+  const [done, now] = await together(client, writeCommand(key, { ...asked, ifVersion }), ['KV.GET', key]);
   const outcome = sound(done);
-  if (outcome === null || outcome === 0) return changed();
+  if (outcome === null || outcome === 0) changed();
   const found = versionOf((sound(now) as readonly (Buffer | null)[])[2]);
-  return json(200, { key: text(key), ...found }, { etag: `"${found.version}"` });
+  return json(200, { key: key.toString(), ...found }, { etag: `"${found.version}"` });
 }
 
-function writeCommand(key: Buffer, { value, ttlSeconds, ifVersion }: Put): (string | Buffer)[] {
+function writeCommand(key: Buffer, { value, ttlSeconds, ifVersion }: Put): Command {
   const expiry = ttlSeconds === undefined ? [] : ['PX', String(Math.round(ttlSeconds * 1000))];
   if (typeof ifVersion === 'string' && ifVersion !== '*')
     return ['CAS', key, 'VERSION', ifVersion, value, ...expiry];
@@ -109,102 +73,51 @@ function writeCommand(key: Buffer, { value, ttlSeconds, ifVersion }: Put): (stri
   return ['SET', key, value, ...condition, ...expiry];
 }
 
-async function remove(
-  opening: Promise<InnerClient>,
-  key: Buffer,
-  ifMatch: string | undefined,
-): Promise<Answer> {
-  const client = await opening;
-  if (ifMatch === undefined) {
-    sound(await client.command('DEL', key));
-    return { status: 204 };
+export async function deleteKey(c: KeyRequest): Promise<Response> {
+  const key = keyOf(c);
+  const conditions = conditionsOf(c);
+  const client = await c.var.visitor.clientAt(conditions ? 'serial' : levelOf(c.req.query('consistency')));
+  if (conditions === undefined) sound(await client.command('DEL', key));
+  else {
+    await watch(client, key, conditions);
+    await together(client, ['DEL', key]);
   }
+  return c.body(null, 204);
+}
+
+function conditionsOf(c: KeyRequest): Conditions | undefined {
+  const [oneOf, noneOf] = [tagsOf(c, 'if-match'), tagsOf(c, 'if-none-match')];
+  return (oneOf ?? noneOf) && { oneOf, noneOf };
+}
+
+/** The common conditions, which one command checks as it writes; undefined: these are others. */
+function asVersion({ oneOf, noneOf }: Conditions): Put['ifVersion'] {
+  if (oneOf === undefined) return noneOf?.includes('*') ? null : undefined;
+  if (noneOf !== undefined || oneOf.length !== 1) return undefined;
+  return oneOf[0] === '*' || isVersionText(oneOf[0]) ? oneOf[0] : undefined;
+}
+
+/** Refuses unless the conditions hold. The client's next transaction runs only if nobody has written since. */
+async function watch(client: InnerClient, key: Buffer, { oneOf, noneOf }: Conditions): Promise<void> {
   sound(await client.command('WATCH', key));
-  const found = await client.command('KV.GET', key);
-  if (found instanceof Error) await client.command('UNWATCH');
-  const [, , version] = sound(found) as readonly (Buffer | null)[];
-  const isSame = version !== null && (ifMatch === '*' || unquoted(ifMatch) === version.toString());
-  if (!isSame) {
-    sound(await client.command('UNWATCH'));
-    return changed();
-  }
-  const queued = [client.command('MULTI'), client.command('DEL', key)];
-  const result = await client.command('EXEC');
-  for (const reply of await Promise.all(queued)) sound(reply);
-  return sound(result) === null ? changed() : { status: 204 };
-}
-
-const changed = (): Answer =>
-  json(412, { error: 'version_mismatch', message: 'the key is in another state than the request asks for' });
-
-function putOf(request: KeyRequest): { put: Put; level: string | undefined } {
-  const ifMatch = header(request, 'if-match');
-  const byHeader =
-    header(request, 'if-none-match') === '*' ? null : ifMatch === undefined ? undefined : unquoted(ifMatch);
-  const { query } = request;
-  if (header(request, 'content-type')?.startsWith(RAW)) {
-    const ttl = query.get('ttl_seconds');
-    const put = {
-      value: request.body,
-      ttlSeconds: ttl === null ? undefined : secondsOf(Number(ttl)),
-      ifVersion: byHeader,
-    };
-    return { put, level: levelOf(query.get('consistency') ?? undefined) };
-  }
-  const fields = fieldsOf(request.body);
-  const { value, ttl_seconds, consistency, if_version } = fields;
-  if (typeof value !== 'string' || !/^[A-Za-z0-9+/_-]*={0,2}$/.test(value))
-    refuse(400, 'bad_request', `"value" has to be a string in base64; send raw bytes as ${RAW}`);
-  if (if_version !== undefined && if_version !== null && typeof if_version !== 'string')
-    refuse(400, 'bad_request', '"if_version" has to be a version that an answer has told, or null for none');
-  const put = {
-    value: Buffer.from(value, 'base64'),
-    ttlSeconds: ttl_seconds === undefined || ttl_seconds === null ? undefined : secondsOf(ttl_seconds),
-    ifVersion: if_version === undefined ? byHeader : if_version,
-  };
-  return { put, level: levelOf(consistency ?? query.get('consistency') ?? undefined) };
-}
-
-function fieldsOf(body: Buffer): Record<string, unknown> {
   try {
-    const value = JSON.parse(body.toString());
-    if (typeof value === 'object' && value !== null && !Array.isArray(value)) return value;
-  } catch {}
-  return refuse(
-    400,
-    'bad_request',
-    `the body has to be JSON, such as {"value": "aGVsbG8="}, or any bytes with Content-Type: ${RAW}`,
-  );
+    const [, , version] = sound(await client.command('KV.GET', key)) as readonly (Buffer | null)[];
+    const isIt = (tag: string): boolean => version !== null && (tag === '*' || tag === version.toString());
+    if (oneOf?.some(isIt) === false || noneOf?.some(isIt)) changed();
+  } catch (error) {
+    await client.command('UNWATCH');
+    throw error;
+  }
 }
 
-function secondsOf(value: unknown): number {
-  if (typeof value === 'number' && value > 0 && value <= Number.MAX_SAFE_INTEGER / 1000) return value;
-  return refuse(400, 'bad_request', 'ttl_seconds has to be a number above 0');
+/** Runs commands as one transaction, and gives their replies. */
+async function together(client: InnerClient, ...commands: readonly Command[]): Promise<readonly Reply[]> {
+  const all = [['MULTI'], ...commands, ['EXEC']].map((argv) => client.command(...argv));
+  return ((await Promise.all(all)).map(sound).at(-1) as readonly Reply[] | null) ?? changed();
 }
 
-const LEVELS = /^(one|quorum|all|serial|\d{1,2})$/i;
-
-function levelOf(value: unknown): string | undefined {
-  if (value === undefined) return undefined;
-  if (LEVELS.test(String(value))) return String(value).toLowerCase();
-  return refuse(
-    400,
-    'bad_request',
-    'consistency has to be one, quorum, all, serial, or a number of replicas',
-  );
-}
-
-/** The bytes of a key in a path. */
-function keyOf(raw: string): Buffer {
-  if (/%(?![0-9a-fA-F]{2})/.test(raw))
-    refuse(
-      400,
-      'bad_request',
-      'a % in the path has to be written as %25, and any byte as % and two hex digits',
-    );
-  if (raw === '') refuse(400, 'bad_request', 'the path needs a key: /kv/{key}');
-  const bytes = raw.replace(/%(..)/g, (_, hex: string) => String.fromCharCode(Number.parseInt(hex, 16)));
-  return Buffer.from(bytes, 'latin1');
+function changed(): never {
+  return refuse(412, 'version_mismatch', 'the key is in another state than the request asks for');
 }
 
 /** `version` as KV.GET tells it: of several concurrent ones the newest comes first. */
@@ -212,12 +125,4 @@ function versionOf(version: Buffer | null): { version: string; timestamp: number
   const name = version?.toString() ?? '';
   const hlc = Number(/:(\d+)/.exec(name)?.[1]);
   return { version: name, timestamp: hlcToMs(hlc) };
-}
-
-const unquoted = (tag: string): string => tag.replace(/^(W\/)?"(.*)"$/, '$2');
-const text = (key: Buffer): string => key.toString();
-
-function header({ headers }: KeyRequest, name: string): string | undefined {
-  const value = headers[name];
-  return Array.isArray(value) ? value[0] : value;
 }

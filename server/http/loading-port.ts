@@ -1,5 +1,7 @@
 import { createServer, type RequestListener } from 'node:http';
 import { createServer as createTls } from 'node:https';
+import { getRequestListener } from '@hono/node-server';
+import { Hono } from 'hono';
 import type { SettingValues } from '../config/table.js';
 import { readFiles } from '../tls/identity.js';
 import { errorAnswer, plain } from './answer.js';
@@ -9,15 +11,13 @@ import { errorAnswer, plain } from './answer.js';
  * the port.
  */
 export async function openLoadingHttp(values: SettingValues, reason: string): Promise<() => void> {
-  const serve: RequestListener = ({ url }, response) => {
-    const { status, headers, body } =
-      url === '/health'
-        ? plain(200, 'ok')
-        : url === '/ready'
-          ? plain(503, reason)
-          : errorAnswer(new Error(reason));
-    response.writeHead(status, { ...headers, connection: 'close' }).end(body);
-  };
+  const app = new Hono()
+    .get('/health', () => plain(200, 'ok'))
+    .get('/ready', () => plain(503, reason))
+    .notFound(() => errorAnswer(reason));
+  const listener = getRequestListener(app.fetch, { hostname: 'localhost' });
+  const serve: RequestListener = (request, response) =>
+    void listener(request, response.setHeader('connection', 'close'));
   const http = values.httpTls ? createTls(readFiles(values), serve) : createServer(serve);
   await new Promise<void>((resolve, reject) => {
     http.once('error', reject);

@@ -20,11 +20,14 @@ export function memberMetrics(server: ServerContext): Metric[] {
 
 /** What the others lack that this node keeps for them. */
 function missed(server: ServerContext): Metric[] {
-  const hints = server.hints() ?? [];
+  const topology = server.topology();
   const now = server.nowMs();
+  const nothing = { count: 0, oldestMs: now };
+  const kept = new Map(topology?.peers.map((peer) => [topology.members[peer].clientAddress, nothing]));
   // Who is no member any more has only its name in the ring.
-  const of = (value: (hint: (typeof hints)[number]) => number): Sample[] =>
-    hints.map((hint) => [{ member: hint.clientAddress || hint.target }, value(hint)]);
+  for (const hint of server.hints() ?? []) kept.set(hint.clientAddress || hint.target, hint);
+  const of = (value: (hint: typeof nothing) => number): Sample[] =>
+    [...kept].map(([member, hint]) => [{ member }, value(hint)]);
   return [
     {
       name: 'ringkv_member_hints',

@@ -24,6 +24,7 @@ export class Metrics {
 
   collect(): Metric[] {
     const sections = this.server.infoSections();
+    const rows = [...this.server.table.everyRow()].filter((row) => row.calls + row.rejectedCalls > 0);
     return [
       ...fromInfo(sections),
       cpu(),
@@ -31,8 +32,8 @@ export class Metrics {
       ...this.eventLoop(),
       ...rocksLevels(sections['Persistence']),
       ...memberMetrics(this.server),
-      ...commandMetrics(this.server),
-      ...durations(this.server),
+      ...commandMetrics(this.server, rows),
+      ...durations(this.server, rows),
     ];
   }
 

@@ -1,6 +1,5 @@
 import { readFileSync } from 'node:fs';
 import { createRequire } from 'node:module';
-import type { Answer } from './answer.js';
 
 /** What `npm run build` has made. */
 const BUILT = new URL('../../', import.meta.url);
@@ -15,17 +14,21 @@ const POLICY = [
   ...["base-uri 'none'", "form-action 'none'", "frame-ancestors 'none'"],
 ].join('; ');
 
-const HEADERS = {
+export const PAGE_HEADERS = {
   'cache-control': 'no-cache',
   'content-security-policy': POLICY,
   'referrer-policy': 'no-referrer',
 };
 
+interface PageFile {
+  readonly type: string;
+  readonly text: string;
+}
+
 /** The page's files by their paths: its own, and the modules of the program that its code imports, the ring's among them. No others can be asked for. */
-export function pageFiles(): ReadonlyMap<string, Answer> {
-  const files = new Map<string, Answer>();
-  const add = (path: string, type: string, body: string): void =>
-    void files.set(path, { status: 200, headers: { 'content-type': type, ...HEADERS }, body });
+export function pageFiles(): ReadonlyMap<string, PageFile> {
+  const files = new Map<string, PageFile>();
+  const add = (path: string, type: string, text: string): void => void files.set(path, { type, text });
   add('/', 'text/html; charset=utf-8', textOf(`${FOLDER}index.html`));
   add(`/page/${FOLDER}page.css`, 'text/css', textOf(`${FOLDER}page.css`));
   add(`/page/${FOLDER}icon.svg`, 'image/svg+xml', textOf(`${FOLDER}icon.svg`));

@@ -1,0 +1,73 @@
+import { Hono, type MiddlewareHandler } from 'hono';
+import { etag } from 'hono/etag';
+import { HTTPException } from 'hono/http-exception';
+import { isFit } from '../process/healthcheck.js';
+import { answer, ErrorReply, errorAnswer, json, plain } from './answer.js';
+import { ClusterSight } from './cluster-sight.js';
+import { EXPOSITION_TYPE, exposition } from './exposition.js';
+import { deleteKey, getKey, getSiblings, putKey } from './kv.js';
+import { type HttpEnv, limitedBody } from './kv-request.js';
+import type { Metrics } from './metrics.js';
+import { openApi } from './openapi.js';
+import { PAGE_HEADERS, pageFiles } from './page-files.js';
+import { type HttpHost, Visitor } from './visitors.js';
+
+/** What is at which path. Load balancers ask `/health` and `/ready` without a password; all the rest is for those who know it. */
+export function routes(host: HttpHost, metrics: Metrics): Hono<HttpEnv> {
+  const { server } = host;
+  const sight = new ClusterSight(server);
+  /** Read when somebody looks: most nodes are watched by machines alone. */
+  let files: ReturnType<typeof pageFiles> | undefined;
+  const known: MiddlewareHandler<HttpEnv> = (c, next) => {
+    const visitor = Visitor.of(host, c.env.incoming.socket);
+    c.set('visitor', visitor);
+    return visitor.inTurn(() => visitor.admit(c.env.incoming).then(next));
+  };
+  const limit = limitedBody(() => server.settings.values.protoMaxBulkLen);
+
+  const app = new Hono<HttpEnv>()
+    // The process is alive, whatever it can do.
+    .get('/health', () => plain(200, 'ok'))
+    .get('/ready', () => readiness(host))
+    .get('/metrics', known, async () => answer(200, EXPOSITION_TYPE, await exposition(metrics.collect())))
+    .get('/cluster', known, async (c) =>
+      json(200, await sight.look(await c.var.visitor.clientAt()), { 'cache-control': 'no-store' }),
+    )
+    .get('/openapi.json', known, () => json(200, openApi))
+    .on('GET', ['/', '/page/*'], known, etag(), (c) => {
+      files ??= pageFiles();
+      const file = files.get(c.req.path);
+      return file === undefined ? c.notFound() : answer(200, file.type, file.text, PAGE_HEADERS);
+    })
+    .get('/kv/', known, async (c, next) => (c.req.query('siblings') === '1' ? getSiblings(c) : next()))
+    .get('/kv/', etag(), getKey)
+    .put('/kv/', known, limit, putKey)
+    .delete('/kv/', known, deleteKey);
+
+  for (const path of new Set(app.routes.map(({ path }) => path))) {
+    const allow = path === '/kv/' ? 'GET, HEAD, PUT, DELETE' : 'GET, HEAD';
+    app.all(path, () => json(405, { error: 'method_not_allowed', message: `only ${allow} here` }, { allow }));
+  }
+  return app
+    .notFound(({ req }) => json(404, { error: 'not_found', message: `there is nothing at ${req.path}` }))
+    .onError((error, { env }) => {
+      if (error instanceof HTTPException) return error.getResponse();
+      if (error instanceof ErrorReply) return errorAnswer(error.message);
+      // A client that goes away in the middle of its body is no fault of the node.
+      if (env.incoming.errored === null) server.failed('http', error);
+      return json(500, { error: 'internal' });
+    });
+}
+
+function readiness({ server, missing }: HttpHost): Response {
+  const why = missing();
+  if (why !== null) return plain(503, why);
+  const { self } = server.topology()!;
+  const sights = server
+    .memberViews()
+    .map(({ state, facts }, i) => ({ state, filling: facts?.filling === true, self: i === self }));
+  const uptimeS = (server.nowMs() - server.startedMs) / 1000;
+  return isFit(sights, uptimeS)
+    ? plain(200, 'ready')
+    : plain(503, 'this node has yet to meet or to catch up with others');
+}
