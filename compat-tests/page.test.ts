@@ -1,7 +1,9 @@
+import { rmSync } from 'node:fs';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { BrowserPage, findBrowser } from './harness/browser.js';
 import { parseReply } from './harness/replies.js';
 import { RingCluster } from './harness/servers.js';
+import { WiredCluster } from './harness/wired-cluster.js';
 
 const browser = findBrowser();
 const LAPTOP = { width: 1280, height: 900, theme: 'light' } as const;
@@ -42,11 +44,21 @@ describe.skipIf(browser === undefined)('the page (skipped where there is no Chro
     expect(address).toContain('127.0.0.1:');
   });
 
+  it('is light or dark, as its user has it', async () => {
+    const ink = async (theme: 'light' | 'dark'): Promise<number> => {
+      await page.show({ ...LAPTOP, theme });
+      return Number(/\d+/.exec(await page.value('getComputedStyle(document.body).color'))![0]);
+    };
+    expect((await ink('dark')) - (await ink('light'))).toBeGreaterThan(128);
+  });
+
   it('plans, and shows what would move when a node joins, by the code that nodes go by', async () => {
     await page.value('location.hash = "#plan"');
     await page.says(/3 machines/);
     await type('reads', '1M');
     await page.says(/The processor decides/);
+    await type('keys', '100 billion');
+    await page.says(/The memory decides/);
     await click('Add a node');
     await page.says(/2[4-6] % of all copies move/);
   });
@@ -100,6 +112,45 @@ describe.skipIf(browser === undefined)('the page (skipped where there is no Chro
     expect(await page.value('document.title')).toBe(`${dead} is down – RingKV`);
   });
 });
+
+it.skipIf(browser === undefined)(
+  'the page shows who is filling, who is suspect, and that its own node hangs',
+  async () => {
+    // So slow is the filling that it does not end before the test does.
+    const cluster = await WiredCluster.start(3, {
+      'http-port': '0',
+      'repair-throttle': '16kb',
+      'stream-throttle': '16kb',
+    });
+    const [asked, silent, emptied] = cluster.nodes;
+    const client = await asked.connect();
+    await client.command('CONFIG', 'SET', 'requirepass', 'secret');
+    const page = await BrowserPage.open(
+      browser!,
+      (await asked.httpUrl()).replace('//', '//default:secret@'),
+      LAPTOP,
+    );
+    try {
+      await page.says(/All is well/);
+      await client.command(
+        'MSET',
+        ...Array.from({ length: 1000 }, (_, i) => [`{a}${i}`, 'x'.repeat(5000)]).flat(),
+      );
+      await emptied.process.stop();
+      rmSync(emptied.dir, { recursive: true });
+      await emptied.start();
+      await page.says(new RegExp(`:${emptied.port}\\s+filling`));
+      // Who is heard by others is not down.
+      cluster.wires.part([0], [1]);
+      await page.says(new RegExp(`:${silent.port}\\s+suspect`));
+      asked.process.signal('SIGSTOP');
+      await page.says(/This node does not answer/);
+    } finally {
+      await page.close();
+      await cluster.stop();
+    }
+  },
+);
 
 it('any node serves the page, and nothing of the program that the page does not need', async () => {
   const cluster = await RingCluster.start(1, { 'http-port': '0' });

@@ -3,6 +3,8 @@ import type { ClusterView } from './cluster-view.js';
 const ASK_EVERY_MS = 1000;
 /** Hidden pages look seldom: nobody sees it, and the title still tells. */
 const HIDDEN_EVERY_MS = 10_000;
+/** A node that hangs must not leave "All is well" standing. */
+const PATIENCE_MS = 5000;
 /** Two minutes of a look each second. */
 const KEPT = 120;
 /** What is left is extrapolated from the last so many looks. */
@@ -32,7 +34,9 @@ export async function follow(changed: (live: Live) => void): Promise<never> {
 
 async function look({ view, looks }: Live): Promise<Live> {
   try {
-    const response = await fetch('cluster');
+    // Browsers fetch no address with a password in it, which that of the page may have.
+    const url = new URL('cluster', location.origin + location.pathname);
+    const response = await fetch(url, { signal: AbortSignal.timeout(PATIENCE_MS) });
     const answer = await response.json();
     if (!response.ok) return { view, looks, failure: answer.message ?? `it answers ${response.status}` };
     const { time, read, write, hints, repair }: ClusterView = answer;

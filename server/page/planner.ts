@@ -1,9 +1,11 @@
 import { h, type JSX } from 'preact';
 import { LIMITS, type Plan, RESOURCES } from '../plan/plan.js';
 import { amountOf, boundText, headline, oneLessText, repairLines, warnings } from '../plan/plan-text.js';
-import { planned, QUESTIONS } from '../plan/request.js';
+import { KEYS, planned, QUESTIONS } from '../plan/request.js';
 import { percent } from './words.js';
 
+const [DATA, ...OTHERS] = QUESTIONS;
+const FIELDS = [DATA, { ...KEYS, title: 'or how many keys there are' }, ...OTHERS];
 const answers: Record<string, string> = {};
 
 /** How many machines a cluster needs: the same as `ringkv plan`, worked out as one types. */
@@ -15,7 +17,7 @@ export function planner(draw: () => void): JSX.Element {
       h(
         'form',
         { onSubmit: (event: Event) => event.preventDefault() },
-        QUESTIONS.map((one) => field(one, draw)),
+        FIELDS.map((one) => field(one, draw)),
       ),
       h('output', {}, typeof result === 'string' ? h('p', { class: 'lost' }, result) : resultOf(result.plan)),
     ]),
@@ -32,7 +34,7 @@ function field(
     h('span', {}, title),
     h('input', {
       ...{ name, value: text, autocomplete: 'off', spellcheck: false },
-      'aria-invalid': value === undefined || value < least,
+      'aria-invalid': text !== byDefault && (value === undefined || value < least),
       onInput: ({ currentTarget }: Event) => {
         answers[name] = (currentTarget as HTMLInputElement).value;
         draw();
