@@ -55,7 +55,9 @@ it('tells its version and the health of a node without loading what only servers
 
 it('starts nodes within a program, which end with it', async () => {
   const { dependencies } = JSON.parse(readFileSync(join(installed, 'package.json'), 'utf8'));
-  for (const name of Object.keys(dependencies)) if (!existsSync(join(modules, name))) use(name);
+  // A node without an HTTP port does not load these.
+  const needed = Object.keys(dependencies).filter((name) => !/hono|prom-client/.test(name));
+  for (const name of needed) if (!existsSync(join(modules, name))) use(name);
   const { startNode }: Package = await import(
     pathToFileURL(join(installed, 'dist/server/start-node.js')).href
   );
