@@ -169,14 +169,18 @@ export class Transaction {
       if (row.spec.name === 'script|load') call.server.scripts.take(argv[2]);
     const late = call.later();
     this.place(call, queued, watches, (outcome) => {
-      if (outcome !== null) this.executor.server.stats.finishedTogether(queued, call, outcome);
+      const { stats } = this.executor.server;
       if (typeof outcome === 'string') {
+        stats.finishedTogether(queued, call, outcome);
         late.reply.error(outcome);
       } else if (outcome === null) {
         late.reply.nullArray();
       } else {
         late.reply.array(outcome.length);
-        const add = (reply: ReplyBytes): void => late.reply.raw(reply);
+        const add = (reply: ReplyBytes, i: number): void => {
+          if (i % REPLIES_AT_ONCE === 0) stats.finishedTogether(queued, call, outcome, i, REPLIES_AT_ONCE);
+          late.reply.raw(reply);
+        };
         return this.executor.work.each(outcome, REPLIES_AT_ONCE, add, () => late.done());
       }
       late.done();

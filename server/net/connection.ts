@@ -4,6 +4,7 @@ import type { Stats } from '../observe/stats.js';
 import type { RequestDecoder } from '../resp/decoder.js';
 import type { ReplyBytes } from '../resp/reply.js';
 import type { ClientState } from './client.js';
+import { Outbox } from './outbox.js';
 import type { Session } from './session.js';
 import { UnreadOutput } from './unread-output.js';
 
@@ -17,8 +18,6 @@ const CHUNKS_IN_A_TURN = 4;
 
 /** Who has not said the password gets no more than errors, and may leave so many bytes of them unread (as in Redis since 7.4.3). */
 const OF_STRANGERS: OutputLimit = { hard: 1024, soft: 0, seconds: 0 };
-/** What is handed over at once: Node.js cannot take 2 GiB. */
-const MOST_AT_ONCE_BYTES = 64 * 1024 * 1024;
 
 export interface ConnectionLimits {
   /** What a client may leave unread before it is closed. */
@@ -37,6 +36,7 @@ export class Connection {
   /** Whether more commands are taken from the socket. */
   private takesMore = true;
   private readonly output = new UnreadOutput();
+  private readonly outbox: Outbox;
   /** The client sends no more; it may still read. */
   private inputOver = false;
 
@@ -47,7 +47,9 @@ export class Connection {
     readonly session: Session,
     private readonly stats: Stats,
     private readonly limits: ConnectionLimits,
-  ) {}
+  ) {
+    this.outbox = new Outbox(socket);
+  }
 
   /** A chunk from the socket. */
   take(chunk: Buffer): void {
@@ -138,6 +140,7 @@ export class Connection {
     this.ended = true;
     this.takesMore = false;
     this.session.close();
+    this.outbox.flush();
     endSoon(this.socket);
   }
 
@@ -157,31 +160,19 @@ export class Connection {
 
   /** Bytes written and not yet taken by the kernel. */
   get unread(): number {
-    return this.socket.writableLength;
+    return this.socket.writableLength + this.outbox.bytes;
   }
 
   private write(bytes: ReplyBytes): void {
-    const { socket, client } = this;
-    const before = client.bytesOut;
-    const unread = socket.writableLength;
-    if (typeof bytes === 'string') {
-      client.bytesOut += bytes.length;
+    const { socket, client, outbox, unread } = this;
+    let written: number;
+    if (typeof bytes === 'string' && outbox.bytes === 0) {
+      written = bytes.length;
       socket.write(bytes, 'latin1');
     } else {
-      let corked = 0;
-      socket.cork();
-      for (const chunk of bytes) {
-        client.bytesOut += chunk.length;
-        corked += chunk.length;
-        socket.write(chunk, 'latin1');
-        if (corked < MOST_AT_ONCE_BYTES) continue;
-        corked = 0;
-        socket.uncork();
-        socket.cork();
-      }
-      socket.uncork();
+      written = outbox.write(typeof bytes === 'string' ? [bytes] : bytes);
     }
-    const written = client.bytesOut - before;
+    client.bytesOut += written;
     this.stats.netOut += written;
     const { output, elapsedMs } = this.limits;
     const own = client.subscribed ? output().pubsub : output().normal;

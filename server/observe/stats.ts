@@ -72,21 +72,24 @@ export class Stats {
     this.errors.set(kind, (this.errors.get(kind) ?? 0) + 1);
   }
 
-  /** What an EXEC has run: each took as long as the whole, which is one step. `outcome`: their replies, or why there are none. */
+  /** What an EXEC has run: each took as long as the whole, which is one step. `outcome`: their replies, or why there are none. Of a long one a part at a time. */
   finishedTogether(
     commands: readonly QueuedCommand[],
     exec: CommandCall,
     outcome: string | readonly ReplyBytes[],
+    from = 0,
+    count = commands.length,
   ): void {
     const usec = this.usecOf(exec);
-    commands.forEach(({ row, argv, db }, i) => {
+    commands.slice(from, from + count).forEach(({ row, argv, db }, at) => {
+      const i = from + at;
       this.totalCommands++;
       const failed = typeof outcome === 'string' || isError(outcome[i]);
       this.count(row, levelOf(row, exec), usec, failed);
       if (failed && typeof outcome !== 'string') this.failed(outcome[i] as string);
       if (this.monitors.on) this.monitors.tell(row, argv, db, exec.client, this.nowMs());
     });
-    if (!this.mayBeSlow(usec)) return;
+    if (from > 0 || !this.mayBeSlow(usec)) return;
     for (const { row, argv } of commands.slice(0, LOGGED_TOGETHER))
       this.finishedSlowly(row, argv, exec.client, usec);
   }
