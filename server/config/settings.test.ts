@@ -19,6 +19,11 @@ it('a server that others can reach keeps its password, or says that it needs non
   expect([open.set([['requirepass', 'secret']]), open.set([['requirepass', '']])]).toEqual([null, null]);
 });
 
+it('CONFIG GET denies cluster support where everything else does', () => {
+  const settings = Settings.load({ flags: { 'cluster-redirects': 'no' }, env: {} });
+  expect(settings.get((name) => name === 'cluster-enabled')).toEqual([['cluster-enabled', 'no']]);
+});
+
 it('CONFIG REWRITE says what the environment or a flag will undo', () => {
   const folder = mkdtempSync(join(tmpdir(), 'ringkv-test-'));
   const config = join(folder, 'ringkv.conf');

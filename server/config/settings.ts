@@ -92,8 +92,10 @@ export class Settings {
 
   /** All settings whose name `matches`, as text, in the order of their names. */
   get(matches: (name: string) => boolean): [name: string, value: string][] {
-    const all = [...Object.keys(ROWS), ...Object.keys(FIXED)].sort();
-    return all.filter(matches).map((name) => [name, FIXED[name] ?? this.text(name)]);
+    const fixed: typeof FIXED =
+      this.values.clusterRedirects === 'no' ? { ...FIXED, 'cluster-enabled': 'no' } : FIXED;
+    const all = [...Object.keys(ROWS), ...Object.keys(fixed)].sort();
+    return all.filter(matches).map((name) => [name, fixed[name] ?? this.text(name)]);
   }
 
   /** CONFIG SET: all or none. Returns null or what is wrong, as Redis 7.0 words it. */
