@@ -73,11 +73,12 @@ describe('the keys in the cache', () => {
   }
 
   /** null: the disk has to be walked. */
-  function listed(bench: StoreBench, node = ALONE): string[] | null | undefined {
+  function listed(bench: StoreBench, node = ALONE, most = 9): string[] | null | undefined {
     const keys: string[] = [];
     let told: string[] | null | undefined;
     keyspaceOf(bench, new HybridClock(0, () => 1000), new FlushMarks(1), node).eachCached(
       0,
+      most,
       (key) => keys.push(key),
       (isAll) => {
         told = isAll ? keys : null;
@@ -99,6 +100,10 @@ describe('the keys in the cache', () => {
     expect(listed(bench)).toBeNull();
     bench.flushedUpTo = () => 1;
     expect(listed(bench)).toEqual([]);
+  });
+
+  it('are not listed when they are more than is wanted', () => {
+    expect(listed(written(), ALONE, 1)).toBeNull();
   });
 
   it('are not all while nobody knows what the disk holds', () => {

@@ -117,10 +117,10 @@ export class ClusterKeyspace implements NodePart {
   }
 
   /** See `server/exec/keyspace.ts`. */
-  eachCached(db: number, visit: (key: string) => void, done: (isAll: boolean) => void): void {
+  eachCached(db: number, most: number, visit: (key: string) => void, done: (isAll: boolean) => void): void {
     const { epoch } = this.node.topology;
     if (!ALL_SLOTS.every((slot) => this.serverOf(slot) === SELF)) return done(false);
-    this.local.eachCached(db, visit, (isAll) => done(isAll && this.node.topology.epoch === epoch));
+    this.local.eachCached(db, most, visit, (isAll) => done(isAll && this.node.topology.epoch === epoch));
   }
 
   /** What comes from that slot on, as far as all who have some of it tell; where one does not, nothing: it has to be asked for by itself. */

@@ -46,10 +46,10 @@ export class LocalKeyspace {
     this.work = new LongWork(clock);
   }
 
-  /** Visits the keys without a walk over the disk, which takes ten times as long. Not `isAll`: the cache does not know them all. */
-  eachCached(db: number, visit: (key: string) => void, done: (isAll: boolean) => void): void {
+  /** Visits the keys without a walk over the disk, which takes ten times as long. Not `isAll`: the cache does not know them all, or they are more than `most`. */
+  eachCached(db: number, most: number, visit: (key: string) => void, done: (isAll: boolean) => void): void {
     const { store } = this;
-    const entries = store.allOf(db);
+    const entries = this.counts.total(db) > most ? undefined : store.allOf(db);
     if (entries === undefined) return done(false);
     const { failedSeq } = store;
     const isThere = this.thereIn(db, undefined);

@@ -19,7 +19,7 @@ export interface DatabasesStore {
 function refusing(why: string): StoredKeyspace {
   return {
     scan: (_db, _cursor, _count, done) => done(why, 0, []),
-    eachCached: (_db, _visit, done) => done(false),
+    eachCached: (_db, _most, _visit, done) => done(false),
     size: (_db, done) => done(why, 0),
     slotSize: (_db, _slot, done) => done(why, 0),
     slotKeys: (_db, _slot, _count, done) => done(why, []),
@@ -73,8 +73,8 @@ export class Databases implements Keyspace {
     this.stored.scan(this.physical[db], cursor, count, done, type);
   }
 
-  eachCached(db: number, visit: (key: string) => void, done: (isAll: boolean) => void): void {
-    this.stored.eachCached(this.physical[db], visit, done);
+  eachCached(db: number, most: number, visit: (key: string) => void, done: (isAll: boolean) => void): void {
+    this.stored.eachCached(this.physical[db], most, visit, done);
   }
 
   size(db: number, done: (error: Failure, keys: number) => void): void {

@@ -18,8 +18,8 @@ export interface Keyspace {
     done: (error: string | null, next: number, items: ScanItem[]) => void,
     type?: VersionType,
   ): void;
-  /** Visits each live key once, in no order, if this node has them all in memory. Not `isAll`: what was visited does not count. */
-  eachCached(db: number, visit: (key: string) => void, done: (isAll: boolean) => void): void;
+  /** Visits each live key once, in no order, if this node has them all in memory, and they are about `most` at most. Not `isAll`: what was visited does not count. */
+  eachCached(db: number, most: number, visit: (key: string) => void, done: (isAll: boolean) => void): void;
   size(db: number, done: (error: string | null, keys: number) => void): void;
   /** The live keys of one slot. */
   slotSize(db: number, slot: number, done: (error: string | null, keys: number) => void): void;

@@ -1,15 +1,10 @@
 import type { Keyspace } from '../../exec/keyspace.js';
 import type { ServerCommandSpec } from '../../exec/server-call.js';
-import { ReplyWriter } from '../../resp/reply.js';
 import { NO_KEYS } from '../spec.js';
-import { globMatch } from './glob.js';
+import { FoundKeys } from './found-keys.js';
 
 /** Keys asked for in one step. */
 const STEP = 10_000;
-/** What a key costs in a reply beside its name, bytes. */
-const KEY_BYTES = 16;
-/** Without a limit of the operator's the reply has a bound too. */
-const MOST_KEYS = 2 ** 24;
 
 const TOO_MANY =
   'ERR so many keys are found that the reply would exceed client-output-buffer-limit: use SCAN';
@@ -30,48 +25,21 @@ export const keysCommand: ServerCommandSpec = {
   run(call) {
     const { reply, done } = call.later();
     const { keyspace, settings } = call.server;
-    const limit = settings.values.clientOutputBufferLimit.normal.hard || Number.POSITIVE_INFINITY;
     const { db } = call;
     const [, pattern] = call.argv;
     const tell = (error: string | null, found: FoundKeys): void => {
       if (error !== null || found.areTooMany) reply.error(error ?? TOO_MANY);
-      else {
-        reply.array(found.count);
-        reply.raw(found.names.take());
-      }
+      else found.tell(reply);
       done();
     };
-    const cached = new FoundKeys(pattern, limit);
-    keyspace.eachCached(db, cached.take, (isAll) => {
+    const cached = new FoundKeys(pattern, settings.values);
+    keyspace.eachCached(db, Number.POSITIVE_INFINITY, cached.take, (isAll) => {
       if (isAll) return tell(null, cached);
-      const scanned = new FoundKeys(pattern, limit);
+      const scanned = new FoundKeys(pattern, settings.values);
       scanAll(keyspace, db, scanned, (error) => tell(error, scanned));
     });
   },
 };
-
-/** The keys that match, written as they are found: a million of them at the end would hold others up. */
-class FoundKeys {
-  readonly names = new ReplyWriter();
-  count = 0;
-  private bytes = 0;
-
-  constructor(
-    private readonly pattern: string,
-    private readonly mostBytes: number,
-  ) {}
-
-  get areTooMany(): boolean {
-    return this.bytes > this.mostBytes || this.count > MOST_KEYS;
-  }
-
-  readonly take = (key: string): void => {
-    if (this.areTooMany || !globMatch(this.pattern, key)) return;
-    this.count++;
-    this.bytes += key.length + KEY_BYTES;
-    this.names.bulk(key);
-  };
-}
 
 function scanAll(
   keyspace: Keyspace,

@@ -5,6 +5,7 @@ import type { ServerCommandSpec } from '../../exec/server-call.js';
 import type { ReplyWriter } from '../../resp/reply.js';
 import { parseInt64 } from '../numbers.js';
 import { NO_KEYS } from '../spec.js';
+import { FoundKeys } from './found-keys.js';
 import { globMatch } from './glob.js';
 
 /** One step's work is done in one go, on one node, and its keys are held until they are sent: no client may ask for more. */
@@ -44,7 +45,19 @@ export const scanCommand: ServerCommandSpec = {
       for (const { key } of keys) reply.bulk(key);
       done();
     };
-    call.server.keyspace.scan(call.db, cursor, options.count, tell, type);
+    const { db } = call;
+    const { keyspace, settings } = call.server;
+    const step = (): void => keyspace.scan(db, cursor, options.count, tell, type);
+    if (options.askedFor === undefined || cursor !== 0 || type !== undefined) return step();
+    // Who asks for all keys at once may have them as from KEYS.
+    const found = new FoundKeys(options.pattern ?? '*', settings.values);
+    keyspace.eachCached(db, options.askedFor, found.take, (isAll) => {
+      if (!isAll || found.areTooMany) return step();
+      reply.array(2);
+      reply.bulk('0');
+      found.tell(reply);
+      done();
+    });
   },
 };
 
@@ -56,6 +69,8 @@ function nothingFound(reply: ReplyWriter): void {
 
 interface ScanOptions {
   count: number;
+  /** The client's count, where it is more than a step may have. */
+  askedFor?: number;
   /** Every key when undefined. */
   pattern?: string;
   type?: string;
@@ -100,6 +115,7 @@ export function parseScanOptions(
         if (count === undefined) return Errors.notInteger;
         if (count < 1) return Errors.syntax;
         options.count = count > MAX_COUNT ? MAX_COUNT : Number(count);
+        options.askedFor = count > MAX_COUNT ? Number(count) : undefined;
         break;
       }
       case 'match':

@@ -21,6 +21,7 @@ export function withServer(rows: readonly ServerCommandSpec[], keyspace: Keyspac
 export class FakeKeyspace implements Keyspace {
   /** What every question is answered with instead, when set. */
   error: string | null = null;
+  isCached = false;
   /** The questions, in order. */
   readonly asked: unknown[][] = [];
 
@@ -38,8 +39,10 @@ export class FakeKeyspace implements Keyspace {
     done(this.error, next < this.keys.length ? next : 0, items);
   }
 
-  eachCached(_db: number, _visit: (key: string) => void, done: (isAll: boolean) => void): void {
-    done(false);
+  eachCached(_db: number, most: number, visit: (key: string) => void, done: (isAll: boolean) => void): void {
+    // Those that do not count have been visited all the same.
+    for (const key of this.keys) visit(key);
+    done(this.isCached && this.keys.length <= most);
   }
 
   size(_db: number, done: (error: string | null, keys: number) => void): void {
