@@ -38,6 +38,7 @@ export default defineConfig({
         },
       },
       {
+        plugins: [plainExports],
         test: {
           ...common,
           name: 'units',

@@ -42,7 +42,7 @@ class Members {
  * Adds members to sets, each name once, and removes some that it is shown. Whoever is told that a member has joined finds it as long as nobody
  * removes it, whatever else has happened to the set meanwhile; and nobody who was removed comes back.
  */
-export class MemberClient extends BusyClient {
+class MemberClient extends BusyClient {
   private asked = 0;
   private shown: readonly string[] = [];
 

@@ -2,8 +2,8 @@ import type { Random } from '../../cluster/environment.js';
 import { ReadCounts, type ReadRate } from './read-counts.js';
 
 /** Read far above the rest: at least so many times a second, and so large a part of all reads. */
-export const HOT_PER_SECOND = 50;
-export const HOT_SHARE = 0.01;
+const HOT_PER_SECOND = 50;
+const HOT_SHARE = 0.01;
 /** Keys that a node tells the others of. */
 const MAX_TOLD = 100;
 /** Longer keys are not told of, bytes. */

@@ -27,7 +27,7 @@ export interface ConflictPolicy {
 }
 
 /** Several versions, and the key's policy makes no one value of them. The client has to look at them. */
-export class ConflictError extends CommandError {
+class ConflictError extends CommandError {
   constructor(versions: number) {
     super(`SIBLINGS ${versions} concurrent versions, use KV.SIBLINGS`);
   }

@@ -2,7 +2,7 @@ import { wordsOf } from '../config/words.js';
 import { toWire } from '../resp/wire-text.js';
 
 /** The policies that need no operator's module. */
-export const POLICIES = ['lww', 'siblings', 'max', 'min', 'union'] as const;
+const POLICIES = ['lww', 'siblings', 'max', 'min', 'union'] as const;
 export type PolicyName = (typeof POLICIES)[number];
 
 /** One line of the table of conflict policies: which keys it is for, and what is done about their concurrent versions. */

@@ -2,7 +2,7 @@ import type { ClientState } from '../net/client.js';
 import { type ReplyBytes, ReplyWriter } from '../resp/reply.js';
 
 /** The channel by which connections that speak RESP2 get what others push. */
-export const INVALIDATE_CHANNEL = '__redis__:invalidate';
+const INVALIDATE_CHANNEL = '__redis__:invalidate';
 
 /** As the connection that gets it understands it; null: it has no way to understand any. `keys` null: everything. */
 export function invalidation(

@@ -1,7 +1,7 @@
 import type { ClientState } from '../net/client.js';
 
 /** Changed keys kept for one message to broadcasting clients; beyond it they are told that anything may have changed. */
-export const MAX_BROADCAST_KEYS = 10_000;
+const MAX_BROADCAST_KEYS = 10_000;
 
 /** Who wants to hear of keys that begin so, and what there is to tell at the end of this turn. */
 interface Prefix {

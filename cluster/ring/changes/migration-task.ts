@@ -11,7 +11,7 @@ import type { Level } from '../../replication/levels.js';
 import type { Topology } from '../topology.js';
 
 /** Slots of one stream at most, so that peers take turns. */
-export const SLOTS_PER_STREAM = 256;
+const SLOTS_PER_STREAM = 256;
 /** A peer is left alone so long after a stream with it that failed, ms. */
 const RETRY_MS = 1000;
 

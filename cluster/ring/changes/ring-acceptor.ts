@@ -34,7 +34,7 @@ export interface RingVote {
   readonly accepted: AcceptedRing | null;
 }
 
-export const NO_RING_VOTE: RingVote = { vote: 'none', promised: NO_BALLOT, accepted: null };
+const NO_RING_VOTE: RingVote = { vote: 'none', promised: NO_BALLOT, accepted: null };
 
 /**
  * A node's votes on the next ring: an acceptor of single-decree Paxos (Lamport 2001), one instance for each epoch.

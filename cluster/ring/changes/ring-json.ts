@@ -4,7 +4,7 @@ import type { Phase, RingState } from './ring-state.js';
 
 const PHASES: readonly string[] = ['stable', 'copying', 'joint', 'sealed', 'clearing'] satisfies Phase[];
 /** Members on one side of a change at most: their numbers and those of everybody met must fit into 16 bits. */
-export const MAX_MEMBERS = 4096;
+const MAX_MEMBERS = 4096;
 /** Chars of a name, an address or a rack at most. */
 const MAX_TEXT = 512;
 

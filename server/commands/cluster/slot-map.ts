@@ -17,7 +17,7 @@ export interface SlotRange {
  * Who serves which slots, as cluster clients are told it. On a ring of many tokens neighbours seldom share their replicas: there
  * are thousands of ranges, so all of it, replies included, is made once and kept until somebody comes or goes.
  */
-export class SlotMap {
+class SlotMap {
   readonly epoch: number;
   /** All slots in order. */
   readonly ranges: readonly SlotRange[];

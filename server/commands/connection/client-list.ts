@@ -43,7 +43,7 @@ function flagsOf(client: ClientState, { stats }: ServerContext): string {
 }
 
 /** One client as Redis 7.0 shows it, and its library as 7.2 does. What has no meaning here is 0 (or -1 for `fd`). */
-export function clientLine(client: ClientState, { now, server }: ServerCall): string {
+function clientLine(client: ClientState, { now, server }: ServerCall): string {
   const { input, output } = client.buffers();
   const { subscriptions } = client;
   const seconds = (since: number): number => Math.max(0, Math.floor((now - since) / 1000));
