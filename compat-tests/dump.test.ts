@@ -123,6 +123,24 @@ it.each(['Redis 7', 'the newest Redis'])('gives and takes streams with their gro
   if (other !== redis) await other.stop();
 });
 
+it('gives and takes a group that waits for more entries than a function takes arguments', async () => {
+  const fill = `for i = 1, 130000 do redis.call('XADD', 'busy', i, 'f', 'v') end
+    redis.call('XGROUP', 'CREATE', 'busy', 'g', 0)
+    redis.call('XREADGROUP', 'GROUP', 'g', 'c', 'STREAMS', 'busy', '>')
+    redis.call('XTRIM', 'busy', 'MAXLEN', 0)`;
+  await theirs.command('EVAL', fill, '0');
+  await ours.command('CONFIG', 'SET', 'request-timeout', '60000');
+  const before = await theirs.command('XPENDING', 'busy', 'g');
+  for (const [from, to] of [
+    [theirs, ours],
+    [ours, theirs],
+  ]) {
+    const dump = bulk(await from.command('DUMP', 'busy'));
+    expect(await to.command('RESTORE', 'busy', '0', dump, 'REPLACE')).toBe('+OK\r\n');
+  }
+  expect(await theirs.command('XPENDING', 'busy', 'g')).toBe(before);
+}, 120_000);
+
 it('refuses what is damaged', async () => {
   await theirs.command('XADD', 'stream', '*', 'a', 'b');
   const stream = bulk(await theirs.command('DUMP', 'stream'));

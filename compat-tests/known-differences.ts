@@ -62,6 +62,13 @@ export const knownDifferences: readonly KnownDifference[] = [
     ringkv: /^-ERR value is out of range/,
   },
   {
+    what: 'SRANDMEMBER, HRANDFIELD and ZRANDMEMBER give 1,048,576 repeated elements and 512 MB at most',
+    reason: 'a few bytes could ask for an answer that holds the node up for minutes',
+    script: `SADD k a\nEVAL "return #redis.call('SRANDMEMBER', KEYS[1], -1048577)" 1 k`,
+    redis: /^:1048577/,
+    ringkv: /^-ERR value is out of range/,
+  },
+  {
     what: 'GEOPOS prints the fewest digits that say which number it is',
     reason: 'so does Redis 8',
     script: 'GEOADD k 13.361389 38.115556 a\nGEOPOS k a',

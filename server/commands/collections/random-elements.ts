@@ -1,11 +1,14 @@
+import { CommandError } from '../../exec/command-error.js';
 import { Errors } from '../../exec/errors.js';
 import { parseInt64 } from '../numbers.js';
 import type { Elements } from '../spec.js';
 
 /** Redis's bounds of a count: C's LONG_MAX, of either sign. */
 const MAX_COUNT = 2n ** 63n - 1n;
-/** More repeated elements than this are no answer that anybody can take. */
-const MAX_REPEATED = 1 << 24;
+/** More repeated elements than this are refused: the node serves nobody else while it chooses them. */
+const MAX_REPEATED = 1 << 20;
+const MAX_REPEATED_BYTES = 512 << 20;
+const TOO_MANY = `ERR value is out of range, a negative count gives ${MAX_REPEATED} elements and 512 MB at most`;
 
 /** How many are asked for, negative: repeated ones too; or an error line. */
 export function parseRandomCount(text: string): number | string {
@@ -25,10 +28,7 @@ export function chosen(
   // Of a small collection each look at one takes as long as a look at all.
   const all = elements.large === undefined ? elements.slice(0, size) : undefined;
   const one = (index: number) => (all === undefined ? elements.slice(index, index + 1)[0] : all[index]);
-  if (count < 0)
-    return Array.from({ length: Math.min(-count, MAX_REPEATED) }, () =>
-      one(Math.floor(Math.random() * size)),
-    );
+  if (count < 0) return repeated(-count, () => one(Math.floor(Math.random() * size)));
   // Of a shuffled row (Fisher, Yates) what stands elsewhere than at the beginning.
   const moved = new Map<number, number>();
   return Array.from({ length: count }, (_, i) => {
@@ -37,4 +37,12 @@ export function chosen(
     moved.set(at, moved.get(i) ?? i);
     return one(found);
   });
+}
+
+function repeated<Element extends readonly [string, string]>(count: number, one: () => Element): Element[] {
+  if (count > MAX_REPEATED) throw new CommandError(TOO_MANY);
+  const found = Array.from({ length: count }, one);
+  const bytes = found.reduce((sum, [name, value]) => sum + name.length + value.length, 0);
+  if (bytes > MAX_REPEATED_BYTES) throw new CommandError(TOO_MANY);
+  return found;
 }

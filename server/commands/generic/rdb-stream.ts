@@ -53,7 +53,7 @@ export function readStream(reader: Reader): DumpedCollection {
   const type = reader.bytes[0];
   const elements: Part[] = [];
   for (let left = reader.length(); left > 0; left--)
-    elements.push(...entriesIn(reader.string(), reader.string()));
+    for (const part of entriesIn(reader.string(), reader.string())) elements.push(part);
   const length = reader.length();
   if (length !== elements.length) throw new Damage();
   const id = (): string => idOf(reader.unsigned(), reader.unsigned());
@@ -67,7 +67,8 @@ export function readStream(reader: Reader): DumpedCollection {
     added = reader.length();
   }
   elements.push([FACTS, encodeFacts({ lastId, maxDeleted, removed: Math.max(0, added - length) })]);
-  for (let left = reader.length(); left > 0; left--) elements.push(...groupIn(reader, type, id));
+  for (let left = reader.length(); left > 0; left--)
+    for (const part of groupIn(reader, type, id)) elements.push(part);
   return { type: STREAM, elements };
 }
 
@@ -155,8 +156,7 @@ export function packedStream(elements: Elements): readonly [parts: readonly Buff
   out.push(packedLength(length), ...packedId(lastId), ...packedId(first), ...packedId(facts.maxDeleted));
   const groups = groupsOf(stream);
   out.push(packedLength(added), packedLength(groups.length));
-  for (const group of groups) out.push(...packedGroup(group));
-  return [out, version];
+  return [[...out, ...groups.flatMap(packedGroup)], version];
 }
 
 function hasDisputedText([, payload]: Entry): boolean {
@@ -209,7 +209,8 @@ function packedEntries(entries: readonly Entry[]): Buffer {
     const isSame = fields.length === shared.length && fields.every((field, i) => field === shared[i]);
     const own = isSame ? texts.filter((_, i) => i % 2 === 1) : [BigInt(fields.length), ...texts];
     items.push(isSame ? BigInt(SAME_FIELDS) : 0n, difference(halves[0], ms), difference(halves[1], sequence));
-    items.push(...own, BigInt(3 + own.length));
+    for (const item of own) items.push(item);
+    items.push(BigInt(3 + own.length));
   }
   const parts = items.map(packedItem);
   const head = Buffer.alloc(6);

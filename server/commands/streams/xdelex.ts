@@ -62,9 +62,11 @@ function deleteEntries(call: Call, words: readonly string[], groupName?: string)
     return DELETED;
   });
   const meant = [...seen].filter((id) => group === undefined || has(id, group));
-  if (references === 'delref') edits.push(...forgetting(stream, meant));
-  if (gone.length > 0) edits.push(...stream.deletion(gone));
-  editStream(call, key, stream, edits);
+  editStream(call, key, stream, [
+    ...edits,
+    ...(references === 'delref' ? forgetting(stream, meant) : []),
+    ...(gone.length > 0 ? stream.deletion(gone) : []),
+  ]);
   reply.array(texts.length);
   for (let i = 0; i < texts.length; i++) reply.integer(outcomes[i] ?? ABSENT);
 

@@ -102,7 +102,7 @@ function takeAgain(after: string): Take {
       if (payload !== undefined)
         edits.push(group.delivery(one.id, { consumer, time: now, count: oneMore(one.count) }));
     }
-    editStream(call, key, stream, [...edits, ...seen(call, group, consumer, edits.length > 0)]);
+    editStream(call, key, stream, [...edits, ...seen(call, group, consumer, false)]);
     return {
       key,
       write(reply) {
