@@ -1,10 +1,16 @@
 import { describe, expect, it } from 'vitest';
+import { longFunctions } from './functions.js';
 import { breaches } from './rules.js';
-import { sourceFiles } from './sources.js';
+import { isProgram, sourceFiles } from './sources.js';
 
 describe('the code keeps its own rules', () => {
   it('imports point inwards, the core reaches for no clock, dice or socket, no file is dead or too long', () => {
     expect(breaches(sourceFiles())).toEqual([]);
+  });
+
+  it('no function outside of tests has more than 80 lines', () => {
+    const long = { path: 'long.ts', text: `class A {\n  f() {${'\n'.repeat(80)}}\n}` };
+    expect([...sourceFiles().filter(isProgram), long].flatMap(longFunctions)).toEqual(['long.ts:2']);
   });
 });
 

@@ -21,6 +21,19 @@ const ALL_REPLICAS = 3;
 /** As `redis_version` says it: clients and scripts choose features by it. */
 const VERSION = '7.4.0';
 const VERSION_NUMBER = 0x00070400;
+const CONSTANTS = {
+  REPL_NONE: 0,
+  REPL_AOF: 1,
+  REPL_SLAVE: 2,
+  REPL_REPLICA: 2,
+  REPL_ALL: ALL_REPLICAS,
+  LOG_DEBUG: DEBUG,
+  LOG_VERBOSE: 1,
+  LOG_NOTICE: 2,
+  LOG_WARNING: WARNING,
+  REDIS_VERSION: VERSION,
+  REDIS_VERSION_NUM: VERSION_NUMBER,
+};
 
 /** The table `redis` of scripts (https://redis.io/docs/latest/develop/programmability/lua-api/). `running`: the script that runs. */
 export function redisLibrary(state: LuaState, running: () => ScriptCalls): Library {
@@ -97,17 +110,7 @@ export function redisLibrary(state: LuaState, running: () => ScriptCalls): Libra
       if ((api.lua_tonumber(L, 1) & ~ALL_REPLICAS) === 0) return 0;
       return fail(L, 'Invalid replication flags. Use REPL_AOF, REPL_REPLICA, REPL_ALL or REPL_NONE.');
     },
-    REPL_NONE: 0,
-    REPL_AOF: 1,
-    REPL_SLAVE: 2,
-    REPL_REPLICA: 2,
-    REPL_ALL: ALL_REPLICAS,
-    LOG_DEBUG: DEBUG,
-    LOG_VERBOSE: 1,
-    LOG_NOTICE: 2,
-    LOG_WARNING: WARNING,
-    REDIS_VERSION: VERSION,
-    REDIS_VERSION_NUM: VERSION_NUMBER,
+    ...CONSTANTS,
   };
 }
 
