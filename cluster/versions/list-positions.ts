@@ -28,10 +28,10 @@ export class ListPositions {
     if (place === 'first') return this.name(BEFORE);
     if (place === 'last') return this.name(BEHIND);
     const { after, before } = place;
-    for (let end = 0; end <= after.length; end += BYTES) {
-      const shared = after.slice(0, end);
-      if (before === undefined || !before.startsWith(shared)) return shared + this.name(BEHIND);
-    }
+    if (before === undefined) return this.name(BEHIND);
+    for (let end = BYTES; end <= after.length; end += BYTES)
+      if (!before.startsWith(after.slice(end - BYTES, end), end - BYTES))
+        return after.slice(0, end) + this.name(BEHIND);
     return after + this.name(BEFORE);
   }
 
