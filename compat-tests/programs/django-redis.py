@@ -1,5 +1,6 @@
 from concurrent.futures import ThreadPoolExecutor
 
+import redis
 from django.conf import settings
 from program import look, rounds, url
 
@@ -25,4 +26,4 @@ def one(number):
     assert not look.exists(':1:' + key)
 
 
-rounds(one, (ConnectionInterrupted, ConnectionError))
+rounds(one, (ConnectionInterrupted, redis.ConnectionError))
