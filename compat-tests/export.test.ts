@@ -1,4 +1,5 @@
 import { exec } from 'node:child_process';
+import { randomBytes } from 'node:crypto';
 import { resolve } from 'node:path';
 import { promisify } from 'node:util';
 import { afterAll, beforeAll, expect, it } from 'vitest';
@@ -140,6 +141,33 @@ it('brings back collections that are too large for one RESTORE', { timeout: 2 * 
     ['ZRANGE', 'sorted', '0', '-1', 'WITHSCORES'],
   ];
   expect(await ours.pipeline(looks)).toEqual(await theirs.pipeline(looks));
+  ours.close();
+  theirs.close();
+});
+
+it('brings back a long stream entry by entry, with its groups', { timeout: 2 * PATIENCE_MS }, async () => {
+  const [ours, theirs] = await Promise.all([cluster.nodes[0].connect(), redis.connect()]);
+  await Promise.all([ours, theirs].map((one) => one.command('FLUSHALL')));
+  await theirs.pipeline([
+    ...Array.from({ length: 60 }, (_, i) => ['XADD', 'log', `${i}-1`, 'f', randomBytes(900).latin1Slice()]),
+    ['XGROUP', 'CREATE', 'log', 'g', '0'],
+    ['XREADGROUP', 'GROUP', 'g', 'c', 'COUNT', '5', 'STREAMS', 'log', '>'],
+    ['XDEL', 'log', '1-1', '59-1'],
+    ['PEXPIRE', 'log', '900000'],
+  ]);
+  const looks = [
+    ['XRANGE', 'log', '-', '+'],
+    ['XPENDING', 'log', 'g'],
+    ['XINFO', 'GROUPS', 'log'],
+    ['XADD', 'log', '59-1', 'f', 'v'],
+    ['PEXPIRE', 'log', '900000', 'XX'],
+  ];
+  const before = await theirs.pipeline(looks);
+  expect((await copy(redis.port, cluster.nodes[0].port)).stdout).toMatch(/errors: 0, replies: 61/);
+  expect(await ours.pipeline(looks)).toEqual(before);
+  await theirs.command('FLUSHALL');
+  expect((await copy(cluster.nodes[0].port, redis.port)).stdout).toMatch(/errors: 0,/);
+  expect(await theirs.pipeline(looks)).toEqual(before);
   ours.close();
   theirs.close();
 });

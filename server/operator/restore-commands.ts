@@ -1,7 +1,11 @@
 import { constants } from 'node:buffer';
+import { decodeEntry, idIn } from '../../storage/records/stream-layout.js';
 import { HASH, LIST, SET, SORTED_SET } from '../../storage/records/version-type.js';
+import { FOOTER_BYTES, framed } from '../commands/generic/dump-format.js';
 import { collectionOf, hasFieldExpiry } from '../commands/generic/rdb-collections.js';
-import { STREAM_TYPES } from '../commands/generic/rdb-stream.js';
+import { Reader } from '../commands/generic/rdb-reader.js';
+import { STREAM_TYPES, splitStream } from '../commands/generic/rdb-stream.js';
+import { idText } from '../commands/streams/stream-id.js';
 import { commandBytes } from './command-bytes.js';
 
 /** However well it is packed, a shorter dump holds no more than one RESTORE takes. */
@@ -21,10 +25,9 @@ const ADDING: Readonly<
 
 /** The commands that bring a dumped key back. A large collection takes many: one RESTORE would hold a node up for seconds, or be refused. */
 export function restoreCommands(key: Buffer, dump: Buffer, expireAt: number): Buffer {
-  const command = (name: string, ...args: readonly string[]): Buffer =>
-    commandBytes([name, key, ...args.map((one) => Buffer.from(one, 'latin1'))]);
-  // Only RESTORE brings back all that a stream knows of its groups.
-  const isWhole = dump.length <= SHORT_DUMP_BYTES || STREAM_TYPES.has(dump[0]);
+  const command = (name: string, ...args: readonly string[]): Buffer => commandOn(key, name, args);
+  const isWhole = dump.length <= SHORT_DUMP_BYTES;
+  if (!isWhole && STREAM_TYPES.has(dump[0])) return streamCommands(key, dump, expireAt);
   // Redis and Valkey refuse each other's dumps of fields that expire, and have the same commands for them.
   const collection = isWhole && !hasFieldExpiry(dump[0]) ? 'other' : collectionOf(dump, constants.MAX_LENGTH);
   if (collection === 'other')
@@ -39,4 +42,22 @@ export function restoreCommands(key: Buffer, dump: Buffer, expireAt: number): Bu
   }
   if (expireAt !== 0) commands.push(command('PEXPIREAT', String(expireAt)));
   return Buffer.concat(commands);
+}
+
+/** Only RESTORE brings back all that a stream knows of its groups; the entries follow one by one. */
+function streamCommands(key: Buffer, dump: Buffer, expireAt: number): Buffer {
+  const end = dump.length - FOOTER_BYTES;
+  const reader = new Reader(dump.subarray(0, end), constants.MAX_LENGTH);
+  const { groups, entries, lastId, maxDeleted, added } = splitStream(reader);
+  const facts = [idText(lastId), 'ENTRIESADDED', String(added), 'MAXDELETEDID', idText(maxDeleted)];
+  return Buffer.concat([
+    commandOn(key, 'RESTORE', ['0', framed(groups, dump.readUInt16LE(end)), 'REPLACE']),
+    ...entries.map(([name, texts]) => commandOn(key, 'XADD', [idText(idIn(name)), ...decodeEntry(texts)])),
+    commandOn(key, 'XSETID', facts),
+    ...(expireAt === 0 ? [] : [commandOn(key, 'PEXPIREAT', [String(expireAt)])]),
+  ]);
+}
+
+function commandOn(key: Buffer, name: string, args: readonly string[]): Buffer {
+  return commandBytes([name, key, ...args.map((one) => Buffer.from(one, 'latin1'))]);
 }

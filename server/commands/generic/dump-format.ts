@@ -23,7 +23,7 @@ const VERSION_WITH_FIELD_EXPIRY = 12;
 /** Valkey's first that has them. */
 const VALKEY_VERSION = 80;
 const CHECKSUM_BYTES = 8;
-const FOOTER_BYTES = 2 + CHECKSUM_BYTES;
+export const FOOTER_BYTES = 2 + CHECKSUM_BYTES;
 /** Type, length and footer, at most. */
 const MAX_FRAME_BYTES = 1 + 5 + FOOTER_BYTES;
 /** Whether a value of this length leaves room for the rest of a dump in V8's longest string. */
@@ -32,7 +32,7 @@ export function canDump(length: number): boolean {
 }
 
 /** A value as DUMP gives it out, for our RESTORE or Redis's: that of an RDB file, the format's version, CRC-64 over both. */
-function framed(parts: readonly Buffer[], formatVersion = VERSION): string {
+export function framed(parts: readonly Buffer[], formatVersion = VERSION): string {
   const version = Buffer.alloc(2);
   version.writeUInt16LE(formatVersion);
   const body = Buffer.concat([...parts, version]);

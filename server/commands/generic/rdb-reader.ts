@@ -34,6 +34,11 @@ export class Reader {
     return this.take(9).readBigUInt64BE(1);
   }
 
+  /** All that it has yet to read. */
+  rest(): Buffer {
+    return this.take(this.bytes.length - this.at);
+  }
+
   raw(length: number): string {
     return this.take(length).latin1Slice();
   }

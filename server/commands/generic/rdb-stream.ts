@@ -50,26 +50,44 @@ const UNKNOWN = 2n ** 64n - 1n;
 type Part = readonly [name: string, value: string];
 
 export function readStream(reader: Reader): DumpedCollection {
-  const type = reader.bytes[0];
+  const { entries: elements, lastId, maxDeleted, added } = beforeGroups(reader);
+  const removed = Math.max(0, added - elements.length);
+  elements.push([FACTS, encodeFacts({ lastId, maxDeleted, removed })]);
+  for (let left = reader.length(); left > 0; left--) for (const part of groupIn(reader)) elements.push(part);
+  return { type: STREAM, elements };
+}
+
+interface BeforeGroups {
+  readonly entries: Part[];
+  readonly lastId: string;
+  readonly maxDeleted: string;
+  readonly added: number;
+}
+
+/** The entries of a stream, and the value of one that has only its groups and takes any id. */
+export function splitStream(reader: Reader): BeforeGroups & { readonly groups: readonly Buffer[] } {
+  const found = beforeGroups(reader);
+  const [type] = reader.bytes;
+  // No nodes, no entries, and 0-0 for each id.
+  const empty = type === SINCE_5 ? [Buffer.alloc(4)] : [Buffer.alloc(8), packedLength(found.added)];
+  return { ...found, groups: [Buffer.from([type]), ...empty, reader.rest()] };
+}
+
+function idAt(reader: Reader): string {
+  return idOf(reader.unsigned(), reader.unsigned());
+}
+
+function beforeGroups(reader: Reader): BeforeGroups {
   const elements: Part[] = [];
   for (let left = reader.length(); left > 0; left--)
     for (const part of entriesIn(reader.string(), reader.string())) elements.push(part);
   const length = reader.length();
   if (length !== elements.length) throw new Damage();
-  const id = (): string => idOf(reader.unsigned(), reader.unsigned());
-  const lastId = id();
-  let maxDeleted = FIRST_ID;
-  let added = length;
-  if (type !== SINCE_5) {
-    // That of the first entry.
-    id();
-    maxDeleted = id();
-    added = reader.length();
-  }
-  elements.push([FACTS, encodeFacts({ lastId, maxDeleted, removed: Math.max(0, added - length) })]);
-  for (let left = reader.length(); left > 0; left--)
-    for (const part of groupIn(reader, type, id)) elements.push(part);
-  return { type: STREAM, elements };
+  const lastId = idAt(reader);
+  if (reader.bytes[0] === SINCE_5) return { entries: elements, lastId, maxDeleted: FIRST_ID, added: length };
+  // That of the first entry.
+  idAt(reader);
+  return { entries: elements, lastId, maxDeleted: idAt(reader), added: reader.length() };
 }
 
 /** One node of Redis's tree: entries whose ids are told from the first, which may share its fields. */
@@ -109,9 +127,10 @@ function integer(text: string): bigint {
   return BigInt(text);
 }
 
-function groupIn(reader: Reader, type: number, id: () => string): Part[] {
+function groupIn(reader: Reader): Part[] {
+  const [type] = reader.bytes;
   const name = reader.string();
-  const lastId = id();
+  const lastId = idAt(reader);
   const read = type === SINCE_5 ? UNKNOWN : BigInt(reader.unsigned());
   const state = { lastId, startId: lastId, read: read === UNKNOWN ? -1 : Number(read), setAt: 0 };
   const found: Part[] = [[GROUP + name, encodeGroup(state)]];
