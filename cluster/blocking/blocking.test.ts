@@ -171,6 +171,18 @@ it.each([1, 2, 3, 4, 5, 6])('seed %i: who takes many leaves those before it thei
   expect([...all, late].map(({ got }) => got)).toEqual(['1', '23', null, null]);
 });
 
+it('one push for a thousand clients calls them some at a time, and serves all', () => {
+  const world = new World(1);
+  const all = Array.from({ length: 1000 }, () => world.wait());
+  world.run(10);
+  world.push(...all.map((_, i) => `${i}`));
+  world.run(3);
+  expect(world.visits.length - all.length).toBeLessThan(600);
+  world.run(200);
+  expect(new Set(all.map(({ got }) => got)).size).toBe(1000);
+  expect(world.list).toEqual([]);
+});
+
 it('nothing is taken for a client that is gone, and the next one is served in its place', () => {
   const world = new World(1);
   const [gone, next] = waiting(world, 2);

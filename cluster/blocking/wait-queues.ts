@@ -5,6 +5,8 @@ import type { PeerId } from '../rpc/transport.js';
 
 /** Who was called and does not come within so long goes to the end of the queue, ms. */
 const CALLED_MS = 1000;
+/** So many clients are on their way to one key's elements at most; the next are called as these are served. */
+const CALLED_AT_ONCE = 256;
 
 /** What clients wait for: an element in a collection of this type. */
 export interface AwaitedKey {
@@ -249,8 +251,11 @@ export class WaitQueues {
     queue.isInDoubt = false;
     if (type === STREAM || count <= queue.called) return;
     const at = this.host.elapsedMs();
+    let underWay = 0;
     for (const place of queue.inOrder()) {
-      if (place.calledAt > 0 || place.type !== type) continue;
+      if (place.type !== type) continue;
+      if (++underWay > CALLED_AT_ONCE) return;
+      if (place.calledAt > 0) continue;
       if (!isEnough(count, queue.called, place.most)) return;
       this.callPlace(place, at);
     }
