@@ -1,11 +1,9 @@
 import { constants } from 'node:buffer';
-import { decodeEntry, idIn } from '../../storage/records/stream-layout.js';
 import { HASH, LIST, SET, SORTED_SET } from '../../storage/records/version-type.js';
-import { FOOTER_BYTES, framed } from '../commands/generic/dump-format.js';
 import { collectionOf, hasFieldExpiry } from '../commands/generic/rdb-collections.js';
+import { FOOTER_BYTES, framed } from '../commands/generic/rdb-frame.js';
 import { Reader } from '../commands/generic/rdb-reader.js';
 import { STREAM_TYPES, splitStream } from '../commands/generic/rdb-stream.js';
-import { idText } from '../commands/streams/stream-id.js';
 import { commandBytes } from './command-bytes.js';
 
 /** However well it is packed, a shorter dump holds no more than one RESTORE takes. */
@@ -48,11 +46,10 @@ export function restoreCommands(key: Buffer, dump: Buffer, expireAt: number): Bu
 function streamCommands(key: Buffer, dump: Buffer, expireAt: number): Buffer {
   const end = dump.length - FOOTER_BYTES;
   const reader = new Reader(dump.subarray(0, end), constants.MAX_LENGTH);
-  const { groups, entries, lastId, maxDeleted, added } = splitStream(reader);
-  const facts = [idText(lastId), 'ENTRIESADDED', String(added), 'MAXDELETEDID', idText(maxDeleted)];
+  const { groups, entries, facts } = splitStream(reader);
   return Buffer.concat([
     commandOn(key, 'RESTORE', ['0', framed(groups, dump.readUInt16LE(end)), 'REPLACE']),
-    ...entries.map(([name, texts]) => commandOn(key, 'XADD', [idText(idIn(name)), ...decodeEntry(texts)])),
+    ...entries.map((entry) => commandOn(key, 'XADD', entry)),
     commandOn(key, 'XSETID', facts),
     ...(expireAt === 0 ? [] : [commandOn(key, 'PEXPIREAT', [String(expireAt)])]),
   ]);

@@ -10,6 +10,7 @@ import {
   packedExpiring,
   packedForValkey,
 } from './rdb-collections.js';
+import { CHECKSUM_BYTES, FOOTER_BYTES, framed } from './rdb-frame.js';
 import type { DumpedCollection } from './rdb-reader.js';
 import { packedStream } from './rdb-stream.js';
 import { packedString, stringAt } from './rdb-string.js';
@@ -22,8 +23,6 @@ const VERSION = 6;
 const VERSION_WITH_FIELD_EXPIRY = 12;
 /** Valkey's first that has them. */
 const VALKEY_VERSION = 80;
-const CHECKSUM_BYTES = 8;
-export const FOOTER_BYTES = 2 + CHECKSUM_BYTES;
 /** Type, length and footer, at most. */
 const MAX_FRAME_BYTES = 1 + 5 + FOOTER_BYTES;
 /** Whether a value of this length leaves room for the rest of a dump in V8's longest string. */
@@ -31,23 +30,15 @@ export function canDump(length: number): boolean {
   return length <= constants.MAX_STRING_LENGTH - MAX_FRAME_BYTES;
 }
 
-/** A value as DUMP gives it out, for our RESTORE or Redis's: that of an RDB file, the format's version, CRC-64 over both. */
-export function framed(parts: readonly Buffer[], formatVersion = VERSION): string {
-  const version = Buffer.alloc(2);
-  version.writeUInt16LE(formatVersion);
-  const body = Buffer.concat([...parts, version]);
-  return body.latin1Slice() + crc64(body).latin1Slice();
-}
-
 export function encodeDump(payload: string): string {
-  return framed([Buffer.from([RDB_STRING]), ...packedString(payload)]);
+  return framed([Buffer.from([RDB_STRING]), ...packedString(payload)], VERSION);
 }
 
 export function encodeCollectionDump(type: CollectionType, elements: Elements): string {
   if (type === STREAM) return framed(...packedStream(elements));
   const expiring = packedExpiring(elements);
   return expiring === undefined
-    ? framed(packedCollection(type, elements))
+    ? framed(packedCollection(type, elements), VERSION)
     : framed(expiring, VERSION_WITH_FIELD_EXPIRY);
 }
 

@@ -16,7 +16,7 @@ import { normalized } from '../numbers.js';
 import type { Elements } from '../spec.js';
 import { type ConsumerGroup, groupsOf } from '../streams/group.js';
 import { type Entry, entryTexts, Stream } from '../streams/stream.js';
-import { halvesOf, idOf } from '../streams/stream-id.js';
+import { halvesOf, idOf, idText } from '../streams/stream-id.js';
 import { isDisputed, listpack } from './rdb-packed.js';
 import { Damage, type DumpedCollection, type Reader } from './rdb-reader.js';
 import { packedLength, packedString, packedTime } from './rdb-string.js';
@@ -64,13 +64,26 @@ interface BeforeGroups {
   readonly added: number;
 }
 
-/** The entries of a stream, and the value of one that has only its groups and takes any id. */
-export function splitStream(reader: Reader): BeforeGroups & { readonly groups: readonly Buffer[] } {
-  const found = beforeGroups(reader);
+/** A stream in the words of commands. */
+interface SplitStream {
+  /** The value of one that has only its groups, and takes any id. */
+  readonly groups: readonly Buffer[];
+  /** What XADD takes for each. */
+  readonly entries: readonly (readonly string[])[];
+  /** What XSETID takes. */
+  readonly facts: readonly string[];
+}
+
+export function splitStream(reader: Reader): SplitStream {
+  const { entries, lastId, maxDeleted, added } = beforeGroups(reader);
   const [type] = reader.bytes;
   // No nodes, no entries, and 0-0 for each id.
-  const empty = type === SINCE_5 ? [Buffer.alloc(4)] : [Buffer.alloc(8), packedLength(found.added)];
-  return { ...found, groups: [Buffer.from([type]), ...empty, reader.rest()] };
+  const empty = type === SINCE_5 ? [Buffer.alloc(4)] : [Buffer.alloc(8), packedLength(added)];
+  return {
+    groups: [Buffer.from([type]), ...empty, reader.rest()],
+    entries: entries.map(([name, payload]) => [idText(name.slice(ENTRY.length)), ...entryTexts(payload)]),
+    facts: [idText(lastId), 'ENTRIESADDED', String(added), 'MAXDELETEDID', idText(maxDeleted)],
+  };
 }
 
 function idAt(reader: Reader): string {
