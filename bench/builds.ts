@@ -1,8 +1,9 @@
-import { basename } from 'node:path';
+import { execFileSync } from 'node:child_process';
 import { Command } from 'commander';
 import { fill } from './fill.js';
-import { LOADS } from './loads.js';
+import { LOADS, type Load } from './loads.js';
 import { inTurn, KEYS, medianFigures, pairedRatio } from './measure.js';
+import { savePart } from './report.js';
 import { table, whole } from './speed-table.js';
 import { ringkv, type System } from './systems.js';
 
@@ -15,32 +16,36 @@ const command = new Command('bench:builds')
   .option('--rounds <n>', 'of each load', Number, 7)
   .option('--scale <n>', 'share of the requests of `npm run bench` in a round', Number, 0.25)
   .option('--only <pattern>', 'loads whose titles match', '')
+  .option('--save', 'write the table to bench/RESULTS.md', false)
   .parse();
-const options = command.opts<{ nodes: string; rounds: number; scale: number; only: string }>();
+const options = command.opts<{ nodes: string; rounds: number; scale: number; only: string; save: boolean }>();
+
+const loads = LOADS.filter(({ title }) => new RegExp(options.only, 'i').test(title));
+const commits = command.args.map((folder) =>
+  execFileSync('git', ['-C', folder, 'rev-parse', '--short', 'HEAD'], { encoding: 'utf8' }).trim(),
+);
+const heads = ['requests/s'];
+const rows = loads.map(({ title }) => [title]);
 
 for (const count of options.nodes.split(',').map(Number)) {
   const systems: System[] = [];
   try {
     for (const build of ['.', ...command.args]) systems.push(await ringkv(count, {}, build));
     for (const { ports } of systems) await fill(ports[0], KEYS);
-    const heads = [
-      systems[0].name,
-      'requests/s',
-      ...command.args.map((folder) => `times ${basename(folder)}`),
-    ];
-    console.log(`${table(heads, await compare(systems))}\n`);
+    heads.push(systems[0].name, ...commits.map((commit) => `times \`${commit}\``));
+    for (const [i, load] of loads.entries()) rows[i].push(...(await compare(systems, load)));
   } finally {
     for (const system of systems) await system.stop();
   }
 }
+console.log(`\n${table(heads, rows)}`);
+if (options.save) savePart('npm run bench:builds', table(heads, rows));
 
-async function compare(systems: readonly System[]): Promise<string[][]> {
-  const rows: string[][] = [];
-  for (const load of LOADS.filter(({ title }) => new RegExp(options.only, 'i').test(title))) {
-    const requests = Math.round(load.requests * options.scale);
-    const [own, ...others] = await inTurn(systems, options.rounds, (system) => load.run(system, requests));
-    const times = others.map((runs) => pairedRatio(own, runs, 'throughput').toFixed(2));
-    rows.push([load.title, whole(medianFigures(own).throughput), ...times]);
-  }
-  return rows;
+async function compare(systems: readonly System[], load: Load): Promise<string[]> {
+  const requests = Math.round(load.requests * options.scale);
+  const [own, ...others] = await inTurn(systems, options.rounds, (system) => load.run(system, requests));
+  const times = others.map((runs) => pairedRatio(own, runs, 'throughput').toFixed(2));
+  const cells = [whole(medianFigures(own).throughput), ...times];
+  console.log(`${load.title}, ${systems[0].name}: ${cells.join('  ')}`);
+  return cells;
 }
