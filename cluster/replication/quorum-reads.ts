@@ -146,8 +146,8 @@ export class QuorumReads implements ReadEffects {
     for (const member of topology.replicas(slot))
       if (member !== self && topology.alive[member] === 1) candidates.push(member);
     const replicas = candidates.length;
-    if (this.latency.anyLate || topology.anySlow || this.unsent.length > 0)
-      this.lateLast(candidates, topology);
+    const isFirstFull = replicas > 1 && this.context.transport.isFull(candidates[0]);
+    if (this.latency.anyLate || topology.anySlow || isFirstFull) this.lateLast(candidates, topology);
     if (topology.anyFilling) candidates.sort((a, b) => topology.filling[a] - topology.filling[b]);
     for (const { member } of fallbacks) if (member !== self) candidates.push(member);
     read.start(candidates, replicas);

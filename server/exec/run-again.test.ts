@@ -86,6 +86,7 @@ function start(): {
     ),
     stats: { hits: 0, misses: 0 },
     physicalDatabases: () => [0],
+    preciseNow: () => 0,
     keyEvents: { isOn: false },
     topology: () => ({ members: [1, 2, 3] }),
     nowMs: () => NOW,
