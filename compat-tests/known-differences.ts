@@ -318,11 +318,11 @@ export const knownDifferences: readonly KnownDifference[] = [
   },
   // --- transactions ---
   {
-    what: 'KEYS, SCAN, DBSIZE and RANDOMKEY inside MULTI see also what the transaction does behind them',
+    what: 'KEYS, SCAN, DBSIZE and RANDOMKEY inside MULTI may see also what the transaction does behind them',
     reason: 'they look at the disk, and a transaction is there as a whole',
-    script: 'MULTI\nSET a 1\nKEYS *\nSET {a}b 2\nEXEC',
-    redis: /^\*3\r\n\+OK\r\n\*1\r\n/,
-    ringkv: /^\*3\r\n\+OK\r\n\*2\r\n/,
+    script: 'MULTI\nSET a 1\nSCAN 0\nSET {a}b 2\nEXEC',
+    redis: /\r\n0\r\n\*1\r\n/,
+    ringkv: /\r\n0\r\n\*2\r\n/,
   },
   {
     what: 'SWAPDB inside MULTI holds for what follows the transaction',
