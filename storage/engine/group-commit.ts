@@ -136,6 +136,9 @@ export class GroupCommit {
   /** A record is about to take the place of the entry's. */
   beforePut(entry: RecordEntry): void {
     const { leaving } = this;
+    // Only the last one of a group is written; the changes of a collection that has its rows add up.
+    if (entry.dirtySeq === this.currentSeq && entry.body === null)
+      this.gatheringBytes = Math.max(0, this.gatheringBytes - sizeOf(entry));
     if (leaving === null || entry.dirtySeq !== leaving.seq) return;
     this.rowsSeq = leaving.seq;
     this.handOver(leaving, entry);

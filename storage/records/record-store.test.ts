@@ -32,6 +32,12 @@ describe('a put', () => {
     expect(bench.store.counters.committedRecords).toBe(4);
   });
 
+  it('weighs what the last one of its key weighs, however many came before it in the group', () => {
+    const entry = bench.pinLoaded('k');
+    for (let i = 1; i <= 100; i++) bench.store.put(entry, bench.record('v'.repeat(i), i));
+    expect(bench.store.gatheringBytes).toBe(101);
+  });
+
   it('gathers while an earlier group is being written: one write at a time', () => {
     const [a, b] = [bench.pinLoaded('a'), bench.pinLoaded('b')];
     bench.store.put(a, bench.record('1'));
