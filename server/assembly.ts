@@ -106,11 +106,11 @@ export class ServerAssembly {
     this.hotKeys = this.makeHotKeys();
     this.hotReads = this.makeHotReads();
     this.server = this.makeContext();
-    this.executor = new Executor(this.server, this.cluster.node, () => this.cluster.joining.waitsFor);
+    const { node, joining } = this.cluster;
+    this.executor = new Executor(this.server, node, () => joining.waitsFor, this.backPressure);
     const blocking = new Blocking(this.cluster, opened.bus.transport, systemClock, this.turn);
     this.blocking = new BlockingCommands(this.executor, blocking);
     this.listener = this.makeListener();
-    const { node } = this.cluster;
     node.addPart({ messages: [], onMessage: () => false, formed: () => this.listener.wakeAll() });
   }
 

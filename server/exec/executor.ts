@@ -24,15 +24,20 @@ const THIS_REPLICA = ONE;
 export class Executor {
   readonly redirects: Redirects;
   readonly work: LongWork;
+  /** The same for pieces that write. */
+  readonly writeWork: Pick<LongWork, 'soon'>;
 
   constructor(
     readonly server: ServerContext,
     readonly node: Node,
     /** Why this node is no member yet of the cluster it has met; null: it is one, or has met none. */
     private readonly joinWaitsFor: () => string | null,
+    /** Runs a piece when the disk has room for it. */
+    disk: { pace(piece: () => void): void } = { pace: (piece) => piece() },
   ) {
     this.redirects = new Redirects(server);
     this.work = new LongWork({ elapsed: () => server.preciseNow(), defer: (run) => void setImmediate(run) });
+    this.writeWork = { soon: (piece) => disk.pace(() => this.work.soon(piece)) };
   }
 
   get coordinator(): Coordinator {

@@ -52,7 +52,7 @@ export class LongCommand {
   private run(hold: Hold | null): void {
     const { executor } = this;
     new Pieces(
-      executor.work,
+      this.whole.isWrite ? executor.writeWork : executor.work,
       (ran, ended) => this.begin(hold, ran, ended),
       () => {
         if (hold !== null) executor.coordinator.holds.release(hold, (run) => executor.work.soon(run));

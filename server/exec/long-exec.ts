@@ -35,7 +35,7 @@ export class LongExec {
         holds.release(hold, (run) => executor.work.soon(run));
         this.done(this.refusal ?? (this.aborted ? null : this.replies));
       };
-      new Pieces(executor.work, (ran, ended) => this.begin(hold, physical, ran, ended), end);
+      new Pieces(executor.writeWork, (ran, ended) => this.begin(hold, physical, ran, ended), end);
     });
   }
 

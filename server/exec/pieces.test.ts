@@ -89,6 +89,23 @@ function start(...argv: string[]): () => ReplyBytes {
 }
 
 describe('a long command', () => {
+  it('writes only as fast as the disk has room, and reads at once', async () => {
+    const waiting: (() => void)[] = [];
+    executor = new Executor(executor.server, executor.node, () => null, {
+      pace: (piece) => waiting.push(piece),
+    });
+    const keys = Array.from({ length: 3000 }, (_, i) => `k${i}`);
+    const read = start('MGET', ...keys);
+    await until(() => read() !== '');
+    expect([read() !== '', waiting.length]).toEqual([true, 0]);
+    const write = start('MSET', ...keys);
+    await until(() => false);
+    expect([textIn('k0'), waiting.length]).toEqual([undefined, 1]);
+    betweenTurns = () => waiting.shift()?.();
+    await until(() => write() !== '');
+    expect(write()).toBe('+OK\r\n');
+  });
+
   it('does not wait for itself when the node meets others in the middle of it', async () => {
     const pairs = Array.from({ length: 1500 }, (_, i) => [`k${i % 700}`, `${i}`]).flat();
     betweenTurns = () => {

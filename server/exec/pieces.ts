@@ -24,7 +24,7 @@ export class Pieces {
   private planned = false;
 
   constructor(
-    private readonly work: LongWork,
+    private readonly work: Pick<LongWork, 'soon'>,
     private readonly begin: BeginPiece,
     /** All are over. */
     private readonly done: () => void,

@@ -23,17 +23,36 @@ it('while the database stalls, a node alone holds new writes up before any batch
     { maxPendingWriteBytes: 1 },
     resumed,
   );
+  const piece = vi.fn();
+  let waitingSince = -1;
   isStalled = true;
   for (let i = 0; !pressure.holds(); i++) {
+    piece.mockClear();
+    pressure.pace(piece);
+    if (waitingSince < 0 && piece.mock.calls.length === 0) waitingSince = i;
     const batch = engine.batch();
     batch.put(Buffer.from(`key ${i}`), Buffer.alloc(1 << 20));
     expect(await new Promise((resolve) => batch.write(false, resolve))).toBe(null);
   }
+  // Long commands wait 12 MB sooner.
+  expect(waitingSince).toBe(4);
   node.topology.alone = false;
   expect(pressure.holds()).toBe(false);
   node.topology.alone = true;
   expect(resumed).not.toHaveBeenCalled();
   isStalled = false;
   await vi.waitFor(() => expect(resumed).toHaveBeenCalledOnce(), 10_000);
+  expect(piece).toHaveBeenCalled();
   await engine.close();
+});
+
+it('a long command goes on although others keep the database behind', () => {
+  const engine = { lags: false, beginsToLag: true, onHandedOver: () => {} };
+  const writes = { store: { gatheringBytes: 0 }, node: { ready: true, topology: { alone: true } } };
+  const piece = vi.fn();
+  new BackPressure(writes, engine, { maxPendingWriteBytes: 1 }, () => {}).pace(piece);
+  for (let i = 0; i < 3; i++) engine.onHandedOver();
+  expect(piece).not.toHaveBeenCalled();
+  engine.onHandedOver();
+  expect(piece).toHaveBeenCalledOnce();
 });

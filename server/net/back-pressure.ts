@@ -5,17 +5,35 @@ interface Writes {
   readonly node: { readonly ready: boolean; readonly topology: { readonly alone: boolean } };
 }
 
+/** However much others write, a piece of a long command goes on once the database has taken rows so often. */
+const MOST_HANDOVERS = 4;
+
 /** Holds new writes up while too many bytes wait for the disk, and lets them go on once it has taken them. A write that has yet to begin cannot time out. */
 export class BackPressure {
   private holding = false;
+  private readonly pieces: (() => void)[] = [];
+  private handovers = 0;
 
   constructor(
     private readonly writes: Writes,
-    private readonly engine: Pick<LoggedEngine, 'lags' | 'onHandedOver'>,
+    private readonly engine: Pick<LoggedEngine, 'lags' | 'beginsToLag' | 'onHandedOver'>,
     private readonly settings: { readonly maxPendingWriteBytes: number },
     private readonly resumed: () => void,
   ) {
-    engine.onHandedOver = () => this.drained();
+    engine.onHandedOver = () => this.handedOver();
+  }
+
+  /** Runs the next piece of a long write, sooner or later: it is the first to wait, so that other clients' writes need not. */
+  pace(piece: () => void): void {
+    if (this.engine.beginsToLag) this.pieces.push(piece);
+    else piece();
+  }
+
+  private handedOver(): void {
+    this.drained();
+    if (this.pieces.length === 0 || (this.engine.beginsToLag && ++this.handovers < MOST_HANDOVERS)) return;
+    this.handovers = 0;
+    for (const piece of this.pieces.splice(0)) piece();
   }
 
   /** Whether a write must wait; `resumed` follows. */

@@ -51,6 +51,11 @@ export class Backlog {
     private readonly handedOver: () => void = () => {},
   ) {}
 
+  /** Rows come a little faster than they are taken. */
+  get grows(): boolean {
+    return this.bytes > BEHIND_BYTES / 8 && this.refusal === null;
+  }
+
   /** It will be behind, unless fewer rows come. */
   get lags(): boolean {
     return this.bytes > BEHIND_BYTES / 2 && this.refusal === null;

@@ -27,7 +27,7 @@ interface Waiting {
 export class LoggedEngine implements StorageEngine {
   /** What the log lacked when this was opened. */
   missing: DroppedLog | null = null;
-  /** `lags` may have changed. */
+  /** `lags` and `beginsToLag` may have changed. */
   onHandedOver: () => void = () => {};
   private isOpen = false;
   private log!: CommitLog;
@@ -55,6 +55,11 @@ export class LoggedEngine implements StorageEngine {
   /** The database takes rows more slowly than they come: batches are about to wait for it. */
   get lags(): boolean {
     return this.backlog.lags;
+  }
+
+  /** Long before that: what is in no hurry should wait. */
+  get beginsToLag(): boolean {
+    return this.backlog.grows;
   }
 
   /** `writable` resolves when the database takes writes. */
