@@ -67,3 +67,7 @@ it('an outline comes through a message as it was', () => {
   const bytes = out.take();
   expect(readOutline(new FrameReader().reset(bytes, 4, bytes.length))).toEqual(outline);
 });
+
+it('an outline grows with the root of the elements, wherever the levels of their tree lie', () => {
+  expect(outlineOf(LargeElements.of(all, false), writers).length).toBeLessThan(2 * Math.sqrt(MEMBERS));
+});

@@ -28,8 +28,15 @@ const FINE_PART = 128;
 
 /** What a node has of a large collection, in short: so another one finds out which parts of its own differ. */
 export function outlineOf(elements: LargeElements, writers: WriterTable): Part[] {
-  const { tree } = elements;
-  return partsAt(elements, tree.cuts(Math.ceil(Math.sqrt(tree.size) * PARTS)), writers);
+  const root = Math.sqrt(elements.size);
+  const cuts = elements.tree.cuts(Math.ceil(root * PARTS));
+  // The first level of the tree that has enough may have a hundred times as many.
+  const every = Math.max(1, Math.floor(cuts.length / root));
+  return partsAt(
+    elements,
+    cuts.filter((_, i) => i % every === 0),
+    writers,
+  );
 }
 
 /** The same with smaller parts in the place of those that differ. */
