@@ -266,3 +266,8 @@ it('a node that takes long to stop is started once it has stopped', () => {
   expect(first.life).toBeDefined();
   expect(world.runUntil(() => first.folder.life === 1 && world.whole)).toBe(true);
 });
+
+it('swarm seed 103069: a packet that was lost again and again comes 5 s after all is healed', () => {
+  const options = { seed: 103069, minutes: 0.1, nodes: 3, waiting: true, lines: 0, twice: false };
+  expect(runSeed(options).violations).toEqual([]);
+});

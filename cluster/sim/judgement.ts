@@ -28,9 +28,9 @@ const STEP_MS = 2000;
 export function judge(world: SimWorld, repairedBy: 'trees' | 'reads' = 'trees'): void {
   const { checker, nodes } = world;
   world.healFaults();
-  // What was sent before still travels, and what is sent behind it comes behind it (seed 401768). Whoever waits for an answer that was lost
+  // What was sent before still travels, and what is sent behind it comes behind it (seeds 401768, 103069). Whoever waits for an answer that was lost
   // before does so until its time is over, and a repair that waits for the same would fail with it (seed 8501106).
-  world.runFor(Math.max(SLOWEST_WIRE_MS, world.settings.requestTimeoutMs));
+  world.runFor(Math.max(SLOWEST_WIRE_MS, world.network.drainsInMs, world.settings.requestTimeoutMs));
   if (!world.runUntil(() => world.settled, SETTLE_WITHIN_MS)) {
     for (const text of unsettled(world)) checker.violation(text);
     return;

@@ -93,6 +93,12 @@ export class SimNetwork {
     this.pumpAll();
   }
 
+  /** How long it takes until all that is under way has come, ms: a packet that was lost again and again takes longer than any wire. */
+  get drainsInMs(): number {
+    const ends = [...this.connections].flatMap(({ ends }) => ends);
+    return Math.max(0, ...ends.map(({ inbox }) => (inbox.at(-1)?.at ?? 0) - this.queue.now));
+  }
+
   healAll(): void {
     this.cuts.clear();
     this.lags.clear();
