@@ -69,5 +69,6 @@ it('an outline comes through a message as it was', () => {
 });
 
 it('an outline grows with the root of the elements, wherever the levels of their tree lie', () => {
-  expect(outlineOf(LargeElements.of(all, false), writers).length).toBeLessThan(2 * Math.sqrt(MEMBERS));
+  const many = Array.from({ length: 100_000 }, (_, i) => member(`member ${i}`));
+  expect(outlineOf(LargeElements.of(many, false), writers).length).toBeLessThan(2 * Math.sqrt(many.length));
 });

@@ -30,8 +30,8 @@ const FINE_PART = 128;
 export function outlineOf(elements: LargeElements, writers: WriterTable): Part[] {
   const root = Math.sqrt(elements.size);
   const cuts = elements.tree.cuts(Math.ceil(root * PARTS));
-  // The first level of the tree that has enough may have a hundred times as many.
-  const every = Math.max(1, Math.floor(cuts.length / root));
+  // The first level of the tree that has enough may have a hundred times as many. Fewer serve where they are so large that finer ones follow.
+  const every = root > 2 * FINE_PART ? Math.max(1, Math.floor(cuts.length / root)) : 1;
   return partsAt(
     elements,
     cuts.filter((_, i) => i % every === 0),
