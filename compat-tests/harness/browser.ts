@@ -59,6 +59,7 @@ export class BrowserPage {
     ];
     const browser = spawn(program, [...flags, ...quiet], {
       stdio: ['ignore', 'ignore', 'ignore', 'pipe', 'pipe'],
+      detached: true,
     });
     const page = new BrowserPage(browser, profile.remove);
     const { targetId } = await page.ask('Target.createTarget', { url: 'about:blank' });
@@ -111,7 +112,8 @@ export class BrowserPage {
 
   async close(): Promise<void> {
     const ended = new Promise((resolve) => this.browser.once('close', resolve));
-    this.browser.kill('SIGKILL');
+    // All of its processes: one that is left writes into the profile while that is removed.
+    process.kill(-this.browser.pid!, 'SIGKILL');
     await ended;
     this.removeProfile();
   }
