@@ -2,7 +2,7 @@ import { isLarge } from '../../storage/records/bodies.js';
 import { type KeyRecord, NEVER_WRITTEN, payloadBytes, TOMBSTONE } from '../../storage/records/record.js';
 import type { RecordEntry } from '../../storage/records/record-cache.js';
 import type { Operation } from '../replication/operation.js';
-import { highestHlc, seenOf, supersede, witnessed } from '../versions/version.js';
+import { highestHlc, hlcIn, supersede, witnessed } from '../versions/version.js';
 import type { LeaderWorld } from './leader-world.js';
 import { bytesToSend, type ProposalKey } from './proposal.js';
 import { TOLD_AT_ONCE } from './retry-queue.js';
@@ -79,7 +79,7 @@ export class Batch {
     const { task } = this.running!;
     const { db, key } = task.entries[index];
     const writer = this.world.names.of(db, key);
-    const hlc = seenOf(record.context, writer);
+    const hlc = hlcIn(record.context, writer);
     this.propose(task.entries[index], { db, key, record, writer, hlc });
     task.operation.places[index].found = record;
     this.running!.wrote = true;

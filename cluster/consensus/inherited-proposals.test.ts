@@ -34,7 +34,7 @@ describe('proposals that others have left behind', () => {
     inherited.add(bench.proposal(ballot(3), bench.key(A, 3)));
     bench.put(A, bench.record('4', 4));
     const entries = inherited.inOrder().flatMap(({ keys }) => keys.map(({ key }) => bench.loaded(key)));
-    expect(inherited.dropSeen(entries)).toBe(true);
+    expect(inherited.dropCovered(entries)).toBe(true);
     expect(rounds(inherited.inOrder())).toEqual([4]);
   });
 

@@ -1,6 +1,6 @@
 import type { RecordEntry } from '../../storage/records/record-cache.js';
 import type { RecordStore } from '../../storage/records/record-store.js';
-import { seenOf } from '../versions/version.js';
+import { hlcIn } from '../versions/version.js';
 import { compareBallots } from './ballot.js';
 import { type Proposal, type ProposalKey, sameProposal } from './proposal.js';
 import { knowsMoreSerial } from './serial-names.js';
@@ -39,12 +39,12 @@ export class InheritedProposals {
   }
 
   /** Forgets those of which all is in these records, one for each of their keys in order: somebody has settled them. Returns whether there were any. */
-  dropSeen(entries: readonly RecordEntry[]): boolean {
+  dropCovered(entries: readonly RecordEntry[]): boolean {
     let at = 0;
     const open = this.proposals.filter(({ keys }) => {
       const from = at;
       at += keys.length;
-      return keys.some(({ writer, hlc }, i) => seenOf(entries[from + i].record?.context ?? [], writer) < hlc);
+      return keys.some(({ writer, hlc }, i) => hlcIn(entries[from + i].record?.context ?? [], writer) < hlc);
     });
     const isLess = open.length < this.proposals.length;
     this.proposals = open;
@@ -66,7 +66,7 @@ export function adoptable(
   store: RecordStore,
 ): readonly ProposalKey[] {
   const contexts = entries.map(({ record }) => record?.context ?? []);
-  const unseen = keys.filter(({ writer, hlc }, i) => seenOf(contexts[i], writer) < hlc);
+  const unseen = keys.filter(({ writer, hlc }, i) => hlcIn(contexts[i], writer) < hlc);
   const isOrphan =
     unseen.length === keys.length &&
     keys.some(({ db, record }, i) =>

@@ -194,7 +194,7 @@ export class Leader {
     const proposals = this.inherited.inOrder();
     const entries = world.pinAll(proposals);
     this.keep(entries);
-    if (this.inherited.dropSeen(entries)) {
+    if (this.inherited.dropCovered(entries)) {
       this.keep([]);
       return this.advance();
     }

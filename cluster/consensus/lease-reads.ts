@@ -1,5 +1,5 @@
 import type { RecordEntry } from '../../storage/records/record-cache.js';
-import { seenOf } from '../versions/version.js';
+import { hlcIn } from '../versions/version.js';
 import type { LeaderWorld } from './leader-world.js';
 import { type Ask, isAwaited, mergeAnswers, tellersOf } from './rounds.js';
 
@@ -65,7 +65,7 @@ export class LeaseReads {
 
   /** By this node, since it leads. */
   private isWritten({ db, key, record }: RecordEntry): boolean {
-    return record != null && seenOf(record.context, this.world.names.of(db, key)) > this.since;
+    return record != null && hlcIn(record.context, this.world.names.of(db, key)) > this.since;
   }
 
   /** A round proposes these: either it is chosen, or the lease is over. */

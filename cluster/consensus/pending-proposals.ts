@@ -5,7 +5,7 @@ import type { RecordEntry } from '../../storage/records/record-cache.js';
 import type { RecordStore } from '../../storage/records/record-store.js';
 import { whenLogged } from '../../storage/records/when-logged.js';
 import { applyRecord } from '../replication/apply.js';
-import { seenOf } from '../versions/version.js';
+import { hlcIn } from '../versions/version.js';
 import { compareBallots } from './ballot.js';
 import { encodeProposal, type Proposal, sameProposal } from './proposal.js';
 import { proposalRow } from './register-rows.js';
@@ -262,7 +262,7 @@ export class PendingProposals {
     for (let i = 0; i < entries.length; i++) {
       const { writer, hlc, record, db } = keys[i];
       const context = entries[i].record?.context ?? NO_CONTEXT;
-      if (seenOf(context, writer) >= hlc) return 'chosen';
+      if (hlcIn(context, writer) >= hlc) return 'chosen';
       if (knowsMoreSerial(context, record.context, store.writers, store.flushedUpTo(db))) isOrphan = true;
       if (store.admit(db, record) !== null) isVoid = false;
     }

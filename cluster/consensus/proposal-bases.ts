@@ -3,7 +3,7 @@ import type { RecordEntry } from '../../storage/records/record-cache.js';
 import type { RecordStore } from '../../storage/records/record-store.js';
 import { whenLogged } from '../../storage/records/when-logged.js';
 import { withChange } from '../replication/collection-change.js';
-import { sameRecord, seenOf } from '../versions/version.js';
+import { hlcIn, sameRecord } from '../versions/version.js';
 import type { Ballot } from './ballot.js';
 import type { PendingProposals } from './pending-proposals.js';
 import { changedKeys, decodeProposal, type Proposal, type Rebuild } from './proposal.js';
@@ -60,8 +60,8 @@ export class ProposalBases {
       const entry = entries.find((one) => one.db === db && one.key === key);
       if (entry?.record == null) return undefined;
       // The data row has it already, or what came after it.
-      const seen = seenOf(entry.record.context, writer);
-      if (seen >= hlc) return { record: entry.record, hlc: seen };
+      const upTo = hlcIn(entry.record.context, writer);
+      if (upTo >= hlc) return { record: entry.record, hlc: upTo };
       for (const base of [entry.record, ...this.heldOf(entry)]) {
         const record = withChange(base, change, writers);
         if (record !== undefined) return { record, base };

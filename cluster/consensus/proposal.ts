@@ -8,7 +8,7 @@ import {
 import { fnv1a, WRITER_BYTES, type WriterTable } from '../../storage/records/writers.js';
 import { type CollectionChange, decodeChange, encodeChange } from '../replication/collection-change.js';
 import { slotOf } from '../ring/slot.js';
-import { seenOf } from '../versions/version.js';
+import { hlcIn } from '../versions/version.js';
 import type { Ballot } from './ballot.js';
 
 /** One key's new record, as a round of its slot's register proposes it. */
@@ -146,7 +146,7 @@ export function decodeProposal(
     } else {
       const record = decodeRecord(hash, writers, bytes, head, end);
       // Nobody would ever know what came of a dot that its own record has not.
-      if (record === CORRUPT || seenOf(record.context, writer) !== hlc) return undefined;
+      if (record === CORRUPT || hlcIn(record.context, writer) !== hlc) return undefined;
       keys.push({ db, key, record, writer, hlc });
     }
     at = end;

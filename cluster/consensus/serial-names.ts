@@ -1,5 +1,5 @@
 import { type WriterTable, writerId } from '../../storage/records/writers.js';
-import { seenOf } from '../versions/version.js';
+import { hlcIn } from '../versions/version.js';
 import type { ProposalKey } from './proposal.js';
 
 /** In the first byte of a writer's incarnation: its versions are made by rounds of registers. */
@@ -23,17 +23,20 @@ export function isSerial(writers: WriterTable, writer: number): boolean {
 }
 
 /**
- * Whether `context` knows of a serial version that `seen` does not. One that was flushed tells nothing: the others have forgotten it, and may well
+ * Whether `context` knows of a serial version that `causalContext` does not. One that was flushed tells nothing: the others have forgotten it, and may well
  * have gone on without it, while it is still in the contexts of who was written to before they heard of the flush.
  */
 export function knowsMoreSerial(
   context: readonly number[],
-  seen: readonly number[],
+  causalContext: readonly number[],
   writers: WriterTable,
   flushedUpTo: number,
 ): boolean {
   for (let i = 0; i < context.length; i += 2)
-    if (context[i + 1] > Math.max(flushedUpTo, seenOf(seen, context[i])) && isSerial(writers, context[i]))
+    if (
+      context[i + 1] > Math.max(flushedUpTo, hlcIn(causalContext, context[i])) &&
+      isSerial(writers, context[i])
+    )
       return true;
   return false;
 }

@@ -152,8 +152,8 @@ export class TombstoneCollector {
       return bytes < ROUND_BYTES;
     };
     const keys = rows.map(({ key }) => parseTombstoneKey(key));
-    visitRecords(this.context.store, keys, visit, (seen) => {
-      this.seenUpTo(areLast && seen === rows.length ? null : rows[seen - 1].key);
+    visitRecords(this.context.store, keys, visit, (visited) => {
+      this.visitedUpTo(areLast && visited === rows.length ? null : rows[visited - 1].key);
       // Our own copy too must outlast a loss of power before anybody drops theirs.
       if (candidates.length > 0) return this.context.store.sync((error) => this.begin(candidates, error));
       this.walking = false;
@@ -162,7 +162,7 @@ export class TombstoneCollector {
   }
 
   /** The next walk begins behind this row; null: after a pause, from the beginning. */
-  private seenUpTo(row: Buffer | null): void {
+  private visitedUpTo(row: Buffer | null): void {
     this.cursor = row === null ? null : Buffer.concat([row, NEXT]);
     const pause = this.options.graceMs() / PASSES_PER_GRACE;
     if (row === null)

@@ -72,7 +72,7 @@ export class FailureDetector {
   private lostAt = new Float64Array();
   /** Until then nobody is asked about it. */
   private sparedUntil = new Float64Array();
-  private seen = new Float64Array();
+  private signCounts = new Float64Array();
   private returning = new Uint8Array();
   private readonly indirectProbes = new Map<PeerId, IndirectProbe>();
   private readonly byNumber = new Map<number, IndirectProbe>();
@@ -122,7 +122,7 @@ export class FailureDetector {
     this.used = grown(this.used, peers);
     this.lostAt = grown(this.lostAt, peers);
     this.sparedUntil = grown(this.sparedUntil, peers);
-    this.seen = grown(this.seen, peers);
+    this.signCounts = grown(this.signCounts, peers);
     this.returning = grown(this.returning, peers);
   }
 
@@ -165,7 +165,7 @@ export class FailureDetector {
     this.connected[peer] = 1;
     this.silent[peer] = 0;
     this.deaf[peer] = 0;
-    this.seen[peer] = this.effects.signs(peer);
+    this.signCounts[peer] = this.effects.signs(peer);
     this.judge(peer);
   }
 
@@ -209,8 +209,8 @@ export class FailureDetector {
 
   private listen(peer: PeerId, threshold: number): void {
     const signs = this.effects.signs(peer);
-    if (signs !== this.seen[peer]) {
-      this.seen[peer] = signs;
+    if (signs !== this.signCounts[peer]) {
+      this.signCounts[peer] = signs;
       this.phi.heard(peer, this.awake);
       if (this.silent[peer] === 1 && ++this.returning[peer] >= SIGNS_OF_RETURN) this.setSilent(peer, 0);
       return;

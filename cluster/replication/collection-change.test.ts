@@ -7,9 +7,9 @@ import { type Edit, edited } from '../versions/collection-edit.js';
 import { supersedeWith } from '../versions/version.js';
 import {
   type CollectionChange,
+  coversChange,
   decodeChange,
   encodeChange,
-  hasSeen,
   withChange,
 } from './collection-change.js';
 
@@ -66,7 +66,7 @@ it('a change is not applied to anything else, and not needed where it was seen',
   const change = sent(missed, after);
   expect(withChange(received(before), change, THERE)).toBeUndefined();
   expect(withChange(null, change, THERE)).toBeUndefined();
-  expect([before, after].map((record) => hasSeen(received(record), change))).toEqual([false, true]);
+  expect([before, after].map((record) => coversChange(received(record), change))).toEqual([false, true]);
 });
 
 it('a change that was garbled on its way, or is of another key, is none', () => {

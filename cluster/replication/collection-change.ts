@@ -39,7 +39,7 @@ interface Digests {
   readonly b: number;
 }
 
-const SEEN_BYTES = WRITER_BYTES + 8;
+const CONTEXT_ENTRY_BYTES = WRITER_BYTES + 8;
 const HEAD_BYTES = 4 + 8 + 1 + 2 + 8 + 8 + 2 + 2;
 
 /**
@@ -104,7 +104,7 @@ function encode(
   writers: WriterTable,
 ): Buffer {
   const [after] = next.siblings;
-  const room = HEAD_BYTES + ((next.context.length + collectionContext.length) >> 1) * SEEN_BYTES;
+  const room = HEAD_BYTES + ((next.context.length + collectionContext.length) >> 1) * CONTEXT_ENTRY_BYTES;
   const bytes = packDifferences(room, differences, writers);
   let at = bytes.writeUInt32BE(builtOn.b, bytes.writeUInt32BE(builtOn.a, 4));
   at = bytes.writeDoubleBE(after.hlc, bytes.writeUInt8(after.type, at));
@@ -136,8 +136,8 @@ export function decodeChange(
   let at = HEAD_BYTES - 4;
   const readContext = (): Context => {
     const context: number[] = [];
-    const end = at + 2 + bytes.readUInt16BE(at) * SEEN_BYTES;
-    for (at += 2; at < end; at += SEEN_BYTES)
+    const end = at + 2 + bytes.readUInt16BE(at) * CONTEXT_ENTRY_BYTES;
+    for (at += 2; at < end; at += CONTEXT_ENTRY_BYTES)
       context.push(writers.indexAt(bytes, at), bytes.readDoubleBE(at + WRITER_BYTES));
     return context;
   };
@@ -159,7 +159,7 @@ export function decodeChange(
 }
 
 /** Whether a replica's record has seen all that the change would make of it. */
-export function hasSeen(record: KeyRecord | null, { context }: CollectionChange): boolean {
+export function coversChange(record: KeyRecord | null, { context }: CollectionChange): boolean {
   return record !== null && contextDominates(record.context, context);
 }
 

@@ -13,7 +13,7 @@ import type { HybridClock } from '../versions/hlc.js';
 import { type Content, incremented } from '../versions/increment.js';
 import { hideDamaged, lostWhileWaiting, showDamaged } from '../versions/overwrite.js';
 import type { OwnWriters } from '../versions/own-writers.js';
-import { highestHlc, highestOf, supersede, supersedeSeen, supersedeWith } from '../versions/version.js';
+import { highestHlc, highestOf, supersede, supersedeCovered, supersedeWith } from '../versions/version.js';
 import { CommitWaiters } from './commit-waiters.js';
 import type { CoordinatorContext, CoordinatorOptions } from './coordinator-options.js';
 import { FreshnessGates } from './freshness-gates.js';
@@ -232,7 +232,7 @@ export class Coordinator {
     const next =
       seen === null
         ? supersede(record, writer, hlc, type, payload, expireAt, this.writers)
-        : supersedeSeen(record, seen, writer, hlc, type, payload, expireAt, this.writers);
+        : supersedeCovered(record, seen, writer, hlc, type, payload, expireAt, this.writers);
     this.replace(operation, index, next);
   }
 

@@ -1,7 +1,7 @@
 import { largeSiblings } from '../../storage/records/bodies.js';
 import { isHead } from '../../storage/records/body-head.js';
 import { isLongCollection, type LargeVersion } from '../../storage/records/collection-version.js';
-import { seenOf } from '../../storage/records/context.js';
+import { hlcIn } from '../../storage/records/context.js';
 import { type KeyRecord, makeRecord } from '../../storage/records/record.js';
 import { SingleRecord } from '../../storage/records/single-record.js';
 import { merge, sameRecord } from '../versions/version.js';
@@ -28,7 +28,7 @@ export function sidesOf(record: KeyRecord | null): readonly KeyRecord[] {
 function sideOf({ context }: KeyRecord, version: LargeVersion): KeyRecord {
   const own: number[] = [];
   for (let i = 0; i < context.length; i += 2) {
-    const hlc = Math.min(context[i + 1], seenOf(version.collection.context, context[i]));
+    const hlc = Math.min(context[i + 1], hlcIn(version.collection.context, context[i]));
     if (hlc > 0) own.push(context[i], hlc);
   }
   return makeRecord(own, [version]);

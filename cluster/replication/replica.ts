@@ -12,7 +12,7 @@ import type { FrameReader } from '../transport/frame-reader.js';
 import type { HybridClock } from '../versions/hlc.js';
 import { highestOf } from '../versions/version.js';
 import { applyRecord } from './apply.js';
-import { type CollectionChange, decodeChange, hasSeen } from './collection-change.js';
+import { type CollectionChange, coversChange, decodeChange } from './collection-change.js';
 import { IncomingGroup } from './incoming-group.js';
 import { MissingBases } from './missing-bases.js';
 import { RecentBases } from './recent-bases.js';
@@ -175,7 +175,7 @@ export class Replica {
     const { record } = entry;
     const isPast = this.topology().isPast(group.epoch);
     if (record !== undefined && !isPast) {
-      const next = hasSeen(record, change) ? record : this.recent.changed(entry, change);
+      const next = coversChange(record, change) ? record : this.recent.changed(entry, change);
       if (next === undefined && !isLast) {
         const again = () => this.takeChange(peer, groupId, group, entry, change, hintFor, true);
         return this.bases.ask(peer, entry, again);

@@ -5,7 +5,7 @@ import { WriterTable, writerId } from '../../storage/records/writers.js';
 import { serialWriterId } from '../consensus/serial-names.js';
 import { admitContext as admit } from './admit-context.js';
 import { HybridClock, hlcFromMs } from './hlc.js';
-import { contextDominates, seenOf } from './version.js';
+import { contextDominates, hlcIn } from './version.js';
 
 const NOW = Date.UTC(2026, 0, 1);
 const DRIFT_MS = 500;
@@ -87,7 +87,7 @@ describe('a context that a client gives back', () => {
         const admitted = admitContext(seen, of(...own), hlc, NOW, true)!;
         expect(contextDominates(own, admitted)).toBe(true);
         for (let i = 0; i < own.length; i += 2)
-          expect(seenOf(admitted, own[i])).toBe(Math.min(seenOf(seen, own[i]), own[i + 1]));
+          expect(hlcIn(admitted, own[i])).toBe(Math.min(hlcIn(seen, own[i]), own[i + 1]));
         expect(hlc.latest).toBe(READING);
       }),
     );

@@ -2,7 +2,7 @@ import type { KeyRecord } from '../../storage/records/record.js';
 import type { WriterTable } from '../../storage/records/writers.js';
 import { isSerial } from '../consensus/serial-names.js';
 import type { HybridClock } from './hlc.js';
-import { highestOf, seenOf } from './version.js';
+import { highestOf, hlcIn } from './version.js';
 
 /**
  * What counts of a context that a client has given back, where the key's record is `record`. Null: it knows of a version further ahead of
@@ -13,7 +13,7 @@ import { highestOf, seenOf } from './version.js';
  * all there is in its own record, and takes nothing from a context that the record does not know of.
  */
 export function admitContext(
-  seen: readonly number[],
+  causalContext: readonly number[],
   record: KeyRecord | null,
   hlc: HybridClock,
   nowMs: number,
@@ -22,23 +22,23 @@ export function admitContext(
   forgottenUpTo: number,
 ): readonly number[] | null {
   const own = record?.context ?? [];
-  if (isAlone) return cut(seen, own, () => true);
-  const highest = highestOf(seen);
+  if (isAlone) return cut(causalContext, own, () => true);
+  const highest = highestOf(causalContext);
   const isNews = record === null || highest > highestOf(own);
   if (isNews && !hlc.observe(highest, nowMs)) return null;
-  return cut(seen, own, (writer, upTo) => upTo <= forgottenUpTo && isSerial(writers, writer));
+  return cut(causalContext, own, (writer, upTo) => upTo <= forgottenUpTo && isSerial(writers, writer));
 }
 
 /** Of what `isDoubtful` no more than `own` knows of. */
 function cut(
-  seen: readonly number[],
+  causalContext: readonly number[],
   own: readonly number[],
   isDoubtful: (writer: number, upTo: number) => boolean,
 ): readonly number[] {
   const context: number[] = [];
-  for (let i = 0; i < seen.length; i += 2) {
-    const [writer, upTo] = [seen[i], seen[i + 1]];
-    const counts = isDoubtful(writer, upTo) ? Math.min(upTo, seenOf(own, writer)) : upTo;
+  for (let i = 0; i < causalContext.length; i += 2) {
+    const [writer, upTo] = [causalContext[i], causalContext[i + 1]];
+    const counts = isDoubtful(writer, upTo) ? Math.min(upTo, hlcIn(own, writer)) : upTo;
     if (counts > 0) context.push(writer, counts);
   }
   return context;

@@ -1,4 +1,4 @@
-import { type ElementMap, seenIn } from '../../storage/records/collection.js';
+import { contextIn, type ElementMap } from '../../storage/records/collection.js';
 import { collectionOf, LargeVersion } from '../../storage/records/collection-version.js';
 import { type Context, contextDominates, joinContexts } from '../../storage/records/context.js';
 import { LargeElements } from '../../storage/records/large-elements.js';
@@ -21,13 +21,13 @@ export function removedOfForgotten(
   let removed = NOTHING;
   for (const version of record.siblings) {
     if (!isCollection(version.type)) continue;
-    const seen =
-      version instanceof LargeVersion ? version.collection.context : seenIn(version.payload, writers);
-    if (contextDominates(record.context, seen)) continue;
+    const elementsContext =
+      version instanceof LargeVersion ? version.collection.context : contextIn(version.payload, writers);
+    if (contextDominates(record.context, elementsContext)) continue;
     const gone = new Set(writersOf(collectionOf(version, writers).elements));
     if (isCollection(next.type))
       for (const writer of writersOf(collectionOf(next, writers).elements)) gone.delete(writer);
-    const told = seen.filter((_, i) => gone.has(seen[i & ~1]));
+    const told = elementsContext.filter((_, i) => gone.has(elementsContext[i & ~1]));
     if (told.length > 0) removed = joinContexts(removed, told, writers);
   }
   return removed;

@@ -1,5 +1,5 @@
 import type { KeyRecord } from '../../storage/records/record.js';
-import { seenOf } from './version.js';
+import { hlcIn } from './version.js';
 
 /**
  * The names under which this node makes versions (numbers of the writer table).
@@ -44,19 +44,19 @@ export class OwnWriters {
 
   /** Whether the record knows of a version that this node has made under a name it still uses. */
   madeAnyOf(record: KeyRecord): boolean {
-    if (seenOf(record.context, this.replica) > 0) return true;
-    return this.fallback !== undefined && seenOf(record.context, this.fallback) > 0;
+    if (hlcIn(record.context, this.replica) > 0) return true;
+    return this.fallback !== undefined && hlcIn(record.context, this.fallback) > 0;
   }
 
   /** Whether `record` knows of all versions that this node has made under names it still uses and of which `other` knows. */
   knowsAsMuch(record: KeyRecord, other: KeyRecord): boolean {
     const names = this.fallback === undefined ? [this.replica] : [this.replica, this.fallback];
-    return names.every((name) => seenOf(record.context, name) >= seenOf(other.context, name));
+    return names.every((name) => hlcIn(record.context, name) >= hlcIn(other.context, name));
   }
 
   /** The record is not on this node any more, which is no replica of its key; null: it was damaged, nobody knows what it was. */
   forgot(record: KeyRecord | null): void {
     if (this.fallback === undefined) return;
-    if (record === null || seenOf(record.context, this.fallback) > 0) this.fallback = undefined;
+    if (record === null || hlcIn(record.context, this.fallback) > 0) this.fallback = undefined;
   }
 }

@@ -26,14 +26,14 @@ function holds({ siblings }: RecordDots, { writer, hlc }: Dot): boolean {
 /** `u16 writers, per writer: 18 bytes id, f64 hlc; per version: u16 writer's place above, f64 hlc` */
 export function writeDots(out: FrameWriter, record: KeyRecord | null, writers: WriterTable): void {
   const { context, siblings } = record ?? NO_DOTS;
-  const writersSeen = context.filter((_, i) => i % 2 === 0);
-  out.u16(writersSeen.length);
+  const contextWriters = context.filter((_, i) => i % 2 === 0);
+  out.u16(contextWriters.length);
   for (let i = 0; i < context.length; i += 2) {
     out.bytes(writers.bytes(context[i]));
     out.f64(context[i + 1]);
   }
   for (const { writer, hlc } of siblings) {
-    out.u16(writersSeen.indexOf(writer));
+    out.u16(contextWriters.indexOf(writer));
     out.f64(hlc);
   }
 }

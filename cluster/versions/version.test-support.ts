@@ -1,6 +1,6 @@
 import { type KeyRecord, STRING, TOMBSTONE } from '../../storage/records/record.js';
 import { WriterTable, writerId } from '../../storage/records/writers.js';
-import { highestHlc, merge, supersede, supersedeSeen } from './version.js';
+import { highestHlc, merge, supersede, supersedeCovered } from './version.js';
 
 /**
  * The deliberately dumb twin of a record: every dot it has seen, and those of them that are alive. No clocks, no order, no
@@ -106,8 +106,8 @@ export function put(
   const rest = [...own.twin.live].filter((one) => !seen.twin.seen.has(one));
   return {
     record: dead
-      ? supersedeSeen(own.record, context, writer, hlc, TOMBSTONE, '', 0, writers)
-      : supersedeSeen(own.record, context, writer, hlc, STRING, dot, 0, writers),
+      ? supersedeCovered(own.record, context, writer, hlc, TOMBSTONE, '', 0, writers)
+      : supersedeCovered(own.record, context, writer, hlc, STRING, dot, 0, writers),
     twin: {
       seen: new Set([...own.twin.seen, ...seen.twin.seen, dot]),
       live: new Set(dead && rest.length > 0 ? rest : [...rest, dot]),

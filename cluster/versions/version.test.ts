@@ -13,7 +13,7 @@ import {
   merge,
   sameRecord,
   supersede,
-  supersedeSeen,
+  supersedeCovered,
 } from './version.js';
 import {
   type History,
@@ -223,7 +223,7 @@ describe('a write', () => {
     always(({ moments, writers }, a) => {
       const { record } = moments[a];
       const writer = writers.index(writerId('f'.repeat(32), 0));
-      const written = supersedeSeen(record, [], writer, highestHlc(record) + 1, STRING, 'x', 0, writers);
+      const written = supersedeCovered(record, [], writer, highestHlc(record) + 1, STRING, 'x', 0, writers);
       expect(written.siblings.slice(1)).toEqual(record.siblings);
     });
   });

@@ -18,7 +18,7 @@ import { isCollection } from '../../storage/records/version-type.js';
 import type { WriterTable } from '../../storage/records/writers.js';
 import { removedOfForgotten } from './forgotten-writers.js';
 
-export { contextDominates, covers, highestOf, seenOf } from '../../storage/records/context.js';
+export { contextDominates, covers, highestOf, hlcIn } from '../../storage/records/context.js';
 
 /**
  * How records come together. The one merge of RingKV: idempotent, commutative, associative (property-tested). A version
@@ -74,19 +74,20 @@ export function supersede(
 
 /** The same with a version that is made already, above all the record has seen. */
 export function supersedeWith(record: KeyRecord | null, version: Version, writers: WriterTable): KeyRecord {
-  let seen = record?.context ?? [];
-  if (record !== null) seen = joinContexts(seen, removedOfForgotten(record, version, writers), writers);
-  return makeRecord(advanced(seen, version, writers), [version]);
+  let causalContext = record?.context ?? [];
+  if (record !== null)
+    causalContext = joinContexts(causalContext, removedOfForgotten(record, version, writers), writers);
+  return makeRecord(advanced(causalContext, version, writers), [version]);
 }
 
 /**
- * A record in which one new version has taken the place of what `seen` covers, and of nothing else: the rest stays beside it
- * (dvvset's `update`). `hlc` is above all that the record and `seen` know of. A delete leaves a tombstone only where nothing else is
+ * A record in which one new version has taken the place of what `causalContext` covers, and of nothing else: the rest stays beside it
+ * (dvvset's `update`). `hlc` is above all that the record and `causalContext` know of. A delete leaves a tombstone only where nothing else is
  * left; otherwise its dot names no version, and whoever has seen it knows what is gone.
  */
-export function supersedeSeen(
+export function supersedeCovered(
   record: KeyRecord | null,
-  seen: readonly number[],
+  causalContext: readonly number[],
   writer: number,
   hlc: number,
   type: VersionType,
@@ -94,18 +95,22 @@ export function supersedeSeen(
   expireAt: number,
   writers: WriterTable,
 ): KeyRecord {
-  const rest = discardSeen(record, seen, writers);
+  const rest = discardCovered(record, causalContext, writers);
   const context = advanced(rest.context, { writer, hlc }, writers);
   if (type === TOMBSTONE && rest.siblings.length > 0) return makeRecord(context, rest.siblings);
   const version: Version = { writer, hlc, type, expireAt, payload };
   return makeRecord(context, [version, ...rest.siblings]);
 }
 
-/** The record without what `seen` covers, perhaps without any version. */
-function discardSeen(record: KeyRecord | null, seen: readonly number[], writers: WriterTable): KeyRecord {
-  if (record === null) return new NewRecord(seen, []);
-  const rest = record.siblings.filter((version) => !covers(seen, version));
-  return makeRecord(joinContexts(record.context, seen, writers), rest);
+/** The record without what `causalContext` covers, perhaps without any version. */
+function discardCovered(
+  record: KeyRecord | null,
+  causalContext: readonly number[],
+  writers: WriterTable,
+): KeyRecord {
+  if (record === null) return new NewRecord(causalContext, []);
+  const rest = record.siblings.filter((version) => !covers(causalContext, version));
+  return makeRecord(joinContexts(record.context, causalContext, writers), rest);
 }
 
 /** The same record, known to have been there after all it holds: `hlc` is above all it has seen, and names no version. */

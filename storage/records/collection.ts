@@ -41,7 +41,7 @@ const NEWER_STREAM = 4;
 export const HEAD_OF_NEWER_STREAM = 5;
 /** The head of a large one that lies on the disk as its differences from the body of a sibling. */
 export const HEAD_OF_SIBLING = 6;
-const SEEN_BYTES = WRITER_BYTES + 8;
+const CONTEXT_ENTRY_BYTES = WRITER_BYTES + 8;
 const OLDEST_AT = 1;
 const FIRST_EXPIRY_AT = OLDEST_AT + 8;
 const HEADER_BYTES = 1 + 8 + 8 + 2;
@@ -70,7 +70,7 @@ export function encodeCollection(
   ofType?: CollectionType,
 ): string {
   const { context, elements } = collection;
-  let bytes = HEADER_BYTES + (context.length >> 1) * SEEN_BYTES;
+  let bytes = HEADER_BYTES + (context.length >> 1) * CONTEXT_ENTRY_BYTES;
   let oldest = 0;
   let firstExpiry = 0;
   let last = '';
@@ -126,11 +126,11 @@ export function decodeCollection(encoded: string, writers: WriterTable): Collect
 }
 
 /** The context of an encoded collection alone. */
-export function seenIn(encoded: string, writers: WriterTable): Context {
+export function contextIn(encoded: string, writers: WriterTable): Context {
   if (previous?.encoded === encoded && previous.writers === writers) return previous.collection.context;
   const start = contextStart(encoded.charCodeAt(0));
-  const seen = (encoded.charCodeAt(start) << 8) | encoded.charCodeAt(start + 1);
-  const bytes = Buffer.from(encoded.slice(0, start + 2 + seen * SEEN_BYTES), 'latin1');
+  const entries = (encoded.charCodeAt(start) << 8) | encoded.charCodeAt(start + 1);
+  const bytes = Buffer.from(encoded.slice(0, start + 2 + entries * CONTEXT_ENTRY_BYTES), 'latin1');
   return readContext(bytes, start, writers);
 }
 
@@ -144,7 +144,7 @@ function readContext(bytes: Buffer, start: number, writers: WriterTable): Contex
   let at = start + 2;
   for (let left = bytes.readUInt16BE(start); left > 0; left--) {
     context.push(writers.indexAt(bytes, at), bytes.readDoubleBE(at + WRITER_BYTES));
-    at += SEEN_BYTES;
+    at += CONTEXT_ENTRY_BYTES;
   }
   return context;
 }
@@ -153,7 +153,7 @@ function decoded(encoded: string, writers: WriterTable): Collection {
   const bytes = Buffer.from(encoded, 'latin1');
   const start = contextStart(bytes[0]);
   const context = readContext(bytes, start, writers);
-  let at = start + 2 + (context.length >> 1) * SEEN_BYTES;
+  let at = start + 2 + (context.length >> 1) * CONTEXT_ENTRY_BYTES;
   const elements = new Map<string, Version>();
   const text = (): string => {
     let length = bytes[at] & 0x7f;
@@ -203,7 +203,7 @@ export function elementBytes(name: string, { expireAt, payload }: Version): numb
 
 /** The bytes before the elements. */
 export function headerBytes({ context }: Collection, doesExpire: boolean): number {
-  return (doesExpire ? HEADER_BYTES : HEADER_BYTES - 8) + (context.length >> 1) * SEEN_BYTES;
+  return (doesExpire ? HEADER_BYTES : HEADER_BYTES - 8) + (context.length >> 1) * CONTEXT_ENTRY_BYTES;
 }
 
 function textBytes({ length }: string): number {

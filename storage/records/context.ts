@@ -12,18 +12,18 @@ export interface Dot {
 }
 
 /** What the context has seen of `writer`: everything up to this HLC; 0 = nothing. */
-export function seenOf(context: Context, writer: number): number {
+export function hlcIn(context: Context, writer: number): number {
   for (let i = 0; i < context.length; i += 2) if (context[i] === writer) return context[i + 1];
   return 0;
 }
 
 export function covers(context: Context, { writer, hlc }: Dot): boolean {
-  return seenOf(context, writer) >= hlc;
+  return hlcIn(context, writer) >= hlc;
 }
 
 /** True when `a` has seen everything `b` has: merging `b` into `a` changes nothing if their siblings agree. */
 export function contextDominates(a: Context, b: Context): boolean {
-  for (let i = 0; i < b.length; i += 2) if (seenOf(a, b[i]) < b[i + 1]) return false;
+  for (let i = 0; i < b.length; i += 2) if (hlcIn(a, b[i]) < b[i + 1]) return false;
   return true;
 }
 

@@ -131,12 +131,13 @@ export function encodeRecord(
   let at: number;
   if (record instanceof SingleRecord) {
     at = writeCounts(1, 1, out);
-    at = writeSeen(record.writer, record.hlc, writers, out, at);
+    at = writeContextEntry(record.writer, record.hlc, writers, out, at);
     at = writeVersion(record, 0, out, at);
   } else {
     const { context, siblings } = record;
     at = writeCounts(context.length >> 1, siblings.length, out);
-    for (let i = 0; i < context.length; i += 2) at = writeSeen(context[i], context[i + 1], writers, out, at);
+    for (let i = 0; i < context.length; i += 2)
+      at = writeContextEntry(context[i], context[i + 1], writers, out, at);
     for (const version of siblings) at = writeVersion(version, placeOf(context, version.writer), out, at);
   }
   out.writeUInt32BE(zlib.crc32(body ?? bodyOf(out, at), keyHash), 1);
@@ -147,7 +148,13 @@ function writeCounts(writers: number, siblings: number, out: Buffer): number {
   return out.writeUInt16BE(siblings, out.writeUInt16BE(writers, HEADER_BYTES));
 }
 
-function writeSeen(writer: number, hlc: number, writers: WriterTable, out: Buffer, at: number): number {
+function writeContextEntry(
+  writer: number,
+  hlc: number,
+  writers: WriterTable,
+  out: Buffer,
+  at: number,
+): number {
   const id = writers.bytes(writer);
   for (let i = 0; i < WRITER_BYTES; i++) out[at + i] = id[i];
   return out.writeDoubleBE(hlc, at + WRITER_BYTES);
@@ -218,7 +225,7 @@ function decodeSingle(
   isOwn: boolean,
 ): KeyRecord | typeof CORRUPT {
   const writer = writers.indexAt(bytes, at);
-  const seen = bytes.readDoubleBE(at + WRITER_BYTES);
+  const upTo = bytes.readDoubleBE(at + WRITER_BYTES);
   const version = at + CONTEXT_ENTRY_BYTES;
   const type = bytes[version + 2];
   const payload = version + SIBLING_BYTES;
@@ -227,8 +234,8 @@ function decodeSingle(
   const hlc = bytes.readDoubleBE(version + 3);
   const expireAt = bytes.readDoubleBE(version + 11);
   const text = bytes.latin1Slice(payload, end);
-  if (hlc === seen) return new SingleRecord(writer, hlc, type, expireAt, text);
-  return new NewRecord([writer, seen], [{ writer, hlc, type, expireAt, payload: text }]);
+  if (hlc === upTo) return new SingleRecord(writer, hlc, type, expireAt, text);
+  return new NewRecord([writer, upTo], [{ writer, hlc, type, expireAt, payload: text }]);
 }
 
 /** A collection, or what tells of its removal, in a layout of later versions is damage here: nobody could merge it. */

@@ -18,16 +18,16 @@ export function visitRecords(
   store: RecordStore,
   keys: readonly Pick<DataKey, 'db' | 'slot' | 'key'>[],
   visit: (entry: RecordEntry, index: number) => boolean,
-  done: (seen: number) => void,
+  done: (visited: number) => void,
   whole = false,
 ): void {
-  let seen = 0;
+  let visited = 0;
   let room = FIRST_LOADS;
   const step = (): void => {
     const entries: RecordEntry[] = [];
     const missing: RecordEntry[] = [];
-    while (seen + entries.length < keys.length && missing.length < room) {
-      const { db, slot, key } = keys[seen + entries.length];
+    while (visited + entries.length < keys.length && missing.length < room) {
+      const { db, slot, key } = keys[visited + entries.length];
       const entry = store.pin(db, slot, key);
       entries.push(entry);
       if (entry.record === undefined) missing.push(entry);
@@ -37,10 +37,10 @@ export function visitRecords(
       room = Math.max(1, Math.min(MAX_LOADS, 2 * room, Math.floor((BYTES_AT_ONCE * missing.length) / bytes)));
       let enough = false;
       for (const entry of entries) {
-        if (!enough) enough = !visit(entry, seen++);
+        if (!enough) enough = !visit(entry, visited++);
         store.unpin(entry);
       }
-      if (enough || seen === keys.length) done(seen);
+      if (enough || visited === keys.length) done(visited);
       else step();
     };
     loadAll(store, missing, loaded, whole);

@@ -55,13 +55,13 @@ const put: ServerCommandSpec = {
 
     const command = call as CommandCall;
     const versions = command.recordOf(key)?.siblings ?? [];
-    const seen = versions.filter((version) => covers(context, version));
-    const objection = objectionTo(call, argv[3], versions, seen);
+    const covered = versions.filter((version) => covers(context, version));
+    const objection = objectionTo(call, argv[3], versions, covered);
     if (objection !== null) {
       server.policies.counters.refusedPuts++;
       return reply.error(objection);
     }
-    const alive = seen.filter((version) => isLive(version, now));
+    const alive = covered.filter((version) => isLive(version, now));
     const expireAt = expiry.keyword && alive.length > 0 ? longestLife(alive) : time;
     command.writeSeen(key, context, argv[3], expireAt);
     reply.bulk(dotText(command.recordOf(key)!.siblings[0], server.writers));
@@ -75,12 +75,12 @@ function objectionTo(
   { server }: ServerCall,
   value: string,
   versions: readonly Version[],
-  seen: readonly Version[],
+  covered: readonly Version[],
 ): string | null {
   const { maxSiblings, protoMaxBulkLen } = server.settings.values;
-  if (versions.length - seen.length >= maxSiblings)
+  if (versions.length - covered.length >= maxSiblings)
     return `SIBLINGS ${versions.length} concurrent versions, no more are kept than max-siblings: ${PUT_WITH_CONTEXT}`;
-  if (value.length + bytesOf(versions) - bytesOf(seen) > protoMaxBulkLen)
+  if (value.length + bytesOf(versions) - bytesOf(covered) > protoMaxBulkLen)
     return `SIBLINGS ${versions.length} concurrent versions would be longer together than proto-max-bulk-len: ${PUT_WITH_CONTEXT}`;
   return null;
 }
@@ -111,10 +111,10 @@ const del: ServerCommandSpec = {
     const command = call as CommandCall;
     // With no record here the context counts all the more: others may have what the client has seen.
     const { siblings, context: known } = command.recordOf(key) ?? NO_RECORD;
-    const seen = siblings.filter((version) => covers(context, version));
-    const values = seen.filter((version) => isLive(version, now)).length;
-    const rest = siblings.length - seen.length;
-    const isChange = values > 0 || (seen.length > 0 && rest > 0) || !contextDominates(known, context);
+    const covered = siblings.filter((version) => covers(context, version));
+    const values = covered.filter((version) => isLive(version, now)).length;
+    const rest = siblings.length - covered.length;
+    const isChange = values > 0 || (covered.length > 0 && rest > 0) || !contextDominates(known, context);
     if (isChange) command.writeSeen(key, context, null, 0);
     reply.integer(values);
   },
