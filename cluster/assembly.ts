@@ -70,7 +70,7 @@ export class Assembly {
   private readonly names: SerialNames;
   private readonly ownClock: OwnClock;
   readonly registers: Registers;
-  readonly memory: VoteRecovery;
+  readonly voteRecovery: VoteRecovery;
   readonly filling: Filling;
   readonly migrationTasks: MigrationTasks;
   readonly changes: ChangeFeed;
@@ -107,10 +107,11 @@ export class Assembly {
     this.gossip = this.add(this.makeGossip());
     this.slowMembers = this.add(this.makeSlowMembers());
     this.add(this.handoff);
-    this.memory = this.add(this.makeVoteRecovery());
+    this.voteRecovery = this.add(this.makeVoteRecovery());
     this.filling = this.add(this.makeFilling());
-    this.names = new SerialNames(this.records.writers.index(serialWriterId(world.nodeId, world.life)), () =>
-      this.records.writers.index(serialWriterId(randomId(random), 0)),
+    this.names = new SerialNames(
+      this.records.writers.index(serialWriterId(world.nodeId, world.startNumber)),
+      () => this.records.writers.index(serialWriterId(randomId(random), 0)),
     );
     this.ownClock = this.add(this.makeOwnClock());
     this.registers = this.add(this.makeRegisters());
@@ -164,7 +165,7 @@ export class Assembly {
     const { hlc, own } = this.records;
     return new Node(this.context, membership, hlc, own, turn, this.handoff, {
       ...settings,
-      savedStarts: saved.lives,
+      savedStarts: saved.starts,
       clocks: this.clocks,
       outlived: (by) => this.outlived(by),
       removed,
@@ -231,7 +232,7 @@ export class Assembly {
     return new Filling({
       ...this.context,
       isNew: !this.world.saved.registers.whole,
-      isWhole: () => this.memory.complete,
+      isWhole: () => this.voteRecovery.complete,
       idOf: (peer) => this.node.members.strangerAt(peer)?.nodeId,
       factsOf: (peer) => this.gossip.factsOf(peer),
     });
@@ -251,19 +252,19 @@ export class Assembly {
   }
 
   private makeRegisters(): Registers {
-    const { nodeId, life, settings, saved, turn } = this.world;
+    const { nodeId, startNumber, settings, saved, turn } = this.world;
     return new Registers({
       ...this.context,
       hlc: this.records.hlc,
       names: this.names,
-      proposer: proposerName(nodeId, life),
+      proposer: proposerName(nodeId, startNumber),
       requestTimeout: settings.requestTimeout,
       saved: saved.registers,
       plan: () => turn.plan(),
       spread: (entry) => this.node.coordinator.groups.spread(entry),
       pause: this.node.coordinator.pause,
-      mayVote: (slot) => this.memory.mayVote(slot) && !this.ownClock.mayBeAhead,
-      doubt: (slot) => this.memory.doubt(slot),
+      mayVote: (slot) => this.voteRecovery.mayVote(slot) && !this.ownClock.mayBeAhead,
+      doubt: (slot) => this.voteRecovery.doubt(slot),
     });
   }
 
@@ -304,7 +305,7 @@ export class Assembly {
     return new MigrationTasks({
       ...this.context,
       streams: this.repair,
-      memory: this.memory,
+      voteRecovery: this.voteRecovery,
       registers: this.registers,
       trees,
       rowsIn: (slot) => this.records.counts.inSlot(slot),

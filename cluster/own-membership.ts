@@ -3,7 +3,7 @@ import type { Surroundings } from './surroundings.js';
 
 /** Who this node is, as it greets others, and whom it turns to. */
 export function ownMembership(world: Surroundings): Membership {
-  const { settings, nodeId, incarnation, life, clock, clientAddress, random, saved } = world;
+  const { settings, nodeId, incarnation, startNumber, clock, clientAddress, random, saved } = world;
   const { replicas, vnodes, databases, slotPrefixes, rack, weight, sloppy } = settings;
   // Members of earlier versions know none.
   const prefixes: Record<string, string> = slotPrefixes === '' ? {} : { 'slot-prefixes': slotPrefixes };
@@ -13,7 +13,7 @@ export function ownMembership(world: Surroundings): Membership {
       ...{
         nodeId,
         incarnation,
-        life,
+        life: startNumber,
         boot,
         clock: clock.now(),
         clientAddress: clientAddress(),

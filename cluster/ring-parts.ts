@@ -17,7 +17,7 @@ export class RingParts {
   readonly driver: RingDriver;
 
   constructor(
-    { nodeId, life, saved, settings, replaces }: Surroundings,
+    { nodeId, startNumber, saved, settings, replaces }: Surroundings,
     context: NodeContext,
     node: Node,
     membership: Membership,
@@ -30,7 +30,7 @@ export class RingParts {
       host: members,
       isKnown: () => node.ready && this.driver.isKnown,
       nodeId,
-      proposer: proposerName(nodeId, life),
+      proposer: proposerName(nodeId, startNumber),
       saved: saved.ringVotes,
     });
     this.control = new RingControl({

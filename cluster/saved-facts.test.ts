@@ -21,7 +21,7 @@ const RING = {
   members: [MEMBER],
   shape: { replicas: 3, vnodes: 8, databases: 16 },
 };
-const LIVES = { a: { life: 1, boot: 2, incarnation: 3 } };
+const STARTS = { a: { life: 1, boot: 2, incarnation: 3 } };
 const json = (value: unknown): Buffer => Buffer.from(JSON.stringify(value));
 
 /** A disk with these rows. */
@@ -48,7 +48,7 @@ const damaged = (row: Buffer): Buffer => {
 
 describe('what a node kept about itself', () => {
   it('is read behind its checksums, and as it was before there were any', async () => {
-    const plain = { 'flush-marks': json([7, 0]), members: json(RING), lives: json(LIVES) };
+    const plain = { 'flush-marks': json([7, 0]), members: json(RING), lives: json(STARTS) };
     const behind = Object.fromEntries(Object.entries(plain).map(([name, row]) => [name, checked(row)]));
     const clock = Buffer.alloc(8);
     clock.writeDoubleBE(5);
@@ -60,7 +60,7 @@ describe('what a node kept about itself', () => {
         clock: 5,
         marks: [7, 0],
         ring: RING,
-        lives: LIVES,
+        starts: STARTS,
       });
   });
 
@@ -94,7 +94,7 @@ describe('what a node kept about itself', () => {
   });
 
   it('goes on without the lives of others when they are damaged', async () => {
-    expect((await read(await disk({ lives: damaged(checked(json(LIVES))) }))).lives).toBe(undefined);
+    expect((await read(await disk({ lives: damaged(checked(json(STARTS))) }))).starts).toBe(undefined);
   });
 
   it('goes on without its clock at the second start, not at the first: that one has to be under another incarnation', async () => {

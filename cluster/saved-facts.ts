@@ -41,7 +41,7 @@ export interface SavedFacts {
   /** undefined: this disk has never been voted with. */
   readonly ringVotes: Votes | undefined;
   /** undefined: none were met, or the row is damaged: they are learned anew. */
-  readonly lives: SavedStarts | undefined;
+  readonly starts: SavedStarts | undefined;
   readonly registers: SavedRegisters;
   /** Only after a clean stop. */
   readonly summaries: SavedSummaries | undefined;
@@ -70,7 +70,7 @@ export function readFacts(
   ];
   engine.getMany(rows, (error, values) => {
     if (error) return done(error, undefined);
-    const [clock, marks, members, votes, lives, counts, trees, flushing, abandoned, keys] = values;
+    const [clock, marks, members, votes, starts, counts, trees, flushing, abandoned, keys] = values;
     readRegisters(engine, (failed, registers) => {
       if (registers === undefined) return done(failed, undefined);
       finish(registers);
@@ -94,7 +94,7 @@ export function readFacts(
           flushing: (flushing && (parseJsonRow(flushing) as number[] | undefined)) ?? [],
           ring: members && readRing(members),
           ringVotes: readVotes(votes),
-          lives: lives && (parseJsonRow(lives) as SavedStarts | undefined),
+          starts: starts && (parseJsonRow(starts) as SavedStarts | undefined),
           registers,
           summaries:
             counts === undefined || trees === undefined

@@ -22,7 +22,7 @@ export interface Surroundings {
   readonly nodeId: string;
   readonly incarnation: number;
   /** Which start of the data folder this is. */
-  readonly life: number;
+  readonly startNumber: number;
   /** Requests are numbered from here on: see `CoordinatorOptions`. */
   readonly firstRequest: number;
   readonly seeds: readonly string[];
@@ -33,7 +33,7 @@ export interface Surroundings {
   readonly clientAddress: () => string;
   readonly saved: SavedFacts;
   /**
-   * Others have seen a later life of this node than its data folder knows of: it has to stop, and to start again as a later one still,
+   * Others have seen a later start of this node than its data folder knows of: it has to stop, and to start again as a later one still,
    * under a higher incarnation.
    */
   readonly outlived: (by: Outlived) => void;

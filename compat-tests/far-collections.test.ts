@@ -12,8 +12,8 @@ let far: RespConnection;
 
 beforeAll(async () => {
   cluster = await WiredCluster.start(2, { replicas: '1' });
-  const home = await (await cluster.nodes[0].connect()).command('KV.WHERE', 'set');
-  far = await cluster.nodes.find(({ port }) => !home.includes(`:${port}\r\n`))!.connect();
+  const replicas = await (await cluster.nodes[0].connect()).command('KV.WHERE', 'set');
+  far = await cluster.nodes.find(({ port }) => !replicas.includes(`:${port}\r\n`))!.connect();
   await far.command('SADD', 'set', ...Array.from({ length: MEMBERS }, (_, i) => `member ${i}`));
 });
 

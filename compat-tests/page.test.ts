@@ -74,10 +74,10 @@ describe.skipIf(browser === undefined)('the page (skipped where there is no Chro
     await expect.poll(() => copies('ключ')).toContain('on 127.0.0.1:');
     await click('As it is');
     for (const key of ['ключ', 'user:1', 'user:2']) {
-      const [, homes] = parseReply(
+      const [, replicas] = parseReply(
         await client.command('KV.WHERE', Buffer.from(key).toString('latin1')),
       ) as string[][];
-      await expect.poll(() => copies(key)).toBe(`on ${homes.join(', ')}`);
+      await expect.poll(() => copies(key)).toBe(`on ${replicas.join(', ')}`);
     }
     await page.value('location.hash = ""');
   });

@@ -14,7 +14,7 @@ const RETRY_MS = 1000;
 /** The clients of this node that wait, wherever their keys are. */
 export class BlockedClients {
   private readonly clients = new Map<number, BlockedClient>();
-  private readonly homeless = new Set<BlockedClient>();
+  private readonly placeless = new Set<BlockedClient>();
   private readonly failed = new Set<BlockedClient>();
   private readonly restless = new Set<BlockedClient>();
   private readonly host: BlockedClientHost;
@@ -37,7 +37,7 @@ export class BlockedClients {
       later: (client) => this.failed.add(client),
       ended: (client) => {
         this.clients.delete(client.id);
-        this.homeless.delete(client);
+        this.placeless.delete(client);
         this.failed.delete(client);
         this.restless.delete(client);
       },
@@ -67,7 +67,7 @@ export class BlockedClients {
   /** A coordinator knows nothing of its waiting clients any more. */
   forgottenBy(coordinator: PeerId): void {
     for (const client of this.clients.values())
-      if (client.missesPlace(coordinator)) this.homeless.add(client);
+      if (client.missesPlace(coordinator)) this.placeless.add(client);
   }
 
   tick(elapsedMs: number): void {
@@ -79,14 +79,14 @@ export class BlockedClients {
     this.membershipVersion = topology.membershipVersion;
     if (elapsedMs >= this.retryAt) {
       this.retryAt = elapsedMs + RETRY_MS;
-      for (const client of this.failed) if (client.missesPlace()) this.homeless.add(client);
+      for (const client of this.failed) if (client.missesPlace()) this.placeless.add(client);
       this.failed.clear();
       for (const client of this.restless) client.lookAgain();
     }
     let moved = 0;
-    for (const client of this.homeless) {
+    for (const client of this.placeless) {
       if (moved++ === MOVED_IN_A_TICK) break;
-      this.homeless.delete(client);
+      this.placeless.delete(client);
       client.go();
     }
     this.poll();

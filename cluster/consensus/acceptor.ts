@@ -30,7 +30,7 @@ interface Promised {
   ballot: Ballot;
   /** What of it the disk has. */
   safe: Ballot;
-  /** What was accepted last, in this life of the process. */
+  /** What was accepted last, by this process. */
   accepted: Ballot;
   /** The disk has that, and its proposal. */
   kept: boolean;

@@ -4,26 +4,26 @@ import type { FrameReader } from '../transport/frame-reader.js';
 type Frame = NonNullable<ReturnType<Transport['writer']>>;
 
 /**
- * The number of a round of a register (Lamport's ballot): rounds first, then who proposes. The proposer is one life of one node, so
+ * The number of a round of a register (Lamport's ballot): rounds first, then who proposes. The proposer is one process of one node, so
  * that no two ever use the same ballot, not even a node before and after its restart.
  */
 export interface Ballot {
   readonly round: number;
-  /** 16 bytes of node id and the number of its life, latin1. */
+  /** 16 bytes of node id and its start number, latin1. */
   readonly proposer: string;
 }
 
 /** Below every ballot that is used. */
 export const NO_BALLOT: Ballot = { round: 0, proposer: '' };
 
-export function proposerName(nodeId: string, life: number): string {
+export function proposerName(nodeId: string, startNumber: number): string {
   const bytes = Buffer.alloc(20);
   bytes.write(nodeId, 0, 16, 'hex');
-  bytes.writeUInt32BE(life >>> 0, 16);
+  bytes.writeUInt32BE(startNumber >>> 0, 16);
   return bytes.latin1Slice();
 }
 
-/** Whether the ballot is of that node, in whatever life. */
+/** Whether the ballot is of that node, whatever its start number. */
 export function isOf({ proposer }: Ballot, nodeId: string): boolean {
   return proposer.startsWith(Buffer.from(nodeId, 'hex').latin1Slice());
 }

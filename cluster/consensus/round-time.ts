@@ -30,7 +30,7 @@ export function otherReplicas(topology: Topology, slot: number): number[] {
 
 /**
  * What was asked or proposed longer ago is void, ms: answers to it count no more. So after a little more than that nobody counts on votes
- * that were given in a life before (`vote-recovery.ts`).
+ * that were given by an earlier process (`vote-recovery.ts`).
  */
 export const ROUND_LIFE_MS = 10_000;
 

@@ -13,9 +13,9 @@ export function serialNameOf(id: string): string {
   return id.slice(0, INCARNATION_AT) + first + id.slice(INCARNATION_AT + 1);
 }
 
-/** The common name of a node (32 hex digits) in one of its lives; after 32,768 of them they begin anew. */
-export function serialWriterId(nodeId: string, life: number): string {
-  return serialNameOf(writerId(nodeId, life & 0x7fff));
+/** The common name of a node (32 hex digits) under one start number; after 32,768 of them they begin anew. */
+export function serialWriterId(nodeId: string, startNumber: number): string {
+  return serialNameOf(writerId(nodeId, startNumber & 0x7fff));
 }
 
 export function isSerial(writers: WriterTable, writer: number): boolean {

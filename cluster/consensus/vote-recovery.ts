@@ -10,7 +10,7 @@ import { ROUND_LIFE_MS } from './round-time.js';
 import { TakeOver, type TakeOverWorld } from './take-over.js';
 import { type Remembered, readAsk, readTold, sendTold } from './vote-recovery-wire.js';
 
-/** Rounds that may count on votes of an earlier life are over after so long, ms; with room for clocks that do not go alike. */
+/** Rounds that may count on votes of an earlier process are over after so long, ms; with room for clocks that do not go alike. */
 const WAIT_MS = 1.25 * ROUND_LIFE_MS;
 /** Data rows that could not be compared, or not all of them, are compared again after so long, ms. */
 const COMPARE_AGAIN_MS = 1000;
@@ -39,7 +39,7 @@ class Teller {
   constructor(readonly takeOver: TakeOver) {}
 }
 
-/** Somebody else's: see `RegisterMemory.takeOver`. */
+/** Somebody else's: see `VoteRecovery.takeOver`. */
 interface Wanted {
   readonly takeOver: TakeOver;
   readonly done: (isWhole: boolean) => void;

@@ -33,7 +33,7 @@ export interface FillingWorld {
 export class Filling {
   readonly messages: readonly number[] = [];
   private filling: boolean;
-  /** Tables of the database are damaged, and do not mend in this life: walks over them end there. */
+  /** Tables of the database are damaged, and do not mend while this process runs: walks over them end there. */
   private damaged = false;
   private isFormed = false;
   /** With whom this node was compared; true: with one that was not filling itself. */

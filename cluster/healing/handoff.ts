@@ -33,8 +33,8 @@ export interface HandoffFigures extends HintFigures {
 }
 
 /** A record on its way to who lacks it. */
-interface Delivery {
-  readonly line: HintDelivery;
+interface Transfer {
+  readonly delivery: HintDelivery;
   readonly hint: Hint;
   /** Pinned until all is over. */
   readonly entry: RecordEntry;
@@ -56,7 +56,7 @@ interface Request {
   readonly peer: number;
   /** In the peer's time. */
   readonly deadline: number;
-  readonly delivery: Delivery;
+  readonly transfer: Transfer;
 }
 
 const ANSWER_WITHIN_MS = 10_000;
@@ -76,7 +76,7 @@ const MESSAGE_OVERHEAD = 20;
 export class Handoff implements Hints {
   readonly messages: readonly number[] = [Message.HintAck];
   readonly counters = { sent: 0, sentBytes: 0, failed: 0, damaged: 0 };
-  private readonly lines = new Map<string, HintDelivery>();
+  private readonly deliveries = new Map<string, HintDelivery>();
   private readonly requests: OpenRequests<Request>;
   /** Since when each member is down, by the clock that cannot be set; 0: it is up. */
   private readonly downSince: number[] = [];
@@ -144,17 +144,17 @@ export class Handoff implements Hints {
 
   /** What is kept for members may be others' now. */
   ringChanged(): void {
-    for (const line of this.lines.values()) line.restart();
+    for (const delivery of this.deliveries.values()) delivery.restart();
   }
 
   peerUp(peer: number): void {
     this.downSince[peer] = 0;
-    this.lines.get(this.context.topology().members[peer].name)?.restart();
+    this.deliveries.get(this.context.topology().members[peer].name)?.restart();
   }
 
   peerDown(peer: number): void {
     for (const request of this.requests.takeAll((one) => one.peer === peer)) this.settle(request, false);
-    this.lines.get(this.context.topology().members[peer].name)?.restart();
+    this.deliveries.get(this.context.topology().members[peer].name)?.restart();
   }
 
   tick(_nowMs: number, elapsedMs: number): void {
@@ -167,9 +167,9 @@ export class Handoff implements Hints {
     if (!this.hints.loaded) return this.load();
     const isLate = (one: Request): boolean => one.deadline <= this.peerTime.of(one.peer);
     for (const request of this.requests.takeAll(isLate)) this.settle(request, false);
-    for (const { target } of this.hints.targets()) this.pump(this.lineOf(target));
-    for (const [target, line] of this.lines)
-      if (line.underWay === 0 && this.hints.countOf(target) === 0) this.lines.delete(target);
+    for (const { target } of this.hints.targets()) this.pump(this.deliveryOf(target));
+    for (const [target, delivery] of this.deliveries)
+      if (delivery.underWay === 0 && this.hints.countOf(target) === 0) this.deliveries.delete(target);
   }
 
   onMessage(_type: number, peer: number, body: FrameReader): boolean {
@@ -178,9 +178,9 @@ export class Handoff implements Hints {
     if (!body.finished) return false;
     const request = this.requests.take(peer, id);
     if (request === undefined) return true;
-    request.delivery.isPutOff ||= answer === HintAnswer.Damaged;
+    request.transfer.isPutOff ||= answer === HintAnswer.Damaged;
     this.settle(request, answer === HintAnswer.Yes);
-    this.pump(request.delivery.line);
+    this.pump(request.transfer.delivery);
     return true;
   }
 
@@ -188,7 +188,7 @@ export class Handoff implements Hints {
     this.stopped = true;
   }
 
-  // --- delivery ---
+  // --- delivering ---
 
   private load(): void {
     if (this.loading || this.hints.loaded || this.context.clock.elapsed() < this.loadAfterMs) return;
@@ -203,57 +203,58 @@ export class Handoff implements Hints {
   }
 
   /** Sends what may be sent now. */
-  private pump(line: HintDelivery): void {
+  private pump(delivery: HintDelivery): void {
     const now = this.context.clock.elapsed();
-    if (this.stopped || !line.mayGo(now)) return;
-    const member = this.memberOf(line.target);
+    if (this.stopped || !delivery.mayGo(now)) return;
+    const member = this.memberOf(delivery.target);
     const topology = this.context.topology();
     const isUp = member !== undefined && topology.alive[member] === 1;
     const mayKeep = member !== undefined && this.mayKeep(member);
     const isAway = member !== undefined && !isUp && !topology.isLeaving;
-    if (line.mayKeep !== mayKeep) {
-      line.mayKeep = mayKeep;
-      line.restart();
+    if (delivery.mayKeep !== mayKeep) {
+      delivery.mayKeep = mayKeep;
+      delivery.restart();
     }
-    if (isAway && line.settled) return;
-    for (let steps = 0; steps < MAX_STEPS && line.hasRoom && this.bucket.open(now); steps++) {
-      const hint = line.next(now);
+    if (isAway && delivery.settled) return;
+    for (let steps = 0; steps < MAX_STEPS && delivery.hasRoom && this.bucket.open(now); steps++) {
+      const hint = delivery.next(now);
       if (hint === undefined) return;
       const { slot } = hint;
       const isOurs = topology.isReplica[slot] === 1;
       const isTheirs = member !== undefined && topology.replicas(slot).includes(member);
-      if (isTheirs && isUp) this.begin(line, hint, [member]);
-      else if (isTheirs && isOurs && !mayKeep) this.drop(line, hint);
-      else if (!isTheirs && isOurs) this.leaveToRepair(line, hint);
+      if (isTheirs && isUp) this.begin(delivery, hint, [member]);
+      else if (isTheirs && isOurs && !mayKeep) this.drop(delivery, hint);
+      else if (!isTheirs && isOurs) this.leaveToRepair(delivery, hint);
       // What a fallback has was counted in its member's place: only who is no replica any more leaves it to the others, and who is leaving.
-      else if (!isOurs && (!isTheirs || topology.isLeaving)) this.begin(line, hint, this.liveReplicas(slot));
+      else if (!isOurs && (!isTheirs || topology.isLeaving))
+        this.begin(delivery, hint, this.liveReplicas(slot));
     }
   }
 
-  private drop(line: HintDelivery, hint: Hint): void {
-    if (!line.logged) {
-      line.logged = true;
-      const facts = { member: line.target, hints: this.hints.countOf(line.target) };
+  private drop(delivery: HintDelivery, hint: Hint): void {
+    if (!delivery.logged) {
+      delivery.logged = true;
+      const facts = { member: delivery.target, hints: this.hints.countOf(delivery.target) };
       this.context.log.warn(
         facts,
         'a member is away for longer than hint-window: what it missed is left to repair',
       );
     }
-    this.leaveToRepair(line, hint);
+    this.leaveToRepair(delivery, hint);
   }
 
-  private leaveToRepair(line: HintDelivery, hint: Hint): void {
+  private leaveToRepair(delivery: HintDelivery, hint: Hint): void {
     this.hints.counters.dropped++;
-    this.hints.forget(line.target, hint);
+    this.hints.forget(delivery.target, hint);
   }
 
-  private begin(line: HintDelivery, hint: Hint, receivers: readonly number[]): void {
+  private begin(delivery: HintDelivery, hint: Hint, receivers: readonly number[]): void {
     // A fallback whose replicas are all down waits for one of them.
-    if (receivers.length === 0) return line.putOff(this.context.clock.elapsed());
+    if (receivers.length === 0) return delivery.putOff(this.context.clock.elapsed());
     const entry = this.context.store.pin(hint.db, hint.slot, hint.key);
-    line.underWay++;
-    const delivery = {
-      line,
+    delivery.underWay++;
+    const transfer = {
+      delivery,
       hint,
       entry,
       receivers,
@@ -264,31 +265,31 @@ export class Handoff implements Hints {
       ok: true,
       isPutOff: false,
     };
-    if (entry.record !== undefined) return this.send(delivery);
-    line.loading++;
+    if (entry.record !== undefined) return this.send(transfer);
+    delivery.loading++;
     const loaded = (): void => {
-      line.loading--;
-      this.send(delivery);
-      this.pump(line);
+      delivery.loading--;
+      this.send(transfer);
+      this.pump(delivery);
     };
     this.context.store.loadWhole(entry, { loaded });
   }
 
-  private send(delivery: Delivery): void {
-    const { entry, receivers, line, hint } = delivery;
+  private send(transfer: Transfer): void {
+    const { entry, receivers, delivery, hint } = transfer;
     const { record } = entry;
     if (record === undefined) {
-      if (entry.corrupt) this.waitDamaged(delivery);
-      else delivery.ok = false;
-      return this.end(delivery);
+      if (entry.corrupt) this.waitDamaged(transfer);
+      else transfer.ok = false;
+      return this.end(transfer);
     }
     if (record === null) {
       // Deleted meanwhile, flushed, or never written: there is nothing to hand over.
-      if (delivery.kept === hint.kept) this.hints.forget(line.target, hint);
-      return this.end(delivery);
+      if (transfer.kept === hint.kept) this.hints.forget(delivery.target, hint);
+      return this.end(transfer);
     }
-    delivery.record = record;
-    delivery.kept = hint.kept;
+    transfer.record = record;
+    transfer.kept = hint.kept;
     const { transport, store } = this.context;
     // Of a large collection they fetch what they lack.
     const isOffer =
@@ -298,11 +299,11 @@ export class Handoff implements Hints {
       : this.encode(record, entry.hash);
     const type = isOffer ? Message.HintOffer : Message.Hint;
     const bytes = encoded.length + entry.key.length + MESSAGE_OVERHEAD;
-    delivery.bytes = bytes;
-    line.sent(bytes);
+    transfer.bytes = bytes;
+    delivery.sent(bytes);
     for (const peer of receivers) {
       this.bucket.take(bytes);
-      const request = { peer, deadline: this.peerTime.of(peer) + ANSWER_WITHIN_MS, delivery };
+      const request = { peer, deadline: this.peerTime.of(peer) + ANSWER_WITHIN_MS, transfer };
       const id = this.requests.add(request);
       this.counters.sent++;
       this.counters.sentBytes += bytes;
@@ -330,43 +331,44 @@ export class Handoff implements Hints {
     return out.end();
   }
 
-  private settle({ delivery }: Request, ok: boolean): void {
-    delivery.ok &&= ok;
-    if (--delivery.waiting > 0) return;
-    if (delivery.ok) this.delivered(delivery);
-    this.end(delivery);
+  private settle({ transfer }: Request, ok: boolean): void {
+    transfer.ok &&= ok;
+    if (--transfer.waiting > 0) return;
+    if (transfer.ok) this.delivered(transfer);
+    this.end(transfer);
   }
 
-  private end({ line, entry, bytes, ok, isPutOff }: Delivery): void {
+  private end({ delivery, entry, bytes, ok, isPutOff }: Transfer): void {
     if (!ok) this.counters.failed++;
-    if (ok) line.succeeded();
-    else if (isPutOff) line.putOff(this.context.clock.elapsed());
-    else line.failed(this.context.clock.elapsed());
-    line.underWay--;
-    line.bytes -= bytes;
+    if (ok) delivery.succeeded();
+    else if (isPutOff) delivery.putOff(this.context.clock.elapsed());
+    else delivery.failed(this.context.clock.elapsed());
+    delivery.underWay--;
+    delivery.bytes -= bytes;
     this.context.store.unpin(entry);
   }
 
   /** Everybody asked has the record that was sent. */
-  private delivered(delivery: Delivery): void {
-    const { line, hint, entry, record } = delivery;
+  private delivered(transfer: Transfer): void {
+    const { delivery, hint, entry, record } = transfer;
     const same = entry.record !== undefined && sameRecord(entry.record, record);
     if (this.context.topology().ownsRows(hint.slot)) {
       // What is newer here and was not missed by the member again, it has got from who wrote it.
-      if (same || hint.kept === delivery.kept) this.forgetDelivered(line, hint);
+      if (same || hint.kept === transfer.kept) this.forgetDelivered(delivery, hint);
       return;
     }
     // What a fallback has is not its own: it goes too, unless it is newer, or the disk has yet to take something newer,
     if (!same) return;
-    // or anybody but this delivery has it in hand: to write it, or to write over it once other keys are there.
-    if (recall(this.context.store, entry) || entry.pins > 1) return line.putOff(this.context.clock.elapsed());
-    this.forgetDelivered(line, hint);
+    // or anybody but this transfer has it in hand: to write it, or to write over it once other keys are there.
+    if (recall(this.context.store, entry) || entry.pins > 1)
+      return delivery.putOff(this.context.clock.elapsed());
+    this.forgetDelivered(delivery, hint);
     if (!this.hints.secure(entry)) this.removeData(entry);
   }
 
-  private forgetDelivered(line: HintDelivery, hint: Hint): void {
+  private forgetDelivered(delivery: HintDelivery, hint: Hint): void {
     this.hints.counters.delivered++;
-    this.hints.forget(line.target, hint);
+    this.hints.forget(delivery.target, hint);
   }
 
   private removeData(entry: RecordEntry): void {
@@ -376,16 +378,16 @@ export class Handoff implements Hints {
   }
 
   /** Our copy fails its checksum. What others know takes its place once all of them can be asked; the hint waits for that. */
-  private waitDamaged(delivery: Delivery): void {
-    const { line, hint, entry } = delivery;
+  private waitDamaged(transfer: Transfer): void {
+    const { delivery, hint, entry } = transfer;
     this.counters.damaged++;
     const isOurs = this.context.topology().ownsRows(hint.slot);
     if (isOurs && !entry.lost) {
-      delivery.ok = false;
-      delivery.isPutOff = true;
+      transfer.ok = false;
+      transfer.isPutOff = true;
       return;
     }
-    this.hints.forget(line.target, hint);
+    this.hints.forget(delivery.target, hint);
     if (isOurs || this.hints.secure(entry)) return;
     this.options.forgot(null);
     this.context.store.adoptAbsence(entry);
@@ -407,12 +409,12 @@ export class Handoff implements Hints {
     );
   }
 
-  private lineOf(target: string): HintDelivery {
-    let line = this.lines.get(target);
-    if (line === undefined) {
-      line = new HintDelivery(this.hints, target);
-      this.lines.set(target, line);
+  private deliveryOf(target: string): HintDelivery {
+    let delivery = this.deliveries.get(target);
+    if (delivery === undefined) {
+      delivery = new HintDelivery(this.hints, target);
+      this.deliveries.set(target, delivery);
     }
-    return line;
+    return delivery;
   }
 }

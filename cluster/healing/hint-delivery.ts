@@ -25,7 +25,7 @@ export class HintDelivery {
   bytes = 0;
   /** What was dropped in this absence of the member has been logged. */
   logged = false;
-  /** Replicas still keep what is for the member: by this the line was gone through last. */
+  /** Replicas still keep what is for the member: by this the hints were gone through last. */
   mayKeep = true;
   /** A whole round has found nothing to be done: what is left waits for the member, until something changes. */
   settled = false;

@@ -135,7 +135,7 @@ export class GossipTable {
     return true;
   }
 
-  /** Somebody holds us dead, or knows of a life of ours that we do not remember: what we say now is newer than both. */
+  /** Somebody holds us dead, or knows of a start of ours that we do not remember: what we say now is newer than both. */
   private refute({ generation, version }: Digest): void {
     const own = this.state(this.self);
     if (generation > own.generation) this.set({ ...own, generation: generation + 1, version: 1 });

@@ -17,6 +17,6 @@ export interface MemberEvents {
   down(peer: PeerId): void;
   /** The peer answers what it was asked, but is to be asked nothing more. */
   stopping(peer: PeerId): void;
-  /** Our data folder is older than what others have seen of us: this node has to go on as a later life than that. */
+  /** Our data folder is older than what others have seen of us: this node has to go on under a higher start number. */
   outlived(by: Outlived): void;
 }

@@ -39,7 +39,7 @@ const MAX_PEERS = 0x8000;
 const OF_CLIENTS: ReadonlySet<number> = new Set([Message.Forward, Message.Query, Message.Read]);
 /** The row in which the ring is kept, and who is in it. */
 export const MEMBERS_ROW = metaKey('members');
-/** The row with the latest lives of all nodes met. */
+/** The row with the latest process starts of all nodes met. */
 export const STARTS_ROW = metaKey('lives');
 
 export type SavedStarts = Readonly<Record<string, ProcessStart>>;

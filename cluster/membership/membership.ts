@@ -67,7 +67,7 @@ export class Membership {
   private clusterName = '';
   /** Everybody in the ring as last met, by name. */
   private readonly faces = new Map<string, Member>();
-  /** It knows the ring from a life before, or was told it, and has not tried all members yet. */
+  /** It knows the ring from an earlier run, or was told it, and has not tried all members yet. */
   private settling = false;
   private stopping = false;
   /** The ring of a node that was alone, and is to be reached by others from now on: it gets the name by which they know it. */

@@ -3,7 +3,7 @@ import type { Greeting } from './membership.js';
 
 /** One run of a node's process, as others remember it. */
 export interface ProcessStart {
-  /** Counts the starts of the node's data folder. */
+  /** The start number of the node's data folder, by its name on the disk and on the wire. */
   readonly life: number;
   /** By chance: two starts of two copies of one folder have the same count. */
   readonly boot: number;
@@ -26,7 +26,7 @@ const UNSEEN_STARTS = 1000;
 const NO_BOOT = -1;
 
 /**
- * Remembers the latest life of every node met. A node whose data folder is older than that (a backup was restored, a machine was
+ * Remembers the latest start of every node met. A node whose data folder is older than that (a backup was restored, a machine was
  * set back to a snapshot) has forgotten writes of its own that others have. It must not go on under the name it made them with, or
  * its next version of a key would claim to have seen them, and they would be repaired away (riak_kv#679, the amnesia).
  *
@@ -46,7 +46,7 @@ export class ProcessStarts {
     return `its data folder is older than what was seen of it: life ${known.life}, incarnation ${known.incarnation}`;
   }
 
-  /** Takes note of a node that was let in, besides those that are members now. True when it is a life not met before. */
+  /** Takes note of a node that was let in, besides those that are members now. True when it is a start not met before. */
   met(
     { nodeId, life, boot, incarnation, busAddress: address }: Greeting,
     members: readonly Pick<Member, 'nodeId'>[],

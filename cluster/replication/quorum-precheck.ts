@@ -41,12 +41,12 @@ export class QuorumPrecheck {
     if (!operation.isWrite || topology.n === 1) return null;
     for (let i = 0; i < operation.count; i++) {
       const set = topology.setOf(operation.places[i].slot);
-      const { reachable, standsFor } = set;
+      const { reachable, fallbackFor } = set;
       if (reachable < operation.needed)
         return `NOQUORUM ${reachable} of ${operation.needed} needed replicas are reachable; the write was not applied`;
       if (this.crowded.length > 0 && reachable - this.crowdedOf(set) < operation.needed)
         return 'OVERLOADED try again, too much is queued for the other replicas; the write was not applied';
-      if (standsFor !== -1 && this.hints.full)
+      if (fallbackFor !== -1 && this.hints.full)
         return 'OVERLOADED no more hints can be kept for the home replicas; the write was not applied';
     }
     return null;

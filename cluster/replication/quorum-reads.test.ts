@@ -283,12 +283,12 @@ describe('nobody is asked in addition', () => {
   it('who only stands in for a dead replica: it may know nothing', () => {
     bench = new CoreBench(5, true);
     const { topology } = bench;
-    const standsIn = (slot: number): number => topology.setOf(slot).fallbacks[0]?.member ?? 0;
+    const fallbackOf = (slot: number): number => topology.setOf(slot).fallbacks[0]?.member ?? 0;
     let slot = 0;
     for (; slot < topology.isReplica.length; slot++) {
       const last = topology.replicas(slot)[2];
       topology.setAlive(last, false);
-      if (topology.isReplica[slot] === 0 && standsIn(slot) !== 0) break;
+      if (topology.isReplica[slot] === 0 && fallbackOf(slot) !== 0) break;
       topology.setAlive(last, true);
     }
     const { read, replicas } = foreign(slot);
@@ -297,7 +297,7 @@ describe('nobody is asked in addition', () => {
     expect(bench.sent()).toEqual([]);
     // Only where the replicas that are left are too few.
     bench.coordinator.peerDown(replicas[0]);
-    expect(readsIn(bench.sent()).map(({ peer }) => peer)).toEqual([standsIn(slot)]);
+    expect(readsIn(bench.sent()).map(({ peer }) => peer)).toEqual([fallbackOf(slot)]);
     expect(read.ends).toEqual([]);
   });
 

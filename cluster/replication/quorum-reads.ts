@@ -111,11 +111,11 @@ export class QuorumReads implements ReadEffects {
     startedMs = 0,
   ): void {
     this.budget.earn();
-    const { fallbacks, standsFor, reachable } = topology.setOf(slot);
+    const { fallbacks, fallbackFor, reachable } = topology.setOf(slot);
     const liveReplicas = reachable - fallbacks.length;
     // The copy of a fallback is in part: it is an answer only where replicas are too few.
     const isAnswer = needed === 1 ? topology.answersAlone(slot) : topology.isReplica[slot] === 1;
-    const own = ownIsNeeded || isAnswer || (standsFor !== -1 && liveReplicas < needed);
+    const own = ownIsNeeded || isAnswer || (fallbackFor !== -1 && liveReplicas < needed);
     const entry = own ? this.context.store.pin(db, slot, key) : undefined;
     const { self } = topology;
     const size = topology.sizeOf(slot);

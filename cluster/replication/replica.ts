@@ -289,7 +289,7 @@ export class Replica {
     peer: number,
     groupId: number,
     group: IncomingGroup | undefined,
-    standsFor: number | null,
+    fallbackFor: number | null,
   ): boolean {
     const db = body.u8();
     const slot = body.u16();
@@ -310,7 +310,7 @@ export class Replica {
       return true;
     }
     const entry = this.store.pin(db, slot, key);
-    const replica = standsFor ?? NO_HINT;
+    const replica = fallbackFor ?? NO_HINT;
     if (entry.record !== undefined) {
       this.takeIn(entry, record, group, replica, bytes);
       return true;

@@ -69,7 +69,7 @@ export class Unwritten {
 }
 
 /**
- * Only this process knows of it. A node with such entries does not stop cleanly: its next life would claim, under the same name, to
+ * Only this process knows of it. A node with such entries does not stop cleanly: its next process would claim, under the same name, to
  * have seen what it has forgotten.
  */
 export function isUnwritten(entry: RecordEntry): boolean {

@@ -41,7 +41,7 @@ export class WriteGroup {
 
   /** This node's own commit counts: it is a replica, or stands in for one. */
   get countsSelf(): boolean {
-    return this.set.includesSelf || this.set.standsFor !== -1;
+    return this.set.includesSelf || this.set.fallbackFor !== -1;
   }
 
   add(operation: Operation): void {

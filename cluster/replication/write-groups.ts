@@ -138,7 +138,7 @@ export class WriteGroups {
       if (length > 0) this.sendRecord(group, entry, bytes, length);
       else this.sendLarge(group, entry, base);
       for (const replica of group.set.missing) this.hints.keep(replica, entry);
-      if (group.set.standsFor !== -1) this.hints.insist(group.set.standsFor, entry);
+      if (group.set.fallbackFor !== -1) this.hints.insist(group.set.fallbackFor, entry);
     }
     // A record on a node that is no replica of it is always on its way to one; unless it is copied ahead, to stay.
     if (!topology.ownsRows(entry.slot) && !this.hints.secure(entry))
@@ -357,7 +357,7 @@ function takesPart(group: WriteGroup, peer: number): boolean {
 
 /** Where a replica is down, its hint is written with the records: what a crash leaves must not lack it. */
 function maySendAhead({ set, entries }: WriteGroup): boolean {
-  if (set.missing.length > 0 || set.standsFor !== -1) return false;
+  if (set.missing.length > 0 || set.fallbackFor !== -1) return false;
   let bytes = 0;
   for (const { record } of entries) {
     if (record == null) return false;

@@ -15,7 +15,7 @@ export interface ReplicaSet {
   readonly includesSelf: boolean;
   readonly fallbacks: readonly Fallback[];
   /** The replica this node stands in for; -1: none. */
-  readonly standsFor: number;
+  readonly fallbackFor: number;
   /** Dead replicas that nobody stands in for: who coordinates keeps a hint for them. */
   readonly missing: readonly number[];
   /** How many can confirm a write: live replicas and fallbacks. */
@@ -60,7 +60,7 @@ export class ReplicaSets {
     const missing: number[] = [];
     let next = replicas.length;
     let includesSelf = false;
-    let standsFor = -1;
+    let fallbackFor = -1;
     for (const replica of replicas) {
       if (replica === this.self) includesSelf = true;
       if (alive[replica] === 1) {
@@ -74,11 +74,11 @@ export class ReplicaSets {
       }
       const member = order[next++];
       fallbacks.push({ member, replica });
-      if (member === this.self) standsFor = replica;
+      if (member === this.self) fallbackFor = replica;
     }
     const reachable = peers.length + (includesSelf ? 1 : 0) + fallbacks.length;
     peers.sort((a, b) => a - b);
-    return { peers, includesSelf, fallbacks, standsFor, missing, reachable };
+    return { peers, includesSelf, fallbacks, fallbackFor, missing, reachable };
   }
 }
 

@@ -157,7 +157,7 @@ describe('while the ring changes', () => {
       const topology = new Topology(all, 4, 3, VNODES, true, ring);
       for (const member of [2, 3]) topology.setAlive(member, true);
       const isSteady = ['stable', 'clearing'].includes(ring.phase) && ring.current.length === 5;
-      const standing = slots.filter((slot) => topology.setOf(slot).standsFor !== -1);
+      const standing = slots.filter((slot) => topology.setOf(slot).fallbackFor !== -1);
       expect([ring.phase, standing.length > 0]).toEqual([ring.phase, isSteady]);
       for (const slot of standing.length > 0 ? [] : slots)
         expect(topology.firstLive[slot] === 4 && topology.isReplica[slot] === 0).toBe(false);

@@ -23,7 +23,7 @@ describe('the replica set of a slot', () => {
     expect(set).toMatchObject({
       fallbacks: [],
       missing: [],
-      standsFor: -1,
+      fallbackFor: -1,
       includesSelf: false,
       reachable: 3,
     });
@@ -41,7 +41,7 @@ describe('the replica set of a slot', () => {
         { member: order[4], replica: order[0] },
         { member: order[5], replica: order[2] },
       ],
-      standsFor: order[2],
+      fallbackFor: order[2],
       missing: [],
       reachable: 3,
     });

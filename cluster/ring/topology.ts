@@ -237,7 +237,7 @@ export class Topology {
 
   /** Whether this node may coordinate the slot: as a replica, or in the place of one. */
   holds(slot: number): boolean {
-    return this.isReplica[slot] === 1 || this.setOf(slot).standsFor !== -1;
+    return this.isReplica[slot] === 1 || this.setOf(slot).fallbackFor !== -1;
   }
 
   /** Who is no member of the ring is never alive. */

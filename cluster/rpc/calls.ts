@@ -171,7 +171,7 @@ export class Calls {
     this.open.answer(peer, id, answer);
   }
 
-  /** The connection has ended: over the next one the peer may speak in another life. */
+  /** The connection has ended: over the next one another process of the peer may speak. */
   linkDown(peer: PeerId): void {
     this.ages.forget(peer);
   }

@@ -103,8 +103,8 @@ function settles(world: SimWorld, holds: () => boolean, withinMs = SETTLE_WITHIN
 /** Who does not vote in registers yet, or does not know what came of a vote. */
 function votersLack({ nodes }: SimWorld): readonly string[] {
   return nodes.flatMap(({ address, life }) => {
-    const { memory, registers } = life!.assembly;
-    const lacks: string[] = memory.complete ? [] : [`${address} does not remember what it voted`];
+    const { voteRecovery, registers } = life!.assembly;
+    const lacks: string[] = voteRecovery.complete ? [] : [`${address} does not remember what it voted`];
     if (registers.held.size > 0) lacks.push(`${address} does not settle ${registers.held.size} proposals`);
     return lacks;
   });

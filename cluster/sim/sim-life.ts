@@ -37,7 +37,7 @@ const BUSY_MS = 5000;
 const DATABASES = 1;
 const SCAN_COUNT = 50;
 const SCAN_STEPS = 100;
-const REQUESTS_OF_A_LIFE = 1_000_000;
+const REQUESTS_OF_A_PROCESS = 1_000_000;
 const PENDING_BYTES = 1 << 20;
 const QUARANTINE_BYTES = 1 << 20;
 /** Entries that were in use at last are hot still: the cache lets them go when it is used next. */
@@ -104,7 +104,7 @@ export interface ProcessParts {
   readonly settings: SimSettings;
   readonly setup: Setup;
   readonly incarnation: number;
-  readonly life: number;
+  readonly startNumber: number;
   readonly outlived: (by: Outlived) => void;
   readonly removed: (left: boolean) => void;
   readonly lostSome: () => void;
@@ -175,8 +175,8 @@ export class SimLife {
       nodeId: transport.nodeId,
       busAddress: transport.address,
       clientAddress: () => transport.address,
-      // A late answer to a life before is not taken for one to this: the server leaves that to chance.
-      firstRequest: 1 + parts.life * REQUESTS_OF_A_LIFE,
+      // A late answer to an earlier process is not taken for one to this: the server leaves that to chance.
+      firstRequest: 1 + parts.startNumber * REQUESTS_OF_A_PROCESS,
       saved,
     });
     this.blocking = new Blocking(this.assembly, transport, clock, turn);

@@ -109,7 +109,7 @@ export class SimNode {
     if (this.running || this.retired) return;
     const { world } = this;
     this.folder = folderStarts.begin(this.folder);
-    const { incarnation, life: number } = this.folder;
+    const { incarnation, life: startNumber } = this.folder;
     if (this.disk.misreads > 0) world.votes.forget(this.nodeId);
     world.tell(`${this.address} starts, incarnation ${incarnation}`);
     const clock = new ProcessClock(
@@ -137,7 +137,7 @@ export class SimNode {
         engine,
         transport,
         incarnation,
-        life: number,
+        startNumber,
         outlived: (by) => this.outlived(by),
         removed: (left) => this.removed(left),
         lostSome: () => {

@@ -42,7 +42,7 @@ const CONTROL_HEADER = 1 + LENGTH_BYTES;
 export const Control = {
   /** The node's greeting. */
   Hello: 1,
-  /** seq:u32 -- I want this connection; how many I had wanted before in this life. */
+  /** seq:u32 -- I want this connection; how many I had wanted before since I started. */
   Accept: 2,
   /** text -- I do not want you, and why. */
   Refuse: 3,

@@ -11,7 +11,7 @@ import { hlcIn } from './version.js';
  */
 export class OwnWriters {
   private fallback: number | undefined;
-  /** Versions were made under the present name, in this life or an earlier one. */
+  /** Versions were made under the present name, by this process or an earlier one. */
   private isReplicaUsed = true;
 
   constructor(

@@ -14,7 +14,7 @@ const LOG_EVERY_MS = 10_000;
  * off from each other can bring together is at most the bound from each of them, and a key with more shows either that or
  * clients that never give a context. To drop one would lose an acknowledged write.
  *
- * The context of a record grows otherwise: by a writer for each life of a node that ended uncleanly, or stood in, and wrote the key. What
+ * The context of a record grows otherwise: by a writer for each process of a node that ended uncleanly, or was a fallback, and wrote the key. What
  * it says of writers of whom nothing is left goes when the tombstone collector has made sure that it is of no use any more (`tombstone collector.ts`).
  */
 export class SiblingWatch implements RecordObserver {

@@ -26,7 +26,7 @@ export interface ListenerHost {
   paused(isWrite: boolean): boolean;
 }
 
-/** The front door: accepts clients and gives each a session. */
+/** Accepts clients and gives each a session. */
 export class Listener implements SessionHost {
   readonly clients = new Map<number, ClientState>();
   readonly executor: Executor;

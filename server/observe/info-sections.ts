@@ -38,7 +38,7 @@ export interface InfoSources {
   readonly repair: AntiEntropy;
   readonly pace: StreamPace;
   readonly registers: Registers;
-  readonly memory: VoteRecovery;
+  readonly voteRecovery: VoteRecovery;
   readonly quarantine: Quarantine;
   /** undefined: the node does not speak TLS. */
   readonly tls: InfoFields | undefined;
@@ -236,7 +236,7 @@ function ringkv({
   damaged,
   repair,
   registers,
-  memory,
+  voteRecovery,
   quarantine,
   transport,
 }: InfoSources): InfoFields {
@@ -274,7 +274,7 @@ function ringkv({
     ...prefixed('siblings', { ...server.policies.counters, ...siblings.counters }),
     ...prefixed('registers', registers.counters),
     registers_unsettled: registers.held.size,
-    registers_memory_complete: memory.complete ? 1 : 0,
+    registers_memory_complete: voteRecovery.complete ? 1 : 0,
     contexts_pruned: pruned,
     ...prefixed('tombstones', tombstones),
     ...(node.ready ? prefixed('repair', repair.totals()) : {}),

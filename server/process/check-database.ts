@@ -29,7 +29,7 @@ const MOST_SAID = 10_000;
 
 /** `ringkv check`: reads the whole database of a stopped node, and ends the process. */
 export async function runCheck({ dir }: { dir: string }): Promise<void> {
-  // The node that wanted to know is gone, and its next life needs the database.
+  // The node that wanted to know is gone, and its next process needs the database.
   process.on('disconnect', () => process.exit(EXIT_NOT_READ));
   const path = join(dir, 'db');
   try {

@@ -20,7 +20,7 @@ export interface OpenDatabase {
 /** RocksDB may take a moment to merge what an unclean stop has left, before it takes writes. */
 const WRITABLE_WITHIN_MS = 20_000;
 const LOOK_EVERY_MS = 100;
-/** After so many short lives in a row it is looked whether the database itself is what ends them. */
+/** After so many short runs in a row it is looked whether the database itself is what ends them. */
 const SUSPICIOUS = 5;
 /** What RocksDB says of a database that another attempt will not open either. */
 const BROKEN = /Corruption|No such file or directory|Invalid argument|is gone|is damaged/;

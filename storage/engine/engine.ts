@@ -1,5 +1,5 @@
 /**
- * The narrow door to a sorted key-value engine with a log. Everything above it (`record-store.ts` and up) runs unchanged
+ * The narrow interface to a sorted key-value engine with a log. Everything above it (`record-store.ts` and up) runs unchanged
  * on RocksDB, on memory and on the simulator's disk; `engine-conformance.test.ts` is the suite every engine must pass.
  *
  * Keys order by unsigned bytes. Callbacks fire at most once and never before the call that took them has returned.

@@ -322,7 +322,7 @@ describe('a folder whose database is broken', () => {
       expect(await readFile(join(movedTo, 'CURRENT'), 'utf8')).toBe(`round ${round}`);
       expect(fresh).toMatchObject({
         incarnation: 0,
-        life: 0,
+        startNumber: 0,
         damage: undefined,
         databasePath: folder.databasePath,
       });

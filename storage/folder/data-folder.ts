@@ -12,7 +12,7 @@ const IDENTITY_FILE = 'ringkv.json';
 const LOCK_FILE = 'ringkv.lock';
 const DATABASE = 'db';
 const BROKEN = /^db\.broken-(\d+)$/;
-/** A life that ends sooner, once the database is open, was a short one, ms. */
+/** A run that ends sooner, once the database is open, was a short one, ms. */
 const SHORT_MS = 15_000;
 /** What an empty folder may hold: a new ext4 volume has `lost+found`. */
 const OF_NOBODY: ReadonlySet<string> = new Set([LOCK_FILE, `${IDENTITY_FILE}.new`, 'lost+found']);
@@ -29,7 +29,7 @@ interface Identity extends FolderStart {
   readonly hadDatabase?: boolean;
   /** What was found wrong with the database. */
   readonly damage?: string;
-  /** This life was no short one. Not its beginning tells that: who starts it again may wait for minutes, and ever longer. */
+  /** This run was no short one. Not its beginning tells that: who starts it again may wait for minutes, and ever longer. */
   readonly lasted?: boolean;
   readonly quickEnds?: number;
 }
@@ -40,16 +40,16 @@ export interface DataFolder {
   /** Goes up at each start after an unclean stop. */
   readonly incarnation: number;
   /** Goes up at each start. */
-  readonly life: number;
-  /** The life before this one ended with everything synced. */
+  readonly startNumber: number;
+  /** The run before this one ended with everything synced. */
   readonly isAfterCleanStop: boolean;
   /** Where the engine keeps its files. */
   readonly databasePath: string;
-  /** The next start is a later life, and a higher incarnation, than these, which others remember. Before `markClean`. */
+  /** The next start has a higher number, and a higher incarnation, than these, which others remember. Before `markClean`. */
   outlive(by: { readonly life: number; readonly incarnation: number }): void;
   /** What an earlier run found wrong with the database; undefined: nothing. */
   readonly damage: string | undefined;
-  /** So many lives before this one, in a row, ended uncleanly and soon, and nobody has looked at the database since. */
+  /** So many runs before this one, in a row, ended uncleanly and soon, and nobody has looked at the database since. */
   readonly quickEnds: number;
   /** The database was looked at, and is not known to be what ended them. */
   forgetQuickEnds(): Promise<void>;
@@ -111,7 +111,7 @@ async function openLocked(
     );
   }
   const identity: Identity = found
-    ? { ...found, format: FORMAT, ...nextLife(dir, found), ...quickEndsOf(found) }
+    ? { ...found, format: FORMAT, ...nextStart(dir, found), ...quickEndsOf(found) }
     : newIdentity(options.nodeId ?? options.randomId());
   await writeIdentity(dir, identity);
   return folderOf(dir, identity, options, unlock, found?.cleanShutdown === true);
@@ -151,7 +151,7 @@ function folderOf(
   return {
     nodeId,
     incarnation,
-    life,
+    startNumber: life,
     isAfterCleanStop,
     damage,
     quickEnds,
@@ -222,7 +222,7 @@ async function exists(path: string): Promise<boolean> {
   }
 }
 
-function nextLife(dir: string, found: Identity): FolderStart {
+function nextStart(dir: string, found: Identity): FolderStart {
   const next = folderStarts.begin(found);
   if (next.incarnation <= MAX_INCARNATION) return next;
   throw new Error(

@@ -1,15 +1,15 @@
-/** What a data folder says of the lives of its node. */
+/** What a data folder says of the process starts of its node. */
 export interface FolderStart {
-  /** Counts the starts. */
+  /** The start number, by its name on the disk. */
   readonly life: number;
   /** Part of the name under which the node makes versions. */
   readonly incarnation: number;
-  /** The last life ended with everything synced. */
+  /** The last run ended with everything synced. */
   readonly cleanShutdown: boolean;
 }
 
 /**
- * How lives follow one another. After an unclean end the node may have forgotten un-synced writes of its own and must not claim to have seen them: it
+ * How starts follow one another. After an unclean end the node may have forgotten un-synced writes of its own and must not claim to have seen them: it
  * writes under another name (riak_kv#679). Servers keep this in a file, the simulator in its machines.
  */
 export const folderStarts = {
@@ -22,7 +22,7 @@ export const folderStarts = {
     };
   },
 
-  /** Others remember a later life, or a higher incarnation: the next is above both. */
+  /** Others remember a later start, or a higher incarnation: the next is above both. */
   outlive(found: FolderStart, by: { readonly life: number; readonly incarnation: number }): FolderStart {
     return {
       ...found,

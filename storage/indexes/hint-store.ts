@@ -79,7 +79,7 @@ interface Changes {
  */
 export class HintStore {
   readonly counters = { kept: 0, delivered: 0, refused: 0, dropped: 0 };
-  /** The hints of earlier lives are known too. */
+  /** The hints of earlier runs are known too. */
   loaded = false;
   bytes = 0;
   private readonly index = new Map<string, TargetHints>();
@@ -103,7 +103,7 @@ export class HintStore {
   }
 
   /**
-   * Reads the rows of earlier lives; what is kept meanwhile stays. After an error it has to be called again, unless they are `loaded`: what can be read of
+   * Reads the rows of earlier runs; what is kept meanwhile stays. After an error it has to be called again, unless they are `loaded`: what can be read of
    * rows that are damaged.
    */
   load(done: (error: Error | null) => void): void {

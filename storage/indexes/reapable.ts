@@ -4,7 +4,7 @@ import { SingleRecord } from '../records/single-record.js';
 /** Writers that a context may tell of although no version of theirs is left. With more of them the record is worth pruning. */
 export const MOST_BYGONE_WRITERS = 4;
 
-/** Whether the context tells of many writers of whom no version is left: nodes that have gone, or lives of theirs that have ended. */
+/** Whether the context tells of many writers of whom no version is left: nodes that have gone, or processes of theirs that have ended. */
 export function isLong(record: KeyRecord): boolean {
   if (record instanceof SingleRecord) return false;
   const { context, siblings } = record;

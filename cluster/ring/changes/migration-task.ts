@@ -27,7 +27,7 @@ export interface MigrationTask {
 export interface MigrationWorld {
   readonly topology: () => Topology;
   readonly streams: Pick<AntiEntropy, 'streamWith' | 'streamed'>;
-  readonly memory: Pick<VoteRecovery, 'takeOver' | 'complete'>;
+  readonly voteRecovery: Pick<VoteRecovery, 'takeOver' | 'complete'>;
   readonly registers: Pick<Registers, 'remembers' | 'forget'>;
   readonly store: RecordStore;
   readonly trees: SlotTrees;

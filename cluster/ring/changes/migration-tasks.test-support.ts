@@ -46,7 +46,7 @@ export class MigrationNode extends ReplicaBench {
     this.migrationTasks = new MigrationTasks({
       topology: () => this.topology,
       streams: this.watched(),
-      memory: this.memory(),
+      voteRecovery: this.voteRecovery(),
       registers: {
         remembers: (slot) => this.registers.has(slot),
         forget: (slot) => this.registers.delete(slot),
@@ -74,7 +74,7 @@ export class MigrationNode extends ReplicaBench {
     return all.map(({ peer }) => peer).sort();
   }
 
-  private memory(): MigrationWorld['memory'] {
+  private voteRecovery(): MigrationWorld['voteRecovery'] {
     const node = this;
     return {
       get complete() {

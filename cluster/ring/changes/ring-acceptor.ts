@@ -23,7 +23,7 @@ export interface Votes {
   readonly epoch: number;
   readonly promised: Ballot;
   readonly accepted: AcceptedRing | null;
-  /** It is all it ever promised and accepted. Otherwise it is all only for this one epoch (see `ring-memory.ts`). */
+  /** It is all it ever promised and accepted. Otherwise it is all only for this one epoch (see `ring-vote-recovery.ts`). */
   readonly whole: boolean;
 }
 

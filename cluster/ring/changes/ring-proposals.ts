@@ -4,8 +4,8 @@ import { Backoff } from '../../consensus/rounds.js';
 import { majority } from '../../replication/levels.js';
 import type { AcceptedRing, RingVote } from './ring-acceptor.js';
 import { parseRing, ringText, sameRing } from './ring-json.js';
-import { VOTE_LIFE_MS } from './ring-memory.js';
 import type { RingState } from './ring-state.js';
+import { VOTE_LIFE_MS } from './ring-vote-recovery.js';
 
 /** What is wanted of the ring: the next one; null: nothing any more; a text: why not. It is asked again when the ring has changed. */
 export type RingChange = (ring: RingState) => RingState | string | null;
@@ -32,7 +32,7 @@ export interface ProposalWorld {
   readonly ring: () => RingState;
   /** All who live go by it, so that it may change again (`RingDriver.isKnown`): who misses two changes in a row is refused by all. */
   readonly isKnown: () => boolean;
-  /** This life of this node: the name in its ballots. */
+  /** This process of this node: the name in its ballots. */
   readonly proposer: string;
   /** Uniform in [0, 1). */
   readonly chance: () => number;

@@ -4,9 +4,9 @@ import { Message } from '../../rpc/messages.js';
 import type { FrameReader } from '../../transport/frame-reader.js';
 import { type AcceptedRing, RingAcceptor, type RingVote, type Votes } from './ring-acceptor.js';
 import { parseRing, ringText } from './ring-json.js';
-import { RingMemory } from './ring-memory.js';
 import { type RingChange, type RingChanged, RingProposals } from './ring-proposals.js';
 import { everybody, type RingState } from './ring-state.js';
+import { RingVoteRecovery } from './ring-vote-recovery.js';
 
 /** A peer is told the ring, or asked for it, at most so often, ms. */
 const TELL_AGAIN_MS = 500;
@@ -34,7 +34,7 @@ export interface RingRegisterOptions extends Omit<NodeContext, 'topology'> {
   /** See `ProposalWorld`. */
   readonly isKnown: () => boolean;
   readonly nodeId: string;
-  /** This life of this node, for ballots. */
+  /** This process of this node, for ballots. */
   readonly proposer: string;
   readonly saved: Votes | undefined;
 }
@@ -57,7 +57,7 @@ export class RingRegister {
     Message.RingAccepted,
   ];
   readonly acceptor: RingAcceptor;
-  private readonly memory: RingMemory;
+  private readonly voteRecovery: RingVoteRecovery;
   private readonly proposals: RingProposals;
   /** The newest decided ring that is known, and not yet in use. */
   private learnt: RingState | undefined;
@@ -72,7 +72,7 @@ export class RingRegister {
   constructor(private readonly options: RingRegisterOptions) {
     const { store, saved, host, random, proposer } = options;
     this.acceptor = new RingAcceptor(store, saved, (epoch) => this.isVoter(epoch));
-    this.memory = new RingMemory({
+    this.voteRecovery = new RingVoteRecovery({
       ring: () => host.ring,
       self: () => host.ownName,
       nodeId: options.nodeId,
@@ -114,7 +114,7 @@ export class RingRegister {
   tick(_: number, elapsedMs: number): void {
     const { ring } = this.options.host;
     this.keepLearnt();
-    this.memory.tick(elapsedMs);
+    this.voteRecovery.tick(elapsedMs);
     if (ring === undefined) return;
     this.proposals.tick(elapsedMs);
     if (ring.phase === 'stable' || elapsedMs - this.comparedMs < COMPARE_MS) return;
@@ -125,7 +125,7 @@ export class RingRegister {
   linkUp(peer: number): void {
     const name = this.options.host.nameOf(peer);
     if (name === undefined) return;
-    this.memory.linkUp(name);
+    this.voteRecovery.linkUp(name);
     this.proposals.resend(name);
   }
 
@@ -133,7 +133,7 @@ export class RingRegister {
     const name = this.options.host.nameOf(peer);
     this.toldMs.delete(peer);
     this.askedMs.delete(peer);
-    if (name !== undefined) this.memory.linkDown(name);
+    if (name !== undefined) this.voteRecovery.linkDown(name);
   }
 
   /** A peer is seen to go by the ring of that epoch; 0: by none yet. */
@@ -332,7 +332,7 @@ export class RingRegister {
     out.u8(type);
     out.u32(id);
     out.u8(VOTES.indexOf(vote));
-    out.u8((this.acceptor.whole ? 1 : 0) + (this.memory.isFreshFor(name) ? 2 : 0));
+    out.u8((this.acceptor.whole ? 1 : 0) + (this.voteRecovery.isFreshFor(name) ? 2 : 0));
     writeBallot(out, promised);
     writeBallot(out, accepted?.ballot ?? NO_BALLOT);
     if (accepted !== null) out.latin1(ringText(accepted.ring));
@@ -353,7 +353,7 @@ export class RingRegister {
     const now = this.options.clock.elapsed();
     if (type === Message.RingAccepted) this.proposals.accepted(name, id, answer, now);
     else {
-      this.memory.answered(name, id, {
+      this.voteRecovery.answered(name, id, {
         promised,
         accepted,
         whole: (flags & 1) === 1,

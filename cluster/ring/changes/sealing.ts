@@ -68,7 +68,7 @@ export class Sealing implements MigrationTask {
     this.elapsedMs = elapsedMs;
     if (this.done) return;
     // It has to remember its own votes first.
-    if (this.total > 0 && !this.world.memory.complete) return;
+    if (this.total > 0 && !this.world.voteRecovery.complete) return;
     this.forgetOthers();
     this.askAll();
     this.compareNext();
@@ -90,7 +90,7 @@ export class Sealing implements MigrationTask {
     for (const [peer, source] of this.sources) {
       if (source.isAsked || this.elapsedMs < source.askAtMs || !this.isSealed(peer)) continue;
       source.isAsked = true;
-      this.world.memory.takeOver(
+      this.world.voteRecovery.takeOver(
         peer,
         (slot) => this.wanted.has(slot),
         (isWhole) => {

@@ -11,7 +11,7 @@ interface Said {
 }
 
 /**
- * Hears every vote, and holds the acceptors to their one duty: no yes below what was promised, whatever has died since. Where replicas ask
+ * Hears every vote, and holds the acceptors to their one rule: no yes below what was promised, whatever has died since. Where replicas ask
  * each other a second time for other reasons, a promise that was forgotten may do no harm for long.
  */
 export class VoteWatch {

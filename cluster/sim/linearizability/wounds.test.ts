@@ -115,7 +115,7 @@ describe('a majority that would forget what was promised', () => {
       for (const node of nodes) node.stop();
       expect(world.runUntil(() => nodes.every(({ running }) => !running))).toBe(true);
     };
-    const votes = ({ life }: SimNode): boolean => life?.assembly.memory.complete === true;
+    const votes = ({ life }: SimNode): boolean => life?.assembly.voteRecovery.complete === true;
     stop(third);
     third.takeBackup();
     third.loseDisk();

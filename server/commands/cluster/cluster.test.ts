@@ -94,7 +94,7 @@ describe('CLUSTER', () => {
     expect(run('shards').startsWith('*4\r\n')).toBe(true);
   });
 
-  it('tells a slot whose homes are all down with the node that stands in for them as its master', () => {
+  it('tells a slot whose replicas are all down with their fallback as its master', () => {
     const topology = new Topology(members(4), 0, 2, 16, true);
     for (const i of [1, 2, 3]) topology.setAlive(i, i === 3);
     desk.topology = topology;

@@ -5,7 +5,7 @@ import type { RingState } from './ring-state.js';
 
 /** A vote counts for so long after it was asked for, ms. */
 export const VOTE_LIFE_MS = 5000;
-/** Rounds that may count on votes of an earlier life are over after so long, ms; with room for clocks that do not go alike. */
+/** Rounds that may count on votes of an earlier process are over after so long, ms; with room for clocks that do not go alike. */
 const WAIT_MS = 1.25 * VOTE_LIFE_MS;
 /** An unanswered question is asked again after so long, ms. */
 const ASK_AGAIN_MS = 1000;
@@ -20,7 +20,7 @@ export interface Remembered {
   readonly fresh: boolean;
 }
 
-export interface RingMemoryOptions {
+export interface RingVoteRecoveryOptions {
   /** undefined: there is none yet. */
   readonly ring: () => RingState | undefined;
   readonly self: () => string;
@@ -42,7 +42,7 @@ export interface RingMemoryOptions {
  *
  * A node that joins has never voted, so there is nothing it could have forgotten.
  */
-export class RingMemory {
+export class RingVoteRecovery {
   /** What the voters have said about `epoch`. */
   private readonly told = new Map<string, Remembered>();
   /** Questions whose answers count. */
@@ -55,7 +55,7 @@ export class RingMemory {
   /** Voters that were without memory, over the connection there is, when this node got its own. */
   private readonly knownEmpty = new Set<string>();
 
-  constructor(private readonly options: RingMemoryOptions) {}
+  constructor(private readonly options: RingVoteRecoveryOptions) {}
 
   /** For an answer to that member: there is nothing it could have forgotten of what it did together with this node. */
   isFreshFor(name: string): boolean {

@@ -5,8 +5,8 @@ import { ballot } from '../../consensus/register.test-support.js';
 import { forgetMemory } from '../../consensus/register-rows.js';
 import { RING_VOTES_ROW, RingAcceptor, readVotes } from './ring-acceptor.js';
 import { joining, memberNamed, RingBus, ringOfNames } from './ring-bus.test-support.js';
-import { RingMemory } from './ring-memory.js';
 import { advanced, changed, type RingState } from './ring-state.js';
+import { RingVoteRecovery } from './ring-vote-recovery.js';
 
 const WAIT_MS = 6250;
 
@@ -174,7 +174,7 @@ describe('what was taken over', () => {
     let ring: RingState = sealed;
     const acceptor = new RingAcceptor(disk.store, undefined, (epoch) => epoch === ring.epoch + 1);
     const asked: { name: string; epoch: number; id: number }[] = [];
-    const memory = new RingMemory({
+    const memory = new RingVoteRecovery({
       ring: () => ring,
       self: () => 'x',
       nodeId: 'another',
