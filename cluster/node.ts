@@ -7,10 +7,10 @@ import type { NodeOptions } from './node-options.js';
 import { type NodePart, TICK_MS } from './part.js';
 import { Admission } from './replication/admission.js';
 import { Coordinator } from './replication/coordinator.js';
+import type { Request } from './replication/operation.js';
 import { LOOK_MS } from './replication/quorum-reads.js';
 import { ReadAnswers } from './replication/read-answers.js';
 import { Replica } from './replication/replica.js';
-import type { Request } from './replication/request.js';
 import { NOBODY, type Topology } from './ring/topology.js';
 import { type CallHandlers, Calls } from './rpc/calls.js';
 import { Forwarder, type TopologyWaiter } from './rpc/forwarder.js';
@@ -194,7 +194,7 @@ export class Node {
     request.incoming = call;
     const now = this.context.clock.elapsed();
     const isBehind = request.isWrite && this.replica.isBehind;
-    const refusal = request.deadline <= now ? TOO_LATE : isBehind ? DISK_BEHIND : this.refusal(now);
+    const refusal = call.deadline <= now ? TOO_LATE : isBehind ? DISK_BEHIND : this.refusal(now);
     if (refusal !== null) return request.finish(refusal);
     // Nodes of the versions before ask the same one again, at once.
     if (request.serial) request.moved = () => void this.context.clock.setTimer(DECLINE_AFTER_MS, decline);
@@ -202,7 +202,7 @@ export class Node {
     // Who sent it may have seen somebody die whom this node still sees alive, and in whose place it is to stand.
     const waiter: TopologyWaiter = {
       slot: null,
-      deadline: Math.min(request.deadline, now + TAKE_PATIENCE_MS),
+      deadline: Math.min(call.deadline, now + TAKE_PATIENCE_MS),
       again: () => (this.mayCoordinate(request) ? begin() : decline()),
       giveUp: decline,
     };
@@ -210,10 +210,10 @@ export class Node {
     if (!this.forwarder.hold(waiter)) request.finish(NOT_REPLICA);
   }
 
-  private mayCoordinate({ places, count, serial }: Request): boolean {
+  private mayCoordinate({ keys, serial }: Request): boolean {
     const { topology } = this;
-    for (let i = 0; i < count; i++) {
-      const { slot } = places[i];
+    for (let i = 0; i < keys.count; i++) {
+      const { slot } = keys.at(i);
       if (serial ? topology.isReplica[slot] === 0 : !topology.holds(slot)) return false;
     }
     return true;

@@ -1,8 +1,9 @@
 import { beforeEach, describe, expect, it } from 'vitest';
 import { makeRecord, NEVER_WRITTEN, STRING, TOMBSTONE } from '../../storage/records/record.js';
 import type { RecordEntry } from '../../storage/records/record-cache.js';
-import type { Operation } from '../replication/operation.js';
-import { Request } from '../replication/request.js';
+import { DEFAULT, type Level } from '../replication/levels.js';
+import type { Operation, Request } from '../replication/operation.js';
+import { RequestKeys } from '../replication/request-keys.js';
 import { HybridClock, hlcFromMs } from '../versions/hlc.js';
 import { highestHlc, supersede } from '../versions/version.js';
 import { Batch, type BatchWorld } from './batch.js';
@@ -19,21 +20,23 @@ const B = '{t}b';
 const C = '{t}c';
 
 /** Looks at its keys, and writes what `writes` says; undefined: nothing. */
-class Step extends Request {
+class Step implements Request {
+  readonly keys = new RequestKeys();
+  isWrite = true;
+  readonly serial = false;
+  readonly readLevel: Level = DEFAULT;
+  readonly writeLevel: Level = DEFAULT;
+  now = 0;
+  deadline = 0;
   /** What it has found, each time it ran. */
   readonly found: (string | null)[][] = [];
 
   constructor(
     private readonly writes: (found: readonly (string | null)[]) => readonly (string | undefined)[],
-  ) {
-    super();
-    this.isWrite = true;
-  }
+  ) {}
 
   run(operation: Operation): void {
-    const found = this.places
-      .slice(0, this.count)
-      .map((_, i) => operation.record(i)?.siblings[0]?.payload ?? null);
+    const found = operation.places.map((_, i) => operation.record(i)?.siblings[0]?.payload ?? null);
     this.found.push(found);
     this.writes(found).forEach((value, i) => {
       if (value !== undefined) write(i, value);
@@ -83,7 +86,7 @@ function entriesOf(keys: readonly string[]): RecordEntry[] {
 }
 
 function task(step: Step, ...keys: string[]): Task {
-  for (const key of keys) step.addKey(0, SLOT, key);
+  for (const key of keys) step.keys.add(0, SLOT, key);
   step.deadline = 1000;
   const entries = entriesOf(keys);
   for (const entry of entries) entry.heard = true;
@@ -142,7 +145,7 @@ describe('operations of one round', () => {
     const step = new Step(() => {
       reached.push(batch.reach(0, SLOT, B));
       reached.push(batch.reach(0, SLOT, 'not looked at yet'));
-      return [undefined, `${step.places[1].record?.siblings[0].payload}6`];
+      return [undefined, `${running.places[1].record?.siblings[0].payload}6`];
     });
     run([sets('1', C), task(step, A)]);
     expect(reached).toEqual([true, false]);
@@ -268,7 +271,7 @@ describe('what is not run', () => {
   it('is one that came too late, which is told so truly', () => {
     const write = sets('1', A);
     const read = reads(A);
-    read.operation.request.isWrite = false;
+    Object.assign(read.operation, { isWrite: false });
     elapsed = 1000;
     run([write, read]);
     expect(refused).toEqual([

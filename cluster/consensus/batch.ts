@@ -95,8 +95,7 @@ export class Batch {
       return false;
     }
     entries.push(entry);
-    operation.request.addKey(db, slot, key);
-    operation.places[operation.count - 1].found = this.view(entry);
+    operation.addKey(db, slot, key).found = this.view(entry);
     return true;
   }
 

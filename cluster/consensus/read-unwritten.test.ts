@@ -1,6 +1,8 @@
 import { beforeEach, describe, expect, it } from 'vitest';
 import type { KeyRecord } from '../../storage/records/record.js';
-import { Request } from '../replication/request.js';
+import { DEFAULT, type Level } from '../replication/levels.js';
+import type { Request } from '../replication/operation.js';
+import { RequestKeys } from '../replication/request-keys.js';
 import { Message } from '../rpc/messages.js';
 import { FrameReader } from '../transport/frame-reader.js';
 import { NO_BALLOT } from './ballot.js';
@@ -10,12 +12,17 @@ import { PutOperation, RegistersBench } from './registers.test-support.js';
 const KEYS = ['{t}a', '{t}b'];
 const WRITTEN = '{t}c';
 
-class ReadOperation extends Request {
+class ReadOperation implements Request {
+  readonly keys = new RequestKeys();
+  readonly isWrite = false;
+  readonly serial = false;
+  readonly readLevel: Level = DEFAULT;
+  readonly writeLevel: Level = DEFAULT;
+  now = 0;
   readonly ends: (string | null)[] = [];
 
   constructor() {
-    super();
-    for (const key of KEYS) this.addKey(0, SLOT, key);
+    for (const key of KEYS) this.keys.add(0, SLOT, key);
   }
 
   run(): void {}

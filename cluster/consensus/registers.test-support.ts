@@ -2,8 +2,10 @@ import type { KeyRecord } from '../../storage/records/record.js';
 import type { RecordEntry } from '../../storage/records/record-cache.js';
 import { StoreBench } from '../../storage/records/record-store.test-support.js';
 import { handClock, QUIET, testContext } from '../node-context.test-support.js';
+import { DEFAULT, type Level } from '../replication/levels.js';
+import type { Request, Route } from '../replication/operation.js';
 import { Operation } from '../replication/operation.js';
-import { Request } from '../replication/request.js';
+import { RequestKeys } from '../replication/request-keys.js';
 import { WritePause } from '../replication/write-pause.js';
 import { Topology } from '../ring/topology.js';
 import { membersOf } from '../ring/topology.test-support.js';
@@ -21,16 +23,21 @@ const NOW = Date.UTC(2026, 0, 1);
 export const MAX_DRIFT = 500;
 
 /** Reads its key, and puts a value there. */
-export class PutOperation extends Request {
+export class PutOperation implements Request {
+  readonly keys = new RequestKeys();
+  isWrite = true;
+  serial = false;
+  readonly readLevel: Level = DEFAULT;
+  readonly writeLevel: Level = DEFAULT;
+  now = 0;
+  moved: Route['moved'];
   readonly ends: (string | null)[] = [];
 
   constructor(
     key: string,
     private readonly put: (found: KeyRecord | null, operation: Operation) => void,
   ) {
-    super();
-    this.isWrite = true;
-    this.addKey(0, SLOT, key);
+    this.keys.add(0, SLOT, key);
   }
 
   run(operation: Operation): void {

@@ -112,7 +112,7 @@ export class Registers implements SerialOperations {
   begin(operation: Operation): void {
     const { store, topology, clock } = this.options;
     this.counters.operations++;
-    if (!operation.request.inOneSlot) return operation.end(CROSS_SLOT);
+    if (!operation.request.keys.inOneSlot) return operation.end(CROSS_SLOT);
     if (operation.count > MAX_OPERATION_KEYS) return operation.end(TOO_MANY_KEYS);
     const { slot } = operation.places[0];
     if (topology().isReplica[slot] === 0) return operation.move(notApplied(NOT_REPLICA, operation));

@@ -3,8 +3,9 @@ import { HASH, TOMBSTONE } from '../../storage/records/version-type.js';
 import { hasExpired, haveFieldsExpired, visible } from '../../storage/records/visible.js';
 import type { NodeContext } from '../node-context.js';
 import type { Coordinator } from '../replication/coordinator.js';
-import type { Operation } from '../replication/operation.js';
-import { Request } from '../replication/request.js';
+import { DEFAULT, type Level } from '../replication/levels.js';
+import type { Operation, Request } from '../replication/operation.js';
+import { RequestKeys } from '../replication/request-keys.js';
 import { edited } from '../versions/collection-edit.js';
 
 /** Hashes that are written at once for this. */
@@ -37,23 +38,26 @@ export class FieldSweeper {
     };
     const sweep = new FieldSweep(this.coordinator, done);
     sweep.now = clock.now();
-    sweep.addKey(db, slot, key);
+    sweep.keys.add(db, slot, key);
     this.coordinator.begin(sweep);
     return true;
   };
 }
 
-class FieldSweep extends Request {
-  override isWrite = true;
+class FieldSweep implements Request {
+  readonly keys = new RequestKeys();
+  readonly isWrite = true;
+  readonly serial = false;
+  readonly readLevel: Level = DEFAULT;
+  readonly writeLevel: Level = DEFAULT;
+  now = 0;
   /** Whether the key is gone with its last field; undefined: nothing was done. */
   private isGone: boolean | undefined;
 
   constructor(
     private readonly writing: Coordinator,
     private readonly done: (isGone: boolean | undefined) => void,
-  ) {
-    super();
-  }
+  ) {}
 
   run(operation: Operation): void {
     const { now, writing } = this;

@@ -22,7 +22,7 @@ describe('a write that a replica has forwarded', () => {
     write = new TestOperation(bench, 'b');
     write.incoming = call;
     write.answer = () => '+OK\r\n';
-    write.addKey(0, bench.slot, 'k');
+    write.keys.add(0, bench.slot, 'k');
     bench.coordinator.begin(write);
     bench.disk.settle();
     for (let i = 0; i < 2; i++) bench.answerReads({ 1: null, 2: null });

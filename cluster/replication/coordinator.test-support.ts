@@ -21,9 +21,10 @@ import { HybridClock, hlcFromMs } from '../versions/hlc.js';
 import { OwnWriters } from '../versions/own-writers.js';
 import { digestA, digestB } from '../versions/version.js';
 import { Coordinator } from './coordinator.js';
-import type { Operation } from './operation.js';
+import { DEFAULT, type Level } from './levels.js';
+import type { Operation, Request, Route } from './operation.js';
 import { Replica } from './replica.js';
-import { Request } from './request.js';
+import { RequestKeys } from './request-keys.js';
 import { Unwritten } from './unwritten.js';
 
 const START_MS = Date.UTC(2026, 0, 1);
@@ -41,7 +42,17 @@ export interface Sent {
 }
 
 /** An operation on some keys that appends to what it finds (a write) or looks at it. */
-export class TestOperation extends Request {
+export class TestOperation implements Request {
+  readonly keys = new RequestKeys();
+  isWrite: boolean;
+  serial = false;
+  overwrites = false;
+  readLevel: Level = DEFAULT;
+  writeLevel: Level = DEFAULT;
+  now = 0;
+  deadline = 0;
+  incoming: Route['incoming'];
+  answer = (): string | null => null;
   /** What it found each time it ran. */
   readonly found: (string | null)[] = [];
   /** How it ended, each time. */
@@ -51,7 +62,6 @@ export class TestOperation extends Request {
     private readonly bench: CoreBench,
     private readonly append: string | null,
   ) {
-    super();
     this.isWrite = append !== null;
   }
 
@@ -59,7 +69,7 @@ export class TestOperation extends Request {
     const found = operation.record(0)?.siblings[0]?.payload ?? null;
     this.found.push(found);
     if (this.append === null) return;
-    for (let i = 0; i < this.count; i++) {
+    for (let i = 0; i < this.keys.count; i++) {
       const before = operation.record(i)?.siblings[0]?.payload ?? '';
       this.bench.coordinator.write(operation, i, STRING, before + this.append, 0);
     }
@@ -254,7 +264,7 @@ export class CoreBench {
 
   begin(key: string, append: string | null, level = 0, ...more: string[]): TestOperation {
     const operation = new TestOperation(this, append);
-    for (const one of [key, ...more]) operation.addKey(0, this.slot, one);
+    for (const one of [key, ...more]) operation.keys.add(0, this.slot, one);
     operation.readLevel = level;
     operation.writeLevel = level;
     this.coordinator.begin(operation);
@@ -266,7 +276,7 @@ export class CoreBench {
     const operation = new TestOperation(this, value);
     operation.isWrite = true;
     operation.overwrites = true;
-    operation.addKey(0, this.slot, key);
+    operation.keys.add(0, this.slot, key);
     this.coordinator.begin(operation);
     return operation;
   }

@@ -12,6 +12,48 @@ beforeEach(() => {
   bench = new CoreBench();
 });
 
+describe('a request of one key', () => {
+  /** A read at ONE that would take the short way. */
+  function read(): { readonly request: TestOperation; readonly atOnce: (string | undefined)[] } {
+    const atOnce: (string | undefined)[] = [];
+    const request = Object.assign(new TestOperation(bench, null), {
+      readLevel: 1,
+      readAtOnce: (record: KeyRecord | null) => void atOnce.push(record?.siblings[0].payload),
+    });
+    request.keys.add(0, bench.slot, 'k');
+    bench.coordinator.begin(request);
+    return { request, atOnce };
+  }
+
+  it('is read without an operation when its record is cached and in the log', () => {
+    bench.inCache('k', bench.record('a', 1));
+    bench.disk.settle();
+    const { request, atOnce } = read();
+    expect([atOnce, request.found]).toEqual([['a'], []]);
+  });
+
+  it('waits for the log when its record is only on the way there', () => {
+    const entry = bench.store.pin(0, bench.slot, 'k');
+    bench.store.adoptAbsence(entry);
+    bench.store.put(entry, bench.record('a', 1));
+    const { request, atOnce } = read();
+    expect([atOnce, request.ends]).toEqual([[], []]);
+    bench.disk.settle();
+    expect([request.found, request.ends]).toEqual([['a'], [null]]);
+  });
+
+  it('leaves nothing pinned when its owner clears it for the next command as it finishes', () => {
+    bench.inCache('k', bench.record('a', 1));
+    bench.disk.settle();
+    const request = new TestOperation(bench, null);
+    request.readLevel = 1;
+    request.finish = () => request.keys.letGo();
+    request.keys.add(0, bench.slot, 'k');
+    bench.coordinator.begin(request);
+    expect(bench.store.peek(0, 'k')!.pins).toBe(0);
+  });
+});
+
 describe('a write whose verifying read ends at once', () => {
   it('runs once when this node is the only live replica', () => {
     bench.inCache('k', bench.record('a', 1));
@@ -360,7 +402,7 @@ describe('an operation that is linearizable, on a slot with one replica', () => 
     bench.onDisk('k', bench.record('a', 1));
     operation = new TestOperation(bench, 'b');
     operation.serial = true;
-    operation.addKey(0, bench.slot, 'k');
+    operation.keys.add(0, bench.slot, 'k');
   });
 
   function turn(phase: Phase, replicas: readonly number[]): void {
@@ -380,7 +422,7 @@ describe('an operation that is linearizable, on a slot with one replica', () => 
     bench.disk.settle();
     expect([operation.found, operation.ends]).toEqual([[], []]);
     expect(begun.map(({ request }) => request)).toEqual([operation]);
-    expect(operation.places[0].entry).toBe(undefined);
+    expect(begun[0].places[0].entry).toBe(undefined);
     expect(bench.store.pin(0, bench.slot, 'k').pins).toBe(1);
   });
 });

@@ -19,11 +19,10 @@ import type { CoordinatorContext, CoordinatorOptions } from './coordinator-optio
 import { FreshnessGates } from './freshness-gates.js';
 import { Holds } from './holds.js';
 import { DEFAULT } from './levels.js';
-import { Operation } from './operation.js';
+import { Operation, type ReachKey, type Request } from './operation.js';
 import { clockRefusal, QuorumPrecheck } from './quorum-precheck.js';
 import { QuorumReads } from './quorum-reads.js';
-import { type ReachKey, reachKey } from './reach-key.js';
-import type { Request } from './request.js';
+import { reachKey } from './reach-key.js';
 import type { SerialOperations } from './serial-operations.js';
 import { recallUnwritten } from './unwritten.js';
 import { WriteGroups } from './write-groups.js';
@@ -120,14 +119,29 @@ export class Coordinator {
    * this returns: a read of cached keys that this node answers alone takes no detour.
    */
   begin(request: Request): void {
+    const topology = this.topology();
+    this.begun += request.keys.count;
+    if (!request.isWrite && this.readsAtOnce(request, topology)) return;
     const operation = new Operation(request, this, this.store.committedSeq);
     this.underWay++;
-    this.begun += request.count;
-    const topology = this.topology();
     if (request.serial && !isSingle(request, topology)) return this.registers!.begin(operation);
     if (request.isWrite) this.fetchForWrite(operation, topology);
     else this.fetchForRead(operation, topology);
     this.fetched(operation);
+  }
+
+  /** A read of one key that this node answers alone, from a cached record that is in the log. False: it is another, and nothing was done. */
+  private readsAtOnce(request: Request, topology: Topology): boolean {
+    const { keys } = request;
+    if (request.readAtOnce === undefined || keys.count !== 1 || request.serial) return false;
+    const { db, slot, key } = keys.at(0);
+    if (topology.needed(slot, request.readLevel, this.options.readQuorum()) !== 1) return false;
+    if (!topology.answersAlone(slot) || this.holds.current !== null) return false;
+    const record = this.store.logged(db, key);
+    if (record === undefined) return false;
+    this.counters.localReads++;
+    request.readAtOnce(record);
+    return true;
   }
 
   /** An operation has ended. */
@@ -372,7 +386,7 @@ export class Coordinator {
   }
 
   /** How many replicas must have what the operation writes, as the ring is now: as many as the slot that needs the most. */
-  private neededBy({ request: { places, count, writeLevel } }: Operation): number {
+  private neededBy({ places, count, request: { writeLevel } }: Operation): number {
     const topology = this.topology();
     const byDefault = this.options.writeQuorum();
     let needed = 1;
@@ -426,6 +440,6 @@ export class Coordinator {
 }
 
 /** With one replica there is nobody to agree with. */
-function isSingle({ places, count }: Request, topology: Topology): boolean {
-  return count === 0 ? topology.n === 1 : topology.sizeOf(places[0].slot) === 1;
+function isSingle({ keys }: Request, topology: Topology): boolean {
+  return keys.count === 0 ? topology.n === 1 : topology.sizeOf(keys.slot) === 1;
 }

@@ -19,7 +19,7 @@ function wait(ms: number): void {
 /** A write that nobody waits for any more after `ms`. */
 function urgent(key: string, ms: number): TestOperation {
   const operation = new TestOperation(bench, 'x');
-  operation.addKey(0, bench.slot, key);
+  operation.keys.add(0, bench.slot, key);
   operation.deadline = bench.now + ms;
   bench.coordinator.begin(operation);
   return operation;

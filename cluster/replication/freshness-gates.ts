@@ -75,7 +75,7 @@ export class FreshnessGates {
   /** Another node sent it, and may have given it up while it waited here. */
   private asksSender(operation: Operation): boolean {
     const { incoming } = operation.request;
-    if (incoming === null || !incoming.isDoubtful) return false;
+    if (incoming === undefined || !incoming.isDoubtful) return false;
     operation.pending = 1;
     incoming.confirm((isAwaited) => {
       if (!isAwaited || operation.deadline <= this.elapsedMs()) operation.failure ??= TOO_LATE;

@@ -1,10 +1,104 @@
 import type { KeyRecord } from '../../storage/records/record.js';
 import { LOST_TEXT, type LoadWaiter, type RecordEntry } from '../../storage/records/record-cache.js';
+import type { IncomingCall } from '../rpc/incoming-calls.js';
 import type { KeyRead } from './key-read.js';
-import type { ReachKey } from './reach-key.js';
+import type { Level } from './levels.js';
 import type { ReadOwner } from './read-effects.js';
-import type { KeyPlace, Request } from './request.js';
+import type { RequestKeys, StoredKey } from './request-keys.js';
 import type { WriteGroup } from './write-group.js';
+
+/** How a request has come to this node's coordinator. Of one that comes straight from a client nothing need be said. */
+export interface Route {
+  /** By `Clock.elapsed`: nobody waits for it any more from then on, so it must not be started. None or 0: the coordinator's usual time from now. */
+  deadline?: number;
+  /** The long command that it is a piece of: a `Hold`. */
+  hold?: object | undefined;
+  /** The call of another node that it is. */
+  incoming?: IncomingCall | undefined;
+  /** Takes it to where its slot is led by now, when nothing has been done of it here. */
+  moved?: (() => void) | undefined;
+}
+
+/**
+ * What a coordinator is asked for. It goes down with its keys; `run` is called with their records at hand, once and synchronously; and the answer
+ * comes up with `finish`, when the outcome is certain (for a write: enough replicas have it). What the coordinator finds and waits for meanwhile
+ * is in an `Operation` of its own, which it hands to `run`.
+ */
+export interface Request extends Route {
+  readonly keys: RequestKeys;
+  readonly isWrite: boolean;
+  /**
+   * Goes through the register of its slot, in which all its keys are: linearizable. It is `run` again after a try that was certainly not
+   * applied.
+   */
+  readonly serial: boolean;
+  /** A write whose effect does not depend on what its keys hold: see `overwrite.ts`. */
+  readonly overwrites?: boolean;
+  readonly readLevel: Level;
+  readonly writeLevel: Level;
+  /** Unix ms: the moment every expiry in it is judged by. It is set anew when the request has waited for a long command. */
+  now: number;
+
+  /** Does the command's work on the records. Never throws for what a client sent. */
+  run(operation: Operation): void;
+  /** What a write that has run answers if all goes well; null: that is not known before `finish`. */
+  answer?(): string | null;
+  /** `failure` is a whole error line without the `-`: the outcome is that, whatever `run` replied. */
+  finish(failure: string | null): void;
+  /** In the place of `run` and `finish`, for a read of one key with nothing to wait for. It saves the operation. */
+  readAtOnce?(record: KeyRecord | null): void;
+}
+
+/** `next` asks once more for what `before` has asked for: for the same client, and in what is left of its time. */
+export function askAgain(next: Route, before: Route, operation: Operation | null): void {
+  next.hold = before.hold;
+  next.moved = before.moved;
+  next.incoming = before.incoming;
+  next.deadline = operation?.deadline ?? before.deadline ?? 0;
+}
+
+/** One key of an operation, with what the coordinator has found of it. */
+export class KeyPlace implements StoredKey {
+  /** This replica's entry, pinned: for writes, and for reads this node answers alone. */
+  entry: RecordEntry | undefined = undefined;
+  /** What a quorum read found, where there is no entry. */
+  found: KeyRecord | null = null;
+  /** The group commit that carries this replica's part of it. */
+  foundSeq = 0;
+
+  constructor(
+    readonly db: number,
+    readonly slot: number,
+    readonly key: string,
+  ) {}
+
+  get record(): KeyRecord | null {
+    return this.entry === undefined ? this.found : (this.entry.record ?? null);
+  }
+
+  /** The group commit that carries what of the record came from this replica; 0 when nothing did. */
+  get dirtySeq(): number {
+    return this.entry === undefined ? this.foundSeq : this.entry.dirtySeq;
+  }
+}
+
+function placeOf({ db, slot, key }: StoredKey): KeyPlace {
+  return new KeyPlace(db, slot, key);
+}
+
+function placesOf(keys: RequestKeys): KeyPlace[] {
+  // A list that is pushed to takes room for 17.
+  if (keys.count === 1) return [placeOf(keys.at(0))];
+  const places: KeyPlace[] = [];
+  for (let i = 0; i < keys.count; i++) places.push(placeOf(keys.at(i)));
+  return places;
+}
+
+/**
+ * Called by an operation that runs, and turns out to need one more key: in a cluster one of its slot. False: the key's record is not at hand, or may not
+ * be changed now.
+ */
+export type ReachKey = (operation: Operation, db: number, slot: number, key: string) => boolean;
 
 /** Ends a run in its middle, without a trace: something is not at hand. It runs again when `obtain` is done. */
 export class NotAtHand {
@@ -21,6 +115,11 @@ interface Owner {
 
 /** A request on its way through the coordinator, whose state of it this is. */
 export class Operation implements LoadWaiter, ReadOwner {
+  /** One for each of the request's keys. */
+  readonly places: KeyPlace[];
+  readonly isWrite: boolean;
+  /** By `Clock.elapsed`; 0: it has not had to wait yet. */
+  deadline: number;
   /** Fetches still to come, and what went wrong with one of them. */
   pending = 1;
   failure: string | null = null;
@@ -39,26 +138,22 @@ export class Operation implements LoadWaiter, ReadOwner {
     private readonly owner: Owner,
     /** The group commits that were over when it began. */
     readonly begunSeq = 0,
-  ) {}
-
-  get places(): readonly KeyPlace[] {
-    return this.request.places;
+  ) {
+    this.places = placesOf(request.keys);
+    this.isWrite = request.isWrite;
+    this.deadline = request.deadline ?? 0;
   }
 
   get count(): number {
-    return this.request.count;
+    return this.places.length;
   }
 
-  get isWrite(): boolean {
-    return this.request.isWrite;
-  }
-
-  get deadline(): number {
-    return this.request.deadline;
-  }
-
-  set deadline(elapsedMs: number) {
-    this.request.deadline = elapsedMs;
+  /** One more key, for its request too. */
+  addKey(db: number, slot: number, key: string): KeyPlace {
+    const place = new KeyPlace(db, slot, key);
+    this.request.keys.add(db, slot, key);
+    this.places.push(place);
+    return place;
   }
 
   record(index: number): KeyRecord | null {
@@ -134,7 +229,7 @@ export class Operation implements LoadWaiter, ReadOwner {
   /** This node does not lead its slot any more, and has done nothing of it. `failure` is what it is told if nobody takes it elsewhere. */
   move(failure: string): void {
     const { moved } = this.request;
-    if (moved === null) return this.end(failure);
+    if (moved === undefined) return this.end(failure);
     this.owner.ended();
     moved();
   }

@@ -38,7 +38,7 @@ function repaired(): number[] {
 function foreign(slot = bench.topology.isReplica.indexOf(0)): { read: TestOperation; replicas: number[] } {
   const { topology } = bench;
   const read = new TestOperation(bench, null);
-  read.addKey(0, slot, 'k');
+  read.keys.add(0, slot, 'k');
   bench.coordinator.begin(read);
   return { read, replicas: [...topology.replicas(slot)] };
 }

@@ -1,15 +1,10 @@
 import type { RecordStore } from '../../storage/records/record-store.js';
 import type { Topology } from '../ring/topology.js';
 import type { Holds } from './holds.js';
-import type { Operation } from './operation.js';
+import type { ReachKey } from './operation.js';
 import type { SerialOperations } from './serial-operations.js';
 
-/**
- * Called by an operation that runs, and turns out to need one more key: in a cluster one of its slot. False: the key's record is not at hand, or may not
- * be changed now.
- */
-export type ReachKey = (operation: Operation, db: number, slot: number, key: string) => boolean;
-
+/** How the coordinator finds one more key for an operation that runs. */
 export function reachKey(
   store: RecordStore,
   topology: () => Topology,
@@ -25,8 +20,7 @@ export function reachKey(
       store.unpin(entry);
       return false;
     }
-    operation.request.addKey(db, slot, key);
-    operation.places[operation.count - 1].entry = entry;
+    operation.addKey(db, slot, key).entry = entry;
     return true;
   };
 }

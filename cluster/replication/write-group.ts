@@ -62,7 +62,7 @@ export class WriteGroup {
     for (const operation of this.operations) {
       operation.needed = neededBy(operation);
       // Slots that had the same replicas may have different ones by now.
-      if (this.joint.has(operation) || (others.size > 1 && !operation.request.inOneSlot)) {
+      if (this.joint.has(operation) || (others.size > 1 && !operation.request.keys.inOneSlot)) {
         for (const group of others) if (this.joint.join(operation, group)) group.add(operation);
         this.joint.leave(operation, this);
         continue;
@@ -83,9 +83,10 @@ export class WriteGroup {
     const { peers } = this.set;
     for (const operation of this.operations) {
       const { incoming } = operation.request;
-      if (incoming === null || this.acks.yes + 1 < operation.needed || this.joint.has(operation)) continue;
+      if (incoming === undefined || this.acks.yes + 1 < operation.needed || this.joint.has(operation))
+        continue;
       if (!peers.includes(incoming.from) || this.acks.hasAnswered(incoming.from)) continue;
-      const answer = operation.request.answer();
+      const answer = operation.request.answer?.() ?? null;
       if (answer !== null && send(incoming, answer)) this.answeredAhead.push(incoming);
     }
   }

@@ -135,7 +135,7 @@ it.each(['writes', 'keys of one write'])(
     };
     const write = (...keys: string[]): TestOperation => {
       const operation = new TestOperation(bench, 'v');
-      for (const key of keys) operation.addKey(0, ledWith(key === 'stays' ? 3 : 4), key);
+      for (const key of keys) operation.keys.add(0, ledWith(key === 'stays' ? 3 : 4), key);
       bench.coordinator.begin(operation);
       return operation;
     };
@@ -321,8 +321,8 @@ describe('a node that stands in for all', () => {
     expect(bench.topology.firstLive[foreign]).toBe(0);
     bench.hints.full = true;
     const write = bench.begin('k', 'v', 1);
-    write.reset();
-    write.addKey(0, foreign, 'k');
+    write.keys.clear();
+    write.keys.add(0, foreign, 'k');
     write.ends.length = 0;
     bench.coordinator.begin(write);
     expect(write.ends).toEqual([expect.stringContaining('OVERLOADED')]);
@@ -335,10 +335,10 @@ describe('a node that stands in for all', () => {
     for (const replica of replicas) bench.topology.setAlive(replica, false);
     const write = bench.begin('other', null, 1);
     bench.disk.settle();
-    write.reset();
+    write.keys.clear();
     write.isWrite = true;
     write.writeLevel = 1;
-    write.addKey(0, foreign, 'k');
+    write.keys.add(0, foreign, 'k');
     write.run = (operation) => bench.coordinator.write(operation, 0, 1, 'v', 0);
     bench.coordinator.begin(write);
     bench.disk.endTurn();
@@ -359,7 +359,7 @@ describe('a write of keys that have different replicas', () => {
     );
     const write = new TestOperation(bench, 'v');
     const slots = [slot, other];
-    for (let i = 0; i < 4; i++) write.addKey(0, slots[i % 2], `k${i}`);
+    for (let i = 0; i < 4; i++) write.keys.add(0, slots[i % 2], `k${i}`);
     bench.coordinator.begin(write);
     bench.disk.settle();
     for (let i = 0; i < 2; i++) bench.answerReads({ 1: null, 2: null, 3: null, 4: null });
@@ -403,7 +403,7 @@ describe('a write of keys that have different replicas', () => {
     else
       bench.topology = topologyIn(ringOf('copying', everybody, [...everybody, 5]), 0, 6, 3, bench.topology);
     const again = new TestOperation(bench, 'w');
-    for (const { slot, key } of write.places) again.addKey(0, slot, key);
+    for (let i = 0; i < write.keys.count; i++) again.keys.add(0, write.keys.at(i).slot, write.keys.at(i).key);
     bench.coordinator.begin(again);
     for (let i = 0; i < 3; i++) bench.answerReads({ 1: null, 2: null, 3: null, 4: null });
     expect(again.found).toEqual(['v']);

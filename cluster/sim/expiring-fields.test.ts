@@ -1,7 +1,8 @@
 import { expect, it } from 'vitest';
 import { HASH } from '../../storage/records/version-type.js';
-import type { Operation } from '../replication/operation.js';
-import { Request } from '../replication/request.js';
+import { DEFAULT, type Level } from '../replication/levels.js';
+import type { Operation, Request } from '../replication/operation.js';
+import { RequestKeys } from '../replication/request-keys.js';
 import { slotOf } from '../ring/slot.js';
 import { type Edit, edited } from '../versions/collection-edit.js';
 import { WORLD_BEGINS } from './sim-clock.js';
@@ -13,8 +14,13 @@ const CODE = '123456';
 const LONG_MS = 8000;
 
 /** As HSETEX does, at the node that coordinates the key. */
-class Change extends Request {
-  override isWrite = true;
+class Change implements Request {
+  readonly keys = new RequestKeys();
+  readonly isWrite = true;
+  readonly serial = false;
+  readonly readLevel: Level = DEFAULT;
+  readonly writeLevel: Level = DEFAULT;
+  now: number;
   outcome: string | null | undefined;
 
   constructor(
@@ -22,9 +28,8 @@ class Change extends Request {
     now: number,
     private readonly edits: readonly Edit[],
   ) {
-    super();
     this.now = now;
-    this.addKey(0, slotOf(KEY), KEY);
+    this.keys.add(0, slotOf(KEY), KEY);
     node.life!.node.coordinator.begin(this);
   }
 

@@ -1,8 +1,8 @@
 import { visibleCollection } from '../../storage/records/visible.js';
 import type { Coordinator } from '../replication/coordinator.js';
 import { type Level, SERIAL } from '../replication/levels.js';
-import type { Operation } from '../replication/operation.js';
-import { Request } from '../replication/request.js';
+import type { Operation, Request } from '../replication/operation.js';
+import { RequestKeys } from '../replication/request-keys.js';
 import { slotOf } from '../ring/slot.js';
 import { edited } from '../versions/collection-edit.js';
 import type { Checker } from './checker.js';
@@ -18,7 +18,13 @@ import type { SimWorld } from './sim-world.js';
 const NOTHING: Elements = new Map();
 
 /** A move in a game, on the node that coordinates the key; without one it only reads. */
-class GameCall extends Request {
+class GameCall implements Request {
+  readonly keys = new RequestKeys();
+  readonly isWrite: boolean;
+  readonly serial: boolean;
+  readonly readLevel: Level;
+  readonly writeLevel: Level;
+  now: number;
   elements = NOTHING;
   private readonly dots: string[] = [];
 
@@ -32,13 +38,12 @@ class GameCall extends Request {
     private readonly runId: string,
     private readonly done: (outcome: Outcome) => void,
   ) {
-    super();
     this.now = now;
     this.isWrite = wanted !== undefined;
     this.serial = level === SERIAL;
     this.readLevel = level;
     this.writeLevel = level;
-    this.addKey(0, slotOf(game.key), game.key);
+    this.keys.add(0, slotOf(game.key), game.key);
   }
 
   run(operation: Operation): void {

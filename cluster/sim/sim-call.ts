@@ -5,8 +5,8 @@ import type { Visit } from '../blocking/blocked-client.js';
 import type { AwaitedKey, WaitQueues } from '../blocking/wait-queues.js';
 import type { Coordinator } from '../replication/coordinator.js';
 import { type Level, SERIAL } from '../replication/levels.js';
-import type { Operation } from '../replication/operation.js';
-import { Request as KeyRequest } from '../replication/request.js';
+import type { Request as KeyRequest, Operation } from '../replication/operation.js';
+import { RequestKeys } from '../replication/request-keys.js';
 import { slotOf } from '../ring/slot.js';
 import type { PeerId } from '../rpc/transport.js';
 import { type Edit, edited } from '../versions/collection-edit.js';
@@ -105,7 +105,14 @@ export interface SimOperation extends KeyRequest {
 const DAY_MS = 86_400_000;
 
 /** One request under way on the node that coordinates it: the simulator's counterpart of a command. */
-export class SimCall extends KeyRequest implements SimOperation {
+export class SimCall implements SimOperation {
+  readonly keys = new RequestKeys();
+  readonly isWrite: boolean;
+  readonly serial: boolean;
+  readonly readLevel: Level;
+  readonly writeLevel: Level;
+  now: number;
+  readonly overwrites: boolean;
   private operation!: Operation;
   private dots: string[] = [];
   private changed: string[] = [];
@@ -124,14 +131,13 @@ export class SimCall extends KeyRequest implements SimOperation {
     private readonly done: (outcome: Outcome) => void,
     private readonly queue: SimQueue,
   ) {
-    super();
     this.now = clock();
     this.isWrite = !isRead(request);
     this.serial = request.level === SERIAL;
     this.overwrites = request.kind === 'set' || request.kind === 'del';
     this.readLevel = request.level;
     this.writeLevel = request.level;
-    for (const key of request.keys) this.addKey(0, slotOf(key), key);
+    for (const key of request.keys) this.keys.add(0, slotOf(key), key);
   }
 
   start(): void {
@@ -155,7 +161,7 @@ export class SimCall extends KeyRequest implements SimOperation {
     this.done(failure === null ? this.outcome : failed(failure));
   }
 
-  override answer(): string {
+  answer(): string {
     return JSON.stringify(this.outcome);
   }
 
@@ -166,7 +172,7 @@ export class SimCall extends KeyRequest implements SimOperation {
 
   private runSimple(): void {
     const { kind, value, ttlMs = 0 } = this.request;
-    for (let i = 0; i < this.count; i++) {
+    for (let i = 0; i < this.keys.count; i++) {
       const present = this.visible(i);
       this.members = this.membersOf(i);
       if (kind === 'join') this.edit(i, { name: value, to: '' });
@@ -209,11 +215,11 @@ export class SimCall extends KeyRequest implements SimOperation {
     else if (this.operation.record(index)?.siblings.some((version) => covers(context, version)))
       coordinator.write(this.operation, index, TOMBSTONE, '', 0, context);
     else return;
-    this.dots.push(this.checker.madeOf(seen, this.places[index].key, before, this.sight(index)));
+    this.dots.push(this.checker.madeOf(seen, this.keys.at(index).key, before, this.sight(index)));
   }
 
   private runStep(step: Step): void {
-    const present = this.places.slice(0, this.count).map((_, i) => this.visible(i));
+    const present = this.operation.places.map((_, i) => this.visible(i));
     const saw = present.map((version) => version?.payload ?? null);
     this.sights = saw.map((_, i) => this.sight(i));
     const { reply, writes } = takeStep(step, saw, this.findsVersion(step));
@@ -263,9 +269,9 @@ export class SimCall extends KeyRequest implements SimOperation {
     const before = this.sight(index);
     how();
     const after = this.sight(index);
-    this.checker.made(this.places[index].key, before, after, expireAt);
+    this.checker.made(this.keys.at(index).key, before, after, expireAt);
     this.dots.push(dotOf(after.siblings[0]));
-    this.changed.push(this.places[index].key);
+    this.changed.push(this.keys.at(index).key);
   }
 
   /** As EXPIRE does, with a time far away. */

@@ -1,8 +1,9 @@
 import { STRING, TOMBSTONE, visible } from '../../storage/records/record.js';
 import type { Coordinator } from '../replication/coordinator.js';
+import type { Level } from '../replication/levels.js';
 import { SERIAL } from '../replication/levels.js';
-import { NotAtHand, Operation } from '../replication/operation.js';
-import { Request as KeyRequest } from '../replication/request.js';
+import { askAgain, NotAtHand, Operation } from '../replication/operation.js';
+import { RequestKeys } from '../replication/request-keys.js';
 import { slotOf } from '../ring/slot.js';
 import type { Checker } from './checker.js';
 import { runScript, type ScriptKeys } from './linearizability/script.js';
@@ -20,7 +21,14 @@ export interface ScriptSetup {
 }
 
 /** A script on the node that runs it, as the server's `ExecRun` has it. It comes to know some of its keys only while it runs. */
-export class SimScript extends KeyRequest implements SimOperation, ScriptKeys {
+export class SimScript implements SimOperation, ScriptKeys {
+  readonly keys = new RequestKeys();
+  readonly isWrite: boolean;
+  serial: boolean;
+  readonly readLevel: Level;
+  readonly writeLevel: Level;
+  now: number;
+  deadline = 0;
   private operation!: Operation;
   private outcome: Outcome | NotAtHand | null = null;
   /** What its keys held when it looked at them first, in the order of the step's keys. */
@@ -35,18 +43,17 @@ export class SimScript extends KeyRequest implements SimOperation, ScriptKeys {
     /** Keys that earlier runs turned out to need. */
     private readonly needs: string[] = [],
   ) {
-    super();
     const { keys, declared, level } = setup.request;
     this.now = setup.clock();
     this.isWrite = true;
     this.serial = level === SERIAL;
     this.readLevel = level;
     this.writeLevel = level;
-    for (const key of new Set([...keys.slice(0, declared), ...needs])) this.addKey(0, slotOf(key), key);
+    for (const key of new Set([...keys.slice(0, declared), ...needs])) this.keys.add(0, slotOf(key), key);
   }
 
   start(): void {
-    if (this.count > 0) return this.setup.coordinator.begin(this);
+    if (this.keys.count > 0) return this.setup.coordinator.begin(this);
     this.run(new Operation(this, this.setup.coordinator));
     this.finish(null);
   }
@@ -69,7 +76,7 @@ export class SimScript extends KeyRequest implements SimOperation, ScriptKeys {
     const dots: string[] = [];
     const changed: string[] = [];
     for (const [index, { before, expireAt }] of this.changes) {
-      const { key } = this.places[index];
+      const { key } = this.keys.at(index);
       const after = this.sight(index);
       this.setup.checker.made(key, before, after, expireAt);
       dots.push(dotOf(after.siblings[0]));
@@ -107,13 +114,13 @@ export class SimScript extends KeyRequest implements SimOperation, ScriptKeys {
 
   private runAgain(): void {
     const next = new SimScript(this.setup, this.needs);
-    next.takeOver(this);
+    askAgain(next, this, this.operation);
     next.start();
   }
 
   private placeOf(index: number): number {
     const key = this.setup.request.keys[index];
-    for (let i = 0; i < this.count; i++) if (this.places[i].key === key) return i;
+    for (let i = 0; i < this.keys.count; i++) if (this.keys.at(i).key === key) return i;
     this.needs.push(key);
     return this.operation.reach(0, slotOf(key), key);
   }

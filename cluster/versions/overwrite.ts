@@ -7,7 +7,7 @@ import type { Operation } from '../replication/operation.js';
  * what would have to know it is refused. While the one runs, it sees a key that exists and of which nothing is known.
  */
 export function mayOverwrite(operation: Operation, entry: RecordEntry): boolean {
-  return operation.request.overwrites && entry.lost;
+  return operation.request.overwrites === true && entry.lost;
 }
 
 /** A record that was there when its fetch ended may have been put out again since, by a group commit that failed. */

@@ -55,8 +55,9 @@ function run(...argv: string[]): unknown {
   const row = commandTable().find(argv)!;
   call.init(argv, row, client, { ran() {}, finished() {} }, 1);
   call.takeKeys(row.keysOf(argv, 0));
-  for (const place of call.places) place.found = records[place.key] ?? null;
-  call.run(new Operation(call, coordinator));
+  const operation = new Operation(call, coordinator);
+  for (const place of operation.places) place.found = records[place.key] ?? null;
+  call.run(operation);
   return call.reply.take();
 }
 

@@ -3,7 +3,7 @@ import type { Content } from '../../cluster/versions/increment.js';
 import { bytesOf, ELEMENT_OVERHEAD, memoryOf } from '../../storage/records/collection-version.js';
 import { RECORDS_IN_PARTS } from '../../storage/records/version-type.js';
 import { collectionBytes } from '../config/memory-budget.js';
-import { knownToAll } from './collections-known.js';
+import { knownToAll, unknownToSome } from './collections-known.js';
 import { CommandError } from './command-error.js';
 import type { ServerContext } from './server-context.js';
 
@@ -22,6 +22,14 @@ const LEAST_BYTES = 13;
 /** Ends a command that would make a collection larger than may be. */
 export function refuseTooLarge(server: ServerContext, content: Pick<Content, 'payload'>): void {
   refuse(server, bytesOf(content), memoryOf(content));
+}
+
+/** The content, unless it is too large or of a kind that some member does not know: that ends the command. */
+export function allowed(server: ServerContext, content: Content): Content {
+  refuseTooLarge(server, content);
+  const unknown = unknownToSome(server, content);
+  if (unknown !== null) throw new CommandError(unknown);
+  return content;
 }
 
 /** Ends a command with more texts than a collection takes before anything is made of them: that would take seconds. */

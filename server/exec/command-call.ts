@@ -1,7 +1,7 @@
 import type { Coordinator } from '../../cluster/replication/coordinator.js';
-import { SERIAL } from '../../cluster/replication/levels.js';
-import type { Operation } from '../../cluster/replication/operation.js';
-import { Request } from '../../cluster/replication/request.js';
+import { DEFAULT, type Level, SERIAL } from '../../cluster/replication/levels.js';
+import type { Operation, Request, Route } from '../../cluster/replication/operation.js';
+import { RequestKeys } from '../../cluster/replication/request-keys.js';
 import { slotOf } from '../../cluster/ring/slot.js';
 import { doubted, ofRead } from '../../cluster/rpc/forwarder.js';
 import { begun, edited, neededEdits, removed } from '../../cluster/versions/collection-edit.js';
@@ -26,11 +26,10 @@ import type { ClientState } from '../net/client.js';
 import type { ConflictPolicy } from '../policies/conflict-policies.js';
 import { isLive } from '../policies/is-live.js';
 import { ReplyWriter } from '../resp/reply.js';
-import { refuseTooLarge, refuseTooMany, refuseTooManyAdded } from './collection-bounds.js';
+import { allowed, refuseTooMany, refuseTooManyAdded } from './collection-bounds.js';
 import { CollectionView, NO_ELEMENTS } from './collection-view.js';
-import { unknownToSome } from './collections-known.js';
 import { CommandError } from './command-error.js';
-import { Errors } from './errors.js';
+import { wrongType } from './errors.js';
 import { hasPeers, isSerial, type Levels } from './serial.js';
 import type { LateReply, ServerCall } from './server-call.js';
 import type { ServerContext } from './server-context.js';
@@ -43,11 +42,6 @@ export interface CallOwner {
   finished(call: CommandCall): void;
 }
 
-/** Whether a command has keys, all in databases that there are: if not, its own handler knows what is wrong with the arguments. */
-export function haveDatabases(refs: readonly KeyRef[], physical: readonly number[]): boolean {
-  return refs.length > 0 && refs.every(({ db }) => physical[db] !== undefined);
-}
-
 /** The transaction that a command is a step of: it reads and writes as a part of that. */
 export interface Whole {
   notices: (() => void)[] | null;
@@ -56,7 +50,18 @@ export interface Whole {
 const NOTHING: readonly string[] = [];
 
 /** One command under way: what its handler sees of the world (`ServerCall`) and what the coordinator is asked for. */
-export class CommandCall extends Request implements ServerCall {
+export class CommandCall implements Request, ServerCall {
+  readonly keys = new RequestKeys();
+  isWrite = false;
+  serial = false;
+  overwrites = false;
+  readLevel: Level = DEFAULT;
+  writeLevel: Level = DEFAULT;
+  now = 0;
+  deadline = 0;
+  hold: Route['hold'];
+  incoming: Route['incoming'];
+  moved: Route['moved'];
   readonly reply = new ReplyWriter();
   argv: readonly string[] = [];
   db = 0;
@@ -86,6 +91,8 @@ export class CommandCall extends Request implements ServerCall {
   private isLate = false;
   /** While it runs: through it the command writes. */
   protected operation: Operation | null = null;
+  /** The record of its one key, where it runs without an operation. */
+  private found: KeyRecord | null = null;
   private whole: Whole = this;
   /** Of a step of a transaction: the places of its keys there. */
   protected placesThere: number[] | null = null;
@@ -95,9 +102,7 @@ export class CommandCall extends Request implements ServerCall {
   constructor(
     readonly server: ServerContext,
     private readonly coordinatorOfRecords: Coordinator,
-  ) {
-    super();
-  }
+  ) {}
 
   init(argv: readonly string[], row: CommandRow, client: ClientState, owner: CallOwner, now: number): void {
     this.argv = argv;
@@ -116,18 +121,26 @@ export class CommandCall extends Request implements ServerCall {
     this.hotSince = 0;
     this.endsHotReads = false;
     this.isLate = false;
-    this.operation = null;
     this.whole = this;
     this.placesThere = null;
     this.notices = null;
-    this.reset();
+    this.keys.clear();
+    this.leaveRoute();
   }
 
   /** What it was about need not stay in memory until it is used again. */
   letGo(): void {
     this.argv = NOTHING;
-    this.reset();
-    for (const place of this.places) place.key = '';
+    this.keys.letGo();
+    this.leaveRoute();
+  }
+
+  private leaveRoute(): void {
+    this.operation = null;
+    this.found = null;
+    this.deadline = 0;
+    this.moved = undefined;
+    this.incoming = undefined;
   }
 
   /** The database, protocol and levels that the client's commands have from here on. */
@@ -149,7 +162,7 @@ export class CommandCall extends Request implements ServerCall {
 
   /** Takes the keys the row names. */
   takeKeys(refs: readonly KeyRef[]): void {
-    for (const { db, key } of refs) this.addKey(this.physical[db], slotOf(key), key);
+    for (const { db, key } of refs) this.keys.add(this.physical[db], slotOf(key), key);
   }
 
   /** It is a step of a transaction, whose places of its keys are `places`. */
@@ -159,15 +172,14 @@ export class CommandCall extends Request implements ServerCall {
   }
 
   record(index: number): KeyRecord | null {
-    const { placesThere } = this;
-    return placesThere === null ? this.places[index].record : this.operation!.record(placesThere[index]);
+    return this.operation === null ? this.found : this.operation.record(this.placeThere(index));
   }
 
   // --- what the handler sees ---
 
   read(key: string, db = this.db): Value | undefined {
     const value = this.look(key, db);
-    if (value !== undefined && isCollection(value.type)) this.wrongType();
+    if (value !== undefined && isCollection(value.type)) wrongType();
     return value;
   }
 
@@ -194,9 +206,9 @@ export class CommandCall extends Request implements ServerCall {
   elements(key: string, type: CollectionType): Elements {
     const record = this.record(this.placeOf(key));
     const shown = visibleCollection(record, this.now, this.coordinatorOfRecords.writers);
-    if (shown === undefined) return this.read(key) === undefined ? NO_ELEMENTS : this.wrongType();
+    if (shown === undefined) return this.read(key) === undefined ? NO_ELEMENTS : wrongType();
     this.countRead(true);
-    return shown.newest.type === type ? new CollectionView(shown.collection.elements) : this.wrongType();
+    return shown.newest.type === type ? new CollectionView(shown.collection.elements) : wrongType();
   }
 
   exists(key: string, db = this.db): boolean {
@@ -209,10 +221,6 @@ export class CommandCall extends Request implements ServerCall {
     if (this.isWrite) return;
     if (isThere) this.server.stats.hits++;
     else this.server.stats.misses++;
-  }
-
-  private wrongType(): never {
-    throw new CommandError(Errors.wrongType);
   }
 
   /** The whole record of a key, for commands that show versions. */
@@ -236,14 +244,14 @@ export class CommandCall extends Request implements ServerCall {
   edit(key: string, type: CollectionType, all: readonly Edit[]): void {
     const { now, server } = this;
     const index = this.placeOf(key);
-    const edits = neededEdits(all, server.topology()?.missesReplica(this.places[index].slot) === true);
+    const edits = neededEdits(all, server.topology()?.missesReplica(this.keys.at(index).slot) === true);
     if (edits.length === 0) return;
     const { writers } = this.coordinatorOfRecords;
     const adds = refuseTooManyAdded(this.server, edits) > 0;
     this.changeAt(index, (record, dot) => {
       const content = edited(record, now, dot, type, edits, writers);
       // A removal is never refused: it may be the second half of a move, and what two sides of a partition have made together may be too large.
-      return adds ? this.allowed(content) : content;
+      return adds ? allowed(server, content) : content;
     });
   }
 
@@ -266,7 +274,7 @@ export class CommandCall extends Request implements ServerCall {
     // A list gives its elements names of its own.
     refuseTooMany(this.server, type === LIST ? Array.from(elements, ([, value]) => [value]) : elements);
     this.changeAt(this.placeOf(key, db), (record, dot) =>
-      this.allowed(begun(record, dot, type, elements, expireAt, writers)),
+      allowed(this.server, begun(record, dot, type, elements, expireAt, writers)),
     );
   }
 
@@ -328,14 +336,21 @@ export class CommandCall extends Request implements ServerCall {
     this.notices = null;
     // What a try replied that was certainly not applied.
     if (this.serial) this.reply.take();
-    if (this.hotSince > 0) this.keepHot();
+    if (this.hotSince > 0)
+      this.server.hotReads.keep(this.keys.at(0), this.record(0), this.hotStamp, this.hotSince);
     if (this.client.tracking === null) this.runHandler();
     else this.runTracked();
     // What goes through a register takes effect when the register says so.
     if (!this.serial) this.markRun();
   }
 
-  override answer(): string | null {
+  readAtOnce(record: KeyRecord | null): void {
+    this.found = record;
+    this.run(null);
+    this.finish(null);
+  }
+
+  answer(): string | null {
     return this.reply.short;
   }
 
@@ -344,7 +359,7 @@ export class CommandCall extends Request implements ServerCall {
       this.reply.take();
       this.reply.error(this.isWrite ? (this.doubtful ? doubted(failure) : failure) : ofRead(failure));
     }
-    if (this.endsHotReads) this.server.hotReads.written(this);
+    if (this.endsHotReads) this.server.hotReads.written(this.keys);
     const notices = failure === null ? this.notices : null;
     this.markRun();
     this.done = true;
@@ -368,13 +383,6 @@ export class CommandCall extends Request implements ServerCall {
     this.coordinatorOfRecords.write(this.operation!, this.placeThere(index), type, payload, expireAt, seen);
   }
 
-  private allowed(content: Content): Content {
-    refuseTooLarge(this.server, content);
-    const unknown = unknownToSome(this.server, content);
-    if (unknown !== null) throw new CommandError(unknown);
-    return content;
-  }
-
   private changeAt(index: number, contentOf: (record: KeyRecord | null, dot: Dot) => Content): void {
     this.coordinatorOfRecords.change(this.operation!, this.placeThere(index), contentOf);
   }
@@ -387,7 +395,7 @@ export class CommandCall extends Request implements ServerCall {
   private runHandler(): void {
     try {
       const { keyEvents } = this.server;
-      if (keyEvents.isOn && this.count > 0) keyEvents.run(this);
+      if (keyEvents.isOn && this.keys.count > 0) keyEvents.run(this);
       else this.row.spec.run(this);
     } catch (error) {
       // Commands read before they write: nothing has been done.
@@ -400,11 +408,6 @@ export class CommandCall extends Request implements ServerCall {
     }
   }
 
-  private keepHot(): void {
-    const [place] = this.places;
-    this.server.hotReads.keep(place, place.record, this.hotStamp, this.hotSince);
-  }
-
   private runTracked(): void {
     const { client } = this;
     const { tracking } = this.server;
@@ -412,11 +415,12 @@ export class CommandCall extends Request implements ServerCall {
     this.runHandler();
     tracking.writer = null;
     if (!this.remembered) return;
-    for (let i = 0; i < this.count; i++) tracking.remember(client, this.places[i].key, this.places[i].slot);
+    for (let i = 0; i < this.keys.count; i++)
+      tracking.remember(client, this.keys.at(i).key, this.keys.at(i).slot);
   }
 
   private policyOf(record: KeyRecord | null, index: number, db: number): ConflictPolicy | null {
-    return this.server.policies.ofRecord(db, this.places[index].key, record);
+    return this.server.policies.ofRecord(db, this.keys.at(index).key, record);
   }
 
   private isThere(index: number, db: number): boolean {
@@ -434,11 +438,11 @@ export class CommandCall extends Request implements ServerCall {
 
   /** Takes the one key of a command that has just one. */
   takeKey(key: string): void {
-    this.addKey(this.physical[this.db], slotOf(key), key);
+    this.keys.add(this.physical[this.db], slotOf(key), key);
   }
 
   private placeOf(key: string, db = this.db): number {
-    const index = this.indexOf(this.physical[db], key);
+    const index = this.keys.indexOf(this.physical[db], key);
     if (index === -1) throw new Error(`${this.row.spec.name} touches a key that its row does not name`);
     return index;
   }

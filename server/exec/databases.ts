@@ -1,4 +1,5 @@
 import type { VersionType } from '../../storage/records/version-type.js';
+import type { KeyRef } from '../commands/spec.js';
 import type { Keyspace, ScanItem } from './keyspace.js';
 
 type Failure = string | null;
@@ -110,4 +111,9 @@ export class Databases implements Keyspace {
     this.physical = swapped;
     this.store.save(swapped, done);
   }
+}
+
+/** Whether a command has keys, all in databases that there are: if not, its own handler knows what is wrong with the arguments. */
+export function haveDatabases(refs: readonly KeyRef[], physical: readonly number[]): boolean {
+  return refs.length > 0 && refs.every(({ db }) => physical[db] !== undefined);
 }

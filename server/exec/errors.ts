@@ -1,3 +1,5 @@
+import { CommandError } from './command-error.js';
+
 /** What is left of an argument in Redis's error texts: C ends its strings there. */
 export function beforeNul(text: string): string {
   const end = text.indexOf('\0');
@@ -24,3 +26,8 @@ export const Errors = {
   invalidExpire: (command: string) => `ERR invalid expire time in '${command}' command`,
   arity: (command: string) => `ERR wrong number of arguments for '${command}' command`,
 } as const;
+
+/** Ends a command whose key holds another type than it asks for. */
+export function wrongType(): never {
+  throw new CommandError(Errors.wrongType);
+}

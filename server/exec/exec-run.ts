@@ -1,4 +1,4 @@
-import { NotAtHand, Operation } from '../../cluster/replication/operation.js';
+import { askAgain, NotAtHand, Operation } from '../../cluster/replication/operation.js';
 import { slotOf } from '../../cluster/ring/slot.js';
 import { type KeyRecord, visible, written } from '../../storage/records/record.js';
 import type { WriterTable } from '../../storage/records/writers.js';
@@ -101,7 +101,7 @@ export class ExecRun extends Step implements CallOwner {
 
   /** Runs everything here. */
   start(): void {
-    if (this.count > 0) return this.executor.coordinator.begin(this);
+    if (this.keys.count > 0) return this.executor.coordinator.begin(this);
     this.run(new Operation(this, this.executor.coordinator));
     this.finish(null);
   }
@@ -183,13 +183,13 @@ export class ExecRun extends Step implements CallOwner {
 
   /** Not a piece of a long EXEC: that has begun to write, and holds its keys. */
   private get mayTakeLong(): boolean {
-    return this.hold === null && this.queued.some(({ row }) => row.isScript);
+    return this.hold === undefined && this.queued.some(({ row }) => row.isScript);
   }
 
   /** Not for functions: their libraries could remember what a guess has made up. */
   private guessKeys(): void {
     const [script] = this.queued;
-    if (this.queued.length === 1 && this.count > 0 && script.row.spec.name.startsWith('eval'))
+    if (this.queued.length === 1 && this.keys.count > 0 && script.row.spec.name.startsWith('eval'))
       new KeyGuess(this, this.operation!).guess(script);
   }
 
@@ -215,7 +215,7 @@ export class ExecRun extends Step implements CallOwner {
     const next = new ExecRun(executor, client, settings, queued, watches, this.now, done, physical, needs);
     next.hasRun = this.hasRun;
     next.begin = this.begin;
-    next.takeOver(this);
+    askAgain(next, this, this.operation);
     this.begin(next);
   }
 
@@ -243,7 +243,7 @@ export class ExecRun extends Step implements CallOwner {
 
   private take({ db, key }: KeyRef): void {
     if (this.physical[db] !== undefined && !this.has({ db, key }))
-      this.addKey(this.physical[db], slotOf(key), key);
+      this.keys.add(this.physical[db], slotOf(key), key);
   }
 
   /** A script touches a key that was not declared. */
@@ -251,7 +251,7 @@ export class ExecRun extends Step implements CallOwner {
     if (!this.mayReach) throw new Error('a transaction touches a key it has not fetched');
     const { db, key } = ref;
     const slot = slotOf(key);
-    const isElsewhere = this.count > 0 && slot !== this.places[0].slot;
+    const isElsewhere = this.keys.count > 0 && slot !== this.keys.slot;
     if (isElsewhere && this.isBound) throw new CommandError(NOT_LOCAL);
     this.needs.keys.push(ref);
     return this.operation!.reach(this.physical[db], slot, key);
@@ -259,7 +259,7 @@ export class ExecRun extends Step implements CallOwner {
 
   reachAll(refs: readonly KeyRef[]): readonly number[] | 'lacking' | 'elsewhere' {
     const lacking = refs.filter((ref) => !this.has(ref));
-    if (this.isBound && lacking.some(({ key }) => slotOf(key) !== this.places[0].slot)) return 'elsewhere';
+    if (this.isBound && lacking.some(({ key }) => slotOf(key) !== this.keys.slot)) return 'elsewhere';
     for (const ref of lacking) this.needs.keys.push(ref);
     return lacking.length > 0 ? 'lacking' : refs.map(({ db, key }) => this.placeOf(db, key));
   }

@@ -8,7 +8,8 @@ import type { ClientState } from '../net/client.js';
 import { Redirects } from '../net/redirects.js';
 import type { ReplyBytes } from '../resp/reply.js';
 import { unknownToSome } from './collections-known.js';
-import { type CallOwner, CommandCall, haveDatabases } from './command-call.js';
+import { type CallOwner, CommandCall } from './command-call.js';
+import { haveDatabases } from './databases.js';
 import { Errors } from './errors.js';
 import { startFanout } from './fanout.js';
 import { ForwardedCall } from './forwarded-call.js';
@@ -122,28 +123,28 @@ export class Executor {
       else this.coordinator.begin(call);
       return;
     }
-    if (call.count > 1) {
+    if (call.keys.count > 1) {
       if (row.spec.fanout !== undefined && !call.serial) return startFanout(this, call);
-      if (!call.inOneSlot) return call.finish(Errors.crossSlot);
+      if (!call.keys.inOneSlot) return call.finish(Errors.crossSlot);
     }
     this.startOnCoordinator(call);
   }
 
-  private countReads({ db, places, count }: CommandCall): void {
+  private countReads({ db, keys }: CommandCall): void {
     const { counts } = this.server.hotKeys;
-    for (let i = 0; i < count; i++) counts.read(db, places[i].key);
+    for (let i = 0; i < keys.count; i++) counts.read(db, keys.at(i).key);
   }
 
   /** Whether what is left of an earlier answer serves: a read of a hot key at ONE, of which other nodes are the replicas. */
   private answersHot(call: CommandCall): boolean {
     const { hotKeys, hotReads } = this.server;
     if (call.isWrite) {
-      hotReads.written(call);
+      hotReads.written(call.keys);
       call.endsHotReads = true;
       return false;
     }
-    const [place] = call.places;
-    if (call.count !== 1 || !hotKeys.isHot(call.db, place.key)) return false;
+    const place = call.keys.at(0);
+    if (call.keys.count !== 1 || !hotKeys.isHot(call.db, place.key)) return false;
     if (call.serial || call.remembered || this.node.topology.isReplica[place.slot] === 1) return false;
     if (this.readLevel(call) !== ONE) return false;
     const record = hotReads.find(place.db, place.key);
@@ -152,9 +153,7 @@ export class Executor {
       call.hotStamp = hotReads.stampOf(place.slot);
       return false;
     }
-    place.found = record;
-    call.run(null);
-    call.finish(null);
+    call.readAtOnce(record);
     return true;
   }
 
@@ -164,9 +163,9 @@ export class Executor {
       : readLevel;
   }
 
-  private expectChanges({ client, places, count }: CommandCall): void {
+  private expectChanges({ client, keys }: CommandCall): void {
     const { tracking } = this.server;
-    for (let i = 0; i < count; i++) tracking.expect(client, places[i].key, places[i].slot);
+    for (let i = 0; i < keys.count; i++) tracking.expect(client, keys.at(i).key, keys.at(i).slot);
   }
 
   private takeKeys(call: CommandCall): boolean {
@@ -183,7 +182,7 @@ export class Executor {
   private readHere(call: CommandCall): void {
     if (call.isWrite || call.serial || call.readLevel !== DEFAULT) return;
     const { topology } = this.node;
-    for (let i = 0; i < call.count; i++) if (!topology.isSource(call.places[i].slot)) return;
+    for (let i = 0; i < call.keys.count; i++) if (!topology.isSource(call.keys.at(i).slot)) return;
     call.readLevel = THIS_REPLICA;
   }
 
@@ -195,7 +194,7 @@ export class Executor {
       if (unknown !== null) return call.finish(unknown);
     }
     // What goes through a register may have to go on elsewhere.
-    if (!call.serial && forwarder.runsHere(call.places[0].slot)) this.coordinator.begin(call);
+    if (!call.serial && forwarder.runsHere(call.keys.slot)) this.coordinator.begin(call);
     else this.forward(call);
   }
 
@@ -204,7 +203,7 @@ export class Executor {
   }
 
   /** A part of a collection that this node has no copy of: all of it would have to come here. */
-  private isFarAway({ row, places, inOneSlot }: CommandCall): boolean {
-    return row.readsParts && inOneSlot && this.node.topology.isReplica[places[0].slot] === 0;
+  private isFarAway({ row, keys }: CommandCall): boolean {
+    return row.readsParts && keys.inOneSlot && this.node.topology.isReplica[keys.slot] === 0;
   }
 }

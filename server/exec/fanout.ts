@@ -143,10 +143,10 @@ class Fanout {
     part.takeKeys(whole.row.keysOf(argv, part.db));
     const { hotReads } = executor.server;
     if (hotReads.on) {
-      hotReads.written(part);
+      hotReads.written(part.keys);
       part.endsHotReads = true;
     }
-    if (executor.node.forwarder.runsHere(part.places[0].slot)) executor.coordinator.begin(part);
+    if (executor.node.forwarder.runsHere(part.keys.slot)) executor.coordinator.begin(part);
     else executor.node.forwarder.start(new ForwardedPart(executor, part, cut));
   }
 
@@ -184,11 +184,11 @@ class ForwardedPart extends ForwardedCall {
   }
 
   override fallsApart({ firstLive }: Topology): boolean {
-    const { places, count } = this.call;
+    const { keys } = this.call;
     const coordinator = firstLive[this.slot];
     const takesMany = this.executor.node.takesManyKeys(coordinator);
-    for (let i = 1; i < count; i++) {
-      if (takesMany && firstLive[places[i].slot] === coordinator) continue;
+    for (let i = 1; i < keys.count; i++) {
+      if (takesMany && firstLive[keys.at(i).slot] === coordinator) continue;
       this.cut();
       return true;
     }

@@ -9,7 +9,7 @@ export class ForwardedCall extends ForwardedRequest {
     protected readonly executor: Executor,
     protected readonly call: CommandCall,
   ) {
-    super(call.places[0].slot, repeatable(call), call.serial);
+    super(call.keys.slot, repeatable(call), call.serial);
   }
 
   payload(): string | undefined {

@@ -12,7 +12,7 @@ export class ForwardedWatch extends ForwardedRequest {
     private readonly keys: readonly string[],
     private readonly done: WatchDone,
   ) {
-    super(read.places[0].slot, 'reads', true);
+    super(read.keys.slot, 'reads', true);
   }
 
   payload(): string | undefined {

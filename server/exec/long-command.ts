@@ -87,7 +87,7 @@ export class LongCommand {
       part.db = whole.db;
       part.physical = whole.physical;
       part.takeLevels(whole);
-      part.hold = hold;
+      part.hold = hold ?? undefined;
       executor.startAdmitted(part);
     };
     start(hold !== null);

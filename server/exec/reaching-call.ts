@@ -38,7 +38,7 @@ export class ReachingCall extends CommandCall implements ReachingServerCall {
       throw new CommandError('ERR it begins again');
     }
     refs.forEach(({ key }, i) => {
-      this.addKey(physical[db], slotOf(key), key);
+      this.keys.add(physical[db], slotOf(key), key);
       this.placesThere!.push(places[i]);
     });
     return true;

@@ -1,6 +1,7 @@
-import { DEFAULT, QUORUM, SERIAL } from '../../cluster/replication/levels.js';
+import { DEFAULT, type Level, QUORUM, SERIAL } from '../../cluster/replication/levels.js';
+import type { Request } from '../../cluster/replication/operation.js';
 import { NotAtHand, type Operation } from '../../cluster/replication/operation.js';
-import { Request } from '../../cluster/replication/request.js';
+import { RequestKeys } from '../../cluster/replication/request-keys.js';
 import { slotOf } from '../../cluster/ring/slot.js';
 import type { ElementMap } from '../../storage/records/collection.js';
 import { LargeElements } from '../../storage/records/large-elements.js';
@@ -24,15 +25,19 @@ const ENTRY_BYTES = 256;
 export class RehearsalEnd extends Error {}
 
 /** Reads whole records. */
-class RecordsRead extends Request {
+class RecordsRead implements Request {
+  readonly keys = new RequestKeys();
+  readonly isWrite = false;
+  readonly serial = false;
+  readLevel: Level = DEFAULT;
+  writeLevel: Level = DEFAULT;
+  now = 0;
   private records: (KeyRecord | null)[] = [];
 
-  constructor(private readonly done: (outcome: string | (KeyRecord | null)[]) => void) {
-    super();
-  }
+  constructor(private readonly done: (outcome: string | (KeyRecord | null)[]) => void) {}
 
   run(operation: Operation): void {
-    this.records = this.places.map((_, i) => operation.record(i));
+    this.records = operation.places.map((_, i) => operation.record(i));
   }
 
   finish(failure: string | null): void {
@@ -136,7 +141,7 @@ export class Rehearsal extends ScratchStep {
       read.now = this.now;
       // What the register will compare with is what a majority has.
       read.readLevel = this.isBound ? QUORUM : readLevel === SERIAL ? DEFAULT : readLevel;
-      for (const { db, key } of refs) read.addKey(this.physical[db], slotOf(key), key);
+      for (const { db, key } of refs) read.keys.add(this.physical[db], slotOf(key), key);
       this.executor.coordinator.begin(read);
     });
   }

@@ -57,16 +57,15 @@ export abstract class ScratchStep extends Step {
   protected reach(ref: KeyRef): number {
     if (this.isElsewhere(ref)) throw new CommandError(NOT_LOCAL);
     this.lacks([ref]);
-    return this.count - 1;
+    return this.keys.count - 1;
   }
 
   protected add(storedDb: number, key: string, record: KeyRecord | null): void {
-    this.addKey(storedDb, slotOf(key), key);
-    this.places[this.count - 1].found = record;
+    this.operation.addKey(storedDb, slotOf(key), key).found = record;
   }
 
   private isElsewhere({ key }: KeyRef): boolean {
-    return this.count > 0 && this.isBound && slotOf(key) !== this.places[0].slot;
+    return this.keys.count > 0 && this.isBound && slotOf(key) !== this.keys.slot;
   }
 }
 
@@ -83,7 +82,8 @@ export class KeyGuess extends ScratchStep {
   constructor(real: Step, operation: Operation) {
     super(real, real.needs, real.now);
     this.most = GUESS_FACTOR * (real.needs.keys.length + 1);
-    for (let i = 0; i < real.count; i++) this.add(real.places[i].db, real.places[i].key, operation.record(i));
+    for (let i = 0; i < real.keys.count; i++)
+      this.add(real.keys.at(i).db, real.keys.at(i).key, operation.record(i));
   }
 
   /** Adds them to `needs`. */

@@ -22,7 +22,8 @@ export function startScript(executor: Executor, call: CommandCall): void {
   // For the order of a pipeline; the records are the transaction's.
   call.takeKeys(row.keysOf(argv, db));
   if (client.tracking?.remembers)
-    for (let i = 0; i < call.count; i++) tracking.expect(client, call.places[i].key, call.places[i].slot);
+    for (let i = 0; i < call.keys.count; i++)
+      tracking.expect(client, call.keys.at(i).key, call.keys.at(i).slot);
   const settings = { db, resp: call.reply.resp, readLevel, writeLevel };
   const reader = row.spec.readsAs?.(argv);
   const queued = [{ argv, row: reader === undefined ? row : executor.server.table.named(reader)!, db }];
@@ -40,11 +41,11 @@ export function startScript(executor: Executor, call: CommandCall): void {
   };
   run.begin = (next) => {
     const { node, server } = executor;
-    if (server.hotReads.on && next.isWrite) server.hotReads.written(next);
-    const isHere = next.count === 0 || node.topology.alone || !(next.isWrite || next.serial);
+    if (server.hotReads.on && next.isWrite) server.hotReads.written(next.keys);
+    const isHere = next.keys.count === 0 || node.topology.alone || !(next.isWrite || next.serial);
     if (isHere) return next.start();
-    if (!next.inOneSlot) return done(Errors.crossSlot);
-    if (!next.serial && node.forwarder.runsHere(next.places[0].slot)) return next.start();
+    if (!next.keys.inOneSlot) return done(Errors.crossSlot);
+    if (!next.serial && node.forwarder.runsHere(next.keys.slot)) return next.start();
     node.forwarder.start(new ForwardedExec(next, settings, [], queued, done));
   };
   run.begin(run);

@@ -1,5 +1,6 @@
-import type { Operation } from '../../cluster/replication/operation.js';
-import { Request } from '../../cluster/replication/request.js';
+import { DEFAULT, type Level } from '../../cluster/replication/levels.js';
+import type { Operation, Request, Route } from '../../cluster/replication/operation.js';
+import { RequestKeys } from '../../cluster/replication/request-keys.js';
 import { type KeyRecord, visible } from '../../storage/records/record.js';
 import type { KeyRef } from '../commands/spec.js';
 import type { CommandRow } from '../commands/table.js';
@@ -8,7 +9,8 @@ import type { OwnWrite } from '../scripts/own-writes.js';
 import type { ScriptNeeds } from '../scripts/script-needs.js';
 import type { Publish, ScriptStep } from '../scripts/script-run.js';
 import type { RemoteSettings } from './call-codec.js';
-import { type CallOwner, type CommandCall, haveDatabases, type Whole } from './command-call.js';
+import type { CallOwner, CommandCall, Whole } from './command-call.js';
+import { haveDatabases } from './databases.js';
 import type { Executor } from './executor.js';
 import { type ReachedKeys, ReachingCall } from './reaching-call.js';
 
@@ -22,7 +24,17 @@ export const NOT_LOCAL = 'ERR Script attempted to access a non local key in a cl
 export const NOBODY_ELSE: CallOwner = { ran: () => {}, finished: () => {} };
 
 /** Several commands that run on one set of records. */
-export abstract class Step extends Request implements ScriptStep, ReachedKeys, Whole {
+export abstract class Step implements Request, ScriptStep, ReachedKeys, Whole {
+  readonly keys = new RequestKeys();
+  isWrite = false;
+  serial = false;
+  readLevel: Level = DEFAULT;
+  writeLevel: Level = DEFAULT;
+  now = 0;
+  deadline = 0;
+  hold: Route['hold'];
+  incoming: Route['incoming'];
+  moved: Route['moved'];
   notices: (() => void)[] | null = null;
   /** What scripts publish: when it is certain that they have run. */
   readonly publishes: Publish[] = [];
@@ -34,10 +46,10 @@ export abstract class Step extends Request implements ScriptStep, ReachedKeys, W
     readonly settings: RemoteSettings,
     readonly physical: readonly number[],
     readonly needs: ScriptNeeds,
-  ) {
-    super();
-  }
+  ) {}
 
+  abstract run(operation: Operation): void;
+  abstract finish(failure: string | null): void;
   abstract reachAll(refs: readonly KeyRef[]): readonly number[] | 'lacking' | 'elsewhere';
   /** The place of a key that is not among its own yet. */
   protected abstract reach(ref: KeyRef): number;
@@ -63,13 +75,13 @@ export abstract class Step extends Request implements ScriptStep, ReachedKeys, W
       visible(record, this.now, coordinator.writers) !== undefined;
     const writes: OwnWrite[] = [];
     const places =
-      among?.map((key) => this.indexOf(this.physical[db], key)).filter((place) => place >= 0) ??
-      Array(this.count).keys();
+      among?.map((key) => this.keys.indexOf(this.physical[db], key)).filter((place) => place >= 0) ??
+      Array(this.keys.count).keys();
     for (const i of places) {
-      const [before, now] = [this.places[i].record, this.operation!.record(i)];
-      if (before === now || this.places[i].db !== this.physical[db]) continue;
+      const [before, now] = [this.operation!.places[i].record, this.operation!.record(i)];
+      if (before === now || this.keys.at(i).db !== this.physical[db]) continue;
       if (isThere(before) === isThere(now)) continue;
-      const { key } = this.places[i];
+      const { key } = this.keys.at(i);
       const command = { argv: ['type', key], row: server.table.named('type')!, db };
       const type = isThere(now) ? this.runWithin(command, 2, NOBODY_ELSE).reply.take() : null;
       writes.push({ key, type: type === null ? null : String(type).slice(1, -2) });
@@ -100,11 +112,11 @@ export abstract class Step extends Request implements ScriptStep, ReachedKeys, W
   }
 
   protected has({ db, key }: KeyRef): boolean {
-    return this.indexOf(this.physical[db], key) !== -1;
+    return this.keys.indexOf(this.physical[db], key) !== -1;
   }
 
   protected placeOf(db: number, key: string): number {
-    const place = this.indexOf(this.physical[db], key);
+    const place = this.keys.indexOf(this.physical[db], key);
     return place === -1 ? this.reach({ db, key }) : place;
   }
 }

@@ -199,7 +199,7 @@ export class Transaction {
     const settings = settingsOf(client, call);
     const read = new WatchRead(executor, settings, keys, call.now, done);
     if (!read.serial) return executor.coordinator.begin(read);
-    if (!read.inOneSlot) return done(Errors.crossSlot);
+    if (!read.keys.inOneSlot) return done(Errors.crossSlot);
     const forwarded = new ForwardedWatch(executor, read, settings, keys, done);
     node.forwarder.start(forwarded);
   }
@@ -255,24 +255,24 @@ export class Transaction {
     const settings = settingsOf(client, call);
     const { hotReads } = executor.server;
     const end: ExecDone = (outcome) => {
-      if (hotReads.on) hotReads.written(run);
+      if (hotReads.on) hotReads.written(run.keys);
       endOrGoOn(run, outcome, done);
     };
     const run = new ExecRun(executor, client, settings, queued, watches, call.now, end);
-    if (run.count === 0) return run.start();
-    if (hotReads.on) hotReads.written(run);
+    if (run.keys.count === 0) return run.start();
+    if (hotReads.on) hotReads.written(run.keys);
     const objection = this.objection(call);
     if (objection !== null) return done(objection);
     if (node.topology.alone) return run.start();
     if (queued.some(isFlush)) return done(FLUSH_WITH_KEYS);
-    if (!run.inOneSlot) {
+    if (!run.keys.inOneSlot) {
       if (!this.mayBeCut(call, queued, watches)) return done(Errors.crossSlot);
       const parts = new Parts();
       for (const [place, command] of queued.entries()) parts.add(command, place);
       return parts.canBeCut ? this.runCrossSlot(call, queued, parts, end) : done(Errors.crossSlot);
     }
     this.expectChanges(queued);
-    if (!run.serial && node.forwarder.runsHere(run.places[0].slot)) return run.start();
+    if (!run.serial && node.forwarder.runsHere(run.keys.slot)) return run.start();
     node.forwarder.start(new ForwardedExec(run, settings, watches, queued, end));
   }
 

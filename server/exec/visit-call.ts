@@ -54,7 +54,7 @@ export class VisitCall extends CommandCall {
     this.takeKeys(Array.from(keys, (key) => ({ db: this.db, key })));
   }
 
-  override run(operation: Operation): void {
+  override run(operation: Operation | null): void {
     // Who arrives may change the key without taking anything: the first `XREADGROUP` of a consumer makes that one.
     this.operation = operation;
     const { visit, awaited, queues, peer } = this.facts;

@@ -1,5 +1,6 @@
-import type { Operation } from '../../cluster/replication/operation.js';
-import { Request } from '../../cluster/replication/request.js';
+import { DEFAULT, type Level } from '../../cluster/replication/levels.js';
+import type { Operation, Request, Route } from '../../cluster/replication/operation.js';
+import { RequestKeys } from '../../cluster/replication/request-keys.js';
 import { slotOf } from '../../cluster/ring/slot.js';
 import { ofRead } from '../../cluster/rpc/forwarder.js';
 import type { RemoteSettings } from './call-codec.js';
@@ -14,7 +15,15 @@ export type WatchDone = (outcome: string | readonly string[]) => void;
  * WATCH: what its keys hold. On a cluster it is asked of their slot's register, as EXEC will ask: so that nothing which was acknowledged
  * before is taken for a change, and what EXEC finds unchanged is what was there.
  */
-export class WatchRead extends Request {
+export class WatchRead implements Request {
+  readonly keys = new RequestKeys();
+  readonly isWrite = false;
+  readonly serial: boolean;
+  readonly readLevel: Level;
+  readonly writeLevel: Level = DEFAULT;
+  now: number;
+  deadline = 0;
+  moved: Route['moved'];
   private states: readonly string[] = [];
 
   constructor(
@@ -24,18 +33,17 @@ export class WatchRead extends Request {
     now: number,
     private readonly done: WatchDone,
   ) {
-    super();
     const { server } = executor;
     this.now = now;
     this.readLevel = settings.readLevel;
     this.serial = hasPeers(server);
     const db = server.physicalDatabases()[settings.db];
-    for (const key of keys) this.addKey(db, slotOf(key), key);
+    for (const key of keys) this.keys.add(db, slotOf(key), key);
   }
 
   run(operation: Operation): void {
     const { writers } = this.executor.coordinator;
-    this.states = this.places.map((_, i) => fingerprint(operation.record(i), this.now, writers));
+    this.states = operation.places.map((_, i) => fingerprint(operation.record(i), this.now, writers));
   }
 
   finish(failure: string | null): void {

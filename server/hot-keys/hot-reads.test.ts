@@ -1,5 +1,5 @@
 import { beforeEach, describe, expect, it } from 'vitest';
-import { KeyPlace } from '../../cluster/replication/request.js';
+import { RequestKeys, type StoredKey } from '../../cluster/replication/request-keys.js';
 import { makeRecord, STRING } from '../../storage/records/record.js';
 import { HotReads } from './hot-reads.js';
 
@@ -15,8 +15,8 @@ beforeEach(() => {
   reads = new HotReads({ cacheMs: () => cacheMs, maxBytes: () => maxBytes, elapsedMs: () => now });
 });
 
-function place(key: string, slot = 1, db = 0): KeyPlace {
-  return Object.assign(new KeyPlace(), { key, slot, db });
+function place(key: string, slot = 1, db = 0): StoredKey {
+  return { key, slot, db };
 }
 
 function record(payload: string) {
@@ -47,7 +47,9 @@ describe('answers of hot keys', () => {
   it('end with a write through this node, and so does what a read under way will bring', () => {
     keep('k', 'old');
     const stamp = reads.stampOf(1);
-    reads.written({ places: [place('k')], count: 1 });
+    const keys = new RequestKeys();
+    keys.add(0, 1, 'k');
+    reads.written(keys);
     expect(reads.find(0, 'k')).toBe(undefined);
     reads.keep(place('k'), record('old'), stamp, now);
     expect(reads.find(0, 'k')).toBe(undefined);

@@ -1,4 +1,4 @@
-import type { KeyPlace } from '../../cluster/replication/request.js';
+import type { RequestKeys, StoredKey } from '../../cluster/replication/request-keys.js';
 import type { KeyRecord } from '../../storage/records/record.js';
 import { payloadBytes } from '../../storage/records/record.js';
 
@@ -64,7 +64,7 @@ export class HotReads {
   }
 
   /** What a read has brought that began at `stamp` and `atMs`. */
-  keep({ db, slot, key }: KeyPlace, record: KeyRecord | null, stamp: number, atMs: number): void {
+  keep({ db, slot, key }: StoredKey, record: KeyRecord | null, stamp: number, atMs: number): void {
     if (stamp !== this.stampOf(slot)) return;
     const bytes = ENTRY_OVERHEAD + key.length + (record === null ? 0 : payloadBytes(record));
     const most = this.options.maxBytes();
@@ -77,9 +77,9 @@ export class HotReads {
   }
 
   /** Before a write of this node begins, and when it is over: nothing from before it is answered any more. */
-  written({ places, count }: { readonly places: readonly KeyPlace[]; readonly count: number }): void {
-    for (let i = 0; i < count; i++) {
-      const { db, slot, key } = places[i];
+  written(keys: RequestKeys): void {
+    for (let i = 0; i < keys.count; i++) {
+      const { db, slot, key } = keys.at(i);
       this.stamps[slot % STAMPS]++;
       this.drop(db, key);
     }

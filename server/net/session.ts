@@ -176,7 +176,7 @@ export class Session implements CallOwner {
     if (!this.unrun.delete(call)) return;
     if (call === this.alone && call.row.reaches) this.alone = null;
     const hold = holdOf(call);
-    for (let i = 0; i < call.count; i++) this.slots.remove(call.places[i].slot, hold);
+    for (let i = 0; i < call.keys.count; i++) this.slots.remove(call.keys.at(i).slot, hold);
     this.host.wake(this);
   }
 
@@ -381,7 +381,7 @@ export class Session implements CallOwner {
     if (call.row.reaches && mayTouchAnything(call)) this.alone = call;
     this.unrun.add(call);
     const hold = holdOf(call);
-    for (let i = 0; i < call.count; i++) this.slots.add(call.places[i].slot, hold);
+    for (let i = 0; i < call.keys.count; i++) this.slots.add(call.keys.at(i).slot, hold);
   }
 
   /** CLIENT CACHING is for one command, or for the transaction that it begins (Redis's `resetClient`). */
@@ -412,7 +412,7 @@ function isWebBrowser(command: string): boolean {
 
 function isAbout(call: CommandCall, slots: ReadonlySet<number>): boolean {
   if (call.row.alone) return true;
-  for (let i = 0; i < call.count; i++) if (slots.has(call.places[i].slot)) return true;
+  for (let i = 0; i < call.keys.count; i++) if (slots.has(call.keys.at(i).slot)) return true;
   return false;
 }
 

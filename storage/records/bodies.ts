@@ -1,6 +1,6 @@
 import type { StorageEngine, WriteBatch } from '../engine/engine.js';
 import { decodeHead, encodeHead } from './body-head.js';
-import { LargeVersion } from './collection-version.js';
+import { inLargeForm, isLongCollection, LargeVersion } from './collection-version.js';
 import { decodeElement, encodeElement, unpackDifferences } from './element-row.js';
 import {
   bodyKey,
@@ -11,7 +11,7 @@ import {
   parseElementKey,
 } from './key-layout.js';
 import { type Element, LargeElements } from './large-elements.js';
-import { type KeyRecord, NewRecord, type Version } from './record.js';
+import { type KeyRecord, makeRecord, NewRecord, type Version } from './record.js';
 import { SingleRecord } from './single-record.js';
 import { type CollectionType, liesByName, TOMBSTONE } from './version-type.js';
 import { standing } from './visible.js';
@@ -180,4 +180,13 @@ function elementsOf(body: StoredBody | null): LargeElements | undefined {
 /** Whether it takes less to change the rows there are than to write all anew. */
 function isNear(before: LargeElements, after: LargeElements): boolean {
   return before.areByName === after.areByName && before.size - after.size <= Math.max(FEW_ROWS, after.size);
+}
+
+/** A record as it is kept in memory: large collections decoded. */
+export function inMemory(record: KeyRecord, writers: WriterTable): KeyRecord {
+  const isSo =
+    record instanceof SingleRecord ? isLongCollection(record) : record.siblings.some(isLongCollection);
+  if (!isSo) return record;
+  const siblings = record.siblings.map((version) => inLargeForm(version, writers));
+  return makeRecord(record.context, siblings);
 }

@@ -1,16 +1,14 @@
 import type { Done, EngineIterator, Range, StorageEngine } from '../engine/engine.js';
 import { type CommitHost, GroupCommit } from '../engine/group-commit.js';
-import { Bodies } from './bodies.js';
+import { Bodies, inMemory } from './bodies.js';
 import { headOf } from './body-head.js';
-import { inLargeForm, isLongCollection } from './collection-version.js';
 import type { DataKey } from './key-layout.js';
-import { CORRUPT, decodeRecord, type KeyRecord, makeRecord, UNKNOWN } from './record.js';
+import { CORRUPT, decodeRecord, type KeyRecord, UNKNOWN } from './record.js';
 import { type LoadWaiter, RecordCache, type RecordEntry } from './record-cache.js';
 import { RecordLoads } from './record-loads.js';
 import type { RecordObserver } from './record-observer.js';
 import type { RecordStoreOptions } from './record-store-options.js';
 import { RowCache } from './row-cache.js';
-import { SingleRecord } from './single-record.js';
 import { Uncached } from './uncached.js';
 import { fnv1a, type WriterTable } from './writers.js';
 
@@ -166,6 +164,17 @@ export class RecordStore implements CommitHost {
     return entry;
   }
 
+  /** The key's record if it is cached, in the log and settled, which counts as a look-up; otherwise undefined. */
+  logged(db: number, key: string): KeyRecord | null | undefined {
+    const entry = this.peek(db, key);
+    if (entry === undefined || entry.unsettled || entry.dirtySeq > this.committedSeq) return undefined;
+    const { record } = entry;
+    this.counters.lookups++;
+    entry.passing = false;
+    this.cache.trim();
+    return record;
+  }
+
   /** The key's entry, made if need be; it is pinned until `unpin`. */
   pin(db: number, slot: number, key: string): RecordEntry {
     this.counters.lookups++;
@@ -216,7 +225,7 @@ export class RecordStore implements CommitHost {
    * from another node under this key; read only during the call.
    */
   put(entry: RecordEntry, next: KeyRecord | null, encoded?: Buffer): void {
-    const record = next === null ? null : this.inMemory(next);
+    const record = next === null ? null : inMemory(next, this.writers);
     const before = entry.corrupt ? UNKNOWN : (entry.record ?? null);
     this.commits.beforePut(entry);
     this.observer.changed(entry.db, entry.slot, entry.hash, before, record);
@@ -386,16 +395,7 @@ export class RecordStore implements CommitHost {
     if (record === CORRUPT) return this.corrupt(entry, value!);
     this.sound(entry);
     const left = record === null ? null : this.options.admit(entry.db, record);
-    this.cache.replace(entry, left === null ? null : this.inMemory(left));
-  }
-
-  /** Large collections are kept decoded. */
-  private inMemory(record: KeyRecord): KeyRecord {
-    const isSo =
-      record instanceof SingleRecord ? isLongCollection(record) : record.siblings.some(isLongCollection);
-    if (!isSo) return record;
-    const siblings = record.siblings.map((version) => inLargeForm(version, this.writers));
-    return makeRecord(record.context, siblings);
+    this.cache.replace(entry, left === null ? null : inMemory(left, this.writers));
   }
 
   private corrupt(entry: RecordEntry, bytes: Buffer | null): void {

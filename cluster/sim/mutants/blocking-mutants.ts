@@ -3,7 +3,7 @@ import { BlockedClients } from '../../blocking/blocked-clients.js';
 import { WaitQueues } from '../../blocking/wait-queues.js';
 import { Coordinator } from '../../replication/coordinator.js';
 import { DEFAULT } from '../../replication/levels.js';
-import type { Request } from '../../replication/request.js';
+import type { Request } from '../../replication/operation.js';
 import { acrossPartition, afterFailover, afterLostPlace, afterTimeout } from '../waiting-scenes.js';
 import { type Mutant, replace } from './mutant.js';
 

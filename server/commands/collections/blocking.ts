@@ -58,7 +58,7 @@ export function blockingRow(row: Omit<CommandSpec, 'run'>, awaits: ParseAwaited)
       const awaited = awaits(call.argv);
       if (typeof awaited === 'string') return call.reply.error(awaited);
       if ('chosen' in call) return awaited.take(call, (call as ChosenCall).chosen);
-      if ((call as CommandCall).count === 0) return call.server.blocking.start(call, awaited);
+      if ((call as CommandCall).keys.count === 0) return call.server.blocking.start(call, awaited);
       const key = awaited.keys.find((one) => call.elements(one, awaited.type).size > 0);
       if (key === undefined) awaited.nothing(call.reply);
       else awaited.take(call, key);
@@ -94,7 +94,7 @@ export function readingRow(
       const reading = parse(call.argv);
       if (typeof reading === 'string') return call.reply.error(reading);
       if ('chosen' in call) return reading.take(call, (call as ChosenCall).chosen);
-      if ((call as CommandCall).count === 0) return call.server.blocking.read(call, reading);
+      if ((call as CommandCall).keys.count === 0) return call.server.blocking.read(call, reading);
       reading.readAll(call);
     },
   };

@@ -35,7 +35,7 @@ function parse(argv: readonly string[]): Migration | string {
 }
 
 function run(call: ServerCall): void {
-  if ((call as CommandCall).count > 0)
+  if ((call as CommandCall).keys.count > 0)
     return call.reply.error('ERR MIGRATE is not allowed in transactions and scripts');
   const wanted = parse(call.argv);
   if (typeof wanted === 'string') return call.reply.error(wanted);
