@@ -1,5 +1,5 @@
 import type { Socket } from 'node:net';
-import { beforeEach, describe, expect, it } from 'vitest';
+import { beforeEach, describe, expect, it, vi } from 'vitest';
 import type { Stats } from '../observe/stats.js';
 import { Connection } from './connection.js';
 import { SessionBench } from './session.test-support.js';
@@ -97,8 +97,9 @@ it('a client that sends without end is read on in the next turn, when others hav
   expect(reads).toBe(true);
 });
 
-it('a connection that is to end with a reply waits for one that nothing is behind', () => {
-  connection.endWithReply();
+it('whoever watches a connection can end it with a reply that nothing is behind', () => {
+  const heard = vi.fn();
+  connection.watcher = { heard, answered: () => connection.atRest && connection.end() };
   turn();
   expect(ended).toBe(false);
   connection.take(Buffer.from('SET k a\r\nSET k b\r\nSET k'));
@@ -114,6 +115,7 @@ it('a connection that is to end with a reply waits for one that nothing is behin
   connection.take(Buffer.from(' c\r\n'));
   answer();
   expect([bench.values.join(''), ended]).toEqual(['abc', true]);
+  expect(heard).toHaveBeenCalledTimes(2);
 });
 
 describe('a command that waits for a node which stood still', () => {

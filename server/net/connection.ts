@@ -25,13 +25,21 @@ export interface ConnectionLimits {
   readonly elapsedMs: () => number;
 }
 
+/** Is told of a connection's traffic, and may end it. */
+export interface ConnectionWatcher {
+  /** Bytes have come. */
+  heard(): void;
+  /** Replies have been written. */
+  answered(): void;
+}
+
 /** One client's socket: bytes in to the session, replies out, once per turn. */
 export class Connection {
   private paused = false;
   /** Its end is on its way. */
   ended = false;
-  /** It ends with the next reply that nothing is behind. */
-  private endsWithReply = false;
+  /** Only while the node stops. */
+  watcher: ConnectionWatcher | null = null;
   private wholeChunks = 0;
   /** Whether more commands are taken from the socket. */
   private takesMore = true;
@@ -54,6 +62,7 @@ export class Connection {
   /** A chunk from the socket. */
   take(chunk: Buffer): void {
     if (!this.takesMore) return;
+    this.watcher?.heard();
     this.client.bytesIn += chunk.length;
     this.stats.netIn += chunk.length;
     this.decoder.push(chunk);
@@ -84,7 +93,7 @@ export class Connection {
    */
   private answer(): void {
     const { session } = this;
-    if (session.settled && !session.full && !this.client.closeAfterReply && !this.endsWithReply) {
+    if (session.settled && !session.full && !this.client.closeAfterReply && this.watcher === null) {
       if (session.hasReplies) this.write(session.takeReplies());
     } else if (session.hasReplies || this.client.closeAfterReply) {
       session.wake();
@@ -95,14 +104,6 @@ export class Connection {
   inputEnded(): void {
     this.inputOver = true;
     this.session.wake();
-  }
-
-  /**
-   * Ends it together with a reply. A client that never pauses has sent its next command a moment later; but many libraries look whether a connection
-   * has ended before they use it again (redis-py, go-redis).
-   */
-  endWithReply(): void {
-    this.endsWithReply = true;
   }
 
   /** Ends it once all that it has taken is answered. */
@@ -125,13 +126,13 @@ export class Connection {
     }
     session.tidy();
     if ((this.client.closeAfterReply || isLast) && session.idle) this.end();
-    else if (this.endsWithReply && hasReplies && this.atRest) this.end();
     // Its client has given up, as far as Redis is concerned, and may have tried again since.
     else if (inputOver && (session.heldByPause || this.client.blocked?.isBlocked)) this.end();
     else if (this.paused && !session.blocked) {
       this.paused = false;
       this.socket.resume();
     }
+    if (hasReplies && !this.ended) this.watcher?.answered();
   }
 
   /** Closes once everything written has left. */

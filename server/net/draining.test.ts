@@ -1,4 +1,5 @@
 import { describe, expect, it } from 'vitest';
+import type { ConnectionWatcher } from './connection.js';
 import { type DrainedConnection, Draining } from './draining.js';
 
 /** From a client to the node, and back, ms. */
@@ -29,7 +30,13 @@ class World {
 
 /** A client that sends a command, waits for its reply, and pauses for `gapMs` before the next; its connection as the node sees it. */
 class FakeClient implements DrainedConnection {
-  readonly client = { bytesIn: 0, bytesOut: 0 };
+  readonly client = { lastCommand: '' };
+  watcher: ConnectionWatcher | null = null;
+  /** Its commands between two pauses. */
+  round = ['get'];
+  /** So much later than it means to it sends its next command, ms. */
+  lateMs = (): number => 0;
+  private sent = 0;
   readonly unread = 0;
   /** A transaction has begun, or a part of a command has come. */
   isBetween = false;
@@ -40,7 +47,6 @@ class FakeClient implements DrainedConnection {
   private isWaiting = false;
   private isWorking = false;
   private isLast = false;
-  private endsWithReply = false;
   private sawEnd = false;
 
   constructor(
@@ -76,10 +82,6 @@ class FakeClient implements DrainedConnection {
     if (!this.isWorking) this.end();
   }
 
-  endWithReply(): void {
-    this.endsWithReply = true;
-  }
-
   destroy(): void {
     this.end();
     this.open = false;
@@ -93,15 +95,17 @@ class FakeClient implements DrainedConnection {
 
   private take(): void {
     if (this.ended) return;
-    this.client.bytesIn += 30;
+    this.watcher?.heard();
+    this.client.lastCommand = this.round[this.sent++ % this.round.length];
     this.isWorking = true;
     this.world.after(this.workMs, () => {
       this.isWorking = false;
-      this.client.bytesOut += 5;
-      if (this.isLast || this.endsWithReply) this.end();
+      if (this.isLast) this.end();
+      else this.watcher?.answered();
       this.world.after(WIRE_MS, () => {
         this.isWaiting = false;
-        this.world.after(this.gapMs, () => this.send());
+        const gapMs = this.sent % this.round.length === 0 ? this.gapMs : 0;
+        this.world.after(gapMs + this.lateMs(), () => this.send());
       });
     });
   }
@@ -148,6 +152,35 @@ describe('a node that stops', () => {
       expect(clients.filter(({ unanswered }) => unanswered > 0)).toEqual([]);
     },
   );
+
+  it.each([5, 10, 30])(
+    'does not take a slow client for one that pauses, which it does for %d ms after some commands',
+    (gapMs) => {
+      const world = new World();
+      const clients = Array.from({ length: 40 }, (_, i) => {
+        const client = new FakeClient(world, gapMs, i % 3, true, i);
+        client.round = ['set', 'get', 'exec', 'mget'];
+        let turn = i;
+        client.lateMs = () => [0, 0, 0.4, 0, 0.1, 1.5, 0.5][turn++ % 7] * gapMs;
+        return client;
+      });
+      drain(world, clients);
+      expect(clients.filter(({ unanswered }) => unanswered > 0).length).toBe(0);
+    },
+  );
+
+  it('finds the pauses of a client whose commands are all alike, though it has stood still once', () => {
+    const world = new World();
+    const clients = Array.from({ length: 40 }, (_, i) => {
+      const client = new FakeClient(world, 20, i % 3, true, i);
+      client.round = ['get', 'get', 'get'];
+      let turn = 0;
+      client.lateMs = () => (++turn === 10 ? 30 + i : 0);
+      return client;
+    });
+    drain(world, clients);
+    expect(clients.filter(({ unanswered }) => unanswered > 0).length).toBe(0);
+  });
 
   it('ends idle connections soon', () => {
     const world = new World();

@@ -1,10 +1,17 @@
 import type { ClientState } from './client.js';
-import type { Connection } from './connection.js';
+import type { Connection, ConnectionWatcher } from './connection.js';
+import { PausingHabit } from './pausing-habit.js';
 
 /** A client that is silent for so long is idle, ms. Of the others it shows meanwhile how long they pause between two commands. */
 const IDLE_MS = 250;
-/** Who has not paused for so many ms never does: the connection ends with its next reply. */
+/** A client that has paused so often after a command, and never gone on at once, pauses after the next one too. */
+const ENOUGH_PAUSES = 8;
+/** After so many ms a silence is taken for a pause, though no command has foretold it. */
+const GUESSING_MS = 600;
+/** Who has not paused for so many ms never does: the connection ends with a reply. */
 const LAST_REPLY_MS = 1000;
+/** After so many ms the same goes for a client whose pauses the node has missed. */
+const LAST_PAUSE_MS = 1750;
 /** After so many ms a connection takes no more commands, and ends when it has answered those it has. */
 const LAST_COMMANDS_MS = 2000;
 /** So many ms clients may take to close their side. Many never do before they use the connection again. */
@@ -15,8 +22,8 @@ const LOOK_MS = 2;
 /** A client's connection as draining sees it. */
 export type DrainedConnection = Pick<
   Connection,
-  'ended' | 'atRest' | 'unread' | 'end' | 'endWithReply' | 'finish' | 'destroy'
-> & { readonly client: Pick<ClientState, 'bytesIn' | 'bytesOut'> };
+  'ended' | 'atRest' | 'unread' | 'watcher' | 'end' | 'finish' | 'destroy'
+> & { readonly client: Pick<ClientState, 'lastCommand'> };
 
 export interface DrainingHost {
   /** Those that are open now. */
@@ -30,26 +37,17 @@ export interface DrainingHost {
   afterReading(run: () => void): void;
 }
 
-/** What the looks at a connection have told. */
-interface Habit {
-  readonly bytes: number;
-  /** Since then at most nothing has come or gone. */
-  readonly silentSince: number;
-  readonly longestMs: number;
-}
-
 /**
  * Ends the connections of a node that stops. A command that crosses the end of its connection on the way stays without an answer. So each
- * connection ends early in a pause that its client makes between two commands, right after the node has read whatever had arrived.
+ * connection ends as early as can be in a pause that its client makes between two commands, right after the node has read whatever had arrived.
  */
 export class Draining {
   /** From then on no connection takes commands, ms after the beginning. */
   readonly lastCommandsMs: number;
   private readonly beganAt: number;
-  private readonly habits = new Map<DrainedConnection, Habit>();
+  private readonly watches = new Map<DrainedConnection, Watch>();
   /** When there was a connection last that had not ended, or had replies to be read. */
   private lastOpenAt: number;
-  private lookedAt: number;
 
   /** `patienceMs`: whatever is left then is cut off. `isMoving`: its client was told to go, and goes by itself. */
   constructor(
@@ -61,7 +59,6 @@ export class Draining {
     this.lastCommandsMs = Math.min(LAST_COMMANDS_MS, patienceMs / 2);
     this.beganAt = host.elapsedMs();
     this.lastOpenAt = this.beganAt;
-    this.lookedAt = this.beganAt;
   }
 
   look(): void {
@@ -79,36 +76,85 @@ export class Draining {
     const open = connections.filter(({ ended }) => !ended);
     const staying = open.filter((one) => !this.isMoving(one));
     if (lasted >= this.lastCommandsMs) for (const connection of open) connection.finish();
-    else if (lasted >= LAST_REPLY_MS) for (const connection of staying) connection.endWithReply();
-    const due = staying.filter((one) => this.pauses(one, now));
-    this.lookedAt = now;
-    this.endNext(due);
+    this.endNext(staying.map((one) => this.watchOf(one)).filter((watch) => watch.pauses()));
   }
 
-  private pauses(connection: DrainedConnection, now: number): boolean {
-    const bytes = bytesOf(connection);
-    const before = this.habits.get(connection) ?? { bytes, silentSince: now, longestMs: 0 };
-    const isSilent = bytes === before.bytes && connection.atRest;
-    const silentSince = isSilent ? before.silentSince : this.lookedAt;
-    const silentMs = now - silentSince;
-    const longestMs = isSilent ? Math.max(before.longestMs, silentMs) : before.longestMs;
-    this.habits.set(connection, { bytes, silentSince, longestMs });
-    if (!isSilent) return false;
-    const isEarly = silentMs >= longestMs / 4 && silentMs <= longestMs / 2;
-    return silentMs >= IDLE_MS || (isEarly && now - this.beganAt >= IDLE_MS);
+  private watchOf(connection: DrainedConnection): Watch {
+    const watch = this.watches.get(connection) ?? new Watch(connection, this.host, this.beganAt);
+    this.watches.set(connection, watch);
+    return watch;
   }
 
-  private endNext(due: DrainedConnection[]): void {
+  private endNext(due: Watch[]): void {
     const { host } = this;
     const next = due.pop();
     if (next === undefined) return host.setTimer(LOOK_MS, () => this.look());
     host.afterReading(() => {
-      if (next.atRest && bytesOf(next) === this.habits.get(next)?.bytes) next.end();
+      if (next.pauses()) next.connection.end();
       this.endNext(due);
     });
   }
 }
 
-function bytesOf({ client }: DrainedConnection): number {
-  return client.bytesIn + client.bytesOut;
+/** Learns when the client of one connection pauses. */
+class Watch implements ConnectionWatcher {
+  private readonly habit = new PausingHabit();
+  /** Since then nothing has come or gone. */
+  private silentSince: number;
+  /** The silence has begun with the reply to this command; null: with anything else. */
+  private after: string | null = null;
+
+  constructor(
+    readonly connection: DrainedConnection,
+    private readonly host: DrainingHost,
+    private readonly beganAt: number,
+  ) {
+    this.silentSince = host.elapsedMs();
+    connection.watcher = this;
+  }
+
+  heard(): void {
+    const now = this.host.elapsedMs();
+    if (this.after !== null) this.habit.note(this.after, now - this.silentSince);
+    this.after = null;
+    this.silentSince = now;
+  }
+
+  /** An end right behind the last reply of a round shares that reply's delays, and the client has its whole pause to see it. */
+  answered(): void {
+    const { connection, host } = this;
+    const now = host.elapsedMs();
+    this.silentSince = now;
+    this.after = connection.atRest ? connection.client.lastCommand : null;
+    if (this.after === null || now - this.beganAt < IDLE_MS) return;
+    const { usualMs } = this.habit;
+    const lastOfRounds = this.habit.lastOfRounds();
+    const isLate = now - this.beganAt >= LAST_REPLY_MS;
+    const isHopeless = usualMs === 0 ? isLate : now - this.beganAt >= LAST_PAUSE_MS;
+    // Its next command is as good as sent; but many libraries look whether a connection has ended before they use it again (redis-py, go-redis).
+    if (isHopeless && lastOfRounds.size === 0) return connection.end();
+    const pauses = lastOfRounds.get(this.after);
+    if (pauses === undefined) return;
+    if (!isLate && (pauses.count < ENOUGH_PAUSES || pauses.shortestMs < usualMs / 3)) return;
+    host.afterReading(() => {
+      const isEarly = host.elapsedMs() - now <= pauses.shortestMs / 4;
+      if (isEarly && this.after !== null && connection.atRest) connection.end();
+    });
+  }
+
+  /** Whether the client is idle, or by the length of its silence early in a pause. */
+  pauses(): boolean {
+    if (!this.connection.atRest) return false;
+    const now = this.host.elapsedMs();
+    const silentMs = now - this.silentSince;
+    if (silentMs >= IDLE_MS) return true;
+    if (this.after === null || now - this.beganAt < GUESSING_MS) return false;
+    const { usualMs } = this.habit;
+    if (silentMs <= usualMs / 4 || silentMs > usualMs / 2) return false;
+    const lastOfRounds = this.habit.lastOfRounds();
+    if (lastOfRounds.size === 0) return true;
+    const shortestMs = lastOfRounds.get(this.after)?.shortestMs;
+    // One far below the usual pause is the way to the client and back.
+    return shortestMs !== undefined && (silentMs <= shortestMs / 2 || shortestMs < usualMs / 3);
+  }
 }

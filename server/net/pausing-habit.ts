@@ -1,0 +1,49 @@
+/** A client that is back sooner has not paused, ms. */
+const LEAST_PAUSE_MS = 2;
+
+/** The silences that have followed the replies to one command. */
+interface Silences {
+  count: number;
+  shortestMs: number;
+}
+
+/**
+ * When a client pauses. A busy machine or network makes any silence longer, also the one between two commands that follow each other at once.
+ * So one long silence tells nothing. What counts is the shortest one after each command, and the one in which the client spends most of its time.
+ */
+export class PausingHabit {
+  private readonly byCommand = new Map<string, Silences>();
+  /** Shortest first. A node watches for two seconds, so they are a thousand at most. */
+  private readonly pausesMs: number[] = [];
+  private totalMs = 0;
+
+  /** The client has been silent for so long after the reply to this command. */
+  note(command: string, ms: number): void {
+    const silences = this.byCommand.get(command) ?? { count: 0, shortestMs: ms };
+    silences.count++;
+    silences.shortestMs = Math.min(silences.shortestMs, ms);
+    this.byCommand.set(command, silences);
+    this.totalMs += ms;
+    if (ms < LEAST_PAUSE_MS) return;
+    this.pausesMs.push(ms);
+    this.pausesMs.sort((a, b) => a - b);
+  }
+
+  /** Half of the client's silence is in pauses that are at least so long; 0: it hardly pauses. */
+  get usualMs(): number {
+    let leftMs = this.totalMs / 2;
+    for (let i = this.pausesMs.length - 1; i >= 0; i--) {
+      leftMs -= this.pausesMs[i];
+      if (leftMs <= 0) return this.pausesMs[i];
+    }
+    return 0;
+  }
+
+  /** The commands after which the client has always paused, and about as long as after any other. */
+  lastOfRounds(): ReadonlyMap<string, Readonly<Silences>> {
+    const repeated = [...this.byCommand].filter(([, { count }]) => count > 1);
+    const bestMs = Math.max(0, ...repeated.map(([, { shortestMs }]) => shortestMs));
+    const leastMs = Math.max(LEAST_PAUSE_MS, bestMs * 0.8);
+    return new Map(repeated.filter(([, { shortestMs }]) => shortestMs >= leastMs));
+  }
+}
