@@ -6,7 +6,7 @@ import { ChangeFeed } from './change-feed/change-feed.js';
 import { proposerName } from './consensus/ballot.js';
 import { forgetMemory } from './consensus/register-rows.js';
 import { Registers } from './consensus/registers.js';
-import { SerialNames, serialWriterId } from './consensus/serial-names.js';
+import { SerialNames } from './consensus/serial-names.js';
 import { VoteRecovery } from './consensus/vote-recovery.js';
 import { AntiEntropy } from './healing/anti-entropy/anti-entropy.js';
 import { type AskOthers, DamagedRecords } from './healing/damaged-records.js';
@@ -43,6 +43,7 @@ import { RequestNumbers } from './rpc/request-numbers.js';
 import { writeFacts } from './saved-facts.js';
 import type { Surroundings } from './surroundings.js';
 import { OwnClock } from './versions/own-clock.js';
+import { serialWriterId } from './versions/serial-writers.js';
 
 /** One node's protocol parts, made and joined in the one way there is. The server and the simulator both stand on it. */
 export class Assembly {

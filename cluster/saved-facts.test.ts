@@ -2,7 +2,7 @@ import { describe, expect, it } from 'vitest';
 import { MemoryEngine } from '../storage/engine/engine-memory.js';
 import { checked } from '../storage/records/checked-row.js';
 import { metaKey } from '../storage/records/key-layout.js';
-import { firstRing } from './ring/changes/ring-state.js';
+import { firstRing } from './ring/ring-state.js';
 import { readFacts, type SavedFacts, writeFacts } from './saved-facts.js';
 
 const LATEST = 1000;

@@ -10,6 +10,7 @@ import { QuietLog } from '../cluster/transport/quiet-log.js';
 import { SocketListener } from '../cluster/transport/socket-listener.js';
 import { Turn } from '../cluster/turn.js';
 import { jsonRow } from '../storage/records/checked-row.js';
+import type { ServerContext } from './call/server-call.js';
 import { commandTable } from './commands/all.js';
 import type { Settings } from './config/settings.js';
 import { BlockingCommands } from './exec/blocking-commands.js';
@@ -18,22 +19,23 @@ import { Executor } from './exec/executor.js';
 import { answered, Question } from './exec/questions.js';
 import { RemoteCommands } from './exec/remote-commands.js';
 import { DATABASES_ROW, LIBRARIES_ROW, type SavedRows } from './exec/saved-rows.js';
-import type { ServerContext } from './exec/server-context.js';
 import { HotKeys } from './hot-keys/hot-keys.js';
 import { HotReads } from './hot-keys/hot-reads.js';
 import type { HttpPort } from './http/http-port.js';
+import { infoSections } from './info/info-sections.js';
+import { reportOf } from './info/own-report.js';
 import { BackPressure } from './net/back-pressure.js';
 import { otherNode } from './net/client-migration.js';
 import { firstClientId, Listener } from './net/listener.js';
 import { Pause } from './net/pause.js';
 import { KeyEvents } from './notifications/key-events.js';
-import { infoSections } from './observe/info-sections.js';
-import { askReports, reportOf } from './observe/node-report.js';
+import { askReports } from './observe/node-report.js';
 import { Stats } from './observe/stats.js';
 import type { ConflictPolicies } from './policies/conflict-policies.js';
 import type { PolicyWatch } from './policies/policy-watch.js';
 import { busyMeter } from './process/busy-meter.js';
 import { clusterSettings } from './process/cluster-settings.js';
+import { EXIT_REMOVED } from './process/exit-codes.js';
 import type { Bus } from './process/open-bus.js';
 import type { OpenDatabase } from './process/open-database.js';
 import { systemClock, systemRandom } from './process/system.js';
@@ -43,8 +45,6 @@ import { LIBRARIES, Scripts, YES } from './scripts/scripts.js';
 import { LOOK_EVERY_MS, type openCertificates } from './tls/certificates.js';
 import { Tracking } from './tracking/tracking.js';
 
-/** The exit code of a node that is no member of its cluster any more, and did not leave by itself. */
-const EXIT_REMOVED = 3;
 const TAKEN_OUT =
   'it was taken out of its cluster, which has gone on without it; to join again it needs an empty data folder';
 /** Nobody could be asked for a script. */

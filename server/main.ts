@@ -1,9 +1,10 @@
 #!/usr/bin/env node
-import { type Actions, runCommandLine } from './process/cli.js';
+import type { Actions } from './process/actions.js';
+import { runCommandLine } from './process/cli.js';
 
 // Each command loads only what it needs: probes run `ringkv health` every few seconds.
 const actions: Actions = {
-  server: async (flags) => (await import('./process/run-server.js')).runServer(flags),
+  server: async (flags) => (await import('./run-server.js')).runServer(flags),
   cluster: async (options, flags) =>
     (await import('./process/cluster-launcher.js')).runCluster(options, flags),
   health: async (node) => (await import('./process/healthcheck.js')).checkHealth(node),

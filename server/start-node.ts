@@ -37,7 +37,7 @@ export async function startNode(options: NodeOptions = {}): Promise<RunningNode>
     ...(dir !== undefined && { dir }),
     ...settings,
   });
-  const child = fork(fileURLToPath(new URL('process/child-node.js', import.meta.url)), {
+  const child = fork(fileURLToPath(new URL('child-node.js', import.meta.url)), {
     env: Object.fromEntries(Object.entries(process.env).filter(([name]) => !name.startsWith('RINGKV_'))),
     execArgv: [],
     stdio: ['ignore', 'pipe', 'pipe', 'ipc'],

@@ -5,12 +5,12 @@ import { type CollectionType, STREAM } from '../../storage/records/version-type.
 import { visibleCollection } from '../../storage/records/visible.js';
 import type { ChangeFeed } from '../change-feed/change-feed.js';
 import type { Clock } from '../environment.js';
-import { SELF } from '../membership/members.js';
 import type { Node } from '../node.js';
 import type { NodePart } from '../part.js';
+import type { FrameReader } from '../rpc/frame-reader.js';
 import { Message } from '../rpc/messages.js';
 import type { PeerId, Transport } from '../rpc/transport.js';
-import type { FrameReader } from '../transport/frame-reader.js';
+import { SELF } from '../rpc/transport.js';
 import type { Turn } from '../turn.js';
 import { BlockedClients } from './blocked-clients.js';
 import { WaitQueues } from './wait-queues.js';

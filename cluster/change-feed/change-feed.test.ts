@@ -6,11 +6,10 @@ import { testContext } from '../node-context.test-support.js';
 import { slotOf } from '../ring/slot.js';
 import { Topology } from '../ring/topology.js';
 import { membersOf } from '../ring/topology.test-support.js';
+import { FrameReader } from '../rpc/frame-reader.js';
+import { FrameWriter, LENGTH_BYTES } from '../rpc/frame-writer.js';
 import { Message } from '../rpc/messages.js';
 import type { Transport } from '../rpc/transport.js';
-import { FrameReader } from '../transport/frame-reader.js';
-import { FrameWriter } from '../transport/frame-writer.js';
-import { LENGTH_BYTES } from '../transport/limits.js';
 import { ChangeFeed } from './change-feed.js';
 
 /** From one node to the other; each loses what it is told to lose. */

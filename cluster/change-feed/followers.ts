@@ -1,7 +1,7 @@
 import { SLOTS } from '../ring/slot.js';
+import type { FrameReader } from '../rpc/frame-reader.js';
 import { Message } from '../rpc/messages.js';
 import type { PeerId, Transport } from '../rpc/transport.js';
-import type { FrameReader } from '../transport/frame-reader.js';
 import { SlotSet } from './slot-set.js';
 
 /** How a `Follow` is meant: frozen. */

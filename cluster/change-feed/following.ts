@@ -1,8 +1,8 @@
 import { SLOTS } from '../ring/slot.js';
+import type { FrameReader } from '../rpc/frame-reader.js';
 import { Message } from '../rpc/messages.js';
 import type { RequestNumbers } from '../rpc/request-numbers.js';
 import type { PeerId, Transport } from '../rpc/transport.js';
-import type { FrameReader } from '../transport/frame-reader.js';
 import { How } from './followers.js';
 import { type SlotRange, SlotSet } from './slot-set.js';
 

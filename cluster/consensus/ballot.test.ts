@@ -1,7 +1,7 @@
 import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
-import { FrameReader } from '../transport/frame-reader.js';
-import { FrameWriter } from '../transport/frame-writer.js';
+import { FrameReader } from '../rpc/frame-reader.js';
+import { FrameWriter } from '../rpc/frame-writer.js';
 import {
   type Ballot,
   compareBallots,

@@ -1,5 +1,5 @@
+import type { FrameReader } from '../rpc/frame-reader.js';
 import type { Transport } from '../rpc/transport.js';
-import type { FrameReader } from '../transport/frame-reader.js';
 
 type Frame = NonNullable<ReturnType<Transport['writer']>>;
 

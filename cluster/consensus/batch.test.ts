@@ -1,9 +1,9 @@
 import { beforeEach, describe, expect, it } from 'vitest';
 import { makeRecord, NEVER_WRITTEN, STRING, TOMBSTONE } from '../../storage/records/record.js';
 import type { RecordEntry } from '../../storage/records/record-cache.js';
-import { DEFAULT, type Level } from '../replication/levels.js';
 import type { Operation, Request } from '../replication/operation.js';
 import { RequestKeys } from '../replication/request-keys.js';
+import { DEFAULT, type Level } from '../ring/levels.js';
 import { HybridClock, hlcFromMs } from '../versions/hlc.js';
 import { highestHlc, supersede } from '../versions/version.js';
 import { Batch, type BatchWorld } from './batch.js';

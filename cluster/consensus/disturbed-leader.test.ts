@@ -1,7 +1,7 @@
 import { beforeEach, describe, expect, it } from 'vitest';
 import { RecordEntry } from '../../storage/records/record-cache.js';
+import { FrameReader } from '../rpc/frame-reader.js';
 import { Message } from '../rpc/messages.js';
-import { FrameReader } from '../transport/frame-reader.js';
 import { NO_BALLOT } from './ballot.js';
 import { encodeProposal } from './proposal.js';
 import { ballot, SLOT } from './register.test-support.js';

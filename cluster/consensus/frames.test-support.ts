@@ -1,5 +1,5 @@
+import { FrameWriter } from '../rpc/frame-writer.js';
 import type { Transport } from '../rpc/transport.js';
-import { FrameWriter } from '../transport/frame-writer.js';
 import { NEWEST } from '../transport/versions.js';
 
 /** A message that was sent: what stands behind its type is its body. */

@@ -3,10 +3,10 @@ import { describe, expect, it } from 'vitest';
 import { COUNTER, type KeyRecord, makeRecord, STRING, TOMBSTONE } from '../../storage/records/record.js';
 import { WriterTable, writerId } from '../../storage/records/writers.js';
 import { slotOf } from '../ring/slot.js';
+import { serialNameOf } from '../versions/serial-writers.js';
 import { witnessed } from '../versions/version.js';
 import { decodeProposal, encodeProposal, type Proposal, type ProposalKey, sameProposal } from './proposal.js';
 import { ballot, SLOT } from './register.test-support.js';
-import { serialNameOf } from './serial-names.js';
 
 const writers = new WriterTable();
 const serial = writers.index(serialNameOf(writerId('b'.repeat(32), 3)));

@@ -1,10 +1,10 @@
 import { beforeEach, describe, expect, it } from 'vitest';
 import type { KeyRecord } from '../../storage/records/record.js';
-import { DEFAULT, type Level } from '../replication/levels.js';
 import type { Request } from '../replication/operation.js';
 import { RequestKeys } from '../replication/request-keys.js';
+import { DEFAULT, type Level } from '../ring/levels.js';
+import { FrameReader } from '../rpc/frame-reader.js';
 import { Message } from '../rpc/messages.js';
-import { FrameReader } from '../transport/frame-reader.js';
 import { NO_BALLOT } from './ballot.js';
 import { ballot, SLOT } from './register.test-support.js';
 import { PutOperation, RegistersBench } from './registers.test-support.js';

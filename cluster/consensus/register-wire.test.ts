@@ -1,6 +1,6 @@
 import { beforeEach, describe, expect, it } from 'vitest';
+import { FrameReader } from '../rpc/frame-reader.js';
 import { Message } from '../rpc/messages.js';
-import { FrameReader } from '../transport/frame-reader.js';
 import { hlcFromMs } from '../versions/hlc.js';
 import { digestA, digestB } from '../versions/version.js';
 import type { Vote } from './acceptor.js';

@@ -8,9 +8,9 @@ import {
 import type { RecordEntry } from '../../storage/records/record-cache.js';
 import type { WriterTable } from '../../storage/records/writers.js';
 import { slotOf } from '../ring/slot.js';
+import type { FrameReader } from '../rpc/frame-reader.js';
 import { Message } from '../rpc/messages.js';
 import type { Transport } from '../rpc/transport.js';
-import type { FrameReader } from '../transport/frame-reader.js';
 import { digestA, digestB } from '../versions/version.js';
 import type { Vote } from './acceptor.js';
 import { type Ballot, readBallot, writeBallot } from './ballot.js';

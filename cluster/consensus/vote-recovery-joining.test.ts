@@ -1,6 +1,6 @@
 import { describe, expect, it } from 'vitest';
-import type { Phase, RingState } from '../ring/changes/ring-state.js';
 import { ringOf, topologyIn } from '../ring/changes/rings.test-support.js';
+import type { Phase, RingState } from '../ring/ring-state.js';
 import { AcceptorBench, ballot, SLOT } from './register.test-support.js';
 import { forgetMemory } from './register-rows.js';
 import { MemoryNode } from './vote-recovery.test-support.js';

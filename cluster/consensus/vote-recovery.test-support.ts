@@ -1,8 +1,8 @@
 import { testContext } from '../node-context.test-support.js';
 import { Topology } from '../ring/topology.js';
 import { membersOf } from '../ring/topology.test-support.js';
+import { FrameReader } from '../rpc/frame-reader.js';
 import { Message } from '../rpc/messages.js';
-import { FrameReader } from '../transport/frame-reader.js';
 import { Frames } from './frames.test-support.js';
 import { AcceptorBench } from './register.test-support.js';
 import { VoteRecovery } from './vote-recovery.js';

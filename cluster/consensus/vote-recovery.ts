@@ -1,7 +1,7 @@
 import { SLOTS } from '../../storage/records/key-layout.js';
 import type { NodeContext } from '../node-context.js';
+import type { FrameReader } from '../rpc/frame-reader.js';
 import { Message } from '../rpc/messages.js';
-import type { FrameReader } from '../transport/frame-reader.js';
 import type { Acceptor } from './acceptor.js';
 import { NO_BALLOT } from './ballot.js';
 import { encodeProposal } from './proposal.js';

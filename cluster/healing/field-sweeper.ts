@@ -3,9 +3,9 @@ import { HASH, TOMBSTONE } from '../../storage/records/version-type.js';
 import { hasExpired, haveFieldsExpired, visible } from '../../storage/records/visible.js';
 import type { NodeContext } from '../node-context.js';
 import type { Coordinator } from '../replication/coordinator.js';
-import { DEFAULT, type Level } from '../replication/levels.js';
 import type { Operation, Request } from '../replication/operation.js';
 import { RequestKeys } from '../replication/request-keys.js';
+import { DEFAULT, type Level } from '../ring/levels.js';
 import { edited } from '../versions/collection-edit.js';
 
 /** Hashes that are written at once for this. */

@@ -1,9 +1,9 @@
 import { beforeEach, describe, expect, it } from 'vitest';
-import type { Phase, RingState } from '../ring/changes/ring-state.js';
+import { HintAnswer } from '../replication/hints.js';
 import { ringOf } from '../ring/changes/rings.test-support.js';
+import type { Phase, RingState } from '../ring/ring-state.js';
 import { Topology } from '../ring/topology.js';
 import { HandoffBench } from './handoff.test-support.js';
-import { HintAnswer } from './hints.js';
 
 /** Member 1 leaves, unless it is said otherwise. */
 const ALL = [0, 1, 2, 3, 4];

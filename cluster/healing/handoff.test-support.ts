@@ -5,14 +5,14 @@ import type { RecordEntry } from '../../storage/records/record-cache.js';
 import { StoreBench } from '../../storage/records/record-store.test-support.js';
 import { fnv1a } from '../../storage/records/writers.js';
 import { handClock, QUIET, testContext } from '../node-context.test-support.js';
+import type { HintAnswer } from '../replication/hints.js';
 import { Topology } from '../ring/topology.js';
 import { membersOf } from '../ring/topology.test-support.js';
+import { FrameReader } from '../rpc/frame-reader.js';
+import { FrameWriter } from '../rpc/frame-writer.js';
 import { Message } from '../rpc/messages.js';
 import type { Transport } from '../rpc/transport.js';
-import { FrameReader } from '../transport/frame-reader.js';
-import { FrameWriter } from '../transport/frame-writer.js';
 import { Handoff } from './handoff.js';
-import type { HintAnswer } from './hints.js';
 
 /** A hint that was sent. */
 export interface SentHint {

@@ -1,8 +1,8 @@
 import { beforeEach, describe, expect, it } from 'vitest';
+import { HintAnswer } from '../replication/hints.js';
+import { FrameReader } from '../rpc/frame-reader.js';
 import { Message } from '../rpc/messages.js';
-import { FrameReader } from '../transport/frame-reader.js';
 import { HandoffBench } from './handoff.test-support.js';
-import { HintAnswer } from './hints.js';
 
 let bench: HandoffBench;
 /** Another replica of the replica slot, and of the foreign slot. */

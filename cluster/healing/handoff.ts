@@ -4,16 +4,16 @@ import type { RecordEntry } from '../../storage/records/record-cache.js';
 import { RecordScratch } from '../../storage/records/record-scratch.js';
 import type { NodeContext } from '../node-context.js';
 import { encodeOffer } from '../replication/collection-change.js';
+import { HintAnswer, type Hints } from '../replication/hints.js';
 import { comesInParts } from '../replication/large-sides.js';
 import { OUTLINES_SINCE } from '../replication/outline.js';
 import { recall } from '../replication/unwritten.js';
+import type { FrameReader } from '../rpc/frame-reader.js';
 import { Message } from '../rpc/messages.js';
 import { OpenRequests } from '../rpc/open-requests.js';
 import { PeerTime } from '../rpc/peer-time.js';
-import type { FrameReader } from '../transport/frame-reader.js';
 import { sameRecord } from '../versions/version.js';
 import { HintDelivery } from './hint-delivery.js';
-import { HintAnswer, type Hints } from './hints.js';
 import { TokenBucket } from './token-bucket.js';
 
 export interface HandoffOptions {

@@ -1,13 +1,13 @@
 import type { Entry } from '../../storage/engine/engine.js';
-import { afterReaping, isGone, isReapable, newestOf } from '../../storage/indexes/reapable.js';
 import { parseTombstoneKey, tombstoneRange } from '../../storage/records/key-layout.js';
+import { afterReaping, isGone, isReapable, newestOf } from '../../storage/records/reapable.js';
 import type { KeyRecord } from '../../storage/records/record.js';
 import type { RecordEntry } from '../../storage/records/record-cache.js';
 import { visitRecords } from '../../storage/records/visit-records.js';
 import type { NodeContext } from '../node-context.js';
+import type { FrameReader } from '../rpc/frame-reader.js';
 import { Message } from '../rpc/messages.js';
 import type { PeerId } from '../rpc/transport.js';
-import type { FrameReader } from '../transport/frame-reader.js';
 import { hlcToMs } from '../versions/hlc.js';
 import { digestA, digestB, highestHlc } from '../versions/version.js';
 import { isSettled, KEYS_PER_ASK, TombstoneVote } from './tombstone-vote.js';
@@ -58,7 +58,7 @@ interface Round {
 }
 
 /**
- * Forgets deleted keys for good, and in records that live on the writers of whom nothing is left (`storage/indexes/reapable.ts`). The first replica of a key does it, following its index of tombstones, once `gc-grace` has
+ * Forgets deleted keys for good, and in records that live on the writers of whom nothing is left (`storage/records/reapable.ts`). The first replica of a key does it, following its index of tombstones, once `gc-grace` has
  * passed, and only while every member of the ring is up, and no slot moves: who copies one must not be handed what is forgotten meanwhile.
  *
  * Promise: a tombstone goes only when every replica holds the very same one or nothing, and no other member holds anything of

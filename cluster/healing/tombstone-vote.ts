@@ -1,10 +1,10 @@
-import { afterReaping, isReapable } from '../../storage/indexes/reapable.js';
+import { afterReaping, isReapable } from '../../storage/records/reapable.js';
 import type { RecordEntry } from '../../storage/records/record-cache.js';
 import type { RecordStore } from '../../storage/records/record-store.js';
 import { visitRecords } from '../../storage/records/visit-records.js';
 import type { NodeContext } from '../node-context.js';
+import type { FrameReader } from '../rpc/frame-reader.js';
 import { Message } from '../rpc/messages.js';
-import type { FrameReader } from '../transport/frame-reader.js';
 import { digestA, digestB } from '../versions/version.js';
 
 /** Keys of one `ReapAsk`, at most. */

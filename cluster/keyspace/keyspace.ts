@@ -4,7 +4,6 @@ import { STRING, type VersionType } from '../../storage/records/record.js';
 import type { RecordStore } from '../../storage/records/record-store.js';
 import { fnv1a } from '../../storage/records/writers.js';
 import type { Clock, Random } from '../environment.js';
-import { SELF } from '../membership/members.js';
 import type { NodeContext } from '../node-context.js';
 import type { NodePart } from '../part.js';
 import type { WritePause } from '../replication/write-pause.js';
@@ -13,6 +12,7 @@ import type { Topology } from '../ring/topology.js';
 import { NOBODY } from '../ring/topology.js';
 import type { CallDone } from '../rpc/peer-calls.js';
 import type { Peers } from '../rpc/peers.js';
+import { SELF } from '../rpc/transport.js';
 import type { FlushMarks } from '../versions/flush-marks.js';
 import type { HybridClock } from '../versions/hlc.js';
 import { Flushing } from './flushing.js';
@@ -90,7 +90,7 @@ export class ClusterKeyspace implements NodePart {
   }
 
   /**
-   * See `server/exec/keyspace.ts`. With more nodes than replicas one node has but a few neighbouring slots: where those hold less than is wanted, everybody
+   * See `server/call/keyspace.ts`. With more nodes than replicas one node has but a few neighbouring slots: where those hold less than is wanted, everybody
    * is asked at once for those that come next. With a `type` only keys of it are told.
    */
   scan(
@@ -116,7 +116,7 @@ export class ClusterKeyspace implements NodePart {
     });
   }
 
-  /** See `server/exec/keyspace.ts`. */
+  /** See `server/call/keyspace.ts`. */
   eachCached(db: number, most: number, visit: (key: string) => void, done: (isAll: boolean) => void): void {
     const { epoch } = this.node.topology;
     if (!ALL_SLOTS.every((slot) => this.serverOf(slot) === SELF)) return done(false);

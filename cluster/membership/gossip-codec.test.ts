@@ -1,8 +1,7 @@
 import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
-import { FrameReader } from '../transport/frame-reader.js';
-import { FrameWriter } from '../transport/frame-writer.js';
-import { LENGTH_BYTES } from '../transport/limits.js';
+import { FrameReader } from '../rpc/frame-reader.js';
+import { FrameWriter, LENGTH_BYTES } from '../rpc/frame-writer.js';
 import { GOSSIP_MESSAGES, type Names, readGossip, writeGossip } from './gossip-codec.js';
 import type { GossipMessage } from './gossip-messages.js';
 

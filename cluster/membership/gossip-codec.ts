@@ -1,7 +1,7 @@
+import type { FrameReader } from '../rpc/frame-reader.js';
+import type { FrameWriter } from '../rpc/frame-writer.js';
 import { Message } from '../rpc/messages.js';
 import type { PeerId } from '../rpc/transport.js';
-import type { FrameReader } from '../transport/frame-reader.js';
-import type { FrameWriter } from '../transport/frame-writer.js';
 import {
   type Ack,
   type GossipMessage,

@@ -3,12 +3,13 @@ import { metaKey } from '../../storage/records/key-layout.js';
 import type { RecordStore } from '../../storage/records/record-store.js';
 import type { Log } from '../environment.js';
 import type { RingHost } from '../ring/changes/ring-register.js';
-import type { RingState } from '../ring/changes/ring-state.js';
+import type { RingState } from '../ring/ring-state.js';
 import { namesOf } from '../ring/saved-ring.js';
 import { type Member, Topology } from '../ring/topology.js';
+import type { FrameReader } from '../rpc/frame-reader.js';
 import { Message } from '../rpc/messages.js';
 import type { DialOutcome, HelloVerdict, PeerId, Transport, TransportHandlers } from '../rpc/transport.js';
-import type { FrameReader } from '../transport/frame-reader.js';
+import { SELF } from '../rpc/transport.js';
 import type { ClockGuard } from './clock-guard.js';
 import type { MemberEvents } from './member-events.js';
 import {
@@ -23,8 +24,6 @@ import {
 import { outlivedBy, type ProcessStart, ProcessStarts } from './process-starts.js';
 import { Whereabouts } from './whereabouts.js';
 
-/** This node in tables of members and peers; the others are numbered as they are met. */
-export const SELF: PeerId = 0;
 /** Passes in a moment: not worth a line in the log. */
 const NOT_YET = 'it is still finding out which of the seeds it is';
 /** So long a node that starts again waits for members that neither answer nor refuse, ms. */

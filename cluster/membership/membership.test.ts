@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest';
-import { firstRing } from '../ring/changes/ring-state.js';
+import { firstRing } from '../ring/ring-state.js';
 import { parseSavedRing, type SavedRing, shapeObjection } from '../ring/saved-ring.js';
 import { type Greeting, Membership, parseGreeting } from './membership.js';
 

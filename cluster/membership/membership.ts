@@ -1,5 +1,5 @@
-import { everybody, firstRing, membersToBe, type RingState } from '../ring/changes/ring-state.js';
 import { seatAll } from '../ring/ring-seats.js';
+import { everybody, firstRing, membersToBe, type RingState } from '../ring/ring-state.js';
 import { isWeight } from '../ring/ring-tokens.js';
 import {
   type LastingShape,

@@ -1,7 +1,5 @@
-import type { Registers } from '../consensus/registers.js';
 import type { Log } from '../environment.js';
 import { type NodePart, TICK_MS } from '../part.js';
-import type { Coordinator } from '../replication/coordinator.js';
 import type { Topology } from '../ring/topology.js';
 import type { Calls } from '../rpc/calls.js';
 import type { Forwarder } from '../rpc/forwarder.js';
@@ -22,6 +20,12 @@ const SILENT_MS = 700;
 /** Members named at most, so that what a member says of itself stays short. */
 const MAX_NAMED = 16;
 
+/** A part that asks peers. */
+interface Waiting {
+  /** How long what it has asked of the peer has waited for its answer, ms. */
+  waitsFor(peer: PeerId): number;
+}
+
 export interface SlowMembersOptions {
   readonly transport: Transport;
   readonly log: Log;
@@ -29,12 +33,15 @@ export interface SlowMembersOptions {
   readonly elapsedMs: () => number;
   /** What is asked of peers for clients. */
   readonly node: {
-    readonly coordinator: Pick<Coordinator, 'reads' | 'groups'>;
+    readonly coordinator: {
+      readonly reads: Waiting & { peerSlow(peer: PeerId): void };
+      readonly groups: Waiting;
+    };
     readonly calls: Pick<Calls, 'isServedBy' | 'peerSlow' | 'peerDown'>;
     readonly forwarder: Pick<Forwarder, 'changed'>;
   };
   readonly loads: PeerLoads;
-  readonly registers: () => Pick<Registers, 'waitsFor'>;
+  readonly registers: () => Waiting;
   /** Asks the peer for a sign of life; its answer goes to `answered`. */
   readonly ask: (peer: PeerId, number: number) => void;
   /** Whom the member finds slow, by its last word: names. */

@@ -1,9 +1,8 @@
 import { describe, expect, it } from 'vitest';
+import { FrameReader } from '../rpc/frame-reader.js';
+import { FrameWriter, LENGTH_BYTES } from '../rpc/frame-writer.js';
 import type { PeerId, Transport } from '../rpc/transport.js';
 import { SimRandom } from '../sim/sim-random.js';
-import { FrameReader } from '../transport/frame-reader.js';
-import { FrameWriter } from '../transport/frame-writer.js';
-import { LENGTH_BYTES } from '../transport/limits.js';
 import { NEWEST } from '../transport/versions.js';
 import { Kind } from './listeners.js';
 import { PubSub } from './pubsub.js';

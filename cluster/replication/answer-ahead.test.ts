@@ -1,8 +1,8 @@
 import { beforeEach, describe, expect, it } from 'vitest';
+import { FrameReader } from '../rpc/frame-reader.js';
+import { FrameWriter } from '../rpc/frame-writer.js';
 import type { IncomingCall } from '../rpc/incoming-calls.js';
 import { Message } from '../rpc/messages.js';
-import { FrameReader } from '../transport/frame-reader.js';
-import { FrameWriter } from '../transport/frame-writer.js';
 import { CoreBench, type Sent, TestOperation } from './coordinator.test-support.js';
 
 const CALL = 77;

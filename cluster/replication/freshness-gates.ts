@@ -2,9 +2,9 @@ import type { RecordEntry } from '../../storage/records/record-cache.js';
 import type { RecordStore } from '../../storage/records/record-store.js';
 import type { Clock } from '../environment.js';
 import type { Topology } from '../ring/topology.js';
-import { mayOverwrite } from '../versions/overwrite.js';
 import { applyRecord } from './apply.js';
 import type { Operation } from './operation.js';
+import { mayOverwrite } from './overwrite.js';
 import type { QuorumReads } from './quorum-reads.js';
 import type { ReadOwner } from './read-effects.js';
 

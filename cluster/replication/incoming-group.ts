@@ -1,4 +1,4 @@
-import { HintAnswer } from '../healing/hints.js';
+import { HintAnswer } from './hints.js';
 
 /** What a call of this node's client is answered once its write is safe here. */
 interface DueAnswer {

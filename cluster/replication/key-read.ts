@@ -1,10 +1,10 @@
 import type { KeyRecord } from '../../storage/records/record.js';
 import type { LoadWaiter } from '../../storage/records/record-cache.js';
 import { LOST_TEXT, type RecordEntry } from '../../storage/records/record-cache.js';
+import { DEFAULT, type Level } from '../ring/levels.js';
 import type { RecordDots } from '../versions/record-dots.js';
 import { sameRecord } from '../versions/version.js';
 import { comesInParts } from './large-sides.js';
-import { DEFAULT, type Level } from './levels.js';
 import { join, ReadAnswer, Want } from './read-answer.js';
 import type { ReadEffects, ReadOwner } from './read-effects.js';
 import { WriteBack } from './write-back.js';

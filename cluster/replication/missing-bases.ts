@@ -4,9 +4,9 @@ import { CORRUPT, decodeRecord, type KeyRecord } from '../../storage/records/rec
 import type { RecordEntry } from '../../storage/records/record-cache.js';
 import type { RecordStore } from '../../storage/records/record-store.js';
 import { fnv1a } from '../../storage/records/writers.js';
+import type { FrameReader } from '../rpc/frame-reader.js';
 import { Message } from '../rpc/messages.js';
 import type { Transport } from '../rpc/transport.js';
-import type { FrameReader } from '../transport/frame-reader.js';
 import { digestA, digestB } from '../versions/version.js';
 import { type CollectionChange, decodeChange, withChange } from './collection-change.js';
 import { SIDES_SINCE, sidesOf } from './large-sides.js';

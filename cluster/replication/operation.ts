@@ -1,8 +1,8 @@
 import type { KeyRecord } from '../../storage/records/record.js';
 import { LOST_TEXT, type LoadWaiter, type RecordEntry } from '../../storage/records/record-cache.js';
+import type { Level } from '../ring/levels.js';
 import type { IncomingCall } from '../rpc/incoming-calls.js';
 import type { KeyRead } from './key-read.js';
-import type { Level } from './levels.js';
 import type { ReadOwner } from './read-effects.js';
 import type { RequestKeys, StoredKey } from './request-keys.js';
 import type { WriteGroup } from './write-group.js';

@@ -2,8 +2,8 @@ import { expect, it } from 'vitest';
 import { LargeElements } from '../../storage/records/large-elements.js';
 import { STRING } from '../../storage/records/version-type.js';
 import { WriterTable, writerId } from '../../storage/records/writers.js';
-import { FrameReader } from '../transport/frame-reader.js';
-import { FrameWriter } from '../transport/frame-writer.js';
+import { FrameReader } from '../rpc/frame-reader.js';
+import { FrameWriter } from '../rpc/frame-writer.js';
 import { differingParts, elementsIn, outlineOf, readOutline, writeOutline } from './outline.js';
 
 const writers = new WriterTable();

@@ -1,7 +1,7 @@
 import type { Element, LargeElements, Place } from '../../storage/records/large-elements.js';
 import { fnv1a, type WriterTable } from '../../storage/records/writers.js';
-import type { FrameReader } from '../transport/frame-reader.js';
-import type { FrameWriter } from '../transport/frame-writer.js';
+import type { FrameReader } from '../rpc/frame-reader.js';
+import type { FrameWriter } from '../rpc/frame-writer.js';
 import { mix } from '../versions/version.js';
 
 /** The version of the bus protocol since which outlines are understood, */

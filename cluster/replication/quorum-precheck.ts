@@ -1,9 +1,9 @@
 import type { Clock } from '../environment.js';
-import type { Hints } from '../healing/hints.js';
 import type { ReplicaSet, Topology } from '../ring/topology.js';
 import type { Transport } from '../rpc/transport.js';
 import type { HybridClock } from '../versions/hlc.js';
 import { highestHlc } from '../versions/version.js';
+import type { Hints } from './hints.js';
 import type { Operation } from './operation.js';
 
 const TOO_FAR_AHEAD =

@@ -1,11 +1,11 @@
 import { beforeEach, describe, expect, it } from 'vitest';
-import type { Phase } from '../ring/changes/ring-state.js';
 import { ringOf } from '../ring/changes/rings.test-support.js';
+import { ALL } from '../ring/levels.js';
+import type { Phase } from '../ring/ring-state.js';
 import { Topology } from '../ring/topology.js';
 import { membersOf } from '../ring/topology.test-support.js';
 import { Message } from '../rpc/messages.js';
 import { CoreBench, type Sent, TestOperation } from './coordinator.test-support.js';
-import { ALL } from './levels.js';
 import { LOOK_MS } from './quorum-reads.js';
 
 /** What a replica is given of which nothing is known yet. */

@@ -1,9 +1,9 @@
 import { CORRUPT, decodeRecord } from '../../storage/records/record.js';
 import { fnv1a, type WriterTable } from '../../storage/records/writers.js';
 import type { Clock, Log } from '../environment.js';
+import type { FrameReader } from '../rpc/frame-reader.js';
 import { Message } from '../rpc/messages.js';
 import type { PeerId } from '../rpc/transport.js';
-import type { FrameReader } from '../transport/frame-reader.js';
 import type { HybridClock } from '../versions/hlc.js';
 import { readDots } from '../versions/record-dots.js';
 import type { QuorumReads } from './quorum-reads.js';

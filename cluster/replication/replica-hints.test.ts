@@ -2,9 +2,9 @@ import { beforeEach, describe, expect, it } from 'vitest';
 import type { KeyRecord } from '../../storage/records/record.js';
 import { RecordScratch } from '../../storage/records/record-scratch.js';
 import { fnv1a } from '../../storage/records/writers.js';
+import { FrameReader } from '../rpc/frame-reader.js';
+import { FrameWriter } from '../rpc/frame-writer.js';
 import { Message } from '../rpc/messages.js';
-import { FrameReader } from '../transport/frame-reader.js';
-import { FrameWriter } from '../transport/frame-writer.js';
 import { hlcFromMs } from '../versions/hlc.js';
 import { CoreBench } from './coordinator.test-support.js';
 

@@ -4,15 +4,15 @@ import type { LoadWaiter, RecordEntry } from '../../storage/records/record-cache
 import type { RecordStore } from '../../storage/records/record-store.js';
 import { fnv1a } from '../../storage/records/writers.js';
 import type { Clock, Log } from '../environment.js';
-import { HintAnswer, type Hints } from '../healing/hints.js';
 import type { Topology } from '../ring/topology.js';
+import type { FrameReader } from '../rpc/frame-reader.js';
 import { Message } from '../rpc/messages.js';
 import type { Transport } from '../rpc/transport.js';
-import type { FrameReader } from '../transport/frame-reader.js';
 import type { HybridClock } from '../versions/hlc.js';
 import { highestOf } from '../versions/version.js';
 import { applyRecord } from './apply.js';
 import { type CollectionChange, coversChange, decodeChange } from './collection-change.js';
+import { HintAnswer, type Hints } from './hints.js';
 import { IncomingGroup } from './incoming-group.js';
 import { MissingBases } from './missing-bases.js';
 import { RecentBases } from './recent-bases.js';

@@ -5,9 +5,9 @@ import type { RecordEntry } from '../../storage/records/record-cache.js';
 import { RecordScratch } from '../../storage/records/record-scratch.js';
 import type { RecordStore } from '../../storage/records/record-store.js';
 import type { NodePart } from '../part.js';
+import type { FrameReader } from '../rpc/frame-reader.js';
 import { Message } from '../rpc/messages.js';
 import type { Transport } from '../rpc/transport.js';
-import type { FrameReader } from '../transport/frame-reader.js';
 import { encodeDifferences } from './collection-change.js';
 import { SIDES_SINCE, sidesOf } from './large-sides.js';
 import {

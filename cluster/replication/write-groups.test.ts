@@ -1,7 +1,7 @@
 import { beforeEach, describe, expect, it } from 'vitest';
 import { RecordScratch } from '../../storage/records/record-scratch.js';
-import type { Phase } from '../ring/changes/ring-state.js';
 import { ringOf, topologyIn } from '../ring/changes/rings.test-support.js';
+import type { Phase } from '../ring/ring-state.js';
 import { Message } from '../rpc/messages.js';
 import { CoreBench, TestOperation } from './coordinator.test-support.js';
 

@@ -1,12 +1,12 @@
 import { type KeyRecord, payloadBytes } from '../../storage/records/record.js';
 import type { RecordEntry } from '../../storage/records/record-cache.js';
 import { RecordScratch } from '../../storage/records/record-scratch.js';
-import type { Hints } from '../healing/hints.js';
 import type { Fallback } from '../ring/topology.js';
 import type { IncomingCall } from '../rpc/incoming-calls.js';
 import { Message } from '../rpc/messages.js';
 import { CHANGES_SINCE, encodeSide } from './collection-change.js';
 import type { CoordinatorContext } from './coordinator-options.js';
+import type { Hints } from './hints.js';
 import { JointWrites } from './joint-writes.js';
 import { comesInParts, sidesOf } from './large-sides.js';
 import type { Operation } from './operation.js';

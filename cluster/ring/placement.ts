@@ -1,5 +1,5 @@
 import { SLOTS } from '../../storage/records/key-layout.js';
-import { majority } from '../replication/levels.js';
+import { majority } from './levels.js';
 import type { Member } from './member.js';
 import { buildRing } from './ring.js';
 
@@ -10,7 +10,7 @@ export interface ReplicaList {
   /** The first of them. */
   readonly replicas: Uint16Array;
   /**
-   * Of how many replicas a quorum is made on each side of a change of the ring (`ring/changes/ring-state.ts`): the replicas are those of both sides
+   * Of how many replicas a quorum is made on each side of a change of the ring (`ring/ring-state.ts`): the replicas are those of both sides
    * together. Without a change both are the number of replicas.
    */
   readonly sides: readonly [number, number];

@@ -1,7 +1,7 @@
 import { fnv1a } from '../../storage/records/writers.js';
-import { ringOf } from './changes/ring-json.js';
-import { everybody, firstRing, type RingState } from './changes/ring-state.js';
+import { ringOf } from './ring-json.js';
 import type { RingShape } from './ring-replicas.js';
+import { everybody, firstRing, type RingState } from './ring-state.js';
 import type { Member } from './topology.js';
 
 /** Settings of all nodes by which data is found again. */

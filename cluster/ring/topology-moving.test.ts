@@ -1,7 +1,7 @@
 import { describe, expect, it } from 'vitest';
 import { SLOTS } from '../../storage/records/key-layout.js';
-import { ALL, QUORUM } from '../replication/levels.js';
-import { advanced, changed, firstRing, type RingState, rolledBack } from './changes/ring-state.js';
+import { ALL, QUORUM } from './levels.js';
+import { advanced, changed, firstRing, type RingState, rolledBack } from './ring-state.js';
 import { Topology } from './topology.js';
 import { membersOf } from './topology.test-support.js';
 

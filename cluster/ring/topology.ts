@@ -1,9 +1,9 @@
 import { SLOTS } from '../../storage/records/key-layout.js';
-import { type Level, replicasNeeded } from '../replication/levels.js';
-import { everybody, firstRing, isJoint, type RingState } from './changes/ring-state.js';
+import { type Level, replicasNeeded } from './levels.js';
 import type { Member } from './member.js';
 import { joined, meeting, onBothSides, type Placement, placed, type ReplicaList } from './placement.js';
 import { type Fallback, type ReplicaSet, ReplicaSets } from './replica-sets.js';
+import { everybody, firstRing, isJoint, type RingState } from './ring-state.js';
 
 export type { Fallback, Member, ReplicaSet };
 
@@ -15,7 +15,7 @@ const NO_MEMBERS: ReadonlySet<number> = new Set();
  * Who holds what, seen from this node, for one state of the ring; and who of them is alive. Everything a request asks is one
  * array access: the tables are made anew when a member comes or goes, and all of it when the ring changes.
  *
- * While slots move from members A to members B (`ring/changes/ring-state.ts`), the replicas of a slot are those of A, then of both, then of B. A quorum
+ * While slots move from members A to members B (`ring/ring-state.ts`), the replicas of a slot are those of A, then of both, then of B. A quorum
  * of both together is so large that it holds one of A's replicas and one of B's.
  */
 export class Topology {
@@ -110,7 +110,7 @@ export class Topology {
   }
 
   /**
-   * What was begun two or more states of the ring ago is not taken: its quorums need not meet those of now. See `ring/changes/ring-state.ts`.
+   * What was begun two or more states of the ring ago is not taken: its quorums need not meet those of now. See `ring/ring-state.ts`.
    */
   isPast(epoch: number): boolean {
     return epoch + 1 < this.ring.epoch;

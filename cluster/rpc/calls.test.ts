@@ -1,9 +1,8 @@
 import { beforeEach, expect, it } from 'vitest';
 import type { Clock } from '../environment.js';
-import { FrameReader } from '../transport/frame-reader.js';
-import { FrameWriter } from '../transport/frame-writer.js';
-import { LENGTH_BYTES } from '../transport/limits.js';
 import { Calls, NO_ROOM, TOO_LONG } from './calls.js';
+import { FrameReader } from './frame-reader.js';
+import { FrameWriter, LENGTH_BYTES } from './frame-writer.js';
 import { Message } from './messages.js';
 import { RequestNumbers } from './request-numbers.js';
 import type { Transport } from './transport.js';

@@ -1,10 +1,10 @@
 import type { Clock } from '../environment.js';
-import { TransitAges } from '../healing/transit-ages.js';
-import type { FrameReader } from '../transport/frame-reader.js';
+import type { FrameReader } from './frame-reader.js';
 import { awaited, type IncomingCall, IncomingCalls } from './incoming-calls.js';
 import { Message } from './messages.js';
 import { type CallDone, PeerCalls } from './peer-calls.js';
 import type { RequestNumbers } from './request-numbers.js';
+import { TransitAges } from './transit-ages.js';
 import type { PeerId, Transport } from './transport.js';
 import { UnreadTime } from './unread-time.js';
 

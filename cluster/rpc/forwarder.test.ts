@@ -1,9 +1,9 @@
 import { beforeEach, describe, expect, it } from 'vitest';
-import { SELF } from '../membership/members.js';
 import { NOBODY, type Topology } from '../ring/topology.js';
 import { doubted, ForwardedRequest, Forwarder, ofRead } from './forwarder.js';
 import { DECLINED } from './incoming-calls.js';
 import type { CallDone } from './peer-calls.js';
+import { SELF } from './transport.js';
 
 const TIMEOUT_MS = 2000;
 const SLOT = 5;

@@ -1,8 +1,8 @@
-import { SELF } from '../membership/members.js';
 import { NOBODY, type Topology } from '../ring/topology.js';
 import { DECLINED } from './incoming-calls.js';
 import type { CallDone, CallFailure } from './peer-calls.js';
 import type { PeerId } from './transport.js';
+import { SELF } from './transport.js';
 import type { UnreadTime } from './unread-time.js';
 
 /** Requests that wait for somebody to come or go; beyond it they fail at once. */

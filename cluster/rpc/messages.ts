@@ -48,7 +48,7 @@ export const Message = {
   WriteHinted: 20,
   /** request:u32 db:u8 slot:u16 key record -- what the receiver missed; it answers once the record is in its log. */
   Hint: 21,
-  /** request:u32 answer:u8 (`HintAnswer` in `healing/hints.ts`) */
+  /** request:u32 answer:u8 (`HintAnswer` in `replication/hints.ts`) */
   HintAck: 22,
   /**
    * request:u32 depth:u8 places:u16... -- the sums of your tree: 0 of all slots both of us hold, 1 of groups of slots, 2 of the slots of these
@@ -94,7 +94,7 @@ export const Message = {
    * request:u32 fresh:u8 whole:u8 next:u16 slots:u16, then of each slot:u16 promised proposals:u16, then of each ballot length:u32 proposal
    */
   RegistersTold: 37,
-  /** ring, as JSON (`ring/changes/ring-json.ts`) -- a ring that was decided, or the first one. */
+  /** ring, as JSON (`ring/ring-json.ts`) -- a ring that was decided, or the first one. */
   RingTold: 40,
   /** epoch:u32 -- this is the ring I go by (0: none): if you know of a newer one, tell me. */
   RingAsk: 41,

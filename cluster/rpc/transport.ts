@@ -4,7 +4,7 @@
  * Promises: messages to one peer arrive in order and at most once while the connection lives; `onDown` comes exactly once
  * for each `onUp`; what was gathered or under way when a connection ends is lost, and nobody is told which messages.
  */
-import type { FrameWriter } from '../transport/frame-writer.js';
+import type { FrameWriter } from './frame-writer.js';
 
 /** A small number this process gave a peer (index into the member table); never sent. */
 export type PeerId = number;
@@ -88,3 +88,6 @@ export interface Transport {
   /** Stops dialling the address. A live connection stays. */
   forget(address: string): void;
 }
+
+/** This node in tables of members and peers; the others are numbered as they are met. */
+export const SELF: PeerId = 0;

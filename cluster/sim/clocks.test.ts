@@ -1,5 +1,5 @@
 import { expect, it } from 'vitest';
-import { ALL, QUORUM, SERIAL } from '../replication/levels.js';
+import { ALL, QUORUM, SERIAL } from '../ring/levels.js';
 import { judge } from './judgement.js';
 import { holdings } from './replicas.js';
 import type { SimNode } from './sim-node.js';

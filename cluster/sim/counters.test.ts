@@ -1,5 +1,5 @@
 import { beforeEach, describe, expect, it } from 'vitest';
-import { ALL, DEFAULT, QUORUM, SERIAL } from '../replication/levels.js';
+import { ALL, DEFAULT, QUORUM, SERIAL } from '../ring/levels.js';
 import { slotOf } from '../ring/slot.js';
 import type { Request } from './sim-call.js';
 import type { Troubles } from './sim-chaos.js';

@@ -1,8 +1,8 @@
 import { describe, expect, it } from 'vitest';
-import { ALL, SERIAL } from '../replication/levels.js';
+import { ALL, SERIAL } from '../ring/levels.js';
 import { slotOf } from '../ring/slot.js';
+import { LENGTH_BYTES } from '../rpc/frame-writer.js';
 import { Message } from '../rpc/messages.js';
-import { LENGTH_BYTES } from '../transport/limits.js';
 import { judge } from './judgement.js';
 import type { Outcome } from './sim-call.js';
 import type { SimSettings } from './sim-life.js';

@@ -1,8 +1,8 @@
 import { CORRUPT, decodeRecord } from '../../storage/records/record.js';
 import { fnv1a, WriterTable } from '../../storage/records/writers.js';
+import { FrameReader } from '../rpc/frame-reader.js';
+import { LENGTH_BYTES } from '../rpc/frame-writer.js';
 import { Message } from '../rpc/messages.js';
-import { FrameReader } from '../transport/frame-reader.js';
-import { LENGTH_BYTES } from '../transport/limits.js';
 import { type Sight, sightOf } from './sight.js';
 
 const NAMES = new Map<number, string>(Object.entries(Message).map(([name, type]) => [type, name]));

@@ -1,4 +1,4 @@
-import { DEFAULT } from '../replication/levels.js';
+import { DEFAULT } from '../ring/levels.js';
 import { SimWorld } from './sim-world.js';
 
 const SLOW_MS = 300;

@@ -1,8 +1,8 @@
 import { expect, it } from 'vitest';
 import { HASH } from '../../storage/records/version-type.js';
-import { DEFAULT, type Level } from '../replication/levels.js';
 import type { Operation, Request } from '../replication/operation.js';
 import { RequestKeys } from '../replication/request-keys.js';
+import { DEFAULT, type Level } from '../ring/levels.js';
 import { slotOf } from '../ring/slot.js';
 import { type Edit, edited } from '../versions/collection-edit.js';
 import { WORLD_BEGINS } from './sim-clock.js';

@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest';
-import { ALL, DEFAULT, SERIAL } from '../replication/levels.js';
+import { ALL, DEFAULT, SERIAL } from '../ring/levels.js';
 import type { SimNode } from './sim-node.js';
 import { SimWorld } from './sim-world.js';
 

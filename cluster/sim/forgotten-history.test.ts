@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest';
-import { SERIAL } from '../replication/levels.js';
+import { SERIAL } from '../ring/levels.js';
 import { messagesOf } from './rough-frames.js';
 import type { SimNode } from './sim-node.js';
 import { SimWorld } from './sim-world.js';

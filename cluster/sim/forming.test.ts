@@ -1,6 +1,6 @@
 import { describe, expect, it } from 'vitest';
 import { SELF } from '../node.js';
-import { ALL, DEFAULT } from '../replication/levels.js';
+import { ALL, DEFAULT } from '../ring/levels.js';
 import { slotOf } from '../ring/slot.js';
 import { counterOf } from './sight.js';
 import type { Outcome, Request } from './sim-call.js';

@@ -1,9 +1,9 @@
 import { expect, it } from 'vitest';
 import { fnv1a } from '../../storage/records/writers.js';
-import { ALL } from '../replication/levels.js';
+import { ALL } from '../ring/levels.js';
 import { slotOf } from '../ring/slot.js';
+import { LENGTH_BYTES } from '../rpc/frame-writer.js';
 import { Message } from '../rpc/messages.js';
-import { LENGTH_BYTES } from '../transport/limits.js';
 import { judge } from './judgement.js';
 import { runSeed } from './run-seed.js';
 import { WORLD_BEGINS } from './sim-clock.js';

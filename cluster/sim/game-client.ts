@@ -1,8 +1,8 @@
 import { visibleCollection } from '../../storage/records/visible.js';
 import type { Coordinator } from '../replication/coordinator.js';
-import { type Level, SERIAL } from '../replication/levels.js';
 import type { Operation, Request } from '../replication/operation.js';
 import { RequestKeys } from '../replication/request-keys.js';
+import { type Level, SERIAL } from '../ring/levels.js';
 import { slotOf } from '../ring/slot.js';
 import { edited } from '../versions/collection-edit.js';
 import type { Checker } from './checker.js';

@@ -1,7 +1,7 @@
 import { describe, expect, it } from 'vitest';
-import { ALL, DEFAULT } from '../replication/levels.js';
-import { ringText } from '../ring/changes/ring-json.js';
-import { advanced, everybody, type RingState } from '../ring/changes/ring-state.js';
+import { ALL, DEFAULT } from '../ring/levels.js';
+import { ringText } from '../ring/ring-json.js';
+import { advanced, everybody, type RingState } from '../ring/ring-state.js';
 import { slotOf } from '../ring/slot.js';
 import type { SimNode } from './sim-node.js';
 import { SimWorld } from './sim-world.js';

@@ -1,4 +1,4 @@
-import { ALL, DEFAULT, type Level } from '../replication/levels.js';
+import { ALL, DEFAULT, type Level } from '../ring/levels.js';
 import { hlcToMs } from '../versions/hlc.js';
 import { DAMAGED, holdings, replicasDiffer, together } from './replicas.js';
 import { ringText } from './ring-watch.js';

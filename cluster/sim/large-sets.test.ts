@@ -1,5 +1,5 @@
 import { expect, it } from 'vitest';
-import { DEFAULT, SERIAL } from '../replication/levels.js';
+import { DEFAULT, SERIAL } from '../ring/levels.js';
 import { playLargeSets } from './play-sets.js';
 
 /** Members in rows of their own, and changes that travel by themselves to replicas which may lack what they build on. */

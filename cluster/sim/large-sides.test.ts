@@ -1,6 +1,6 @@
 import { expect, it, vi } from 'vitest';
 import { largeSiblings } from '../../storage/records/bodies.js';
-import { QUORUM } from '../replication/levels.js';
+import { QUORUM } from '../ring/levels.js';
 import { slotOf } from '../ring/slot.js';
 import { BEFORE, KEY, membersOf, put } from './large-set.test-support.js';
 import { differingSlots, formed, MANUAL, repair } from './repair.test-support.js';

@@ -1,4 +1,4 @@
-import { DEFAULT } from '../replication/levels.js';
+import { DEFAULT } from '../ring/levels.js';
 import type { RequestKind } from './sim-call.js';
 import type { SimNode } from './sim-node.js';
 import { SimWorld } from './sim-world.js';

@@ -1,8 +1,8 @@
 import { describe, expect, it } from 'vitest';
 import { VoteRecovery } from '../consensus/vote-recovery.js';
-import { SERIAL } from '../replication/levels.js';
-import type { Phase, RingState } from '../ring/changes/ring-state.js';
 import { Sealing } from '../ring/changes/sealing.js';
+import { SERIAL } from '../ring/levels.js';
+import type { Phase, RingState } from '../ring/ring-state.js';
 import { slotOf } from '../ring/slot.js';
 import { Topology } from '../ring/topology.js';
 import { Message } from '../rpc/messages.js';

@@ -1,4 +1,4 @@
-import type { Level } from '../replication/levels.js';
+import type { Level } from '../ring/levels.js';
 import { BusyClient, count, RETRY_MS, SURELY_NOT } from './client-habits.js';
 import type { Outcome, Request } from './sim-call.js';
 import type { SimWorld } from './sim-world.js';

@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest';
-import type { Phase, RingState } from '../ring/changes/ring-state.js';
+import type { Phase, RingState } from '../ring/ring-state.js';
 import { replicasDiffer } from './replicas.js';
 import type { SimNode } from './sim-node.js';
 import { SimWorld } from './sim-world.js';

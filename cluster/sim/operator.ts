@@ -1,4 +1,4 @@
-import type { RingState } from '../ring/changes/ring-state.js';
+import type { RingState } from '../ring/ring-state.js';
 import type { SimNode } from './sim-node.js';
 import type { SimWorld } from './sim-world.js';
 

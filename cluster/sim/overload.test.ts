@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest';
-import { ALL } from '../replication/levels.js';
+import { ALL } from '../ring/levels.js';
 import type { Outcome, Request } from './sim-call.js';
 import type { SimNode } from './sim-node.js';
 import { SimWorld } from './sim-world.js';

@@ -1,5 +1,5 @@
 import { expect, it } from 'vitest';
-import { SERIAL } from '../replication/levels.js';
+import { SERIAL } from '../ring/levels.js';
 import type { Outcome, Request } from './sim-call.js';
 import { SimWorld } from './sim-world.js';
 

@@ -1,5 +1,5 @@
 import { LARGE } from '../../storage/records/collection-version.js';
-import { DEFAULT } from '../replication/levels.js';
+import { DEFAULT } from '../ring/levels.js';
 import { judge } from './judgement.js';
 import { Teams } from './member-client.js';
 import { SimChaos, type Troubles } from './sim-chaos.js';

@@ -3,10 +3,10 @@ import { dataKeyFrom, parseDataKey, SLOTS, tombstoneRange } from '../../storage/
 import { type KeyRecord, STRING } from '../../storage/records/record.js';
 import { RecordScratch } from '../../storage/records/record-scratch.js';
 import { fnv1a } from '../../storage/records/writers.js';
-import { ALL } from '../replication/levels.js';
+import { ALL } from '../ring/levels.js';
 import { slotOf } from '../ring/slot.js';
-import { FrameReader } from '../transport/frame-reader.js';
-import { FrameWriter } from '../transport/frame-writer.js';
+import { FrameReader } from '../rpc/frame-reader.js';
+import { FrameWriter } from '../rpc/frame-writer.js';
 import { hlcToMs } from '../versions/hlc.js';
 import type { SimNode } from './sim-node.js';
 import { SimWorld } from './sim-world.js';

@@ -1,4 +1,4 @@
-import { advanced, changed, type RingState, rolledBack } from '../ring/changes/ring-state.js';
+import { advanced, changed, type RingState, rolledBack } from '../ring/ring-state.js';
 import type { Member } from '../ring/topology.js';
 import type { Checker } from './checker.js';
 

@@ -1,5 +1,5 @@
+import { LENGTH_BYTES } from '../rpc/frame-writer.js';
 import { Message } from '../rpc/messages.js';
-import { LENGTH_BYTES } from '../transport/limits.js';
 import type { SimRandom } from './sim-random.js';
 
 /** What becomes of single messages on their way: chances, 0 to 1. */

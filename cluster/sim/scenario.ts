@@ -1,4 +1,4 @@
-import { DEFAULT, type Level } from '../replication/levels.js';
+import { DEFAULT, type Level } from '../ring/levels.js';
 import { slotOf } from '../ring/slot.js';
 import { Describer } from './describe-message.js';
 import type { Request } from './sim-call.js';

@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest';
-import { DEFAULT, SERIAL } from '../replication/levels.js';
+import { DEFAULT, SERIAL } from '../ring/levels.js';
 import { playSets } from './play-sets.js';
 
 describe('sets that are changed on both sides of a partition', () => {

@@ -1,4 +1,4 @@
-import { SERIAL } from '../replication/levels.js';
+import { SERIAL } from '../ring/levels.js';
 import type { Request } from './sim-call.js';
 import type { SimNode } from './sim-node.js';
 import { SimWorld } from './sim-world.js';

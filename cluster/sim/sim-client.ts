@@ -1,5 +1,5 @@
 import { SLOTS } from '../../storage/records/key-layout.js';
-import type { Level } from '../replication/levels.js';
+import type { Level } from '../ring/levels.js';
 import { ANSWER_WITHIN_MS, BusyClient, count, RETRY_MS, SURELY_NOT } from './client-habits.js';
 import { counterOf, raise, type Sight } from './sight.js';
 import type { Outcome, Request, RequestKind } from './sim-call.js';

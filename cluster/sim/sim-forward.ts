@@ -1,4 +1,4 @@
-import { SERIAL } from '../replication/levels.js';
+import { SERIAL } from '../ring/levels.js';
 import { slotOf } from '../ring/slot.js';
 import { doubted, ForwardedRequest } from '../rpc/forwarder.js';
 import { failed, isRead, type Outcome, type Request, type SimOperation } from './sim-call.js';

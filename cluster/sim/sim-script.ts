@@ -1,9 +1,9 @@
 import { STRING, TOMBSTONE, visible } from '../../storage/records/record.js';
 import type { Coordinator } from '../replication/coordinator.js';
-import type { Level } from '../replication/levels.js';
-import { SERIAL } from '../replication/levels.js';
 import { askAgain, NotAtHand, Operation } from '../replication/operation.js';
 import { RequestKeys } from '../replication/request-keys.js';
+import type { Level } from '../ring/levels.js';
+import { SERIAL } from '../ring/levels.js';
 import { slotOf } from '../ring/slot.js';
 import type { Checker } from './checker.js';
 import { runScript, type ScriptKeys } from './linearizability/script.js';

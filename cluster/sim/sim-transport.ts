@@ -1,6 +1,5 @@
+import { FrameWriter, LENGTH_BYTES } from '../rpc/frame-writer.js';
 import type { DialOutcome, NodeIdHex, PeerId, Transport, TransportHandlers } from '../rpc/transport.js';
-import { FrameWriter } from '../transport/frame-writer.js';
-import { LENGTH_BYTES } from '../transport/limits.js';
 import type { ProcessClock } from './sim-clock.js';
 import type { Connection, End, Parcel } from './sim-connection.js';
 import type { SimNetwork } from './sim-network.js';

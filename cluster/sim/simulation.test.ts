@@ -1,8 +1,8 @@
 import { describe, expect, it } from 'vitest';
 import { type FolderStart, folderStarts } from '../../storage/folder/folder-starts.js';
-import { ALL, QUORUM } from '../replication/levels.js';
+import { ALL, QUORUM } from '../ring/levels.js';
+import { LENGTH_BYTES } from '../rpc/frame-writer.js';
 import { Message } from '../rpc/messages.js';
-import { LENGTH_BYTES } from '../transport/limits.js';
 import { replace } from './mutants/mutant.js';
 import { runSeed } from './run-seed.js';
 import type { Troubles } from './sim-chaos.js';

@@ -1,5 +1,5 @@
 import { LARGE } from '../../storage/records/collection-version.js';
-import { DEFAULT, type Level, majority, replicasNeeded } from '../replication/levels.js';
+import { DEFAULT, type Level, majority, replicasNeeded } from '../ring/levels.js';
 import type { BusyClient } from './client-habits.js';
 import { Games } from './game-client.js';
 import { judge } from './judgement.js';

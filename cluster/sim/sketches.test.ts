@@ -1,6 +1,6 @@
 import { expect, it } from 'vitest';
 import { Sketch } from '../../storage/records/sketch.js';
-import { DEFAULT } from '../replication/levels.js';
+import { DEFAULT } from '../ring/levels.js';
 import { Scenario } from './scenario.js';
 import type { SimNode } from './sim-node.js';
 

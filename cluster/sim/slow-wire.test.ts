@@ -1,5 +1,5 @@
 import { expect, it } from 'vitest';
-import { QUORUM, SERIAL } from '../replication/levels.js';
+import { QUORUM, SERIAL } from '../ring/levels.js';
 import { slotOf } from '../ring/slot.js';
 import type { SimNode } from './sim-node.js';
 import { SimWorld } from './sim-world.js';

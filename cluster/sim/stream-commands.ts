@@ -1,6 +1,6 @@
+import type { ServerCall } from '../../server/call/server-call.js';
 import { streamCommands } from '../../server/commands/streams/streams.js';
 import { CollectionView, NO_ELEMENTS } from '../../server/exec/collection-view.js';
-import type { ServerCall } from '../../server/exec/server-call.js';
 import { ReplyWriter } from '../../server/resp/reply.js';
 import type { ElementMap } from '../../storage/records/collection.js';
 import { RECORDS } from '../../storage/records/version-type.js';

@@ -1,4 +1,4 @@
-import { ALL, DEFAULT, type Level, QUORUM, SERIAL } from '../replication/levels.js';
+import { ALL, DEFAULT, type Level, QUORUM, SERIAL } from '../ring/levels.js';
 import {
   FAULTS,
   RACK_FAULTS,

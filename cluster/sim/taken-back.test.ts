@@ -1,5 +1,5 @@
 import { expect, it } from 'vitest';
-import type { Phase } from '../ring/changes/ring-state.js';
+import type { Phase } from '../ring/ring-state.js';
 import { SimWorld } from './sim-world.js';
 
 const PATIENCE_MS = 120_000;

@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest';
-import { ALL } from '../replication/levels.js';
+import { ALL } from '../ring/levels.js';
 import { Scenario } from './scenario.js';
 
 const ONE = 1;

@@ -1,4 +1,4 @@
-import { DEFAULT, type Level, SERIAL } from '../replication/levels.js';
+import { DEFAULT, type Level, SERIAL } from '../ring/levels.js';
 import type { SimSettings } from './sim-life.js';
 import type { SimNode } from './sim-node.js';
 import { SimWorld } from './sim-world.js';

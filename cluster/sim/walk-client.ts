@@ -1,5 +1,5 @@
 import { SLOTS } from '../../storage/records/key-layout.js';
-import type { Level } from '../replication/levels.js';
+import type { Level } from '../ring/levels.js';
 import { slotOf } from '../ring/slot.js';
 import { BusyClient, count, RETRY_MS } from './client-habits.js';
 import type { Outcome, Request } from './sim-call.js';

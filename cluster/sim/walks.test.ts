@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest';
-import { ALL } from '../replication/levels.js';
+import { ALL } from '../ring/levels.js';
 import { hunt, SHORT_RUN_SECONDS } from './mutants/hunt.js';
 import { SimWorld } from './sim-world.js';
 import { type Plan, simulate } from './simulation.js';

@@ -1,4 +1,4 @@
-import { DEFAULT, type Level } from '../replication/levels.js';
+import { DEFAULT, type Level } from '../ring/levels.js';
 import { BusyClient, RETRY_MS, SURELY_NOT } from './client-habits.js';
 import type { Outcome, Request } from './sim-call.js';
 import type { SimWorld } from './sim-world.js';

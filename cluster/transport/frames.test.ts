@@ -1,7 +1,7 @@
 import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
-import { FrameReader } from './frame-reader.js';
-import { FrameWriter } from './frame-writer.js';
+import { FrameReader } from '../rpc/frame-reader.js';
+import { FrameWriter } from '../rpc/frame-writer.js';
 import { MOST_FRAME_BYTES } from './limits.js';
 import { MessageSplitter } from './message-splitter.js';
 

@@ -1,6 +1,3 @@
-/** Every message starts with its length, a u32. */
-export const LENGTH_BYTES = 4;
-
 /**
  * The longest message taken from others, which is the most that `maxFrameBytes` can be set to: while it is changed on one node after the
  * other, what one may send the next must take. Memory grows only with the bytes that really come.

@@ -1,8 +1,8 @@
 import type { Socket } from 'node:net';
 import { TLSSocket } from 'node:tls';
+import { FrameWriter } from '../rpc/frame-writer.js';
 import type { NodeIdHex, PeerId } from '../rpc/transport.js';
 import type { Counters } from './counters.js';
-import { FrameWriter } from './frame-writer.js';
 import { type Control, controlFrame, Handshake, type HandshakeHost, type Opening } from './handshake.js';
 import { MOST_FRAME_BYTES, type TransportLimits } from './limits.js';
 import { MessageSplitter } from './message-splitter.js';

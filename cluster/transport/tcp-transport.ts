@@ -1,11 +1,11 @@
 import { randomBytes } from 'node:crypto';
 import type { Socket } from 'node:net';
 import type { Clock, Log, Random } from '../environment.js';
+import type { FrameWriter } from '../rpc/frame-writer.js';
 import type { DialOutcome, NodeIdHex, PeerId, Transport, TransportHandlers } from '../rpc/transport.js';
 import type { Address } from './address.js';
 import { type Counters, newCounters } from './counters.js';
 import { type DialHost, Dialler } from './dialler.js';
-import type { FrameWriter } from './frame-writer.js';
 import { Control, NONCE_BYTES, type Opening } from './handshake.js';
 import { limitsWith, type TransportLimits } from './limits.js';
 import { Link, type LinkOwner } from './link.js';

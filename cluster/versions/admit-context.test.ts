@@ -2,9 +2,9 @@ import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import type { KeyRecord } from '../../storage/records/record.js';
 import { WriterTable, writerId } from '../../storage/records/writers.js';
-import { serialWriterId } from '../consensus/serial-names.js';
 import { admitContext as admit } from './admit-context.js';
 import { HybridClock, hlcFromMs } from './hlc.js';
+import { serialWriterId } from './serial-writers.js';
 import { contextDominates, hlcIn } from './version.js';
 
 const NOW = Date.UTC(2026, 0, 1);

@@ -1,7 +1,7 @@
 import type { KeyRecord } from '../../storage/records/record.js';
 import type { WriterTable } from '../../storage/records/writers.js';
-import { isSerial } from '../consensus/serial-names.js';
 import type { HybridClock } from './hlc.js';
+import { isSerial } from './serial-writers.js';
 import { highestOf, hlcIn } from './version.js';
 
 /**

@@ -1,9 +1,9 @@
 import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
-import { afterReaping } from '../../storage/indexes/reapable.js';
 import { decodeCollection } from '../../storage/records/collection.js';
 import { swept } from '../../storage/records/collection-merge.js';
 import { hlcFromMs, hlcToMs } from '../../storage/records/hlc-time.js';
+import { afterReaping } from '../../storage/records/reapable.js';
 import { type KeyRecord, makeRecord, STRING, textOf, visible } from '../../storage/records/record.js';
 import {
   type CollectionType,

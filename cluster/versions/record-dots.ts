@@ -1,8 +1,8 @@
 import { type Context, contextDominates, covers, type Dot } from '../../storage/records/context.js';
 import type { KeyRecord } from '../../storage/records/record.js';
 import { WRITER_BYTES, type WriterTable } from '../../storage/records/writers.js';
-import type { FrameReader } from '../transport/frame-reader.js';
-import type { FrameWriter } from '../transport/frame-writer.js';
+import type { FrameReader } from '../rpc/frame-reader.js';
+import type { FrameWriter } from '../rpc/frame-writer.js';
 
 /** A record without what its versions hold: enough to tell which of two records has seen more. */
 export interface RecordDots {

@@ -2,8 +2,8 @@ import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { type KeyRecord, makeRecord, STRING } from '../../storage/records/record.js';
 import { WriterTable, writerId } from '../../storage/records/writers.js';
-import { FrameReader } from '../transport/frame-reader.js';
-import { FrameWriter } from '../transport/frame-writer.js';
+import { FrameReader } from '../rpc/frame-reader.js';
+import { FrameWriter } from '../rpc/frame-writer.js';
 import { hasAllOf, readDots, writeDots } from './record-dots.js';
 import {
   contextDominates,

@@ -5,7 +5,7 @@ const ENTRANCES = new Set([
   'server/main.ts',
   'server/docs/main.ts',
   'server/scripts/lua-worker.ts',
-  'server/process/child-node.ts',
+  'server/child-node.ts',
   'server/start-node.ts',
   'server/page/main.ts',
   'compat-tests/harness/bundle.ts',
@@ -47,19 +47,19 @@ const MAY_IMPORT: readonly (readonly [room: RegExp, allowed: RegExp])[] = [
   [/^storage\//, /^(storage\/|rocksdb$|murmurhash$|node:(fs|fs\/promises|path|zlib|buffer|module|os|url)$)/],
   [
     /^cluster\/transport\//,
-    /^(cluster\/(transport\/|rpc\/transport\.ts$|environment\.ts$)|node:(net|tls|crypto|buffer|events)$)/,
+    /^(cluster\/(transport\/|rpc\/(transport|frame-writer)\.ts$|environment\.ts$)|node:(net|tls|crypto|buffer|events)$)/,
   ],
   [
     new RegExp(`^${PROTOCOL}`),
     new RegExp(
-      `^(${PROTOCOL}|cluster/(environment|long-work|node-context|part|settings)\\.ts$|cluster/transport/frame-(reader|writer)\\.ts$|storage/|murmurhash$)`,
+      `^(${PROTOCOL}|cluster/(environment|long-work|node-context|part|settings)\\.ts$|storage/|murmurhash$|node:buffer$)`,
     ),
   ],
   [SIMULATOR_PROGRAM, /^(cluster\/|node:(child_process|os|url)$|commander$)/],
   // Simulated clients give streams the server's own commands.
   [
     /^cluster\/sim\/stream-commands\.ts$/,
-    /^(cluster\/|storage\/|server\/(commands\/streams\/streams|exec\/(collection-view|server-call)|resp\/reply)\.ts$)/,
+    /^(cluster\/|storage\/|server\/(commands\/streams\/streams|exec\/collection-view|call\/server-call|resp\/reply)\.ts$)/,
   ],
   [/^cluster\//, /^(cluster\/|storage\/|murmurhash$)/],
   [/^server\/resp\//, /^(server\/resp\/|node:buffer$)/],
@@ -75,12 +75,12 @@ const MAY_IMPORT: readonly (readonly [room: RegExp, allowed: RegExp])[] = [
     /^(server\/operator\/|server\/commands\/generic\/rdb-|storage\/records\/version-type\.ts$|node:buffer$)/,
   ],
   // A client of a running node, and nothing else.
-  [/^server\/operator\//, /^(server\/operator\/|node:|redis-parser$|ioredis$|commander$)/],
-  [/^server\/plan\//, /^(server\/plan\/|server\/operator\/units\.ts$|commander$)/],
+  [/^server\/operator\//, /^(server\/(operator|formats)\/|node:|redis-parser$|ioredis$|commander$)/],
+  [/^server\/plan\//, /^(server\/plan\/|server\/formats\/units\.ts$|commander$)/],
   // Runs in browsers: what needs Node.js would not.
   [
     /^server\/page\//,
-    /^(server\/page\/|server\/operator\/units\.ts$|server\/plan\/|cluster\/ring\/(ring[\w-]*|slot)\.ts$|preact$)/,
+    /^(server\/page\/|server\/formats\/units\.ts$|server\/plan\/|cluster\/ring\/(ring[\w-]*|slot)\.ts$|preact$)/,
   ],
   [
     /^server\/http\//,
@@ -89,7 +89,7 @@ const MAY_IMPORT: readonly (readonly [room: RegExp, allowed: RegExp])[] = [
   [/^server\//, /^(server\/|cluster\/|storage\/|node:|pino|zod$|commander$)/],
   [
     /^bench\//,
-    /^(bench\/|compat-tests\/harness\/|cluster\/sim\/linearizability\/|cluster\/ring\/|server\/(resp|operator|hot-keys)\/|node:|redis-parser$|commander$|ioredis$|redis$)/,
+    /^(bench\/|compat-tests\/harness\/|cluster\/sim\/linearizability\/|cluster\/ring\/|server\/(resp|formats|operator|hot-keys)\/|node:|redis-parser$|commander$|ioredis$|redis$)/,
   ],
   // What a user would write, and the harness that gives it a cluster to break.
   [/^examples\//, /^(examples\/|compat-tests\/harness\/|ringkv$|ioredis$|node:)/],
@@ -105,7 +105,7 @@ const BANNED_IN_CLUSTER: readonly (readonly [what: RegExp, instead: string])[] =
 ];
 
 /** Here files may refer to each other's types in a circle. The list may only become shorter. */
-const TYPE_CIRCLES = /^(server|storage\/records|cluster\/(replication|sim))\//;
+const TYPE_CIRCLES = /^(storage\/records|cluster\/(replication|sim))\//;
 
 const MAX_LINES = 450;
 

@@ -1,3 +1,4 @@
+import { CommandTable } from '../table/table.js';
 import { bitmapCommands } from './bitmap/bitmap.js';
 import { clusterCommands } from './cluster/cluster.js';
 import { connectionCommands } from './connection/connection.js';
@@ -23,7 +24,6 @@ import { setCommands } from './sets/sets.js';
 import { sortedSetCommands } from './sorted-sets/sorted-sets.js';
 import { streamCommands } from './streams/streams.js';
 import { stringCommands } from './strings/strings.js';
-import { CommandTable } from './table.js';
 import { transactionCommands } from './transactions/transactions.js';
 
 /** Every command there is. */

@@ -1,4 +1,4 @@
-import { NO_KEYS } from './spec.js';
+import { NO_KEYS } from '../table/spec.js';
 
 /** What a command of a test need not say: it has a name, and does something. */
 export const BARE = {

@@ -1,6 +1,6 @@
+import { countedKeys } from '../table/counted-keys.js';
+import type { CommandRow } from '../table/table.js';
 import { storeKeyOf } from './generic/sort-store-key.js';
-import { parseInt64 } from './numbers.js';
-import type { CommandRow } from './table.js';
 
 /** A run of a command's keys and what it does to them (https://redis.io/docs/latest/develop/reference/key-specs/). */
 export interface KeySpec {
@@ -242,12 +242,4 @@ export function keysAt(spec: KeySpec, argv: readonly string[]): readonly string[
   const end = last < 0 ? argv.length + last : behind === undefined ? last : first + last;
   if (isHalf) return argv.slice(first, first + Math.floor((argv.length - first) / 2));
   return argv.filter((_, i) => i >= first && i <= end && (i - first) % step === 0);
-}
-
-/** The keys behind the argument that says how many they are; none where that is wrong, which the command itself then says. */
-export function countedKeys(at: number, argv: readonly string[], step = 1): readonly string[] {
-  const count = Number(parseInt64(argv[at]) ?? 0);
-  const last = at + 1 + (count - 1) * step;
-  if (count < 1 || last >= argv.length) return [];
-  return Array.from({ length: count }, (_, i) => argv[at + 1 + i * step]);
 }

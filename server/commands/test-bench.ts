@@ -1,6 +1,6 @@
 import { STRING, TOMBSTONE } from '../../storage/records/record.js';
 import { ReplyWriter, type RespVersion } from '../resp/reply.js';
-import type { Call, CommandSpec, Value } from './spec.js';
+import type { Call, CommandSpec, Value } from '../table/spec.js';
 
 function noCollections(): never {
   throw new Error('this bench has strings only');

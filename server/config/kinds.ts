@@ -1,5 +1,5 @@
 import { z } from 'zod';
-import { type PolicyRule, parseRules, RULES_ALLOWED } from '../policies/rules.js';
+import { type PolicyRule, parseRules, RULES_ALLOWED } from './policy-rules.js';
 import { parseUsers, printUsers, USERS_ALLOWED, type User } from './users.js';
 import { printWords } from './words.js';
 

@@ -2,8 +2,8 @@ import { existsSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'no
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, describe, expect, it } from 'vitest';
-import { parseRing, ringText } from '../../cluster/ring/changes/ring-json.js';
-import { firstRing } from '../../cluster/ring/changes/ring-state.js';
+import { parseRing, ringText } from '../../cluster/ring/ring-json.js';
+import { firstRing } from '../../cluster/ring/ring-state.js';
 import { membersOf } from '../../cluster/ring/topology.test-support.js';
 import { Settings } from './settings.js';
 

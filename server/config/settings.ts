@@ -1,5 +1,5 @@
-import { beforeNul } from '../exec/errors.js';
-import { isServiceLink } from '../operator/service-links.js';
+import { isServiceLink } from '../formats/service-links.js';
+import { beforeNul } from '../resp/errors.js';
 import { rewriteConfigFile } from './config-file.js';
 import { printLine } from './config-line.js';
 import { conflictsIn, unprotectedHosts } from './conflicts.js';

@@ -1,6 +1,6 @@
 import { LEAST_WEIGHT, MOST_WEIGHT } from '../../cluster/ring/ring-tokens.js';
 import { MOST_FRAME_BYTES } from '../../cluster/transport/limits.js';
-import { eventClasses } from '../notifications/classes.js';
+import { eventClasses } from './event-classes.js';
 import {
   addresses,
   decimal,

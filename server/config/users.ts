@@ -1,4 +1,4 @@
-import { DEFAULT, type Level, levelName, parseLevel } from '../../cluster/replication/levels.js';
+import { DEFAULT, type Level, levelName, parseLevel } from '../../cluster/ring/levels.js';
 import { printWords, wordsOf } from './words.js';
 
 /** Somebody besides the default user; the levels are those a connection begins with. */

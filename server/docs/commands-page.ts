@@ -1,7 +1,7 @@
 import { commandTable } from '../commands/all.js';
 import { categoriesOf } from '../commands/categories.js';
-import type { CommandGroup } from '../commands/spec.js';
-import type { CommandRow } from '../commands/table.js';
+import type { CommandGroup } from '../table/spec.js';
+import type { CommandRow } from '../table/table.js';
 import { ABSENT_COMMANDS } from './absent-commands.js';
 
 const TITLES: Readonly<Record<CommandGroup, string>> = {

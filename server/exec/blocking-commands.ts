@@ -1,14 +1,13 @@
 import type { BlockingCommand, Ending, Visit, VisitDone } from '../../cluster/blocking/blocked-client.js';
 import type { Blocking } from '../../cluster/blocking/blocking.js';
-import { SELF } from '../../cluster/membership/members.js';
 import { slotOf } from '../../cluster/ring/slot.js';
-import type { Awaited, Reading } from '../commands/collections/blocking.js';
+import { SELF } from '../../cluster/rpc/transport.js';
+import { unknownToSome } from '../call/collections-known.js';
+import type { Awaited, BlockingCalls, LateReply, Reading, ServerCall } from '../call/server-call.js';
+import { Errors } from '../resp/errors.js';
 import type { ReplyBytes } from '../resp/reply.js';
-import { unknownToSome } from './collections-known.js';
 import type { CommandCall } from './command-call.js';
-import { Errors } from './errors.js';
 import type { Executor } from './executor.js';
-import type { LateReply, ServerCall } from './server-call.js';
 import { StreamRead } from './stream-read.js';
 import { ForwardedVisit, VisitCall, WAITS } from './visit-call.js';
 
@@ -16,7 +15,7 @@ const BLOCKING_NOT_KNOWN =
   'ERR a member of the cluster runs a version without blocking commands (see KV.NODES); nothing was applied';
 
 /** Carries out commands that wait until there is something to take. */
-export class BlockingCommands {
+export class BlockingCommands implements BlockingCalls {
   private isStopping = false;
 
   constructor(

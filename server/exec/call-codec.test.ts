@@ -3,7 +3,7 @@ import { describe, expect, it } from 'vitest';
 import { NO_ROOM, TOO_LONG } from '../../cluster/rpc/calls.js';
 import { packStrings } from '../../storage/records/string-list.js';
 import { stringCommands } from '../commands/strings/strings.js';
-import { CommandTable } from '../commands/table.js';
+import { CommandTable } from '../table/table.js';
 import {
   decodeOutcome,
   decodeRequest,

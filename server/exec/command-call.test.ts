@@ -1,12 +1,11 @@
 import { expect, it } from 'vitest';
 import type { Node } from '../../cluster/node.js';
-import { DEFAULT } from '../../cluster/replication/levels.js';
+import { DEFAULT } from '../../cluster/ring/levels.js';
+import type { ServerCommandSpec, ServerContext } from '../call/server-call.js';
+import { ClientState } from '../client/client.js';
 import { BARE } from '../commands/bare.test-support.js';
-import { CommandTable } from '../commands/table.js';
-import { ClientState } from '../net/client.js';
+import { CommandTable } from '../table/table.js';
 import { Executor } from './executor.js';
-import type { ServerCommandSpec } from './server-call.js';
-import type { ServerContext } from './server-context.js';
 
 it('a handler that throws costs its client an error, and nobody else anything', () => {
   const broken: ServerCommandSpec = {

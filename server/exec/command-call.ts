@@ -1,7 +1,7 @@
 import type { Coordinator } from '../../cluster/replication/coordinator.js';
-import { DEFAULT, type Level, SERIAL } from '../../cluster/replication/levels.js';
 import type { Operation, Request, Route } from '../../cluster/replication/operation.js';
 import { RequestKeys } from '../../cluster/replication/request-keys.js';
+import { DEFAULT, type Level, SERIAL } from '../../cluster/ring/levels.js';
 import { slotOf } from '../../cluster/ring/slot.js';
 import { doubted, ofRead } from '../../cluster/rpc/forwarder.js';
 import { begun, edited, neededEdits, removed } from '../../cluster/versions/collection-edit.js';
@@ -20,19 +20,19 @@ import {
 } from '../../storage/records/record.js';
 import { type CollectionType, isCollection, LIST } from '../../storage/records/version-type.js';
 import { visibleCollection } from '../../storage/records/visible.js';
-import type { Edit, Elements, KeyRef, Value } from '../commands/spec.js';
-import type { CommandRow } from '../commands/table.js';
-import type { ClientState } from '../net/client.js';
+import { allowed, refuseTooMany, refuseTooManyAdded } from '../call/collection-bounds.js';
+import type { LateReply, ServerCall, ServerContext } from '../call/server-call.js';
+import { hasPeers, runCommand } from '../call/server-call.js';
+import type { ClientState } from '../client/client.js';
 import type { ConflictPolicy } from '../policies/conflict-policies.js';
 import { isLive } from '../policies/is-live.js';
+import { CommandError } from '../resp/command-error.js';
+import { wrongType } from '../resp/errors.js';
 import { ReplyWriter } from '../resp/reply.js';
-import { allowed, refuseTooMany, refuseTooManyAdded } from './collection-bounds.js';
+import { isSerial, type Levels } from '../table/serial.js';
+import type { Edit, Elements, KeyRef, Value } from '../table/spec.js';
+import type { CommandRow } from '../table/table.js';
 import { CollectionView, NO_ELEMENTS } from './collection-view.js';
-import { CommandError } from './command-error.js';
-import { wrongType } from './errors.js';
-import { hasPeers, isSerial, type Levels } from './serial.js';
-import type { LateReply, ServerCall } from './server-call.js';
-import type { ServerContext } from './server-context.js';
 
 /** Who is told how a call goes on: a session, a fan-out, a transaction or another node's request. */
 export interface CallOwner {
@@ -396,7 +396,7 @@ export class CommandCall implements Request, ServerCall {
     try {
       const { keyEvents } = this.server;
       if (keyEvents.isOn && this.keys.count > 0) keyEvents.run(this);
-      else this.row.spec.run(this);
+      else runCommand(this);
     } catch (error) {
       // Commands read before they write: nothing has been done.
       if (this.placesThere === null && this.operation?.wrote) throw error;

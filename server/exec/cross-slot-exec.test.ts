@@ -1,7 +1,7 @@
 import { beforeEach, expect, it } from 'vitest';
-import type { CommandRow } from '../commands/table.js';
+import type { ExecDone, QueuedCommand } from '../client/client-transaction.js';
+import type { CommandRow } from '../table/table.js';
 import { CrossSlotExec, Parts } from './cross-slot-exec.js';
-import type { ExecDone, QueuedCommand } from './exec-run.js';
 
 /** Its arguments are its keys. */
 function command(text: string): QueuedCommand {

@@ -1,6 +1,6 @@
 import type { VersionType } from '../../storage/records/version-type.js';
-import type { KeyRef } from '../commands/spec.js';
-import type { Keyspace, ScanItem } from './keyspace.js';
+import type { Keyspace, ScanItem } from '../call/keyspace.js';
+import type { KeyRef } from '../table/spec.js';
 
 type Failure = string | null;
 

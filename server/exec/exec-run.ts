@@ -2,26 +2,21 @@ import { askAgain, NotAtHand, Operation } from '../../cluster/replication/operat
 import { slotOf } from '../../cluster/ring/slot.js';
 import { type KeyRecord, visible, written } from '../../storage/records/record.js';
 import type { WriterTable } from '../../storage/records/writers.js';
-import type { KeyRef } from '../commands/spec.js';
-import type { ClientState } from '../net/client.js';
+import { hasPeers } from '../call/server-call.js';
+import type { ClientState } from '../client/client.js';
+import type { ExecDone, QueuedCommand, WatchedKey } from '../client/client-transaction.js';
+import { CommandError } from '../resp/command-error.js';
 import type { ReplyBytes } from '../resp/reply.js';
 import { ScriptTimeout } from '../scripts/lua/engine.js';
 import { ScriptNeeds } from '../scripts/script-needs.js';
-import { endOfScript, runScript, TOO_LONG } from '../scripts/script-run.js';
+import { isSerial } from '../table/serial.js';
+import type { KeyRef } from '../table/spec.js';
 import type { RemoteSettings } from './call-codec.js';
 import type { CallOwner, CommandCall } from './command-call.js';
-import { CommandError } from './command-error.js';
-import type { Executor } from './executor.js';
+import type { ExecHost } from './exec-host.js';
 import { KeyGuess } from './scratch-step.js';
-import { hasPeers, isSerial } from './serial.js';
-import { NOBODY_ELSE, NOT_LOCAL, type QueuedCommand, Step } from './step.js';
-
-export type { QueuedCommand };
-
-export interface WatchedKey extends KeyRef {
-  /** `fingerprint` when it was watched. */
-  readonly state: string;
-}
+import { endOfScript, runScript, TOO_LONG } from './script-run.js';
+import { NOBODY_ELSE, NOT_LOCAL, Step } from './step.js';
 
 /** Names the versions of a key and whether a client sees it: equal as long as nobody has changed it and it has not expired. */
 export function fingerprint(record: KeyRecord | null, now: number, writers: WriterTable): string {
@@ -41,9 +36,6 @@ const GONE = '-';
 export function isChanged(then: string, now: string): boolean {
   return then !== now && !(now === '' && then.startsWith(GONE));
 }
-
-/** An error line, null when a watched key had changed, or a reply per command. */
-export type ExecDone = (outcome: string | null | readonly ReplyBytes[]) => void;
 
 /** After so many runs that lacked something the next keys are guessed. Most scripts lack a key or two. */
 const GUESS_AFTER = 4;
@@ -73,7 +65,7 @@ export class ExecRun extends Step implements CallOwner {
   private over = false;
 
   constructor(
-    executor: Executor,
+    executor: ExecHost,
     client: ClientState,
     settings: RemoteSettings,
     readonly queued: readonly QueuedCommand[],

@@ -1,28 +1,29 @@
 import { LongWork } from '../../cluster/long-work.js';
 import type { Node } from '../../cluster/node.js';
 import type { Coordinator } from '../../cluster/replication/coordinator.js';
-import { DEFAULT, type Level, parseLevel, replicasNeeded } from '../../cluster/replication/levels.js';
+import { DEFAULT, type Level, parseLevel, replicasNeeded } from '../../cluster/ring/levels.js';
 import { STREAM } from '../../storage/records/version-type.js';
-import type { KeyRef } from '../commands/spec.js';
-import type { ClientState } from '../net/client.js';
-import { Redirects } from '../net/redirects.js';
+import { unknownToSome } from '../call/collections-known.js';
+import type { ServerContext } from '../call/server-call.js';
+import type { ClientState } from '../client/client.js';
+import { Errors } from '../resp/errors.js';
 import type { ReplyBytes } from '../resp/reply.js';
-import { unknownToSome } from './collections-known.js';
+import type { KeyRef } from '../table/spec.js';
 import { type CallOwner, CommandCall } from './command-call.js';
 import { haveDatabases } from './databases.js';
-import { Errors } from './errors.js';
+import type { ExecHost } from './exec-host.js';
 import { startFanout } from './fanout.js';
 import { ForwardedCall } from './forwarded-call.js';
 import { isLong, LongCommand } from './long-command.js';
+import { Redirects } from './redirects.js';
 import { startScript } from './script-request.js';
-import type { ServerContext } from './server-context.js';
 
 /** ONE: of which this node, being a replica, is the one. */
 const ONE: Level = 1;
 const THIS_REPLICA = ONE;
 
 /** Takes a checked command to where it has to run: here, on its keys' coordinator, or in parts on several. */
-export class Executor {
+export class Executor implements ExecHost {
   readonly redirects: Redirects;
   readonly work: LongWork;
   /** The same for pieces that write. */

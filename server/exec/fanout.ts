@@ -3,7 +3,7 @@ import type { Topology } from '../../cluster/ring/topology.js';
 import { doubted } from '../../cluster/rpc/forwarder.js';
 import type { ReplyBytes } from '../resp/reply.js';
 import type { CallOwner, CommandCall } from './command-call.js';
-import type { Executor } from './executor.js';
+import type { ExecHost } from './exec-host.js';
 import { ForwardedCall } from './forwarded-call.js';
 import { endOfPiece, isTooLate, STOPPED } from './pieces.js';
 
@@ -14,7 +14,7 @@ const AT_ONCE = 4;
  * A write of independent keys (DEL, MSET) cut into parts: one for each node that coordinates some of its keys, of one piece after the other. As
  * across the slots of any cluster it is not atomic; the reply is the sum, or OK, or the first error, after which no further piece is started.
  */
-export function startFanout(executor: Executor, whole: CommandCall): void {
+export function startFanout(executor: ExecHost, whole: CommandCall): void {
   new Fanout(executor, whole).goOn();
 }
 
@@ -36,7 +36,7 @@ class Fanout {
   private failure: string | null = null;
 
   constructor(
-    private readonly executor: Executor,
+    private readonly executor: ExecHost,
     private readonly whole: CommandCall,
   ) {
     const { spec } = whole.row;
@@ -176,7 +176,7 @@ class Fanout {
 /** A part on its way to the node that coordinates its keys. */
 class ForwardedPart extends ForwardedCall {
   constructor(
-    executor: Executor,
+    executor: ExecHost,
     part: CommandCall,
     private readonly cut: () => void,
   ) {

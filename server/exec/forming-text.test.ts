@@ -1,7 +1,7 @@
 import { expect, it } from 'vitest';
 import type { Node } from '../../cluster/node.js';
+import type { ServerContext } from '../call/server-call.js';
 import { Executor } from './executor.js';
-import type { ServerContext } from './server-context.js';
 
 it.each([
   ['seeds that were not reached', ['b:1', 'c:1'], null, /forming, waiting for b:1, c:1$/],

@@ -1,12 +1,12 @@
 import { doubted, ForwardedRequest } from '../../cluster/rpc/forwarder.js';
 import { encodeCommand } from './call-codec.js';
 import type { CommandCall } from './command-call.js';
-import type { Executor } from './executor.js';
+import type { ExecHost } from './exec-host.js';
 
 /** A command of one slot on its way to the node that coordinates it. */
 export class ForwardedCall extends ForwardedRequest {
   constructor(
-    protected readonly executor: Executor,
+    protected readonly executor: ExecHost,
     protected readonly call: CommandCall,
   ) {
     super(call.keys.slot, repeatable(call), call.serial);

@@ -1,6 +1,7 @@
 import { ForwardedRequest } from '../../cluster/rpc/forwarder.js';
+import type { ExecDone, QueuedCommand, WatchedKey } from '../client/client-transaction.js';
 import { decodeOutcome, encodeExec, type RemoteSettings } from './call-codec.js';
-import type { ExecDone, ExecRun, QueuedCommand, WatchedKey } from './exec-run.js';
+import type { ExecRun } from './exec-run.js';
 
 /** A transaction on its way to the node that coordinates its slot; its commands without keys run here. */
 export class ForwardedExec extends ForwardedRequest {

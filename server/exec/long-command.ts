@@ -2,7 +2,7 @@ import type { Hold } from '../../cluster/replication/holds.js';
 import { doubted } from '../../cluster/rpc/forwarder.js';
 import type { ReplyBytes } from '../resp/reply.js';
 import type { CommandCall } from './command-call.js';
-import type { Executor } from './executor.js';
+import type { ExecHost } from './exec-host.js';
 import { startFanout } from './fanout.js';
 import { endOfPiece, isTooLate, Pieces, STOPPED } from './pieces.js';
 
@@ -36,7 +36,7 @@ export class LongCommand {
   private readonly join: Join;
 
   constructor(
-    private readonly executor: Executor,
+    private readonly executor: ExecHost,
     private readonly whole: CommandCall,
   ) {
     this.join = joinOf(whole.row.spec)!;

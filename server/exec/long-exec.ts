@@ -1,8 +1,9 @@
 import type { Hold } from '../../cluster/replication/holds.js';
-import type { ClientState } from '../net/client.js';
+import type { ClientState } from '../client/client.js';
+import type { ExecDone, QueuedCommand, WatchedKey } from '../client/client-transaction.js';
 import type { ReplyBytes } from '../resp/reply.js';
 import type { RemoteSettings } from './call-codec.js';
-import { type ExecDone, ExecRun, type QueuedCommand, type WatchedKey } from './exec-run.js';
+import { ExecRun } from './exec-run.js';
 import type { Executor } from './executor.js';
 import { Pieces, STOPPED } from './pieces.js';
 

@@ -1,12 +1,13 @@
-import type { ClientState } from '../net/client.js';
+import type { ClientState } from '../client/client.js';
+import type { ExecDone, QueuedCommand, WatchedKey } from '../client/client-transaction.js';
 import { isError, type ReplyBytes } from '../resp/reply.js';
 import { type LongScript, UNKILLABLE } from '../scripts/long-scripts.js';
 import type { ScriptCalls } from '../scripts/lua/redis-library.js';
 import { type Asked, LuaThread } from '../scripts/lua-thread.js';
-import { ENDED, prepareScript, TOO_LONG } from '../scripts/script-run.js';
-import { type ExecDone, ExecRun, isChanged, type WatchedKey } from './exec-run.js';
+import { ExecRun, isChanged } from './exec-run.js';
 import { Rehearsal, RehearsalEnd } from './rehearsal.js';
-import { NOBODY_ELSE, type QueuedCommand } from './step.js';
+import { ENDED, prepareScript, TOO_LONG } from './script-run.js';
+import { NOBODY_ELSE } from './step.js';
 
 /** Tries that others may spoil after the node's own clients have begun to get BUSY. */
 const MOST_TRIES = 3;

@@ -5,15 +5,15 @@ import { slotOf } from '../../cluster/ring/slot.js';
 import { Topology } from '../../cluster/ring/topology.js';
 import { membersOf } from '../../cluster/ring/topology.test-support.js';
 import { visible } from '../../storage/records/visible.js';
+import type { ServerContext } from '../call/server-call.js';
+import { ClientState } from '../client/client.js';
 import { getCommands } from '../commands/strings/get.js';
 import { msetCommands } from '../commands/strings/mset.js';
 import { setCommands } from '../commands/strings/set.js';
-import { CommandTable } from '../commands/table.js';
-import { ClientState } from '../net/client.js';
 import type { ReplyBytes } from '../resp/reply.js';
+import { CommandTable } from '../table/table.js';
 import { Executor } from './executor.js';
 import { LongExec } from './long-exec.js';
-import type { ServerContext } from './server-context.js';
 
 /** More than any of these takes. */
 const TURNS = 1000;

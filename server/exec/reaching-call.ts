@@ -1,10 +1,10 @@
 import { NotAtHand, type Operation } from '../../cluster/replication/operation.js';
 import { slotOf } from '../../cluster/ring/slot.js';
-import type { KeyRef } from '../commands/spec.js';
+import type { ReachingServerCall } from '../call/server-call.js';
+import { CommandError } from '../resp/command-error.js';
+import type { KeyRef } from '../table/spec.js';
 import { CommandCall } from './command-call.js';
-import { CommandError } from './command-error.js';
-import type { Executor } from './executor.js';
-import type { ReachingServerCall } from './server-call.js';
+import type { ExecHost } from './exec-host.js';
 
 /** All are fetched before the command runs: more would keep others waiting for longer than a second. */
 const MOST_KEYS = 20_000;
@@ -20,7 +20,7 @@ export class ReachingCall extends CommandCall implements ReachingServerCall {
   private isLacking = false;
 
   constructor(
-    { server, coordinator }: Executor,
+    { server, coordinator }: ExecHost,
     private readonly step: ReachedKeys,
   ) {
     super(server, coordinator);

@@ -1,20 +1,21 @@
-import { DEFAULT, type Level, QUORUM, SERIAL } from '../../cluster/replication/levels.js';
 import type { Request } from '../../cluster/replication/operation.js';
 import { NotAtHand, type Operation } from '../../cluster/replication/operation.js';
 import { RequestKeys } from '../../cluster/replication/request-keys.js';
+import { DEFAULT, type Level, QUORUM, SERIAL } from '../../cluster/ring/levels.js';
 import { slotOf } from '../../cluster/ring/slot.js';
 import type { ElementMap } from '../../storage/records/collection.js';
 import { LargeElements } from '../../storage/records/large-elements.js';
 import type { KeyRecord } from '../../storage/records/record.js';
 import { visibleCollection } from '../../storage/records/visible.js';
-import type { KeyRef } from '../commands/spec.js';
+import type { QueuedCommand, WatchedKey } from '../client/client-transaction.js';
 import { effectOf } from '../scripts/effects.js';
 import { ScriptNeeds } from '../scripts/script-needs.js';
-import { asText } from '../scripts/script-run.js';
+import type { KeyRef } from '../table/spec.js';
 import type { CallOwner, CommandCall } from './command-call.js';
-import { fingerprint, type WatchedKey } from './exec-run.js';
+import { fingerprint } from './exec-run.js';
 import { ScratchStep } from './scratch-step.js';
-import type { QueuedCommand, Step } from './step.js';
+import { asText } from './script-run.js';
+import type { Step } from './step.js';
 
 /** What a rehearsal may keep of keys and writes, about, in bytes, */
 const MAX_BYTES = 256 << 20;

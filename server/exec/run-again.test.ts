@@ -1,23 +1,23 @@
 import { describe, expect, it } from 'vitest';
 import type { Node } from '../../cluster/node.js';
 import type { Coordinator } from '../../cluster/replication/coordinator.js';
-import { SERIAL } from '../../cluster/replication/levels.js';
 import type { Request } from '../../cluster/replication/operation.js';
 import { Operation } from '../../cluster/replication/operation.js';
+import { SERIAL } from '../../cluster/ring/levels.js';
 import { supersede } from '../../cluster/versions/version.js';
 import type { KeyRecord, VersionType } from '../../storage/records/record.js';
 import { WriterTable, writerId } from '../../storage/records/writers.js';
+import type { ServerContext } from '../call/server-call.js';
+import { ClientState } from '../client/client.js';
 import { BARE } from '../commands/bare.test-support.js';
-import type { CommandSpec } from '../commands/spec.js';
 import { getCommands } from '../commands/strings/get.js';
 import { setCommands } from '../commands/strings/set.js';
-import { CommandTable } from '../commands/table.js';
-import { ClientState } from '../net/client.js';
 import { ConflictPolicies } from '../policies/conflict-policies.js';
+import type { CommandSpec } from '../table/spec.js';
+import { CommandTable } from '../table/table.js';
 import { ExecRun, fingerprint } from './exec-run.js';
 import { Executor } from './executor.js';
 import { ForwardedCall } from './forwarded-call.js';
-import type { ServerContext } from './server-context.js';
 import { Transaction } from './transaction.js';
 
 const NOW = 1_700_000_000_000;

@@ -1,11 +1,12 @@
 import { NotAtHand, Operation } from '../../cluster/replication/operation.js';
 import { slotOf } from '../../cluster/ring/slot.js';
 import type { KeyRecord } from '../../storage/records/record.js';
-import type { KeyRef } from '../commands/spec.js';
+import type { QueuedCommand } from '../client/client-transaction.js';
+import { CommandError } from '../resp/command-error.js';
 import type { ScriptNeeds } from '../scripts/script-needs.js';
-import { runScript } from '../scripts/script-run.js';
-import { CommandError } from './command-error.js';
-import { NOBODY_ELSE, NOT_LOCAL, type QueuedCommand, Step } from './step.js';
+import type { KeyRef } from '../table/spec.js';
+import { runScript } from './script-run.js';
+import { NOBODY_ELSE, NOT_LOCAL, Step } from './step.js';
 
 /** What it writes stays a draft for ever. */
 class ScratchOperation extends Operation {

@@ -1,11 +1,12 @@
-import { countedKeys } from '../commands/key-specs.js';
+import { hasPeers } from '../call/server-call.js';
+import type { ExecDone } from '../client/client-transaction.js';
+import { Errors } from '../resp/errors.js';
+import { countedKeys } from '../table/counted-keys.js';
 import type { CommandCall } from './command-call.js';
-import { Errors } from './errors.js';
-import { type ExecDone, ExecRun } from './exec-run.js';
-import type { Executor } from './executor.js';
+import type { ExecHost } from './exec-host.js';
+import { ExecRun } from './exec-run.js';
 import { ForwardedExec } from './forwarded-exec.js';
 import { endOrGoOn } from './long-script.js';
-import { hasPeers } from './serial.js';
 
 /** Whether keys in any slot may be touched: then nothing of its connection overtakes it. In a cluster they are where the declared ones are. */
 export function mayTouchAnything({ argv, row, server }: CommandCall): boolean {
@@ -16,7 +17,7 @@ export function mayTouchAnything({ argv, row, server }: CommandCall): boolean {
  * EVAL and its like, and SORT: a transaction of one command. Where the script may write, it goes through the register of its slot; where it only reads, it runs
  * here on what the levels say.
  */
-export function startScript(executor: Executor, call: CommandCall): void {
+export function startScript(executor: ExecHost, call: CommandCall): void {
   const { argv, row, db, client, readLevel, writeLevel, now } = call;
   const { tracking } = executor.server;
   // For the order of a pipeline; the records are the transaction's.

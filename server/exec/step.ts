@@ -1,24 +1,18 @@
-import { DEFAULT, type Level } from '../../cluster/replication/levels.js';
 import type { Operation, Request, Route } from '../../cluster/replication/operation.js';
 import { RequestKeys } from '../../cluster/replication/request-keys.js';
+import { DEFAULT, type Level } from '../../cluster/ring/levels.js';
 import { type KeyRecord, visible } from '../../storage/records/record.js';
-import type { KeyRef } from '../commands/spec.js';
-import type { CommandRow } from '../commands/table.js';
-import type { ClientState } from '../net/client.js';
+import type { ClientState } from '../client/client.js';
+import type { QueuedCommand } from '../client/client-transaction.js';
 import type { OwnWrite } from '../scripts/own-writes.js';
 import type { ScriptNeeds } from '../scripts/script-needs.js';
-import type { Publish, ScriptStep } from '../scripts/script-run.js';
+import type { KeyRef } from '../table/spec.js';
 import type { RemoteSettings } from './call-codec.js';
 import type { CallOwner, CommandCall, Whole } from './command-call.js';
 import { haveDatabases } from './databases.js';
-import type { Executor } from './executor.js';
+import type { ExecHost } from './exec-host.js';
 import { type ReachedKeys, ReachingCall } from './reaching-call.js';
-
-export interface QueuedCommand {
-  readonly argv: readonly string[];
-  readonly row: CommandRow;
-  readonly db: number;
-}
+import type { Publish, ScriptStep } from './script-run.js';
 
 export const NOT_LOCAL = 'ERR Script attempted to access a non local key in a cluster node';
 export const NOBODY_ELSE: CallOwner = { ran: () => {}, finished: () => {} };
@@ -41,7 +35,7 @@ export abstract class Step implements Request, ScriptStep, ReachedKeys, Whole {
   protected operation: Operation | null = null;
 
   constructor(
-    readonly executor: Executor,
+    readonly executor: ExecHost,
     readonly client: ClientState,
     readonly settings: RemoteSettings,
     readonly physical: readonly number[],

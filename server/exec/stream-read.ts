@@ -1,13 +1,13 @@
-import { DEFAULT } from '../../cluster/replication/levels.js';
+import { DEFAULT } from '../../cluster/ring/levels.js';
 import { slotOf } from '../../cluster/ring/slot.js';
-import { awaitedBy, type Reading } from '../commands/collections/blocking.js';
-import type { Call } from '../commands/spec.js';
-import { CommandRow } from '../commands/table.js';
+import type { BlockingCalls, LateReply, Reading } from '../call/server-call.js';
+import { awaitedBy } from '../commands/collections/blocking.js';
 import type { ReplyBytes } from '../resp/reply.js';
-import type { BlockingCommands } from './blocking-commands.js';
+import type { Levels } from '../table/serial.js';
+import type { Call } from '../table/spec.js';
+import { CommandRow } from '../table/table.js';
 import type { CommandCall } from './command-call.js';
-import type { Levels } from './serial.js';
-import type { LateReply } from './server-call.js';
+import type { Executor } from './executor.js';
 
 const HERE: Levels = { readLevel: DEFAULT, writeLevel: DEFAULT };
 const OK = '+OK\r\n';
@@ -18,7 +18,7 @@ export class StreamRead {
   private readonly late: LateReply;
 
   constructor(
-    private readonly commands: BlockingCommands,
+    private readonly commands: Pick<BlockingCalls, 'start'> & { readonly executor: Executor },
     private readonly call: CommandCall,
     private readonly reading: Reading,
   ) {

@@ -1,15 +1,16 @@
-import { SERIAL } from '../../cluster/replication/levels.js';
+import { SERIAL } from '../../cluster/ring/levels.js';
 import { slotOf } from '../../cluster/ring/slot.js';
-import { parseInt32 } from '../commands/generic/db-index.js';
-import type { KeyRef } from '../commands/spec.js';
-import type { CommandRow } from '../commands/table.js';
-import type { ClientState } from '../net/client.js';
+import type { ClientState } from '../client/client.js';
+import type { ClientTransaction, ExecDone, QueuedCommand, WatchedKey } from '../client/client-transaction.js';
+import { parseInt32 } from '../formats/numbers.js';
+import { Errors } from '../resp/errors.js';
 import type { ReplyBytes } from '../resp/reply.js';
+import type { KeyRef } from '../table/spec.js';
+import type { CommandRow } from '../table/table.js';
 import type { RemoteSettings } from './call-codec.js';
 import type { CommandCall } from './command-call.js';
 import { CrossSlotExec, type CrossSlotHost, Parts } from './cross-slot-exec.js';
-import { Errors } from './errors.js';
-import { type ExecDone, ExecRun, type QueuedCommand, type WatchedKey } from './exec-run.js';
+import { ExecRun } from './exec-run.js';
 import type { Executor } from './executor.js';
 import { ForwardedExec } from './forwarded-exec.js';
 import { ForwardedWatch } from './forwarded-watch.js';
@@ -40,7 +41,7 @@ const FLUSH_WITH_KEYS =
  * one synchronous step on the node that coordinates their slot, so nothing comes between them; on a node alone the
  * keys may be in any slots. On a cluster each slot's commands are such a step by themselves, unless a key is watched.
  */
-export class Transaction {
+export class Transaction implements ClientTransaction {
   private queued: QueuedCommand[] | null = null;
   private queuedBytes = 0;
   /** The database that the next queued command will find: a queued SELECT changes it. */

@@ -1,12 +1,12 @@
-import { DEFAULT, type Level } from '../../cluster/replication/levels.js';
 import type { Operation, Request, Route } from '../../cluster/replication/operation.js';
 import { RequestKeys } from '../../cluster/replication/request-keys.js';
+import { DEFAULT, type Level } from '../../cluster/ring/levels.js';
 import { slotOf } from '../../cluster/ring/slot.js';
 import { ofRead } from '../../cluster/rpc/forwarder.js';
+import { hasPeers } from '../call/server-call.js';
 import type { RemoteSettings } from './call-codec.js';
 import { fingerprint } from './exec-run.js';
 import type { Executor } from './executor.js';
-import { hasPeers } from './serial.js';
 
 /** An error line, or what EXEC will compare with, one `fingerprint` per key. */
 export type WatchDone = (outcome: string | readonly string[]) => void;

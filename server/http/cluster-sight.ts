@@ -1,4 +1,4 @@
-import type { ServerContext } from '../exec/server-context.js';
+import type { ServerContext } from '../call/server-call.js';
 import { type NodeReport, summed } from '../observe/node-report.js';
 import { percentilesMs } from '../observe/recent-load.js';
 import { type MemberRow, type RingView, ringView } from '../operator/ring-view.js';

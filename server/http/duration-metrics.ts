@@ -1,7 +1,7 @@
-import type { CommandRow } from '../commands/table.js';
-import type { ServerContext } from '../exec/server-context.js';
-import { usecOf } from '../observe/latency-histogram.js';
+import type { ServerContext } from '../call/server-call.js';
 import { isTimed, KINDS, type Kind, kindOf, percentilesMs } from '../observe/recent-load.js';
+import { usecOf } from '../table/latency-histogram.js';
+import type { CommandRow } from '../table/table.js';
 import type { Metric } from './exposition.js';
 
 /** Boundaries are powers of two of a microsecond: buckets can be added up over nodes, and there are few of them. */

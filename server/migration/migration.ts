@@ -1,10 +1,11 @@
-import { DEFAULT } from '../../cluster/replication/levels.js';
-import { dumpForValkey } from '../commands/generic/dump-format.js';
-import type { ServerCall } from '../exec/server-call.js';
+import { DEFAULT } from '../../cluster/ring/levels.js';
+import type { ServerCall } from '../call/server-call.js';
 import { Target, TargetError } from './target.js';
 
 /** What MIGRATE is asked for. */
 export interface Migration {
+  /** A dump in the format to try where the target does not know the usual one; undefined: there is none. */
+  readonly otherFormat: (dump: string) => string | undefined;
   readonly host: string;
   readonly port: string;
   readonly db: string;
@@ -83,7 +84,7 @@ class Mover {
     }
     const replies = await this.restore(copied);
     for (const [i, first] of replies.entries()) {
-      const dump = UNKNOWN_FORMAT.test(first) ? dumpForValkey(copied[i].dump) : undefined;
+      const dump = UNKNOWN_FORMAT.test(first) ? this.wanted.otherFormat(copied[i].dump) : undefined;
       const [reply] = dump === undefined ? [first] : await this.restore([{ ...copied[i], dump }]);
       this.note(reply);
       if (!reply.startsWith('-') && !copies) await this.remove(copied[i]);

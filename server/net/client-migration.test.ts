@@ -1,10 +1,10 @@
 import { beforeEach, describe, expect, it } from 'vitest';
-import { advanced, changed, firstRing } from '../../cluster/ring/changes/ring-state.js';
+import { advanced, changed, firstRing } from '../../cluster/ring/ring-state.js';
 import { Topology } from '../../cluster/ring/topology.js';
 import { membersOf } from '../../cluster/ring/topology.test-support.js';
+import type { ClientState } from '../client/client.js';
 import { connectionCommands } from '../commands/connection/connection.js';
 import { TestDesk } from '../commands/connection/test-desk.js';
-import type { ClientState } from './client.js';
 import { otherNode, tellToMove } from './client-migration.js';
 
 let desk: TestDesk;

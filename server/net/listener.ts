@@ -1,15 +1,15 @@
 import type { Socket } from 'node:net';
 import type { SocketListener } from '../../cluster/transport/socket-listener.js';
 import type { Turn } from '../../cluster/turn.js';
+import type { ServerContext } from '../call/server-call.js';
+import { ClientState } from '../client/client.js';
 import type { Executor } from '../exec/executor.js';
-import type { ServerContext } from '../exec/server-context.js';
 import { Transaction } from '../exec/transaction.js';
-import { clientsThatFit } from '../process/file-limit.js';
 import { RequestDecoder } from '../resp/decoder.js';
-import { ClientState } from './client.js';
 import { tellToMove } from './client-migration.js';
 import { Connection, endSoon } from './connection.js';
 import { Draining } from './draining.js';
+import { clientsThatFit } from './file-limit.js';
 import { Session, type SessionHost } from './session.js';
 
 export interface ListenerHost {

@@ -1,14 +1,14 @@
 import type { Clock } from '../../cluster/environment.js';
 import type { Coordinator } from '../../cluster/replication/coordinator.js';
 import { UnreadTime } from '../../cluster/rpc/unread-time.js';
+import type { ServerContext } from '../call/server-call.js';
+import { ClientState } from '../client/client.js';
 import { setCommands } from '../commands/strings/set.js';
-import { CommandTable } from '../commands/table.js';
 import { CommandCall } from '../exec/command-call.js';
 import type { Executor } from '../exec/executor.js';
-import type { ServerContext } from '../exec/server-context.js';
 import { Transaction } from '../exec/transaction.js';
 import { RequestDecoder } from '../resp/decoder.js';
-import { ClientState } from './client.js';
+import { CommandTable } from '../table/table.js';
 import { Session, type SessionHost } from './session.js';
 
 /** A session whose commands begin, and end when the test says so. It knows SET. */

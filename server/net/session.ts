@@ -1,13 +1,13 @@
 import { slotOf } from '../../cluster/ring/slot.js';
-import type { CommandRow } from '../commands/table.js';
+import type { ClientState } from '../client/client.js';
 import type { CallOwner, CommandCall } from '../exec/command-call.js';
-import { Errors } from '../exec/errors.js';
 import type { Executor } from '../exec/executor.js';
 import { isLong } from '../exec/long-command.js';
 import { mayTouchAnything } from '../exec/script-request.js';
 import { ProtocolError, type RequestDecoder } from '../resp/decoder.js';
+import { Errors } from '../resp/errors.js';
 import { type ReplyBytes, ReplyWriter } from '../resp/reply.js';
-import type { ClientState } from './client.js';
+import type { CommandRow } from '../table/table.js';
 import { type Hold, PendingSlots } from './pending-slots.js';
 
 /** What a session needs of its server. */

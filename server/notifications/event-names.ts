@@ -1,6 +1,6 @@
-import { parseInteger } from '../commands/numbers.js';
-import type { CommandRow } from '../commands/table.js';
-import type { EventClass } from './classes.js';
+import type { EventClass } from '../config/event-classes.js';
+import { parseInteger } from '../formats/numbers.js';
+import type { CommandRow } from '../table/table.js';
 
 /** What a command does to its keys, in the order in which they stand in its arguments; of the last name are all that follow. */
 type Names = readonly string[];

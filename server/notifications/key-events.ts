@@ -6,14 +6,13 @@ import {
   STREAM,
   TOMBSTONE,
 } from '../../storage/records/version-type.js';
-import type { Edit } from '../commands/spec.js';
+import type { ServerCall } from '../call/server-call.js';
+import { type CallWatcher, runCommand } from '../call/server-call.js';
+import { Kind } from '../client/client-subscriptions.js';
+import { type EventClass, parseClasses } from '../config/event-classes.js';
 import type { Settings } from '../config/settings.js';
-import type { CommandCall } from '../exec/command-call.js';
-import type { Databases } from '../exec/databases.js';
-import type { ServerCall } from '../exec/server-call.js';
-import { Kind } from '../pubsub/client-subscriptions.js';
 import type { Subscribers } from '../pubsub/subscribers.js';
-import { type EventClass, parseClasses } from './classes.js';
+import type { Edit } from '../table/spec.js';
 import { classOf, eventsOf, MAKES_ANEW, TELLS_LAST_FIRST, tellsOfNothing } from './event-names.js';
 import { streamEvents } from './stream-events.js';
 
@@ -54,7 +53,7 @@ interface Touched {
  * Keyspace notifications (https://redis.io/docs/latest/develop/use/keyspace-notifications/): the node that runs a write publishes what it did,
  * once enough replicas have it. It does so as soon as one node of the cluster has `notify-keyspace-events`.
  */
-export class KeyEvents {
+export class KeyEvents implements CallWatcher {
   /** Of each node that wants any. */
   private wanted: readonly ReadonlySet<EventClass>[] = [];
 
@@ -80,7 +79,7 @@ export class KeyEvents {
     subscribers: Subscribers,
     settings: Settings,
     { node, sweeper, fieldSweeper }: Pick<Assembly, 'node' | 'sweeper' | 'fieldSweeper'>,
-    keyspace: Pick<Databases, 'numberOf'>,
+    keyspace: { numberOf(stored: number): number },
   ): KeyEvents {
     const events = new KeyEvents(subscribers, settings);
     // Each replica sweeps: one of them tells.
@@ -98,11 +97,11 @@ export class KeyEvents {
   }
 
   /** Runs a command and notes what it does to its keys. */
-  run(call: CommandCall): void {
+  run(call: ServerCall): void {
     const { row } = call;
     if (!row.isWrite) return this.runRead(call);
     const touched = new Map<string, Touched>();
-    row.spec.run(watched(call, touched));
+    runCommand(watched(call, touched));
     if (tellsOfNothing(row, call.argv)) noteAll(call, touched);
     if (touched.size === 0) return;
     const events = eventsIn(call, touched);
@@ -122,8 +121,8 @@ export class KeyEvents {
     if (isGone) this.tell({ type: 'g', name: 'del', db, key });
   }
 
-  private runRead(call: CommandCall): void {
-    call.row.spec.run(call);
+  private runRead(call: ServerCall): void {
+    runCommand(call);
     if (!this.wanted.some((classes) => classes.has('m'))) return;
     const { stats } = call.server;
     const { hits, misses } = stats;
@@ -148,7 +147,7 @@ export class KeyEvents {
 }
 
 /** The call, with every key that is written through it noted first. */
-function watched(call: CommandCall, touched: Map<string, Touched>): ServerCall {
+function watched(call: ServerCall, touched: Map<string, Touched>): ServerCall {
   return new Proxy(call, {
     get(target, name) {
       const value = Reflect.get(target, name);
@@ -175,7 +174,7 @@ function watched(call: CommandCall, touched: Map<string, Touched>): ServerCall {
 }
 
 /** The command's keys that are there, whether or not it has changed them. */
-function noteAll(call: CommandCall, touched: Map<string, Touched>): void {
+function noteAll(call: ServerCall, touched: Map<string, Touched>): void {
   for (const { db, key } of call.row.keysOf(call.argv, call.db))
     if (!touched.has(`${db}:${key}`) && call.exists(key, db))
       touched.set(`${db}:${key}`, {
@@ -189,7 +188,7 @@ function noteAll(call: CommandCall, touched: Map<string, Touched>): void {
 }
 
 /** Adds what is in a set, or in a sorted set with that score. Of a hash Redis tells that too. */
-function changesNothing(call: CommandCall, key: string, rest: readonly unknown[]): boolean {
+function changesNothing(call: ServerCall, key: string, rest: readonly unknown[]): boolean {
   const [type, edits] = rest as readonly [CollectionType, readonly Edit[]];
   if (type !== SET && type !== SORTED_SET) return false;
   const elements = call.elements(key, type);
@@ -201,7 +200,7 @@ function changesNothing(call: CommandCall, key: string, rest: readonly unknown[]
 }
 
 function streamEventsOf(
-  call: CommandCall,
+  call: ServerCall,
   key: string,
   rest: readonly unknown[],
 ): readonly string[] | undefined {
@@ -209,12 +208,12 @@ function streamEventsOf(
   return type === STREAM ? streamEvents(call.row.spec.name, call.elements(key, type), edits) : undefined;
 }
 
-function hasExpired(call: CommandCall, key: string, db: number): boolean {
+function hasExpired(call: ServerCall, key: string, db: number): boolean {
   const { siblings } = call.recordOf(key, db) ?? { siblings: [] };
   return siblings.some(({ type, expireAt }) => type !== TOMBSTONE && expireAt > 0 && expireAt <= call.now);
 }
 
-function eventsIn(call: CommandCall, touched: ReadonlyMap<string, Touched>): KeyEvent[] {
+function eventsIn(call: ServerCall, touched: ReadonlyMap<string, Touched>): KeyEvent[] {
   const { row, argv } = call;
   const gone = new Set<Touched>();
   const keys = row.keysOf(argv, call.db);

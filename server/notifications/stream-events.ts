@@ -1,5 +1,5 @@
 import { CONSUMER, ENTRY, IDEMPOTENCE } from '../../storage/records/stream-layout.js';
-import type { Edit, Elements } from '../commands/spec.js';
+import type { Edit, Elements } from '../table/spec.js';
 
 /** Their own effect Redis does not tell. */
 const SILENT: ReadonlySet<string> = new Set([

@@ -1,8 +1,6 @@
-import { statfsSync } from 'node:fs';
 import { z } from 'zod';
 import type { Peers } from '../../cluster/rpc/peers.js';
-import type { ServerContext } from '../exec/server-context.js';
-import { type LatencyHistogram, latencyHistogram } from './latency-histogram.js';
+import { type LatencyHistogram, latencyHistogram } from '../table/latency-histogram.js';
 
 /** A node that takes longer than that is left out, ms: whoever looks wants to see the others. */
 const PATIENCE_MS = 1500;
@@ -33,31 +31,6 @@ const nodeReport = z.object({
   repair: z.object({ running: z.boolean(), slotsLeft: count, slotsTotal: count, failing: z.boolean() }),
 });
 export type NodeReport = z.infer<typeof nodeReport>;
-
-export function reportOf(server: ServerContext): NodeReport {
-  const { bavail, blocks, bsize } = statfsSync(server.settings.values.dir);
-  const { refuses, damaged } = server.diskTroubles();
-  const { TLS = {} } = server.infoSections();
-  const ends = [TLS['tls_server_cert_expires_in_seconds'], TLS['tls_ca_cert_expires_in_seconds']]
-    .map(Number)
-    .filter(Number.isFinite);
-  return {
-    read: workOf(server, 'read'),
-    write: workOf(server, 'write'),
-    clients: server.clients.size,
-    memoryBytes: process.memoryUsage.rss(),
-    diskSize: blocks * bsize,
-    diskFree: bavail * bsize,
-    writeError: refuses ? 'its disk refuses writes' : '',
-    damagedRecords: damaged,
-    certificateSeconds: ends.length === 0 ? null : Math.min(...ends),
-    hints: (server.hints() ?? []).map(({ target, count, bytes, oldestMs, delivering }) => ({
-      ...{ member: target, count, bytes, delivering },
-      oldest: count === 0 ? 0 : Math.max(0, server.nowMs() - oldestMs),
-    })),
-    repair: repairOf(server),
-  };
-}
 
 /** undefined: the node does not tell, or nothing that is understood here. */
 export function parseReport(answer: string | null): NodeReport | undefined {
@@ -100,26 +73,4 @@ export function summed(histograms: readonly (readonly number[])[]): LatencyHisto
   const sum = latencyHistogram();
   for (const pairs of histograms) for (let i = 0; i < pairs.length; i += 2) sum[pairs[i]] += pairs[i + 1];
   return sum;
-}
-
-function workOf({ stats }: ServerContext, kind: 'read' | 'write'): NodeReport['read'] {
-  const { perSecond, histogram } = stats.recent.of(kind);
-  const pairs: number[] = [];
-  histogram.forEach((calls, bucket) => {
-    if (calls > 0) pairs.push(bucket, calls);
-  });
-  return { perSecond, histogram: pairs };
-}
-
-function repairOf(server: ServerContext): NodeReport['repair'] {
-  const peers = server.repair()?.figures() ?? [];
-  const busy = peers.filter(({ state }) => state === 'running');
-  const sum = (of: (peer: (typeof peers)[number]) => number): number =>
-    busy.reduce((all, peer) => all + of(peer), 0);
-  return {
-    running: busy.length > 0,
-    slotsLeft: sum(({ slotsLeft }) => slotsLeft),
-    slotsTotal: sum(({ slotsDiffering }) => slotsDiffering),
-    failing: peers.some(({ state, lastFailure }) => state !== 'down' && lastFailure !== ''),
-  };
 }

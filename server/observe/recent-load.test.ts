@@ -1,9 +1,9 @@
 import { expect, it } from 'vitest';
-import { DEFAULT } from '../../cluster/replication/levels.js';
+import { DEFAULT } from '../../cluster/ring/levels.js';
 import { listCommands } from '../commands/lists/lists.js';
 import { stringCommands } from '../commands/strings/strings.js';
-import { CommandTable } from '../commands/table.js';
-import { bucketOf } from './latency-histogram.js';
+import { bucketOf } from '../table/latency-histogram.js';
+import { CommandTable } from '../table/table.js';
 import { percentilesMs, RecentLoad } from './recent-load.js';
 
 const table = new CommandTable([...stringCommands, ...listCommands]);

@@ -1,13 +1,12 @@
-import type { Level } from '../../cluster/replication/levels.js';
-import type { CommandRow, CommandTable } from '../commands/table.js';
+import type { Level } from '../../cluster/ring/levels.js';
+import type { ClientState } from '../client/client.js';
+import type { QueuedCommand } from '../client/client-transaction.js';
 import type { SettingValues } from '../config/table.js';
-import type { CommandCall } from '../exec/command-call.js';
-import type { QueuedCommand } from '../exec/exec-run.js';
-import { levelOf } from '../exec/serial.js';
-import type { ClientState } from '../net/client.js';
 import { isError, type ReplyBytes } from '../resp/reply.js';
+import { bucketOf } from '../table/latency-histogram.js';
+import { type Levels, levelOf } from '../table/serial.js';
+import type { CommandRow, CommandTable } from '../table/table.js';
 import { LatencyEvents } from './latency-events.js';
-import { bucketOf } from './latency-histogram.js';
 import { Monitors } from './monitors.js';
 import { Rate } from './rate.js';
 import { RecentLoad } from './recent-load.js';
@@ -21,6 +20,16 @@ const LOGGED_TOGETHER = 16;
 const MOST_ERRORS = 128;
 /** Nor is what begins with a longer word the name of an error, for Redis. */
 const MOST_ERROR_CHARS = 31;
+
+/** What the statistics ask of a call. */
+interface TimedCall extends Levels {
+  readonly row: CommandRow;
+  readonly argv: readonly string[];
+  readonly client: ClientState;
+  readonly serial: boolean;
+  /** By `preciseNow`. */
+  readonly startedAt: number;
+}
 
 /** What the server has done since it started (or since CONFIG RESETSTAT). */
 export class Stats {
@@ -55,7 +64,7 @@ export class Stats {
   }
 
   /** A command's reply is final. Times include the wait for replicas: it is what the client feels. */
-  finished(call: CommandCall, failed: boolean): void {
+  finished(call: TimedCall, failed: boolean): void {
     const usec = this.usecOf(call);
     this.totalCommands++;
     this.count(call.row, levelOf(call.row, call), usec, failed);
@@ -75,7 +84,7 @@ export class Stats {
   /** What an EXEC has run: each took as long as the whole, which is one step. `outcome`: their replies, or why there are none. Of a long one a part at a time. */
   finishedTogether(
     commands: readonly QueuedCommand[],
-    exec: CommandCall,
+    exec: TimedCall,
     outcome: string | readonly ReplyBytes[],
     from = 0,
     count = commands.length,
@@ -122,7 +131,7 @@ export class Stats {
     for (const rate of [this.commandRate, this.inputRate, this.outputRate]) rate.reset();
   }
 
-  private usecOf({ startedAt }: Pick<CommandCall, 'startedAt'>): number {
+  private usecOf({ startedAt }: Pick<TimedCall, 'startedAt'>): number {
     return Math.max(0, Math.round((this.preciseNow() - startedAt) * 1000));
   }
 

@@ -1,6 +1,6 @@
 import type { Command } from 'commander';
+import { isServiceLink } from '../formats/service-links.js';
 import type { NodePort } from './call.js';
-import { isServiceLink } from './service-links.js';
 
 const DEFAULT_PORT = 6379;
 

@@ -1,7 +1,7 @@
 import { describe, expect, it } from 'vitest';
+import { size, time } from '../formats/units.js';
 import type { MemberRow, RingView } from './ring-view.js';
 import { progressLine, ringText, statusText } from './tables.js';
-import { size, time } from './units.js';
 
 const ROW: MemberRow = {
   id: 'cafe0123456789',

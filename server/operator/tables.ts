@@ -1,5 +1,5 @@
+import { size, time } from '../formats/units.js';
 import type { MemberRow, RingView } from './ring-view.js';
-import { size, time } from './units.js';
 
 const PHASES = ['copying', 'joint', 'sealed', 'clearing'];
 const BAR_WIDTH = 24;

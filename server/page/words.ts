@@ -1,4 +1,4 @@
-export { size, time } from '../operator/units.js';
+export { size, time } from '../formats/units.js';
 
 /** Other characters of a name are shown by their numbers: two keys that differ look different. */
 const UNSEEN = /[\p{Cc}\p{Cf}\p{Zl}\p{Zp}\uFFFD]/gu;

@@ -1,4 +1,4 @@
-import { size, time } from '../operator/units.js';
+import { size, time } from '../formats/units.js';
 import { MEASURED } from './measured.js';
 import { LIMITS, type Loads, type Plan, RESOURCES, type Resource } from './plan.js';
 

@@ -1,7 +1,7 @@
 import { describe, expect, it } from 'vitest';
 import { STRING, TOMBSTONE, type Version } from '../../storage/records/record.js';
+import { parseRules } from '../config/policy-rules.js';
 import { ConflictPolicies, type MergeFunction, ownPolicy } from './conflict-policies.js';
-import { parseRules } from './rules.js';
 
 const NOW = 1_700_000_000_000;
 let hlc = 1000;

@@ -9,12 +9,12 @@ import {
 import { SingleRecord } from '../../storage/records/single-record.js';
 import { isSketch } from '../../storage/records/sketch.js';
 import { isCollection } from '../../storage/records/version-type.js';
-import type { Value } from '../commands/spec.js';
-import { CommandError } from '../exec/command-error.js';
+import { isFor, type PolicyRule } from '../config/policy-rules.js';
+import { CommandError } from '../resp/command-error.js';
+import type { Value } from '../table/spec.js';
 import { largest, smallest } from './extremes.js';
 import { isLive } from './is-live.js';
 import { unionOfArrays } from './json-union.js';
-import { isFor, type PolicyRule } from './rules.js';
 
 /** Makes one value of several, newest first, the same in whatever order they came about; null when it cannot. */
 export type MergeFunction = (values: readonly string[]) => string | null;

@@ -2,9 +2,9 @@ import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, describe, expect, it } from 'vitest';
+import { parseRules } from '../config/policy-rules.js';
 import type { MergeFunction } from './conflict-policies.js';
 import { loadPolicies } from './load-policies.js';
-import { parseRules } from './rules.js';
 
 const folder = mkdtempSync(join(tmpdir(), 'ringkv-policies-'));
 afterAll(() => rmSync(folder, { recursive: true }));

@@ -1,21 +1,9 @@
 import { Command, InvalidArgumentError } from 'commander';
-import type { NodePort } from '../operator/call.js';
 import { addOperatorCommands } from '../operator/commands.js';
 import { addPortOptions, type PortGiven, portOf } from '../operator/port-options.js';
 import { VERSION } from '../version.js';
+import type { Actions } from './actions.js';
 import { EXIT_SETTINGS } from './exit-codes.js';
-
-export interface Actions {
-  /** `flags` by setting name, as given. */
-  server(flags: Record<string, string>): Promise<void>;
-  cluster(
-    options: { nodes: number; port: number; dir: string },
-    flags: Record<string, string>,
-  ): Promise<void>;
-  check(options: { dir: string }): Promise<void>;
-  health(node: NodePort): Promise<void>;
-  ready(node: NodePort, password: string): Promise<void>;
-}
 
 /** Probes run these every few seconds. The commands that take settings are left out, for the table of settings takes longer to load than all the rest. */
 const QUICK: ReadonlySet<string | undefined> = new Set(['health', '--version', '-V']);

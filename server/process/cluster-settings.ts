@@ -1,4 +1,4 @@
-import { DEFAULT, type Level, parseLevel } from '../../cluster/replication/levels.js';
+import { DEFAULT, type Level, parseLevel } from '../../cluster/ring/levels.js';
 import type { ClusterSettings } from '../../cluster/settings.js';
 import { rowCacheBytes } from '../config/memory-budget.js';
 import type { Settings } from '../config/settings.js';

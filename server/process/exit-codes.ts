@@ -4,3 +4,6 @@
 export const EXIT_FAILED = 1;
 /** A wrong setting: starting again does not mend it. */
 export const EXIT_SETTINGS = 2;
+
+/** The exit code of a node that is no member of its cluster any more, and did not leave by itself. */
+export const EXIT_REMOVED = 3;

@@ -4,11 +4,11 @@ import { CHANNEL_KINDS, type ChannelKind, Kind } from '../../cluster/pubsub/list
 import { PubSub } from '../../cluster/pubsub/pubsub.js';
 import type { Transport } from '../../cluster/rpc/transport.js';
 import type { Turn } from '../../cluster/turn.js';
-import { globMatch } from '../commands/generic/glob.js';
+import type { ClientState } from '../client/client.js';
+import { ClientSubscriptions } from '../client/client-subscriptions.js';
 import type { Settings } from '../config/settings.js';
-import type { ClientState } from '../net/client.js';
+import { globMatch } from '../formats/glob.js';
 import { type ReplyBytes, ReplyWriter, type RespVersion } from '../resp/reply.js';
-import { ClientSubscriptions } from './client-subscriptions.js';
 
 /** A message is no answer to a command about keys: it need not wait for any. */
 const NO_SLOTS: ReadonlySet<number> = new Set();

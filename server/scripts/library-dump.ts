@@ -1,5 +1,5 @@
-import { crc64 } from '../commands/generic/crc64.js';
-import { packedString, stringAt } from '../commands/generic/rdb-string.js';
+import { crc64 } from '../formats/crc64.js';
+import { packedString, stringAt } from '../formats/rdb-string.js';
 
 /** What stands before a library in an RDB file. */
 const LIBRARY = 0xf5;

@@ -1,4 +1,4 @@
-import type { ClientState } from '../net/client.js';
+import type { ClientState } from '../client/client.js';
 import { type ReplyBytes, ReplyWriter } from '../resp/reply.js';
 
 /** The channel by which connections that speak RESP2 get what others push. */

@@ -1,7 +1,7 @@
 import type { ChangeListener } from '../../cluster/change-feed/change-feed.js';
 import { SLOTS, slotOf } from '../../cluster/ring/slot.js';
-import type { ClientState } from '../net/client.js';
-import { ClientTracking, type TrackingOptions } from './client-tracking.js';
+import type { ClientState } from '../client/client.js';
+import { ClientTracking, type TrackingOptions } from '../client/client-tracking.js';
 import { brokenRedirect, invalidation } from './invalidation.js';
 import { PrefixTable } from './prefix-table.js';
 import { TrackingTable } from './tracking-table.js';

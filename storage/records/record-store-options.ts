@@ -1,4 +1,4 @@
-import type { GroupCommitOptions } from '../engine/group-commit.js';
+import type { GroupCommitOptions } from './group-commit.js';
 import type { KeyRecord } from './record.js';
 
 export interface RecordStoreOptions extends GroupCommitOptions {

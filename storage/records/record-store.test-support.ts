@@ -1,9 +1,9 @@
 import type { StorageEngine, WriteBatch } from '../engine/engine.js';
 import { type MemoryDisk, MemoryEngine } from '../engine/engine-memory.js';
-import type { SyncMode } from '../engine/group-commit.js';
 import { LiveCounts } from '../indexes/live-counts.js';
 import { SlotTrees } from '../indexes/slot-trees.js';
 import { Summaries } from '../indexes/summaries.js';
+import type { SyncMode } from './group-commit.js';
 import { dataKey } from './key-layout.js';
 import { type KeyRecord, STRING, TOMBSTONE } from './record.js';
 import type { RecordEntry } from './record-cache.js';

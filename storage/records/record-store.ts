@@ -1,7 +1,7 @@
 import type { Done, EngineIterator, Range, StorageEngine } from '../engine/engine.js';
-import { type CommitHost, GroupCommit } from '../engine/group-commit.js';
 import { Bodies, inMemory } from './bodies.js';
 import { headOf } from './body-head.js';
+import { type CommitHost, GroupCommit } from './group-commit.js';
 import type { DataKey } from './key-layout.js';
 import { CORRUPT, decodeRecord, type KeyRecord, UNKNOWN } from './record.js';
 import { type LoadWaiter, RecordCache, type RecordEntry } from './record-cache.js';

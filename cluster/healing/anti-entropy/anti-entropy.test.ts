@@ -6,10 +6,10 @@ import { StoreBench } from '../../../storage/records/record-store.test-support.j
 import { writerId } from '../../../storage/records/writers.js';
 import { handClock, testContext } from '../../node-context.test-support.js';
 import { Topology } from '../../ring/topology.js';
+import { FrameReader } from '../../rpc/frame-reader.js';
+import { FrameWriter } from '../../rpc/frame-writer.js';
 import { Message } from '../../rpc/messages.js';
 import type { Transport } from '../../rpc/transport.js';
-import { FrameReader } from '../../transport/frame-reader.js';
-import { FrameWriter } from '../../transport/frame-writer.js';
 import { HybridClock, hlcFromMs } from '../../versions/hlc.js';
 import { TokenBucket } from '../token-bucket.js';
 import { AntiEntropy } from './anti-entropy.js';

@@ -1,8 +1,8 @@
 import type { RangeList } from '../../../storage/indexes/range-list.js';
 import { LEAVES } from '../../../storage/indexes/slot-trees.js';
 import { DATABASES } from '../../../storage/records/key-layout.js';
+import type { FrameReader } from '../../rpc/frame-reader.js';
 import type { PeerId } from '../../rpc/transport.js';
-import type { FrameReader } from '../../transport/frame-reader.js';
 import type { Taken } from './intake.js';
 import { type DifferingRange, differingRanges, leavesOf } from './leaf-compare.js';
 import { countStreamed, type RepairGround } from './responder.js';

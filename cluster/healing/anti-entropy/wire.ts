@@ -3,9 +3,9 @@ import { CORRUPT, decodeRecord, type KeyRecord } from '../../../storage/records/
 import { RecordScratch } from '../../../storage/records/record-scratch.js';
 import { fnv1a, type WriterTable } from '../../../storage/records/writers.js';
 import { type CollectionChange, decodeChange, encodeOffer } from '../../replication/collection-change.js';
+import type { FrameReader } from '../../rpc/frame-reader.js';
 import { Message } from '../../rpc/messages.js';
 import type { PeerId, Transport } from '../../rpc/transport.js';
-import type { FrameReader } from '../../transport/frame-reader.js';
 
 /** How far down the tree a question goes. The numbers are on the wire: frozen. */
 export const Depth = {

@@ -1,8 +1,8 @@
 import { beforeEach, describe, expect, it } from 'vitest';
 import { Message } from '../../rpc/messages.js';
+import type { Phase } from '../ring-state.js';
 import { slotsIn } from './migration-task.js';
 import { type MigrationNode, MigrationRing, REQUEST_MS } from './migration-tasks.test-support.js';
-import type { Phase } from './ring-state.js';
 import { ringOf, topologyIn } from './rings.test-support.js';
 
 const A = [0, 1, 2];

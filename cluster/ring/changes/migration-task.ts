@@ -7,7 +7,7 @@ import type { VoteRecovery } from '../../consensus/vote-recovery.js';
 import type { Log } from '../../environment.js';
 import type { AntiEntropy, StreamEnd } from '../../healing/anti-entropy/anti-entropy.js';
 import type { Throttle } from '../../healing/anti-entropy/worker.js';
-import type { Level } from '../../replication/levels.js';
+import type { Level } from '../levels.js';
 import type { Topology } from '../topology.js';
 
 /** Slots of one stream at most, so that peers take turns. */

@@ -3,11 +3,11 @@ import { HintStore } from '../../../storage/indexes/hint-store.js';
 import type { KeyRecord } from '../../../storage/records/record.js';
 import { ReplicaBench, ReplicaRing } from '../../healing/anti-entropy/replicas.test-support.js';
 import { TokenBucket } from '../../healing/token-bucket.js';
-import { type Level, QUORUM } from '../../replication/levels.js';
+import { type Level, QUORUM } from '../levels.js';
+import type { RingState } from '../ring-state.js';
 import type { Topology } from '../topology.js';
 import type { MigrationWorld } from './migration-task.js';
 import { MigrationTasks } from './migration-tasks.js';
-import type { RingState } from './ring-state.js';
 import { topologyIn } from './rings.test-support.js';
 
 /** Clients' requests take so long at most, ms. */

@@ -2,8 +2,8 @@ import { checked, uncheckedBody } from '../../../storage/records/checked-row.js'
 import { metaKey } from '../../../storage/records/key-layout.js';
 import type { RecordStore } from '../../../storage/records/record-store.js';
 import { type Ballot, compareBallots, NO_BALLOT } from '../../consensus/ballot.js';
-import { ringOf } from './ring-json.js';
-import type { RingState } from './ring-state.js';
+import { ringOf } from '../ring-json.js';
+import type { RingState } from '../ring-state.js';
 
 /** The row with a node's votes on the next ring: what `Votes` says, in JSON, behind its checksum. */
 export const RING_VOTES_ROW = metaKey('ring-votes');

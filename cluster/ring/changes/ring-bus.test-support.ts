@@ -3,14 +3,14 @@ import { StoreBench } from '../../../storage/records/record-store.test-support.j
 import { proposerName } from '../../consensus/ballot.js';
 import { Frames } from '../../consensus/frames.test-support.js';
 import { handClock, testContext } from '../../node-context.test-support.js';
+import { FrameReader } from '../../rpc/frame-reader.js';
 import { RequestNumbers } from '../../rpc/request-numbers.js';
-import { FrameReader } from '../../transport/frame-reader.js';
+import { parseRing, ringText } from '../ring-json.js';
+import { changed, firstRing, type RingState } from '../ring-state.js';
 import type { Member } from '../topology.js';
 import { RING_VOTES_ROW, readVotes } from './ring-acceptor.js';
-import { parseRing, ringText } from './ring-json.js';
 import type { RingChange } from './ring-proposals.js';
 import { RingRegister } from './ring-register.js';
-import { changed, firstRing, type RingState } from './ring-state.js';
 
 const RING_ROW = metaKey('ring');
 

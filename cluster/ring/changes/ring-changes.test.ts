@@ -1,10 +1,10 @@
 import { describe, expect, it } from 'vitest';
+import { parseRing, ringText } from '../ring-json.js';
 import type { RingChange } from '../ring-plan.js';
+import { advanced, type RingState } from '../ring-state.js';
 import type { Member } from '../topology.js';
 import { memberNamed, ringOfNames } from './ring-bus.test-support.js';
 import { stepTowards, undone, WAIT } from './ring-changes.js';
-import { parseRing, ringText } from './ring-json.js';
-import { advanced, type RingState } from './ring-state.js';
 
 const SHAPE = { replicas: 3, vnodes: 8 };
 const ABC = ringOfNames('a', 'b', 'c');

@@ -2,13 +2,13 @@ import { describe, expect, it } from 'vitest';
 import { Frames } from '../../consensus/frames.test-support.js';
 import type { MemberFacts, State } from '../../membership/member-view.js';
 import { redisId } from '../../membership/redis-id.js';
+import { FrameReader } from '../../rpc/frame-reader.js';
 import { Message } from '../../rpc/messages.js';
-import { FrameReader } from '../../transport/frame-reader.js';
+import { everybody } from '../ring-state.js';
 import type { Member } from '../topology.js';
 import { memberNamed, RingBus } from './ring-bus.test-support.js';
 import { RingControl } from './ring-control.js';
 import { RingJoining } from './ring-joining.js';
-import { everybody } from './ring-state.js';
 
 /** Commands on node a of a ring of these; whom it holds for what is the test's. */
 class Bench {

@@ -1,10 +1,10 @@
 import type { MemberFacts, State } from '../../membership/member-view.js';
 import type { RingChange } from '../ring-plan.js';
 import type { RingShape } from '../ring-replicas.js';
+import type { RingState } from '../ring-state.js';
 import type { Member } from '../topology.js';
 import { stepTowards, targetOf, undone } from './ring-changes.js';
 import type { RingRegister } from './ring-register.js';
-import type { RingState } from './ring-state.js';
 import { whoIsMeant } from './who-is-meant.js';
 
 /** `failure`: why it is not so, or that nobody knows; null: the ring is changing, or has. `note`: what whoever asked should know. */

@@ -1,11 +1,11 @@
 import { describe, expect, it } from 'vitest';
 import type { MemberView, RingProgress } from '../../membership/member-view.js';
-import { QUORUM } from '../../replication/levels.js';
+import { QUORUM } from '../levels.js';
+import { advanced, changed, firstRing, type RingState, rolledBack } from '../ring-state.js';
 import { Topology } from '../topology.js';
 import { membersOf } from '../topology.test-support.js';
 import { RingDriver } from './ring-driver.js';
 import type { RingChange } from './ring-proposals.js';
-import { advanced, changed, firstRing, type RingState, rolledBack } from './ring-state.js';
 
 const MEMBERS = membersOf(4);
 const THREE = firstRing(MEMBERS.slice(0, 3));

@@ -1,10 +1,10 @@
 import type { Log } from '../../environment.js';
 import type { MemberView } from '../../membership/member-view.js';
-import { DEFAULT, type Level } from '../../replication/levels.js';
+import { DEFAULT, type Level } from '../levels.js';
+import { advanced, type RingState, rolledBack } from '../ring-state.js';
 import type { Topology } from '../topology.js';
 import { costsQuorum } from './costs-quorum.js';
 import type { RingChange, RingChanged } from './ring-proposals.js';
-import { advanced, type RingState, rolledBack } from './ring-state.js';
 import { replicasMissed, slotsToSeal } from './sealing.js';
 
 /** How often it looks whether the ring may go on, ms. */

@@ -1,7 +1,7 @@
 import type { Log } from '../../environment.js';
+import type { FrameReader } from '../../rpc/frame-reader.js';
 import { Message } from '../../rpc/messages.js';
 import type { Transport } from '../../rpc/transport.js';
-import type { FrameReader } from '../../transport/frame-reader.js';
 import type { Member } from '../topology.js';
 import type { RingControl } from './ring-control.js';
 

@@ -1,7 +1,7 @@
 import type { MemberView } from '../../membership/member-view.js';
+import type { Phase } from '../ring-state.js';
 import type { Topology } from '../topology.js';
 import { changeText, type PhaseProgress, progressOf } from './ring-progress.js';
-import type { Phase } from './ring-state.js';
 
 /** The rate is that of the last so many ms, */
 const WINDOW_MS = 10_000;

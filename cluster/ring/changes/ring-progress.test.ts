@@ -1,9 +1,9 @@
 import { describe, expect, it } from 'vitest';
 import type { MemberView, RingProgress } from '../../membership/member-view.js';
+import { advanced, changed, firstRing, type RingState } from '../ring-state.js';
 import { type Member, Topology } from '../topology.js';
 import { RingMeter } from './ring-meter.js';
 import { changeText, progressOf, rolesIn } from './ring-progress.js';
-import { advanced, changed, firstRing, type RingState } from './ring-state.js';
 
 const UP: MemberView = { state: 'up', phi: 0, generation: 1, version: 1, facts: undefined, clockOffBy: 0 };
 

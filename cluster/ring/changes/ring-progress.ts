@@ -1,6 +1,6 @@
 import type { MemberView } from '../../membership/member-view.js';
+import { everybody, type RingState } from '../ring-state.js';
 import type { Member, Topology } from '../topology.js';
-import { everybody, type RingState } from './ring-state.js';
 
 /** What the present change of the ring makes of a member. */
 export type Role = 'member' | 'joining' | 'leaving' | 'replacing' | 'replaced' | 'reweighted';

@@ -1,6 +1,7 @@
 import { describe, expect, it } from 'vitest';
 import { NO_BALLOT } from '../../consensus/ballot.js';
 import { ballot } from '../../consensus/register.test-support.js';
+import { changed, type RingState } from '../ring-state.js';
 import type { RingVote } from './ring-acceptor.js';
 import { joining, memberNamed, ringOfNames } from './ring-bus.test-support.js';
 import {
@@ -11,7 +12,6 @@ import {
   type RingChange,
   RingProposals,
 } from './ring-proposals.js';
-import { changed, type RingState } from './ring-state.js';
 
 const FIVE = ringOfNames('a', 'b', 'c', 'd', 'e');
 const YES: RingVote = { vote: 'yes', promised: NO_BALLOT, accepted: null };

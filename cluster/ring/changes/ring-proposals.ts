@@ -1,10 +1,10 @@
 import { type Ballot, compareBallots } from '../../consensus/ballot.js';
 import { Resending } from '../../consensus/round-time.js';
 import { Backoff } from '../../consensus/rounds.js';
-import { majority } from '../../replication/levels.js';
+import { majority } from '../levels.js';
+import { parseRing, ringText, sameRing } from '../ring-json.js';
+import type { RingState } from '../ring-state.js';
 import type { AcceptedRing, RingVote } from './ring-acceptor.js';
-import { parseRing, ringText, sameRing } from './ring-json.js';
-import type { RingState } from './ring-state.js';
 import { VOTE_LIFE_MS } from './ring-vote-recovery.js';
 
 /** What is wanted of the ring: the next one; null: nothing any more; a text: why not. It is asked again when the ring has changed. */

@@ -1,8 +1,8 @@
 import { describe, expect, it } from 'vitest';
+import { ringText } from '../ring-json.js';
+import { advanced, everybody, type RingState } from '../ring-state.js';
 import { joining, leaving, RingBus, type RingNode } from './ring-bus.test-support.js';
-import { ringText } from './ring-json.js';
 import { IN_DOUBT, NOT_DECIDED } from './ring-proposals.js';
-import { advanced, everybody, type RingState } from './ring-state.js';
 
 function namesIn(ring: RingState): string {
   return everybody(ring)

@@ -1,11 +1,11 @@
 import { type Ballot, NO_BALLOT, readBallot, writeBallot } from '../../consensus/ballot.js';
 import type { NodeContext } from '../../node-context.js';
+import type { FrameReader } from '../../rpc/frame-reader.js';
 import { Message } from '../../rpc/messages.js';
-import type { FrameReader } from '../../transport/frame-reader.js';
+import { parseRing, ringText } from '../ring-json.js';
+import { everybody, type RingState } from '../ring-state.js';
 import { type AcceptedRing, RingAcceptor, type RingVote, type Votes } from './ring-acceptor.js';
-import { parseRing, ringText } from './ring-json.js';
 import { type RingChange, type RingChanged, RingProposals } from './ring-proposals.js';
-import { everybody, type RingState } from './ring-state.js';
 import { RingVoteRecovery } from './ring-vote-recovery.js';
 
 /** A peer is told the ring, or asked for it, at most so often, ms. */

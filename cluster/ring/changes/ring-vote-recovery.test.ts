@@ -3,9 +3,9 @@ import { StoreBench } from '../../../storage/records/record-store.test-support.j
 import { NO_BALLOT } from '../../consensus/ballot.js';
 import { ballot } from '../../consensus/register.test-support.js';
 import { forgetMemory } from '../../consensus/register-rows.js';
+import { advanced, changed, type RingState } from '../ring-state.js';
 import { RING_VOTES_ROW, RingAcceptor, readVotes } from './ring-acceptor.js';
 import { joining, memberNamed, RingBus, ringOfNames } from './ring-bus.test-support.js';
-import { advanced, changed, type RingState } from './ring-state.js';
 import { RingVoteRecovery } from './ring-vote-recovery.js';
 
 const WAIT_MS = 6250;

@@ -1,7 +1,7 @@
 import { type Ballot, compareBallots, NO_BALLOT } from '../../consensus/ballot.js';
-import { majority } from '../../replication/levels.js';
+import { majority } from '../levels.js';
+import type { RingState } from '../ring-state.js';
 import type { AcceptedRing, RingAcceptor } from './ring-acceptor.js';
-import type { RingState } from './ring-state.js';
 
 /** A vote counts for so long after it was asked for, ms. */
 export const VOTE_LIFE_MS = 5000;

@@ -1,6 +1,6 @@
 import { beforeEach, describe, expect, it } from 'vitest';
 import { ReplicaBench } from '../../healing/anti-entropy/replicas.test-support.js';
-import { ALL, type Level, QUORUM } from '../../replication/levels.js';
+import { ALL, type Level, QUORUM } from '../levels.js';
 import { slotsIn } from './migration-task.js';
 import { type MigrationNode, MigrationRing } from './migration-tasks.test-support.js';
 import { ringOf } from './rings.test-support.js';

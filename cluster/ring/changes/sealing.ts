@@ -1,6 +1,6 @@
 import { SLOTS } from '../../../storage/records/key-layout.js';
 import type { StreamEnd } from '../../healing/anti-entropy/anti-entropy.js';
-import { type Level, majority, QUORUM, replicasNeeded } from '../../replication/levels.js';
+import { type Level, majority, QUORUM, replicasNeeded } from '../levels.js';
 import type { Topology } from '../topology.js';
 import { firstOf, type MigrationTask, type MigrationWorld, Patience } from './migration-task.js';
 

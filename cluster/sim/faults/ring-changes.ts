@@ -1,4 +1,4 @@
-import { majority } from '../../replication/levels.js';
+import { majority } from '../../ring/levels.js';
 import type { SimNode } from '../sim-node.js';
 import type { SimWorld } from '../sim-world.js';
 import { type Fault, later } from './fault.js';

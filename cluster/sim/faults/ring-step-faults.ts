@@ -1,4 +1,4 @@
-import type { Phase, RingState } from '../../ring/changes/ring-state.js';
+import type { Phase, RingState } from '../../ring/ring-state.js';
 import type { RingListener } from '../ring-watch.js';
 import type { SimNode } from '../sim-node.js';
 import type { SimWorld } from '../sim-world.js';

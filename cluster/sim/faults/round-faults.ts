@@ -1,5 +1,5 @@
+import { LENGTH_BYTES } from '../../rpc/frame-writer.js';
 import { Message } from '../../rpc/messages.js';
-import { LENGTH_BYTES } from '../../transport/limits.js';
 import type { NetworkObserver } from '../sim-network.js';
 import type { SimNode } from '../sim-node.js';
 import type { SimRandom } from '../sim-random.js';

@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest';
-import { SERIAL } from '../../replication/levels.js';
+import { SERIAL } from '../../ring/levels.js';
 import type { Step } from './step.js';
 import { BESIDE, get, KEY, LONG_MS, Ward } from './ward.test-support.js';
 

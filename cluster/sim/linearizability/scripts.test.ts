@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest';
-import { DEFAULT } from '../../replication/levels.js';
+import { DEFAULT } from '../../ring/levels.js';
 import { simulate } from '../simulation.js';
 import { SCRIPTS } from './serial-workload.js';
 

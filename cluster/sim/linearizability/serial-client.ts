@@ -1,4 +1,4 @@
-import { type Level, SERIAL } from '../../replication/levels.js';
+import { type Level, SERIAL } from '../../ring/levels.js';
 import { ANSWER_WITHIN_MS, BusyClient, count, RETRY_MS, SURELY_NOT } from '../client-habits.js';
 import { dotOf } from '../sight.js';
 import type { Outcome, Request } from '../sim-call.js';

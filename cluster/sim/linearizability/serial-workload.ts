@@ -1,4 +1,4 @@
-import { type Level, SERIAL } from '../../replication/levels.js';
+import { type Level, SERIAL } from '../../ring/levels.js';
 import { hlcToMs } from '../../versions/hlc.js';
 import type { SimWorld } from '../sim-world.js';
 import { linearize } from './linearize.js';

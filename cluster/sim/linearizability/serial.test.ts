@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest';
-import { DEFAULT, type Level } from '../../replication/levels.js';
+import { DEFAULT, type Level } from '../../ring/levels.js';
 import { type Plan, type Report, simulate } from '../simulation.js';
 import type { SerialPlan } from './serial-workload.js';
 

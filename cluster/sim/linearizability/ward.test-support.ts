@@ -1,5 +1,5 @@
 import { expect } from 'vitest';
-import { SERIAL } from '../../replication/levels.js';
+import { SERIAL } from '../../ring/levels.js';
 import { SURELY_NOT } from '../client-habits.js';
 import type { Outcome } from '../sim-call.js';
 import type { SimSettings } from '../sim-life.js';

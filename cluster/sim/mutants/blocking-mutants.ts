@@ -2,8 +2,8 @@ import { BlockedClient, type BlockingCommand, type Ending } from '../../blocking
 import { BlockedClients } from '../../blocking/blocked-clients.js';
 import { WaitQueues } from '../../blocking/wait-queues.js';
 import { Coordinator } from '../../replication/coordinator.js';
-import { DEFAULT } from '../../replication/levels.js';
 import type { Request } from '../../replication/operation.js';
+import { DEFAULT } from '../../ring/levels.js';
 import { acrossPartition, afterFailover, afterLostPlace, afterTimeout } from '../waiting-scenes.js';
 import { type Mutant, replace } from './mutant.js';
 

@@ -1,6 +1,6 @@
 import { STRING, textOf } from '../../../storage/records/record.js';
 import { visibleCollection } from '../../../storage/records/visible.js';
-import { DEFAULT } from '../../replication/levels.js';
+import { DEFAULT } from '../../ring/levels.js';
 import { ListPositions } from '../../versions/list-positions.js';
 import {
   changeCollections,

@@ -1,4 +1,4 @@
-import { DEFAULT, QUORUM } from '../../replication/levels.js';
+import { DEFAULT, QUORUM } from '../../ring/levels.js';
 import { type Plan, simulate } from '../simulation.js';
 import { swarmPlan } from '../swarm.js';
 import { MUTANTS } from './all.js';

@@ -1,15 +1,15 @@
 import { AckCount } from '../../replication/ack-count.js';
 import { KeyRead } from '../../replication/key-read.js';
-import { ALL } from '../../replication/levels.js';
 import type { Operation } from '../../replication/operation.js';
 import { QuorumReads } from '../../replication/quorum-reads.js';
 import { Replica } from '../../replication/replica.js';
 import { WriteGroup } from '../../replication/write-group.js';
 import { WriteGroups } from '../../replication/write-groups.js';
+import { ALL } from '../../ring/levels.js';
 import { ReplicaSets } from '../../ring/replica-sets.js';
 import { type ForwardedRequest, Forwarder } from '../../rpc/forwarder.js';
+import type { FrameReader } from '../../rpc/frame-reader.js';
 import type { CallFailure } from '../../rpc/peer-calls.js';
-import type { FrameReader } from '../../transport/frame-reader.js';
 import { earlyAnswers } from '../early-answers.js';
 import { type Mutant, replace } from './mutant.js';
 

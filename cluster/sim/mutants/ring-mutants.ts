@@ -1,13 +1,13 @@
 import { NO_BALLOT } from '../../consensus/ballot.js';
 import { Registers } from '../../consensus/registers.js';
 import { Members } from '../../membership/members.js';
-import { ALL, type Level, replicasNeeded } from '../../replication/levels.js';
 import { RingAcceptor } from '../../ring/changes/ring-acceptor.js';
 import { RingDriver } from '../../ring/changes/ring-driver.js';
 import { RingProposals } from '../../ring/changes/ring-proposals.js';
-import { isJoint, type RingState } from '../../ring/changes/ring-state.js';
 import { Sealing } from '../../ring/changes/sealing.js';
+import { ALL, type Level, replicasNeeded } from '../../ring/levels.js';
 import type { Placement, ReplicaList } from '../../ring/placement.js';
+import { isJoint, type RingState } from '../../ring/ring-state.js';
 import { type ReplicaSet, Topology } from '../../ring/topology.js';
 import { type Mutant, mutantsOf, replace, replaceGetter } from './mutant.js';
 

@@ -14,7 +14,7 @@ import {
 } from '../../../storage/records/stream-layout.js';
 import { STREAM } from '../../../storage/records/version-type.js';
 import type { WriterTable } from '../../../storage/records/writers.js';
-import { DEFAULT } from '../../replication/levels.js';
+import { DEFAULT } from '../../ring/levels.js';
 import { changeContents, changed, mapped } from './changed-collections.js';
 import { mutantsOf } from './mutant.js';
 

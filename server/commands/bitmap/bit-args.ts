@@ -1,5 +1,5 @@
-import { parseInt64 } from '../numbers.js';
-import type { Call } from '../spec.js';
+import { parseInt64 } from '../../formats/numbers.js';
+import type { Call } from '../../table/spec.js';
 import { maxBulkBytes } from '../strings/limits.js';
 
 export const BAD_OFFSET = 'ERR bit offset is not an integer or out of range';

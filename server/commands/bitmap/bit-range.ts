@@ -1,5 +1,5 @@
-import { Errors } from '../../exec/errors.js';
-import { parseInteger } from '../numbers.js';
+import { parseInteger } from '../../formats/numbers.js';
+import { Errors } from '../../resp/errors.js';
 
 /** Bits from `first` to `last`, both included; empty when `last` is smaller. */
 export interface BitRange {

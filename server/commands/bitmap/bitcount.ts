@@ -1,5 +1,5 @@
-import { Errors } from '../../exec/errors.js';
-import { type CommandSpec, ONE_KEY } from '../spec.js';
+import { Errors } from '../../resp/errors.js';
+import { type CommandSpec, ONE_KEY } from '../../table/spec.js';
 import { type BitRange, bitRange, parseIndex, parseUnit } from './bit-range.js';
 
 /** BITCOUNT. */

@@ -1,6 +1,6 @@
-import { Errors } from '../../exec/errors.js';
-import { parseInt64 } from '../numbers.js';
-import type { Call } from '../spec.js';
+import { parseInt64 } from '../../formats/numbers.js';
+import { Errors } from '../../resp/errors.js';
+import type { Call } from '../../table/spec.js';
 import { BAD_OFFSET, isBitOffset } from './bit-args.js';
 import { type FieldType, type Overflow, parseFieldType } from './field-integer.js';
 

@@ -1,5 +1,5 @@
-import { Errors } from '../../exec/errors.js';
-import type { CommandSpec } from '../spec.js';
+import { Errors } from '../../resp/errors.js';
+import type { CommandSpec } from '../../table/spec.js';
 
 /** BITOP. */
 export const bitopCommand: CommandSpec = {

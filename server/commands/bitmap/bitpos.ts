@@ -1,6 +1,6 @@
-import { Errors } from '../../exec/errors.js';
-import { parseInt64 } from '../numbers.js';
-import { type CommandSpec, ONE_KEY } from '../spec.js';
+import { parseInt64 } from '../../formats/numbers.js';
+import { Errors } from '../../resp/errors.js';
+import { type CommandSpec, ONE_KEY } from '../../table/spec.js';
 import { type BitRange, bitRange, parseIndex, parseUnit } from './bit-range.js';
 
 /** BITPOS. */

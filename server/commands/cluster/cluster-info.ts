@@ -1,4 +1,4 @@
-import { type Level, parseLevel, QUORUM } from '../../../cluster/replication/levels.js';
+import { type Level, parseLevel, QUORUM } from '../../../cluster/ring/levels.js';
 import { SLOTS } from '../../../cluster/ring/slot.js';
 import { NOBODY, type Topology } from '../../../cluster/ring/topology.js';
 import { topologyRow } from './cluster-row.js';

@@ -1,7 +1,7 @@
 import { SLOTS, slotOf } from '../../../cluster/ring/slot.js';
-import { Errors } from '../../exec/errors.js';
-import type { ServerCommandSpec } from '../../exec/server-call.js';
-import { parseInt64 } from '../numbers.js';
+import type { ServerCommandSpec } from '../../call/server-call.js';
+import { parseInt64 } from '../../formats/numbers.js';
+import { Errors } from '../../resp/errors.js';
 import { clusterRow } from './cluster-row.js';
 
 export const clusterKeySlot: ServerCommandSpec = clusterRow(

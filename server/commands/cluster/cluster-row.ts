@@ -1,9 +1,9 @@
 import type { MemberView } from '../../../cluster/membership/member-view.js';
 import { redisId } from '../../../cluster/membership/redis-id.js';
 import type { Topology } from '../../../cluster/ring/topology.js';
-import { beforeNul, Errors } from '../../exec/errors.js';
-import type { ServerCall, ServerCommandSpec } from '../../exec/server-call.js';
-import { NO_KEYS } from '../spec.js';
+import type { ServerCall, ServerCommandSpec } from '../../call/server-call.js';
+import { beforeNul, Errors } from '../../resp/errors.js';
+import { NO_KEYS } from '../../table/spec.js';
 import { type ClusterNode, clusterNode } from './slot-map.js';
 
 type RowParts = Pick<ServerCommandSpec, 'name' | 'since' | 'summary' | 'complexity'> &

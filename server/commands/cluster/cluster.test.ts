@@ -1,7 +1,7 @@
 import { beforeEach, describe, expect, it } from 'vitest';
 import type { MemberView, State } from '../../../cluster/membership/member-view.js';
 import { type Member, Topology } from '../../../cluster/ring/topology.js';
-import type { ClientState } from '../../net/client.js';
+import type { ClientState } from '../../client/client.js';
 import { TestDesk } from '../connection/test-desk.js';
 import { clusterCommands } from './cluster.js';
 import { endpoint, slotMapOf } from './slot-map.js';

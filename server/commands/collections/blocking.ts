@@ -1,33 +1,10 @@
 import type { CollectionType } from '../../../storage/records/version-type.js';
-import type { CommandCall } from '../../exec/command-call.js';
-import type { ServerCall, ServerCommandSpec } from '../../exec/server-call.js';
+import type { Awaited, Reading, ServerCall, ServerCommandSpec } from '../../call/server-call.js';
+import { strtod } from '../../formats/score.js';
 import type { ReplyWriter } from '../../resp/reply.js';
-import { strtod } from '../sorted-sets/score.js';
-import type { Call, CommandSpec } from '../spec.js';
+import type { Call, CommandSpec } from '../../table/spec.js';
+import type { RowSpec } from '../../table/table.js';
 import { type PopOptions, parsePopOptions } from './pop-options.js';
-
-/** What a blocking command waits for, and what it does then. */
-export interface Awaited {
-  /** 0: it waits for ever. */
-  readonly timeoutMs: number;
-  /** It takes from the first of them that holds something. */
-  readonly keys: readonly string[];
-  readonly type: CollectionType;
-  /** What of a stream, as `available` takes it. */
-  readonly of?: (key: string) => string;
-  /** So many elements it takes at most; by default one. */
-  readonly most?: number;
-  /** Whether time alone has brought it something in this key; undefined: it never does. */
-  readonly isDue?: ((call: Call, key: string) => boolean) | undefined;
-  /** The client begins to wait for this key. */
-  arrives?(call: Call, key: string): void;
-  /** A key that it touches as well. */
-  readonly target?: string;
-  /** `key` holds something. Replies. */
-  take(call: ServerCall, key: string): void;
-  /** The reply in a transaction, where nobody waits. */
-  nothing(reply: ReplyWriter): void;
-}
 
 /** Or an error line. */
 type ParseAwaited = (argv: readonly string[]) => Awaited | string;
@@ -38,7 +15,7 @@ interface BlockingSpec extends ServerCommandSpec {
 }
 
 /** What a command with these arguments waits for; undefined: nothing, or they are wrong. */
-export function awaitedBy(spec: ServerCommandSpec, argv: readonly string[]): Awaited | undefined {
+export function awaitedBy(spec: RowSpec, argv: readonly string[]): Awaited | undefined {
   const awaited = 'awaits' in spec ? (spec as BlockingSpec).awaits(argv) : undefined;
   return typeof awaited === 'string' ? undefined : awaited;
 }
@@ -58,24 +35,12 @@ export function blockingRow(row: Omit<CommandSpec, 'run'>, awaits: ParseAwaited)
       const awaited = awaits(call.argv);
       if (typeof awaited === 'string') return call.reply.error(awaited);
       if ('chosen' in call) return awaited.take(call, (call as ChosenCall).chosen);
-      if ((call as CommandCall).keys.count === 0) return call.server.blocking.start(call, awaited);
+      if (call.keys.count === 0) return call.server.blocking.start(call, awaited);
       const key = awaited.keys.find((one) => call.elements(one, awaited.type).size > 0);
       if (key === undefined) awaited.nothing(call.reply);
       else awaited.take(call, key);
     },
   };
-}
-
-/** A command that reads several streams, which may be in several slots, and may wait for them. */
-export interface Reading extends Omit<Awaited, 'timeoutMs'> {
-  /** 0: it waits for ever; undefined: it does not wait. */
-  readonly timeoutMs: number | undefined;
-  /** It has an answer whatever the streams hold. */
-  readonly neverWaits?: boolean;
-  /** All keys at once. Replies. */
-  readAll(call: ServerCall): void;
-  /** The arguments to wait with, which do not depend on when they are read; undefined: they are so already. */
-  readonly fix: ((call: Call) => readonly string[]) | undefined;
 }
 
 /** Where nobody waits it is a command like any other, except that only its arguments tell. */
@@ -94,7 +59,7 @@ export function readingRow(
       const reading = parse(call.argv);
       if (typeof reading === 'string') return call.reply.error(reading);
       if ('chosen' in call) return reading.take(call, (call as ChosenCall).chosen);
-      if ((call as CommandCall).keys.count === 0) return call.server.blocking.read(call, reading);
+      if (call.keys.count === 0) return call.server.blocking.read(call, reading);
       reading.readAll(call);
     },
   };

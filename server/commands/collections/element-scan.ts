@@ -1,7 +1,7 @@
 import { type CollectionType, HASH } from '../../../storage/records/version-type.js';
-import { globMatch } from '../generic/glob.js';
+import { globMatch } from '../../formats/glob.js';
+import { type CommandGroup, type CommandSpec, ONE_KEY } from '../../table/spec.js';
 import { parseCursor, parseScanOptions } from '../generic/scan.js';
-import { type CommandGroup, type CommandSpec, ONE_KEY } from '../spec.js';
 import { scanPage } from './scan-page.js';
 
 /**

@@ -1,5 +1,5 @@
-import { Errors } from '../../exec/errors.js';
-import { parseInt64 } from '../numbers.js';
+import { parseInt64 } from '../../formats/numbers.js';
+import { Errors } from '../../resp/errors.js';
 
 export interface PopOptions<End> {
   readonly keys: readonly string[];

@@ -1,7 +1,7 @@
-import { CommandError } from '../../exec/command-error.js';
-import { Errors } from '../../exec/errors.js';
-import { parseInt64 } from '../numbers.js';
-import type { Elements } from '../spec.js';
+import { parseInt64 } from '../../formats/numbers.js';
+import { CommandError } from '../../resp/command-error.js';
+import { Errors } from '../../resp/errors.js';
+import type { Elements } from '../../table/spec.js';
 
 /** Redis's bounds of a count: C's LONG_MAX, of either sign. */
 const MAX_COUNT = 2n ** 63n - 1n;

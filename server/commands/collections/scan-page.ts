@@ -1,8 +1,8 @@
 import { textOf } from '../../../storage/records/record.js';
 import { type CollectionType, SORTED_SET } from '../../../storage/records/version-type.js';
+import { scoreText } from '../../formats/score.js';
+import type { Elements } from '../../table/spec.js';
 import { membersIn } from '../sorted-sets/members.js';
-import { scoreText } from '../sorted-sets/score.js';
-import type { Elements } from '../spec.js';
 
 interface Page {
   readonly found: readonly (readonly [name: string, value: string])[];

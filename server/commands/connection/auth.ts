@@ -1,8 +1,8 @@
-import { beforeNul, Errors } from '../../exec/errors.js';
-import type { ServerCall, ServerCommandSpec } from '../../exec/server-call.js';
-import { serverMode } from '../../process/server-mode.js';
+import type { ServerCall, ServerCommandSpec } from '../../call/server-call.js';
+import { serverMode } from '../../config/server-mode.js';
+import { parseInteger } from '../../formats/numbers.js';
+import { beforeNul, Errors } from '../../resp/errors.js';
 import { REDIS_VERSION } from '../../version.js';
-import { parseInteger } from '../numbers.js';
 import { BAD_NAME, isPlainWord } from './client-name.js';
 import { handshakeRow } from './connection-row.js';
 import { authenticate, WRONG_PASSWORD } from './password.js';

@@ -1,9 +1,8 @@
-import { beforeNul, Errors } from '../../exec/errors.js';
-import type { ServerCall } from '../../exec/server-call.js';
-import type { ServerContext } from '../../exec/server-context.js';
-import type { ClientState } from '../../net/client.js';
-import { Kind } from '../../pubsub/client-subscriptions.js';
-import { parseInteger } from '../numbers.js';
+import type { ServerCall, ServerContext } from '../../call/server-call.js';
+import type { ClientState } from '../../client/client.js';
+import { Kind } from '../../client/client-subscriptions.js';
+import { parseInteger } from '../../formats/numbers.js';
+import { beforeNul, Errors } from '../../resp/errors.js';
 import { clientAdminRow, clientRow } from './connection-row.js';
 
 export type ClientType = 'normal' | 'master' | 'replica' | 'pubsub';

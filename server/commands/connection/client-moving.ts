@@ -1,5 +1,5 @@
-import { Errors } from '../../exec/errors.js';
-import type { ClientState } from '../../net/client.js';
+import type { ClientState } from '../../client/client.js';
+import { Errors } from '../../resp/errors.js';
 import { clientRow } from './connection-row.js';
 
 /**

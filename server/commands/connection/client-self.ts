@@ -1,6 +1,6 @@
-import { Errors } from '../../exec/errors.js';
-import type { ServerCall, ServerCommandSpec } from '../../exec/server-call.js';
-import type { ReplyMode } from '../../net/client.js';
+import type { ServerCall, ServerCommandSpec } from '../../call/server-call.js';
+import type { ReplyMode } from '../../client/client.js';
+import { Errors } from '../../resp/errors.js';
 import { BAD_NAME, isPlainWord } from './client-name.js';
 import { clientAdminRow, clientRow } from './connection-row.js';
 

@@ -1,9 +1,8 @@
-import { beforeNul, Errors } from '../../exec/errors.js';
-import type { ServerCall, ServerCommandSpec } from '../../exec/server-call.js';
-import type { ServerContext } from '../../exec/server-context.js';
-import type { ClientState } from '../../net/client.js';
-import type { TrackingOptions } from '../../tracking/client-tracking.js';
-import { parseInteger } from '../numbers.js';
+import type { ServerCall, ServerCommandSpec, ServerContext } from '../../call/server-call.js';
+import type { ClientState } from '../../client/client.js';
+import type { TrackingOptions } from '../../client/client-tracking.js';
+import { parseInteger } from '../../formats/numbers.js';
+import { beforeNul, Errors } from '../../resp/errors.js';
 import { clientRow } from './connection-row.js';
 
 const ONE_REDIRECT = 'ERR A client can only redirect to a single other client';

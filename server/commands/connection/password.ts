@@ -1,8 +1,7 @@
 import { createHash, timingSafeEqual } from 'node:crypto';
-import { DEFAULT } from '../../../cluster/replication/levels.js';
+import { DEFAULT } from '../../../cluster/ring/levels.js';
+import type { ServerCall, ServerContext } from '../../call/server-call.js';
 import type { User } from '../../config/users.js';
-import type { ServerCall } from '../../exec/server-call.js';
-import type { ServerContext } from '../../exec/server-context.js';
 import { toWire } from '../../resp/wire-text.js';
 
 export const WRONG_PASSWORD = 'WRONGPASS invalid username-password pair or user is disabled.';

@@ -1,5 +1,5 @@
 import { beforeEach, describe, expect, it } from 'vitest';
-import type { ClientState } from '../../net/client.js';
+import type { ClientState } from '../../client/client.js';
 import { connectionCommands } from './connection.js';
 import { TestDesk } from './test-desk.js';
 

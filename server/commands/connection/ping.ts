@@ -1,10 +1,10 @@
-import { DEFAULT } from '../../../cluster/replication/levels.js';
-import { Errors } from '../../exec/errors.js';
-import type { ServerCall, ServerCommandSpec } from '../../exec/server-call.js';
-import { RoutingHabit } from '../../net/routing-habit.js';
+import { DEFAULT } from '../../../cluster/ring/levels.js';
+import type { ServerCall, ServerCommandSpec } from '../../call/server-call.js';
+import { RoutingHabit } from '../../client/routing-habit.js';
+import { parseInt64 } from '../../formats/numbers.js';
+import { Errors } from '../../resp/errors.js';
 import type { ReplyWriter } from '../../resp/reply.js';
-import { parseInt64 } from '../numbers.js';
-import { NO_KEYS } from '../spec.js';
+import { NO_KEYS } from '../../table/spec.js';
 import { fastRow, handshakeRow } from './connection-row.js';
 
 const ping: ServerCommandSpec = {

@@ -6,18 +6,17 @@ import type { RingControl } from '../../../cluster/ring/changes/ring-control.js'
 import { RingMeter } from '../../../cluster/ring/changes/ring-meter.js';
 import type { Topology } from '../../../cluster/ring/topology.js';
 import type { Transport } from '../../../cluster/rpc/transport.js';
+import type { LinkView, ServerCall, ServerCommandSpec, ServerContext } from '../../call/server-call.js';
+import { ClientState } from '../../client/client.js';
 import { Settings } from '../../config/settings.js';
 import type { Executor } from '../../exec/executor.js';
-import type { ServerCall, ServerCommandSpec } from '../../exec/server-call.js';
-import type { LinkView, ServerContext } from '../../exec/server-context.js';
 import { Transaction } from '../../exec/transaction.js';
-import { ClientState } from '../../net/client.js';
 import { Stats } from '../../observe/stats.js';
 import { Subscribers } from '../../pubsub/subscribers.js';
 import { ReplyWriter } from '../../resp/reply.js';
+import { CommandTable } from '../../table/table.js';
 import { Tracking } from '../../tracking/tracking.js';
 import { FakeKeyspace } from '../generic/server-bench.test-support.js';
-import { CommandTable } from '../table.js';
 
 /** Publish and subscribe of a node without peers. */
 const ALONE = new PubSub({} as Transport, {
@@ -108,7 +107,15 @@ export class TestDesk {
     const reply = new ReplyWriter(client.resp);
     const { now, server } = this;
     const later = () => ({ reply, done: () => {} });
-    row.spec.run({ argv, now, db: client.db, reply, client, server, later } as unknown as ServerCall);
+    (row.spec as ServerCommandSpec).run({
+      argv,
+      now,
+      db: client.db,
+      reply,
+      client,
+      server,
+      later,
+    } as unknown as ServerCall);
     const bytes = reply.take();
     return typeof bytes === 'string' ? bytes : bytes.join('');
   }

@@ -1,6 +1,6 @@
-import { Errors } from '../../exec/errors.js';
-import type { ServerCall, ServerCommandSpec } from '../../exec/server-call.js';
-import type { KeyRef } from '../spec.js';
+import type { ServerCall, ServerCommandSpec } from '../../call/server-call.js';
+import { Errors } from '../../resp/errors.js';
+import type { KeyRef } from '../../table/spec.js';
 import { parseDb, possibleDb } from './db-index.js';
 
 const SAME_OBJECT = 'ERR source and destination objects are the same';

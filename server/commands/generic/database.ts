@@ -1,7 +1,8 @@
-import { Errors } from '../../exec/errors.js';
-import type { ServerCall, ServerCommandSpec } from '../../exec/server-call.js';
-import { NO_KEYS } from '../spec.js';
-import { DB_RANGE, isDb, parseInt32 } from './db-index.js';
+import type { ServerCall, ServerCommandSpec } from '../../call/server-call.js';
+import { parseInt32 } from '../../formats/numbers.js';
+import { Errors } from '../../resp/errors.js';
+import { NO_KEYS } from '../../table/spec.js';
+import { DB_RANGE, isDb } from './db-index.js';
 
 const NOT_SERIAL =
   'On a cluster not linearizable, whatever the level: what is written meanwhile may be gone or stay';

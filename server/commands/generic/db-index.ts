@@ -1,11 +1,9 @@
-import { Errors } from '../../exec/errors.js';
-import type { ServerCall } from '../../exec/server-call.js';
-import { parseInt64 } from '../numbers.js';
+import type { ServerCall } from '../../call/server-call.js';
+import { MAX_INT32, MIN_INT32, parseInt64 } from '../../formats/numbers.js';
+import { Errors } from '../../resp/errors.js';
 
 /** The most databases a server can be set to have: what `keysOf`, which knows no settings, takes for a database. */
 const MAX_DATABASES = 16;
-const MIN_INT32 = -(2 ** 31);
-const MAX_INT32 = 2 ** 31 - 1;
 
 /** A database that may exist, undefined where the handler is going to refuse it. */
 export function possibleDb(text: string): number | undefined {
@@ -20,12 +18,6 @@ export function parseDb(call: ServerCall, text: string): number | string {
   if (db < MIN_INT32 || db > MAX_INT32)
     return `ERR value is out of range, value must between ${MIN_INT32} and ${MAX_INT32}`;
   return isDb(call, Number(db)) ? Number(db) : DB_RANGE;
-}
-
-/** A 32-bit integer, of a database that need not exist. */
-export function parseInt32(text: string): number | undefined {
-  const n = parseInt64(text);
-  return n === undefined || n < MIN_INT32 || n > MAX_INT32 ? undefined : Number(n);
 }
 
 export function isDb(call: ServerCall, db: number): boolean {

@@ -1,8 +1,9 @@
 import { constants } from 'node:buffer';
 import zlib from 'node:zlib';
 import { type CollectionType, STREAM } from '../../../storage/records/version-type.js';
-import type { Elements } from '../spec.js';
-import { crc64 } from './crc64.js';
+import { crc64 } from '../../formats/crc64.js';
+import { packedString, stringAt } from '../../formats/rdb-string.js';
+import type { Elements } from '../../table/spec.js';
 import {
   collectionOf,
   hasFieldExpiry,
@@ -13,7 +14,6 @@ import {
 import { CHECKSUM_BYTES, FOOTER_BYTES, framed } from './rdb-frame.js';
 import type { DumpedCollection } from './rdb-reader.js';
 import { packedStream } from './rdb-stream.js';
-import { packedString, stringAt } from './rdb-string.js';
 
 /** What values are in an RDB file. */
 const RDB_STRING = 0;

@@ -1,5 +1,5 @@
 import { beforeEach, describe, expect, it } from 'vitest';
-import type { CommandSpec } from '../spec.js';
+import type { CommandSpec } from '../../table/spec.js';
 import { TestBench } from '../test-bench.js';
 import { dumpCommands } from './dump.js';
 import { decodeDump, encodeDump } from './dump-format.js';

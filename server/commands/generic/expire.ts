@@ -1,6 +1,6 @@
-import { Errors } from '../../exec/errors.js';
-import { parseInt64 } from '../numbers.js';
-import { type Call, type CommandSpec, ONE_KEY } from '../spec.js';
+import { parseInt64 } from '../../formats/numbers.js';
+import { Errors } from '../../resp/errors.js';
+import { type Call, type CommandSpec, ONE_KEY } from '../../table/spec.js';
 import { conditionHolds, expiryTime, parseExpireCondition } from './expire-time.js';
 
 /** EXPIRE, PEXPIRE, EXPIREAT, PEXPIREAT, PERSIST. */

@@ -1,6 +1,6 @@
-import type { Keyspace } from '../../exec/keyspace.js';
-import type { ServerCommandSpec } from '../../exec/server-call.js';
-import { NO_KEYS } from '../spec.js';
+import type { Keyspace } from '../../call/keyspace.js';
+import type { ServerCommandSpec } from '../../call/server-call.js';
+import { NO_KEYS } from '../../table/spec.js';
 import { FoundKeys } from './found-keys.js';
 
 /** Keys asked for in one step. */

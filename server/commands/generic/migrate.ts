@@ -1,8 +1,8 @@
-import type { CommandCall } from '../../exec/command-call.js';
-import { Errors } from '../../exec/errors.js';
-import type { ServerCall, ServerCommandSpec } from '../../exec/server-call.js';
+import type { ServerCall, ServerCommandSpec } from '../../call/server-call.js';
+import { parseInteger } from '../../formats/numbers.js';
 import { type Migration, migrate } from '../../migration/migration.js';
-import { parseInteger } from '../numbers.js';
+import { Errors } from '../../resp/errors.js';
+import { dumpForValkey } from './dump-format.js';
 
 const DEFAULT_TIMEOUT_MS = 1000;
 /** Node.js's timers take no more. */
@@ -31,12 +31,11 @@ function parse(argv: readonly string[]): Migration | string {
   const timeoutMs = parseInteger(timeout);
   if (timeoutMs === undefined || parseInteger(db) === undefined) return Errors.notInteger;
   const patience = timeoutMs <= 0 ? DEFAULT_TIMEOUT_MS : Math.min(timeoutMs, MOST_TIMEOUT_MS);
-  return { host, port, db, keys, copies, replaces, auth, timeoutMs: patience };
+  return { otherFormat: dumpForValkey, host, port, db, keys, copies, replaces, auth, timeoutMs: patience };
 }
 
 function run(call: ServerCall): void {
-  if ((call as CommandCall).keys.count > 0)
-    return call.reply.error('ERR MIGRATE is not allowed in transactions and scripts');
+  if (call.keys.count > 0) return call.reply.error('ERR MIGRATE is not allowed in transactions and scripts');
   const wanted = parse(call.argv);
   if (typeof wanted === 'string') return call.reply.error(wanted);
   const late = call.later();

@@ -6,9 +6,9 @@ import {
   SORTED_SET,
   STREAM,
 } from '../../../storage/records/version-type.js';
-import type { ServerCall, ServerCommandSpec } from '../../exec/server-call.js';
-import { parseInt64 } from '../numbers.js';
-import { type Call, type Elements, type KeyPositions, NO_KEYS, type Value } from '../spec.js';
+import type { ServerCall, ServerCommandSpec } from '../../call/server-call.js';
+import { parseInt64 } from '../../formats/numbers.js';
+import { type Call, type Elements, type KeyPositions, NO_KEYS, type Value } from '../../table/spec.js';
 
 const SECOND_ARGUMENT: KeyPositions = { first: 2, last: 2, step: 1 };
 /** Longer strings are an allocation of their own in Redis (`object.c`, OBJ_ENCODING_EMBSTR_SIZE_LIMIT). */

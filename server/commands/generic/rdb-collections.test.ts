@@ -1,8 +1,8 @@
 import fc from 'fast-check';
 import { expect, it } from 'vitest';
-import { CommandError } from '../../exec/command-error.js';
+import { packedLength, packedString } from '../../formats/rdb-string.js';
+import { CommandError } from '../../resp/command-error.js';
 import { collectionOf } from './rdb-collections.js';
-import { packedLength, packedString } from './rdb-string.js';
 
 const LIST = 1;
 const SORTED_SET = 3;

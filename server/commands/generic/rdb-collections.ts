@@ -1,12 +1,12 @@
 import { type CollectionType, HASH, LIST, SET, SORTED_SET } from '../../../storage/records/version-type.js';
-import { DUMP_TOO_LARGE } from '../../exec/collection-bounds.js';
-import { CommandError } from '../../exec/command-error.js';
-import { storedScore, strtod } from '../sorted-sets/score.js';
-import type { Elements } from '../spec.js';
+import { DUMP_TOO_LARGE } from '../../call/collection-bounds.js';
+import { packedLength, packedString, packedTime } from '../../formats/rdb-string.js';
+import { storedScore, strtod } from '../../formats/score.js';
+import { CommandError } from '../../resp/command-error.js';
+import type { Elements } from '../../table/spec.js';
 import { intset, listpack, type Unpack, ziplist } from './rdb-packed.js';
 import { Damage, type DumpedCollection, Reader } from './rdb-reader.js';
 import { readStream, STREAM_TYPES } from './rdb-stream.js';
-import { packedLength, packedString, packedTime } from './rdb-string.js';
 
 type Parts = 'names' | 'values' | 'both' | 'scores' | 'binary scores' | 'expiry and both' | 'both and expiry';
 

@@ -1,7 +1,7 @@
 import type { CollectionType } from '../../../storage/records/version-type.js';
-import { DUMP_TOO_LARGE, MOST_DUMPED_BYTES } from '../../exec/collection-bounds.js';
-import { CommandError } from '../../exec/command-error.js';
-import { lengthAt, stringAt } from './rdb-string.js';
+import { DUMP_TOO_LARGE, MOST_DUMPED_BYTES } from '../../call/collection-bounds.js';
+import { lengthAt, stringAt } from '../../formats/rdb-string.js';
+import { CommandError } from '../../resp/command-error.js';
 
 const LONG_LENGTH = 0x81;
 

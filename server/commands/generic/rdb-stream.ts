@@ -12,14 +12,14 @@ import {
   PENDING,
 } from '../../../storage/records/stream-layout.js';
 import { STREAM } from '../../../storage/records/version-type.js';
-import { normalized } from '../numbers.js';
-import type { Elements } from '../spec.js';
+import { normalized } from '../../formats/numbers.js';
+import { packedLength, packedString, packedTime } from '../../formats/rdb-string.js';
+import type { Elements } from '../../table/spec.js';
 import { type ConsumerGroup, groupsOf } from '../streams/group.js';
 import { type Entry, entryTexts, Stream } from '../streams/stream.js';
 import { halvesOf, idOf, idText } from '../streams/stream-id.js';
 import { isDisputed, listpack } from './rdb-packed.js';
 import { Damage, type DumpedCollection, type Reader } from './rdb-reader.js';
-import { packedLength, packedString, packedTime } from './rdb-string.js';
 
 /** Of Redis 5, 7.0, 7.2, 8.6 and 8.8. RingKV writes that of 7.0, which all later ones read. */
 const SINCE_5 = 15;

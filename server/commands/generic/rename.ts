@@ -1,5 +1,5 @@
-import { Errors } from '../../exec/errors.js';
-import type { Call, CommandSpec, KeyPositions } from '../spec.js';
+import { Errors } from '../../resp/errors.js';
+import type { Call, CommandSpec, KeyPositions } from '../../table/spec.js';
 
 const TWO_KEYS: KeyPositions = { first: 1, last: 2, step: 1 };
 

@@ -1,12 +1,12 @@
 import { typeNamed } from '../../../storage/records/version-type.js';
-import { beforeNul, Errors } from '../../exec/errors.js';
-import type { ScanItem } from '../../exec/keyspace.js';
-import type { ServerCommandSpec } from '../../exec/server-call.js';
+import type { ScanItem } from '../../call/keyspace.js';
+import type { ServerCommandSpec } from '../../call/server-call.js';
+import { globMatch } from '../../formats/glob.js';
+import { parseInt64 } from '../../formats/numbers.js';
+import { beforeNul, Errors } from '../../resp/errors.js';
 import type { ReplyWriter } from '../../resp/reply.js';
-import { parseInt64 } from '../numbers.js';
-import { NO_KEYS } from '../spec.js';
+import { NO_KEYS } from '../../table/spec.js';
 import { FoundKeys } from './found-keys.js';
-import { globMatch } from './glob.js';
 
 /** One step's work is done in one go, on one node, and its keys are held until they are sent: no client may ask for more. */
 const MAX_COUNT = 10_000;

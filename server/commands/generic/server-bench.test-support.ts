@@ -1,7 +1,7 @@
+import type { Keyspace, ScanItem } from '../../call/keyspace.js';
+import type { ServerCall, ServerCommandSpec } from '../../call/server-call.js';
 import { Settings } from '../../config/settings.js';
-import type { Keyspace, ScanItem } from '../../exec/keyspace.js';
-import type { ServerCall, ServerCommandSpec } from '../../exec/server-call.js';
-import type { CommandSpec } from '../spec.js';
+import type { CommandSpec } from '../../table/spec.js';
 
 /** Rows that want a server, for a TestBench: they get one with this keyspace and 16 databases. */
 export function withServer(rows: readonly ServerCommandSpec[], keyspace: Keyspace): CommandSpec[] {

@@ -1,7 +1,7 @@
 import { slotOf } from '../../../cluster/ring/slot.js';
-import { Errors } from '../../exec/errors.js';
-import type { ServerCall } from '../../exec/server-call.js';
-import { parseInteger } from '../numbers.js';
+import type { ServerCall } from '../../call/server-call.js';
+import { parseInteger } from '../../formats/numbers.js';
+import { Errors } from '../../resp/errors.js';
 import { KeyPattern } from './key-pattern.js';
 
 export interface SortOptions {

@@ -1,9 +1,9 @@
 import { LIST, SET, SORTED_SET, TOMBSTONE } from '../../../storage/records/version-type.js';
-import { Errors } from '../../exec/errors.js';
-import type { ReachingServerCall, ServerCommandSpec } from '../../exec/server-call.js';
+import type { ReachingServerCall, ServerCommandSpec } from '../../call/server-call.js';
+import { parseScore } from '../../formats/score.js';
+import { Errors } from '../../resp/errors.js';
+import { ONE_KEY } from '../../table/spec.js';
 import { membersIn } from '../sorted-sets/members.js';
-import { parseScore } from '../sorted-sets/score.js';
-import { ONE_KEY } from '../spec.js';
 import type { KeyPattern } from './key-pattern.js';
 import { ELSEWHERE, parseSort, type SortOptions } from './sort-options.js';
 import { storeKeyOf } from './sort-store-key.js';

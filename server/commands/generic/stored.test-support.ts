@@ -1,5 +1,5 @@
+import { type CommandSpec, ONE_KEY } from '../../table/spec.js';
 import { BARE } from '../bare.test-support.js';
-import { type CommandSpec, ONE_KEY } from '../spec.js';
 
 /** `STORED key value` puts a value under a key of a TestBench, and `STORED key` shows it. */
 export const stored: CommandSpec = {

@@ -1,5 +1,5 @@
-import { Errors } from '../../exec/errors.js';
-import { parseScore } from '../sorted-sets/score.js';
+import { parseScore } from '../../formats/score.js';
+import { Errors } from '../../resp/errors.js';
 import { type Position, WORLD } from './cell.js';
 import type { Shape } from './shape.js';
 

@@ -1,8 +1,8 @@
 import { SORTED_SET } from '../../../storage/records/version-type.js';
-import { Errors } from '../../exec/errors.js';
+import { Errors } from '../../resp/errors.js';
+import { type Call, type CommandSpec, ONE_KEY } from '../../table/spec.js';
 import { scoreOf } from '../sorted-sets/sorted-set.js';
 import { zadd } from '../sorted-sets/zadd.js';
-import { type Call, type CommandSpec, ONE_KEY } from '../spec.js';
 import { parsePosition, parseUnit } from './arguments.js';
 import { positionOf, scoreAt } from './cell.js';
 import { distance } from './distance.js';

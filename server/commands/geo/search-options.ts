@@ -1,5 +1,5 @@
-import { beforeNul, Errors } from '../../exec/errors.js';
-import { parseInteger } from '../numbers.js';
+import { parseInteger } from '../../formats/numbers.js';
+import { beforeNul, Errors } from '../../resp/errors.js';
 import { parseBox, parsePosition, parseRadius, type Sized } from './arguments.js';
 import type { Position } from './cell.js';
 

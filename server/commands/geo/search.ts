@@ -1,8 +1,8 @@
 import { SORTED_SET } from '../../../storage/records/version-type.js';
+import type { Scored } from '../../formats/score.js';
+import type { Call, KeyRef } from '../../table/spec.js';
 import { type Members, membersIn } from '../sorted-sets/members.js';
-import type { Scored } from '../sorted-sets/score.js';
 import { scoreOf, storeScored } from '../sorted-sets/sorted-set.js';
-import type { Call, KeyRef } from '../spec.js';
 import { firstScore, type Position, positionOf, scoresIn } from './cell.js';
 import { type Search, SearchParser, type Variant } from './search-options.js';
 import { cellsAround, distanceWithin, type Shape } from './shape.js';

@@ -1,7 +1,7 @@
 import { HASH } from '../../../storage/records/version-type.js';
-import { beforeNul } from '../../exec/errors.js';
+import { beforeNul } from '../../resp/errors.js';
+import { type Call, type CommandSpec, type Elements, ONE_KEY } from '../../table/spec.js';
 import { conditionHolds, type ExpireCondition, toSeconds } from '../generic/expire-time.js';
-import { type Call, type CommandSpec, type Elements, ONE_KEY } from '../spec.js';
 import {
   FIELDS_TWICE,
   parseFieldCount,

@@ -1,6 +1,6 @@
 import { HASH } from '../../../storage/records/version-type.js';
-import { beforeNul, Errors } from '../../exec/errors.js';
-import { type CommandSpec, ONE_KEY } from '../spec.js';
+import { beforeNul, Errors } from '../../resp/errors.js';
+import { type CommandSpec, ONE_KEY } from '../../table/spec.js';
 import {
   FIELDS_TWICE,
   parseFieldCount,

@@ -1,6 +1,6 @@
-import { Errors } from '../../exec/errors.js';
+import { parseInt64 } from '../../formats/numbers.js';
+import { Errors } from '../../resp/errors.js';
 import { expiryTime } from '../generic/expire-time.js';
-import { parseInt64 } from '../numbers.js';
 
 /** Redis keeps a field's time in 46 bits. */
 const LATEST_EXPIRY_MS = 2 ** 46 - 1;

@@ -1,8 +1,8 @@
 import { HASH } from '../../../storage/records/version-type.js';
-import { Errors } from '../../exec/errors.js';
+import { Errors } from '../../resp/errors.js';
+import { type CommandSpec, ONE_KEY } from '../../table/spec.js';
 import { elementScanRow } from '../collections/element-scan.js';
 import { chosen, parseRandomCount } from '../collections/random-elements.js';
-import { type CommandSpec, ONE_KEY } from '../spec.js';
 import { expireFieldCommands } from './expire-fields.js';
 import { expiringFieldCommands } from './expiring-fields.js';
 import { incrementFieldCommands } from './increment-fields.js';

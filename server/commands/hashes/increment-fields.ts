@@ -1,7 +1,7 @@
 import { HASH } from '../../../storage/records/version-type.js';
-import { Errors } from '../../exec/errors.js';
-import { addInt64, parseInt64 } from '../numbers.js';
-import { type CommandSpec, ONE_KEY } from '../spec.js';
+import { addInt64, parseInt64 } from '../../formats/numbers.js';
+import { Errors } from '../../resp/errors.js';
+import { type CommandSpec, ONE_KEY } from '../../table/spec.js';
 import { addLongDoubles, formatLongDouble, parseLongDouble, ZERO } from '../strings/long-double.js';
 
 /** HINCRBY, HINCRBYFLOAT. */

@@ -1,6 +1,6 @@
 import { Sketch } from '../../../storage/records/sketch.js';
-import { beforeNul } from '../../exec/errors.js';
-import { type Call, type CommandSpec, NO_KEYS } from '../spec.js';
+import { beforeNul } from '../../resp/errors.js';
+import { type Call, type CommandSpec, NO_KEYS } from '../../table/spec.js';
 import { placeOf } from './element-hash.js';
 import { estimated } from './estimate.js';
 import { ofSketches, readSketch, writeSketch } from './read-sketch.js';

@@ -1,6 +1,6 @@
 import { DamagedSketch, isSketch, Sketch } from '../../../storage/records/sketch.js';
-import { CommandError } from '../../exec/command-error.js';
-import type { Call } from '../spec.js';
+import { CommandError } from '../../resp/command-error.js';
+import type { Call } from '../../table/spec.js';
 
 /** What the key counts; undefined: there is none. Ends the command where it holds something else. */
 export function readSketch(call: Call, key: string): Sketch | undefined {

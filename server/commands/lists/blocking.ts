@@ -1,15 +1,14 @@
 import { LIST } from '../../../storage/records/version-type.js';
-import { Errors } from '../../exec/errors.js';
-import type { ServerCommandSpec } from '../../exec/server-call.js';
+import type { Awaited, ServerCommandSpec } from '../../call/server-call.js';
+import { Errors } from '../../resp/errors.js';
+import { type CommandSpec, NO_KEYS } from '../../table/spec.js';
 import {
-  type Awaited,
   blockingRow,
   keysAndTimeout,
   nullArray,
   parseTimeout,
   timeoutAndKeys,
 } from '../collections/blocking.js';
-import { type CommandSpec, NO_KEYS } from '../spec.js';
 import { ENDS, move, pop, popSome } from './pop.js';
 import type { End } from './push.js';
 

@@ -1,8 +1,8 @@
 import { LIST } from '../../../storage/records/version-type.js';
-import { Errors } from '../../exec/errors.js';
-import type { ServerCommandSpec } from '../../exec/server-call.js';
-import { parseInteger } from '../numbers.js';
-import { type CommandSpec, type Elements, ONE_KEY } from '../spec.js';
+import type { ServerCommandSpec } from '../../call/server-call.js';
+import { parseInteger } from '../../formats/numbers.js';
+import { Errors } from '../../resp/errors.js';
+import { type CommandSpec, type Elements, ONE_KEY } from '../../table/spec.js';
 import { blockingListCommands } from './blocking.js';
 import { lposCommand } from './lpos.js';
 import { popCommands } from './pop.js';

@@ -1,7 +1,7 @@
 import { LIST } from '../../../storage/records/version-type.js';
-import { Errors } from '../../exec/errors.js';
-import { parseInt64 } from '../numbers.js';
-import { type CommandSpec, ONE_KEY } from '../spec.js';
+import { parseInt64 } from '../../formats/numbers.js';
+import { Errors } from '../../resp/errors.js';
+import { type CommandSpec, ONE_KEY } from '../../table/spec.js';
 
 interface Options {
   /** The first match that counts, from the end when negative. */

@@ -1,8 +1,8 @@
 import { LIST } from '../../../storage/records/version-type.js';
-import { Errors } from '../../exec/errors.js';
+import { parseInt64 } from '../../formats/numbers.js';
+import { Errors } from '../../resp/errors.js';
+import { type Call, type CommandSpec, NO_KEYS, ONE_KEY } from '../../table/spec.js';
 import { type PopOptions, parsePopOptions } from '../collections/pop-options.js';
-import { parseInt64 } from '../numbers.js';
-import { type Call, type CommandSpec, NO_KEYS, ONE_KEY } from '../spec.js';
 import { type End, push } from './push.js';
 
 /** Takes up to `count` elements from an end, the outermost first. */

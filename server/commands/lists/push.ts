@@ -1,6 +1,6 @@
 import { LIST } from '../../../storage/records/version-type.js';
-import { Errors } from '../../exec/errors.js';
-import { type Call, type CommandSpec, ONE_KEY } from '../spec.js';
+import { Errors } from '../../resp/errors.js';
+import { type Call, type CommandSpec, ONE_KEY } from '../../table/spec.js';
 
 export type End = 'first' | 'last';
 

@@ -1,9 +1,8 @@
-import type { ServerCall, ServerCommandSpec } from '../../exec/server-call.js';
-import type { ServerContext } from '../../exec/server-context.js';
-import { type ChannelKind, Kind, type Listeners } from '../../pubsub/client-subscriptions.js';
+import type { ServerCall, ServerCommandSpec, ServerContext } from '../../call/server-call.js';
+import { type ChannelKind, Kind, type Listeners } from '../../client/client-subscriptions.js';
+import { globMatch } from '../../formats/glob.js';
+import { NO_KEYS } from '../../table/spec.js';
 import { container, helpRow } from '../container.js';
-import { globMatch } from '../generic/glob.js';
-import { NO_KEYS } from '../spec.js';
 import { publishCommands } from './publish.js';
 import { subscribeCommands } from './subscribe.js';
 

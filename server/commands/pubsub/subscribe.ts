@@ -1,6 +1,6 @@
-import type { ServerCall, ServerCommandSpec } from '../../exec/server-call.js';
-import { type ChannelKind, Kind } from '../../pubsub/client-subscriptions.js';
-import { type KeyPositions, NO_KEYS } from '../spec.js';
+import type { ServerCall, ServerCommandSpec } from '../../call/server-call.js';
+import { type ChannelKind, Kind } from '../../client/client-subscriptions.js';
+import { type KeyPositions, NO_KEYS } from '../../table/spec.js';
 
 /** What of a row depends on the kind of its channels. */
 interface Family {

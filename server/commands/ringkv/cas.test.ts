@@ -1,8 +1,8 @@
 import { describe, expect, it } from 'vitest';
 import type { KeyRecord } from '../../../storage/records/record.js';
 import { WriterTable, writerId } from '../../../storage/records/writers.js';
-import type { ServerCall, ServerCommandSpec } from '../../exec/server-call.js';
-import type { CommandSpec } from '../spec.js';
+import type { ServerCall, ServerCommandSpec } from '../../call/server-call.js';
+import type { CommandSpec } from '../../table/spec.js';
 import { getCommands } from '../strings/get.js';
 import { setCommands } from '../strings/set.js';
 import { TestBench } from '../test-bench.js';

@@ -1,7 +1,6 @@
-import type { CommandCall } from '../../exec/command-call.js';
-import { Errors } from '../../exec/errors.js';
-import type { ServerCall, ServerCommandSpec } from '../../exec/server-call.js';
-import { ONE_KEY, type Value } from '../spec.js';
+import type { ServerCall, ServerCommandSpec } from '../../call/server-call.js';
+import { Errors } from '../../resp/errors.js';
+import { ONE_KEY, type Value } from '../../table/spec.js';
 import { ExpiryOption, writeUntil } from '../strings/expiry.js';
 import { isVersionText, versionText } from './dots.js';
 
@@ -54,5 +53,5 @@ function isValue({ payload }: Value, expected: string): boolean {
 }
 
 function isVersion(call: ServerCall, key: string, expected: string): boolean {
-  return versionText((call as CommandCall).recordOf(key), call.server.writers) === expected;
+  return versionText(call.recordOf(key), call.server.writers) === expected;
 }

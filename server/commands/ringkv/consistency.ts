@@ -1,7 +1,7 @@
-import { type Level, levelName, parseLevel } from '../../../cluster/replication/levels.js';
-import type { ServerCommandSpec } from '../../exec/server-call.js';
+import { type Level, levelName, parseLevel } from '../../../cluster/ring/levels.js';
+import type { ServerCommandSpec } from '../../call/server-call.js';
 import { isError } from '../../resp/reply.js';
-import { NO_KEYS } from '../spec.js';
+import { NO_KEYS } from '../../table/spec.js';
 
 const LEVELS = 'DEFAULT, ONE, TWO, QUORUM, ALL, SERIAL or a number of replicas';
 

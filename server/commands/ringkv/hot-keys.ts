@@ -1,7 +1,7 @@
-import { Errors } from '../../exec/errors.js';
-import type { ServerCommandSpec } from '../../exec/server-call.js';
-import { parseInteger } from '../numbers.js';
-import { NO_KEYS } from '../spec.js';
+import type { ServerCommandSpec } from '../../call/server-call.js';
+import { parseInteger } from '../../formats/numbers.js';
+import { Errors } from '../../resp/errors.js';
+import { NO_KEYS } from '../../table/spec.js';
 
 const DEFAULT_COUNT = 16;
 

@@ -1,10 +1,10 @@
 import type { MemberFacts, MemberView } from '../../../cluster/membership/member-view.js';
 import { slotOf } from '../../../cluster/ring/slot.js';
 import type { Member } from '../../../cluster/ring/topology.js';
-import type { ServerCall, ServerCommandSpec } from '../../exec/server-call.js';
+import type { ServerCall, ServerCommandSpec } from '../../call/server-call.js';
 import type { ReplyWriter } from '../../resp/reply.js';
 import { toWire } from '../../resp/wire-text.js';
-import { NO_KEYS } from '../spec.js';
+import { NO_KEYS } from '../../table/spec.js';
 
 /**
  * `KV.NODES` -> a map per member as this node sees it: who and where it is, its state and how sure that is (`phi`), the generation and

@@ -1,11 +1,10 @@
 import { contextDominates, covers } from '../../../cluster/versions/version.js';
 import type { KeyRecord, Version } from '../../../storage/records/record.js';
-import type { CommandCall } from '../../exec/command-call.js';
-import { Errors } from '../../exec/errors.js';
-import type { ServerCall, ServerCommandSpec } from '../../exec/server-call.js';
+import type { ServerCall, ServerCommandSpec } from '../../call/server-call.js';
 import { longestLife } from '../../policies/conflict-policies.js';
 import { isLive } from '../../policies/is-live.js';
-import { ONE_KEY } from '../spec.js';
+import { Errors } from '../../resp/errors.js';
+import { ONE_KEY } from '../../table/spec.js';
 import { ExpiryOption } from '../strings/expiry.js';
 import { decodeToken } from './context-token.js';
 import { dotText } from './dots.js';
@@ -16,12 +15,11 @@ const TOO_FAR_AHEAD = "ERR the context is further ahead of this node's clock tha
 
 /** The context in the client's token, or an error line. */
 function contextOf(call: ServerCall, key: string, token: string): readonly number[] | string {
-  const command = call as CommandCall;
-  const { physical, db, server } = command;
+  const { physical, db, server } = call;
   const { clusterSecret } = server.settings.values;
   const context = decodeToken(token, { db: physical[db], key }, clusterSecret, server.writers);
   if (context === undefined) return BAD_CONTEXT;
-  return command.admitContext(key, context) ?? TOO_FAR_AHEAD;
+  return call.admitContext(key, context) ?? TOO_FAR_AHEAD;
 }
 
 /**
@@ -53,8 +51,7 @@ const put: ServerCommandSpec = {
     const context = contextOf(call, key, argv[2]);
     if (typeof context === 'string') return reply.error(context);
 
-    const command = call as CommandCall;
-    const versions = command.recordOf(key)?.siblings ?? [];
+    const versions = call.recordOf(key)?.siblings ?? [];
     const covered = versions.filter((version) => covers(context, version));
     const objection = objectionTo(call, argv[3], versions, covered);
     if (objection !== null) {
@@ -63,8 +60,8 @@ const put: ServerCommandSpec = {
     }
     const alive = covered.filter((version) => isLive(version, now));
     const expireAt = expiry.keyword && alive.length > 0 ? longestLife(alive) : time;
-    command.writeSeen(key, context, argv[3], expireAt);
-    reply.bulk(dotText(command.recordOf(key)!.siblings[0], server.writers));
+    call.writeSeen(key, context, argv[3], expireAt);
+    reply.bulk(dotText(call.recordOf(key)!.siblings[0], server.writers));
   },
 };
 
@@ -108,14 +105,13 @@ const del: ServerCommandSpec = {
     const key = argv[1];
     const context = contextOf(call, key, argv[2]);
     if (typeof context === 'string') return reply.error(context);
-    const command = call as CommandCall;
     // With no record here the context counts all the more: others may have what the client has seen.
-    const { siblings, context: known } = command.recordOf(key) ?? NO_RECORD;
+    const { siblings, context: known } = call.recordOf(key) ?? NO_RECORD;
     const covered = siblings.filter((version) => covers(context, version));
     const values = covered.filter((version) => isLive(version, now)).length;
     const rest = siblings.length - covered.length;
     const isChange = values > 0 || (covered.length > 0 && rest > 0) || !contextDominates(known, context);
-    if (isChange) command.writeSeen(key, context, null, 0);
+    if (isChange) call.writeSeen(key, context, null, 0);
     reply.integer(values);
   },
 };

@@ -1,9 +1,9 @@
 import { WAIT } from '../../../cluster/ring/changes/ring-changes.js';
 import type { RingControl, RingControlDone } from '../../../cluster/ring/changes/ring-control.js';
 import { IN_DOUBT, NOT_DECIDED, NOT_KNOWN, RING_BUSY } from '../../../cluster/ring/changes/ring-proposals.js';
-import type { ServerCall, ServerCommandSpec } from '../../exec/server-call.js';
+import type { ServerCall, ServerCommandSpec } from '../../call/server-call.js';
 import { toWire } from '../../resp/wire-text.js';
-import { NO_KEYS } from '../spec.js';
+import { NO_KEYS } from '../../table/spec.js';
 
 const DECIMAL = /^\d{1,3}(\.\d{1,6})?$/;
 

@@ -8,13 +8,7 @@ import {
   type RingChange,
 } from '../../../cluster/ring/changes/ring-proposals.js';
 import type { RingRegister } from '../../../cluster/ring/changes/ring-register.js';
-import {
-  advanced,
-  changed,
-  everybody,
-  firstRing,
-  type RingState,
-} from '../../../cluster/ring/changes/ring-state.js';
+import { advanced, changed, everybody, firstRing, type RingState } from '../../../cluster/ring/ring-state.js';
 import { type Member, Topology } from '../../../cluster/ring/topology.js';
 import { parseReply, type Reply } from '../../../compat-tests/differential/reply-tree.js';
 import { ringView } from '../../operator/ring-view.js';

@@ -1,13 +1,13 @@
 import type { MemberView, NodeLoad } from '../../../cluster/membership/member-view.js';
 import type { RingFigures } from '../../../cluster/ring/changes/ring-meter.js';
 import { type Role, rolesIn, sum } from '../../../cluster/ring/changes/ring-progress.js';
-import { everybody } from '../../../cluster/ring/changes/ring-state.js';
+import { everybody } from '../../../cluster/ring/ring-state.js';
 import { SLOTS } from '../../../cluster/ring/slot.js';
 import type { Topology } from '../../../cluster/ring/topology.js';
-import type { ServerCall, ServerCommandSpec } from '../../exec/server-call.js';
+import type { ServerCall, ServerCommandSpec } from '../../call/server-call.js';
 import type { ReplyWriter } from '../../resp/reply.js';
 import { toWire } from '../../resp/wire-text.js';
-import { NO_KEYS } from '../spec.js';
+import { NO_KEYS } from '../../table/spec.js';
 
 /**
  * `KV.RING` -> the state of the ring, how far the change is that is under way, and a map per member: who it is, what it owns, what it

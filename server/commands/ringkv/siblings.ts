@@ -3,17 +3,16 @@ import { collectionOf } from '../../../storage/records/collection-version.js';
 import { type KeyRecord, textOf, type Version, written } from '../../../storage/records/record.js';
 import { isCollection } from '../../../storage/records/version-type.js';
 import { type WriterTable, writerName } from '../../../storage/records/writers.js';
-import type { CommandCall } from '../../exec/command-call.js';
-import type { ServerCall, ServerCommandSpec } from '../../exec/server-call.js';
+import type { ServerCall, ServerCommandSpec } from '../../call/server-call.js';
 import { isLive } from '../../policies/is-live.js';
 import type { ReplyWriter } from '../../resp/reply.js';
-import { ALL_KEYS, ONE_KEY } from '../spec.js';
+import { ALL_KEYS, ONE_KEY } from '../../table/spec.js';
 import { encodeToken } from './context-token.js';
 import { dotText, versionText } from './dots.js';
 
 /** What has been seen by who is shown all of the record. */
 function tokenOf(record: KeyRecord | null, key: string, call: ServerCall): string {
-  const { physical, db, server } = call as CommandCall;
+  const { physical, db, server } = call;
   const { clusterSecret } = server.settings.values;
   return encodeToken(record?.context ?? [], { db: physical[db], key }, clusterSecret, server.writers);
 }
@@ -35,7 +34,7 @@ const siblings: ServerCommandSpec = {
   run(call) {
     const { argv, reply, now } = call;
     const { writers } = call.server;
-    const record = (call as CommandCall).recordOf(argv[1]);
+    const record = call.recordOf(argv[1]);
     const versions = written(record?.siblings ?? []);
     reply.array(2);
     reply.bulk(tokenOf(record, argv[1], call));
@@ -66,7 +65,7 @@ function writeValue(reply: ReplyWriter, version: Version | undefined, writers: W
 function replyWithContext(call: ServerCall, key: string): void {
   const { reply, server } = call;
   const value = call.read(key);
-  const record = (call as CommandCall).recordOf(key);
+  const record = call.recordOf(key);
   reply.array(4);
   reply.bulk(value?.payload);
   reply.bulk(tokenOf(record, key, call));

@@ -1,9 +1,9 @@
-import type { ServerCall, ServerCommandSpec } from '../../exec/server-call.js';
+import type { ServerCall, ServerCommandSpec } from '../../call/server-call.js';
+import { globMatch } from '../../formats/glob.js';
 import type { RestorePolicy } from '../../scripts/functions.js';
 import { dumpLibraries } from '../../scripts/library-dump.js';
+import { NO_KEYS } from '../../table/spec.js';
 import { container, helpRow } from '../container.js';
-import { globMatch } from '../generic/glob.js';
-import { NO_KEYS } from '../spec.js';
 
 const HELP = `LOAD [REPLACE] <FUNCTION CODE>
     Create a new library with the given library name and code.

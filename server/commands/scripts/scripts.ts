@@ -1,6 +1,6 @@
-import type { ServerCommandSpec } from '../../exec/server-call.js';
+import type { ServerCommandSpec } from '../../call/server-call.js';
+import { NO_KEYS } from '../../table/spec.js';
 import { container, helpRow } from '../container.js';
-import { NO_KEYS } from '../spec.js';
 import { changed, functionCommands } from './functions.js';
 
 const NOTE =

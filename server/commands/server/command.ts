@@ -1,11 +1,11 @@
-import type { ServerCall, ServerCommandSpec } from '../../exec/server-call.js';
+import type { ServerCall, ServerCommandSpec } from '../../call/server-call.js';
+import { globMatch } from '../../formats/glob.js';
 import type { ReplyWriter } from '../../resp/reply.js';
+import { NO_KEYS } from '../../table/spec.js';
+import type { CommandRow } from '../../table/table.js';
 import { categoriesOf } from '../categories.js';
 import { helpRow } from '../container.js';
-import { globMatch } from '../generic/glob.js';
 import { flagsIn, type KeySpec, keySpecsOf, keysAt } from '../key-specs.js';
-import { NO_KEYS } from '../spec.js';
-import type { CommandRow } from '../table.js';
 
 const COMMON = {
   flags: ['loading', 'stale'],

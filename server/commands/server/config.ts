@@ -1,10 +1,10 @@
-import { Errors } from '../../exec/errors.js';
-import type { ServerCommandSpec } from '../../exec/server-call.js';
+import type { ServerCommandSpec } from '../../call/server-call.js';
+import { globMatch } from '../../formats/glob.js';
+import { Errors } from '../../resp/errors.js';
 import { fromWire, toWire } from '../../resp/wire-text.js';
+import { NO_KEYS } from '../../table/spec.js';
 import { killStrangers } from '../connection/client-kill.js';
 import { container, helpRow } from '../container.js';
-import { globMatch } from '../generic/glob.js';
-import { NO_KEYS } from '../spec.js';
 
 const COMMON = {
   flags: ['admin', 'noscript', 'loading', 'stale'],

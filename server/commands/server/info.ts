@@ -1,6 +1,6 @@
-import type { ServerCommandSpec } from '../../exec/server-call.js';
-import type { InfoSections } from '../../observe/info-sections.js';
-import { NO_KEYS } from '../spec.js';
+import type { ServerCommandSpec } from '../../call/server-call.js';
+import type { InfoSections } from '../../info/info-sections.js';
+import { NO_KEYS } from '../../table/spec.js';
 
 /** Shown only when asked for by name, or with `all` or `everything`. */
 const EXTRA_SECTIONS = new Set(['commandstats', 'latencystats']);

@@ -1,8 +1,8 @@
-import type { ServerCommandSpec } from '../../exec/server-call.js';
-import { redisBuckets } from '../../observe/latency-histogram.js';
+import type { ServerCommandSpec } from '../../call/server-call.js';
+import { redisBuckets } from '../../table/latency-histogram.js';
+import { NO_KEYS } from '../../table/spec.js';
+import type { CommandRow } from '../../table/table.js';
 import { container, helpRow } from '../container.js';
-import { NO_KEYS } from '../spec.js';
-import type { CommandRow } from '../table.js';
 
 const COMMON = {
   flags: ['admin', 'noscript', 'loading', 'stale'],

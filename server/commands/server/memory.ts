@@ -1,8 +1,8 @@
 import { memoryOf } from '../../../storage/records/collection-version.js';
-import { Errors } from '../../exec/errors.js';
-import type { ServerCommandSpec } from '../../exec/server-call.js';
+import type { ServerCommandSpec } from '../../call/server-call.js';
+import { parseInteger } from '../../formats/numbers.js';
+import { Errors } from '../../resp/errors.js';
 import { container, helpRow } from '../container.js';
-import { parseInteger } from '../numbers.js';
 
 /** About what a cached record costs beside its key and value, in bytes: the entry, its context and its version. */
 const RECORD_OVERHEAD = 200;

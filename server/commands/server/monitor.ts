@@ -1,5 +1,5 @@
-import type { ServerCommandSpec } from '../../exec/server-call.js';
-import { NO_KEYS } from '../spec.js';
+import type { ServerCommandSpec } from '../../call/server-call.js';
+import { NO_KEYS } from '../../table/spec.js';
 
 export const monitorCommand: ServerCommandSpec = {
   name: 'monitor',

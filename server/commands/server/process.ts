@@ -1,6 +1,6 @@
-import { beforeNul, Errors } from '../../exec/errors.js';
-import type { ServerCommandSpec } from '../../exec/server-call.js';
-import { NO_KEYS } from '../spec.js';
+import type { ServerCommandSpec } from '../../call/server-call.js';
+import { beforeNul, Errors } from '../../resp/errors.js';
+import { NO_KEYS } from '../../table/spec.js';
 
 const time: ServerCommandSpec = {
   name: 'time',

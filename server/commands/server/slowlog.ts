@@ -1,7 +1,7 @@
-import type { ServerCommandSpec } from '../../exec/server-call.js';
+import type { ServerCommandSpec } from '../../call/server-call.js';
+import { parseInteger } from '../../formats/numbers.js';
+import { NO_KEYS } from '../../table/spec.js';
 import { container, helpRow } from '../container.js';
-import { parseInteger } from '../numbers.js';
-import { NO_KEYS } from '../spec.js';
 
 const COMMON = {
   flags: ['admin', 'loading', 'stale'],

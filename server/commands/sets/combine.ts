@@ -1,7 +1,7 @@
 import { SET } from '../../../storage/records/version-type.js';
-import { Errors } from '../../exec/errors.js';
-import { parseInt64 } from '../numbers.js';
-import { ALL_KEYS, type Call, type CommandSpec, type Elements, NO_KEYS } from '../spec.js';
+import { parseInt64 } from '../../formats/numbers.js';
+import { Errors } from '../../resp/errors.js';
+import { ALL_KEYS, type Call, type CommandSpec, type Elements, NO_KEYS } from '../../table/spec.js';
 
 type Combine = (sets: readonly Elements[]) => readonly string[];
 

@@ -1,8 +1,8 @@
 import { SET } from '../../../storage/records/version-type.js';
-import { Errors } from '../../exec/errors.js';
+import { parseInt64 } from '../../formats/numbers.js';
+import { Errors } from '../../resp/errors.js';
+import { type CommandSpec, ONE_KEY } from '../../table/spec.js';
 import { chosen, parseRandomCount } from '../collections/random-elements.js';
-import { parseInt64 } from '../numbers.js';
-import { type CommandSpec, ONE_KEY } from '../spec.js';
 import { removeMembers } from './members.js';
 
 /** SPOP, SRANDMEMBER. */

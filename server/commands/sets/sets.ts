@@ -1,6 +1,6 @@
 import { SET } from '../../../storage/records/version-type.js';
+import { type CommandSpec, ONE_KEY } from '../../table/spec.js';
 import { elementScanRow } from '../collections/element-scan.js';
-import { type CommandSpec, ONE_KEY } from '../spec.js';
 import { combineCommands } from './combine.js';
 import { memberCommands } from './members.js';
 import { randomMemberCommands } from './random-members.js';

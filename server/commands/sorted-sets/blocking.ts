@@ -1,8 +1,8 @@
 import { SORTED_SET } from '../../../storage/records/version-type.js';
-import type { ServerCommandSpec } from '../../exec/server-call.js';
+import type { ServerCommandSpec } from '../../call/server-call.js';
+import { scoreText } from '../../formats/score.js';
+import { type CommandSpec, NO_KEYS } from '../../table/spec.js';
 import { blockingRow, keysAndTimeout, nullArray, timeoutAndKeys } from '../collections/blocking.js';
-import { type CommandSpec, NO_KEYS } from '../spec.js';
-import { scoreText } from './score.js';
 import { membersOf, removeScored } from './sorted-set.js';
 import { ENDS, outermost, popSome } from './zpop.js';
 

@@ -1,8 +1,8 @@
 import type { LargeElements } from '../../../storage/records/large-elements.js';
 import { textOf, type Version } from '../../../storage/records/record.js';
 import { SortedTree } from '../../../storage/records/sorted-tree.js';
-import type { Elements } from '../spec.js';
-import { byScore, type Scored, strtod } from './score.js';
+import { byScore, type Scored, strtod } from '../../formats/score.js';
+import type { Elements } from '../../table/spec.js';
 
 /** The members of a sorted set by their ranks, lowest score first. */
 export interface Members {

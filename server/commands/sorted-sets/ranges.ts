@@ -1,7 +1,7 @@
-import { beforeNul, Errors } from '../../exec/errors.js';
-import { parseInteger } from '../numbers.js';
+import { parseInteger } from '../../formats/numbers.js';
+import { strtod } from '../../formats/score.js';
+import { beforeNul, Errors } from '../../resp/errors.js';
 import type { Members } from './members.js';
-import { strtod } from './score.js';
 
 export type RangeKind = 'rank' | 'score' | 'lex';
 

@@ -1,8 +1,8 @@
 import { SORTED_SET } from '../../../storage/records/version-type.js';
+import { type Scored, scoreText, storedScore, strtod } from '../../formats/score.js';
 import type { ReplyWriter } from '../../resp/reply.js';
-import type { Call, Elements } from '../spec.js';
+import type { Call, Elements } from '../../table/spec.js';
 import { type Members, membersIn } from './members.js';
-import { type Scored, scoreText, storedScore, strtod } from './score.js';
 
 export function scoreOf(set: Elements, member: string): number | undefined {
   const text = set.get(member);

@@ -1,7 +1,7 @@
 import { SORTED_SET } from '../../../storage/records/version-type.js';
-import { Errors } from '../../exec/errors.js';
-import { type Call, type CommandSpec, type Edit, type Elements, ONE_KEY } from '../spec.js';
-import { parseScore, scoreText, storedScore } from './score.js';
+import { parseScore, scoreText, storedScore } from '../../formats/score.js';
+import { Errors } from '../../resp/errors.js';
+import { type Call, type CommandSpec, type Edit, type Elements, ONE_KEY } from '../../table/spec.js';
 import { scoreOf } from './sorted-set.js';
 
 const OPTIONS = ['nx', 'xx', 'gt', 'lt', 'ch', 'incr'] as const;

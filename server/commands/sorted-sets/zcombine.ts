@@ -1,8 +1,8 @@
 import { SET, SORTED_SET } from '../../../storage/records/version-type.js';
-import { Errors } from '../../exec/errors.js';
-import { parseInt64 } from '../numbers.js';
-import { type Call, type CommandSpec, NO_KEYS, ONE_KEY } from '../spec.js';
-import { byScore, parseScore, type Scored, strtod } from './score.js';
+import { parseInt64 } from '../../formats/numbers.js';
+import { byScore, parseScore, type Scored, strtod } from '../../formats/score.js';
+import { Errors } from '../../resp/errors.js';
+import { type Call, type CommandSpec, NO_KEYS, ONE_KEY } from '../../table/spec.js';
 import { storeScored, writeMembers } from './sorted-set.js';
 
 type Scores = ReadonlyMap<string, number>;

@@ -1,11 +1,11 @@
 import { SORTED_SET } from '../../../storage/records/version-type.js';
-import { Errors } from '../../exec/errors.js';
+import { parseInt64 } from '../../formats/numbers.js';
+import { type Scored, scoreText, strtod } from '../../formats/score.js';
+import { Errors } from '../../resp/errors.js';
+import { type Call, type CommandSpec, NO_KEYS, ONE_KEY } from '../../table/spec.js';
 import { type PopOptions, parsePopOptions } from '../collections/pop-options.js';
 import { chosen, parseRandomCount } from '../collections/random-elements.js';
-import { parseInt64 } from '../numbers.js';
-import { type Call, type CommandSpec, NO_KEYS, ONE_KEY } from '../spec.js';
 import { type Members, membersIn } from './members.js';
-import { type Scored, scoreText, strtod } from './score.js';
 import { membersOf, removeScored, writeMembers } from './sorted-set.js';
 
 function scored([member, score]: readonly [member: string, score: string]): Scored {

@@ -1,9 +1,9 @@
-import { Errors } from '../../exec/errors.js';
-import { parseInteger } from '../numbers.js';
-import { type Call, type CommandSpec, ONE_KEY } from '../spec.js';
+import { parseInteger } from '../../formats/numbers.js';
+import type { Scored } from '../../formats/score.js';
+import { Errors } from '../../resp/errors.js';
+import { type Call, type CommandSpec, ONE_KEY } from '../../table/spec.js';
 import type { Members } from './members.js';
 import { type Choose, limited, parseRange, type RangeKind } from './ranges.js';
-import type { Scored } from './score.js';
 import { membersOf, storeScored, writeMembers } from './sorted-set.js';
 
 /** What is fixed by the command's name; ZRANGE lets its options say it. */

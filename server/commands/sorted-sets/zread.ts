@@ -1,9 +1,9 @@
 import { SORTED_SET } from '../../../storage/records/version-type.js';
-import { Errors } from '../../exec/errors.js';
-import { type Call, type CommandSpec, type Elements, ONE_KEY } from '../spec.js';
+import { scoreText } from '../../formats/score.js';
+import { Errors } from '../../resp/errors.js';
+import { type Call, type CommandSpec, type Elements, ONE_KEY } from '../../table/spec.js';
 import { membersIn } from './members.js';
 import { parseRange, type RangeKind } from './ranges.js';
-import { scoreText } from './score.js';
 import { membersOf, removeScored, scoreOf } from './sorted-set.js';
 
 type Facts = Pick<CommandSpec, 'arity' | 'since' | 'summary' | 'complexity' | 'syntax'>;

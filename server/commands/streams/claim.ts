@@ -1,6 +1,6 @@
-import { beforeNul, Errors } from '../../exec/errors.js';
-import { parseInt64 } from '../numbers.js';
-import { type Call, type CommandSpec, type Edit, ONE_KEY } from '../spec.js';
+import { parseInt64 } from '../../formats/numbers.js';
+import { beforeNul, Errors } from '../../resp/errors.js';
+import { type Call, type CommandSpec, type Edit, ONE_KEY } from '../../table/spec.js';
 import { editStream } from './deliveries.js';
 import { type ConsumerGroup, groupOf, noGroup, oneMore } from './group.js';
 import { type Entry, writeEntries } from './stream.js';

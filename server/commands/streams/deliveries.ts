@@ -21,9 +21,9 @@ import {
   RUN,
 } from '../../../storage/records/stream-layout.js';
 import { RECORDS_WITH_RUNS, STREAM } from '../../../storage/records/version-type.js';
-import { knownToAll } from '../../exec/collections-known.js';
-import type { ServerCall } from '../../exec/server-call.js';
-import type { Call, Edit } from '../spec.js';
+import { knownToAll } from '../../call/collections-known.js';
+import type { ServerCall } from '../../call/server-call.js';
+import type { Call, Edit } from '../../table/spec.js';
 import type { Stream } from './stream.js';
 
 /** An entry that was delivered and has yet to be acknowledged. */

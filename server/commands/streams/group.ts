@@ -12,9 +12,9 @@ import {
   PENDING,
   RUN,
 } from '../../../storage/records/stream-layout.js';
-import { beforeNul } from '../../exec/errors.js';
-import { addInt64 } from '../numbers.js';
-import type { Call, Edit } from '../spec.js';
+import { addInt64 } from '../../formats/numbers.js';
+import { beforeNul } from '../../resp/errors.js';
+import type { Call, Edit } from '../../table/spec.js';
 import { Deliveries } from './deliveries.js';
 import { positionOf, readAfter } from './lag.js';
 import { type Entry, type Stream, streamOf } from './stream.js';

@@ -9,7 +9,7 @@ import { type KeyRecord, makeRecord, visible } from '../../../storage/records/re
 import { RECORDS, RECORDS_WITH_STREAMS, STREAM } from '../../../storage/records/version-type.js';
 import { visibleCollection } from '../../../storage/records/visible.js';
 import { WriterTable, writerId } from '../../../storage/records/writers.js';
-import type { Edit } from '../spec.js';
+import type { Edit } from '../../table/spec.js';
 
 const NOW = 1_700_000_000_000;
 const writers = new WriterTable();

@@ -8,9 +8,9 @@ import {
   PRODUCED_IDS,
 } from '../../../storage/records/stream-layout.js';
 import { RECORDS_WITH_PRODUCERS } from '../../../storage/records/version-type.js';
-import { refuseUnknown } from '../../exec/collections-known.js';
-import type { ServerCall } from '../../exec/server-call.js';
-import type { Edit } from '../spec.js';
+import { refuseUnknown } from '../../call/collections-known.js';
+import type { ServerCall } from '../../call/server-call.js';
+import type { Edit } from '../../table/spec.js';
 import type { Stream } from './stream.js';
 import { halvesOf } from './stream-id.js';
 

@@ -1,7 +1,7 @@
-import { Errors } from '../../exec/errors.js';
+import { parseInt64 } from '../../formats/numbers.js';
+import { Errors } from '../../resp/errors.js';
+import type { KeyRef } from '../../table/spec.js';
 import { checkedTimeout } from '../collections/blocking.js';
-import { parseInt64 } from '../numbers.js';
-import type { KeyRef } from '../spec.js';
 
 /** What XREAD and XREADGROUP are asked for. */
 export interface ReadRequest {

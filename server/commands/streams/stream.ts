@@ -14,7 +14,7 @@ import {
 } from '../../../storage/records/stream-layout.js';
 import { STREAM } from '../../../storage/records/version-type.js';
 import type { ReplyWriter } from '../../resp/reply.js';
-import type { Call, Edit, Elements } from '../spec.js';
+import type { Call, Edit, Elements } from '../../table/spec.js';
 import { idText } from './stream-id.js';
 
 /** Its id, and its fields and values as they are kept. */

@@ -1,9 +1,9 @@
 import { createHash } from 'node:crypto';
 import { ENTRY, encodeEntry, FIRST_ID, ID_BYTES, LAST_ID } from '../../../storage/records/stream-layout.js';
-import { Errors } from '../../exec/errors.js';
-import { hasPeers } from '../../exec/serial.js';
-import type { ServerCall, ServerCommandSpec } from '../../exec/server-call.js';
-import { ONE_KEY } from '../spec.js';
+import type { ServerCall, ServerCommandSpec } from '../../call/server-call.js';
+import { hasPeers } from '../../call/server-call.js';
+import { Errors } from '../../resp/errors.js';
+import { ONE_KEY } from '../../table/spec.js';
 import { TOO_LONG } from '../strings/limits.js';
 import { editStream } from './deliveries.js';
 import { type Origin, Producers } from './producers.js';

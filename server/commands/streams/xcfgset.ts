@@ -1,7 +1,7 @@
-import { Errors } from '../../exec/errors.js';
-import type { ServerCommandSpec } from '../../exec/server-call.js';
-import { parseInt64 } from '../numbers.js';
-import { ONE_KEY } from '../spec.js';
+import type { ServerCommandSpec } from '../../call/server-call.js';
+import { parseInt64 } from '../../formats/numbers.js';
+import { Errors } from '../../resp/errors.js';
+import { ONE_KEY } from '../../table/spec.js';
 import { editStream } from './deliveries.js';
 import { type Memory, Producers } from './producers.js';
 import { streamOf } from './stream.js';

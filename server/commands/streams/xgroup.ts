@@ -1,10 +1,10 @@
 import { FIRST_ID, type Group, MISSED } from '../../../storage/records/stream-layout.js';
 import { STREAM } from '../../../storage/records/version-type.js';
-import { Errors } from '../../exec/errors.js';
-import type { ServerCommandSpec } from '../../exec/server-call.js';
+import type { ServerCommandSpec } from '../../call/server-call.js';
+import { parseInt64 } from '../../formats/numbers.js';
+import { Errors } from '../../resp/errors.js';
+import type { Call, CommandSpec, KeyPositions } from '../../table/spec.js';
 import { container, helpRow, otherArguments } from '../container.js';
-import { parseInt64 } from '../numbers.js';
-import type { Call, CommandSpec, KeyPositions } from '../spec.js';
 import { editStream } from './deliveries.js';
 import { ConsumerGroup, groupIn, noGroupOf } from './group.js';
 import { BEGINNING, streamOf } from './stream.js';

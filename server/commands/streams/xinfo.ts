@@ -1,10 +1,10 @@
 import { FIRST_ID } from '../../../storage/records/stream-layout.js';
-import { Errors } from '../../exec/errors.js';
-import type { ServerCommandSpec } from '../../exec/server-call.js';
+import type { ServerCommandSpec } from '../../call/server-call.js';
+import { parseInt64 } from '../../formats/numbers.js';
+import { Errors } from '../../resp/errors.js';
 import type { ReplyWriter } from '../../resp/reply.js';
+import type { CommandSpec, KeyPositions } from '../../table/spec.js';
 import { container, helpRow, otherArguments } from '../container.js';
-import { parseInt64 } from '../numbers.js';
-import type { CommandSpec, KeyPositions } from '../spec.js';
 import type { Pending } from './deliveries.js';
 import { type ConsumerGroup, groupIn, groupsOf, noGroupOf } from './group.js';
 import { Producers } from './producers.js';

@@ -1,9 +1,9 @@
 import { entriesAfter, FIRST_ID, LAST_ID } from '../../../storage/records/stream-layout.js';
 import { STREAM } from '../../../storage/records/version-type.js';
-import type { ServerCommandSpec } from '../../exec/server-call.js';
+import type { Reading, ServerCommandSpec } from '../../call/server-call.js';
 import type { ReplyWriter } from '../../resp/reply.js';
-import { nullArray, type Reading, readingRow } from '../collections/blocking.js';
-import type { Call } from '../spec.js';
+import type { Call } from '../../table/spec.js';
+import { nullArray, readingRow } from '../collections/blocking.js';
 import { parseRead, type ReadRequest, streamKeys } from './read-request.js';
 import { type Entry, type Stream, streamOf, writeEntries } from './stream.js';
 import { INVALID_ID, idText, nextId, parseId } from './stream-id.js';

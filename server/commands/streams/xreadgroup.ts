@@ -1,8 +1,8 @@
 import { entriesFor, FIRST_ID } from '../../../storage/records/stream-layout.js';
 import { STREAM } from '../../../storage/records/version-type.js';
-import type { ServerCall, ServerCommandSpec } from '../../exec/server-call.js';
-import { nullArray, type Reading, readingRow } from '../collections/blocking.js';
-import type { Call, Edit } from '../spec.js';
+import type { Reading, ServerCall, ServerCommandSpec } from '../../call/server-call.js';
+import type { Call, Edit } from '../../table/spec.js';
+import { nullArray, readingRow } from '../collections/blocking.js';
 import { editStream, type Pending } from './deliveries.js';
 import { type ConsumerGroup, groupOf, noGroup, oneMore } from './group.js';
 import { parseRead, type ReadRequest, streamKeys } from './read-request.js';

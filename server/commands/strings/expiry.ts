@@ -1,6 +1,6 @@
-import { Errors } from '../../exec/errors.js';
-import { normalized, parseInt64 } from '../numbers.js';
-import type { Call } from '../spec.js';
+import { normalized, parseInt64 } from '../../formats/numbers.js';
+import { Errors } from '../../resp/errors.js';
+import type { Call } from '../../table/spec.js';
 
 const MAX_INT64 = 2n ** 63n - 1n;
 

@@ -1,6 +1,6 @@
 import { isCollection } from '../../../storage/records/version-type.js';
-import { Errors } from '../../exec/errors.js';
-import { ALL_KEYS, type CommandSpec, ONE_KEY, type Value } from '../spec.js';
+import { Errors } from '../../resp/errors.js';
+import { ALL_KEYS, type CommandSpec, ONE_KEY, type Value } from '../../table/spec.js';
 import { ExpiryOption } from './expiry.js';
 
 /** As in Redis MGET finds nothing where there is no string. */

@@ -1,6 +1,6 @@
-import { Errors } from '../../exec/errors.js';
-import { addInt64, parseInt64 } from '../numbers.js';
-import { type Call, type CommandSpec, ONE_KEY } from '../spec.js';
+import { addInt64, parseInt64 } from '../../formats/numbers.js';
+import { Errors } from '../../resp/errors.js';
+import { type Call, type CommandSpec, ONE_KEY } from '../../table/spec.js';
 
 const MIN_INT64 = -(2n ** 63n);
 

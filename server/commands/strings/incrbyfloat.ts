@@ -1,5 +1,5 @@
-import { Errors } from '../../exec/errors.js';
-import { type CommandSpec, ONE_KEY } from '../spec.js';
+import { Errors } from '../../resp/errors.js';
+import { type CommandSpec, ONE_KEY } from '../../table/spec.js';
 import { addLongDoubles, formatLongDouble, parseLongDouble, ZERO } from './long-double.js';
 
 /** INCRBYFLOAT prints the same digits as Redis does: clients compare them. */

@@ -1,6 +1,6 @@
-import { Errors } from '../../exec/errors.js';
-import { normalized, parseInt64 } from '../numbers.js';
-import { type Call, type CommandSpec, ONE_KEY, type Value } from '../spec.js';
+import { normalized, parseInt64 } from '../../formats/numbers.js';
+import { Errors } from '../../resp/errors.js';
+import { type Call, type CommandSpec, ONE_KEY, type Value } from '../../table/spec.js';
 import { ALL_UNITS, type ExpiryUnit, expireTime, writeUntil } from './expiry.js';
 import {
   addLongDoubles,

@@ -1,7 +1,7 @@
 import { isCollection } from '../../../storage/records/version-type.js';
-import { Errors } from '../../exec/errors.js';
-import { parseInteger } from '../numbers.js';
-import type { CommandSpec } from '../spec.js';
+import { parseInteger } from '../../formats/numbers.js';
+import { Errors } from '../../resp/errors.js';
+import type { CommandSpec } from '../../table/spec.js';
 import { maxBulkBytes } from './limits.js';
 
 /** A stretch that both strings have; positions are inclusive. */

@@ -1,7 +1,7 @@
-import { Errors } from '../../exec/errors.js';
-import { countedKeys } from '../key-specs.js';
-import { parseInteger } from '../numbers.js';
-import { type Call, type CommandSpec, type KeyPositions, type KeyRef, NO_KEYS } from '../spec.js';
+import { parseInteger } from '../../formats/numbers.js';
+import { Errors } from '../../resp/errors.js';
+import { countedKeys } from '../../table/counted-keys.js';
+import { type Call, type CommandSpec, type KeyPositions, type KeyRef, NO_KEYS } from '../../table/spec.js';
 import { ExpiryOption, writeUntil } from './expiry.js';
 
 /** Key, value, key, value. */

@@ -1,6 +1,6 @@
-import { Errors } from '../../exec/errors.js';
-import { parseInteger } from '../numbers.js';
-import { type CommandSpec, type Handler, ONE_KEY } from '../spec.js';
+import { parseInteger } from '../../formats/numbers.js';
+import { Errors } from '../../resp/errors.js';
+import { type CommandSpec, type Handler, ONE_KEY } from '../../table/spec.js';
 import { isTooLong, TOO_LONG } from './limits.js';
 
 /** Offsets count from the end when negative, and are cut to the string; the end is inclusive. */

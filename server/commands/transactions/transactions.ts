@@ -1,6 +1,5 @@
-import type { CommandCall } from '../../exec/command-call.js';
-import type { ServerCall, ServerCommandSpec } from '../../exec/server-call.js';
-import { ALL_KEYS, NO_KEYS } from '../spec.js';
+import type { ServerCommandSpec } from '../../call/server-call.js';
+import { ALL_KEYS, NO_KEYS } from '../../table/spec.js';
 
 /** MULTI, EXEC, DISCARD, WATCH, UNWATCH: the rows; what they do is in `server/exec/transaction.ts`. */
 export const transactionCommands: readonly ServerCommandSpec[] = [
@@ -30,7 +29,7 @@ export const transactionCommands: readonly ServerCommandSpec[] = [
     complexity: 'Depends on commands in the transaction',
     syntax: 'EXEC',
     run(call) {
-      call.client.transaction.exec(asCommandCall(call));
+      call.client.transaction.exec(call);
     },
   },
   {
@@ -64,7 +63,7 @@ export const transactionCommands: readonly ServerCommandSpec[] = [
     run(call) {
       const { transaction } = call.client;
       if (transaction.active) return call.reply.error('ERR WATCH inside MULTI is not allowed');
-      transaction.watch(asCommandCall(call));
+      transaction.watch(call);
     },
   },
   {
@@ -83,8 +82,3 @@ export const transactionCommands: readonly ServerCommandSpec[] = [
     },
   },
 ];
-
-/** These rows look behind the interface that other handlers see: at records and at the call's place in the order. */
-function asCommandCall(call: ServerCall): CommandCall {
-  return call as CommandCall;
-}

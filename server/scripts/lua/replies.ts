@@ -1,4 +1,4 @@
-import { scoreText } from '../../commands/sorted-sets/score.js';
+import { scoreText } from '../../formats/score.js';
 import type { ReplyWriter } from '../../resp/reply.js';
 import { type LuaState, LuaType, type Pointer } from './state.js';
 

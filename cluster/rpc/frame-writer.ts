@@ -1,0 +1,161 @@
+/** Every message starts with its length, a u32. */
+export const LENGTH_BYTES = 4;
+
+/** Under this many chars a loop beats the call into C++ (measured: 8 chars 47 / 95 ns, 16 chars 117 / 99 ns). */
+const SHORT_STRING = 14;
+const FIRST_CAPACITY = 16 * 1024;
+/** A buffer that grew beyond this is let go after use, so that one large value does not cost memory for ever. */
+const KEPT_CAPACITY = 1024 * 1024;
+
+/**
+ * Messages written one after the other, straight into the bytes that go out: each a u32 length and its body. Numbers are big
+ * endian, strings latin1 (one char per byte) with a u32 length.
+ *
+ * A message is either wholly there or not at all: one that outgrows `maxMessageBytes` is taken back by `end()`, which then
+ * returns false. So memory is bounded by what its user lets gather plus one message.
+ */
+export class FrameWriter {
+  private buffer: Buffer;
+  private view: DataView;
+  private at = 0;
+  private start = -1;
+  private overflowed = false;
+  /** What was taken last and has not come back. */
+  private lent: Memory | undefined;
+  /** What came back and waits for its turn. */
+  private spare: Memory | undefined;
+
+  constructor(private readonly maxMessageBytes: number) {
+    const { buffer, view } = newMemory(FIRST_CAPACITY);
+    this.buffer = buffer;
+    this.view = view;
+  }
+
+  /** Bytes of whole messages that wait to be taken. */
+  get length(): number {
+    return this.start >= 0 ? this.start : this.at;
+  }
+
+  begin(): void {
+    if (this.start >= 0) throw new Error('a message is already open');
+    this.start = this.at;
+    this.overflowed = false;
+    this.reserve(LENGTH_BYTES);
+    this.at += LENGTH_BYTES;
+  }
+
+  /** Closes the message. false: it was longer than allowed and has been taken back. */
+  end(): boolean {
+    const { start } = this;
+    if (start < 0) throw new Error('no message is open');
+    this.start = -1;
+    if (this.overflowed) {
+      this.at = start;
+      return false;
+    }
+    this.view.setUint32(start, this.at - start - LENGTH_BYTES);
+    return true;
+  }
+
+  /** Takes the open message back. */
+  cancel(): void {
+    if (this.start < 0) return;
+    this.at = this.start;
+    this.start = -1;
+  }
+
+  u8(value: number): void {
+    if (this.reserve(1)) this.buffer[this.at++] = value;
+  }
+
+  u16(value: number): void {
+    if (!this.reserve(2)) return;
+    this.view.setUint16(this.at, value);
+    this.at += 2;
+  }
+
+  u32(value: number): void {
+    if (!this.reserve(4)) return;
+    this.view.setUint32(this.at, value);
+    this.at += 4;
+  }
+
+  f64(value: number): void {
+    if (!this.reserve(8)) return;
+    this.view.setFloat64(this.at, value);
+    this.at += 8;
+  }
+
+  /** u32 length, then one byte per char. */
+  latin1(text: string): void {
+    const { length } = text;
+    if (!this.reserve(4 + length)) return;
+    this.view.setUint32(this.at, length);
+    this.at += 4;
+    if (length > SHORT_STRING) this.buffer.latin1Write(text, this.at, length);
+    else for (let i = 0; i < length; i++) this.buffer[this.at + i] = text.charCodeAt(i);
+    this.at += length;
+  }
+
+  /** The bytes as they are, without a length. */
+  bytes(from: Buffer, start = 0, end = from.length): void {
+    if (!this.reserve(end - start)) return;
+    from.copy(this.buffer, this.at, start, end);
+    this.at += end - start;
+  }
+
+  /** A message without a body (the transport's ping; an empty message is never delivered). */
+  empty(): void {
+    this.begin();
+    this.end();
+  }
+
+  /** All whole messages, to be handed on. Its memory is not touched again until `giveBack`; writing goes on elsewhere. */
+  take(): Buffer {
+    if (this.start >= 0) throw new Error('a message is still open');
+    const full = this.buffer.subarray(0, this.at);
+    this.lent = { buffer: this.buffer, view: this.view };
+    this.use(this.spare ?? newMemory(FIRST_CAPACITY));
+    this.spare = undefined;
+    this.at = 0;
+    return full;
+  }
+
+  /** What `take` returned last is no longer needed by anybody: it serves again. */
+  giveBack(taken: Buffer): void {
+    const { lent } = this;
+    if (lent === undefined || taken.buffer !== lent.buffer.buffer) return;
+    this.lent = undefined;
+    if (lent.buffer.length <= KEPT_CAPACITY) this.spare = lent;
+  }
+
+  private use(memory: Memory): void {
+    this.buffer = memory.buffer;
+    this.view = memory.view;
+  }
+
+  /** Room for `count` more bytes; false when the message must not grow so far. */
+  private reserve(count: number): boolean {
+    const needed = this.at + count;
+    if (needed - this.start > this.maxMessageBytes + LENGTH_BYTES) this.overflowed = true;
+    if (this.overflowed) return false;
+    if (needed > this.buffer.length) this.grow(needed);
+    return true;
+  }
+
+  private grow(needed: number): void {
+    const larger = newMemory(Math.max(needed, this.buffer.length * 2));
+    this.buffer.copy(larger.buffer, 0, 0, this.at);
+    this.use(larger);
+  }
+}
+
+interface Memory {
+  readonly buffer: Buffer;
+  readonly view: DataView;
+}
+
+function newMemory(capacity: number): Memory {
+  const buffer = Buffer.allocUnsafeSlow(capacity);
+  return { buffer, view: new DataView(buffer.buffer, buffer.byteOffset, capacity) };
+}

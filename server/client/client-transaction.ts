@@ -1,0 +1,45 @@
+import type { ReplyBytes } from '../resp/reply.js';
+import type { Call, KeyRef } from '../table/spec.js';
+import type { CommandRow } from '../table/table.js';
+
+export interface QueuedCommand {
+  readonly argv: readonly string[];
+  readonly row: CommandRow;
+  readonly db: number;
+}
+
+export interface WatchedKey extends KeyRef {
+  /** `fingerprint` when it was watched. */
+  readonly state: string;
+}
+
+/** An error line, null when a watched key had changed, or a reply per command. */
+export type ExecDone = (outcome: string | null | readonly ReplyBytes[]) => void;
+
+/** MULTI and WATCH of one client. The executor carries them out, and takes only calls that it has made itself. */
+export interface ClientTransaction {
+  readonly active: boolean;
+  /** Whether a queued command is a write. */
+  readonly writes: boolean;
+  /** Of all queued commands. */
+  readonly keys: readonly KeyRef[];
+  /** False inside a transaction already begun. */
+  begin(): boolean;
+  /** Whether the command is to be queued instead of run. */
+  takes(row: CommandRow): boolean;
+  queue(argv: readonly string[], row: CommandRow): void;
+  /** An error while queueing: EXEC will refuse. */
+  spoil(): void;
+  /** An EXEC that is not even run ends the transaction; the error it is answered with. */
+  abort(objection: string): string;
+  /** Forgets queued commands and watched keys. */
+  discard(): void;
+  /** `call` is the WATCH and is answered now or later. */
+  watch(call: Call): void;
+  unwatch(): void;
+  looksAtWatched(row: CommandRow, argv: readonly string[]): boolean;
+  /** Runs what was queued; `call` is the EXEC and is answered now or later. */
+  exec(call: Call): void;
+  /** Runs other commands than the queued ones as a transaction. */
+  place(call: Call, queued: readonly QueuedCommand[], watches: readonly WatchedKey[], done: ExecDone): void;
+}

@@ -1,0 +1,79 @@
+import type { BlockedClient } from '../../cluster/blocking/blocked-client.js';
+import { DEFAULT, type Level } from '../../cluster/ring/levels.js';
+import type { ReplyBytes, RespVersion } from '../resp/reply.js';
+import type { ClientSubscriptions } from './client-subscriptions.js';
+import type { ClientTracking } from './client-tracking.js';
+import type { ClientTransaction } from './client-transaction.js';
+import { RoutingHabit } from './routing-habit.js';
+
+/** CLIENT REPLY modes; `skip-next` becomes `skip` for exactly one command. */
+export type ReplyMode = 'on' | 'off' | 'skip-next' | 'skip';
+
+/**
+ * What a connection carries between commands: everything CLIENT, HELLO, AUTH, SELECT and KV.CONSISTENCY can see or change.
+ * The queue of replies and the parser are the session's own (`server/net/session.ts`).
+ */
+export class ClientState {
+  name = '';
+  libName = '';
+  libVersion = '';
+  user = 'default';
+  authenticated: boolean;
+  db = 0;
+  resp: RespVersion = 2;
+  replyMode: ReplyMode = 'on';
+  noEvict = false;
+  noTouch = false;
+  readonlyMode = false;
+  /** Whether it sends its keys to the nodes that coordinate them: then it can follow a MOVED. */
+  habit = new RoutingHabit();
+  readLevel: Level = DEFAULT;
+  writeLevel: Level = DEFAULT;
+  /** Unix ms. */
+  lastCommandMs: number;
+  lastCommand = 'NULL';
+  bytesIn = 0;
+  bytesOut = 0;
+  /** Commands queued by MULTI, -1 outside a transaction (as CLIENT LIST prints it). */
+  queued = -1;
+  watching = 0;
+  closeAfterReply = false;
+  /** CLIENT TRACKING; null: off. */
+  tracking: ClientTracking | null = null;
+  /** CLIENT MAINT_NOTIFICATIONS: before the node stops it is told an `endpoint`, or to connect to its `own` address again; null: nothing. */
+  movesTo: 'endpoint' | 'own' | null = null;
+  /** SUBSCRIBE and the like; null: never. */
+  subscriptions: ClientSubscriptions | null = null;
+  /** The command under way that may wait. */
+  blocked: BlockedClient | null = null;
+  /** MULTI and WATCH; set once, when the session is made. */
+  transaction!: ClientTransaction;
+  /** Sends bytes that are no reply, `whenAnswered`. */
+  push: (bytes: ReplyBytes, slots?: ReadonlySet<number> | null) => void = () => {};
+  /**
+   * Runs once all commands under way are answered that are about these slots (null: all commands): at once if there are none. Not at all once the
+   * connection has ended.
+   */
+  whenAnswered: (run: () => void, slots: ReadonlySet<number> | null) => void = () => {};
+
+  constructor(
+    readonly id: number,
+    readonly address: string,
+    readonly localAddress: string,
+    /** Unix ms. */
+    readonly createdMs: number,
+    needsPassword: boolean,
+    /** Ends the connection at once, or after the replies under way when it is the caller's own. */
+    readonly kill: () => void,
+    /** Bytes waiting to be read by the client, and bytes of a command not yet complete. */
+    readonly buffers: () => { output: number; input: number },
+  ) {
+    this.authenticated = !needsPassword;
+    this.lastCommandMs = createdMs;
+  }
+
+  /** It reads messages: in RESP2 these are all it may get, besides the answers to a few commands. */
+  get subscribed(): boolean {
+    return this.subscriptions !== null && this.subscriptions.size > 0;
+  }
+}

@@ -1,0 +1,18 @@
+import { expect, it } from 'vitest';
+import { eventClasses } from './event-classes.js';
+
+// As redis-server 7.0.15 shows what it was given.
+it.each([
+  ['', ''],
+  ['KEA', 'AKE'],
+  ['KEg$lshzxetdmn', 'AKEm'],
+  ['KEn', 'nKE'],
+  ['mEKx', 'xKEm'],
+])('%s is shown as %s', (given, shown) => {
+  const { schema, print } = eventClasses();
+  expect(print(schema.parse(given))).toBe(shown);
+});
+
+it('takes no other letters', () => {
+  expect(eventClasses().schema.safeParse('KEQ').success).toBe(false);
+});

@@ -1,0 +1,50 @@
+import { z } from 'zod';
+import type { Kind } from './kinds.js';
+
+/** Classes of events by their letters in `notify-keyspace-events`, in Redis's order. `A` stands for those that are `true`. */
+const CLASSES = {
+  g: true,
+  $: true,
+  l: true,
+  s: true,
+  h: true,
+  z: true,
+  x: true,
+  e: true,
+  t: true,
+  d: true,
+  n: false,
+  K: false,
+  E: false,
+  m: false,
+} as const;
+
+export type EventClass = keyof typeof CLASSES;
+
+const ALL = Object.keys(CLASSES) as EventClass[];
+const IN_A = ALL.filter((one) => CLASSES[one]);
+
+/** The letters, with those that `A` stands for; undefined: one is none. */
+export function parseClasses(text: string): ReadonlySet<EventClass> | undefined {
+  const letters = [...text].flatMap((letter) => (letter === 'A' ? IN_A : [letter as EventClass]));
+  return letters.every((letter) => letter in CLASSES) ? new Set(letters) : undefined;
+}
+
+/** As Redis shows them. */
+function printClasses(classes: ReadonlySet<EventClass>): string {
+  const hasAll = IN_A.every((one) => classes.has(one));
+  const rest = ALL.filter((one) => classes.has(one) && !(hasAll && (CLASSES[one] || one === 'n')));
+  return (hasAll ? 'A' : '') + rest.join('');
+}
+
+const ALLOWED = 'letters of Ag$lshzxeKEtmdn, as in Redis';
+
+/** The setting `notify-keyspace-events`. */
+export function eventClasses(): Kind<string> {
+  return {
+    schema: z.string().refine((text) => parseClasses(text) !== undefined, ALLOWED),
+    allowed: ALLOWED,
+    objection: () => "Invalid event class character. Use 'Ag$lshzxeKEtmdn'.",
+    print: (value) => printClasses(parseClasses(value)!),
+  };
+}

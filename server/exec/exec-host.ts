@@ -1,0 +1,16 @@
+import type { LongWork } from '../../cluster/long-work.js';
+import type { Node } from '../../cluster/node.js';
+import type { Coordinator } from '../../cluster/replication/coordinator.js';
+import type { ServerContext } from '../call/server-call.js';
+import type { CommandCall } from './command-call.js';
+
+/** What a command under way asks of the `Executor` that has started it. */
+export interface ExecHost {
+  readonly server: ServerContext;
+  readonly node: Node;
+  readonly coordinator: Coordinator;
+  readonly work: LongWork;
+  readonly writeWork: Pick<LongWork, 'soon'>;
+  newCall(): CommandCall;
+  startAdmitted(call: CommandCall): void;
+}

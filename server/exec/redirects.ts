@@ -1,0 +1,125 @@
+import { SLOTS, slotOf } from '../../cluster/ring/slot.js';
+import { NOBODY, type Topology } from '../../cluster/ring/topology.js';
+import type { ServerContext } from '../call/server-call.js';
+import type { ClientState } from '../client/client.js';
+import { clusterNode } from '../commands/cluster/slot-map.js';
+import { Errors } from '../resp/errors.js';
+import type { CommandRow } from '../table/table.js';
+
+/** After so long every node has heard who is slow, ms. */
+const NEWS_MS = 1000;
+
+/**
+ * Whether a command is for another node. With `cluster-redirects yes` each key has its node for every client, as in a Redis Cluster
+ * (`getNodeByQuery`, https://redis.io/docs/latest/operate/oss_and_stack/reference/cluster-spec/#moved-redirection). With `auto` only
+ * clients whose keys show that they route by slot are told of it: what a connection has asked does not say what it can follow.
+ *
+ * A MOVED leads to a live node that is nearer to the head of the slot's preference list than this one, as this one sees it. Each
+ * node takes itself for alive, so following MOVED goes up the list and ends, also while nodes differ about who lives. Only from a slow node it
+ * leads down the list: so nobody is sent anywhere until all have heard who is slow.
+ */
+export class Redirects {
+  private shares: Shares = { commands: 0, replicaReads: 0 };
+  /** The epoch of the topology that they are of. */
+  private sharesAt = 0;
+
+  /** The last change of who is slow that this node knows of, and when it was seen here. */
+  private slowSince = 0;
+  private slowSeenMs = Number.NEGATIVE_INFINITY;
+
+  constructor(private readonly server: ServerContext) {}
+
+  /**
+   * The error line that sends the client elsewhere; null: this node sees to the command. `isLone`: the client sent nothing else with it,
+   * and waits for nothing else.
+   */
+  objection(client: ClientState, row: CommandRow, argv: readonly string[], isLone: boolean): string | null {
+    const { clusterRedirects } = this.server.settings.values;
+    if (clusterRedirects === 'no') return null;
+    const isForAll = clusterRedirects === 'yes';
+    if (!isForAll && client.habit.judged && !client.habit.bySlot) return null;
+    const topology = this.server.topology();
+    if (topology === null) return null;
+    // Nothing can be seen of a habit where every slot is here.
+    if (!isForAll && topology.alone) return null;
+    const slot = slotsOf(client, row, argv);
+    if (slot === null) return null;
+    if (slot === 'several') return isForAll ? Errors.crossSlot : null;
+    const isWrite = row.spec.name === 'exec' ? client.transaction.writes : row.isWrite;
+    const readsReplica = client.readonlyMode && !isWrite;
+    const isHere = topology.firstLive[slot] === topology.self || (readsReplica && topology.isSource(slot));
+    if (!isForAll) {
+      const { commands, replicaReads } = this.sharesOf(topology);
+      client.habit.sees(slot, isHere, readsReplica ? replicaReads : commands);
+      if (!isLone || !canFollow(client) || topology.firstLive[slot] === NOBODY) return null;
+    }
+    if (isHere || this.isNews(topology)) return null;
+    // Who comes back could not follow.
+    if (!isForAll && client.habit.comesBack(slot)) return null;
+    return this.moved(topology, slot);
+  }
+
+  /** Who is slow may be news to other nodes, which would send the client back. */
+  private isNews({ slowSince }: Topology): boolean {
+    const now = this.server.nowMs();
+    if (slowSince !== this.slowSince) {
+      this.slowSince = slowSince;
+      this.slowSeenMs = now;
+    }
+    return now - this.slowSeenMs < NEWS_MS;
+  }
+
+  private sharesOf(topology: Topology): Shares {
+    if (this.sharesAt !== topology.membershipVersion) {
+      this.sharesAt = topology.membershipVersion;
+      this.shares = sharesIn(topology);
+    }
+    return this.shares;
+  }
+
+  private moved(topology: Topology, slot: number): string {
+    const owner = topology.firstLive[slot];
+    if (owner === NOBODY) return 'CLUSTERDOWN Hash slot not served';
+    const { host, port } = clusterNode(topology.members[owner], this.server.memberViews()[owner]);
+    return `MOVED ${slot} ${host}:${port}`;
+  }
+}
+
+/**
+ * Whether a client that has not asked for redirects can be given one at no cost to its application, which could do without. A single
+ * command every cluster client sends again by itself; a transaction or a pipeline not all do (ioredis gives the errors of a
+ * pipeline on several slots to its caller).
+ */
+function canFollow({ habit, transaction, watching }: ClientState): boolean {
+  return habit.bySlot && !transaction.active && watching === 0;
+}
+
+/** Minus the binary logarithms of the parts of all slots that belong here. */
+interface Shares {
+  readonly commands: number;
+  /** Of reads after READONLY. */
+  readonly replicaReads: number;
+}
+
+function sharesIn(topology: Topology): Shares {
+  let [own, held] = [0, 0];
+  for (let slot = 0; slot < SLOTS; slot++) {
+    const isOwn = topology.firstLive[slot] === topology.self;
+    if (isOwn) own++;
+    if (isOwn || topology.isSource(slot)) held++;
+  }
+  return { commands: -Math.log2(own / SLOTS), replicaReads: -Math.log2(held / SLOTS) };
+}
+
+/** The slot of a command's keys, an EXEC's being those of what was queued; null: it has none. */
+function slotsOf(client: ClientState, row: CommandRow, argv: readonly string[]): number | 'several' | null {
+  if (row.oneKey) return slotOf(argv[1]);
+  let slot: number | null = null;
+  const refs = row.spec.name === 'exec' ? client.transaction.keys : row.keysOf(argv, client.db);
+  for (const { key } of refs) {
+    const its = slotOf(key);
+    if (slot !== null && slot !== its) return 'several';
+    slot = its;
+  }
+  return slot;
+}

@@ -1,0 +1,212 @@
+import { NotAtHand } from '../../cluster/replication/operation.js';
+import { hasPeers } from '../call/server-call.js';
+import { Kind } from '../client/client-subscriptions.js';
+import type { QueuedCommand } from '../client/client-transaction.js';
+import { globMatch } from '../formats/glob.js';
+import { parseInt64 } from '../formats/numbers.js';
+import { CommandError } from '../resp/command-error.js';
+import { Errors } from '../resp/errors.js';
+import { isError, type ReplyBytes } from '../resp/reply.js';
+import { type ScriptInput, ScriptTimeout } from '../scripts/lua/engine.js';
+import type { ScriptCalls } from '../scripts/lua/redis-library.js';
+import { LOOKS_AT_ALL, type OwnWrite, withOwnWrites } from '../scripts/own-writes.js';
+import type { ScriptNeeds } from '../scripts/script-needs.js';
+import type { Program } from '../scripts/scripts.js';
+import { countedKeys } from '../table/counted-keys.js';
+import { levelOf } from '../table/serial.js';
+import type { CommandRow } from '../table/table.js';
+import type { CallOwner, CommandCall } from './command-call.js';
+
+/** A PUBLISH of a script, which comes behind so many notices. */
+export interface Publish extends QueuedCommand {
+  readonly behind: number;
+}
+
+/** The step that a script is a part of: an EXEC, or nothing but the script. */
+export interface ScriptStep {
+  readonly needs: ScriptNeeds;
+  /** Commands to run when the step is over. */
+  readonly publishes: Publish[];
+  /** Keyspace notifications so far. */
+  readonly notices: readonly unknown[] | null;
+  /** The keys of a database that it has made or deleted so far. `among`: of these alone. */
+  ownWrites(db: number, among: readonly string[] | null): OwnWrite[];
+  /** Runs a command on the step's records. Throws `NotAtHand` where one is lacking. */
+  runWithin(command: QueuedCommand, resp: 2 | 3, owner: CallOwner): CommandCall;
+}
+
+const NO_SCRIPT = 'NOSCRIPT No matching script. Please use EVAL.';
+const FLUSHES = 'ERR FLUSHALL, FLUSHDB and SWAPDB are not allowed from script';
+export const ENDED = 'nothing of it was applied';
+/** How a run ends that has used up its turn. The node of its client goes on with it; older nodes hand it on as it is, so it is frozen. */
+export const TOO_LONG = `ERR the script ran for longer than busy-reply-threshold allows; ${ENDED}`;
+const SHA_LENGTH = 40;
+const NOTICE = 2;
+const PUBLISHES: ReadonlySet<string> = new Set(['publish', 'spublish']);
+
+/** Runs the script of an EVAL or its like, and writes the one reply. What it throws says that nothing may be left of the run. */
+export function runScript(step: ScriptStep, call: CommandCall): void {
+  const prepared = prepareScript(step, call);
+  if (typeof prepared === 'string') call.reply.error(prepared);
+  else call.server.scripts.run(prepared.program, prepared.input, prepared.calls, call.reply);
+}
+
+interface Prepared {
+  readonly program: Program;
+  readonly input: ScriptInput;
+  readonly calls: ScriptCalls;
+}
+
+/** All that a run needs, or an error line. Throws `NotAtHand` for a script that other nodes may know. */
+export function prepareScript(step: ScriptStep, call: CommandCall): Prepared | string {
+  const { argv, server } = call;
+  const isFunction = call.row.spec.name.startsWith('fcall');
+  const program = isFunction
+    ? (server.scripts.functionProgram(argv[1]) ?? 'ERR Function not found')
+    : programOf(step, call);
+  if (typeof program === 'string') return program;
+  const count = parseInt64(argv[2]);
+  if (count === undefined) return isFunction ? 'ERR Bad number of keys provided' : Errors.notInteger;
+  if (count > argv.length - 3) return "ERR Number of keys can't be greater than number of args";
+  if (count < 0) return "ERR Number of keys can't be negative";
+  const isReader = call.row.spec.script === 'reads';
+  const { flags } = program;
+  if (flags?.has('no-cluster') && hasPeers(server))
+    return "ERR Can not run script on cluster, 'no-cluster' flag is set.";
+  if (isReader && flags !== null && !flags.has('no-writes'))
+    return 'ERR Can not execute a script with write flag using *_ro command.';
+  const keys = countedKeys(2, argv);
+  const calls = new ScriptRun(step, call, isReader || flags?.has('no-writes') === true);
+  return { program, input: { keys, args: argv.slice(3 + keys.length) }, calls };
+}
+
+/** What the client is told of a script that ended in its middle, or undefined: it is no such end. */
+export function endOfScript(thrown: unknown): string {
+  if (thrown instanceof ScriptTimeout) return TOO_LONG;
+  return `ERR the script ended with ${(thrown as Error).message}; ${ENDED}`;
+}
+
+function programOf({ needs }: ScriptStep, { argv, row, server }: CommandCall): Program | string {
+  const { scripts } = server;
+  if (!row.spec.name.startsWith('evalsha')) {
+    const script = scripts.take(argv[1]);
+    return typeof script === 'string' ? script : scripts.program(script);
+  }
+  const name = argv[1];
+  if (name.length !== SHA_LENGTH) return NO_SCRIPT;
+  const known = scripts.find(name);
+  if (known !== undefined) return scripts.program(known);
+  const question = `script ${name}`;
+  if (needs.answers.has(question) || !hasPeers(server)) return NO_SCRIPT;
+  throw new NotAtHand((done) =>
+    scripts.fetch(name, () => {
+      // Not before: the register may run it again without having fetched anything.
+      needs.answers.set(question, '');
+      done();
+    }),
+  );
+}
+
+/** What `redis.call` and its like do in one run of a script. */
+class ScriptRun implements ScriptCalls {
+  resp: 2 | 3 = 2;
+  private db: number;
+  /** Told when a command that takes its time has its reply. */
+  private readonly owner: CallOwner = { ran: () => {}, finished: (call) => this.finished(call) };
+  private finished: (call: CommandCall) => void = () => {};
+
+  constructor(
+    private readonly step: ScriptStep,
+    private readonly whole: CommandCall,
+    private readonly isReader: boolean,
+  ) {
+    this.db = whole.db;
+  }
+
+  command(argv: string[]): string {
+    const row = this.whole.server.table.find(argv);
+    const objection = this.objection(row, argv);
+    if (objection !== null) return `-${objection}\r\n`;
+    const reply = this.run(argv, row!);
+    row!.ran.add(levelOf(row!, this.whole), isError(reply));
+    return reply;
+  }
+
+  private run(argv: readonly string[], row: CommandRow): string {
+    if (PUBLISHES.has(row.spec.name)) return this.publish(argv, row);
+    try {
+      if (row.hasKeys) return this.runWithKeys(argv, row);
+      const { name } = row.spec;
+      const reply = this.runWithoutKeys(argv, row);
+      return LOOKS_AT_ALL.has(name)
+        ? withOwnWrites(name, argv, reply, (among) => this.step.ownWrites(this.db, among))
+        : reply;
+    } catch (thrown) {
+      if (thrown instanceof CommandError) return `-${thrown.message}\r\n`;
+      throw thrown;
+    }
+  }
+
+  isCommand(argv: string[]): boolean {
+    return this.whole.server.table.find(argv) !== undefined;
+  }
+
+  log(level: number, text: string): void {
+    // As with Redis's default loglevel.
+    if (level >= NOTICE) this.whole.server.logOfScript(text, level > NOTICE);
+  }
+
+  private objection(row: CommandRow | undefined, argv: readonly string[]): string | null {
+    if (row === undefined) return 'ERR Unknown Redis command called from script';
+    if (!row.arityFits(argv.length)) return 'ERR Wrong number of args calling Redis command from script';
+    const { flags } = row.spec;
+    // The flags are those of Redis 7.0. In later ones a blocking command takes what is there, as in a transaction.
+    if (flags.includes('noscript') && !flags.includes('blocking'))
+      return 'ERR This Redis command is not allowed from script';
+    if (!row.isWrite && !PUBLISHES.has(row.spec.name)) return null;
+    if (this.isReader) return 'ERR Write commands are not allowed from read-only scripts.';
+    return row.hasKeys || !row.isWrite ? null : FLUSHES;
+  }
+
+  /** Once, however often the script has to run: afterwards. How many will get it is known now. */
+  private publish(argv: readonly string[], row: CommandRow): string {
+    this.step.publishes.push({ argv, row, db: this.db, behind: this.step.notices?.length ?? 0 });
+    const kind = row.spec.name === 'publish' ? Kind.Channel : Kind.ShardChannel;
+    let clients = 0;
+    for (const listeners of this.whole.server.subscribers.cluster.everywhere())
+      clients += listeners.reached(kind, argv[1], globMatch);
+    return `:${clients}\r\n`;
+  }
+
+  private runWithKeys(argv: readonly string[], row: CommandRow): string {
+    return asText(this.step.runWithin({ argv, row, db: this.db }, this.resp, this.owner).reply.take());
+  }
+
+  /** Some ask other nodes, or the disk: the script begins again when the answer is there. */
+  private runWithoutKeys(argv: readonly string[], row: CommandRow): string {
+    const { answers } = this.step.needs;
+    const question = `${this.db} ${this.resp} ${argv.join('\0')}`;
+    const known = answers.get(question);
+    if (known !== undefined) return known;
+    // SELECT is for the script alone.
+    const { client } = this.whole;
+    const { db } = client;
+    client.db = this.db;
+    const call = this.step.runWithin({ argv, row, db: this.db }, this.resp, this.owner);
+    this.db = client.db;
+    client.db = db;
+    if (call.done) return asText(call.reply.take());
+    throw new NotAtHand((done) => {
+      const end = (): void => {
+        answers.set(question, asText(call.reply.take()));
+        done();
+      };
+      if (call.done) end();
+      else this.finished = end;
+    });
+  }
+}
+
+export function asText(reply: ReplyBytes): string {
+  return typeof reply === 'string' ? reply : reply.join('');
+}

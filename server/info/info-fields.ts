@@ -1,0 +1,1 @@
+export type InfoFields = Readonly<Record<string, string | number>>;

@@ -1,0 +1,48 @@
+import { totalmem } from 'node:os';
+import type { RecordStore } from '../../storage/records/record-store.js';
+import type { ServerContext } from '../call/server-call.js';
+import { memoryLimitOf, rowCacheBytes } from '../config/memory-budget.js';
+import { usedMemory } from '../observe/used-memory.js';
+import type { InfoFields } from './info-fields.js';
+
+const MACHINE_BYTES = totalmem();
+
+export function memory(server: ServerContext, store: RecordStore): InfoFields {
+  const used = usedMemory();
+  const peak = Math.max(used, server.stats.memoryPeak);
+  const rss = process.memoryUsage.rss();
+  return {
+    used_memory: used,
+    used_memory_human: human(used),
+    used_memory_rss: rss,
+    used_memory_rss_human: human(rss),
+    used_memory_peak: peak,
+    used_memory_peak_human: human(peak),
+    used_memory_peak_perc: `${((used * 100) / peak).toFixed(2)}%`,
+    total_system_memory: MACHINE_BYTES,
+    total_system_memory_human: human(MACHINE_BYTES),
+    maxmemory: 0,
+    maxmemory_human: '0B',
+    maxmemory_policy: 'noeviction',
+    mem_fragmentation_ratio: (rss / used).toFixed(2),
+    mem_fragmentation_bytes: rss - used,
+    memory_limit_bytes: memoryLimitOf(server.settings.values),
+    record_cache_bytes: store.cachedBytes,
+    record_cache_records: store.cachedRecords,
+    record_cache_max_bytes: server.settings.values.cacheSize,
+    row_cache_bytes: store.rows.bytes,
+    row_cache_max_bytes: rowCacheBytes(server.settings.values),
+    row_cache_hits: store.rows.hits,
+  };
+}
+
+/** As INFO writes sizes: `1.11M`. */
+function human(bytes: number): string {
+  const units = ['B', 'K', 'M', 'G', 'T'];
+  let unit = 0;
+  while (bytes >= 1024 && unit < units.length - 1) {
+    bytes /= 1024;
+    unit++;
+  }
+  return unit === 0 ? `${bytes}B` : `${bytes.toFixed(2)}${units[unit]}`;
+}

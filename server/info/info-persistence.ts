@@ -1,0 +1,49 @@
+import type { StorageEngine } from '../../storage/engine/engine.js';
+import type { RecordStore } from '../../storage/records/record-store.js';
+import type { ServerContext } from '../call/server-call.js';
+import type { InfoFields } from './info-fields.js';
+
+/** Of a Redis with `save ""`, whose last save is its start: there are no snapshots, and nothing waits for one. */
+const NO_SNAPSHOTS = {
+  rdb_changes_since_last_save: 0,
+  rdb_bgsave_in_progress: 0,
+  rdb_last_bgsave_status: 'ok',
+  rdb_last_bgsave_time_sec: -1,
+  rdb_current_bgsave_time_sec: -1,
+  rdb_saves: 0,
+  rdb_last_cow_size: 0,
+  rdb_last_load_keys_expired: 0,
+  rdb_last_load_keys_loaded: 0,
+};
+
+/** The log is never written anew. */
+const NO_REWRITES = {
+  aof_rewrite_in_progress: 0,
+  aof_rewrite_scheduled: 0,
+  aof_last_rewrite_time_sec: -1,
+  aof_current_rewrite_time_sec: -1,
+  aof_last_bgrewrite_status: 'ok',
+  aof_rewrites: 0,
+  aof_rewrites_consecutive_failures: 0,
+  aof_pending_rewrite: 0,
+  aof_last_cow_size: 0,
+};
+
+/** Every write is in a log before it is acknowledged, as with Redis's `appendonly yes`. */
+export function persistence(server: ServerContext, engine: StorageEngine, store: RecordStore): InfoFields {
+  const { diskBytes, details } = engine.stats();
+  return {
+    loading: 0,
+    ...NO_SNAPSHOTS,
+    rdb_last_save_time: Math.floor(server.startedMs / 1000),
+    aof_enabled: 1,
+    ...NO_REWRITES,
+    aof_last_write_status: store.writeError === null ? 'ok' : 'err',
+    aof_current_size: diskBytes,
+    appendfsync: server.settings.values.appendfsync,
+    disk_bytes: diskBytes,
+    ...Object.fromEntries(
+      Object.entries(details).map(([name, value]) => [`rocksdb_${name.replaceAll('-', '_')}`, value]),
+    ),
+  };
+}

@@ -1,0 +1,13 @@
+import type { NodePort } from '../operator/call.js';
+
+export interface Actions {
+  /** `flags` by setting name, as given. */
+  server(flags: Record<string, string>): Promise<void>;
+  cluster(
+    options: { nodes: number; port: number; dir: string },
+    flags: Record<string, string>,
+  ): Promise<void>;
+  check(options: { dir: string }): Promise<void>;
+  health(node: NodePort): Promise<void>;
+  ready(node: NodePort, password: string): Promise<void>;
+}

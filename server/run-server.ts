@@ -1,0 +1,111 @@
+import type { AddressInfo } from 'node:net';
+import { setFlagsFromString } from 'node:v8';
+import type { Logger } from 'pino';
+import { listenAddresses } from '../cluster/transport/listen-address.js';
+import { heapGrowthWithin, memoryLimitOf } from './config/memory-budget.js';
+import { SettingError, Settings } from './config/settings.js';
+import { makeLogger } from './observe/logger.js';
+import { EXIT_FAILED, EXIT_SETTINGS } from './process/exit-codes.js';
+import { type RunningServer, startServer } from './ringkv.js';
+import { VERSION } from './version.js';
+
+/** `ringkv server`: runs a node until it is told to stop (SIGTERM, SIGINT, SHUTDOWN). `started` is told its port for clients. */
+export async function runServer(
+  flags: Record<string, string>,
+  started: (port: number) => void = () => {},
+): Promise<void> {
+  const settings = loadSettings(flags);
+  if (settings === undefined) return;
+  const { values } = settings;
+  const growth = heapGrowthWithin(memoryLimitOf(values));
+  if (growth !== undefined) setFlagsFromString(`--heap-growing-percent=${growth}`);
+  const log = makeLogger(values);
+  for (const note of settings.notes) log.warn(note);
+  settings.onChange('log-level', () => {
+    log.level = values.logLevel;
+  });
+  let running: RunningServer | undefined;
+  /** Of the run before, when this process starts again. */
+  let ending = Promise.resolve();
+  let stopping = false;
+  const stop = (reason: string, code: number): void => {
+    if (stopping) return;
+    stopping = true;
+    log.info(`stopping: ${reason}`);
+    const ended = running === undefined ? ending : running.stop();
+    ended.then(
+      () => {
+        log.info('stopped, everything is on disk');
+        process.exit(code);
+      },
+      (error) => {
+        log.fatal({ err: error }, 'could not stop cleanly');
+        process.exit(EXIT_FAILED);
+      },
+    );
+  };
+  process.on('SIGTERM', () => stop('SIGTERM', 0));
+  process.on('SIGINT', () => stop('SIGINT', 0));
+  // As with Redis: it says that a terminal was closed, or comes from who rotates logs or renews certificates, and would end the process at once.
+  process.on('SIGHUP', () => {});
+  const restart = (reason: string): void => {
+    const old = running;
+    if (stopping || old === undefined) return;
+    running = undefined;
+    log.error(`starting again: ${reason}`);
+    ending = old.stop();
+    ending.then(() => (stopping ? undefined : start())).catch(fail);
+  };
+  const start = async (): Promise<void> => {
+    running = await startServer(settings, log, (code, reason) => stop(reason, code), restart);
+    greet(log, settings, running);
+    started(running.port);
+  };
+  const fail = (error: unknown): void => {
+    log.fatal(startFailure(error, settings));
+    process.exit(error instanceof SettingError ? EXIT_SETTINGS : EXIT_FAILED);
+  };
+  await start().catch(fail);
+}
+
+/** undefined after a message: the process then ends. */
+function loadSettings(flags: Record<string, string>): Settings | undefined {
+  try {
+    return Settings.load({ flags, env: process.env });
+  } catch (error) {
+    if (!(error instanceof SettingError)) throw error;
+    process.stderr.write(`${error.message.replace(/^/gm, 'ringkv: ')}\n`);
+    process.exitCode = EXIT_SETTINGS;
+    return undefined;
+  }
+}
+
+/** What the operator can do about it, in one line. */
+function startFailure(error: unknown, { values }: Settings): string {
+  const {
+    code,
+    message,
+    port,
+    address = values.host,
+  } = error as NodeJS.ErrnoException & Partial<AddressInfo>;
+  if (code === 'EADDRINUSE')
+    return `port ${port} on ${address} is in use: another server runs there; give another --port or --bus-port`;
+  if (code === 'EADDRNOTAVAIL')
+    return `the address ${address} is not one of this machine: give another --host`;
+  if (code === 'ENOTFOUND' || code === 'EAI_AGAIN')
+    return `the host name ${values.host} is not known here: give another --host`;
+  if (code === 'EACCES' && port !== undefined)
+    return `port ${port} may not be used by this user: give one above 1023`;
+  return message;
+}
+
+function greet(log: Logger, { values }: Settings, { port, node, seconds }: RunningServer): void {
+  const [{ host: first }] = listenAddresses(values.host);
+  const where = first === '0.0.0.0' || first === '::' ? '127.0.0.1' : first;
+  const password = values.requirepass === '' ? '' : ' --askpass';
+  log.info(`RingKV ${VERSION}, node ${node.id.slice(0, 8)}, data in ${values.dir}`);
+  log.info(`listening on ${values.host.replaceAll(' ', `:${port} `)}:${port} after ${seconds.toFixed(1)} s`);
+  const tls = values.tls === 'yes' ? ' --tls' : '';
+  log.info(`connect with: redis-cli -h ${where} -p ${port}${tls}${password}`);
+  if (!node.ready) log.info(`keys are served once the members have met; missing: ${node.missing.join(', ')}`);
+}
