@@ -1,15 +1,23 @@
 import type { RingState } from '../ring/ring-state.js';
+import type { RingWatch } from './ring-watch.js';
+import type { EventQueue } from './sim-clock.js';
 import type { SimNode } from './sim-node.js';
-import type { SimWorld } from './sim-world.js';
+import type { SimRandom } from './sim-random.js';
+import type { WishFor } from './wish.js';
 
-/** What is to become of a machine, or of the change that is under way. */
-export type Wish =
-  | { readonly what: 'join' | 'leave'; readonly node: SimNode }
-  /** It is dead. With `returns` it is found afterwards that it was not, and somebody starts it. */
-  | { readonly what: 'remove'; readonly node: SimNode; readonly returns: boolean }
-  | { readonly what: 'replace'; readonly node: SimNode; readonly by: SimNode }
-  | { readonly what: 'weigh'; readonly node: SimNode; readonly weight: number }
-  | { readonly what: 'roll back' };
+export type Wish = WishFor<SimNode>;
+
+/** What the operator sees of the world, and does to it. */
+interface Site {
+  readonly queue: EventQueue;
+  readonly random: SimRandom;
+  readonly nodes: readonly SimNode[];
+  readonly rings: RingWatch;
+  readonly leastMembers: number;
+  someMembers(): string[];
+  retire(node: SimNode): void;
+  tell(text: string): void;
+}
 
 /** From one look at the cluster to the next, ms. */
 const LOOK_FROM_MS = 500;
@@ -33,7 +41,7 @@ export class Operator {
   private seenEpoch = 0;
   private seenAt = 0;
 
-  constructor(private readonly world: SimWorld) {}
+  constructor(private readonly world: Site) {}
 
   /** Everything has come true. */
   get idle(): boolean {

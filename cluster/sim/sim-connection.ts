@@ -1,4 +1,4 @@
-import type { SimTransport } from './sim-transport.js';
+import type { NodeIdHex } from '../rpc/transport.js';
 
 /** What takes longer holds others up, ms. */
 const LONG_MS = 10;
@@ -20,6 +20,24 @@ interface Travelling {
   readonly parcel: Parcel;
 }
 
+/** A process's transport, as the network sees it. */
+export interface Endpoint {
+  readonly address: string;
+  readonly nodeId: NodeIdHex;
+  /** The newest version of the bus protocol it speaks. */
+  readonly version: number;
+  readonly dead: boolean;
+  readonly frozen: boolean;
+  hello(): Buffer;
+  /** Somebody introduces itself; why it is turned away, or null. */
+  greeted(end: End, nodeId: NodeIdHex, hello: Buffer): string | null;
+  /** It has dialled a node to which it has a connection already. */
+  duplicate(address: string, nodeId: NodeIdHex): void;
+  receive(connection: Connection, end: End, nodeId: NodeIdHex, parcel: Parcel): void;
+  /** One of its ends was closed. */
+  ended(end: End, reason: string): void;
+}
+
 /** One side of a connection. */
 export class End {
   peer = -1;
@@ -37,7 +55,7 @@ export class End {
   inbox: Travelling[] = [];
 
   constructor(
-    readonly transport: SimTransport,
+    readonly transport: Endpoint,
     readonly dialler: boolean,
     /** The address that was dialled. */
     readonly dialled: string,

@@ -18,16 +18,16 @@ import { Turn } from '../turn.js';
 import { hlcToMs } from '../versions/hlc.js';
 import type { Checker } from './checker.js';
 import type { VoteWatch } from './linearizability/vote-watch.js';
-import type { Wish } from './operator.js';
 import type { RingWatch } from './ring-watch.js';
+import type { Setup } from './setup.js';
 import { failed, type Outcome, type Request, SimCall, type SimOperation } from './sim-call.js';
 import type { ProcessClock } from './sim-clock.js';
 import { SimForward } from './sim-forward.js';
 import { HEARTBEAT_MS } from './sim-network.js';
-import type { Setup } from './sim-node.js';
 import type { SimRandom } from './sim-random.js';
 import { SimScript } from './sim-script.js';
 import type { SimTransport } from './sim-transport.js';
+import type { WishFor } from './wish.js';
 
 const SYNC_EVERY_MS = 1000;
 /** Clients of a node that stops go on for so long at most, ms. */
@@ -192,7 +192,7 @@ export class SimLife {
   }
 
   /** Asks for what the operator wants of the ring; he looks for himself what comes of it. */
-  changeRing(wish: Wish): void {
+  changeRing(wish: WishFor<{ readonly address: string }>): void {
     const { control } = this.assembly;
     const { rings, transport } = this.parts;
     const done = (failure: string | null): void => {

@@ -1,8 +1,8 @@
 import { messagesOf, type Roughness, roughen } from './rough-frames.js';
 import type { EventQueue } from './sim-clock.js';
+import type { Endpoint } from './sim-connection.js';
 import { Connection, End, type Parcel } from './sim-connection.js';
 import type { SimRandom } from './sim-random.js';
-import type { SimTransport } from './sim-transport.js';
 
 /** A slow wire takes so long at most, ms. */
 export const SLOWEST_WIRE_MS = 3000;
@@ -15,7 +15,7 @@ const RESENT_MS = 200;
 const MOST_RESENT = 5;
 
 /** Hears of everything that reaches a node, for transcripts. */
-export type NetworkObserver = (from: SimTransport, to: SimTransport, parcel: Parcel) => void;
+export type NetworkObserver = (from: Endpoint, to: Endpoint, parcel: Parcel) => void;
 
 /** How long after its time a message comes that was held up or repeated on its way, ms. */
 const STRAY_MS = 3000;
@@ -28,7 +28,7 @@ const STRAY_MS = 3000;
 export class SimNetwork {
   observe: NetworkObserver = () => {};
   /** A node closes a connection over a message that makes no sense: never happens between sound nodes. */
-  nonsense: (peer: number, to: SimTransport, type: number) => void = () => {};
+  nonsense: (peer: number, to: Endpoint, type: number) => void = () => {};
   /** Changes frames on their way: a test's means to make nodes lie. */
   meddle: (frame: Buffer) => Buffer = (frame) => frame;
   /** One way in ms; by default mostly quick, at times slow. */
@@ -39,7 +39,7 @@ export class SimNetwork {
   roughness: Roughness | null = null;
   /** When a message last went astray, against what TCP promises: until a while later a node may rightly find no sense in one. */
   strayedAt = Number.NEGATIVE_INFINITY;
-  private readonly processes = new Map<string, SimTransport>();
+  private readonly processes = new Map<string, Endpoint>();
   private readonly connections = new Set<Connection>();
   private readonly cuts = new Set<string>();
   /** Wires that take longer, by so many ms. */
@@ -55,11 +55,11 @@ export class SimNetwork {
   }
 
   /** A process begins to listen. */
-  plug(transport: SimTransport): void {
+  plug(transport: Endpoint): void {
     this.processes.set(transport.address, transport);
   }
 
-  at(address: string): SimTransport | undefined {
+  at(address: string): Endpoint | undefined {
     const transport = this.processes.get(address);
     return transport === undefined || transport.dead ? undefined : transport;
   }
@@ -131,7 +131,7 @@ export class SimNetwork {
   }
 
   /** The process is gone. With its machine it ends in silence; alone, the machine closes its connections. */
-  died(transport: SimTransport, withMachine: boolean): void {
+  died(transport: Endpoint, withMachine: boolean): void {
     for (const connection of this.connections) {
       for (const end of connection.ends) {
         if (end.transport !== transport || end.closed) continue;
@@ -145,7 +145,7 @@ export class SimNetwork {
   // --- connections ---
 
   /** The dialler's greeting arrives at the listener, if it does; `done` says how the attempt went on. */
-  dial(from: SimTransport, to: string, hello: Buffer, failed: (reason: string) => void): void {
+  dial(from: Endpoint, to: string, hello: Buffer, failed: (reason: string) => void): void {
     this.queue.after(this.delay(), () => {
       const target = this.at(to);
       if (from.dead) return;
@@ -214,7 +214,7 @@ export class SimNetwork {
     this.pump(connection, end);
   }
 
-  private open(from: SimTransport, target: SimTransport, hello: Buffer): void {
+  private open(from: Endpoint, target: Endpoint, hello: Buffer): void {
     for (const stale of [...this.connections]) {
       for (const end of stale.ends) {
         if (end.open && end.transport === target && stale.other(end).transport.nodeId === from.nodeId)
@@ -236,7 +236,7 @@ export class SimNetwork {
   }
 
   /** The connection two processes have, up or coming up, as far as neither has given it up. */
-  private between(a: SimTransport, b: SimTransport): Connection | undefined {
+  private between(a: Endpoint, b: Endpoint): Connection | undefined {
     for (const connection of this.connections) {
       const [one, two] = connection.ends;
       const same =

@@ -6,6 +6,7 @@ import { NEWEST, OLDEST } from '../transport/versions.js';
 import type { Checker } from './checker.js';
 import type { VoteWatch } from './linearizability/vote-watch.js';
 import type { RingWatch } from './ring-watch.js';
+import type { Setup } from './setup.js';
 import { failed, type Outcome, type Request } from './sim-call.js';
 import { type EventQueue, ProcessClock } from './sim-clock.js';
 import { SimDisk } from './sim-disk.js';
@@ -31,18 +32,6 @@ export interface Surroundings {
   readonly log: Log;
   /** Says what happens, for the timeline. */
   readonly tell: (text: string) => void;
-}
-
-/** What its operator says of a machine when he sets it up. */
-export interface Setup {
-  readonly seeds: readonly string[];
-  /** '': none. */
-  readonly rack: string;
-  /** The version of RingKV that it tells others; undefined: one that tells none. */
-  readonly release?: string;
-  readonly weight: number;
-  /** The address of the dead node whose place it takes; '': none. */
-  readonly replaces: string;
 }
 
 /** A clock that is off by so much or less is as good as right. */

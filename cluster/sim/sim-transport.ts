@@ -1,7 +1,7 @@
 import { FrameWriter, LENGTH_BYTES } from '../rpc/frame-writer.js';
 import type { DialOutcome, NodeIdHex, PeerId, Transport, TransportHandlers } from '../rpc/transport.js';
 import type { ProcessClock } from './sim-clock.js';
-import type { Connection, End, Parcel } from './sim-connection.js';
+import type { Connection, End, Endpoint, Parcel } from './sim-connection.js';
 import type { SimNetwork } from './sim-network.js';
 
 const MAX_MESSAGE_BYTES = 64 * 1024 * 1024;
@@ -22,7 +22,7 @@ interface Target {
 }
 
 /** One process's end of the simulated network: see `transport.ts` for what it promises. */
-export class SimTransport implements Transport {
+export class SimTransport implements Transport, Endpoint {
   dead = false;
   private handlers!: TransportHandlers;
   private readonly links: (Link | undefined)[] = [];

@@ -8,11 +8,12 @@ import { VoteWatch } from './linearizability/vote-watch.js';
 import { LossBudget } from './loss-budget.js';
 import { Operator } from './operator.js';
 import { RingWatch } from './ring-watch.js';
+import type { Setup } from './setup.js';
 import type { Outcome, Request } from './sim-call.js';
 import { EventQueue, WORLD_BEGINS } from './sim-clock.js';
 import { type SimSettings, USUAL } from './sim-life.js';
 import { type NetworkObserver, SimNetwork } from './sim-network.js';
-import { type Setup, SimNode, type Surroundings } from './sim-node.js';
+import { SimNode, type Surroundings } from './sim-node.js';
 import { SimRandom } from './sim-random.js';
 import { Timeline } from './timeline.js';
 

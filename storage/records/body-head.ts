@@ -2,8 +2,8 @@ import { HEAD, HEAD_OF_NEWER_STREAM, HEAD_OF_SIBLING } from './collection.js';
 import { LargeVersion } from './collection-version.js';
 import type { Context } from './context.js';
 import { packDifferences } from './element-row.js';
+import type { KeyRecord, Version } from './key-record.js';
 import type { LargeElements } from './large-elements.js';
-import type { KeyRecord, Version } from './record.js';
 import { isCollection, isNewerStream } from './version-type.js';
 import { WRITER_BYTES, type WriterTable } from './writers.js';
 

@@ -7,8 +7,8 @@ import {
   oldestElement,
 } from './collection.js';
 import type { Dot } from './context.js';
+import type { Version } from './key-record.js';
 import { LargeElements } from './large-elements.js';
-import type { Version } from './record.js';
 import {
   type CollectionType,
   HASH,

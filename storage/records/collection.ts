@@ -1,6 +1,6 @@
 import type { Context } from './context.js';
 import { ageOfBase } from './counter.js';
-import type { Version } from './record.js';
+import type { Version } from './key-record.js';
 import { COUNTER, type CollectionType, isNewerStream, STRING } from './version-type.js';
 import { WRITER_BYTES, type WriterTable } from './writers.js';
 

@@ -1,6 +1,6 @@
 import { type ElementMap, inNameOrder } from './collection.js';
+import type { Version } from './key-record.js';
 import { LargeElements } from './large-elements.js';
-import type { Version } from './record.js';
 import { liesByName, type VersionType } from './version-type.js';
 
 /** Elements that are being changed; those of before stay as they are. */

@@ -1,6 +1,6 @@
 import zlib from 'node:zlib';
+import type { Version } from './key-record.js';
 import { type Difference, Element, hashOf } from './large-elements.js';
-import type { Version } from './record.js';
 import { COUNTER, STRING } from './version-type.js';
 import { fnv1a, WRITER_BYTES, type WriterTable } from './writers.js';
 

@@ -1,5 +1,5 @@
 import { ageOf, type ElementMap, elementBytes } from './collection.js';
-import type { Version } from './record.js';
+import type { Version } from './key-record.js';
 import { SortedTree } from './sorted-tree.js';
 import type { VersionType } from './version-type.js';
 import { fnv1a } from './writers.js';

@@ -3,36 +3,14 @@ import { isHeadLayout } from './body-head.js';
 import { isLayout } from './collection.js';
 import { bytesOf, LargeVersion } from './collection-version.js';
 import { counterText } from './counter.js';
+import type { KeyRecord, Version } from './key-record.js';
 import { SingleRecord } from './single-record.js';
 import { COUNTER, isCollection, isVersionType, STRING, TOMBSTONE, type VersionType } from './version-type.js';
 import { WRITER_BYTES, type WriterTable } from './writers.js';
 
-/**
- * What is stored under a key: a dotted version vector set (Almeida, Baquero et al., "Scalable and Accurate Causality
- * Tracking for Eventually Consistent Stores", 2014) with hybrid logical clocks as counters.
- *
- * Records are values: nobody changes one, a new one takes its place. `cluster/versions/version.ts` says how they merge.
- */
-
+export type { KeyRecord, Version } from './key-record.js';
 export { COUNTER, NEVER_WRITTEN, STRING, TOMBSTONE, type VersionType } from './version-type.js';
 export { isCounted, visible, written } from './visible.js';
-
-export interface Version {
-  readonly writer: number;
-  readonly hlc: number;
-  readonly type: VersionType;
-  /** Absolute, Unix ms; 0 = never. Of a tombstone: when what it was expired; 0: it was deleted. */
-  readonly expireAt: number;
-  /** latin1 bytes; empty in a tombstone, or NEVER_WRITTEN; what `counter.ts` says in a COUNTER. */
-  readonly payload: string;
-}
-
-export interface KeyRecord {
-  /** Flat pairs `writer, hlc`, ordered by the writer's id: everything of that writer up to hlc has been seen. */
-  readonly context: readonly number[];
-  /** Concurrent versions, highest HLC first (writers' ids break ties): the first is the one a plain client sees, unless there are counters. */
-  readonly siblings: readonly Version[];
-}
 
 /**
  * Any record as this program makes it: with room for its two digests (`cluster/versions/version.ts`), 0 until they were asked for. Nearly all

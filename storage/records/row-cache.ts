@@ -1,6 +1,16 @@
-import type { RecordEntry } from './record-cache.js';
+import type { KeyRecord } from './key-record.js';
 import { SingleRecord } from './single-record.js';
 import type { VersionType } from './version-type.js';
+
+/** What is asked here of a key's place in the record cache. */
+interface Entry {
+  readonly db: number;
+  readonly key: string;
+  readonly hash: number;
+  readonly record: KeyRecord | null | undefined;
+  readonly body: object | null;
+  readonly inRows: boolean;
+}
 
 /** What is given up at once when there is no more room. */
 const SEGMENT_BYTES = 1 << 20;
@@ -47,7 +57,7 @@ export class RowCache {
   }
 
   /** The record of an entry that has just been made, if it is here. */
-  find(entry: RecordEntry): SingleRecord | undefined {
+  find(entry: Entry): SingleRecord | undefined {
     const place = this.placeOf(entry);
     if (place === NOWHERE) return undefined;
     this.hits++;
@@ -66,7 +76,7 @@ export class RowCache {
   }
 
   /** It leaves the record cache. If it came from here, and is what it was, its row may stay; in the older half it is renewed. */
-  leaves(entry: RecordEntry): void {
+  leaves(entry: Entry): void {
     const place = this.placeOf(entry);
     if (place !== NOWHERE) {
       if (entry.inRows && place > (this.oldest + this.next) / 2) return;
@@ -77,7 +87,7 @@ export class RowCache {
     if (isShort && entry.body === null) this.append(entry, record);
   }
 
-  private append({ db, key, hash }: RecordEntry, record: SingleRecord): void {
+  private append({ db, key, hash }: Entry, record: SingleRecord): void {
     const { payload } = record;
     const size = (HEADER_BYTES + key.length + payload.length + 7) & ~7;
     const place = this.roomFor(size);
@@ -125,7 +135,7 @@ export class RowCache {
     this.chains.set(chains, chains.length);
   }
 
-  private placeOf({ db, key, hash }: RecordEntry): number {
+  private placeOf({ db, key, hash }: Entry): number {
     let place = this.chains[this.chainOf(hash)];
     while (place >= this.oldest) {
       const { bytes, words, numbers } = this.segmentOf(place);

@@ -1,4 +1,4 @@
-import type { KeyRecord, Version } from './record.js';
+import type { KeyRecord, Version } from './key-record.js';
 import type { VersionType } from './version-type.js';
 
 /**

@@ -1,5 +1,5 @@
 import { hlcToMs } from './hlc-time.js';
-import type { Version } from './record.js';
+import type { Version } from './key-record.js';
 import { isSketch, unionOfSketches } from './sketch.js';
 import { NEVER_WRITTEN, TOMBSTONE } from './version-type.js';
 

@@ -1,7 +1,7 @@
 import type { Collection, ElementMap } from './collection.js';
 import { covers, newestFirst } from './context.js';
 import { changed, type Draft } from './element-draft.js';
-import type { Version } from './record.js';
+import type { Version } from './key-record.js';
 import {
   CONSUMER,
   decodeDelivery,

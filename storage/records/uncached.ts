@@ -1,7 +1,7 @@
 import { KeyFilter } from './key-filter.js';
 import { DATABASES, type DataKey } from './key-layout.js';
-import { type KeyRecord, UNKNOWN } from './record.js';
-import type { RecordEntry } from './record-cache.js';
+import type { KeyRecord } from './key-record.js';
+import { UNKNOWN } from './record.js';
 import { SingleRecord } from './single-record.js';
 import { fnv1a } from './writers.js';
 
@@ -50,7 +50,7 @@ export class Uncached {
   }
 
   /** From here on it is only on the disk. */
-  leaves({ db, hash, record }: Pick<RecordEntry, 'db' | 'hash' | 'record'>): void {
+  leaves({ db, hash, record }: { db: number; hash: number; record: KeyRecord | null | undefined }): void {
     if (record != null) this.add(db, record);
     if (record !== null) this.addKey(hash);
   }

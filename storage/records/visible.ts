@@ -15,7 +15,7 @@ import {
   sameBase,
   textOfCounter,
 } from './counter.js';
-import type { KeyRecord, Version } from './record.js';
+import type { KeyRecord, Version } from './key-record.js';
 import { firstVersion, SingleRecord } from './single-record.js';
 import { isSketch } from './sketch.js';
 import { unitedSketch } from './sketch-siblings.js';

@@ -1,0 +1,11 @@
+/** What its operator says of a machine when he sets it up. */
+export interface Setup {
+  readonly seeds: readonly string[];
+  /** '': none. */
+  readonly rack: string;
+  /** The version of RingKV that it tells others; undefined: one that tells none. */
+  readonly release?: string;
+  readonly weight: number;
+  /** The address of the dead node whose place it takes; '': none. */
+  readonly replaces: string;
+}

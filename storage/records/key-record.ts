@@ -1,0 +1,25 @@
+import type { VersionType } from './version-type.js';
+
+/**
+ * What is stored under a key: a dotted version vector set (Almeida, Baquero et al., "Scalable and Accurate Causality
+ * Tracking for Eventually Consistent Stores", 2014) with hybrid logical clocks as counters.
+ *
+ * Records are values: nobody changes one, a new one takes its place. `cluster/versions/version.ts` says how they merge.
+ */
+
+export interface Version {
+  readonly writer: number;
+  readonly hlc: number;
+  readonly type: VersionType;
+  /** Absolute, Unix ms; 0 = never. Of a tombstone: when what it was expired; 0: it was deleted. */
+  readonly expireAt: number;
+  /** latin1 bytes; empty in a tombstone, or NEVER_WRITTEN; what `counter.ts` says in a COUNTER. */
+  readonly payload: string;
+}
+
+export interface KeyRecord {
+  /** Flat pairs `writer, hlc`, ordered by the writer's id: everything of that writer up to hlc has been seen. */
+  readonly context: readonly number[];
+  /** Concurrent versions, highest HLC first (writers' ids break ties): the first is the one a plain client sees, unless there are counters. */
+  readonly siblings: readonly Version[];
+}
