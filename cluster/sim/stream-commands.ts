@@ -43,7 +43,7 @@ export function runStreamCommand(
   const view = elements === undefined || elements.size === 0 ? NO_ELEMENTS : new CollectionView(elements);
   let edits: readonly Edit[] = [];
   const call = {
-    ...{ argv, now, db: 0, reply, count: 1 },
+    ...{ argv, now, db: 0, reply, keys: { count: 1 } },
     server: {
       runId,
       topology: () => ({ alone: false }),
