@@ -1,3 +1,4 @@
+import { Faces, importsBackUp } from './rooms.js';
 import { importsOf, isProgram, type SourceFile } from './sources.js';
 
 /** Where the program begins, and what is run by hand: nobody imports these. */
@@ -42,18 +43,12 @@ const SIMULATOR_PROGRAM = /^cluster\/sim\/(\w+-)?main\.ts$|^cluster\/sim\/cli\//
 /** The protocol's rooms: they step on messages and time that are handed in. */
 const PROTOCOL = 'cluster/(change-feed|consensus|healing|keyspace|membership|replication|ring|rpc|versions)/';
 
-/** The rooms, from the inner to the outer: each may use only those before it (ARCHITECTURE.md). */
+/** Walls beside the order of `ROOMS`: the packages that a room may use, and where it may know less than all before it. The first that fits holds. */
 const MAY_IMPORT: readonly (readonly [room: RegExp, allowed: RegExp])[] = [
   [/^storage\//, /^(storage\/|rocksdb$|murmurhash$|node:(fs|fs\/promises|path|zlib|buffer|module|os|url)$)/],
   [
     /^cluster\/transport\//,
     /^(cluster\/(transport\/|rpc\/(transport|frame-writer)\.ts$|environment\.ts$)|node:(net|tls|crypto|buffer|events)$)/,
-  ],
-  [
-    new RegExp(`^${PROTOCOL}`),
-    new RegExp(
-      `^(${PROTOCOL}|cluster/(environment|long-work|node-context|part|settings)\\.ts$|storage/|murmurhash$|node:buffer$)`,
-    ),
   ],
   [SIMULATOR_PROGRAM, /^(cluster\/|node:(child_process|os|url)$|commander$)/],
   // Simulated clients give streams the server's own commands.
@@ -61,7 +56,7 @@ const MAY_IMPORT: readonly (readonly [room: RegExp, allowed: RegExp])[] = [
     /^cluster\/sim\/stream-commands\.ts$/,
     /^(cluster\/|storage\/|server\/(commands\/streams\/streams|exec\/collection-view|call\/server-call|resp\/reply)\.ts$)/,
   ],
-  [/^cluster\//, /^(cluster\/|storage\/|murmurhash$)/],
+  [/^cluster\//, /^(cluster\/|storage\/|murmurhash$|node:buffer$)/],
   [/^server\/resp\//, /^(server\/resp\/|node:buffer$)/],
   [
     /^server\/commands\//,
@@ -105,15 +100,18 @@ const BANNED_IN_CLUSTER: readonly (readonly [what: RegExp, instead: string])[] =
 ];
 
 /** Here files may refer to each other's types in a circle. The list may only become shorter. */
-const TYPE_CIRCLES = /^(storage\/records|cluster\/(replication|sim))\//;
+const TYPE_CIRCLES = /^cluster\/replication\//;
 
 const MAX_LINES = 450;
 
 /** Every breach of the rules, as `path: what`. */
 export function breaches(files: readonly SourceFile[]): string[] {
   const program = files.filter(isProgram);
+  const faces = new Faces(program);
   return [
-    ...program.flatMap(wrongImports),
+    ...program.flatMap(importsBackUp),
+    ...program.flatMap((file) => wrongImports(file, faces)),
+    ...faces.breaches(),
     ...program.filter(({ path }) => isCore(path)).flatMap(bannedNames),
     ...program
       .filter(({ text }) => text.split('\n').length > MAX_LINES)
@@ -129,10 +127,11 @@ function isCore(path: string): boolean {
   );
 }
 
-function wrongImports(file: SourceFile): string[] {
+function wrongImports(file: SourceFile, faces: Faces): string[] {
   const rule = MAY_IMPORT.find(([room]) => room.test(file.path));
   if (rule === undefined) return [];
-  return importsOf(file)
+  return faces
+    .knownTo(file)
     .filter((target) => !rule[1].test(target))
     .map((target) => `${file.path}: must not know ${target}`);
 }

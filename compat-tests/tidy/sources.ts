@@ -24,15 +24,31 @@ export function isProgram({ path }: SourceFile): boolean {
   return !/(\.test|\.test-support|\/test-[^/]*)\.ts$/.test(path);
 }
 
-/** What a file imports: paths from the project's folder for its own files, names for packages. */
-export function importsOf({ path, text }: SourceFile): string[] {
+export interface Import {
+  /** A path from the project's folder for its own files, a name for a package. */
+  readonly target: string;
+  /** What stands between the braces, as the target calls it. */
+  readonly names: readonly string[];
+  readonly isLazy: boolean;
+}
+
+/** What a file imports or exports of others, types too. */
+export function importsIn({ path, text }: SourceFile): Import[] {
   const folder = path.split('/').slice(0, -1);
   const imports =
-    /^(?:import|export)\b[^;]*?\bfrom '([^']+)';|^import '([^']+)';|\bawait import\('([^']+)'\)/gms;
-  return [...text.matchAll(imports)].map((found) => {
-    const target = found[1] ?? found[2] ?? found[3];
-    return target.startsWith('.') ? resolved(folder, target) : target;
+    /^(?:import|export)\b([^;]*?)\bfrom '([^']+)';|^import '([^']+)';|\bawait import\('([^']+)'\)/gms;
+  return [...text.matchAll(imports)].map(([, clause = '', from, bare, lazy]) => {
+    const target = from ?? bare ?? lazy;
+    return {
+      target: target.startsWith('.') ? resolved(folder, target) : target,
+      names: [...clause.matchAll(/[{,]\s*(?:type )?(\w+)/g)].map(([, name]) => name),
+      isLazy: lazy !== undefined,
+    };
   });
+}
+
+export function importsOf(file: SourceFile): string[] {
+  return importsIn(file).map(({ target }) => target);
 }
 
 function resolved(folder: readonly string[], target: string): string {

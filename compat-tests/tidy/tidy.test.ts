@@ -28,9 +28,34 @@ describe('the rules can be broken (a checker that cannot fail checks nothing)', 
       'must not know server/net/session.ts',
     ],
     ['cluster/ring/bad.ts', "import type { A } from './bad.js';", 'imports itself'],
+    ['server/commands/bad.ts', "import type { Executor } from '../exec/executor.js';", 'imports back up'],
+    ['cluster/ring/bad.ts', "import { Sealing } from './changes/sealing.js';", 'imports back up'],
+    ['server/attic/bad.ts', '', 'has no place in ROOMS'],
     ['server/bad.ts', 'export const x = 1;', 'nobody imports it'],
     ['server/bad.ts', '\n'.repeat(500), 'lines'],
   ])('%s: %s', (path, text, expected) => {
     expect(breachesOf(path, text).join('\n')).toContain(expected);
+  });
+
+  describe('at a face', () => {
+    const face = { path: 'storage/records/index.ts', text: "export { A } from './record-store.js';" };
+    const found = (path: string, text: string) => breaches([face, { path, text }]).join('\n');
+
+    it('another room may not pass it by, but a test may', () => {
+      const text = "import { A } from '../records/record-store.js';";
+      expect(found('storage/indexes/bad.ts', text)).toContain('past storage/records/index.ts');
+      expect(found('storage/indexes/good.test.ts', text)).not.toContain('past');
+    });
+
+    it('it shows only what others use', () => {
+      expect(found('storage/indexes/a.ts', '')).toContain('no other room uses A');
+      expect(found('storage/indexes/a.ts', "import { A } from '../records/index.js';")).not.toContain('uses A');
+    });
+
+    it('it opens no wall', () => {
+      expect(found('server/commands/bad.ts', "import { A } from '../../storage/records/index.js';")).toContain(
+        'must not know storage/records/record-store.ts',
+      );
+    });
   });
 });

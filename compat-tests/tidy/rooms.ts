@@ -1,0 +1,116 @@
+import { type Import, importsIn, type SourceFile } from './sources.js';
+
+const under = (folder: string, names: string): string[] =>
+  names
+    .trim()
+    .split(/\s+/)
+    .map((name) => `${folder}/${name}`);
+
+/** The rooms, and the files that lie between them, from the inner to the outer: each may import only those before it. */
+export const ROOMS: readonly string[] = [
+  ...under('storage', 'buffer-latin1.d.ts engine/ folder/ records/ indexes/'),
+  ...under(
+    'cluster',
+    `environment.ts long-work.ts ring/ rpc/ settings.ts node-context.ts part.ts
+     membership/ versions/ replication/ healing/ consensus/ keyspace/ change-feed/ pubsub/ ring/changes/
+     turn.ts node-options.ts node.ts blocking/
+     saved-facts.ts surroundings.ts own-membership.ts records.ts ring-parts.ts assembly.ts transport/ sim/`,
+  ),
+  ...under(
+    'server',
+    `version.ts resp/ formats/ plan/ page/ config/ tls/ table/ client/
+     hot-keys/ policies/ pubsub/ tracking/ scripts/ observe/
+     call/ info/ notifications/ migration/ commands/ exec/ net/ operator/ http/ docs/ process/
+     assembly.ts ringkv.ts run-server.ts child-node.ts start-node.ts main.ts`,
+  ),
+];
+
+/** Imports that pass by a room's face, since a face loads all that it shows. So does `await import`, which is there to load little. */
+const PAST_THE_FACE: readonly (readonly [from: RegExp, to: RegExp])[] = [
+  // Browsers fetch each file that the page imports, and cannot run what needs Node.js.
+  [/^server\/(page|plan)\//, /./],
+  [/^cluster\/ring\/[^/]*$/, /^storage\/records\/slots\.ts$/],
+  // Probes run `ringkv health` every few seconds: it loads no server.
+  [/^server\/main\.ts$/, /^server\/process\//],
+  // `ringkv export` takes dumps apart, and runs no command.
+  [/^server\/operator\/restore-commands\.ts$/, /^server\/commands\/generic\/rdb-/],
+  // A test: it looks into the parts, and its mutants break them.
+  [/^cluster\/sim\//, /./],
+];
+
+/** undefined: outside of the program's three folders, or not in `ROOMS`. */
+export function roomOf(path: string): string | undefined {
+  // A room within another comes after it.
+  return ROOMS.findLast((room) => path.startsWith(room));
+}
+
+export const faceOf = (room: string): string => `${room}index.ts`;
+
+/** The face that the import has to go through; undefined: it may name the file itself. */
+export function faceFor(path: string, { target, isLazy }: Import): string | undefined {
+  const [own, room] = [roomOf(path), roomOf(target)];
+  if (own === undefined || room === undefined || room === own || !room.endsWith('/') || isLazy)
+    return undefined;
+  return PAST_THE_FACE.some(([from, to]) => from.test(path) && to.test(target)) ? undefined : faceOf(room);
+}
+
+export function importsBackUp(file: SourceFile): string[] {
+  const { path } = file;
+  if (!/^(server|cluster|storage)\//.test(path)) return [];
+  const own = roomOf(path);
+  if (own === undefined) return [`${path}: has no place in ROOMS (compat-tests/tidy/rooms.ts)`];
+  // The simulator's one way to the server is among the walls.
+  const isOrdered = (target: string): boolean => !(own === 'cluster/sim/' && target.startsWith('server/'));
+  return importsIn(file)
+    .filter(({ target }) => isOrdered(target) && ROOMS.indexOf(roomOf(target) ?? '') > ROOMS.indexOf(own))
+    .map(({ target }) => `${path}: imports back up, ${target} comes after ${own} in ROOMS`);
+}
+
+/** What the faces show: by each face's path, the file behind each name. */
+export class Faces {
+  private readonly shown = new Map<string, ReadonlyMap<string, string>>();
+
+  constructor(private readonly program: readonly SourceFile[]) {
+    for (const file of program) {
+      if (file.path !== faceOf(roomOf(file.path) ?? '')) continue;
+      const pairs = importsIn(file).flatMap(({ target, names }) =>
+        names.map((name) => [name, target] as const),
+      );
+      this.shown.set(file.path, new Map(pairs));
+    }
+  }
+
+  /** The files and packages that a file knows, be it through a face. */
+  knownTo(file: SourceFile): string[] {
+    return importsIn(file).flatMap(({ target, names }) => {
+      const face = this.shown.get(target);
+      return face === undefined ? [target] : names.map((name) => face.get(name) ?? target);
+    });
+  }
+
+  breaches(): string[] {
+    return [...this.program.flatMap((file) => this.passedBy(file)), ...this.shownInVain()];
+  }
+
+  private passedBy(file: SourceFile): string[] {
+    return importsIn(file).flatMap((one) => {
+      const face = faceFor(file.path, one);
+      if (face === undefined || face === one.target) return [];
+      if (!this.shown.has(face)) return [];
+      return `${file.path}: reaches for ${one.target}, past ${face}`;
+    });
+  }
+
+  private shownInVain(): string[] {
+    const used = new Set(
+      this.program
+        .flatMap(importsIn)
+        .flatMap(({ target, names }) => names.map((name) => `${target} ${name}`)),
+    );
+    return [...this.shown].flatMap(([face, names]) =>
+      [...names.keys()]
+        .filter((name) => !used.has(`${face} ${name}`))
+        .map((name) => `${face}: no other room uses ${name}`),
+    );
+  }
+}
