@@ -1,7 +1,6 @@
 import type { StorageEngine } from '../../storage/engine/engine.js';
 import { checked, uncheckedBody } from '../../storage/records/checked-row.js';
 import { metaKey, SLOTS } from '../../storage/records/key-layout.js';
-import { FORGOTTEN_VOTES, RING_VOTES_ROW } from '../ring/changes/ring-acceptor.js';
 import type { Ballot } from './ballot.js';
 import type { Proposal } from './proposal.js';
 
@@ -15,7 +14,7 @@ import type { Proposal } from './proposal.js';
  */
 export const MEMORY_ROW = metaKey('registers');
 export const WHOLE = Buffer.from('whole', 'latin1');
-const LOST = Buffer.from('lost', 'latin1');
+export const LOST = Buffer.from('lost', 'latin1');
 
 const PROMISE = 0x70;
 const PROPOSAL = 0x75;
@@ -78,14 +77,6 @@ export function readRegisters(
       });
     });
   });
-}
-
-/** This node no longer remembers everything: it is to find that at its next start. Synced. */
-export function forgetMemory(engine: StorageEngine, done: (error: Error | null) => void): void {
-  const batch = engine.batch();
-  batch.put(MEMORY_ROW, LOST);
-  batch.put(RING_VOTES_ROW, FORGOTTEN_VOTES);
-  batch.write(true, done);
 }
 
 type Visitor = (key: Buffer, value: Buffer) => void;

@@ -1,8 +1,8 @@
 import { describe, expect, it } from 'vitest';
+import { forgetMemory } from '../ring/changes/forget-votes.js';
 import { ringOf, topologyIn } from '../ring/changes/rings.test-support.js';
 import type { Phase, RingState } from '../ring/ring-state.js';
 import { AcceptorBench, ballot, SLOT } from './register.test-support.js';
-import { forgetMemory } from './register-rows.js';
 import { MemoryNode } from './vote-recovery.test-support.js';
 
 /** Node 3 while it joins nodes 0, 1 and 2. */

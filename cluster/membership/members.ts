@@ -2,7 +2,7 @@ import { jsonRow } from '../../storage/records/checked-row.js';
 import { metaKey } from '../../storage/records/key-layout.js';
 import type { RecordStore } from '../../storage/records/record-store.js';
 import type { Log } from '../environment.js';
-import type { RingHost } from '../ring/changes/ring-register.js';
+import type { RingHost } from '../ring/ring-host.js';
 import type { RingState } from '../ring/ring-state.js';
 import { namesOf } from '../ring/saved-ring.js';
 import { type Member, Topology } from '../ring/topology.js';

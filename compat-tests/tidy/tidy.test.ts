@@ -49,13 +49,15 @@ describe('the rules can be broken (a checker that cannot fail checks nothing)', 
 
     it('it shows only what others use', () => {
       expect(found('storage/indexes/a.ts', '')).toContain('no other room uses A');
-      expect(found('storage/indexes/a.ts', "import { A } from '../records/index.js';")).not.toContain('uses A');
+      expect(found('storage/indexes/a.ts', "import { A } from '../records/index.js';")).not.toContain(
+        'uses A',
+      );
     });
 
     it('it opens no wall', () => {
-      expect(found('server/commands/bad.ts', "import { A } from '../../storage/records/index.js';")).toContain(
-        'must not know storage/records/record-store.ts',
-      );
+      expect(
+        found('server/commands/bad.ts', "import { A } from '../../storage/records/index.js';"),
+      ).toContain('must not know storage/records/record-store.ts');
     });
   });
 });

@@ -2,6 +2,7 @@ import { type Ballot, NO_BALLOT, readBallot, writeBallot } from '../../consensus
 import type { NodeContext } from '../../node-context.js';
 import type { FrameReader } from '../../rpc/frame-reader.js';
 import { Message } from '../../rpc/messages.js';
+import type { RingHost } from '../ring-host.js';
 import { parseRing, ringText } from '../ring-json.js';
 import { everybody, type RingState } from '../ring-state.js';
 import { type AcceptedRing, RingAcceptor, type RingVote, type Votes } from './ring-acceptor.js';
@@ -13,21 +14,6 @@ const TELL_AGAIN_MS = 500;
 /** While the ring changes somebody by chance is told how far we are so often, ms: news may have been lost. */
 const COMPARE_MS = 1000;
 const VOTES = ['none', 'yes', 'no'] as const;
-
-/** Who is who, and what becomes of a ring that was decided. */
-export interface RingHost {
-  /** undefined: there is none yet. */
-  readonly ring: RingState | undefined;
-  /** By which name this node goes in the ring. */
-  readonly ownName: string;
-  /** undefined: it was never met. */
-  peerOf(name: string): number | undefined;
-  nameOf(peer: number): string | undefined;
-  /** Puts the ring where a start finds it, synced; the number of the group commit that carries it. */
-  keepRing(ring: RingState): number;
-  /** From now on this is the ring. */
-  useRing(ring: RingState): void;
-}
 
 export interface RingRegisterOptions extends Omit<NodeContext, 'topology'> {
   readonly host: RingHost;
