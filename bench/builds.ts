@@ -1,8 +1,8 @@
 import { execFileSync } from 'node:child_process';
 import { Command } from 'commander';
-import { fill } from './fill.js';
+import { warmUp } from './fill.js';
 import { LOADS, type Load } from './loads.js';
-import { inTurn, KEYS, medianFigures, pairedRatio } from './measure.js';
+import { inTurn, medianFigures, pairedRatio } from './measure.js';
 import { savePart } from './report.js';
 import { table, whole } from './speed-table.js';
 import { ringkv, type System } from './systems.js';
@@ -31,7 +31,7 @@ for (const count of options.nodes.split(',').map(Number)) {
   const systems: System[] = [];
   try {
     for (const build of ['.', ...command.args]) systems.push(await ringkv(count, {}, build));
-    for (const { ports } of systems) await fill(ports[0], KEYS);
+    for (const system of systems) await warmUp(system);
     heads.push(systems[0].name, ...commits.map((commit) => `times \`${commit}\``));
     for (const [i, load] of loads.entries()) rows[i].push(...(await compare(systems, load)));
   } finally {

@@ -1,6 +1,8 @@
-import { VALUE_BYTES } from './measure.js';
+import { KEYS, measure, VALUE_BYTES } from './measure.js';
 import { open } from './socket.js';
+import type { System } from './systems.js';
 
+const WARM_UP_MS = 6000;
 const COMMANDS_PER_CHUNK = 500;
 const CHUNKS_AHEAD = 8;
 const REPLY_BYTES = '+OK\r\n'.length;
@@ -37,4 +39,11 @@ export async function fill(
     send();
   });
   socket.destroy();
+}
+
+/** Writes for some seconds, and then all keys: code is compiled, and the coordinators of a cluster have followed the clients. */
+export async function warmUp(system: System): Promise<void> {
+  const until = performance.now() + WARM_UP_MS;
+  while (performance.now() < until) await measure(system, { test: 'set', requests: 5000 });
+  await fill(system.ports[0], KEYS, system.host);
 }

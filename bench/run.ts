@@ -2,7 +2,7 @@ import { setTimeout as pause } from 'node:timers/promises';
 import { parseArgs } from 'node:util';
 import { RespConnection } from '../compat-tests/harness/connection.js';
 import { defaultRun } from './default-run.js';
-import { fill } from './fill.js';
+import { warmUp } from './fill.js';
 import { LOADS, type Load, SCRIPT, SCRIPT_LOADS } from './loads.js';
 import { inTurn, KEYS, medianFigures, residentMB } from './measure.js';
 import { savePart } from './report.js';
@@ -71,9 +71,9 @@ async function main(): Promise<void> {
   savePart('npm run bench, scripts and messages', messages);
 }
 
-async function prepare({ host, ports }: System): Promise<void> {
-  await fill(ports[0], KEYS, host);
-  const connection = await RespConnection.open(ports[0], host);
+async function prepare(system: System): Promise<void> {
+  await warmUp(system);
+  const connection = await RespConnection.open(system.ports[0], system.host);
   await connection.command('SCRIPT', 'LOAD', SCRIPT);
   connection.close();
 }

@@ -7,6 +7,8 @@ import { proposerName } from './consensus/ballot.js';
 import { Registers } from './consensus/registers.js';
 import { SerialNames } from './consensus/serial-names.js';
 import { VoteRecovery } from './consensus/vote-recovery.js';
+import { FollowTraffic } from './handover/follow-traffic.js';
+import { HANDOVER_QUERY } from './handover/handover.js';
 import { AntiEntropy } from './healing/anti-entropy/anti-entropy.js';
 import { type AskOthers, DamagedRecords } from './healing/damaged-records.js';
 import { FieldSweeper } from './healing/field-sweeper.js';
@@ -75,6 +77,7 @@ export class Assembly {
   readonly filling: Filling;
   readonly migrationTasks: MigrationTasks;
   readonly changes: ChangeFeed;
+  readonly followTraffic: FollowTraffic;
   readonly ring: RingRegister;
   readonly control: RingControl;
   readonly joining: RingJoining;
@@ -133,6 +136,7 @@ export class Assembly {
     this.changes = this.add(new ChangeFeed(this.context, () => turn.plan()));
     turn.addStage('disk', () => this.changes.flush());
     this.keyspace = this.add(this.makeKeyspace());
+    this.followTraffic = this.add(new FollowTraffic(this.context, this.node, this.node.traffic, settings));
     this.loads = new Loads(this.node, counts, engine, settings.databases);
   }
 
@@ -352,9 +356,10 @@ export class Assembly {
   ): void {
     this.node.start({
       forwarded,
-      query: (kind, payload, reply) => {
+      query: (kind, payload, reply, from) => {
         if (answered(kind, payload, reply)) return;
         if (kind === LOAD_QUERY) this.loads.answer(reply);
+        else if (kind === HANDOVER_QUERY) this.followTraffic.answer(from, payload, reply);
         else this.keyspace.answer(kind, payload, reply);
       },
     });

@@ -1,6 +1,7 @@
 import { RecordScratch } from '../storage/records/record-scratch.js';
+import { Traffic } from './handover/traffic.js';
 import { Members } from './membership/members.js';
-import type { Membership } from './membership/membership.js';
+import type { Greeting, Membership } from './membership/membership.js';
 import type { NodeContext } from './node-context.js';
 import type { NodeOptions } from './node-options.js';
 import { type NodePart, TICK_MS } from './part.js';
@@ -48,6 +49,7 @@ export class Node {
   readonly admission: Admission;
   readonly members: Members;
   readonly calls: Calls;
+  readonly traffic = new Traffic();
   private readonly readAnswers: ReadAnswers;
   private topologyNow: Topology | undefined;
   private readonly reader = new FrameReader();
@@ -64,7 +66,7 @@ export class Node {
 
   constructor(
     private readonly context: NodeContext,
-    membership: Membership,
+    private readonly membership: Membership,
     readonly hlc: HybridClock,
     own: OwnWriters,
     private readonly turn: Turn,
@@ -80,7 +82,14 @@ export class Node {
     this.admission = new Admission(TICK_MS, options.maxRequests, options.maxLag);
     this.calls = new Calls(transport, clock, requests, requestTimeout);
     const { forward, unread } = this.calls;
-    this.forwarder = new Forwarder(topology, forward, () => clock.elapsed(), requestTimeout, unread);
+    this.forwarder = new Forwarder(
+      topology,
+      forward,
+      () => clock.elapsed(),
+      requestTimeout,
+      unread,
+      this.traffic,
+    );
     this.replica = new Replica(store, transport, clock, hlc, log, topology, hints, maxPendingWriteBytes);
     this.replica.answered = (peer, call, answer) => this.calls.answer(peer, call, answer);
     const { groups, reads } = this.coordinator;
@@ -113,7 +122,7 @@ export class Node {
         sawEpoch: options.sawEpoch,
         up: (peer) => this.memberUp(peer),
         down: (peer) => this.memberDown(peer),
-        stopping: (peer) => this.memberStops(peer),
+        says: (peer, greeting) => this.memberSays(peer, greeting),
       },
     );
     turn.addStage('peers', () => transport.flush());
@@ -144,6 +153,11 @@ export class Node {
     this.topology.retire();
     this.turn.plan();
     this.calls.whenServed(done);
+  }
+
+  announcePreferred(is: boolean): void {
+    this.membership.preferred = is;
+    this.members.tellAll();
   }
 
   stop(): void {
@@ -358,10 +372,10 @@ export class Node {
     this.calls.linkDown(peer);
   }
 
-  /** What it was asked it still answers. */
-  private memberStops(peer: PeerId): void {
-    this.topology.setAlive(peer, false);
-    this.forwarder.changed();
+  /** One that stops still answers what it was asked. */
+  private memberSays(peer: PeerId, { stopping, preferred }: Pick<Greeting, 'stopping' | 'preferred'>): void {
+    if (stopping) this.topology.setAlive(peer, false);
+    if (this.topology.setPreferred(peer, preferred === true) || stopping) this.forwarder.changed();
   }
 
   /**

@@ -58,6 +58,8 @@ export interface ClusterSettings {
   readonly repairThrottle: () => number;
   /** bytes a second */
   readonly streamThrottle: () => number;
+  /** Requests a second for which a node asks to coordinate more slots; 0: never. */
+  readonly handoverMinWrites: () => number;
   /** of 100 */
   readonly streamShare: () => number;
 }

@@ -358,18 +358,9 @@ export class ServerAssembly {
     const { counts, siblings, quarantine } = cluster.records;
     const { engine, folder } = opened.database;
     return infoSections({
+      ...cluster,
       ...{ server: this.server, engine, counts, siblings, quarantine },
-      node: cluster.node,
-      store: cluster.store,
-      sweeper: cluster.sweeper,
-      hints: cluster.hints,
-      handoff: cluster.handoff,
-      tombstoneCollector: cluster.tombstoneCollector,
-      damaged: cluster.damaged,
-      repair: cluster.repair,
-      pace: cluster.pace,
-      registers: cluster.registers,
-      voteRecovery: cluster.voteRecovery,
+      handover: cluster.followTraffic.handover,
       tls: opened.tls?.figures(),
       transport: opened.bus.transport.counters,
       nodeId: folder.nodeId,

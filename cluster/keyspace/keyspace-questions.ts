@@ -25,7 +25,7 @@ export const Query = {
   SizeAnyway: 7,
   /** Some slots at once, wherever they lie. */
   ScanSlots: 8,
-  /** `Flush` for a node whose writes wait for it since it told its clock. 9 is that of `calls.ts`. */
+  /** `Flush` for a node whose writes wait for it since it told its clock. 9 is that of `calls.ts`, 11 that of `handover.ts`. */
   FlushPaused: 10,
 } as const;
 

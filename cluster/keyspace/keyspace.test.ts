@@ -134,6 +134,7 @@ describe('a replica that has yet to learn of the ring by which it is asked', () 
       () => now,
       () => 2000,
       { ofClient: () => 0 },
+      { count: () => {} },
     );
     forwarder.tick(now);
     const query = (_peer: number, kind: number, _payload: string, done: CallDone): void => {

@@ -1,5 +1,6 @@
 import type { Topology } from '../ring/topology.js';
 import type { PeerId } from '../rpc/transport.js';
+import type { Greeting } from './membership.js';
 import type { Outlived } from './process-starts.js';
 
 /**
@@ -15,8 +16,8 @@ export interface MemberEvents {
   /** A member is connected, has formed the cluster itself, and may be asked things. */
   up(peer: PeerId): void;
   down(peer: PeerId): void;
-  /** The peer answers what it was asked, but is to be asked nothing more. */
-  stopping(peer: PeerId): void;
+  /** What a member says of itself, news or not. */
+  says(peer: PeerId, greeting: Pick<Greeting, 'stopping' | 'preferred'>): void;
   /** Our data folder is older than what others have seen of us: this node has to go on under a higher start number. */
   outlived(by: Outlived): void;
 }

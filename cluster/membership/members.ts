@@ -329,8 +329,8 @@ export class Members implements RingHost {
 
   private heard(peer: PeerId, greeting: Greeting): void {
     this.met(greeting);
+    if (this.ready && this.isMember(peer)) this.events.says(peer, greeting);
     if (greeting.formed) this.serves(peer);
-    if (this.isStopping(peer) && this.ready && this.isMember(peer)) this.events.stopping(peer);
     this.compareEpochs(peer, greeting.epoch);
   }
 
@@ -411,8 +411,8 @@ export class Members implements RingHost {
     this.ready = true;
     this.events.formed(this.topology);
     for (const peer of this.topology.peers) {
+      this.events.says(peer, this.greetings[peer] ?? {});
       if (this.serving[peer]) this.events.up(peer);
-      if (this.isStopping(peer)) this.events.stopping(peer);
     }
     if (this.topology.alone) return;
     this.log.info({ members: this.membership.known, replicas: this.topology.n }, 'cluster formed');
@@ -432,7 +432,7 @@ export class Members implements RingHost {
     this.addressOfPeer[peer] = address;
   }
 
-  private tellAll(): void {
+  tellAll(): void {
     for (const peer of this.peerOfAddress.values()) this.sendNews(peer);
   }
 

@@ -31,6 +31,8 @@ export interface Greeting {
   readonly formed: boolean;
   /** It stops: it still answers what it was asked, and shall be asked nothing more. Nodes of before do not say it. */
   readonly stopping?: boolean;
+  /** It coordinates all slots that it is a replica of (`cluster/handover`). Since version 12 of the protocol. */
+  readonly preferred?: boolean;
   /** Of the ring it goes by; 0: of none yet. */
   readonly epoch: number;
   /** Which cluster that is: made of the names in its first ring; '' while there is none. */
@@ -70,13 +72,15 @@ export class Membership {
   /** It knows the ring from an earlier run, or was told it, and has not tried all members yet. */
   private settling = false;
   private stopping = false;
+  /** See `Greeting`. */
+  preferred = false;
   /** The ring of a node that was alone, and is to be reached by others from now on: it gets the name by which they know it. */
   private nameless: SavedRing | undefined;
 
   constructor(
     private readonly own: () => Omit<
       Greeting,
-      'addresses' | 'busAddress' | 'formed' | 'stopping' | 'epoch' | 'cluster'
+      'addresses' | 'busAddress' | 'formed' | 'stopping' | 'preferred' | 'epoch' | 'cluster'
     >,
     /** How others reach this node, should no seed turn out to be it. */
     private readonly announced: string,
@@ -204,6 +208,7 @@ export class Membership {
       addresses: [...this.known].sort().slice(0, this.ringNow === undefined ? undefined : MAX_NAMED),
       formed: this.ringNow !== undefined && !this.settling,
       ...(this.stopping ? { stopping: true } : {}),
+      ...(this.preferred ? { preferred: true } : {}),
       epoch: this.ringNow?.epoch ?? 0,
       cluster: this.clusterName,
     };

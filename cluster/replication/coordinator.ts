@@ -51,6 +51,8 @@ export class Coordinator {
   };
   /** Operations begun and not ended, */
   underWay = 0;
+  /** those of them that write or go through a register, */
+  writing = 0;
   /** and records that operations were begun with, since the start. */
   begun = 0;
   readonly groups: WriteGroups;
@@ -124,6 +126,7 @@ export class Coordinator {
     if (!request.isWrite && this.readsAtOnce(request, topology)) return;
     const operation = new Operation(request, this, this.store.committedSeq);
     this.underWay++;
+    if (request.isWrite || request.serial) this.writing++;
     if (request.serial && !isSingle(request, topology)) return this.registers!.begin(operation);
     if (request.isWrite) this.fetchForWrite(operation, topology);
     else this.fetchForRead(operation, topology);
@@ -145,8 +148,9 @@ export class Coordinator {
   }
 
   /** An operation has ended. */
-  ended(): void {
+  ended({ isWrite, serial }: Request): void {
     this.underWay--;
+    if (isWrite || serial) this.writing--;
   }
 
   /** It has waited for a long command, and goes on as if it had come only now: in Redis it would not even have been read. */

@@ -109,7 +109,7 @@ export class NotAtHand {
 interface Owner {
   readonly reach: ReachKey;
   fetched(operation: Operation): void;
-  ended(): void;
+  ended(request: Request): void;
   replace(operation: Operation, index: number, next: KeyRecord): void;
 }
 
@@ -222,7 +222,7 @@ export class Operation implements LoadWaiter, ReadOwner {
 
   /** The coordinator's word on how it ended. */
   end(failure: string | null): void {
-    this.owner.ended();
+    this.owner.ended(this.request);
     this.request.finish(failure);
   }
 
@@ -230,7 +230,7 @@ export class Operation implements LoadWaiter, ReadOwner {
   move(failure: string): void {
     const { moved } = this.request;
     if (moved === undefined) return this.end(failure);
-    this.owner.ended();
+    this.owner.ended(this.request);
     moved();
   }
 }

@@ -22,10 +22,14 @@ export class Topology {
   /** The most replicas that any key has: N, or the number of members when there are fewer; more while slots move. */
   readonly n: number;
   /**
-   * Who coordinates the writes of each slot: the first live replica, those that are slow last; in a sloppy cluster, when all of them are
-   * down, the first of the other live nodes; NOBODY when there is none.
+   * Who coordinates the writes of each slot: the first live replica, those that are preferred first, those that are slow last; in a sloppy
+   * cluster, when all of them are down, the first of the other live nodes; NOBODY when there is none.
    */
   readonly firstLive = new Uint16Array(SLOTS);
+  /** The same if nobody were preferred. Cluster clients are told these: led to a preferred node, they would keep it so for ever. */
+  readonly masters = new Uint16Array(SLOTS);
+  /** By number: 1 for members at which most writes come in (`cluster/handover`). */
+  readonly preferred: Uint8Array;
   /** 1 where this node is a replica. */
   readonly isReplica: Uint8Array;
   /** 1 where this node keeps a copy: as a replica, or since it is to become one, or was one before the present change. */
@@ -90,6 +94,7 @@ export class Topology {
     if (before !== undefined) this.slow.set(before.slow.map((slow, member) => slow & this.inRing[member]));
     this.anySlow = this.slow.includes(1);
     if (before !== undefined) this.slowSince = before.slowSince;
+    this.preferred = Uint8Array.from(this.inRing, (is, member) => is & (before?.preferred[member] ?? 0));
     this.filling = new Uint8Array(members.length);
     if (before !== undefined) this.filling.set(before.filling);
     if (before !== undefined)
@@ -263,6 +268,22 @@ export class Topology {
     return true;
   }
 
+  /** False: it was known. */
+  setPreferred(member: number, isPreferred: boolean): boolean {
+    if (this.inRing[member] !== 1 || this.preferred[member] === (isPreferred ? 1 : 0)) return false;
+    this.preferred[member] = isPreferred ? 1 : 0;
+    this.membershipVersion++;
+    this.refresh();
+    return true;
+  }
+
+  /** What `firstLive` would be. */
+  coordinatorsIf(member: number, isPreferred: boolean): Uint16Array {
+    const preferred = this.preferred.slice();
+    preferred[member] = isPreferred ? 1 : 0;
+    return this.fillWithFirst(new Uint16Array(SLOTS), preferred);
+  }
+
   /**
    * The others have been told to ask this node nothing more: from now on they hold it for dead. What its own clients still ask goes to whom the
    * others take for the coordinator; two, each sure of its copy, would hide each other's writes.
@@ -300,9 +321,22 @@ export class Topology {
 
   /** The first live replica but for `except`; NOBODY when all are down. Who stands in for them knows only part of the data. */
   firstLiveReplica(slot: number, except: ReadonlySet<number> = NO_MEMBERS): number {
-    const { replicas, majority } = this.listOf(slot);
-    if (except.size > 0) return this.firstLiveOf(replicas.filter((replica) => !except.has(replica)));
-    return this.isNeeded(replicas, [], majority) ? this.self : this.firstLiveOf(replicas);
+    const list = this.listOf(slot);
+    const { replicas, majority } = list;
+    if (except.size === 0 && this.isNeeded(replicas, [], majority)) return this.self;
+    const preferred = this.firstPreferred(list, this.preferred);
+    if (preferred !== NOBODY && !except.has(preferred)) return preferred;
+    return this.firstLiveOf(except.size > 0 ? replicas.filter((replica) => !except.has(replica)) : replicas);
+  }
+
+  /** Of those that are well, and are not only becoming replicas. */
+  private firstPreferred({ replicas, held }: ReplicaList, preferred: Uint8Array): number {
+    for (let i = 0; i < held[0]; i++) {
+      const member = replicas[i];
+      if (preferred[member] !== 1 || (this.retired && member === this.self)) continue;
+      if (this.alive[member] === 1 && this.slow[member] === 0) return member;
+    }
+    return NOBODY;
   }
 
   /** This node is about to stop, and the others are too few without it: they would only refuse. `order`: who may stand in for replicas. */
@@ -356,16 +390,25 @@ export class Topology {
 
   private refresh(): void {
     this.sets.refresh(this.alive);
-    const first = this.placement.lists.map(({ order, replicas, majority }) => {
+    this.fillWithFirst(this.firstLive, this.preferred);
+    if (this.preferred.includes(1)) this.fillWithFirst(this.masters, new Uint8Array(this.members.length));
+    else this.masters.set(this.firstLive);
+  }
+
+  private fillWithFirst(bySlot: Uint16Array, preferred: Uint8Array): Uint16Array {
+    const first = this.placement.lists.map((list) => {
+      const { order, replicas, majority } = list;
       if (this.isNeeded(replicas, order, majority)) return this.self;
+      const chosen = this.firstPreferred(list, preferred);
+      if (chosen !== NOBODY) return chosen;
       const replica = this.firstLiveOf(replicas);
       return replica !== NOBODY
         ? replica
         : this.firstLiveOf(order.filter((member) => this.standing[member] === 1));
     });
-    const { firstLive } = this;
     const { listOf } = this.placement;
-    for (let slot = 0; slot < listOf.length; slot++) firstLive[slot] = first[listOf[slot]];
+    for (let slot = 0; slot < listOf.length; slot++) bySlot[slot] = first[listOf[slot]];
+    return bySlot;
   }
 }
 

@@ -44,7 +44,7 @@ export interface CallHandlers {
   /** Runs a command. */
   forwarded(call: IncomingCall): void;
   /** Answers a question about the whole keyspace. */
-  query(kind: number, payload: string, reply: (answer: string) => void): void;
+  query(kind: number, payload: string, reply: (answer: string) => void, from: PeerId): void;
 }
 
 /** Commands and questions from node to node, and their answers. */
@@ -154,7 +154,7 @@ export class Calls {
       this.reply({ peer, type: Message.QueryReply, id, text: answer });
     };
     if (kind === AWAITED_QUERY) reply(awaited(payload, (call) => this.open.has(peer, call)));
-    else this.handlers?.query(kind, payload, reply);
+    else this.handlers?.query(kind, payload, reply, peer);
     return true;
   }
 

@@ -79,6 +79,7 @@ beforeEach(() => {
     () => now,
     () => TIMEOUT_MS,
     { ofClient: () => waitedMs },
+    { count: () => {} },
   );
   forwarder.tick(now);
 });

@@ -82,6 +82,9 @@ export abstract class ForwardedRequest {
  */
 export class Forwarder {
   readonly counters = { sent: 0, retried: 0, held: 0 };
+  /** Requests that were sent to another node, and are not answered. */
+  underWay = 0;
+  private isPaused = false;
   private waiting: TopologyWaiter[] = [];
   private readonly waitingOfSlot = new Map<number, number>();
   private epoch = 0;
@@ -102,14 +105,29 @@ export class Forwarder {
     /** ms */
     private readonly requestTimeout: () => number,
     private readonly unread: Pick<UnreadTime, 'ofClient'>,
+    /** Is told of each request, wherever it runs. */
+    private readonly traffic: { count(slot: number): void },
   ) {}
 
-  /** Whether this node may run a request of the slot without asking anybody. */
+  /** Whether this node may run a request of the slot without asking anybody. If so, the caller runs it; if not, it goes to `start`. */
   runsHere(slot: number): boolean {
-    return this.topology().firstLive[slot] === SELF && !this.holds(slot);
+    if (this.topology().firstLive[slot] !== SELF || this.holds(slot)) return false;
+    this.traffic.count(slot);
+    return true;
+  }
+
+  /** All requests wait, in their order, until `resume`: for a moment, so as many as clients may have under way. */
+  pause(): void {
+    this.isPaused = true;
+  }
+
+  resume(): void {
+    this.isPaused = false;
+    this.tryAgain();
   }
 
   start(request: ForwardedRequest): void {
+    this.traffic.count(request.slot);
     const now = this.elapsedMs();
     request.deadline = now + this.requestTimeout();
     if (request.serial && request.repeatable !== 'reads') {
@@ -149,7 +167,7 @@ export class Forwarder {
 
   /** False: too many wait already. */
   hold(waiter: TopologyWaiter): boolean {
-    if (this.waiting.length >= MAX_WAITING) return false;
+    if (this.waiting.length >= MAX_WAITING && !this.isPaused) return false;
     this.counters.held++;
     this.waiting.push(waiter);
     this.count(waiter, 1);
@@ -171,7 +189,8 @@ export class Forwarder {
   }
 
   private holds(slot: number | null): boolean {
-    return slot !== null && this.waiting.length > 0 && (this.waitingOfSlot.get(slot) ?? 0) > 0;
+    if (slot === null) return false;
+    return this.isPaused || (this.waiting.length > 0 && (this.waitingOfSlot.get(slot) ?? 0) > 0);
   }
 
   private ownerOf({ slot, serial, passedBy }: ForwardedRequest): number {
@@ -189,7 +208,9 @@ export class Forwarder {
     if (payload === undefined) return this.fail(request, TEXTS['too-long']);
     const budget = Math.max(0, request.deadline - now);
     this.counters.sent++;
+    this.underWay++;
     const done: CallDone = (answer, failure) => {
+      this.underWay--;
       if (answer === DECLINED) this.declined(request, owner);
       else if (answer !== null) request.answered(answer);
       else this.failed(request, owner, failure!);

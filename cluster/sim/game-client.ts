@@ -106,7 +106,7 @@ function fateOf(failure: string | null): Fate {
 }
 
 function coordinates({ life }: SimNode, { key }: Game): boolean {
-  return life?.node.ready === true && life.node.forwarder.runsHere(slotOf(key));
+  return life?.node.ready === true && life.node.topology.firstLive[slotOf(key)] === life.node.topology.self;
 }
 
 function play(

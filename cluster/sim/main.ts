@@ -23,6 +23,7 @@ interface Options {
   readonly contexts?: true;
   readonly elastic?: true;
   readonly waiting?: true;
+  readonly handovers?: true;
   readonly walks?: true;
   readonly key?: string;
   readonly lines: number;
@@ -47,6 +48,7 @@ const options = new Command('simulate')
   .option('--contexts', 'clients that put and delete with the context of what they have read')
   .option('--waiting', 'clients that wait for jobs, and get each that was added')
   .option('--elastic', 'nodes join, leave, are replaced and removed, at the worst moments')
+  .option('--handovers', 'nodes take slots over from their coordinators, and give them back')
   .option('--walks', 'clients that walk the whole keyspace, and miss nothing that was there all the time')
   .option('--key <key>', 'with --seed: the key whose timeline is shown')
   .option('--lines <n>', 'lines of a timeline, at most', whole, 80)

@@ -1,5 +1,6 @@
 import {
   FAULTS,
+  HANDOVER_FAULTS,
   RACK_FAULTS,
   RING_CHANGES,
   RING_STEP_FAULTS,
@@ -27,7 +28,15 @@ export class SimChaos {
     private readonly troubles: Troubles,
   ) {
     this.faults = troubles.faults.map((name) => {
-      const fault = [FAULTS, SICKNESS_FAULTS, ROUND_FAULTS, RING_CHANGES, RING_STEP_FAULTS, RACK_FAULTS]
+      const fault = [
+        FAULTS,
+        SICKNESS_FAULTS,
+        ROUND_FAULTS,
+        RING_CHANGES,
+        RING_STEP_FAULTS,
+        RACK_FAULTS,
+        HANDOVER_FAULTS,
+      ]
         .map((faults) => faults.get(name))
         .find((one) => one !== undefined);
       if (fault === undefined) throw new Error(`there is no fault called ${name}`);

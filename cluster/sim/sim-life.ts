@@ -67,6 +67,7 @@ export interface SimSettings {
   readonly repairIntervalSeconds: number;
   readonly repairThrottle: number;
   readonly streamThrottle: number;
+  readonly handoverMinWrites: number;
   /** A rolling upgrade: some processes speak the oldest version of the bus protocol that is still spoken. */
   readonly mixedVersions: boolean;
 }
@@ -94,6 +95,7 @@ export const USUAL: SimSettings = {
   repairIntervalSeconds: 600,
   repairThrottle: 10 << 20,
   streamThrottle: 24 << 20,
+  handoverMinWrites: 100,
   mixedVersions: false,
 };
 
@@ -167,6 +169,7 @@ export class SimLife {
         repairInterval: () => settings.repairIntervalSeconds,
         repairThrottle: () => settings.repairThrottle,
         streamThrottle: () => settings.streamThrottle,
+        handoverMinWrites: () => settings.handoverMinWrites,
         streamShare: () => 20,
       },
       turn,

@@ -8,6 +8,7 @@ describe.each([
   { name: 'steps that have to be linearizable', seeds: 16, options: { minutes: 0.3, serial: true } },
   { name: 'an elastic ring', seeds: 8, options: { minutes: 0.4, elastic: true } },
   { name: 'steps on an elastic ring', seeds: 8, options: { minutes: 0.4, elastic: true, serial: true } },
+  { name: 'handovers', seeds: 6, options: { minutes: 0.3, handovers: true, serial: true, waiting: true } },
 ])('any faults, any settings: $name', { timeout: 300_000 }, ({ seeds, options }) => {
   it.each(Array.from({ length: seeds }, (_, i) => i + 1))('seed %i', (seed) => {
     expect(runSeed({ seed, nodes: 5, lines: 0, twice: false, ...options }).violations).toEqual([]);

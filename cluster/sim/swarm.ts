@@ -1,6 +1,7 @@
 import { ALL, DEFAULT, type Level, QUORUM, SERIAL } from '../ring/levels.js';
 import {
   FAULTS,
+  HANDOVER_FAULTS,
   RACK_FAULTS,
   RING_CHANGES,
   RING_STEP_FAULTS,
@@ -25,6 +26,8 @@ export interface SwarmOptions {
   readonly contexts?: boolean;
   /** Nodes join, leave, are replaced and removed. */
   readonly elastic?: boolean;
+  /** Nodes take slots over from their coordinators, and give them back. */
+  readonly handovers?: boolean;
   /** Clients that wait for jobs. */
   readonly waiting?: boolean;
   /** Clients that walk the whole keyspace, of what is promised to them: see `withWalks`. */
@@ -53,6 +56,7 @@ export function swarmPlan(options: SwarmOptions): Plan {
     plan = withScripts(plan, new SimRandom(`scripts ${options.seed}`));
   }
   if (options.elastic === true) plan = withRingChanges(plan, new SimRandom(`elastic ${options.seed}`));
+  if (options.handovers === true) plan = withHandovers(plan, new SimRandom(`handovers ${options.seed}`));
   return options.walks === true ? withWalks(plan, new SimRandom(`walks ${options.seed}`)) : plan;
 }
 
@@ -78,6 +82,17 @@ function withQueue(plan: Plan, random: SimRandom): Plan {
   return {
     ...plan,
     waiting: { workers: 1 + random.below(8), thinkMs: between(random, 50, 2000), timeoutMs },
+  };
+}
+
+/** As many as all other faults together. */
+function withHandovers(plan: Plan, random: SimRandom): Plan {
+  const { faults, everyMs } = plan.troubles!;
+  const more = [...HANDOVER_FAULTS.keys()].filter(() => random.chance(FAULT_CHANCE));
+  const plain = Array.from({ length: faults.length + 1 }, () => 'handover');
+  return {
+    ...plan,
+    troubles: { faults: [...faults, ...more, ...plain], everyMs: Math.min(everyMs / 2, 2000) },
   };
 }
 

@@ -9,6 +9,7 @@
  * 9: repair and slots that move offer large collections, and what differs in one is narrowed down in steps.
  * 10: the answer to a forwarded write travels with its records.
  * 11: a forwarded write may have keys of many slots; signs of life tell a node's load; concurrent versions of a large collection travel by their differences.
+ * 12: a node at which most writes come in may coordinate all slots that it is a replica of.
  */
-export const NEWEST = 11;
+export const NEWEST = 12;
 export const OLDEST = 2;

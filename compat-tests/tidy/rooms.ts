@@ -13,7 +13,7 @@ export const ROOMS: readonly string[] = [
     'cluster',
     `environment.ts long-work.ts ring/ rpc/ settings.ts node-context.ts part.ts
      membership/ versions/ replication/ healing/ consensus/ keyspace/ change-feed/ pubsub/ ring/changes/
-     turn.ts node-options.ts node.ts blocking/
+     handover/ turn.ts node-options.ts node.ts blocking/
      saved-facts.ts surroundings.ts own-membership.ts records.ts ring-parts.ts assembly.ts transport/ sim/`,
   ),
   ...under(

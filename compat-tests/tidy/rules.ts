@@ -41,7 +41,8 @@ const ENTRANCES = new Set([
 const SIMULATOR_PROGRAM = /^cluster\/sim\/(\w+-)?main\.ts$|^cluster\/sim\/cli\//;
 
 /** The protocol's rooms: they step on messages and time that are handed in. */
-const PROTOCOL = 'cluster/(change-feed|consensus|healing|keyspace|membership|replication|ring|rpc|versions)/';
+const PROTOCOL =
+  'cluster/(change-feed|consensus|handover|healing|keyspace|membership|replication|ring|rpc|versions)/';
 
 /** Walls beside the order of `ROOMS`: the packages that a room may use, and where it may know less than all before it. The first that fits holds. */
 const MAY_IMPORT: readonly (readonly [room: RegExp, allowed: RegExp])[] = [

@@ -27,6 +27,11 @@ interface Extras {
   readonly secret?: true;
 }
 
+export const mutable = { mutable: true } as const;
+export const secret = { secret: true } as const;
+export const mutableMs = { mutable: true, unit: 'ms' } as const;
+export const mutableBytes = { mutable: true, unit: 'bytes' } as const;
+
 export function row<T>(kind: Kind<T>, byDefault: string, doc: string, extras: Extras = {}): SettingRow<T> {
   return { mutable: false, shared: false, ...extras, kind, byDefault, doc };
 }

@@ -15,15 +15,11 @@ import {
   yesNo,
 } from './kinds.js';
 import { outputLimits } from './output-limits.js';
-import { row, type SettingRow } from './setting-row.js';
+import { mutable, mutableBytes, mutableMs, row, type SettingRow, secret } from './setting-row.js';
 import { BETWEEN } from './users.js';
 
 const MB = 1024 * 1024;
 const GB = 1024 * MB;
-const mutable = { mutable: true } as const;
-const secret = { secret: true } as const;
-const mutableMs = { mutable: true, unit: 'ms' } as const;
-const mutableBytes = { mutable: true, unit: 'bytes' } as const;
 
 /** From the port for clients to the one for other nodes, as in Redis Cluster. */
 export const BUS_PORT_OFFSET = 10_000;
@@ -131,6 +127,12 @@ export const SETTINGS = {
     integer(1, 100),
     '20',
     'Of what a node does while it has no time left so many percent are for slots that move between nodes, and at least 5000 records a second; while there is time they take it. 100: clients wait.',
+    mutable,
+  ),
+  'handover-min-writes': row(
+    integer(0, 1_000_000_000),
+    '100',
+    'A node at which most writes come in takes over as the coordinator of all slots that it is a replica of, if that saves so many writes a second the way to another node. 0: it never does.',
     mutable,
   ),
   'cluster-redirects': row(

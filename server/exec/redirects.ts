@@ -47,11 +47,11 @@ export class Redirects {
     if (slot === 'several') return isForAll ? Errors.crossSlot : null;
     const isWrite = row.spec.name === 'exec' ? client.transaction.writes : row.isWrite;
     const readsReplica = client.readonlyMode && !isWrite;
-    const isHere = topology.firstLive[slot] === topology.self || (readsReplica && topology.isSource(slot));
+    const isHere = topology.masters[slot] === topology.self || (readsReplica && topology.isSource(slot));
     if (!isForAll) {
       const { commands, replicaReads } = this.sharesOf(topology);
       client.habit.sees(slot, isHere, readsReplica ? replicaReads : commands);
-      if (!isLone || !canFollow(client) || topology.firstLive[slot] === NOBODY) return null;
+      if (!isLone || !canFollow(client) || topology.masters[slot] === NOBODY) return null;
     }
     if (isHere || this.isNews(topology)) return null;
     // Who comes back could not follow.
@@ -78,7 +78,7 @@ export class Redirects {
   }
 
   private moved(topology: Topology, slot: number): string {
-    const owner = topology.firstLive[slot];
+    const owner = topology.masters[slot];
     if (owner === NOBODY) return 'CLUSTERDOWN Hash slot not served';
     const { host, port } = clusterNode(topology.members[owner], this.server.memberViews()[owner]);
     return `MOVED ${slot} ${host}:${port}`;
@@ -104,7 +104,7 @@ interface Shares {
 function sharesIn(topology: Topology): Shares {
   let [own, held] = [0, 0];
   for (let slot = 0; slot < SLOTS; slot++) {
-    const isOwn = topology.firstLive[slot] === topology.self;
+    const isOwn = topology.masters[slot] === topology.self;
     if (isOwn) own++;
     if (isOwn || topology.isSource(slot)) held++;
   }

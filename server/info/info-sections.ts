@@ -1,5 +1,6 @@
 import type { Registers } from '../../cluster/consensus/registers.js';
 import type { VoteRecovery } from '../../cluster/consensus/vote-recovery.js';
+import type { Handover } from '../../cluster/handover/handover.js';
 import type { AntiEntropy } from '../../cluster/healing/anti-entropy/anti-entropy.js';
 import type { DamagedRecords } from '../../cluster/healing/damaged-records.js';
 import type { Handoff } from '../../cluster/healing/handoff.js';
@@ -34,6 +35,7 @@ export interface InfoSources {
   readonly sweeper: Sweeper;
   readonly hints: HintStore;
   readonly handoff: Handoff;
+  readonly handover: Handover;
   readonly tombstoneCollector: TombstoneCollector;
   readonly damaged: DamagedRecords;
   readonly repair: AntiEntropy;
@@ -232,6 +234,7 @@ function ringkv({
   siblings,
   hints,
   handoff,
+  handover,
   tombstoneCollector,
   damaged,
   repair,
@@ -256,6 +259,8 @@ function ringkv({
     overloaded: node.admission.counters.refused,
     overloaded_by_lag: node.admission.counters.refusedByLag,
     ...prefixed('forwards', node.forwarder.counters),
+    preferred_coordinator: Number(handover.isAnnounced),
+    ...prefixed('handovers', handover.counters),
     ...prefixed('coordinator', coordinator.counters),
     ...prefixed('replica', replica.counters),
     ...prefixed('store', { ...store.counters, filtered: store.uncached.filtered }),

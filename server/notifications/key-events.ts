@@ -84,7 +84,7 @@ export class KeyEvents implements CallWatcher {
     const events = new KeyEvents(subscribers, settings);
     // Each replica sweeps: one of them tells.
     sweeper.onExpired = ({ db, slot, key }) => {
-      if (events.isOn && node.ready && node.forwarder.runsHere(slot))
+      if (events.isOn && node.ready && node.topology.firstLive[slot] === node.topology.self)
         events.expired(keyspace.numberOf(db), key);
     };
     fieldSweeper.onExpired = ({ db, key }, isGone) =>

@@ -41,6 +41,7 @@ export function clusterSettings(settings: Settings, policies: string | undefined
     repairInterval: () => values.repairInterval,
     repairThrottle: () => values.repairThrottle,
     streamThrottle: () => values.streamThrottle,
+    handoverMinWrites: () => values.handoverMinWrites,
     streamShare: () => values.streamShare,
   };
 }

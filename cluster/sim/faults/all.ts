@@ -1,6 +1,7 @@
 import { clockFaults } from './clock-faults.js';
 import { diskFaults } from './disk-faults.js';
 import type { Fault } from './fault.js';
+import { handoverFaults } from './handover-faults.js';
 import { networkFaults } from './network-faults.js';
 import { processFaults } from './process-faults.js';
 import { rackFaults } from './rack-faults.js';
@@ -31,6 +32,9 @@ export const SICKNESS_FAULTS: ReadonlyMap<string, Fault> = byName(sicknessFaults
 
 /** Those that strike in the middle of a register's round: without registers they never come. */
 export const ROUND_FAULTS: ReadonlyMap<string, Fault> = byName(roundFaults);
+
+/** Those in which a node takes slots over from their coordinators, or gives them back. */
+export const HANDOVER_FAULTS: ReadonlyMap<string, Fault> = byName(handoverFaults);
 
 function byName(faults: readonly Fault[]): ReadonlyMap<string, Fault> {
   return new Map(faults.map((fault) => [fault.name, fault]));

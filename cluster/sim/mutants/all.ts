@@ -1,6 +1,7 @@
 import { blockingMutants } from './blocking-mutants.js';
 import { collectionMutants } from './collection-mutants.js';
 import { contextMutants } from './context-mutants.js';
+import { handoverMutants } from './handover-mutants.js';
 import { healingMutants } from './healing-mutants.js';
 import { largeMutants } from './large-mutants.js';
 import type { Mutant } from './mutant.js';
@@ -27,6 +28,7 @@ export const MUTANTS: ReadonlyMap<string, Mutant> = new Map(
     ringMutants,
     scriptMutants,
     sicknessMutants,
+    handoverMutants,
   ]
     .flat()
     .map((mutant) => [mutant.name, mutant]),

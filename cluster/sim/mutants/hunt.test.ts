@@ -31,6 +31,7 @@ describe('a deliberate mistake in the protocol is found (all of them: npm run si
     'reached as it was',
     'group set back by a merge',
     'delivery without a trace',
+    'handover without waiting',
   ])('%s', { timeout: 300_000 }, (name) => {
     expect(hunt(name, 15, SHORT_RUN_SECONDS)).toMatchObject(FOUND);
   });

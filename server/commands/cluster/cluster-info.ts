@@ -34,7 +34,7 @@ export const clusterInfo = topologyRow(
   ({ server, reply }, { topology, members }) => {
     const level = parseLevel(server.settings.values.writeQuorum) ?? QUORUM;
     const { ok, short, lost } = slotHealth(topology, level);
-    const coordinators = new Set(topology.firstLive);
+    const coordinators = new Set(topology.masters);
     coordinators.delete(NOBODY);
     const fields = {
       cluster_state: ok === SLOTS ? 'ok' : 'fail',

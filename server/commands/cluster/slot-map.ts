@@ -83,7 +83,7 @@ function rangesOf(topology: Topology): SlotRange[] {
  * is named all the same, so that every slot is told. While slots move only who has everything is a replica to read from.
  */
 function nodesOfSlot(topology: Topology, slot: number): number[] {
-  const first = topology.firstLive[slot];
+  const first = topology.masters[slot];
   const master = first === NOBODY ? topology.replicas(slot)[0] : first;
   const nodes: number[] = [];
   for (const replica of topology.sources(slot))

@@ -1,0 +1,127 @@
+import type { NodeContext } from '../node-context.js';
+import type { NodePart } from '../part.js';
+import type { Topology } from '../ring/topology.js';
+import type { PeerId } from '../rpc/transport.js';
+import { HANDOVER_QUERY, Handover, type HandoverNode } from './handover.js';
+import { type Effect, NO_EFFECT, sumOf, type Traffic } from './traffic.js';
+
+/** Requests are counted for so long at a time, ms. */
+const PERIOD_MS = 1000;
+/** So many periods in a row have to speak for a handover: a burst is not worth one. */
+const PERIODS = 3;
+/** Of the requests that would move, a node is preferred to save this share a detour, */
+const TAKE_SHARE = 0.3;
+/** and stays it while that saves more than this share. Between the two nothing changes, so steady traffic moves no slot to and fro. */
+const KEEP_SHARE = 0.1;
+/** After a handover every key is verified once more, so the next waits for so long, ms. */
+const REST_MS = 10_000;
+/** After a no the others are asked again in so long, ms, and later by so much for each of them. */
+const AGAIN_MS = 3000;
+const AGAIN_BY_PEER_MS = 20;
+/** A handover that fails has held writes for nothing: the pause doubles each time, up to so long, ms. */
+const LONGEST_PAUSE_MS = 300_000;
+
+const EFFECT = 'effect';
+
+export interface FollowSettings {
+  /** Requests a second that have to be concerned; 0: no node is preferred. */
+  readonly handoverMinWrites: () => number;
+  /** ms */
+  readonly requestTimeout: () => number;
+}
+
+/** Decides when this node asks to coordinate the slots that it is a replica of, and when it gives them back. */
+export class FollowTraffic implements NodePart {
+  readonly messages: readonly number[] = [];
+  readonly handover: Handover;
+  private periodSinceMs = 0;
+  /** Periods in a row that spoke for a handover. */
+  private streak = 0;
+  private isAsking = false;
+  private notBeforeMs = 0;
+  private failures = 0;
+
+  constructor(
+    private readonly context: Pick<NodeContext, 'topology' | 'transport' | 'clock' | 'log'>,
+    private readonly node: HandoverNode,
+    private readonly traffic: Traffic,
+    private readonly settings: FollowSettings,
+  ) {
+    this.handover = new Handover(context, node, settings.requestTimeout);
+  }
+
+  onMessage(): boolean {
+    return false;
+  }
+
+  linkUp(peer: PeerId): void {
+    this.handover.linkUp(peer);
+  }
+
+  answer(peer: PeerId, question: string, reply: (answer: string) => void): void {
+    if (question !== EFFECT) return this.handover.answer(peer, question, reply);
+    const topology = this.context.topology();
+    const { moved, saved } = this.traffic.effectOf(topology, peer, topology.preferred[peer] !== 1);
+    reply(`${moved} ${saved}`);
+  }
+
+  tick(_: number, elapsedMs: number): void {
+    const topology = this.context.topology();
+    if (this.handover.isAnnounced && isDoneWithout(topology)) this.handover.resign();
+    if (elapsedMs - this.periodSinceMs < PERIOD_MS) return;
+    this.traffic.endPeriod(elapsedMs - this.periodSinceMs);
+    this.periodSinceMs = elapsedMs;
+    if (this.handover.isBusy) this.streak = 0;
+    else if (!this.isAsking && elapsedMs >= this.notBeforeMs) this.consider(topology);
+  }
+
+  private consider(topology: Topology): void {
+    const least = this.settings.handoverMinWrites();
+    const isPreferred = this.handover.isAnnounced;
+    if (least === 0 || topology.alone) return isPreferred ? this.handOver(false) : undefined;
+    const own = this.traffic.effectOf(topology, topology.self, !isPreferred);
+    if (!isPreferred && (own.saved < least || !this.handover.mayTake)) {
+      this.streak = 0;
+      return;
+    }
+    this.askForEffect(topology, own, ({ moved, saved }) => {
+      const share = isPreferred ? -KEEP_SHARE : TAKE_SHARE;
+      this.streak = moved >= least && saved >= share * moved ? this.streak + 1 : 0;
+      if (this.streak === 0) this.pause(AGAIN_MS + AGAIN_BY_PEER_MS * topology.peers.length);
+      else if (this.streak >= PERIODS && !this.handover.isBusy) this.handOver(!isPreferred);
+    });
+  }
+
+  /** What the change would do to the clients of all live members; nothing, if one of them does not say. */
+  private askForEffect({ peers, alive }: Topology, own: Effect, done: (effect: Effect) => void): void {
+    const asked = peers.filter((peer) => alive[peer] === 1);
+    let sum = own;
+    let missing = asked.length;
+    this.isAsking = missing > 0;
+    for (const peer of asked)
+      this.node.calls.query(peer, HANDOVER_QUERY, EFFECT, (answer) => {
+        const [moved, saved] = answer?.split(' ').map(Number) ?? [];
+        sum = sumOf(sum, { moved, saved });
+        if (--missing > 0) return;
+        this.isAsking = false;
+        done(Number.isFinite(sum.saved) ? sum : NO_EFFECT);
+      });
+  }
+
+  private handOver(isPreferred: boolean): void {
+    this.streak = 0;
+    this.handover.begin(isPreferred, (isDone) => {
+      this.failures = isDone ? 0 : this.failures + 1;
+      this.pause(isDone ? REST_MS : Math.min(LONGEST_PAUSE_MS, PERIOD_MS * 2 ** this.failures));
+    });
+  }
+
+  private pause(ms: number): void {
+    this.notBeforeMs = this.context.clock.elapsed() + ms;
+  }
+}
+
+/** The others coordinate in this node's place. Were it still preferred when it is back, all its slots would change hands once more, unprepared. */
+function isDoneWithout({ slow, self, alive, peers }: Topology): boolean {
+  return slow[self] === 1 || peers.every((peer) => alive[peer] === 0);
+}

@@ -1,0 +1,173 @@
+import type { TimerHandle } from '../environment.js';
+import type { NodeContext } from '../node-context.js';
+import type { Calls } from '../rpc/calls.js';
+import type { Forwarder } from '../rpc/forwarder.js';
+import type { PeerId } from '../rpc/transport.js';
+
+/** Version of the bus protocol. */
+const HANDOVER_SINCE = 12;
+/** Its questions, frozen among those of `keyspace-questions.ts`. */
+export const HANDOVER_QUERY = 11;
+
+/** So long each of the first two steps may take, ms; a tenth of `request-timeout` at most. */
+const STEP_MS = 100;
+/** A node holds its clients' writes for the time of so many steps at most: whoever has asked for it may be gone. */
+const HOLD_STEPS = 3;
+/** So often a node looks whether its writes have ended, ms. */
+const LOOK_MS = 1;
+
+const TAKEN = 'most writes come in at this node: it coordinates all slots that it is a replica of';
+const GIVEN_BACK = 'writes come in at other nodes as well: this node coordinates its own share of the slots';
+
+const YES = 'yes';
+const NO = 'no';
+
+export interface HandoverNode {
+  readonly calls: Pick<Calls, 'query'>;
+  readonly forwarder: Pick<Forwarder, 'pause' | 'resume' | 'underWay'>;
+  readonly coordinator: { readonly writing: number };
+  /** Tells all others whether this node is preferred, ahead of whatever it sends them next. */
+  announcePreferred(is: boolean): void;
+}
+
+/**
+ * Makes this node the preferred coordinator of the slots that it is a replica of, or ends that. README.md has the reasoning.
+ *
+ * Promises: a node goes by its own preference only while all others do, so no two are sure of their copies of one key; and unless a
+ * node stands still in the middle, no write is under way anywhere while the coordinators change.
+ */
+export class Handover {
+  readonly counters = { done: 0, abandoned: 0 };
+  /** What the others have been told. */
+  isAnnounced = false;
+  private isUnderWay = false;
+  /** For whom this node holds its clients' writes, and what ends that. */
+  private readonly holds = new Map<PeerId, TimerHandle>();
+
+  constructor(
+    private readonly context: Pick<NodeContext, 'topology' | 'transport' | 'clock' | 'log'>,
+    private readonly node: HandoverNode,
+    /** ms */
+    private readonly requestTimeout: () => number,
+  ) {}
+
+  /** This node's, or another's. */
+  get isBusy(): boolean {
+    return this.isUnderWay || this.holds.size > 0;
+  }
+
+  /** All members are up and well and know of handovers, and no slot moves. */
+  get mayTake(): boolean {
+    const { ring, peers, alive, anySlow, anyFilling } = this.context.topology();
+    if (ring.phase !== 'stable' || anySlow || anyFilling) return false;
+    return peers.every((peer) => alive[peer] === 1 && this.speaks(peer));
+  }
+
+  /** A member that knows of no preference would coordinate beside this node. */
+  linkUp(peer: PeerId): void {
+    if (this.isAnnounced && !this.speaks(peer)) this.resign();
+  }
+
+  /** `done` says whether it is so. */
+  begin(isPreferred: boolean, done: (isDone: boolean) => void): void {
+    if (this.isUnderWay || (isPreferred && !this.mayTake)) return done(false);
+    const { topology, log } = this.context;
+    const end = (isDone: boolean): void => {
+      this.isUnderWay = false;
+      this.askAll('resume', () => {});
+      this.counters[isDone ? 'done' : 'abandoned']++;
+      if (isDone) log.info({ preferred: isPreferred }, isPreferred ? TAKEN : GIVEN_BACK);
+      done(isDone);
+    };
+    this.isUnderWay = true;
+    this.askAll('hold', (allHold) => {
+      if (!allHold || (isPreferred && !this.mayTake)) return end(false);
+      if (!isPreferred) {
+        this.resign();
+        return this.askAll('confirm no', () => end(true));
+      }
+      this.announce(true);
+      this.askAll('confirm yes', (allKnow) => {
+        const isTaken = allKnow && this.isAnnounced && this.mayTake;
+        if (isTaken) topology().setPreferred(topology().self, true);
+        else this.resign();
+        end(isTaken);
+      });
+    });
+  }
+
+  /** At once. This node first, then the others. */
+  resign(): void {
+    const topology = this.context.topology();
+    topology.setPreferred(topology.self, false);
+    this.announce(false);
+  }
+
+  /** A step of the member's handover, which may be this node's own. */
+  answer(member: PeerId, step: string, reply: (answer: string) => void): void {
+    const topology = this.context.topology();
+    if (step === 'hold') return this.hold(member, reply);
+    if (step === 'resume') this.release(member);
+    const isKnown = member === topology.self ? this.isAnnounced : topology.preferred[member] === 1;
+    reply(step === `confirm ${isKnown ? YES : NO}` ? YES : NO);
+  }
+
+  private announce(is: boolean): void {
+    this.isAnnounced = is;
+    this.node.announcePreferred(is);
+  }
+
+  private hold(member: PeerId, reply: (answer: string) => void): void {
+    const { clock } = this.context;
+    const { forwarder, coordinator } = this.node;
+    const timer = clock.setTimer(HOLD_STEPS * this.stepMs, () => this.release(member));
+    if (this.holds.has(member)) clock.clearTimer(this.holds.get(member));
+    this.holds.set(member, timer);
+    forwarder.pause();
+    const look = (): void => {
+      if (this.holds.get(member) !== timer) reply(NO);
+      else if (forwarder.underWay === 0 && coordinator.writing === 0) reply(YES);
+      else clock.setTimer(LOOK_MS, look);
+    };
+    look();
+  }
+
+  private release(member: PeerId): void {
+    if (!this.holds.has(member)) return;
+    this.context.clock.clearTimer(this.holds.get(member));
+    this.holds.delete(member);
+    if (this.holds.size === 0) this.node.forwarder.resume();
+  }
+
+  /** All live members, this node last. `done` comes once: whether all have said yes in time. */
+  private askAll(step: string, done: (allAgree: boolean) => void): void {
+    const { clock, topology } = this.context;
+    const { peers, alive, self } = topology();
+    const asked = peers.filter((peer) => alive[peer] === 1 && this.speaks(peer));
+    const deadline = clock.elapsed() + this.stepMs;
+    let missing = asked.length + 1;
+    const answered = (answer: string | null): void => {
+      if (missing === 0) return;
+      missing = answer === YES ? missing - 1 : 0;
+      if (missing > 0) return;
+      clock.clearTimer(timer);
+      done(answer === YES && clock.elapsed() <= deadline);
+    };
+    const timer = clock.setTimer(this.stepMs, () => answered(null));
+    const answers: (string | null)[] = [];
+    let take = (answer: string | null): void => void answers.push(answer);
+    for (const peer of asked) this.node.calls.query(peer, HANDOVER_QUERY, step, (answer) => take(answer));
+    this.answer(self, step, (answer) => take(answer));
+    // Only now: the next step must not overtake this one.
+    take = answered;
+    answers.forEach(answered);
+  }
+
+  private speaks(peer: PeerId): boolean {
+    return this.context.transport.versionOf(peer) >= HANDOVER_SINCE;
+  }
+
+  private get stepMs(): number {
+    return Math.min(STEP_MS, this.requestTimeout() / 10);
+  }
+}

@@ -1,0 +1,60 @@
+import { SLOTS } from '../../storage/records/key-layout.js';
+import type { Topology } from '../ring/topology.js';
+
+/** What a change of coordinators would do to requests, each a second. */
+export interface Effect {
+  /** Requests that would have another coordinator. */
+  readonly moved: number;
+  /** Detours that these would save; below 0: they would take more. A detour within a rack counts half. */
+  readonly saved: number;
+}
+
+export const NO_EFFECT: Effect = { moved: 0, saved: 0 };
+
+export function sumOf(a: Effect, b: Effect): Effect {
+  return { moved: a.moved + b.moved, saved: a.saved + b.saved };
+}
+
+/** The requests of this node's own clients that need a coordinator, by slot. */
+export class Traffic {
+  private counting = new Uint32Array(SLOTS);
+  private anyCounting = false;
+  /** Of the last period that is over. */
+  private counted = new Uint32Array(SLOTS);
+  private countedMs = 0;
+
+  count(slot: number): void {
+    this.counting[slot]++;
+    this.anyCounting = true;
+  }
+
+  /** Ends a period that has lasted so long. */
+  endPeriod(ms: number): void {
+    this.countedMs = this.anyCounting ? ms : 0;
+    if (!this.anyCounting) return;
+    [this.counted, this.counting] = [this.counting, this.counted.fill(0)];
+    this.anyCounting = false;
+  }
+
+  /** By the last period: what it would do to these requests if the member were preferred, or were not. */
+  effectOf(topology: Topology, member: number, isPreferred: boolean): Effect {
+    if (this.countedMs === 0) return NO_EFFECT;
+    const { counted } = this;
+    const now = topology.firstLive;
+    const then = topology.coordinatorsIf(member, isPreferred);
+    let [moved, saved] = [0, 0];
+    for (let slot = 0; slot < SLOTS; slot++) {
+      if (counted[slot] === 0 || now[slot] === then[slot]) continue;
+      moved += counted[slot];
+      saved += counted[slot] * (detour(topology, now[slot]) - detour(topology, then[slot]));
+    }
+    const seconds = this.countedMs / 1000;
+    return { moved: moved / seconds, saved: saved / seconds };
+  }
+}
+
+function detour({ self, members }: Topology, coordinator: number): number {
+  if (coordinator === self) return 0;
+  const { rack } = members[self];
+  return rack !== '' && members[coordinator].rack === rack ? 0.5 : 1;
+}
