@@ -1,4 +1,4 @@
-import { SLOTS } from '../../storage/records/key-layout.js';
+import { SLOTS } from '../../storage/records/slots.js';
 import { majority } from './levels.js';
 import type { Member } from './member.js';
 import { buildRing } from './ring.js';

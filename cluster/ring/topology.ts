@@ -1,4 +1,4 @@
-import { SLOTS } from '../../storage/records/key-layout.js';
+import { SLOTS } from '../../storage/records/slots.js';
 import { type Level, replicasNeeded } from './levels.js';
 import type { Member } from './member.js';
 import { joined, meeting, onBothSides, type Placement, placed, type ReplicaList } from './placement.js';

@@ -27,11 +27,15 @@ export const ROOMS: readonly string[] = [
 
 /** Imports that pass by a room's face, since a face loads all that it shows. So does `await import`, which is there to load little. */
 const PAST_THE_FACE: readonly (readonly [from: RegExp, to: RegExp])[] = [
-  // Browsers fetch each file that the page imports, and cannot run what needs Node.js.
+  // Browsers fetch each file that the page imports, the ring's too, and cannot run what needs Node.js.
   [/^server\/(page|plan)\//, /./],
-  [/^cluster\/ring\/[^/]*$/, /^storage\/records\/slots\.ts$/],
+  [/^cluster\/ring\/[^/]*$/, /^storage\/records\/(slots|writers)\.ts$/],
   // Probes run `ringkv health` every few seconds: it loads no server.
   [/^server\/main\.ts$/, /^server\/process\//],
+  // Every other command reads the table of settings, and most of them start no node.
+  [/^server\/(config\/|process\/cluster-launcher\.ts$)/, /^cluster\/(ring|transport)\/[^/]*$/],
+  // Only who opens the disk loads the code for RocksDB and files.
+  [/^(server\/process|storage\/folder)\//, /^storage\/engine\//],
   // `ringkv export` takes dumps apart, and runs no command.
   [/^server\/operator\/restore-commands\.ts$/, /^server\/commands\/generic\/rdb-/],
   // A test: it looks into the parts, and its mutants break them.

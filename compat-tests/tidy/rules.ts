@@ -62,7 +62,7 @@ const MAY_IMPORT: readonly (readonly [room: RegExp, allowed: RegExp])[] = [
   [
     /^server\/commands\//,
     new RegExp(
-      `^(server/|${PROTOCOL}|storage/records/(collection(-version)?|delivery-runs|key-record|large-elements|record|sketch|sorted-tree|stream-layout|version-type|writers)\\.ts$|node:(crypto|buffer|zlib)$)`,
+      `^(server/|${PROTOCOL}|storage/records/(collection(-version)?|delivery-runs|key-record|large-elements|record|sketch|sorted-tree|stream-layout|version-type|visible|writers)\\.ts$|node:(crypto|buffer|zlib)$)`,
     ),
   ],
   // It takes dumps apart.

@@ -1,8 +1,8 @@
 import { SLOTS, slotOf } from '../../cluster/ring/slot.js';
 import { NOBODY, type Topology } from '../../cluster/ring/topology.js';
+import { clusterNode } from '../call/cluster-node.js';
 import type { ServerContext } from '../call/server-call.js';
 import type { ClientState } from '../client/client.js';
-import { clusterNode } from '../commands/cluster/slot-map.js';
 import { Errors } from '../resp/errors.js';
 import type { CommandRow } from '../table/table.js';
 

@@ -1,7 +1,7 @@
 import type { IncomingCall } from '../../cluster/rpc/incoming-calls.js';
 import type { PeerId } from '../../cluster/rpc/transport.js';
+import { awaitedBy } from '../call/blocking-spec.js';
 import { ClientState } from '../client/client.js';
-import { awaitedBy } from '../commands/collections/blocking.js';
 import {
   decodeRequest,
   encodeOutcome,

@@ -1,7 +1,7 @@
 import { DEFAULT } from '../../cluster/ring/levels.js';
 import { slotOf } from '../../cluster/ring/slot.js';
+import { awaitedBy } from '../call/blocking-spec.js';
 import type { BlockingCalls, LateReply, Reading } from '../call/server-call.js';
-import { awaitedBy } from '../commands/collections/blocking.js';
 import type { ReplyBytes } from '../resp/reply.js';
 import type { Levels } from '../table/serial.js';
 import type { Call } from '../table/spec.js';

@@ -1,6 +1,7 @@
+import type { ClusterNode } from '../../call/cluster-node.js';
 import { type ReplyBytes, ReplyWriter, type RespVersion } from '../../resp/reply.js';
 import { type Cluster, topologyRow } from './cluster-row.js';
-import { type ClusterNode, slotMapOf } from './slot-map.js';
+import { slotMapOf } from './slot-map.js';
 
 export const clusterSlots = topologyRow(
   {

@@ -1,10 +1,11 @@
 import { beforeEach, describe, expect, it } from 'vitest';
 import type { MemberView, State } from '../../../cluster/membership/member-view.js';
 import { type Member, Topology } from '../../../cluster/ring/topology.js';
+import { endpoint } from '../../call/cluster-node.js';
 import type { ClientState } from '../../client/client.js';
 import { TestDesk } from '../connection/test-desk.js';
 import { clusterCommands } from './cluster.js';
-import { endpoint, slotMapOf } from './slot-map.js';
+import { slotMapOf } from './slot-map.js';
 
 const ID = (i: number): string => String(i).repeat(32);
 /** As Redis writes one. */

@@ -1,7 +1,6 @@
-import type { MemberView } from '../../../cluster/membership/member-view.js';
-import { redisId } from '../../../cluster/membership/redis-id.js';
 import { SLOTS } from '../../../cluster/ring/slot.js';
-import { type Member, NOBODY, type Topology } from '../../../cluster/ring/topology.js';
+import { NOBODY, type Topology } from '../../../cluster/ring/topology.js';
+import type { ClusterNode } from '../../call/cluster-node.js';
 import type { ReplyBytes } from '../../resp/reply.js';
 
 /** Adjacent slots with the same master and the same replicas. */
@@ -102,31 +101,4 @@ function spanText(span: readonly number[]): string {
   for (let i = 0; i < span.length; i += 2)
     text += span[i] === span[i + 1] ? ` ${span[i]}` : ` ${span[i]}-${span[i + 1]}`;
   return text.slice(1);
-}
-
-/** A member as cluster clients are told of it. */
-export interface ClusterNode {
-  readonly id: string;
-  /** Where clients reach it; without the brackets of IPv6. */
-  readonly host: string;
-  readonly port: number;
-  readonly busPort: number;
-}
-
-/** Where clients reach a member, by the newest that was heard of it. */
-export function clusterNode(member: Member, view: MemberView | undefined): ClusterNode {
-  const { host, port } = endpoint(view?.facts?.address ?? member.clientAddress);
-  const id = redisId(view?.facts?.id ?? member.nodeId);
-  return { id, host, port, busPort: endpoint(member.busAddress).port };
-}
-
-export interface Endpoint {
-  readonly host: string;
-  readonly port: number;
-}
-
-/** Of `host:port`, where the host may be an IPv6 address. */
-export function endpoint(address: string): Endpoint {
-  const colon = address.lastIndexOf(':');
-  return { host: address.slice(0, colon).replace(/^\[|\]$/g, ''), port: Number(address.slice(colon + 1)) };
 }

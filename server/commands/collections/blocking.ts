@@ -1,24 +1,10 @@
 import type { CollectionType } from '../../../storage/records/version-type.js';
-import type { Awaited, Reading, ServerCall, ServerCommandSpec } from '../../call/server-call.js';
+import type { BlockingSpec, ParseAwaited } from '../../call/blocking-spec.js';
+import type { Awaited, Reading, ServerCall } from '../../call/server-call.js';
 import { strtod } from '../../formats/score.js';
 import type { ReplyWriter } from '../../resp/reply.js';
 import type { Call, CommandSpec } from '../../table/spec.js';
-import type { RowSpec } from '../../table/table.js';
 import { type PopOptions, parsePopOptions } from './pop-options.js';
-
-/** Or an error line. */
-type ParseAwaited = (argv: readonly string[]) => Awaited | string;
-
-/** A command that waits until there is something to take. */
-interface BlockingSpec extends ServerCommandSpec {
-  readonly awaits: ParseAwaited;
-}
-
-/** What a command with these arguments waits for; undefined: nothing, or they are wrong. */
-export function awaitedBy(spec: RowSpec, argv: readonly string[]): Awaited | undefined {
-  const awaited = 'awaits' in spec ? (spec as BlockingSpec).awaits(argv) : undefined;
-  return typeof awaited === 'string' ? undefined : awaited;
-}
 
 /** A run whose key was chosen beforehand: it is the client's turn there. */
 interface ChosenCall extends ServerCall {

@@ -1,0 +1,30 @@
+import type { MemberView } from '../../cluster/membership/member-view.js';
+import { redisId } from '../../cluster/membership/redis-id.js';
+import type { Member } from '../../cluster/ring/topology.js';
+
+/** A member as cluster clients are told of it. */
+export interface ClusterNode {
+  readonly id: string;
+  /** Where clients reach it; without the brackets of IPv6. */
+  readonly host: string;
+  readonly port: number;
+  readonly busPort: number;
+}
+
+/** Where clients reach a member, by the newest that was heard of it. */
+export function clusterNode(member: Member, view: MemberView | undefined): ClusterNode {
+  const { host, port } = endpoint(view?.facts?.address ?? member.clientAddress);
+  const id = redisId(view?.facts?.id ?? member.nodeId);
+  return { id, host, port, busPort: endpoint(member.busAddress).port };
+}
+
+export interface Endpoint {
+  readonly host: string;
+  readonly port: number;
+}
+
+/** Of `host:port`, where the host may be an IPv6 address. */
+export function endpoint(address: string): Endpoint {
+  const colon = address.lastIndexOf(':');
+  return { host: address.slice(0, colon).replace(/^\[|\]$/g, ''), port: Number(address.slice(colon + 1)) };
+}
