@@ -102,7 +102,7 @@ export class Assembly {
     const membership = ownMembership(world);
     this.node = this.makeNode(membership);
 
-    this.add(new WholeRecords(store, transport));
+    this.add(new WholeRecords(this.context));
     const ring = new RingParts(world, this.context, this.node, membership, () => this.gossip);
     this.ring = this.add(ring.register);
     this.control = ring.control;
@@ -207,7 +207,6 @@ export class Assembly {
   private makeSlowMembers(): SlowMembers {
     return new SlowMembers({
       ...this.context,
-      elapsedMs: () => this.context.clock.elapsed(),
       node: this.node,
       loads: this.peerLoads,
       registers: () => this.registers,

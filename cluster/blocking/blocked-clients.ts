@@ -1,6 +1,7 @@
 import type { Clock } from '../environment.js';
 import { TICK_MS } from '../part.js';
 import { NOBODY, type Topology } from '../ring/topology.js';
+import { RequestNumbers } from '../rpc/request-numbers.js';
 import type { PeerId } from '../rpc/transport.js';
 import { BlockedClient, type BlockedClientHost, type BlockingCommand } from './blocked-client.js';
 
@@ -20,7 +21,8 @@ export class BlockedClients {
   private readonly host: BlockedClientHost;
   private polled = this.clients.values();
   private pollsDue = 0;
-  private nextId = 1;
+  /** They name clients, which wait as long as they like; each visit to a coordinator is a call of its own. */
+  private readonly ids = new RequestNumbers(1);
   private topologyThen: Topology | null = null;
   private membershipVersion = 0;
   private retryAt = 0;
@@ -50,8 +52,7 @@ export class BlockedClients {
 
   /** Its `go` has to be called. */
   add(command: BlockingCommand): BlockedClient {
-    const client = new BlockedClient(this.host, this.nextId, command);
-    this.nextId = this.nextId === 0xffffffff ? 1 : this.nextId + 1;
+    const client = new BlockedClient(this.host, this.ids.next(), command);
     this.clients.set(client.id, client);
     if (command.isRestless) this.restless.add(client);
     return client;

@@ -1,6 +1,8 @@
 import { CORRUPT, type KeyRecord } from '../../storage/records/record.js';
 import type { RecordEntry } from '../../storage/records/record-cache.js';
 import { type AskOthers, LOST } from '../healing/damaged-records.js';
+import { type PeerCall, PeerCalls } from '../rpc/peer-calls.js';
+import type { RequestNumbers } from '../rpc/request-numbers.js';
 import { merge } from '../versions/version.js';
 import type { Acceptor } from './acceptor.js';
 import { NO_BALLOT } from './ballot.js';
@@ -10,34 +12,17 @@ import type { Question } from './prepare-phase.js';
 import type { AskAnswer } from './register-wire.js';
 import { otherReplicas } from './round-time.js';
 
-/** What was asked of all other replicas of a key. */
-class KeyRecovery implements Question {
-  readonly answers = new Map<number, AskAnswer>();
-  readonly entries: readonly RecordEntry[];
+/** What is asked of all other replicas of a key. */
+interface Recovery {
+  readonly entry: RecordEntry;
+  readonly needed: number;
+  readonly answers: AskAnswer[];
+  readonly done: Parameters<AskOthers>[1];
+  isFailed: boolean;
+}
 
-  constructor(
-    readonly entry: RecordEntry,
-    readonly peers: readonly number[],
-    readonly deadline: number,
-    /** null: they have not all told. */
-    private readonly done: (answers: readonly AskAnswer[] | null) => void,
-  ) {
-    this.entries = [entry];
-  }
-
-  get slot(): number {
-    return this.entry.slot;
-  }
-
-  answered(peer: number, _: number, answer: AskAnswer): void {
-    if (answer.vote !== 'yes' && answer.vote !== 'damaged') return this.done(null);
-    this.answers.set(peer, answer);
-    if (this.answers.size === this.peers.length) this.done([...this.answers.values()]);
-  }
-
-  fail(): void {
-    this.done(null);
-  }
+interface Asked extends PeerCall, Question {
+  readonly recovery: Recovery;
 }
 
 /**
@@ -49,7 +34,7 @@ class KeyRecovery implements Question {
  * before the record is replaced. Nobody is waited for who waits himself: where it takes all replicas to settle a round, they wait for this one.
  */
 export class DamagedKeyRecovery {
-  private readonly open = new Map<number, KeyRecovery>();
+  readonly calls: PeerCalls<Asked>;
 
   constructor(
     private readonly world: Pick<
@@ -57,37 +42,44 @@ export class DamagedKeyRecovery {
       'store' | 'topology' | 'elapsedMs' | 'requestTimeout' | 'sendPrepare'
     >,
     private readonly acceptor: Acceptor,
-    private readonly takeId: () => number,
-  ) {}
-
-  /** What was asked under that number. */
-  get(id: number): KeyRecovery | undefined {
-    return this.open.get(id);
+    requests: RequestNumbers,
+  ) {
+    this.calls = new PeerCalls(requests, ({ recovery }) => this.fail(recovery));
   }
 
   readonly ask: AskOthers = (entry, done) => {
     const { topology, elapsedMs, requestTimeout, sendPrepare } = this.world;
-    const id = this.takeId();
-    const peers = otherReplicas(topology(), entry.slot);
-    const recovery = new KeyRecovery(entry, peers, elapsedMs() + requestTimeout(), (answers) => {
-      if (!this.open.delete(id)) return;
-      if (answers === null) done(undefined);
-      else this.keepProposals(entry, answers, (isKept) => done(isKept ? this.together(answers) : undefined));
-    });
-    this.open.set(id, recovery);
-    const isAll = peers.length === topology().sizeOf(entry.slot) - 1;
-    if (!isAll || !peers.every((peer) => sendPrepare(peer, id, entry.slot, NO_BALLOT, [entry])))
-      recovery.fail();
+    const { slot } = entry;
+    const peers = otherReplicas(topology(), slot);
+    if (peers.length === 0 || peers.length !== topology().sizeOf(slot) - 1) return done(undefined);
+    const recovery: Recovery = { entry, needed: peers.length, answers: [], done, isFailed: false };
+    const deadline = elapsedMs() + requestTimeout();
+    for (const peer of peers) {
+      const id = this.calls.add({
+        peer,
+        deadline,
+        slot,
+        entries: [entry],
+        answered: this.answered,
+        recovery,
+      });
+      if (!sendPrepare(peer, id, slot, NO_BALLOT, [entry])) return this.fail(recovery);
+    }
   };
 
-  /** Others are replicas now, or nobody can ask them any more. */
-  failAll(isOver: (recovery: KeyRecovery) => boolean): void {
-    for (const recovery of [...this.open.values()]) if (isOver(recovery)) recovery.fail();
-  }
+  private readonly answered: Question['answered'] = (peer, id, answer) => {
+    const { recovery } = this.calls.take(peer, id)!;
+    if (answer.vote !== 'yes' && answer.vote !== 'damaged') return this.fail(recovery);
+    const { entry, needed, answers, done } = recovery;
+    if (answers.push(answer) < needed) return;
+    this.keepProposals(entry, answers, (isKept) => done(isKept ? this.together(answers) : undefined));
+  };
 
-  tick(): void {
-    const now = this.world.elapsedMs();
-    this.failAll(({ deadline }) => deadline <= now);
+  private fail(recovery: Recovery): void {
+    if (recovery.isFailed) return;
+    recovery.isFailed = true;
+    this.calls.takeAll((call) => call.recovery === recovery);
+    recovery.done(undefined);
   }
 
   private keepProposals(

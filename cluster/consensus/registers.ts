@@ -97,7 +97,7 @@ export class Registers implements SerialOperations {
     );
     this.messages = [Message.Promise, Message.Accepted, ...this.voter.messages];
     this.world = this.makeWorld();
-    this.recoveries = new DamagedKeyRecovery(this.world, this.acceptor, () => options.requests.next());
+    this.recoveries = new DamagedKeyRecovery(this.world, this.acceptor, options.requests);
     this.acceptor.restore(saved, options.doubt);
   }
 
@@ -171,7 +171,7 @@ export class Registers implements SerialOperations {
    * a step: replicas that are the same may have been others in between, and have forgotten votes that a round still counts.
    */
   ringChanged(topology: Topology, before: Topology): void {
-    this.recoveries.failAll(() => true);
+    this.recoveries.calls.giveUp('connection-lost', () => true);
     const hasMissedSome = topology.epoch > before.epoch + 1;
     for (const leader of this.leaders.values())
       if (hasMissedSome || !topology.sameReplicas(leader.slot, before)) leader.replicasChanged();
@@ -196,7 +196,7 @@ export class Registers implements SerialOperations {
   }
 
   peerDown(peer: number): void {
-    this.recoveries.failAll(({ peers, answers }) => peers.includes(peer) && !answers.has(peer));
+    this.recoveries.calls.peerDown(peer);
     for (const leader of this.leaders.values()) leader.peerDown(peer);
   }
 
@@ -211,7 +211,7 @@ export class Registers implements SerialOperations {
   tick(_: number, elapsedMs: number): void {
     this.held.expire(elapsedMs - this.options.requestTimeout());
     this.held.tidy();
-    this.recoveries.tick();
+    this.recoveries.calls.expire(elapsedMs);
     this.settleOld(elapsedMs);
     for (const leader of this.active) {
       leader.tick(elapsedMs);
@@ -223,7 +223,7 @@ export class Registers implements SerialOperations {
 
   private onPromise(peer: number, body: FrameReader): boolean {
     const request = body.u32();
-    const question = this.recoveries.get(request) ?? this.askers.get(request)?.preparePhase;
+    const question = this.recoveries.calls.get(peer, request) ?? this.askers.get(request)?.preparePhase;
     // Late: nobody is interested any more.
     if (question === undefined) return body.ok;
     const answer = this.wire.readPromise(body, question.slot, question.entries);

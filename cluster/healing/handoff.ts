@@ -10,7 +10,7 @@ import { OUTLINES_SINCE } from '../replication/outline.js';
 import { recall } from '../replication/unwritten.js';
 import type { FrameReader } from '../rpc/frame-reader.js';
 import { Message } from '../rpc/messages.js';
-import { OpenRequests } from '../rpc/open-requests.js';
+import { PeerCalls } from '../rpc/peer-calls.js';
 import { PeerTime } from '../rpc/peer-time.js';
 import { sameRecord } from '../versions/version.js';
 import { HintDelivery } from './hint-delivery.js';
@@ -77,7 +77,7 @@ export class Handoff implements Hints {
   readonly messages: readonly number[] = [Message.HintAck];
   readonly counters = { sent: 0, sentBytes: 0, failed: 0, damaged: 0 };
   private readonly deliveries = new Map<string, HintDelivery>();
-  private readonly requests: OpenRequests<Request>;
+  private readonly requests: PeerCalls<Request>;
   /** Since when each member is down, by the clock that cannot be set; 0: it is up. */
   private readonly downSince: number[] = [];
   private readonly bucket: TokenBucket;
@@ -95,7 +95,7 @@ export class Handoff implements Hints {
     this.bucket = new TokenBucket(options.throttle);
     this.scratch = new RecordScratch(context.store.writers);
     this.peerTime = new PeerTime(context.transport);
-    this.requests = new OpenRequests(context.requests);
+    this.requests = new PeerCalls(context.requests, (request) => this.settle(request, false));
   }
 
   // --- what is written down for whom ---
@@ -153,7 +153,7 @@ export class Handoff implements Hints {
   }
 
   peerDown(peer: number): void {
-    for (const request of this.requests.takeAll((one) => one.peer === peer)) this.settle(request, false);
+    this.requests.peerDown(peer);
     this.deliveries.get(this.context.topology().members[peer].name)?.restart();
   }
 
@@ -165,8 +165,7 @@ export class Handoff implements Hints {
       else this.downSince[member] ||= elapsedMs;
     }
     if (!this.hints.loaded) return this.load();
-    const isLate = (one: Request): boolean => one.deadline <= this.peerTime.of(one.peer);
-    for (const request of this.requests.takeAll(isLate)) this.settle(request, false);
+    this.requests.expire(this.peerTime);
     for (const { target } of this.hints.targets()) this.pump(this.deliveryOf(target));
     for (const [target, delivery] of this.deliveries)
       if (delivery.underWay === 0 && this.hints.countOf(target) === 0) this.deliveries.delete(target);

@@ -7,6 +7,7 @@ import { visitRecords } from '../../storage/records/visit-records.js';
 import type { NodeContext } from '../node-context.js';
 import type { FrameReader } from '../rpc/frame-reader.js';
 import { Message } from '../rpc/messages.js';
+import { type PeerCall, PeerCalls } from '../rpc/peer-calls.js';
 import type { PeerId } from '../rpc/transport.js';
 import { hlcToMs } from '../versions/hlc.js';
 import { digestA, digestB, highestHlc } from '../versions/version.js';
@@ -49,12 +50,13 @@ interface Candidate {
 
 /** Candidates about which members are being asked, or which they are told to drop or prune. */
 interface Round {
-  readonly id: number;
   readonly drop: boolean;
   readonly candidates: readonly Candidate[];
-  /** What those who have not answered were asked about, in this order. */
-  readonly waiting: Map<PeerId, readonly Candidate[]>;
-  readonly deadlineMs: number;
+}
+
+/** What one member is asked about, in this order. */
+interface Asked extends PeerCall {
+  readonly candidates: readonly Candidate[];
 }
 
 /**
@@ -73,6 +75,7 @@ export class TombstoneCollector {
   readonly messages = [Message.ReapAsk, Message.ReapAnswer];
   readonly counters = { reaped: 0, pruned: 0, refused: 0, staleRows: 0 };
   private readonly judge: TombstoneVote;
+  private readonly calls: PeerCalls<Asked>;
   private walking = false;
   private stopped = false;
   private round: Round | null = null;
@@ -88,6 +91,7 @@ export class TombstoneCollector {
     private readonly options: TombstoneCollectorOptions,
   ) {
     this.judge = new TombstoneVote(context);
+    this.calls = new PeerCalls(context.requests, () => this.abandon());
   }
 
   onMessage(type: number, peer: PeerId, body: FrameReader): boolean {
@@ -105,11 +109,8 @@ export class TombstoneCollector {
   tick(nowMs: number, elapsedMs: number): void {
     this.nowMs = nowMs;
     this.elapsedMs = elapsedMs;
-    if (this.round !== null) {
-      if (elapsedMs >= this.round.deadlineMs) this.abandon();
-      return;
-    }
-    if (this.cursor !== null || elapsedMs >= this.pauseUntilMs) this.walk();
+    if (this.round !== null) this.calls.expire(elapsedMs);
+    else if (this.cursor !== null || elapsedMs >= this.pauseUntilMs) this.walk();
   }
 
   stop(): void {
@@ -212,15 +213,12 @@ export class TombstoneCollector {
     candidates: readonly Candidate[],
     waiting: Map<PeerId, readonly Candidate[]>,
   ): void {
-    const id = this.context.requests.next();
-    this.round = {
-      id,
-      drop,
-      candidates,
-      waiting,
-      deadlineMs: this.elapsedMs + this.options.requestTimeout(),
-    };
-    for (const [peer, list] of waiting) if (!this.send(peer, id, drop, list)) return this.abandon();
+    this.round = { drop, candidates };
+    const deadline = this.elapsedMs + this.options.requestTimeout();
+    for (const [peer, list] of waiting) {
+      const id = this.calls.add({ peer, deadline, candidates: list });
+      if (!this.send(peer, id, drop, list)) return this.abandon();
+    }
     if (waiting.size === 0) this.answered();
   }
 
@@ -248,15 +246,14 @@ export class TombstoneCollector {
     const count = body.u16();
     const verdicts = body.bytes(count);
     if (!body.finished) return false;
-    const { round } = this;
-    const asked = round?.id === id ? round.waiting.get(peer) : undefined;
-    if (round === null || asked === undefined) return true;
+    const asked = this.calls.get(peer, id)?.candidates;
+    if (asked === undefined) return true;
     if (asked.length !== count) return false;
     asked.forEach((candidate, i) => {
       if (verdicts[i] !== 1) candidate.agreed = false;
     });
-    round.waiting.delete(peer);
-    if (round.waiting.size === 0) this.answered();
+    this.calls.take(peer, id);
+    if (this.calls.size === 0) this.answered();
     return true;
   }
 
@@ -288,6 +285,7 @@ export class TombstoneCollector {
   /** Nothing has become of the round; its keys come up again with the next walk. */
   private abandon(): void {
     if (this.round === null) return;
+    this.calls.takeAll();
     this.release(this.round.candidates);
     this.round = null;
   }

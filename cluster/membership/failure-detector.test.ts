@@ -1,4 +1,5 @@
 import { beforeEach, describe, expect, it } from 'vitest';
+import { RequestNumbers } from '../rpc/request-numbers.js';
 import { SimRandom } from '../sim/sim-random.js';
 import { FailureDetector } from './failure-detector.js';
 
@@ -20,7 +21,13 @@ class Bench {
 
   constructor(peers = 5) {
     this.detector = new FailureDetector(
-      { tickMs: TICK_MS, heartbeatMs: HEARTBEAT_MS, threshold: () => 8, random: new SimRandom(1) },
+      {
+        tickMs: TICK_MS,
+        heartbeatMs: HEARTBEAT_MS,
+        threshold: () => 8,
+        random: new SimRandom(1),
+        requests: new RequestNumbers(1),
+      },
       {
         signs: (peer) => this.signs.get(peer) ?? 0,
         usable: (peer, is) => this.said.push(`${peer} ${is ? 'up' : 'lost'}`),

@@ -1,5 +1,6 @@
 import type { Random } from '../environment.js';
 import { grown } from '../rpc/grown.js';
+import type { RequestNumbers } from '../rpc/request-numbers.js';
 import { sample } from '../rpc/sample.js';
 import type { PeerId } from '../rpc/transport.js';
 import { PhiDetector } from './phi-detector.js';
@@ -36,7 +37,7 @@ export interface DetectorEffects {
   isDown(peer: PeerId): boolean;
 }
 
-/** A question put to other members about a peer that is not heard. */
+/** A question about a peer that is not heard. No `PeerCall`: several members answer it, some twice, and silence is a result. */
 interface IndirectProbe {
   readonly number: number;
   readonly peer: PeerId;
@@ -76,7 +77,6 @@ export class FailureDetector {
   private returning = new Uint8Array();
   private readonly indirectProbes = new Map<PeerId, IndirectProbe>();
   private readonly byNumber = new Map<number, IndirectProbe>();
-  private nextNumber = 1;
 
   constructor(
     private readonly options: {
@@ -86,6 +86,7 @@ export class FailureDetector {
       readonly heartbeatMs: number;
       readonly threshold: () => number;
       readonly random: Random;
+      readonly requests: RequestNumbers;
     },
     private readonly effects: DetectorEffects,
   ) {
@@ -268,8 +269,7 @@ export class FailureDetector {
       ASKED,
       this.options.random,
     );
-    const number = this.nextNumber;
-    this.nextNumber = number === 0xffffffff ? 1 : number + 1;
+    const number = this.options.requests.next();
     const askedAt = this.awake;
     const indirect = { number, peer, askedAt, asked: helpers.length, heard: false, unheard: 0 };
     this.indirectProbes.set(peer, indirect);

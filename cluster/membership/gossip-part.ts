@@ -1,9 +1,9 @@
-import type { Clock, Log, Random } from '../environment.js';
+import type { NodeContext } from '../node-context.js';
 import { type NodePart, TICK_MS } from '../part.js';
 import type { Topology } from '../ring/topology.js';
 import type { Calls } from '../rpc/calls.js';
 import type { FrameReader } from '../rpc/frame-reader.js';
-import type { PeerId, Transport } from '../rpc/transport.js';
+import type { PeerId } from '../rpc/transport.js';
 import type { ClockGuard } from './clock-guard.js';
 import { Gossip } from './gossip.js';
 import { GOSSIP_MESSAGES, type Names, readGossip, writeGossip } from './gossip-codec.js';
@@ -14,12 +14,7 @@ import type { PeerLoads } from './peer-loads.js';
 /** Version of the bus protocol. */
 const LOADS_SINCE = 11;
 
-export interface GossipPartOptions {
-  readonly transport: Transport;
-  readonly clock: Clock;
-  readonly random: Random;
-  readonly log: Log;
-  readonly topology: () => Topology;
+export interface GossipPartOptions extends NodeContext {
   readonly facts: () => MemberFacts;
   readonly clocks: ClockGuard;
   readonly heartbeatMs: number;
@@ -121,6 +116,7 @@ export class GossipPart implements NodePart, Names {
         threshold: phiThreshold,
         interval: gossipInterval,
         random,
+        requests: this.options.requests,
       },
       {
         send: (peer, message) => this.send(peer, message),

@@ -1,4 +1,5 @@
 import type { Random } from '../environment.js';
+import type { RequestNumbers } from '../rpc/request-numbers.js';
 import { sample } from '../rpc/sample.js';
 import type { PeerId } from '../rpc/transport.js';
 import { FailureDetector } from './failure-detector.js';
@@ -31,6 +32,7 @@ export interface GossipOptions {
   /** From round to round, ms. */
   readonly interval: () => number;
   readonly random: Random;
+  readonly requests: RequestNumbers;
 }
 
 /** What gossip asks of the world. */

@@ -1,14 +1,12 @@
-import type { Log } from '../environment.js';
+import type { NodeContext } from '../node-context.js';
 import { type NodePart, TICK_MS } from '../part.js';
 import type { Topology } from '../ring/topology.js';
 import type { Calls } from '../rpc/calls.js';
 import type { Forwarder } from '../rpc/forwarder.js';
-import type { PeerId, Transport } from '../rpc/transport.js';
+import type { PeerId } from '../rpc/transport.js';
 import { PeerHealth } from './peer-health.js';
 import type { PeerLoads } from './peer-loads.js';
 
-/** The failure detector numbers questions of the same kind from 1 on. */
-const FIRST_SIGN = 2 ** 31;
 /** A tick that comes later than this was not lived through: what has waited meanwhile waited for this node, ms. */
 const LATE_TICK_MS = 1.5 * TICK_MS;
 /** Among many peers each is asked for signs less often, so that a node asks for 500 a second at most: ms from one to the next, for each peer there is. */
@@ -26,11 +24,7 @@ interface Waiting {
   waitsFor(peer: PeerId): number;
 }
 
-export interface SlowMembersOptions {
-  readonly transport: Transport;
-  readonly log: Log;
-  readonly topology: () => Topology;
-  readonly elapsedMs: () => number;
+export interface SlowMembersOptions extends NodeContext {
   /** What is asked of peers for clients. */
   readonly node: {
     readonly coordinator: {
@@ -50,6 +44,7 @@ export interface SlowMembersOptions {
   readonly tell: () => void;
 }
 
+/** No `PeerCall`: it is never given up, since how long it takes is what is measured, and it is kept after its answer. */
 interface Sign {
   readonly number: number;
   readonly askedMs: number;
@@ -70,7 +65,6 @@ export class SlowMembers implements NodePart {
   private readonly health = new PeerHealth((peer) => this.options.loads.isBusy(peer));
   /** By peer, the last that was asked for. */
   private readonly signs = new Map<PeerId, Sign>();
-  private lastSign = FIRST_SIGN;
   /** Whom this node itself finds slow. */
   private found: readonly PeerId[] = [];
   private tickedMs = 0;
@@ -88,7 +82,7 @@ export class SlowMembers implements NodePart {
 
   answered(peer: PeerId, number: number): void {
     const sign = this.signs.get(peer);
-    if (sign?.number === number) sign.tookMs ??= this.options.elapsedMs() - sign.askedMs;
+    if (sign?.number === number) sign.tookMs ??= this.options.clock.elapsed() - sign.askedMs;
   }
 
   linkDown(peer: PeerId): void {
@@ -130,7 +124,7 @@ export class SlowMembers implements NodePart {
   /** How long the last sign took, or has been waited for; and asks for the next. */
   private signMs(peer: PeerId, now: number): number {
     const sign = this.signs.get(peer);
-    const { ask, node, topology } = this.options;
+    const { ask, node, topology, requests } = this.options;
     if (sign !== undefined && sign.tookMs === undefined) {
       if (now - sign.repeatedMs >= REPEAT_MS) {
         sign.repeatedMs = now;
@@ -141,9 +135,9 @@ export class SlowMembers implements NodePart {
     const { isWorried } = this.health;
     if (!isWorried && !this.health.isSlow(peer) && !node.calls.isServedBy(peer)) this.signs.delete(peer);
     else if (sign === undefined || now - sign.askedMs >= ASK_SHARE_MS * topology().peers.length) {
-      this.lastSign = this.lastSign === 0xffffffff ? FIRST_SIGN : this.lastSign + 1;
-      this.signs.set(peer, { number: this.lastSign, askedMs: now, repeatedMs: now });
-      ask(peer, this.lastSign);
+      const number = requests.next();
+      this.signs.set(peer, { number, askedMs: now, repeatedMs: now });
+      ask(peer, number);
     }
     return sign?.tookMs ?? 0;
   }

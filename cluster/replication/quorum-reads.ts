@@ -5,7 +5,7 @@ import { fnv1a, type WriterTable } from '../../storage/records/writers.js';
 import { DEFAULT } from '../ring/levels.js';
 import type { Topology } from '../ring/topology.js';
 import { Message } from '../rpc/messages.js';
-import { OpenRequests } from '../rpc/open-requests.js';
+import { PeerCalls } from '../rpc/peer-calls.js';
 import { applyRecord } from './apply.js';
 import type { CoordinatorContext } from './coordinator-options.js';
 import { KeyRead } from './key-read.js';
@@ -56,7 +56,7 @@ export interface ReadCounters {
  * up and not more than a tenth of all reads need that.
  */
 export class QuorumReads implements ReadEffects {
-  private readonly asked: OpenRequests<Asked>;
+  private readonly asked: PeerCalls<Asked>;
   /** Questions to be put at the next look. */
   private soon: { readonly read: KeyRead; readonly peer: number }[] = [];
   private unsent: Unsent[] = [];
@@ -78,7 +78,7 @@ export class QuorumReads implements ReadEffects {
     /** `look` has to be called in `LOOK_MS`. */
     private readonly planLook: () => void,
   ) {
-    this.asked = new OpenRequests(context.requests);
+    this.asked = new PeerCalls(context.requests);
     this.scratch = new RecordScratch(context.store.writers);
     this.offers = new LateOffers(context);
   }

@@ -6,8 +6,9 @@ import type { RecordEntry } from '../../storage/records/record-cache.js';
 import type { RecordStore } from '../../storage/records/record-store.js';
 import { StagedBody } from '../../storage/records/staged-body.js';
 import { liesByName } from '../../storage/records/version-type.js';
+import type { NodeContext } from '../node-context.js';
 import { Message } from '../rpc/messages.js';
-import type { Transport } from '../rpc/transport.js';
+import { type PeerCall, PeerCalls } from '../rpc/peer-calls.js';
 import { type CollectionChange, encodeDifferences } from './collection-change.js';
 
 /** The version of the bus protocol since which large collections may come in pieces. */
@@ -22,50 +23,51 @@ const MOST_AT_ONCE = 64;
 /** Nobody has asked for the next piece for so long. */
 const GIVEN_UP_MS = 30_000;
 
-interface Sending {
-  readonly peer: number;
+/** Each piece is a call, which the peer answers by asking for the next. */
+interface Sending extends PeerCall {
   readonly entry: Pick<RecordEntry, 'db' | 'key' | 'hash'>;
   /** As it was when the first piece was sent: changes that follow are sent by themselves. */
   readonly record: KeyRecord;
-  askedMs: number;
 }
 
 /** Sends large collections piece by piece, each when it is asked for. */
 export class SentPieces {
-  private readonly open = new Map<number, Sending>();
-  private last = 0;
-  private nowMs = 0;
+  readonly open: PeerCalls<Sending>;
 
-  constructor(
-    private readonly writers: RecordStore['writers'],
-    private readonly transport: Transport,
-  ) {}
+  constructor(private readonly context: NodeContext) {
+    this.open = new PeerCalls(context.requests);
+  }
 
   /** False: it is sent in one message. */
   begin(peer: number, { db, key, hash }: RecordEntry, record: KeyRecord | null): boolean {
     const version = largeOf(record);
     if (version === undefined || version.bytes <= PIECE_BYTES) return false;
-    if (this.transport.versionOf(peer) < PIECES_SINCE) return false;
+    if (this.context.transport.versionOf(peer) < PIECES_SINCE) return false;
     if (this.open.size >= MOST_AT_ONCE) return true;
-    this.open.set(++this.last, { peer, entry: { db, key, hash }, record: record!, askedMs: this.nowMs });
-    this.send(this.last, 0);
+    this.send(peer, this.open.add({ peer, entry: { db, key, hash }, record: record! }), 0);
     return true;
   }
 
   /** From this element on. Nothing is sent of what was given up. */
-  send(number: number, from: number, peer = this.open.get(number)?.peer): void {
-    const sending = this.open.get(number);
-    if (sending === undefined || sending.peer !== peer) return;
-    sending.askedMs = this.nowMs;
+  send(peer: number, number: number, from: number): void {
+    const sending = this.open.get(peer, number);
+    if (sending === undefined) return;
+    sending.deadline = this.context.clock.elapsed() + GIVEN_UP_MS;
     const { entry, record } = sending;
     const { bytes, collection } = largeOf(record)!;
     const { tree } = collection.elements;
     const each = bytes / tree.size + ELEMENT_BYTES;
     const some = tree.slice(from, from + Math.max(1, Math.floor(PIECE_BYTES / each)));
     const differences = some.map((element) => ({ name: element.name, element }));
-    if (from + some.length >= tree.size) this.open.delete(number);
-    const change = encodeDifferences({ a: 0, b: 0 }, record, differences, entry.hash, this.writers);
-    const out = this.transport.writer(peer, true);
+    if (from + some.length >= tree.size) this.open.take(peer, number);
+    const change = encodeDifferences(
+      { a: 0, b: 0 },
+      record,
+      differences,
+      entry.hash,
+      this.context.store.writers,
+    );
+    const out = this.context.transport.writer(peer, true);
     if (out === undefined) return;
     out.begin();
     out.u8(Message.Piece);
@@ -76,19 +78,6 @@ export class SentPieces {
     out.u32(tree.size);
     out.bytes(change);
     out.end();
-  }
-
-  tick(elapsedMs: number): void {
-    this.nowMs = elapsedMs;
-    this.drop(({ askedMs }) => askedMs + GIVEN_UP_MS <= elapsedMs);
-  }
-
-  peerDown(peer: number): void {
-    this.drop((one) => one.peer === peer);
-  }
-
-  private drop(isOver: (one: Sending) => boolean): void {
-    for (const [number, one] of this.open) if (isOver(one)) this.open.delete(number);
   }
 }
 

@@ -4,6 +4,7 @@ import type { KeyRecord } from '../../storage/records/record.js';
 import type { RecordEntry } from '../../storage/records/record-cache.js';
 import { RecordScratch } from '../../storage/records/record-scratch.js';
 import type { RecordStore } from '../../storage/records/record-store.js';
+import type { NodeContext } from '../node-context.js';
 import type { NodePart } from '../part.js';
 import type { FrameReader } from '../rpc/frame-reader.js';
 import { Message } from '../rpc/messages.js';
@@ -39,21 +40,22 @@ export class WholeRecords implements NodePart {
   readonly counters = { sent: 0 };
   private readonly scratch: RecordScratch;
   private readonly pieces: SentPieces;
+  private readonly store: RecordStore;
+  private readonly transport: Transport;
 
-  constructor(
-    private readonly store: RecordStore,
-    private readonly transport: Transport,
-  ) {
-    this.scratch = new RecordScratch(store.writers);
-    this.pieces = new SentPieces(store.writers, transport);
+  constructor(context: NodeContext) {
+    this.store = context.store;
+    this.transport = context.transport;
+    this.scratch = new RecordScratch(context.store.writers);
+    this.pieces = new SentPieces(context);
   }
 
   tick(_nowMs: number, elapsedMs: number): void {
-    this.pieces.tick(elapsedMs);
+    this.pieces.open.expire(elapsedMs);
   }
 
   peerDown(peer: number): void {
-    this.pieces.peerDown(peer);
+    this.pieces.open.peerDown(peer);
   }
 
   onMessage(type: number, peer: number, body: FrameReader): boolean {
@@ -64,7 +66,7 @@ export class WholeRecords implements NodePart {
     const number = body.u32();
     const from = body.u32();
     if (!body.finished) return false;
-    this.pieces.send(number, from, peer);
+    this.pieces.send(peer, number, from);
     return true;
   }
 

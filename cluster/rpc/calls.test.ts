@@ -74,3 +74,15 @@ it('nobody is told anything who is gone', () => {
   isUp = false;
   expect([told(':1\r\n'), told('x'.repeat(5000))]).toEqual([undefined, undefined]);
 });
+
+it('reads of a peer that is slow are given up at once; writes and those of others wait', () => {
+  const transport = { writer: () => out } as unknown as Transport;
+  const calls = new Calls(transport, { elapsed: () => 0 } as Clock, new RequestNumbers(1), () => 2000);
+  const ends: string[] = [];
+  calls.forward(PEER, 100, 'GET', (_, failure) => ends.push(`read ${failure}`), true);
+  calls.forward(PEER, 100, 'SET', () => ends.push('write'), false);
+  calls.forward(PEER + 1, 100, 'GET', () => ends.push('other'), true);
+  calls.peerSlow(PEER);
+  expect([ends, calls.underWay]).toEqual([['read slow'], 2]);
+  expect([calls.isServedBy(PEER), calls.isServedBy(PEER + 2)]).toEqual([true, false]);
+});

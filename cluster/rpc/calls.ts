@@ -2,7 +2,7 @@ import type { Clock } from '../environment.js';
 import type { FrameReader } from './frame-reader.js';
 import { awaited, type IncomingCall, IncomingCalls } from './incoming-calls.js';
 import { Message } from './messages.js';
-import { type CallDone, PeerCalls } from './peer-calls.js';
+import { type CallDone, type PeerCall, PeerCalls } from './peer-calls.js';
 import type { RequestNumbers } from './request-numbers.js';
 import { TransitAges } from './transit-ages.js';
 import type { PeerId, Transport } from './transport.js';
@@ -32,6 +32,12 @@ const MAX_WAITING = 64 << 20;
  */
 const SHORT_ANSWER = 4096;
 
+interface Call extends PeerCall {
+  readonly done: CallDone;
+  /** It changes nothing: another may be asked as well. */
+  readonly isRead: boolean;
+}
+
 interface Answer {
   readonly peer: PeerId;
   readonly type: number;
@@ -49,7 +55,7 @@ export interface CallHandlers {
 
 /** Commands and questions from node to node, and their answers. */
 export class Calls {
-  private readonly open: PeerCalls;
+  private readonly open: PeerCalls<Call>;
   private readonly incoming: IncomingCalls;
   private readonly ages = new TransitAges();
   readonly unread: UnreadTime;
@@ -67,7 +73,7 @@ export class Calls {
     /** ms */
     private readonly requestTimeout: () => number,
   ) {
-    this.open = new PeerCalls(requests);
+    this.open = new PeerCalls(requests, ({ done }, why) => done(null, why));
     this.unread = new UnreadTime(clock);
     this.incoming = new IncomingCalls(clock, (peer, ids, done) => this.query(peer, AWAITED_QUERY, ids, done));
   }
@@ -101,7 +107,7 @@ export class Calls {
     out.u32(Math.floor(this.clock.elapsed()) >>> 0);
     out.u32(Math.ceil(budgetMs));
     out.latin1(payload);
-    if (!out.end()) this.open.cancel(peer, call);
+    if (!out.end()) this.open.take(peer, call)?.done(null, 'too-long');
   };
 
   /** Asks a peer about the whole keyspace. */
@@ -114,7 +120,7 @@ export class Calls {
     out.u32(call);
     out.u8(kind);
     out.latin1(payload);
-    if (!out.end()) this.open.cancel(peer, call);
+    if (!out.end()) this.open.take(peer, call)?.done(null, 'too-long');
   }
 
   // Each false: the message is garbled.
@@ -153,7 +159,7 @@ export class Calls {
       this.serving--;
       this.reply({ peer, type: Message.QueryReply, id, text: answer });
     };
-    if (kind === AWAITED_QUERY) reply(awaited(payload, (call) => this.open.has(peer, call)));
+    if (kind === AWAITED_QUERY) reply(awaited(payload, (call) => this.open.get(peer, call) !== undefined));
     else this.handlers?.query(kind, payload, reply, peer);
     return true;
   }
@@ -168,7 +174,7 @@ export class Calls {
 
   /** The peer's answer to a call; a second one belongs to nothing. */
   answer(peer: PeerId, id: number, answer: string): void {
-    this.open.answer(peer, id, answer);
+    this.open.take(peer, id)?.done(answer, null);
   }
 
   /** The connection has ended: over the next one another process of the peer may speak. */
@@ -197,14 +203,14 @@ export class Calls {
     this.clock.setTimer(2 * LOOK_MS, look);
   }
 
-  /** The peer is slow from now on: see `PeerCalls`. */
+  /** The peer is slow from now on: reads are asked of another. A write it may still begin, and undo what is written in its place meanwhile. */
   peerSlow(peer: PeerId): void {
-    this.open.peerSlow(peer);
+    this.open.giveUp('slow', (call) => call.peer === peer && call.isRead);
   }
 
   /** The peer runs something for this node's clients. */
   isServedBy(peer: PeerId): boolean {
-    return this.open.anyOf(peer);
+    return this.open.oldestOf(peer) !== undefined;
   }
 
   /** To be called some times a second. */
@@ -221,7 +227,7 @@ export class Calls {
     }
     // The other side gives up first, so that its word on what happened can still arrive.
     const deadline = this.clock.elapsed() + budgetMs + this.requestTimeout();
-    return this.open.begin(peer, deadline, done, isRead);
+    return this.open.add({ peer, deadline, done, isRead });
   }
 
   private reply(answer: Answer): void {

@@ -1,27 +1,52 @@
 import { expect, it } from 'vitest';
-import { PeerCalls } from './peer-calls.js';
+import { type PeerCall, PeerCalls } from './peer-calls.js';
+import type { PeerTime } from './peer-time.js';
 import { RequestNumbers } from './request-numbers.js';
 
-const [SLOW, OTHER] = [1, 2];
+const [ONE, OTHER] = [1, 2];
 
-it('reads of a peer that is slow go on at once, even to the same peer; writes and those of others wait', () => {
-  const calls = new PeerCalls(new RequestNumbers(1));
+function callsFrom(first: number) {
   const ends: string[] = [];
-  const read = (): void => {
-    calls.begin(
-      SLOW,
-      100,
-      (_, failure) => {
-        ends.push(`read ${failure}`);
-        if (ends.length < 5) read();
-      },
-      true,
-    );
-  };
-  read();
-  calls.begin(SLOW, 100, () => ends.push('write'));
-  calls.begin(OTHER, 100, () => ends.push('other'), true);
-  calls.peerSlow(SLOW);
-  expect([ends, calls.size]).toEqual([['read slow'], 3]);
-  expect([calls.anyOf(SLOW), calls.anyOf(3)]).toEqual([true, false]);
+  const calls = new PeerCalls<PeerCall>(new RequestNumbers(first), ({ peer }, why) =>
+    ends.push(`${peer} ${why}`),
+  );
+  return { calls, ends };
+}
+
+it('a call is answered once, and only by the peer that was asked; numbers wrap around without 0', () => {
+  const { calls, ends } = callsFrom(0xffffffff);
+  const call = { peer: ONE, deadline: 100 };
+  const id = calls.add(call);
+  expect([calls.take(OTHER, id), calls.take(ONE, id), calls.take(ONE, id)]).toEqual([
+    undefined,
+    call,
+    undefined,
+  ]);
+  calls.expire(100);
+  expect([ends, calls.add(call)]).toEqual([[], 1]);
+});
+
+it('a call is given up once: at its deadline, in the time of its peer, or with its peer', () => {
+  const { calls, ends } = callsFrom(1);
+  for (const peer of [ONE, OTHER]) calls.add({ peer, deadline: 100 });
+  calls.add({ peer: ONE });
+  calls.expire(99);
+  calls.expire({ of: (peer) => (peer === OTHER ? 100 : 99) } as PeerTime);
+  expect(ends).toEqual(['2 timeout']);
+  calls.expire(1e9);
+  calls.peerDown(OTHER);
+  expect(calls.size).toBe(1);
+  calls.peerDown(ONE);
+  expect(ends).toEqual(['2 timeout', '1 timeout', '1 connection-lost']);
+});
+
+it('what is asked again on giving up is another call, even of the same peer', () => {
+  let tries = 0;
+  const calls = new PeerCalls<PeerCall>(
+    new RequestNumbers(1),
+    ({ peer }) => ++tries < 5 && calls.add({ peer }),
+  );
+  calls.add({ peer: ONE });
+  calls.peerDown(ONE);
+  expect([tries, calls.size]).toEqual([1, 1]);
 });

@@ -1,5 +1,6 @@
 import { Gossip } from '../membership/gossip.js';
 import type { GossipMessage } from '../membership/gossip-messages.js';
+import { RequestNumbers } from '../rpc/request-numbers.js';
 import type { PeerId } from '../rpc/transport.js';
 import { WORLD_BEGINS } from './sim-clock.js';
 import { HEARTBEAT_MS } from './sim-network.js';
@@ -112,6 +113,7 @@ export class GossipWorld {
         threshold: () => 8,
         interval: () => ROUND_MS,
         random,
+        requests: new RequestNumbers(1),
       },
       {
         send: (to, message) => {

@@ -339,8 +339,7 @@ export class AntiEntropy {
     plan: SessionPlan,
     ended: (failure: string | null, refused: boolean) => void,
   ): Session {
-    const nextRequest = (): number => this.context.requests.next();
-    return new Session(peer, plan, this.ground, this.shared(peer), nextRequest, repairRange, ended);
+    return new Session(peer, plan, this.ground, this.shared(peer), this.context.requests, repairRange, ended);
   }
 
   // --- who is next ---

@@ -206,7 +206,7 @@ export class RangeRepair {
   ): void {
     const { ground, peer, progress } = this.session;
     const { db, slot } = range;
-    const request = this.session.nextRequest();
+    const request = this.session.requests.next();
     let records = 0;
     let bytes = 0;
     let upTo = range.to;

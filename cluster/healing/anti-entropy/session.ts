@@ -2,6 +2,8 @@ import type { RangeList } from '../../../storage/indexes/range-list.js';
 import { LEAVES } from '../../../storage/indexes/slot-trees.js';
 import { DATABASES } from '../../../storage/records/key-layout.js';
 import type { FrameReader } from '../../rpc/frame-reader.js';
+import { type PeerCall, PeerCalls } from '../../rpc/peer-calls.js';
+import type { RequestNumbers } from '../../rpc/request-numbers.js';
 import type { PeerId } from '../../rpc/transport.js';
 import type { Taken } from './intake.js';
 import { type DifferingRange, differingRanges, leavesOf } from './leaf-compare.js';
@@ -59,10 +61,8 @@ export interface SessionPlan {
   readonly way: Way;
 }
 
-interface Open {
+interface Open extends PeerCall {
   readonly answers: Answers;
-  /** In the peer's time. */
-  deadline: number;
 }
 
 /** How a session ended: null, or why it could not go on. `refused`: the peer has no time now. */
@@ -76,7 +76,7 @@ export type SessionEnd = (failure: string | null, refused: boolean) => void;
 export class Session {
   readonly progress = new Progress();
   closed = false;
-  private readonly open = new Map<number, Open>();
+  private readonly open: PeerCalls<Open>;
   private slots: number[] = [];
   private ranges: DifferingRange[] = [];
   private active = 0;
@@ -89,10 +89,11 @@ export class Session {
     readonly plan: SessionPlan,
     readonly ground: RepairGround,
     private readonly shared: SharedSlots,
-    readonly nextRequest: () => number,
+    readonly requests: RequestNumbers,
     private readonly repairRange: (session: Session, range: DifferingRange, done: () => void) => void,
     private readonly ended: SessionEnd,
   ) {
+    this.open = new PeerCalls(requests, () => this.fail('the peer did not answer in time'));
     this.worker = plan.isStream ? ground.streamer : ground.worker;
   }
 
@@ -119,10 +120,10 @@ export class Session {
   ask(
     send: (wire: Wire, peer: PeerId, request: number) => number,
     answers: Answers,
-    request = this.nextRequest(),
+    request = this.requests.next(),
   ): void {
     if (this.closed) return;
-    this.open.set(request, { answers, deadline: this.patience });
+    this.open.add({ peer: this.peer, answers, deadline: this.patience }, request);
     if (send(this.ground.wire, this.peer, request) === 0) this.fail('the peer cannot be sent to');
   }
 
@@ -149,22 +150,22 @@ export class Session {
 
   /** Whether an answer to this is waited for. */
   awaits(request: number): boolean {
-    return this.open.has(request);
+    return this.open.get(this.peer, request) !== undefined;
   }
 
   onTree(request: number, body: FrameReader): boolean {
-    const open = this.take(request);
+    const open = this.open.take(this.peer, request);
     return open === undefined || (open.answers.tree?.(body) ?? false);
   }
 
   onList(request: number, list: RangeList): boolean {
-    const open = this.take(request);
+    const open = this.open.take(this.peer, request);
     return open === undefined || (open.answers.list?.(list) ?? false);
   }
 
   /** `bytes`: of the message. */
   onRecord(sent: SentRecord | Offer, bytes: number): boolean {
-    const open = this.open.get(sent.request);
+    const open = this.open.get(this.peer, sent.request);
     if (open === undefined) return true;
     if (this.plan.isStream) this.worker.charge(bytes);
     open.deadline = this.patience;
@@ -172,21 +173,19 @@ export class Session {
   }
 
   onEnd(request: number, what: End, records: number, number: number): boolean {
-    const open = this.open.get(request);
+    const open = this.open.get(this.peer, request);
     if (open === undefined) return true;
     if (what === End.Working) open.deadline = this.patience;
     else if (what === End.Cannot) this.close('the peer has no time for it', true);
     else {
-      this.open.delete(request);
+      this.open.take(this.peer, request);
       return open.answers.end?.(records, number) ?? false;
     }
     return true;
   }
 
   tick(): void {
-    const now = this.ground.peerTime.of(this.peer);
-    for (const { deadline } of this.open.values())
-      if (deadline <= now) return this.fail('the peer did not answer in time');
+    this.open.expire(this.ground.peerTime);
   }
 
   fail(failure: string): void {
@@ -203,16 +202,10 @@ export class Session {
     return this.ground.peerTime.of(this.peer) + SILENCE_MS;
   }
 
-  private take(request: number): Open | undefined {
-    const open = this.open.get(request);
-    this.open.delete(request);
-    return open;
-  }
-
   private close(failure: string | null, refused: boolean): void {
     if (this.closed) return;
     this.closed = true;
-    this.open.clear();
+    this.open.takeAll();
     this.ended(failure, refused);
   }
 
