@@ -26,6 +26,7 @@ export type NamedRow = readonly [name: string, row: LoggedRow];
 
 interface Group {
   readonly rows: Map<string, LoggedRow>;
+  readonly frames: LogFrame[];
   bytes: number;
   /** Of the last frame with rows in it. */
   seq: number;
@@ -68,10 +69,11 @@ export class Backlog {
   add(frame: LogFrame, seq: number): void {
     let group = this.groups.at(-1);
     if (group === undefined || isFull(group) || (this.writing && this.groups.length === 1)) {
-      group = { rows: new Map(), bytes: 0, seq };
+      group = { rows: new Map(), frames: [], bytes: 0, seq };
       this.groups.push(group);
     }
     for (const row of frame.rows) group.rows.set(row.name, row);
+    group.frames.push(frame);
     group.bytes += frame.length;
     this.bytes += frame.length;
     group.seq = seq;
@@ -83,7 +85,9 @@ export class Backlog {
   find(name: string): LoggedRow | undefined {
     for (let i = this.groups.length - 1; i >= 0; i--) {
       const row = this.groups[i].rows.get(name);
-      if (row !== undefined) return row;
+      if (row === undefined) continue;
+      row.frame.lend();
+      return row;
     }
     return undefined;
   }
@@ -98,6 +102,7 @@ export class Backlog {
     const found = new Map<string, LoggedRow>();
     for (const { rows } of this.groups)
       for (const [name, row] of rows) if (name >= first && name < end) found.set(name, row);
+    for (const { frame } of found.values()) frame.lend();
     return [...found].sort(([a], [b]) => (a < b !== reverse ? -1 : 1));
   }
 
@@ -145,6 +150,7 @@ export class Backlog {
       if (error === null && group !== undefined) {
         this.groups.shift();
         this.bytes -= group.bytes;
+        for (const frame of group.frames) frame.release();
       }
       const waiting = this.whenWritten;
       this.whenWritten = [];

@@ -154,6 +154,8 @@ export class LoggedEngine implements StorageEngine {
     const { frame, sync, done } = one;
     this.whenSound((error) => {
       if (error === null && frame.rows.length > 0) return this.append(one);
+      frame.seal(this.seq);
+      frame.release();
       // What only wants everything before it synced holds nobody up.
       if (error === null && sync) this.sync(done);
       else process.nextTick(done, error);

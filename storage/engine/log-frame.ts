@@ -16,11 +16,13 @@ const CHECKED_FROM = 12;
 const SLAB_BYTES = 256 * 1024;
 /** With less room left a slab is not used again. */
 const WORTH_USING_BYTES = 8 * 1024;
+/** More slabs than these are left to the garbage collector: 4 MB. */
+const MOST_FREE_SLABS = 16;
 
-/** Where a row lies in its frame, which keeps it until the database has it. */
+/** Where a row lies in its frame, counted from the frame's beginning. The frame keeps it until the database has it. */
 export class LoggedRow {
   constructor(
-    private readonly frame: LogFrame,
+    readonly frame: LogFrame,
     private readonly keyAt: number,
     private readonly valueAt: number,
     /** -1: the key is deleted. */
@@ -32,43 +34,74 @@ export class LoggedRow {
   }
 
   get name(): string {
-    return this.frame.buffer.latin1Slice(this.keyAt, this.valueAt);
+    const { buffer, begin } = this.frame;
+    return buffer.latin1Slice(begin + this.keyAt, begin + this.valueAt);
   }
 
   get key(): Buffer {
-    return this.frame.buffer.subarray(this.keyAt, this.valueAt);
+    const { buffer, begin } = this.frame;
+    return buffer.subarray(begin + this.keyAt, begin + this.valueAt);
   }
 
   /** undefined: the key is deleted. */
   get value(): Buffer | undefined {
-    return this.isDeleted ? undefined : this.frame.buffer.subarray(this.valueAt, this.end);
+    const { buffer, begin } = this.frame;
+    return this.isDeleted ? undefined : buffer.subarray(begin + this.valueAt, begin + this.end);
   }
 }
 
-/** Memory that frames are made in, one behind the other: a buffer for each would cost more than filling it. */
+/**
+ * Memory that frames are made in, one behind the other: a buffer for each would cost more than filling it. A slab is used again once the database
+ * has all its rows, because V8 collects its whole heap for each 64 MB of buffers that have lived for a while.
+ */
 export class Slabs {
   private readonly free: Slab[] = [];
 
-  take(): Slab {
-    return this.free.pop() ?? { buffer: Buffer.allocUnsafeSlow(SLAB_BYTES), used: 0 };
+  /** For one frame, which adds to it until it gives it back. */
+  take(needed = 0): Slab {
+    const at = this.free.findLastIndex(({ used }) => used + needed <= SLAB_BYTES);
+    const slab = at < 0 ? newSlab(Math.max(SLAB_BYTES, needed)) : this.free[at];
+    if (at >= 0) {
+      this.free[at] = this.free[this.free.length - 1];
+      this.free.pop();
+    }
+    slab.frames++;
+    return slab;
   }
 
   giveBack(slab: Slab): void {
     const isCommon = slab.buffer.length === SLAB_BYTES;
-    if (isCommon && SLAB_BYTES - slab.used >= WORTH_USING_BYTES) this.free.push(slab);
+    const hasRoom = SLAB_BYTES - slab.used >= WORTH_USING_BYTES;
+    if (isCommon && hasRoom && this.free.length < MOST_FREE_SLABS) this.free.push(slab);
+  }
+
+  /** One of its frames is not needed any more. */
+  release(slab: Slab): void {
+    if (--slab.frames > 0 || slab.isLent) return;
+    slab.used = 0;
+    if (!this.free.includes(slab)) this.giveBack(slab);
   }
 }
 
 interface Slab {
   readonly buffer: Buffer;
   used: number;
+  /** Those that lie in it and are still needed. */
+  frames: number;
+  /** A reader may keep a row of it for any time: it is never written over. */
+  isLent: boolean;
+}
+
+function newSlab(bytes: number): Slab {
+  return { buffer: Buffer.allocUnsafeSlow(bytes), used: 0, frames: 0, isLent: false };
 }
 
 /** A batch as the log will have it. Rows are copied into it as they come. */
 export class LogFrame {
   readonly rows: LoggedRow[] = [];
   private slab: Slab;
-  private begin: number;
+  /** Where in `buffer`. */
+  begin: number;
   private end: number;
 
   constructor(private readonly slabs: Slabs) {
@@ -90,7 +123,7 @@ export class LogFrame {
     const valueLength = value === null ? 0 : value.length;
     const bytes = ROW_HEADER_BYTES + key.length + valueLength;
     if (this.end + bytes > this.buffer.length) this.grow(bytes);
-    const { buffer, end } = this;
+    const { buffer, begin, end } = this;
     buffer.writeUInt32LE(key.length, end);
     buffer.writeUInt32LE(value === null ? 0 : valueLength + 1, end + 4);
     const keyAt = end + ROW_HEADER_BYTES;
@@ -98,7 +131,7 @@ export class LogFrame {
     buffer.set(key, keyAt);
     if (value !== null) buffer.set(value, valueAt);
     this.end = valueAt + valueLength;
-    this.rows.push(new LoggedRow(this, keyAt, valueAt, value === null ? -1 : this.end));
+    this.rows.push(new LoggedRow(this, keyAt - begin, valueAt - begin, value === null ? -1 : this.length));
   }
 
   /** No rows follow. Returns its bytes for the log. */
@@ -114,13 +147,25 @@ export class LogFrame {
     return bytes;
   }
 
-  /** Into memory of its own. What lies in a frame is told by distances from where the buffer begins, so it stays at its place. */
+  /** Its rows stay as they are for ever. */
+  lend(): void {
+    this.slab.isLent = true;
+  }
+
+  /** Its rows are not read any more, unless it was lent. Once at most, and after `seal`. */
+  release(): void {
+    this.slabs.release(this.slab);
+  }
+
+  /** Into memory with room for as much again. The old slab comes back only when it is empty: the next frame would outgrow it too. */
   private grow(bytes: number): void {
-    const { buffer, begin, end } = this;
-    const larger = Buffer.allocUnsafeSlow(end + bytes + (end - begin));
-    buffer.copy(larger, begin, begin, end);
-    this.slabs.giveBack(this.slab);
-    this.slab = { buffer: larger, used: begin };
+    const { slab, begin, end, length } = this;
+    const roomy = 2 * length + bytes;
+    this.slab = this.slabs.take(length + bytes > SLAB_BYTES ? roomy : Math.min(roomy, SLAB_BYTES));
+    this.begin = this.slab.used;
+    this.end = this.begin + length;
+    slab.buffer.copy(this.buffer, this.begin, begin, end);
+    this.slabs.release(slab);
   }
 }
 

@@ -1,0 +1,56 @@
+import { beforeEach, expect, it } from 'vitest';
+import { Backlog } from './backlog.js';
+import { getMany } from './engine.test-support.js';
+import { MemoryEngine } from './engine-memory.js';
+import { LogFrame, Slabs } from './log-frame.js';
+
+let database: MemoryEngine;
+let backlog: Backlog;
+let slabs: Slabs;
+let seq: number;
+beforeEach(async () => {
+  database = new MemoryEngine((run) => process.nextTick(run));
+  await database.open();
+  [backlog, slabs, seq] = [new Backlog(database, 0), new Slabs(), 0];
+  return () => backlog.stop();
+});
+
+const valueFor = (key: string): string => key.padEnd(10_000, '.');
+
+/** Returns the memory that the frame lies in. */
+function log(...keys: string[]): Buffer {
+  const frame = new LogFrame(slabs);
+  for (const key of keys) frame.add(Buffer.from(key), Buffer.from(valueFor(key)));
+  frame.seal(++seq);
+  backlog.add(frame, seq);
+  return frame.buffer;
+}
+
+const handedOver = (): Promise<unknown> => new Promise((resolve) => backlog.settle(resolve));
+
+it('uses the memory of rows again once the database has them, and not before', async () => {
+  const memory = new Set<Buffer>();
+  const keys: string[] = [];
+  for (let round = 0; round < 20; round++) {
+    for (const rows of [1, 7, 20, 3, 9]) {
+      const own = Array.from({ length: rows }, (_, i) => `${seq}:${i}`);
+      keys.push(...own);
+      memory.add(log(...own));
+    }
+    await handedOver();
+  }
+  expect(memory.size).toBeLessThan(6);
+  const values = await getMany(database, ...keys);
+  expect(keys.filter((key, i) => values[i] !== valueFor(key))).toEqual([]);
+});
+
+it.each([
+  ['by its key', () => backlog.find('a')!],
+  ['in a walk', () => backlog.rowsIn({ from: Buffer.from('a'), to: Buffer.from('b') })[0][1]],
+])('never writes over a row that a reader has found %s', async (_, read) => {
+  log('a');
+  const row = read();
+  await handedOver();
+  log('b');
+  expect(row.value!.toString() === valueFor('a')).toBe(true);
+});
