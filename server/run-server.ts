@@ -100,11 +100,16 @@ function startFailure(error: unknown, { values }: Settings): string {
 }
 
 function greet(log: Logger, { values }: Settings, { port, node, seconds }: RunningServer): void {
-  const [{ host: first }] = listenAddresses(values.host);
+  const addresses = listenAddresses(values.host);
+  const [{ host: first }] = addresses;
+  const shown = addresses.map(({ host, mayMiss }) => {
+    const address = host.includes(':') ? `[${host}]:${port}` : `${host}:${port}`;
+    return mayMiss ? `${address} (if this machine has it)` : address;
+  });
   const where = first === '0.0.0.0' || first === '::' ? '127.0.0.1' : first;
   const password = values.requirepass === '' ? '' : ' --askpass';
   log.info(`RingKV ${VERSION}, node ${node.id.slice(0, 8)}, data in ${values.dir}`);
-  log.info(`listening on ${values.host.replaceAll(' ', `:${port} `)}:${port} after ${seconds.toFixed(1)} s`);
+  log.info(`listening on ${shown.join(', ')} after ${seconds.toFixed(1)} s`);
   const tls = values.tls === 'yes' ? ' --tls' : '';
   log.info(`connect with: redis-cli -h ${where} -p ${port}${tls}${password}`);
   if (!node.ready) log.info(`keys are served once the members have met; missing: ${node.missing.join(', ')}`);
