@@ -1,6 +1,7 @@
 import { checked } from '../../storage/records/checked-row.js';
 import type { RecordStore } from '../../storage/records/record-store.js';
 import { type Ballot, compareBallots, NO_BALLOT, nextBallot } from './ballot.js';
+import { NO_VOTE, refusal } from './paxos.js';
 import type { PendingProposals } from './pending-proposals.js';
 import { changedKeys, decodeProposal, encodeProposal, type Proposal } from './proposal.js';
 import { ProposalBases } from './proposal-bases.js';
@@ -14,8 +15,6 @@ import {
 
 /** Proposals of one slot whose outcome is not known, at most: beyond it this node accepts no more of that slot. */
 const MAX_PROPOSALS = 64;
-/** Rounds go up one by one, so none is further ahead than this of what was promised last: whoever says so would use up the numbers. */
-const MAX_LEAP = 2 ** 32;
 
 /**
  * `yes`: done, and on the disk. `no`: this node has promised `promised`, which is higher. `none`: it has no vote, or its disk failed: as if
@@ -111,9 +110,8 @@ export class Acceptor {
   prepare(slot: number, ballot: Ballot, done: (vote: Vote) => void): void {
     if (!this.mayVote(slot)) return done(NO_VOTE);
     const promised = this.promiseOf(slot);
-    if (isLeap(ballot, promised.ballot)) return done(NO_VOTE);
-    const order = compareBallots(ballot, promised.ballot);
-    if (order < 0) return done({ vote: 'no', promised: promised.ballot });
+    const refused = refusal(ballot, promised.ballot);
+    if (refused !== undefined) return done(refused);
     promised.ballot = ballot;
     if (compareBallots(promised.safe, ballot) >= 0) return done({ vote: 'yes', promised: ballot });
     this.persist(slot, promised, done);
@@ -125,8 +123,8 @@ export class Acceptor {
     if (!this.mayVote(slot)) return done(NO_VOTE);
     const promised = this.promiseOf(slot);
     if (compareBallots(ballot, promised.accepted) === 0) return this.acceptAgain(promised, done);
-    if (compareBallots(ballot, promised.ballot) < 0) return done({ vote: 'no', promised: promised.ballot });
-    if (isLeap(ballot, promised.ballot)) return done(NO_VOTE);
+    const refused = refusal(ballot, promised.ballot);
+    if (refused !== undefined) return done(refused);
     if (this.held.of(slot).length >= MAX_PROPOSALS && !this.held.knows(proposal)) return done(NO_VOTE);
     promised.ballot = nextBallot(ballot);
     promised.accepted = ballot;
@@ -206,10 +204,6 @@ export class Acceptor {
   }
 }
 
-function isLeap(ballot: Ballot, promised: Ballot): boolean {
-  return ballot.round - promised.round > MAX_LEAP;
-}
-
 const UNPROMISED: Promised = {
   ballot: NO_BALLOT,
   safe: NO_BALLOT,
@@ -217,6 +211,4 @@ const UNPROMISED: Promised = {
   kept: false,
   waiting: null,
 };
-/** As if it had not answered. */
-export const NO_VOTE: Vote = { vote: 'none', promised: NO_BALLOT };
 export const LACKS_BASE: Vote = { vote: 'lacks', promised: NO_BALLOT };

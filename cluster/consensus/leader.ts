@@ -6,20 +6,12 @@ import { CommitNotifier } from './commit-notifier.js';
 import { InheritedProposals } from './inherited-proposals.js';
 import type { LeaderCalls } from './leader-world.js';
 import { LeaseReads } from './lease-reads.js';
+import { Backoff } from './paxos.js';
 import { PreparePhase } from './prepare-phase.js';
 import type { Proposal } from './proposal.js';
 import { RetryQueue } from './retry-queue.js';
 import { otherReplicas, RoundTime } from './round-time.js';
-import {
-  type Ask,
-  Backoff,
-  Doubts,
-  isHopeless,
-  isUnsent,
-  NOT_REPLICA,
-  type Round,
-  unknownOf,
-} from './rounds.js';
+import { type Ask, Doubts, isHopeless, isUnsent, NOT_REPLICA, type Round, unknownOf } from './rounds.js';
 import { entriesOf, hindered, inDoubt, needing, notApplied, type Task, takeLate, tooLate } from './task.js';
 
 const TOO_LARGE =

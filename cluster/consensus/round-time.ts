@@ -1,26 +1,6 @@
 import type { Topology } from '../ring/topology.js';
 import type { LeaderWorld } from './leader-world.js';
-
-/** A question or a proposal that was not answered is sent again after so long, ms. */
-const RESEND_MS = 300;
-
-/** When to send again: at longer and longer intervals, for what is large takes its time, and copies of it would take more. */
-export class Resending {
-  private intervalMs = RESEND_MS;
-  private dueMs: number;
-
-  constructor(now: number) {
-    this.dueMs = now + RESEND_MS;
-  }
-
-  /** It is counted as sent again. */
-  isDue(now: number): boolean {
-    if (now < this.dueMs) return false;
-    this.intervalMs *= 2;
-    this.dueMs = now + this.intervalMs;
-    return true;
-  }
-}
+import { Resending } from './paxos.js';
 
 /** The other replicas of the slot that can be asked. */
 export function otherReplicas(topology: Topology, slot: number): number[] {

@@ -4,14 +4,15 @@ import type { FrameReader } from '../rpc/frame-reader.js';
 import { Message } from '../rpc/messages.js';
 import type { Acceptor } from './acceptor.js';
 import { NO_BALLOT } from './ballot.js';
+import { joinsAs, roundsOverMs } from './paxos.js';
 import { encodeProposal } from './proposal.js';
 import { MEMORY_ROW, type SavedRegisters, WHOLE } from './register-rows.js';
 import { ROUND_LIFE_MS } from './round-time.js';
 import { TakeOver, type TakeOverWorld } from './take-over.js';
 import { type Remembered, readAsk, readTold, sendTold } from './vote-recovery-wire.js';
 
-/** Rounds that may count on votes of an earlier process are over after so long, ms; with room for clocks that do not go alike. */
-const WAIT_MS = 1.25 * ROUND_LIFE_MS;
+/** Rounds that may count on votes of an earlier process are over after so long, ms. */
+const WAIT_MS = roundsOverMs(ROUND_LIFE_MS);
 /** Data rows that could not be compared, or not all of them, are compared again after so long, ms. */
 const COMPARE_AGAIN_MS = 1000;
 /** Slots that one answer tells of, at most; and about so many bytes of proposals. */
@@ -249,17 +250,11 @@ export class VoteRecovery {
     if (isAll) this.becomeWhole([]);
   }
 
-  /**
-   * Whether this node is about to become a member, or a replica of its first slots, under the very identity it has now, and its disk says
-   * nothing of votes: it has never given one. Whoever joined and lost its disk has another identity.
-   */
+  /** It has never given a vote. */
   private isNew(): boolean {
     const { nodeId, saved, topology } = this.options;
     const { ring, members, self } = topology();
-    if (saved.whole || !saved.blank || ring.other === null || ring.phase === 'clearing') return false;
-    const { name } = members[self];
-    const joins = ring.other.some((member) => member.name === name && member.nodeId === nodeId);
-    return joins && !ring.current.some((member) => member.name === name);
+    return !saved.whole && saved.blank && joinsAs(ring, members[self].name, nodeId);
   }
 
   /** `empty`: members that are without memory themselves. */

@@ -5,8 +5,9 @@ import { whenLogged } from '../../storage/records/when-logged.js';
 import type { Topology } from '../ring/topology.js';
 import type { FrameReader } from '../rpc/frame-reader.js';
 import { Message } from '../rpc/messages.js';
-import { type Acceptor, LACKS_BASE, NO_VOTE, type Vote } from './acceptor.js';
+import { type Acceptor, LACKS_BASE, type Vote } from './acceptor.js';
 import { NO_BALLOT } from './ballot.js';
+import { NO_VOTE } from './paxos.js';
 import type { Proposal } from './proposal.js';
 import type { AcceptMessage, PrepareMessage, RegisterWire } from './register-wire.js';
 

@@ -1,15 +1,13 @@
 import { checked, uncheckedBody } from '../../../storage/records/checked-row.js';
 import { metaKey } from '../../../storage/records/key-layout.js';
 import type { RecordStore } from '../../../storage/records/record-store.js';
-import { type Ballot, compareBallots, NO_BALLOT } from '../../consensus/ballot.js';
+import { type Ballot, NO_BALLOT } from '../../consensus/ballot.js';
+import { NO_VOTE, refusal } from '../../consensus/paxos.js';
 import { ringOf } from '../ring-json.js';
 import type { RingState } from '../ring-state.js';
 
 /** The row with a node's votes on the next ring: what `Votes` says, in JSON, behind its checksum. */
 export const RING_VOTES_ROW = metaKey('ring-votes');
-
-/** Rounds go up one by one: whoever is so far ahead would use up the numbers. */
-const MAX_LEAP = 2 ** 32;
 
 /** The ring that was accepted last, and under which ballot. */
 export interface AcceptedRing {
@@ -33,8 +31,6 @@ export interface RingVote {
   readonly promised: Ballot;
   readonly accepted: AcceptedRing | null;
 }
-
-const NO_RING_VOTE: RingVote = { vote: 'none', promised: NO_BALLOT, accepted: null };
 
 /**
  * A node's votes on the next ring: an acceptor of single-decree Paxos (Lamport 2001), one instance for each epoch.
@@ -76,20 +72,11 @@ export class RingAcceptor {
   }
 
   prepare(epoch: number, ballot: Ballot, done: (vote: RingVote) => void): void {
-    if (!this.mayVote(epoch)) return done(NO_RING_VOTE);
-    const { promised, accepted } = this.about(epoch);
-    if (compareBallots(ballot, promised) < 0) return done({ vote: 'no', promised, accepted: null });
-    if (ballot.round - promised.round > MAX_LEAP) return done(NO_RING_VOTE);
-    this.keep({ epoch, promised: ballot, accepted, whole: this.whole }, done);
+    this.vote(epoch, ballot, this.about(epoch).accepted, done);
   }
 
   accept(ballot: Ballot, ring: RingState, done: (vote: RingVote) => void): void {
-    const { epoch } = ring;
-    if (!this.mayVote(epoch)) return done(NO_RING_VOTE);
-    const { promised } = this.about(epoch);
-    if (compareBallots(ballot, promised) < 0) return done({ vote: 'no', promised, accepted: null });
-    if (ballot.round - promised.round > MAX_LEAP) return done(NO_RING_VOTE);
-    this.keep({ epoch, promised: ballot, accepted: { ballot, ring }, whole: this.whole }, done);
+    this.vote(ring.epoch, ballot, { ballot, ring }, done);
   }
 
   /** Goes on with this memory in place of the one that was lost; `done` once the disk has it, or has failed. */
@@ -106,12 +93,18 @@ export class RingAcceptor {
     return this.isVoter(epoch) && this.remembers(epoch) && epoch >= this.votes!.epoch;
   }
 
-  private keep(votes: Votes, done: (vote: RingVote) => void): void {
-    const { promised, accepted } = votes;
-    this.votes = votes;
-    const seq = this.store.putSynced(RING_VOTES_ROW, encode(votes));
+  private vote(
+    epoch: number,
+    ballot: Ballot,
+    accepted: AcceptedRing | null,
+    done: (vote: RingVote) => void,
+  ): void {
+    const refused = this.mayVote(epoch) ? refusal(ballot, this.about(epoch).promised) : NO_VOTE;
+    if (refused !== undefined) return done({ ...refused, accepted: null });
+    this.votes = { epoch, promised: ballot, accepted, whole: this.whole };
+    const seq = this.store.putSynced(RING_VOTES_ROW, encode(this.votes));
     this.store.whenOver(seq, (error) =>
-      done(error === null ? { vote: 'yes', promised, accepted } : NO_RING_VOTE),
+      done(error === null ? { vote: 'yes', promised: ballot, accepted } : { ...NO_VOTE, accepted: null }),
     );
   }
 }

@@ -1,6 +1,5 @@
 import { type Ballot, compareBallots } from '../../consensus/ballot.js';
-import { Resending } from '../../consensus/round-time.js';
-import { Backoff } from '../../consensus/rounds.js';
+import { Backoff, Resending } from '../../consensus/paxos.js';
 import { majority } from '../levels.js';
 import { parseRing, ringText, sameRing } from '../ring-json.js';
 import type { RingState } from '../ring-state.js';

@@ -1,12 +1,13 @@
 import { type Ballot, compareBallots, NO_BALLOT } from '../../consensus/ballot.js';
+import { joinsAs, roundsOverMs } from '../../consensus/paxos.js';
 import { majority } from '../levels.js';
 import type { RingState } from '../ring-state.js';
 import type { AcceptedRing, RingAcceptor } from './ring-acceptor.js';
 
 /** A vote counts for so long after it was asked for, ms. */
 export const VOTE_LIFE_MS = 5000;
-/** Rounds that may count on votes of an earlier process are over after so long, ms; with room for clocks that do not go alike. */
-const WAIT_MS = 1.25 * VOTE_LIFE_MS;
+/** Rounds that may count on votes of an earlier process are over after so long, ms. */
+const WAIT_MS = roundsOverMs(VOTE_LIFE_MS);
 /** An unanswered question is asked again after so long, ms. */
 const ASK_AGAIN_MS = 1000;
 
@@ -75,12 +76,12 @@ export class RingVoteRecovery {
 
   tick(elapsedMs: number): void {
     this.startedMs ??= elapsedMs;
-    const { acceptor, self, ask } = this.options;
+    const { acceptor, self, nodeId, ask } = this.options;
     const ring = this.options.ring();
     if (ring === undefined || acceptor.whole || this.isSaving) return;
     const epoch = ring.epoch + 1;
     if (acceptor.remembers(epoch)) return;
-    if (this.isNew(ring)) {
+    if (acceptor.blank && joinsAs(ring, self(), nodeId)) {
       this.epoch = epoch;
       return this.becomeWhole([]);
     }
@@ -112,18 +113,6 @@ export class RingVoteRecovery {
     const n = this.voters().length;
     const remembering = told.filter(({ whole }) => whole).length;
     if (isAll || remembering >= n - majority(n) + 1) this.takeOver(epoch, told);
-  }
-
-  /**
-   * Whether this node is about to become a voter under the very identity it has now, and its disk says nothing of votes. Whoever joined and
-   * lost its disk has another identity.
-   */
-  private isNew({ phase, current, other }: RingState): boolean {
-    if (phase === 'clearing') return false;
-    const { acceptor, nodeId } = this.options;
-    const self = this.options.self();
-    const joins = other?.some((member) => member.name === self && member.nodeId === nodeId) === true;
-    return joins && acceptor.blank && !current.some(({ name }) => name === self);
   }
 
   private takeOver(epoch: number, told: readonly Remembered[]): void {
