@@ -42,7 +42,7 @@ export class FollowTraffic implements NodePart {
   private failures = 0;
 
   constructor(
-    private readonly context: Pick<NodeContext, 'topology' | 'transport' | 'clock' | 'log'>,
+    private readonly context: NodeContext,
     private readonly node: HandoverNode,
     private readonly traffic: Traffic,
     private readonly settings: FollowSettings,
@@ -66,19 +66,19 @@ export class FollowTraffic implements NodePart {
   }
 
   tick(_: number, elapsedMs: number): void {
-    const topology = this.context.topology();
-    if (this.handover.isAnnounced && isDoneWithout(topology)) this.handover.resign();
+    this.handover.tick();
     if (elapsedMs - this.periodSinceMs < PERIOD_MS) return;
     this.traffic.endPeriod(elapsedMs - this.periodSinceMs);
     this.periodSinceMs = elapsedMs;
     if (this.handover.isBusy) this.streak = 0;
-    else if (!this.isAsking && elapsedMs >= this.notBeforeMs) this.consider(topology);
+    else if (!this.isAsking && elapsedMs >= this.notBeforeMs) this.consider(this.context.topology());
   }
 
   private consider(topology: Topology): void {
     const least = this.settings.handoverMinWrites();
     const isPreferred = this.handover.isAnnounced;
-    if (least === 0 || topology.alone) return isPreferred ? this.handOver(false) : undefined;
+    if (least === 0) return isPreferred ? this.handOver(false) : undefined;
+    if (topology.alone) return;
     const own = this.traffic.effectOf(topology, topology.self, !isPreferred);
     if (!isPreferred && (own.saved < least || !this.handover.mayTake)) {
       this.streak = 0;
@@ -119,9 +119,4 @@ export class FollowTraffic implements NodePart {
   private pause(ms: number): void {
     this.notBeforeMs = this.context.clock.elapsed() + ms;
   }
-}
-
-/** The others coordinate in this node's place. Were it still preferred when it is back, all its slots would change hands once more, unprepared. */
-function isDoneWithout({ slow, self, alive, peers }: Topology): boolean {
-  return slow[self] === 1 || peers.every((peer) => alive[peer] === 0);
 }

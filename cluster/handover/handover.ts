@@ -45,7 +45,7 @@ export class Handover {
   private readonly holds = new Map<PeerId, TimerHandle>();
 
   constructor(
-    private readonly context: Pick<NodeContext, 'topology' | 'transport' | 'clock' | 'log'>,
+    private readonly context: NodeContext,
     private readonly node: HandoverNode,
     /** ms */
     private readonly requestTimeout: () => number,
@@ -59,8 +59,20 @@ export class Handover {
   /** All members are up and well and know of handovers, and no slot moves. */
   get mayTake(): boolean {
     const { ring, peers, alive, anySlow, anyFilling } = this.context.topology();
-    if (ring.phase !== 'stable' || anySlow || anyFilling) return false;
+    if (ring.phase !== 'stable' || anySlow || anyFilling || this.context.store.writeError !== null)
+      return false;
     return peers.every((peer) => alive[peer] === 1 && this.speaks(peer));
+  }
+
+  /**
+   * A node whose disk takes nothing would fail the writes of all its slots. And one that the others do without would, when it is back, take
+   * all of them once more, with no handover.
+   */
+  tick(): void {
+    if (!this.isAnnounced) return;
+    const { slow, self, alive, peers } = this.context.topology();
+    const isDoneWithout = slow[self] === 1 || peers.every((peer) => alive[peer] === 0);
+    if (isDoneWithout || this.context.store.writeError !== null) this.resign();
   }
 
   /** A member that knows of no preference would coordinate beside this node. */

@@ -139,6 +139,15 @@ describe('a handover', () => {
     for (const { life } of nodes) expect(life!.node.topology.firstLive).toEqual(life!.node.topology.masters);
   });
 
+  it('is over when the disk of its node is full', () => {
+    const { world, nodes, preferred } = followed();
+    nodes[0].disk.full = true;
+    world.runFor(200);
+    expect(preferred()).toEqual([false, false, false]);
+    world.runFor(15_000);
+    expect(preferred()).toEqual([false, false, false]);
+  });
+
   it('is over when a member of an older version comes, and does not begin again', () => {
     const { world, nodes, preferred } = followed();
     nodes[1].crash();
