@@ -42,6 +42,8 @@ export default defineConfig({
         test: {
           ...common,
           name: 'units',
+          // Most of a single test's run goes into translating what it imports: that is kept, by the files' content.
+          experimental: { fsModuleCache: true },
           include: ['{server,cluster,storage,bench}/**/*.test.ts', 'compat-tests/tidy/*.test.ts'],
           exclude: ['cluster/sim/**'],
           sequence: { groupOrder: 0 },
