@@ -126,8 +126,6 @@ export class Assembly {
     this.tombstoneCollector = this.add(this.makeTombstoneCollector());
     this.add(this.damaged);
     this.add({
-      messages: [],
-      onMessage: () => false,
       tick: () => this.records.recounter.tick(clock.elapsed(), this.sweeper.calm),
     });
     this.pace = this.add(this.makePace());
@@ -147,10 +145,9 @@ export class Assembly {
 
   private makeDamaged(): DamagedRecords {
     const { own, lostSome } = this.records;
-    const { topology, clock, log } = this.context;
     const askOthers: AskOthers = (entry, done) => this.registers.recoveries.ask(entry, done);
     new Unwritten(this.store, own, () => this.node.ready && this.node.topology.alone, lostSome);
-    return new DamagedRecords(this.store, this.records.quarantine, topology, askOthers, clock, log, {
+    return new DamagedRecords(this.context, this.records.quarantine, askOthers, {
       forgot: () => own.forgot(null),
       lostSome,
     });

@@ -90,7 +90,7 @@ export class Node {
       unread,
       this.traffic,
     );
-    this.replica = new Replica(store, transport, clock, hlc, log, topology, hints, maxPendingWriteBytes);
+    this.replica = new Replica(context, hlc, hints, maxPendingWriteBytes);
     this.replica.answered = (peer, call, answer) => this.calls.answer(peer, call, answer);
     const { groups, reads } = this.coordinator;
     reads.fetchMissing = (peer, entry, done) => this.replica.bases.ask(peer, entry, done);
@@ -106,32 +106,23 @@ export class Node {
       this.coordinator.commitEnds(seq, error);
       this.replica.commitEnds(seq, error);
     };
-    this.members = new Members(
-      membership,
-      transport,
-      store,
-      log,
-      options,
-      options.savedStarts,
-      options.clocks,
-      {
-        outlived: options.outlived,
-        formed: (topology) => this.formed(topology),
-        ringChanged: (topology) => this.ringChanged(topology),
-        removed: (left) => this.removed(left),
-        sawEpoch: options.sawEpoch,
-        up: (peer) => this.memberUp(peer),
-        down: (peer) => this.memberDown(peer),
-        says: (peer, greeting) => this.memberSays(peer, greeting),
-      },
-    );
+    this.members = new Members(context, membership, options, {
+      outlived: options.outlived,
+      formed: (topology) => this.formed(topology),
+      ringChanged: (topology) => this.ringChanged(topology),
+      removed: (left) => this.removed(left),
+      sawEpoch: options.sawEpoch,
+      up: (peer) => this.memberUp(peer),
+      down: (peer) => this.memberDown(peer),
+      says: (peer, greeting) => this.memberSays(peer, greeting),
+    });
     turn.addStage('peers', () => transport.flush());
   }
 
   /** Before `start`. */
   addPart(part: NodePart): void {
     this.parts.push(part);
-    for (const type of part.messages) this.partOf[type] = part;
+    for (const type of part.messages ?? []) this.partOf[type] = part;
   }
 
   /** Starts talking. The node serves once it is `ready`. */
@@ -259,7 +250,7 @@ export class Node {
     const type = body.u8();
     if (type === Message.News) return this.members.onNews(peer, body);
     const part = this.partOf[type];
-    if (part?.beforeRing) return part.onMessage(type, peer, body);
+    if (part?.beforeRing) return part.onMessage!(type, peer, body);
     if (!this.ready || !this.members.mayAsk(peer, type)) return this.decline(peer, type, body);
     switch (type) {
       case Message.Write:
@@ -313,7 +304,7 @@ export class Node {
     if (part !== undefined) {
       if (!this.members.isMember(peer)) return true;
       this.members.serves(peer);
-      return part.onMessage(type, peer, body);
+      return part.onMessage!(type, peer, body);
     }
     this.context.log.warn({ peer, type }, 'a message of an unknown type; closing the connection');
     return false;

@@ -6,16 +6,16 @@ import type { PeerId } from './rpc/transport.js';
 export const TICK_MS = 50;
 
 /**
- * A machine of the protocol that lives beside the coordinator and the replica: gossip, handoff, anti-entropy, reaping. The node
+ * A machine of the protocol that lives beside the coordinator and the replica: gossip, handoff, anti-entropy, the tombstone collector. The node
  * gives it its messages, the time, and the comings and goings of members; it sends through the transport it was made with.
  */
 export interface NodePart {
-  /** The message types that are its own. */
-  readonly messages: readonly number[];
+  /** The message types that are its own, and go to `onMessage`. */
+  readonly messages?: readonly number[];
   /** It has its messages and its time also before there is a ring, and hears from nodes that are not in it. */
   readonly beforeRing?: boolean;
   /** False: the message is garbled; the connection is closed. */
-  onMessage(type: number, peer: PeerId, body: FrameReader): boolean;
+  onMessage?(type: number, peer: PeerId, body: FrameReader): boolean;
   /** The cluster has formed, or is known from the disk: from now on there is a topology, and messages come. */
   formed?(): void;
   /** `node.topology` is another one now: what was kept of `before` is void. */

@@ -111,7 +111,7 @@ export class ServerAssembly {
     const blocking = new Blocking(this.cluster, opened.bus.transport, systemClock, this.turn);
     this.blocking = new BlockingCommands(this.executor, blocking);
     this.listener = this.makeListener();
-    node.addPart({ messages: [], onMessage: () => false, formed: () => this.listener.wakeAll() });
+    node.addPart({ formed: () => this.listener.wakeAll() });
   }
 
   /** Lets clients in, and talks to the others. Resolves with the port for clients. */
@@ -280,8 +280,6 @@ export class ServerAssembly {
       },
     });
     node.addPart({
-      messages: [],
-      onMessage: () => false,
       peerUp: (peer) => libraries.peerUp(peer),
       tick: (_, elapsedMs) => libraries.tick(elapsedMs),
     });

@@ -32,7 +32,6 @@ export interface FollowSettings {
 
 /** Decides when this node asks to coordinate the slots that it is a replica of, and when it gives them back. */
 export class FollowTraffic implements NodePart {
-  readonly messages: readonly number[] = [];
   readonly handover: Handover;
   private periodSinceMs = 0;
   /** Periods in a row that spoke for a handover. */
@@ -48,10 +47,6 @@ export class FollowTraffic implements NodePart {
     private readonly settings: FollowSettings,
   ) {
     this.handover = new Handover(context, node, settings.requestTimeout);
-  }
-
-  onMessage(): boolean {
-    return false;
   }
 
   linkUp(peer: PeerId): void {

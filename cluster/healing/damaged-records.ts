@@ -2,10 +2,9 @@ import type { Quarantine } from '../../storage/indexes/quarantine.js';
 import type { DataKey } from '../../storage/records/key-layout.js';
 import type { KeyRecord } from '../../storage/records/record.js';
 import type { RecordEntry } from '../../storage/records/record-cache.js';
-import type { RecordStore } from '../../storage/records/record-store.js';
 import { fnv1a } from '../../storage/records/writers.js';
-import type { Clock, Log } from '../environment.js';
-import type { Topology } from '../ring/topology.js';
+import type { Log } from '../environment.js';
+import type { NodeContext } from '../node-context.js';
 
 /** Known at once: beyond it a damaged record is found again when it is read again. */
 const MAX_LISTED = 4096;
@@ -57,7 +56,6 @@ export type AskOthers = (
  * Where no replica has a sound copy, there is no more to be known: the key is *lost*, and may be overwritten or deleted, as on a node alone.
  */
 export class DamagedRecords {
-  readonly messages: readonly number[] = [];
   readonly counters = { found: 0, repaired: 0 };
   private readonly listed = new Map<string, Damaged>();
   /** Who waits for what comes of the repairs under way. */
@@ -66,14 +64,12 @@ export class DamagedRecords {
   private readonly loss: Complaint;
 
   constructor(
-    private readonly store: RecordStore,
+    private readonly context: NodeContext,
     private readonly quarantine: Quarantine,
-    private readonly topology: () => Topology,
     private readonly askOthers: AskOthers,
-    private readonly clock: Clock,
-    log: Log,
     private readonly own: OwnVersions,
   ) {
+    const { store, log } = context;
     this.damage = new Complaint(
       log,
       'damaged records on this disk: what the other home replicas have takes their place',
@@ -93,11 +89,7 @@ export class DamagedRecords {
 
   /** From now on there are others to ask. */
   formed(): void {
-    this.store.mend = (entry, done) => this.mend(entry, done);
-  }
-
-  onMessage(): boolean {
-    return false;
+    this.context.store.mend = (entry, done) => this.mend(entry, done);
   }
 
   tick(_nowMs: number, elapsedMs: number): void {
@@ -117,7 +109,7 @@ export class DamagedRecords {
     const name = `${db} ${key}`;
     if (this.listed.has(name)) return;
     const row = { slot, db, hash, key };
-    const isNew = bytes === null || this.quarantine.keep(row, bytes, this.clock.now());
+    const isNew = bytes === null || this.quarantine.keep(row, bytes, this.context.clock.now());
     // The key is damaged itself: whose row this was, nobody knows.
     const nameless = fnv1a(key) !== hash;
     if (nameless && !isNew) return;
@@ -134,43 +126,43 @@ export class DamagedRecords {
     this.counters.repaired++;
     this.listed.delete(name);
     // Whoever summed the records meanwhile has left it out, and writing again what the cache held adds nothing.
-    this.store.doubt(damaged.row);
+    this.context.store.doubt(damaged.row);
   }
 
   private repair(name: string, damaged: Damaged): void {
     const { db, slot, key } = damaged.row;
-    const entry = this.store.pin(db, slot, key);
+    const entry = this.context.store.pin(db, slot, key);
     const ended = (): void => {
       damaged.busy = false;
       if (this.listed.get(name) === damaged) {
         if (entry.record !== undefined) {
           // An iterator met it, and the cache is sound; or it was only misread.
-          this.store.put(entry, entry.record);
+          this.context.store.put(entry, entry.record);
           this.over(name);
         } else {
           damaged.isLost ||= entry.lost;
-          damaged.retryAtMs = this.clock.elapsed() + damaged.pauseMs;
+          damaged.retryAtMs = this.context.clock.elapsed() + damaged.pauseMs;
           damaged.pauseMs = Math.min(2 * damaged.pauseMs, MAX_RETRY_MS);
         }
       }
-      this.store.unpin(entry);
+      this.context.store.unpin(entry);
     };
     // To read what is lost again and again would have its place summed as often.
     if (entry.record !== undefined || (damaged.isLost && this.isOnlyReplica(slot))) return ended();
     // As soon as they are all there it goes on.
-    if (!this.canAsk(slot)) return this.store.unpin(entry);
+    if (!this.canAsk(slot)) return this.context.store.unpin(entry);
     damaged.busy = true;
-    this.store.loadWhole(entry, { loaded: ended });
+    this.context.store.loadWhole(entry, { loaded: ended });
   }
 
   /** Nobody else would have to be asked, or all who would are up. */
   private canAsk(slot: number): boolean {
-    const topology = this.topology();
+    const topology = this.context.topology();
     return topology.isReplica[slot] === 0 || topology.liveReplicas(slot) === topology.sizeOf(slot);
   }
 
   private isOnlyReplica(slot: number): boolean {
-    const topology = this.topology();
+    const topology = this.context.topology();
     return topology.isReplica[slot] === 1 && topology.sizeOf(slot) === 1;
   }
 
@@ -181,16 +173,16 @@ export class DamagedRecords {
     this.mending.set(entry, [done]);
     entry.pins++;
     // It may only have been misread, and be all there is of an acknowledged write.
-    this.store.load(entry, { loaded: () => this.replace(entry) });
+    this.context.store.load(entry, { loaded: () => this.replace(entry) });
   }
 
   private replace(entry: RecordEntry): void {
-    const topology = this.topology();
+    const topology = this.context.topology();
     if (entry.record !== undefined || entry.loadError !== null) return this.mended(entry);
     if (topology.isReplica[entry.slot] === 0) {
       // What was kept for others is lost; there is nobody to ask.
       this.own.forgot();
-      this.store.adoptAbsence(entry);
+      this.context.store.adoptAbsence(entry);
       return this.mended(entry);
     }
     if (topology.sizeOf(entry.slot) === 1) return this.learnt(entry, LOST);
@@ -205,9 +197,9 @@ export class DamagedRecords {
       if (!entry.lost) this.loss.note(entry);
       entry.lost = true;
     } else {
-      const record = found === LOST || found === null ? null : this.store.admit(entry.db, found);
-      if (record === null) this.store.adoptAbsence(entry);
-      else this.store.put(entry, record);
+      const record = found === LOST || found === null ? null : this.context.store.admit(entry.db, found);
+      if (record === null) this.context.store.adoptAbsence(entry);
+      else this.context.store.put(entry, record);
     }
     this.mended(entry);
   }
@@ -216,7 +208,7 @@ export class DamagedRecords {
     const waiting = this.mending.get(entry)!;
     this.mending.delete(entry);
     for (const done of waiting) done();
-    this.store.unpin(entry);
+    this.context.store.unpin(entry);
   }
 }
 

@@ -31,7 +31,6 @@ export interface FillingWorld {
  * by one that has not heard yet, says so itself (`keyspace.ts`).
  */
 export class Filling {
-  readonly messages: readonly number[] = [];
   private filling: boolean;
   /** Tables of the database are damaged, and do not mend while this process runs: walks over them end there. */
   private damaged = false;
@@ -53,10 +52,6 @@ export class Filling {
     if (!isUnreadable(error)) return;
     this.damaged = true;
     if (this.isFormed) this.tellOfSelf();
-  }
-
-  onMessage(): boolean {
-    return false;
   }
 
   formed(): void {

@@ -40,7 +40,6 @@ export interface PaceOptions {
  * settles at its share of what is done, so every change of the ring comes to its end, and clients keep the rest.
  */
 export class StreamPace implements Throttle {
-  readonly messages: readonly number[] = [];
   private readonly bytes: TokenBucket;
   private readonly records = new TokenBucket(() => this.perSecond, PORTION_SECONDS);
   /** Records a second. */
@@ -57,10 +56,6 @@ export class StreamPace implements Throttle {
   /** Records a second that may come and go now; undefined: as many as the throttle allows. */
   get bound(): number | undefined {
     return this.perSecond === FASTEST ? undefined : this.perSecond;
-  }
-
-  onMessage(): boolean {
-    return false;
   }
 
   tick(_nowMs: number, elapsedMs: number): void {

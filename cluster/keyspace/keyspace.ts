@@ -66,7 +66,6 @@ export interface KeyspaceListener {
  * lacks, its answer lacks.
  */
 export class ClusterKeyspace implements NodePart {
-  readonly messages: readonly number[] = [];
   private readonly flushing: Flushing;
   private readonly local: LocalKeyspace;
   private readonly clock: Clock;
@@ -313,11 +312,6 @@ export class ClusterKeyspace implements NodePart {
 
   flush(db: number | undefined, done: (f: Failure) => void): void {
     this.flushing.flush(db, done);
-  }
-
-  /** It has no messages of its own: questions come through `answer`. */
-  onMessage(): boolean {
-    return false;
   }
 
   /** Answers another node. */

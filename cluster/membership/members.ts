@@ -1,15 +1,15 @@
 import { jsonRow } from '../../storage/records/checked-row.js';
 import { metaKey } from '../../storage/records/key-layout.js';
-import type { RecordStore } from '../../storage/records/record-store.js';
-import type { Log } from '../environment.js';
+import type { NodeContext } from '../node-context.js';
 import type { RingHost } from '../ring/ring-host.js';
 import type { RingState } from '../ring/ring-state.js';
 import { namesOf } from '../ring/saved-ring.js';
 import { type Member, Topology } from '../ring/topology.js';
 import type { FrameReader } from '../rpc/frame-reader.js';
 import { Message } from '../rpc/messages.js';
-import type { DialOutcome, HelloVerdict, PeerId, Transport, TransportHandlers } from '../rpc/transport.js';
+import type { DialOutcome, HelloVerdict, PeerId, TransportHandlers } from '../rpc/transport.js';
 import { SELF } from '../rpc/transport.js';
+import type { ClusterSettings } from '../settings.js';
 import type { ClockGuard } from './clock-guard.js';
 import type { MemberEvents } from './member-events.js';
 import {
@@ -66,21 +66,16 @@ export class Members implements RingHost {
   private readonly farewells = new Map<PeerId, number>();
 
   constructor(
+    private readonly context: NodeContext,
     private readonly membership: Membership,
-    private readonly transport: Transport,
-    private readonly store: RecordStore,
-    private readonly log: Log,
-    private readonly options: {
-      readonly replicas: number;
-      readonly vnodes: number;
-      readonly sloppy: boolean;
+    private readonly options: Pick<ClusterSettings, 'replicas' | 'vnodes' | 'sloppy'> & {
+      readonly savedStarts: SavedStarts | undefined;
+      readonly clocks: ClockGuard;
     },
-    savedStarts: SavedStarts | undefined,
-    private readonly clocks: ClockGuard,
     private readonly events: MemberEvents,
   ) {
-    this.starts = new ProcessStarts(savedStarts);
-    this.whereabouts = new Whereabouts(membership, transport);
+    this.starts = new ProcessStarts(options.savedStarts);
+    this.whereabouts = new Whereabouts(membership, context.transport);
   }
 
   /** What the transport has to ask and tell about members. */
@@ -125,7 +120,7 @@ export class Members implements RingHost {
 
   keepRing(ring: RingState): number {
     this.kept = ring;
-    return this.store.putSynced(MEMBERS_ROW, this.rowOf(ring));
+    return this.context.store.putSynced(MEMBERS_ROW, this.rowOf(ring));
   }
 
   useRing(ring: RingState): void {
@@ -157,7 +152,7 @@ export class Members implements RingHost {
   /** Nodes that are connected, and want to be members. */
   get applicants(): readonly Member[] {
     return this.addressOfPeer.flatMap((_, peer) =>
-      this.transport.isUp(peer) && !this.isMember(peer) && this.greetings[peer]?.epoch === 0
+      this.context.transport.isUp(peer) && !this.isMember(peer) && this.greetings[peer]?.epoch === 0
         ? memberOf(this.greetings[peer])
         : [],
     );
@@ -172,7 +167,7 @@ export class Members implements RingHost {
     this.topology = this.newTopology(before);
     for (const address of namesOf(before.ring)) {
       if (this.membership.has(address)) continue;
-      this.transport.forget(address);
+      this.context.transport.forget(address);
       this.farewells.set(this.peerAt(address), this.now + FAREWELL_MS);
     }
     this.events.ringChanged(this.topology);
@@ -182,13 +177,13 @@ export class Members implements RingHost {
 
   private leave(before: RingState | undefined): void {
     const left = before?.phase === 'clearing' && before.current.every(({ name }) => name !== this.ownName);
-    this.log.error(
+    this.context.log.error(
       { ring: this.ring!.epoch },
       left
         ? 'this node has left the cluster; to join one again it needs an empty data folder'
         : 'this node was taken out of the cluster; to join again it needs an empty data folder',
     );
-    for (const address of namesOf(before ?? this.ring!)) this.transport.forget(address);
+    for (const address of namesOf(before ?? this.ring!)) this.context.transport.forget(address);
     this.events.removed(left);
   }
 
@@ -231,7 +226,7 @@ export class Members implements RingHost {
     if (ring !== undefined) {
       // On a disk from before, the row has no shape, or no checksum.
       this.keepRing(ring);
-      for (const what of this.membership.overruled) this.log.warn({}, what);
+      for (const what of this.membership.overruled) this.context.log.warn({}, what);
       this.awaitOthers(elapsedMs);
     }
     this.reconsider();
@@ -246,7 +241,7 @@ export class Members implements RingHost {
 
   private isConnected(address: string): boolean {
     const peer = this.peerOf(address);
-    return peer !== undefined && this.transport.isUp(peer);
+    return peer !== undefined && this.context.transport.isUp(peer);
   }
 
   /** Tells all others to ask this node nothing more. */
@@ -266,7 +261,7 @@ export class Members implements RingHost {
     for (const [peer, due] of this.farewells) {
       if (elapsedMs < due) continue;
       this.farewells.delete(peer);
-      if (!this.isMember(peer)) this.transport.drop(peer, 'it is in the ring no longer');
+      if (!this.isMember(peer)) this.context.transport.drop(peer, 'it is in the ring no longer');
     }
     if (this.ring === undefined && this.mayBeAlone) this.reconsider();
     if (this.awaited === undefined || elapsedMs < this.settledAt) return;
@@ -283,17 +278,17 @@ export class Members implements RingHost {
     const reason =
       this.membership.objection(greeting) ??
       this.starts.objection(greeting) ??
-      this.clocks.greeted(greeting.busAddress, greeting.clock);
+      this.options.clocks.greeted(greeting.busAddress, greeting.clock);
     if (reason !== null) return { accept: false, reason };
     if (this.nextPeer >= MAX_PEERS) return { accept: false, reason: 'too many addresses were met' };
     const peer = this.peerAt(greeting.busAddress);
     const present = this.greetings[peer];
-    if (this.transport.isUp(peer) && present?.nodeId !== nodeId) {
+    if (this.context.transport.isUp(peer) && present?.nodeId !== nodeId) {
       return { accept: false, reason: `another node is connected as ${greeting.busAddress}` };
     }
     // Synced: a new disk that takes over votes relies on this node to remember whose place it has.
     if (this.starts.met(greeting, this.membership.members))
-      this.store.putSynced(STARTS_ROW, jsonRow(this.starts.all));
+      this.context.store.putSynced(STARTS_ROW, jsonRow(this.starts.all));
     this.membership.letIn(greeting);
     this.greetings[peer] = greeting;
     return { accept: true, peer };
@@ -301,7 +296,7 @@ export class Members implements RingHost {
 
   private peerUp(peer: PeerId): void {
     const greeting = this.greetings[peer]!;
-    this.log.info({ node: greeting.nodeId, address: greeting.busAddress }, 'peer connected');
+    this.context.log.info({ node: greeting.nodeId, address: greeting.busAddress }, 'peer connected');
     // What has changed since the greeting of this connection, which other connections may have overtaken.
     this.sendNews(peer);
     this.heard(peer, greeting);
@@ -309,7 +304,7 @@ export class Members implements RingHost {
   }
 
   private peerDown(peer: PeerId, reason: string): void {
-    this.log.warn({ address: this.greetings[peer]?.busAddress, reason }, 'peer disconnected');
+    this.context.log.warn({ address: this.greetings[peer]?.busAddress, reason }, 'peer disconnected');
     this.serving[peer] = false;
     this.events.down(peer);
   }
@@ -351,7 +346,7 @@ export class Members implements RingHost {
   private met(greeting: Greeting): void {
     const changed = this.membership.met(greeting);
     if (changed && this.ring !== undefined)
-      this.store.putRow(MEMBERS_ROW, this.rowOf(this.kept ?? this.ring));
+      this.context.store.putRow(MEMBERS_ROW, this.rowOf(this.kept ?? this.ring));
     if (changed) this.tellAll();
     this.reconsider();
   }
@@ -362,13 +357,13 @@ export class Members implements RingHost {
     if (outcome.kind !== 'up') this.tried(address);
     if (outcome.kind === 'self') {
       this.membership.learnOwnAddress(address);
-      if (this.membership.alias !== undefined) this.log.error({ seed: address }, MISNAMED);
+      if (this.membership.alias !== undefined) this.context.log.error({ seed: address }, MISNAMED);
       this.tellAll();
     } else if (outcome.kind === 'refused' && outcome.reason !== NOT_YET) {
-      this.clocks.refusedBy(address, outcome.reason);
+      this.options.clocks.refusedBy(address, outcome.reason);
       const by = outlivedBy(outcome.reason);
       if (by !== undefined) this.events.outlived(by);
-      this.log.error({ address, reason: outcome.reason }, 'a node refuses to work with us');
+      this.context.log.error({ address, reason: outcome.reason }, 'a node refuses to work with us');
     }
     if (knowsItselfNow || outcome.kind === 'self') this.reconsider();
   }
@@ -415,7 +410,7 @@ export class Members implements RingHost {
       if (this.serving[peer]) this.events.up(peer);
     }
     if (this.topology.alone) return;
-    this.log.info({ members: this.membership.known, replicas: this.topology.n }, 'cluster formed');
+    this.context.log.info({ members: this.membership.known, replicas: this.topology.n }, 'cluster formed');
   }
 
   private peerAt(address: string): PeerId {
@@ -438,7 +433,7 @@ export class Members implements RingHost {
 
   private sendNews(peer: PeerId): void {
     // However much is queued: nobody repeats it.
-    const out = peer === SELF ? undefined : this.transport.writer(peer, true);
+    const out = peer === SELF ? undefined : this.context.transport.writer(peer, true);
     if (out === undefined) return;
     out.begin();
     out.u8(Message.News);

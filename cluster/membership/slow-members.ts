@@ -61,7 +61,6 @@ interface Sign {
  * is asked for signs of life besides; and so is everybody once one of them lets wait, since only he is slow who is slower than the others.
  */
 export class SlowMembers implements NodePart {
-  readonly messages: readonly number[] = [];
   private readonly health = new PeerHealth((peer) => this.options.loads.isBusy(peer));
   /** By peer, the last that was asked for. */
   private readonly signs = new Map<PeerId, Sign>();
@@ -70,10 +69,6 @@ export class SlowMembers implements NodePart {
   private tickedMs = 0;
 
   constructor(private readonly options: SlowMembersOptions) {}
-
-  onMessage(): boolean {
-    return false;
-  }
 
   /** The names of those whom this node finds slow, for the others. */
   get accused(): readonly string[] {

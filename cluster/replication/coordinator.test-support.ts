@@ -8,7 +8,7 @@ import { StoreBench } from '../../storage/records/record-store.test-support.js';
 import { fnv1a, writerId } from '../../storage/records/writers.js';
 import type { Clock } from '../environment.js';
 import { type AskOthers, DamagedRecords } from '../healing/damaged-records.js';
-import { QUIET, testContext } from '../node-context.test-support.js';
+import { testContext } from '../node-context.test-support.js';
 import { DEFAULT, type Level } from '../ring/levels.js';
 import { Topology } from '../ring/topology.js';
 import { membersOf } from '../ring/topology.test-support.js';
@@ -180,32 +180,15 @@ export class CoreBench {
     const planLook = (): void => {
       this.looksPlanned++;
     };
-    this.coordinator = new Coordinator(
-      testContext({ store, topology, transport, clock }),
-      hlc,
-      own,
-      hints,
-      options,
-      planLook,
-      () => this.noticeAbsence(),
+    const context = testContext({ store, topology, transport, clock });
+    this.coordinator = new Coordinator(context, hlc, own, hints, options, planLook, () =>
+      this.noticeAbsence(),
     );
-    this.replica = new Replica(
-      store,
-      transport,
-      clock,
-      hlc,
-      QUIET,
-      topology,
-      hints,
-      () => this.maxPendingBytes,
-    );
+    this.replica = new Replica(context, hlc, hints, () => this.maxPendingBytes);
     this.damaged = new DamagedRecords(
-      store,
+      context,
       new Quarantine(store, () => 1 << 20),
-      topology,
       (entry, done) => this.asked.push({ key: entry.key, done }),
-      clock,
-      QUIET,
       { forgot: () => own.forgot(null), lostSome },
     );
     new Unwritten(store, own, () => this.topology.alone, lostSome);

@@ -3,11 +3,9 @@ import { CORRUPT, decodeRecord, type KeyRecord } from '../../storage/records/rec
 import type { LoadWaiter, RecordEntry } from '../../storage/records/record-cache.js';
 import type { RecordStore } from '../../storage/records/record-store.js';
 import { fnv1a } from '../../storage/records/writers.js';
-import type { Clock, Log } from '../environment.js';
-import type { Topology } from '../ring/topology.js';
+import type { NodeContext } from '../node-context.js';
 import type { FrameReader } from '../rpc/frame-reader.js';
 import { Message } from '../rpc/messages.js';
-import type { Transport } from '../rpc/transport.js';
 import type { HybridClock } from '../versions/hlc.js';
 import { highestOf } from '../versions/version.js';
 import { applyRecord } from './apply.js';
@@ -51,18 +49,17 @@ export class Replica {
   private acksDue: { peer: number; groupId: number; group: IncomingGroup }[] = [];
   /** Records that wait for their old version to be read. */
   private loadingBytes = 0;
+  private readonly store: RecordStore;
 
   constructor(
-    private readonly store: RecordStore,
-    private readonly transport: Transport,
-    private readonly clock: Clock,
+    private readonly context: NodeContext,
     private readonly hlc: HybridClock,
-    private readonly log: Log,
-    private readonly topology: () => Topology,
     private readonly hints: Hints,
     /** Bytes of writes that may wait for this node's disk; see `maxPendingWriteBytes` in `settings.ts`. */
     private readonly maxPendingBytes: () => number,
   ) {
+    const { store, transport, topology, clock } = context;
+    this.store = store;
     this.bases = new MissingBases(
       store,
       transport,
@@ -84,7 +81,7 @@ export class Replica {
     const epoch = body.u32();
     const group = this.groupOf(peer, groupId, epoch);
     if (group === undefined) return false;
-    if (this.topology().isPast(epoch)) return group.refuse();
+    if (this.context.topology().isPast(epoch)) return group.refuse();
     return this.takeRecord(body, peer, groupId, group, null);
   }
 
@@ -92,11 +89,11 @@ export class Replica {
   onWriteHinted(peer: number, body: FrameReader): boolean {
     const groupId = body.u32();
     const epoch = body.u32();
-    const replica = this.topology().numberOf(body.latin1());
+    const replica = this.context.topology().numberOf(body.latin1());
     const group = this.groupOf(peer, groupId, epoch);
     if (group === undefined || !body.ok) return false;
     // Who is not known here has joined only now.
-    if (this.topology().isPast(epoch) || replica === undefined) return group.refuse();
+    if (this.context.topology().isPast(epoch) || replica === undefined) return group.refuse();
     return this.takeRecord(body, peer, groupId, group, replica);
   }
 
@@ -121,8 +118,8 @@ export class Replica {
     const change = body.ok ? decodeChange(body.bytes(body.left), fnv1a(key), this.store.writers) : undefined;
     const group = this.groupOf(peer, groupId, epoch);
     if (change === undefined || group === undefined || slot >= SLOTS) return false;
-    const hintFor = replica === '' ? NO_HINT : this.topology().numberOf(replica);
-    if (this.topology().isPast(epoch) || hintFor === undefined) return group.refuse();
+    const hintFor = replica === '' ? NO_HINT : this.context.topology().numberOf(replica);
+    if (this.context.topology().isPast(epoch) || hintFor === undefined) return group.refuse();
     this.loadFor(change, this.store.pin(db, slot, key), peer, groupId, group, hintFor);
     return true;
   }
@@ -137,7 +134,7 @@ export class Replica {
     const group = this.groupOf(peer, id);
     if (change === undefined || group === undefined || slot >= SLOTS) return false;
     group.expected = 1;
-    if (this.topology().isReplica[slot] === 0) group.refuse();
+    if (this.context.topology().isReplica[slot] === 0) group.refuse();
     else this.loadFor(change, this.store.pin(db, slot, key), peer, id, group, NO_HINT);
     this.settle(peer, id, group);
     return true;
@@ -173,7 +170,7 @@ export class Replica {
     isLast = false,
   ): void {
     const { record } = entry;
-    const isPast = this.topology().isPast(group.epoch);
+    const isPast = this.context.topology().isPast(group.epoch);
     if (record !== undefined && !isPast) {
       const next = coversChange(record, change) ? record : this.recent.changed(entry, change);
       if (next === undefined && !isLast) {
@@ -303,7 +300,7 @@ export class Replica {
       if (group !== undefined) group.ok = false;
       return true;
     }
-    const topology = this.topology();
+    const topology = this.context.topology();
     // A late repair for somebody who no longer stands in, or a hint for a replica of before: nobody would ever take it from here.
     if (topology.isReplica[slot] === 0 && (group === undefined || group.isHint)) {
       if (group !== undefined) group.ok = false;
@@ -328,7 +325,7 @@ export class Replica {
         else this.store.unpin(entry);
         if (group === undefined) return;
         // While it was read the ring may have gone on: who makes sure of the slot has not seen what comes only now.
-        if (!isRead || this.topology().isPast(group.epoch)) group.ok = false;
+        if (!isRead || this.context.topology().isPast(group.epoch)) group.ok = false;
         if (isDamaged) group.isDamaged = true;
         group.loading--;
         this.settle(peer, groupId, group);
@@ -372,9 +369,12 @@ export class Replica {
   }
 
   private admitClock(record: Pick<KeyRecord, 'context'>): boolean {
-    if (this.hlc.observeAll(record.context, this.clock.now())) return true;
+    if (this.hlc.observeAll(record.context, this.context.clock.now())) return true;
     this.counters.driftRefused++;
-    this.log.warn({ hlc: highestOf(record.context) }, 'refused a version from a clock too far ahead of ours');
+    this.context.log.warn(
+      { hlc: highestOf(record.context) },
+      'refused a version from a clock too far ahead of ours',
+    );
     return false;
   }
 
@@ -398,7 +398,7 @@ export class Replica {
   }
 
   private acknowledge(peer: number, groupId: number, answer: number): void {
-    const out = this.transport.writer(peer, true);
+    const out = this.context.transport.writer(peer, true);
     if (out === undefined) return;
     out.begin();
     out.u8(groupId < FIRST_HINT ? Message.WriteAck : Message.HintAck);
@@ -416,7 +416,7 @@ export class Replica {
     let group = open.get(groupId);
     if (group === undefined) {
       if (open.size >= MAX_OPEN_GROUPS) return undefined;
-      group = new IncomingGroup(groupId >= FIRST_HINT, epoch, this.clock.elapsed());
+      group = new IncomingGroup(groupId >= FIRST_HINT, epoch, this.context.clock.elapsed());
       open.set(groupId, group);
     }
     return group;

@@ -185,8 +185,6 @@ export class SimLife {
     this.blocking = new Blocking(this.assembly, transport, clock, turn);
     parts.votes.watch(transport.nodeId, this.assembly.registers.acceptor);
     this.assembly.node.addPart({
-      messages: [],
-      onMessage: () => false,
       formed: () => this.seesRing(),
       ringChanged: () => this.seesRing(),
     });

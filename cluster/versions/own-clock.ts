@@ -29,7 +29,6 @@ export interface OwnClockOptions {
  * was last set. It then stays so, whoever dies.
  */
 export class OwnClock {
-  readonly messages: readonly number[] = [];
   /** What the clock shows beyond the one that nobody can set, as of when it was last set. */
   private offset: number;
   private setAt = Number.NEGATIVE_INFINITY;
@@ -80,10 +79,6 @@ export class OwnClock {
     // Most are away for good, perhaps: then those count that are there.
     const present = peers.filter((peer) => alive[peer] === 1 || guard.disagrees(members[peer].name));
     return 2 * (1 + agreeing.length) > 1 + present.length;
-  }
-
-  onMessage(): boolean {
-    return false;
   }
 
   /**

@@ -11,7 +11,6 @@ const NOTHING_TO_DO: MigrationTask = { done: true, left: 0, total: 0, tick: () =
 
 /** What this node does for changes of the ring, and what it tells of that: a part of the node (`cluster/part.ts`). */
 export class MigrationTasks {
-  readonly messages: readonly number[] = [];
   private migrationTask: MigrationTask = NOTHING_TO_DO;
   private clearing: Clearing | undefined;
   private before = { sent: 0, received: 0 };
@@ -19,10 +18,6 @@ export class MigrationTasks {
   private sayAtMs = 0;
 
   constructor(private readonly world: MigrationWorld) {}
-
-  onMessage(): boolean {
-    return false;
-  }
 
   formed(): void {
     this.begin();

@@ -42,7 +42,6 @@ export interface RingDriverWorld {
  * The first live voter by name takes the step, the others only if it does not. Should two do it, the register decides it once.
  */
 export class RingDriver {
-  readonly messages = [];
   private epoch = 0;
   /** When this node began to go by it. */
   private sinceMs = 0;
@@ -58,10 +57,6 @@ export class RingDriver {
   private readonly migrationTasks = new Map<number, boolean>();
 
   constructor(private readonly world: RingDriverWorld) {}
-
-  onMessage(): boolean {
-    return false;
-  }
 
   /** All who live go by the present ring, or have had their time for it: the ring may go on, as far as they are concerned. */
   get isKnown(): boolean {
