@@ -1,4 +1,5 @@
 import { SlotTrees } from '../../../storage/indexes/slot-trees.js';
+import type { RecordEntry } from '../../../storage/records/record-cache.js';
 import { RecordStore } from '../../../storage/records/record-store.js';
 import type { Clock } from '../../environment.js';
 import { Intake } from '../../healing/anti-entropy/intake.js';
@@ -6,6 +7,7 @@ import { Handoff } from '../../healing/handoff.js';
 import { Sweeper } from '../../healing/sweeper.js';
 import { TombstoneCollector } from '../../healing/tombstone-collector.js';
 import { TombstoneVote } from '../../healing/tombstone-vote.js';
+import type { NodeContext } from '../../node-context.js';
 import { type Mutant, replace, replaceGetter } from './mutant.js';
 
 const FORGETFUL = { gcGraceMs: 10_000 } as const;
@@ -57,8 +59,8 @@ export const healingMutants: readonly Mutant[] = [
           function (_drop, candidates) {
             // Without asking anybody.
             for (const { entry, row } of candidates) {
-              this.store.put(entry, null);
-              this.store.putRow(row, null);
+              this.context.store.put(entry, null);
+              this.context.store.putRow(row, null);
             }
             this.release(candidates);
           },
@@ -142,11 +144,11 @@ export const healingMutants: readonly Mutant[] = [
 ];
 
 interface Candidate {
-  readonly entry: unknown;
+  readonly entry: RecordEntry;
   readonly row: Buffer;
 }
 
 interface Forgetful {
-  readonly store: { put(entry: unknown, record: null): void; putRow(row: Buffer, value: null): void };
+  readonly context: NodeContext;
   release(candidates: readonly Candidate[]): void;
 }
