@@ -203,7 +203,7 @@ it.each([
   [8076, 3, 'a fallback was left with a record and no hint, when the disk was full and the node died'],
   [7, 2, 'after a full disk nothing was swept until a client wrote again'],
 ])('swarm seed %i: %s minutes in which %s', (seed, minutes) => {
-  expect(runSeed({ seed, minutes, nodes: 5, lines: 0, twice: false }).violations).toEqual([]);
+  expect(runSeed({ seed, minutes, nodes: 5, logged: false, lines: 0, twice: false }).violations).toEqual([]);
 });
 
 it('trees summed while the disk gave damaged values are not kept over a clean stop', () => {
@@ -268,6 +268,14 @@ it('a node that takes long to stop is started once it has stopped', () => {
 });
 
 it('swarm seed 103069: a packet that was lost again and again comes 5 s after all is healed', () => {
-  const options = { seed: 103069, minutes: 0.1, nodes: 3, waiting: true, lines: 0, twice: false };
+  const options = {
+    seed: 103069,
+    minutes: 0.1,
+    nodes: 3,
+    waiting: true,
+    logged: false,
+    lines: 0,
+    twice: false,
+  };
   expect(runSeed(options).violations).toEqual([]);
 });

@@ -19,6 +19,8 @@ interface Options {
   readonly minutes: number;
   readonly strict?: true;
   readonly sloppy?: true;
+  readonly logged?: true;
+  readonly unlogged?: true;
   readonly serial?: true;
   readonly contexts?: true;
   readonly elastic?: true;
@@ -44,6 +46,8 @@ const options = new Command('simulate')
   .option('--minutes <n>', 'simulated minutes of trouble in each run', positive, 10)
   .option('--strict', 'always `sloppy no` (otherwise the seed decides)')
   .option('--sloppy', 'always `sloppy yes`')
+  .option('--logged', 'nodes always keep a commit log (otherwise the seed decides)')
+  .option('--unlogged', 'they never do')
   .option('--serial', 'clients that compare and swap, and count and pay at SERIAL: judged to be linearizable')
   .option('--contexts', 'clients that put and delete with the context of what they have read')
   .option('--waiting', 'clients that wait for jobs, and get each that was added')
@@ -116,7 +120,8 @@ async function huntMutants({ workers, mutant }: Options): Promise<number> {
 
 function* jobs(seeds: Iterable<number>): Generator<RunOptions> {
   const sloppy = options.strict ? false : options.sloppy;
-  for (const seed of seeds) yield { ...options, seed, sloppy, twice: seed % TWICE_EVERY === 0 };
+  const logged = options.unlogged ? false : options.logged;
+  for (const seed of seeds) yield { ...options, seed, sloppy, logged, twice: seed % TWICE_EVERY === 0 };
 }
 
 function failure({ seed, violations, timeline }: SeedResult): string {

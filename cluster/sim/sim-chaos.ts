@@ -1,6 +1,7 @@
 import {
   FAULTS,
   HANDOVER_FAULTS,
+  LOG_FAULTS,
   RACK_FAULTS,
   RING_CHANGES,
   RING_STEP_FAULTS,
@@ -30,6 +31,7 @@ export class SimChaos {
     this.faults = troubles.faults.map((name) => {
       const fault = [
         FAULTS,
+        LOG_FAULTS,
         SICKNESS_FAULTS,
         ROUND_FAULTS,
         RING_CHANGES,

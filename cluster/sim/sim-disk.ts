@@ -1,19 +1,36 @@
+import { CommitLog, type CommitLogOptions } from '../../storage/engine/commit-log.js';
 import type { Done, EngineIterator, Range, StorageEngine, WriteBatch } from '../../storage/engine/engine.js';
+import { LoggedEngine } from '../../storage/engine/engine-logged.js';
 import { type MemoryDisk, MemoryEngine } from '../../storage/engine/engine-memory.js';
+import type { LogClock } from '../../storage/engine/log-clock.js';
 import type { ProcessClock } from './sim-clock.js';
+import { type FileDisk, SimLogFile } from './sim-log-file.js';
 import type { SimRandom } from './sim-random.js';
 
 /** Changes what an engine does with a batch: how a test makes a node lie. */
 export type BatchFilter = (batch: WriteBatch) => WriteBatch;
 
-const EMPTY: MemoryDisk = { batches: [], synced: 0 };
+/** What is on a disk: the database, and the two files of the log in front of it. */
+export interface DiskCopy {
+  readonly database: MemoryDisk;
+  readonly log: readonly Buffer[];
+}
+
+const EMPTY: DiskCopy = { database: { batches: [], synced: 0 }, log: [] };
+/** The chance that a full disk has no room for one more append, or fails a sync. */
+const NO_ROOM = 0.7;
 /** First byte of the rows that carry checksums and may be damaged. */
 const DATA = 0x64;
 
 /** A simulated machine's disk: it outlives the processes that use it, without what their deaths lose. */
 export class SimDisk {
-  private left = EMPTY;
+  private left = EMPTY.database;
   private engine: MemoryEngine | undefined;
+  /** Undefined: no process has kept a log on it. */
+  private files: readonly [SimLogFile, SimLogFile] | undefined;
+  /** Of the process that keeps the log, and how long that has waited for appends, ms. */
+  private clock: ProcessClock | undefined;
+  private stalledMs = 0;
   /** Values that read otherwise than they were written, until they are written anew. */
   private readonly damaged = new Map<Buffer, Buffer>();
   filter: BatchFilter = (batch) => batch;
@@ -50,6 +67,39 @@ export class SimDisk {
     };
   }
 
+  /** The same, with the real commit log in front. It is yet to be started. */
+  openLogged(clock: ProcessClock, options: CommitLogOptions): LoggedEngine {
+    this.clock = clock;
+    this.files ??= this.filesOf([]);
+    const { files } = this;
+    // The world stands still during an append. The log alone finds that time has passed, and leaves a slow disk to another thread.
+    const time: LogClock = {
+      elapsed: () => clock.elapsed() + this.stalledMs,
+      defer: (run) => clock.defer(run),
+      setTimer: (ms, run) => clock.setTimer(ms, run),
+      clearTimer: (timer) => clock.clearTimer(timer),
+    };
+    return new LoggedEngine(this.open(clock), () => new CommitLog(files, options, time), time);
+  }
+
+  private filesOf([a, b]: readonly Buffer[]): readonly [SimLogFile, SimLogFile] {
+    const disk: FileDisk = {
+      random: this.random,
+      later: (run) => void this.clock!.setTimer(this.wait(), run),
+      stall: () => {
+        this.stalledMs += this.slowMs;
+      },
+      fails: () => this.full && this.random.chance(NO_ROOM),
+    };
+    return [new SimLogFile(disk, a), new SimLogFile(disk, b)];
+  }
+
+  /** One bit of the log is another from now on. */
+  rotLog(): void {
+    const files = this.files?.filter(({ size }) => size > 0) ?? [];
+    if (files.length > 0) this.random.pick(files).rot();
+  }
+
   /** The rows of records, as a process that reads them would find them. */
   dataRows(): { readonly key: Buffer; readonly value: Buffer }[] {
     return rowsOf(this.present)
@@ -79,11 +129,21 @@ export class SimDisk {
     const { engine, random } = this;
     if (engine === undefined) return;
     this.left = folded(
-      withMachine
-        ? engine.disk(random.below(engine.unsynced + 1))
-        : engine.diskAfterKill(random.below(engine.unconfirmed + 1)),
+      withMachine ? this.withoutPower(engine) : engine.diskAfterKill(random.below(engine.unconfirmed + 1)),
     );
     this.engine = undefined;
+  }
+
+  /** Of what the database had not synced, a part in the middle may be lost too: that is made up for where the log has it all. */
+  private withoutPower(engine: MemoryEngine): MemoryDisk {
+    const { files, random } = this;
+    const kept = random.below(engine.unsynced + 1);
+    const disk = engine.disk(kept);
+    if (files === undefined) return disk;
+    const isLucky = files.every(({ isSound }) => isSound) && random.chance(0.3);
+    for (const file of files) isLucky ? file.luckilyKept() : file.powerLost();
+    const safe = disk.batches.length - kept;
+    return { ...disk, batches: disk.batches.filter((_, i) => !isLucky || i < safe || random.chance(0.7)) };
   }
 
   /** After a clean stop. */
@@ -93,13 +153,14 @@ export class SimDisk {
   }
 
   /** What is on it now, as a snapshot of the file system would have it. */
-  copy(): MemoryDisk {
-    return this.engine === undefined ? this.left : folded(this.present);
+  copy(): DiskCopy {
+    return { database: folded(this.present), log: this.files?.map((file) => file.read(0, file.size)) ?? [] };
   }
 
   /** The process is down, and something else is put in the place of what it has left. */
-  replace(copy: MemoryDisk = EMPTY): void {
-    this.left = copy;
+  replace({ database, log }: DiskCopy = EMPTY): void {
+    this.left = database;
+    this.files &&= this.filesOf(log);
   }
 
   private wait(): number {

@@ -1,3 +1,4 @@
+import type { CommitLogOptions } from '../../storage/engine/commit-log.js';
 import type { StorageEngine } from '../../storage/engine/engine.js';
 import type { SyncMode } from '../../storage/records/group-commit.js';
 import { STRING } from '../../storage/records/record.js';
@@ -70,6 +71,8 @@ export interface SimSettings {
   readonly handoverMinWrites: number;
   /** A rolling upgrade: some processes speak the oldest version of the bus protocol that is still spoken. */
   readonly mixedVersions: boolean;
+  /** The commit log in front of each database; null: nodes write to their databases themselves. */
+  readonly commitLog: CommitLogOptions | null;
 }
 
 export const USUAL: SimSettings = {
@@ -97,6 +100,7 @@ export const USUAL: SimSettings = {
   streamThrottle: 24 << 20,
   handoverMinWrites: 100,
   mixedVersions: false,
+  commitLog: null,
 };
 
 /** The time of a `take` is up. */

@@ -4,45 +4,60 @@ import type { SimRandom } from './sim-random.js';
 
 const EMPTY = Buffer.alloc(0);
 
+/** What a file has of the disk that it lies on. */
+export interface FileDisk {
+  readonly random: SimRandom;
+  /** Runs after one access, unless the process is gone by then. */
+  later(run: () => void): void;
+  /** The process waits for one. */
+  stall(): void;
+  /** Whether this append, or this sync, fails. */
+  fails(): boolean;
+}
+
 /** A file on a simulated disk, of which a loss of power takes what was not synced. */
 export class SimLogFile implements LogFile {
-  private bytes: Buffer = EMPTY;
   /** What a loss of power leaves at least. */
-  private safe: Buffer = EMPTY;
+  private safe: Buffer;
   /** It has been cut below what is safe, and that is not synced. */
   private isCut = false;
   /** Syncs under way, and how much of the file as it was is still in it. */
   private readonly syncing = new Set<{ size: number }>();
   /** What the system takes for written after a sync that failed, and is not. */
   private holes: { readonly from: number; to: number }[] = [];
-  /** Appends and syncs fail. */
-  fails = false;
 
   constructor(
-    private readonly random: SimRandom,
-    private readonly later: (run: () => void) => void,
-  ) {}
+    private readonly disk: FileDisk,
+    private bytes: Buffer = EMPTY,
+  ) {
+    this.safe = bytes;
+  }
 
   get size(): number {
     return this.bytes.length;
   }
 
   append(bytes: Buffer): void {
-    const written = this.fails ? this.random.below(bytes.length) : bytes.length;
+    this.disk.stall();
+    this.write(bytes);
+  }
+
+  private write(bytes: Buffer): void {
+    const written = this.disk.fails() ? this.disk.random.below(bytes.length) : bytes.length;
     this.bytes = Buffer.concat([this.bytes, bytes.subarray(0, written)]);
     if (written < bytes.length) throw new Error('no space left');
   }
 
   appendLater(bytes: Buffer, done: Done): void {
-    const half = this.random.below(bytes.length);
+    const half = this.disk.random.below(bytes.length);
     this.bytes = Buffer.concat([this.bytes, bytes.subarray(0, half)]);
-    this.later(() => {
+    this.disk.later(() => {
       try {
-        this.append(bytes.subarray(half));
-        done(null);
+        this.write(bytes.subarray(half));
       } catch (error) {
-        done(error as Error);
+        return done(error as Error);
       }
+      done(null);
     });
   }
 
@@ -50,9 +65,9 @@ export class SimLogFile implements LogFile {
     const { bytes } = this;
     const one = { size: bytes.length };
     this.syncing.add(one);
-    this.later(() => {
+    this.disk.later(() => {
       this.syncing.delete(one);
-      if (this.fails) {
+      if (this.disk.fails()) {
         this.holes.push({ from: this.safe.length, to: one.size });
         return done(new Error('not synced'));
       }
@@ -78,6 +93,7 @@ export class SimLogFile implements LogFile {
   remove(): void {
     this.bytes = EMPTY;
     this.safe = EMPTY;
+    this.holes = [];
   }
 
   /** No sync has failed: what was appended can all be on the disk. */
@@ -93,7 +109,8 @@ export class SimLogFile implements LogFile {
 
   /** Of what was not synced a part remains, and zeros where the disk had only made room. */
   powerLost(): void {
-    const { safe, bytes, random } = this;
+    const { safe, bytes } = this;
+    const { random } = this.disk;
     if (this.isCut) this.bytes = random.chance(0.5) ? safe : bytes;
     else {
       const kept = safe.length + random.below(bytes.length - safe.length + 1);
@@ -120,6 +137,6 @@ export class SimLogFile implements LogFile {
   rot(): void {
     if (this.size === 0) return;
     this.bytes = Buffer.from(this.bytes);
-    this.bytes[this.random.below(this.size)] ^= 1 << this.random.below(8);
+    this.bytes[this.disk.random.below(this.size)] ^= 1 << this.disk.random.below(8);
   }
 }

@@ -1,7 +1,10 @@
-import type { MemoryDisk } from '../../storage/engine/engine-memory.js';
+import { isLoss } from '../../storage/engine/dropped-log.js';
+import type { StorageEngine } from '../../storage/engine/engine.js';
+import type { LoggedEngine } from '../../storage/engine/engine-logged.js';
 import { type FolderStart, folderStarts } from '../../storage/folder/folder-starts.js';
 import type { Log } from '../environment.js';
 import type { Outlived } from '../membership/process-starts.js';
+import { forgetFacts } from '../saved-facts.js';
 import { NEWEST, OLDEST } from '../transport/versions.js';
 import type { Checker } from './checker.js';
 import type { VoteWatch } from './linearizability/vote-watch.js';
@@ -9,7 +12,7 @@ import type { RingWatch } from './ring-watch.js';
 import type { Setup } from './setup.js';
 import { failed, type Outcome, type Request } from './sim-call.js';
 import { type EventQueue, ProcessClock } from './sim-clock.js';
-import { SimDisk } from './sim-disk.js';
+import { type DiskCopy, SimDisk } from './sim-disk.js';
 import { SimLife, type SimSettings } from './sim-life.js';
 import type { SimNetwork } from './sim-network.js';
 import type { SimRandom } from './sim-random.js';
@@ -40,7 +43,7 @@ export const LITTLE_OFF_MS = 250;
 /** What a copy of a data folder holds. */
 interface Backup {
   readonly takenAt: number;
-  readonly disk: MemoryDisk;
+  readonly disk: DiskCopy;
   readonly nodeId: string;
   readonly folder: FolderStart;
 }
@@ -67,6 +70,7 @@ export class SimNode {
   folder = NEW_FOLDER;
   private clock: ProcessClock | undefined;
   private transport: SimTransport | undefined;
+  private logged: LoggedEngine | undefined;
   private stopping = false;
   /** It was to be started while it was still stopping: it is once that is over. */
   private startsAgain = false;
@@ -97,6 +101,7 @@ export class SimNode {
     if (this.stopping) this.startsAgain = true;
     if (this.running || this.retired) return;
     const { world } = this;
+    const { cleanShutdown } = this.folder;
     this.folder = folderStarts.begin(this.folder);
     const { incarnation, life: startNumber } = this.folder;
     if (this.disk.misreads > 0) world.votes.forget(this.nodeId);
@@ -112,32 +117,60 @@ export class SimNode {
     const transport = new SimTransport(world.network, this.address, this.nodeId, clock, version);
     this.transport = transport;
     const { log, checker, votes, rings } = world;
-    const engine = this.disk.open(clock);
-    SimLife.boot(
-      {
-        settings,
-        setup: this.setup,
-        random,
-        log,
-        checker,
-        votes,
-        rings,
-        clock,
-        engine,
-        transport,
-        incarnation,
-        startNumber,
-        outlived: (by) => this.outlived(by),
-        removed: (left) => this.removed(left),
-        lostSome: () => {
-          this.folder = folderStarts.outlive(this.folder, this.folder);
+    this.openDisk(clock, cleanShutdown, (engine) =>
+      SimLife.boot(
+        {
+          settings,
+          setup: this.setup,
+          random,
+          log,
+          checker,
+          votes,
+          rings,
+          clock,
+          engine,
+          transport,
+          incarnation,
+          startNumber,
+          outlived: (by) => this.outlived(by),
+          removed: (left) => this.removed(left),
+          lostSome: () => {
+            this.folder = folderStarts.outlive(this.folder, this.folder);
+          },
         },
-      },
-      (life) => {
-        this.life = life;
-        if (life === undefined) this.restart();
-      },
+        (life) => {
+          this.life = life;
+          if (life === undefined) this.restart();
+        },
+      ),
     );
+  }
+
+  /** As the server does it: a node whose log has lost something forgets its facts, and starts again. */
+  private openDisk(
+    clock: ProcessClock,
+    isAfterCleanStop: boolean,
+    opened: (engine: StorageEngine) => void,
+  ): void {
+    const { commitLog } = this.world.settings;
+    if (commitLog === null) return opened(this.disk.open(clock));
+    const engine = this.disk.openLogged(clock, commitLog);
+    this.logged = engine;
+    engine.start((error) => {
+      if (error !== null) return this.restart();
+      const { missing } = engine;
+      if (!isLoss(missing, isAfterCleanStop)) {
+        engine.forgetMissing();
+        return opened(engine);
+      }
+      this.world.tell(
+        `${this.address} finds that its log has lost ${missing.bytes} bytes: ${missing.reason}`,
+      );
+      forgetFacts(engine, (failure) => {
+        if (failure === null) engine.forgetMissing();
+        engine.stop(() => this.restart());
+      });
+    });
   }
 
   /** The process dies at once; with the machine, it takes what was not synced along and nobody is told. */
@@ -178,18 +211,19 @@ export class SimNode {
 
   /** A clean stop; it takes a little while. */
   stop(): void {
-    const { life, clock } = this;
+    const { life, clock, logged } = this;
     if (life === undefined || this.stopping || this.frozen) return;
     this.stopping = true;
     this.world.tell(`${this.address} is stopped`);
-    life.stop((clean) => {
+    const stopped = (clean: boolean): void => {
       if (this.clock !== clock) return;
       const { startsAgain } = this;
       this.end();
       this.disk.closed();
       this.folder = { ...this.folder, cleanShutdown: clean };
       if (startsAgain) this.start();
-    });
+    };
+    life.stop((clean) => (logged === undefined ? stopped(clean) : logged.stop(() => stopped(clean))));
   }
 
   /** The process gets no time until it is thawed. */
@@ -266,6 +300,13 @@ export class SimNode {
   rot(part: number): void {
     this.world.votes.doubt(this.nodeId);
     this.disk.rot(part);
+  }
+
+  /** The process is down, and its log is damaged: it may lose what it wrote last. */
+  rotLog(): void {
+    this.world.votes.forget(this.nodeId);
+    this.world.rings.forget(this.address);
+    this.disk.rotLog();
   }
 
   /** The process is down: the data folder is empty, and the next start makes a new node at the old address. */

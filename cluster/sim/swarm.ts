@@ -2,6 +2,7 @@ import { ALL, DEFAULT, type Level, QUORUM, SERIAL } from '../ring/levels.js';
 import {
   FAULTS,
   HANDOVER_FAULTS,
+  LOG_FAULTS,
   RACK_FAULTS,
   RING_CHANGES,
   RING_STEP_FAULTS,
@@ -20,6 +21,8 @@ export interface SwarmOptions {
   readonly minutes: number;
   /** Undefined: the seed decides. */
   readonly sloppy?: boolean;
+  /** Whether nodes keep a commit log. Undefined: the seed decides. */
+  readonly logged?: boolean;
   /** Clients whose steps have to be linearizable, more often than not without any others. */
   readonly serial?: boolean;
   /** Clients that put and delete with what they have seen. */
@@ -39,7 +42,7 @@ const CHANGE_CHANCE = 0.6;
 const LEAST_VOTERS = 3;
 const HOUR_MS = 3_600_000;
 /** By which a replica lacks what it has confirmed. */
-const UNWALKED = new Set(['rotten disk', 'misreading disk', 'lost disk', 'backup restored']);
+const UNWALKED = new Set(['rotten disk', 'misreading disk', 'lost disk', 'backup restored', 'rotten log']);
 
 /**
  * The plan of a seed: each has some of the faults, some of the commands, settings of its own (Groce et al., "Swarm Testing", 2012:
@@ -49,6 +52,7 @@ export function swarmPlan(options: SwarmOptions): Plan {
   let plan = withVersions(plainPlan(options), new SimRandom(`versions ${options.seed}`));
   plan = withCollections(plan, new SimRandom(`collections ${options.seed}`));
   plan = withSickness(plan, new SimRandom(`sickness ${options.seed}`));
+  plan = withLog(plan, new SimRandom(`log ${options.seed}`), options.logged);
   if (options.waiting === true) plan = withQueue(plan, new SimRandom(`waiting ${options.seed}`));
   if (options.contexts === true) plan = withContexts(plan, new SimRandom(`contexts ${options.seed}`));
   if (options.serial === true) {
@@ -62,6 +66,20 @@ export function swarmPlan(options: SwarmOptions): Plan {
 
 function withVersions(plan: Plan, random: SimRandom): Plan {
   return { ...plan, settings: { ...plan.settings, mixedVersions: random.chance(0.15) } };
+}
+
+/** Half of the seeds do without: there every write waits for the disk, and one that is refused may be on it all the same. */
+function withLog(plan: Plan, random: SimRandom, logged: boolean | undefined): Plan {
+  const bySeed = random.chance(0.5);
+  if (!(logged ?? bySeed)) return plan;
+  const { faults, everyMs } = plan.troubles!;
+  const more = [...LOG_FAULTS.keys()].filter(() => random.chance(FAULT_CHANCE));
+  const commitLog = { longBytes: between(random, 500, 50_000), turnEveryMs: between(random, 30, 1000) };
+  return {
+    ...plan,
+    troubles: { faults: [...faults, ...more], everyMs },
+    settings: { ...plan.settings, commitLog },
+  };
 }
 
 function withCollections(plan: Plan, random: SimRandom): Plan {

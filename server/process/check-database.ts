@@ -2,6 +2,7 @@ import { fork } from 'node:child_process';
 import { statSync } from 'node:fs';
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
+import { isLoss } from '../../storage/engine/dropped-log.js';
 import type { EngineIterator } from '../../storage/engine/engine.js';
 import { DiskEngine } from '../../storage/engine/engine-disk.js';
 import { isStoppedCleanly } from '../../storage/folder/data-folder.js';
@@ -40,7 +41,7 @@ export async function runCheck({ dir }: { dir: string }): Promise<void> {
     process.stdout.write(READING);
     process.stdout.write(`all ${await readAll(engine)} rows of the database in ${path} can be read\n`);
     const { dropped } = engine;
-    if (dropped === null || (dropped.isTornTail && !isAfterCleanStop)) process.exit(EXIT_WHOLE);
+    if (!isLoss(dropped, isAfterCleanStop)) process.exit(EXIT_WHOLE);
     process.stderr.write(`ringkv: ${lossIn(path, dropped)}\n`);
     process.exit(EXIT_LOST_SOME);
   } catch (error) {

@@ -2,6 +2,7 @@ import { randomBytes } from 'node:crypto';
 import { dirname } from 'node:path';
 import type { Logger } from 'pino';
 import { forgetFacts } from '../../cluster/saved-facts.js';
+import { isLoss } from '../../storage/engine/dropped-log.js';
 import { DiskEngine } from '../../storage/engine/engine-disk.js';
 import { rocksOptionsFor } from '../../storage/engine/engine-rocksdb.js';
 import { type DataFolder, isOpenToAll, openDataFolder } from '../../storage/folder/data-folder.js';
@@ -80,7 +81,7 @@ async function openLoadingPorts(values: SettingValues): Promise<() => void> {
 /** Whether more of the log was lost than an unclean stop may leave unfinished. Then the database is closed, and knows it. */
 async function hasLost({ folder, engine }: OpenDatabase, alone: boolean, log: Logger): Promise<boolean> {
   const { dropped } = engine;
-  if (dropped !== null && (folder.isAfterCleanStop || !dropped.isTornTail)) {
+  if (isLoss(dropped, folder.isAfterCleanStop)) {
     log.error(`${lossIn(folder.databasePath, dropped)}; ${wayBack(alone)}`);
     try {
       await new Promise<void>((resolve, reject) => {

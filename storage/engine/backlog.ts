@@ -1,4 +1,5 @@
 import type { Done, Range, StorageEngine, WriteBatch } from './engine.js';
+import type { LogClock } from './log-clock.js';
 import type { LogFrame, LoggedRow } from './log-frame.js';
 
 /** Rows wait so long for others that go to the database with them. */
@@ -39,7 +40,7 @@ export class Backlog {
   private bytes = 0;
   private writing = false;
   private isOver = false;
-  private timer: NodeJS.Timeout | null = null;
+  private timer: unknown = null;
   private whenWritten: (() => void)[] = [];
   /** Why the database has refused the rows it was given last. They are kept. */
   refusal: Error | null = null;
@@ -47,6 +48,7 @@ export class Backlog {
   /** `seq`: of the last frame that the database has. */
   constructor(
     private readonly database: StorageEngine,
+    private readonly clock: LogClock,
     private seq: number,
     /** The database has taken some rows, or refused them. */
     private readonly handedOver: () => void = () => {},
@@ -122,18 +124,18 @@ export class Backlog {
   /** The database is about to close. */
   stop(): void {
     this.isOver = true;
-    if (this.timer !== null) clearTimeout(this.timer);
+    if (this.timer !== null) this.clock.clearTimer(this.timer);
   }
 
   private plan(): void {
     if (this.isOver || this.writing || this.groups.length === 0) return;
     if (this.refusal === null && isFull(this.groups[0])) return this.handOver(false, () => {});
     const wait = this.refusal === null ? GATHER_MS : AGAIN_MS;
-    this.timer ??= setTimeout(() => this.handOver(false, () => {}), wait);
+    this.timer ??= this.clock.setTimer(wait, () => this.handOver(false, () => {}));
   }
 
   private handOver(sync: boolean, done: Done): void {
-    if (this.timer !== null) clearTimeout(this.timer);
+    if (this.timer !== null) this.clock.clearTimer(this.timer);
     this.timer = null;
     this.writing = true;
     const batch = this.database.batch();

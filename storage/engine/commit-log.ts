@@ -1,6 +1,7 @@
 import { AppendStalls } from './append-stalls.js';
 import type { DroppedLog } from './dropped-log.js';
 import type { Done } from './engine.js';
+import { SYSTEM_CLOCK } from './log-clock.js';
 import type { LogFile } from './log-file.js';
 import { LogFrame, type ReadFrame, Slabs, seqBefore } from './log-frame.js';
 import { LogReader } from './log-reader.js';
@@ -15,6 +16,7 @@ export interface CommitLogOptions {
 const DEFAULTS: CommitLogOptions = { longBytes: 8 << 20, turnEveryMs: 1000 };
 /** What is longer is not written while the event loop waits. */
 const AT_ONCE_BYTES = 256 * 1024;
+const NOT_SYNCED = 'IO error: While syncing the commit log: it has failed before';
 
 /** In RocksDB's words, which those above know. */
 function refusalOf(error: NodeJS.ErrnoException): Error {
@@ -36,10 +38,14 @@ export class CommitLog {
   isBroken = false;
   /** Some of the other file may not be synced. */
   private otherUnsynced = false;
+  private syncing = false;
+  /** They share the next sync. */
+  private readonly waitingForSync: Done[] = [];
 
   constructor(
     files: readonly [LogFile, LogFile],
     private readonly options = DEFAULTS,
+    private readonly clock = SYSTEM_CLOCK,
   ) {
     [this.file, this.other] = files;
   }
@@ -56,14 +62,14 @@ export class CommitLog {
       if (error !== null) this.cut(from);
       done(error && refusalOf(error));
     };
-    const began = performance.now();
+    const began = this.clock.elapsed();
     if (bytes.length > AT_ONCE_BYTES || this.stalls.isBusy(began)) return file.appendLater(bytes, end);
     try {
       file.append(bytes);
     } catch (error) {
       return end(error as Error);
     }
-    this.stalls.appended(began, performance.now());
+    this.stalls.appended(began, this.clock.elapsed());
     end(null);
   }
 
@@ -81,13 +87,31 @@ export class CommitLog {
     return this.file.size;
   }
 
-  /** What was appended before survives a loss of power. */
+  /**
+   * What was appended before survives a loss of power. One sync runs at a time: the system tells only one caller of what it could not write, and
+   * then takes it for written. So a sync beside one that fails, or after it, proves nothing.
+   */
   sync(done: Done): void {
+    this.waitingForSync.push(done);
+    if (!this.syncing) this.syncNext();
+  }
+
+  private syncNext(): void {
+    const waiting = this.waitingForSync.splice(0);
+    this.syncing = waiting.length > 0;
+    if (!this.syncing) return;
     const end = (error: Error | null): void => {
-      // The system takes what it could not write for written: a second try would prove nothing.
-      if (error !== null) this.isBroken = true;
-      done(error);
+      this.syncNext();
+      for (const done of waiting) done(error);
     };
+    if (this.isBroken) return this.clock.defer(() => end(new Error(NOT_SYNCED)));
+    this.syncFiles((error) => {
+      if (error !== null) this.isBroken = true;
+      end(error);
+    });
+  }
+
+  private syncFiles(end: Done): void {
     if (!this.otherUnsynced) return this.file.sync(end);
     const { file, other, turnedAt } = this;
     other.sync((error) => {
@@ -99,7 +123,7 @@ export class CommitLog {
 
   /** Whether the files have changed places, and the one before can be released once the database has synced what is in it. */
   turn(): boolean {
-    const now = performance.now();
+    const now = this.clock.elapsed();
     const { longBytes, turnEveryMs } = this.options;
     if (this.file.size < longBytes || this.other.size > 0 || now - this.turnedAt < turnEveryMs) return false;
     [this.file, this.other] = [this.other, this.file];

@@ -10,6 +10,11 @@ export interface DroppedLog {
   readonly isTornTail: boolean;
 }
 
+/** Whether more is missing than an unclean stop may leave unfinished. */
+export function isLoss(dropped: DroppedLog | null, isAfterCleanStop: boolean): dropped is DroppedLog {
+  return dropped !== null && (isAfterCleanStop || !dropped.isTornTail);
+}
+
 /** `LOG`, and `LOG.old.<time>` of opens before, if nobody has taken note of those. */
 const EVENTS = /^LOG(\.old\.\d+)?$/;
 const DROPPED = /: dropping (\d+) bytes(?:; (.*))?$/gm;

@@ -2,6 +2,7 @@ import { Backlog, LOGGED_ROW, putLogged } from './backlog.js';
 import type { CommitLog } from './commit-log.js';
 import type { DroppedLog } from './dropped-log.js';
 import type { Done, EngineIterator, EngineStats, Range, StorageEngine, WriteBatch } from './engine.js';
+import { SYSTEM_CLOCK } from './log-clock.js';
 import { copyRows, LogFrame, Slabs } from './log-frame.js';
 import { MergedIterator } from './merged-iterator.js';
 import { CLOSED } from './rocks-iterator.js';
@@ -10,6 +11,8 @@ import { CLOSED } from './rocks-iterator.js';
 const MISSING_ROW = Buffer.concat([Buffer.alloc(15, 0xff), Buffer.alloc(1, 0xfe)]);
 /** Of a batch that is made while the log is read. */
 const REPLAY_BYTES = 4 << 20;
+
+type Frames = ReturnType<CommitLog['framesAfter']>;
 
 interface Waiting {
   readonly frame: LogFrame;
@@ -48,8 +51,9 @@ export class LoggedEngine implements StorageEngine {
   constructor(
     private readonly database: StorageEngine,
     private readonly openLog: () => CommitLog,
+    private readonly clock = SYSTEM_CLOCK,
   ) {
-    this.backlog = new Backlog(database, 0);
+    this.backlog = new Backlog(database, clock, 0);
   }
 
   /** The database takes rows more slowly than they come: batches are about to wait for it. */
@@ -67,26 +71,30 @@ export class LoggedEngine implements StorageEngine {
     await this.database.open();
     try {
       await writable();
-      this.log = this.openLog();
-      await this.begin().catch((error) => {
-        this.log.close();
-        throw error;
+      await new Promise<void>((resolve, reject) => {
+        this.start((error) => (error === null ? resolve() : reject(error)));
       });
     } catch (error) {
       await this.database.close();
       throw error;
     }
-    this.isOpen = true;
   }
 
-  private async begin(): Promise<void> {
-    const [logged, missing] = await this.rows(LOGGED_ROW, MISSING_ROW);
-    this.seq = logged?.readDoubleBE() ?? 0;
-    this.missing = missing === undefined ? null : JSON.parse(missing.latin1Slice());
-    if (this.log.bytes > 0) await this.replay();
-    this.backlog = new Backlog(this.database, this.seq, () => this.onHandedOver());
-    await new Promise<void>((resolve, reject) => {
-      this.renew((error) => (error === null ? resolve() : reject(error)));
+  /** `open`, of a database that is open and takes writes. */
+  start(done: Done): void {
+    this.log = this.openLog();
+    const end = (error: Error | null): void => {
+      this.isOpen = error === null;
+      if (error !== null) this.log.close();
+      done(error);
+    };
+    this.database.getMany([LOGGED_ROW, MISSING_ROW], (error, rows) => {
+      if (error !== null) return end(error);
+      this.replay(this.framesToReplay(rows), (failure) => {
+        if (failure !== null) return end(failure);
+        this.backlog = new Backlog(this.database, this.clock, this.seq, () => this.onHandedOver());
+        this.renew(end);
+      });
     });
   }
 
@@ -101,14 +109,22 @@ export class LoggedEngine implements StorageEngine {
 
   async close(): Promise<void> {
     if (!this.isOpen) return;
-    this.isOpen = false;
-    if (this.writing || this.syncs > 0) await new Promise<void>((resolve) => (this.whenIdle = resolve));
-    const refusal = await new Promise<Error | null>((resolve) => this.backlog.settle(resolve));
-    this.backlog.stop();
-    // The log keeps what the database does not take, for the next start.
-    if (refusal === null) this.log.remove();
-    else this.log.close();
+    await new Promise<void>((resolve, reject) => {
+      this.stop((error) => (error === null ? resolve() : reject(error)));
+    });
     await this.database.close();
+  }
+
+  /** `close`, but for the database. */
+  stop(done: Done): void {
+    this.isOpen = false;
+    this.whenIdle = () =>
+      this.backlog.settle((refusal) => {
+        this.backlog.stop();
+        // The log keeps what the database does not take, for the next start.
+        done(errorOf(() => (refusal === null ? this.log.remove() : this.log.close())));
+      });
+    this.checkIdle();
   }
 
   batch(): WriteBatch {
@@ -127,14 +143,14 @@ export class LoggedEngine implements StorageEngine {
       let next = 0;
       done(error, error === null ? rows.map((row) => (row === undefined ? values[next++] : row.value)) : []);
     };
-    if (others.length === 0) process.nextTick(merge, null, []);
+    if (others.length === 0) this.clock.defer(() => merge(null, []));
     else this.database.getMany(others, merge);
   }
 
   iterate(range: Range): EngineIterator {
     const rows = this.backlog.rowsIn(range);
     const iterator = this.database.iterate(range);
-    return rows.length === 0 ? iterator : new MergedIterator(iterator, rows, range);
+    return rows.length === 0 ? iterator : new MergedIterator(iterator, rows, range, this.clock);
   }
 
   stats(): EngineStats {
@@ -142,7 +158,7 @@ export class LoggedEngine implements StorageEngine {
   }
 
   write(frame: LogFrame, sync: boolean, done: Done): void {
-    if (!this.isOpen) return void process.nextTick(done, new Error(CLOSED));
+    if (!this.isOpen) return this.tell(done, new Error(CLOSED));
     this.waiting.push({ frame, sync, done });
     if (!this.writing) this.next();
   }
@@ -158,7 +174,7 @@ export class LoggedEngine implements StorageEngine {
       frame.release();
       // What only wants everything before it synced holds nobody up.
       if (error === null && sync) this.sync(done);
-      else process.nextTick(done, error);
+      else this.tell(done, error);
       this.next();
     });
   }
@@ -173,7 +189,14 @@ export class LoggedEngine implements StorageEngine {
   }
 
   private checkIdle(): void {
-    if (!this.writing && this.syncs === 0) this.whenIdle?.();
+    const { whenIdle } = this;
+    if (whenIdle === null || this.writing || this.syncs > 0) return;
+    this.whenIdle = null;
+    whenIdle();
+  }
+
+  private tell(done: Done, error: Error | null): void {
+    this.clock.defer(() => done(error));
   }
 
   private append({ frame, sync, done }: Waiting): void {
@@ -181,7 +204,7 @@ export class LoggedEngine implements StorageEngine {
     const from = log.end;
     const end = (error: Error | null): void => {
       if (error === null) this.taken(frame, done);
-      else process.nextTick(done, error);
+      else this.tell(done, error);
       this.next();
     };
     log.append(frame.seal(this.seq + 1), (error) => {
@@ -198,7 +221,7 @@ export class LoggedEngine implements StorageEngine {
     this.hasFullFile ||= this.log.turn();
     if (this.hasFullFile && !this.releasing) this.release();
     if (this.backlog.isBehind) this.backlog.whenCaughtUp(() => done(null));
-    else process.nextTick(done, null);
+    else this.tell(done, null);
   }
 
   private release(): void {
@@ -222,39 +245,44 @@ export class LoggedEngine implements StorageEngine {
   private renew(done: Done): void {
     this.backlog.settle((refusal) => {
       if (refusal !== null) return done(refusal);
-      try {
-        this.log.clear(this.seq);
-        this.hasFullFile = false;
-        done(null);
-      } catch (error) {
-        done(error as Error);
-      }
+      const error = errorOf(() => this.log.clear(this.seq));
+      if (error === null) this.hasFullFile = false;
+      done(error);
     });
   }
 
-  private rows(...keys: Buffer[]): Promise<(Buffer | undefined)[]> {
-    return new Promise((resolve, reject) => {
-      this.database.getMany(keys, (error, values) => (error === null ? resolve(values) : reject(error)));
-    });
+  /** What the database may not have, by its rows that tell of the log. */
+  private *framesToReplay([logged, missing]: readonly (Buffer | undefined)[]): Frames {
+    this.seq = logged?.readDoubleBE() ?? 0;
+    this.missing = missing === undefined ? null : JSON.parse(missing.latin1Slice());
+    return yield* this.log.framesAfter(this.log.from(this.seq));
   }
 
-  /** Gives the database what it may not have. */
-  private async replay(): Promise<void> {
-    const frames = this.log.framesAfter(this.log.from(this.seq));
-    for (let step = frames.next(), isOver = false; !isOver; ) {
-      const batch = this.database.batch();
-      for (let bytes = 0; !step.done && bytes < REPLAY_BYTES; step = frames.next()) {
-        copyRows(step.value, batch);
-        this.seq = step.value.seq;
-        bytes += step.value.length;
+  /** Gives them to the database, batch by batch. */
+  private replay(frames: Frames, done: Done): void {
+    const batch = this.database.batch();
+    let isOver = false;
+    const unreadable = errorOf(() => {
+      isOver = this.fill(batch, frames);
+    });
+    if (unreadable !== null || this.log.bytes === 0) return done(unreadable);
+    putLogged(batch, this.seq);
+    batch.write(false, (error) => (error !== null || isOver ? done(error) : this.replay(frames, done)));
+  }
+
+  /** Whether these were the last frames. */
+  private fill(batch: WriteBatch, frames: Frames): boolean {
+    for (let bytes = 0; bytes < REPLAY_BYTES; ) {
+      const { done, value } = frames.next();
+      if (done) {
+        this.noteMissing(value, batch);
+        return true;
       }
-      isOver = step.done === true;
-      if (step.done) this.noteMissing(step.value, batch);
-      putLogged(batch, this.seq);
-      await new Promise<void>((resolve, reject) => {
-        batch.write(false, (error) => (error === null ? resolve() : reject(error)));
-      });
+      copyRows(value, batch);
+      this.seq = value.seq;
+      bytes += value.length;
     }
+    return false;
   }
 
   /** For this start and, until it is made up for, the next ones: the log begins anew, and will not tell. */
@@ -262,6 +290,16 @@ export class LoggedEngine implements StorageEngine {
     if (missing === null || this.missing?.isTornTail === false) return;
     this.missing = missing;
     if (!missing.isTornTail) batch.put(MISSING_ROW, Buffer.from(JSON.stringify(missing), 'latin1'));
+  }
+}
+
+/** What the log's files throw. */
+function errorOf(run: () => void): Error | null {
+  try {
+    run();
+    return null;
+  } catch (error) {
+    return error as Error;
   }
 }
 

@@ -1,5 +1,6 @@
 import type { NamedRow } from './backlog.js';
 import { type EngineIterator, type Entry, type Range, STEP_BYTES, type Stepped, sizeOf } from './engine.js';
+import type { LogClock } from './log-clock.js';
 import type { LoggedRow } from './log-frame.js';
 
 const EMPTY = Buffer.alloc(0);
@@ -15,10 +16,11 @@ export class MergedIterator implements EngineIterator {
     private readonly inner: EngineIterator,
     private readonly rows: readonly NamedRow[],
     private readonly range: Range,
+    private readonly clock: LogClock,
   ) {}
 
   next(max: number, done: Stepped): void {
-    if (this.ready.length > 0 || this.finished) return void process.nextTick(() => this.give(max, done));
+    if (this.ready.length > 0 || this.finished) return this.clock.defer(() => this.give(max, done));
     this.inner.next(max, (error, entries, finished) => {
       if (error !== null) return done(error, [], false);
       this.finished = finished;

@@ -1,5 +1,5 @@
 import { clockFaults } from './clock-faults.js';
-import { diskFaults } from './disk-faults.js';
+import { diskFaults, logFaults } from './disk-faults.js';
 import type { Fault } from './fault.js';
 import { handoverFaults } from './handover-faults.js';
 import { networkFaults } from './network-faults.js';
@@ -26,6 +26,9 @@ export const RING_STEP_FAULTS: ReadonlyMap<string, Fault> = byName(ringStepFault
 
 /** What strikes a rack: where machines stand in none they never come. */
 export const RACK_FAULTS: ReadonlyMap<string, Fault> = byName(rackFaults);
+
+/** Those that strike the commit log. */
+export const LOG_FAULTS: ReadonlyMap<string, Fault> = byName(logFaults);
 
 /** Those that make a node slow for everybody. */
 export const SICKNESS_FAULTS: ReadonlyMap<string, Fault> = byName(sicknessFaults);

@@ -76,6 +76,22 @@ export const diskFaults: readonly Fault[] = [
   },
 ];
 
+/** What befalls the commit log, where nodes keep one. */
+export const logFaults: readonly Fault[] = [
+  {
+    name: 'rotten log',
+    strike(world) {
+      const node = loser(world);
+      if (node === undefined) return false;
+      node.crash(world.random.chance(0.5));
+      world.tell(`the log of ${node.address} is damaged`);
+      node.rotLog();
+      later(world, 100, 5000, () => node.start());
+      return true;
+    },
+  },
+];
+
 function loser(world: SimWorld): SimNode | undefined {
   const node = runningNode(world);
   return node !== undefined && world.mayForget(node, 'disk') ? node : undefined;

@@ -4,6 +4,7 @@ import { contextMutants } from './context-mutants.js';
 import { handoverMutants } from './handover-mutants.js';
 import { healingMutants } from './healing-mutants.js';
 import { largeMutants } from './large-mutants.js';
+import { logMutants } from './log-mutants.js';
 import type { Mutant } from './mutant.js';
 import { quorumMutants } from './quorum-mutants.js';
 import { registerMutants } from './register-mutants.js';
@@ -29,6 +30,7 @@ export const MUTANTS: ReadonlyMap<string, Mutant> = new Map(
     scriptMutants,
     sicknessMutants,
     handoverMutants,
+    logMutants,
   ]
     .flat()
     .map((mutant) => [mutant.name, mutant]),

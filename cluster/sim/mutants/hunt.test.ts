@@ -1,6 +1,7 @@
 import { describe, expect, it } from 'vitest';
 import { MUTANTS } from './all.js';
 import { hunt, SHORT_RUN_SECONDS } from './hunt.js';
+import { logMutants } from './log-mutants.js';
 
 const FOUND = { seed: expect.any(Number), without: '' };
 
@@ -32,6 +33,9 @@ describe('a deliberate mistake in the protocol is found (all of them: npm run si
     'group set back by a merge',
     'delivery without a trace',
     'handover without waiting',
+    'log cut too early',
+    'log not replayed',
+    ...logMutants.filter(({ scenario }) => scenario !== undefined).map(({ name }) => name),
   ])('%s', { timeout: 300_000 }, (name) => {
     expect(hunt(name, 15, SHORT_RUN_SECONDS)).toMatchObject(FOUND);
   });

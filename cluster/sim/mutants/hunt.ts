@@ -51,7 +51,7 @@ function firstViolation(run: () => readonly string[], undo: () => void): string 
 }
 
 function planFor({ faults, everyMs = EVERY_MS, plan = {} }: Mutant, seed: number, mostSeconds: number): Plan {
-  const base = swarmPlan({ seed, nodes: NODES, minutes: MINUTES });
+  const base = swarmPlan({ seed, nodes: NODES, minutes: MINUTES, logged: false });
   const usual = { replicas: 3, readQuorum: QUORUM, writeQuorum: QUORUM };
   return {
     ...base,

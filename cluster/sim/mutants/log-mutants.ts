@@ -1,0 +1,180 @@
+import { Backlog } from '../../../storage/engine/backlog.js';
+import { CommitLog } from '../../../storage/engine/commit-log.js';
+import type { Done } from '../../../storage/engine/engine.js';
+import { LoggedEngine } from '../../../storage/engine/engine-logged.js';
+import type { LogClock } from '../../../storage/engine/log-clock.js';
+import type { LogFile } from '../../../storage/engine/log-file.js';
+import type { ReadFrame } from '../../../storage/engine/log-frame.js';
+import { LogReader } from '../../../storage/engine/log-reader.js';
+import { logLives } from '../log-lives.js';
+import { type Mutant, mutantsOf, replace, type Undo } from './mutant.js';
+
+/** What is private in a log. */
+interface Log {
+  readonly file: LogFile;
+  readonly other: LogFile;
+  readonly clock: LogClock;
+  isBroken: boolean;
+  syncFiles(done: Done): void;
+}
+
+/** What is private in a reader. */
+interface Reader {
+  readonly file: LogFile;
+  at: number;
+}
+
+const { prototype: log } = CommitLog;
+const { prototype: backlog } = Backlog;
+const commitLog = { longBytes: 5000, turnEveryMs: 100 };
+const OF_POWER = ['power loss', 'crash of all'];
+/** Of one seed of a mutant that is played on a log alone. */
+const LIVES_OF_A_SEED = 20;
+
+/** All nodes may lose power at once. */
+const inCluster = mutantsOf(
+  ({ nodes = 3 }) => ({ nodes, thinkMs: 20, settings: { commitLog, syncMode: 'always', sloppy: false } }),
+  2000,
+);
+
+/** For what other replicas would make up for, or what only the log promises. */
+function alone(name: string, mistake: string, make: () => Undo, rots = false): Mutant {
+  const scenario = (seed: number): string[] =>
+    Array.from({ length: LIVES_OF_A_SEED }, (_, i) => logLives(seed * LIVES_OF_A_SEED + i, rots)).flat();
+  return { name, mistake, faults: [], scenario, make };
+}
+
+function* everyFrame(this: Log, after: number): Generator<ReadFrame, null> {
+  const readers = [this.file, this.other].map((file) => new LogReader(file));
+  for (const reader of readers.sort((a, b) => a.after - b.after))
+    for (let frame = reader.next(); frame !== undefined; frame = reader.next())
+      if (frame.seq > after) yield frame;
+  return null;
+}
+
+/** Mistakes in the commit log. */
+export const logMutants: readonly Mutant[] = [
+  inCluster(
+    'answer before the append',
+    'a batch is acknowledged before it is in the log',
+    OF_POWER,
+    () =>
+      replace<Log, [Buffer, Done], void>(
+        log,
+        'append',
+        (append) =>
+          function (bytes, done) {
+            this.clock.setTimer(50, () => append.call(this, bytes, () => {}));
+            done(null);
+          },
+      ),
+    { nodes: 1 },
+  ),
+  inCluster('log cut too early', 'the log is emptied before the database has synced', OF_POWER, () =>
+    replace<Backlog, [boolean, Done], void>(
+      backlog,
+      'handOver',
+      (handOver) =>
+        function (_, done) {
+          handOver.call(this, false, done);
+        },
+    ),
+  ),
+  inCluster(
+    'log never synced',
+    'a batch that has to be synced is only appended',
+    OF_POWER,
+    () => replace(log, 'sync', () => (done: Done) => done(null)),
+    { nodes: 1 },
+  ),
+  inCluster('log not replayed', 'a node starts with what its database has', ['crash of all'], () =>
+    replace(LoggedEngine.prototype, 'replay', () => (frames: Iterator<ReadFrame>, done: Done) => {
+      frames.next();
+      done(null);
+    }),
+  ),
+  inCluster(
+    'reads behind the log',
+    'reads do not see what is on its way to the database',
+    ['slow disk'],
+    () => replace(backlog, 'find', () => () => undefined),
+  ),
+  alone('walks behind the log', 'walks do not see what is on its way to the database', () =>
+    replace(backlog, 'rowsIn', () => () => []),
+  ),
+  alone('half a frame', 'the rows that are there of a torn frame are replayed', () =>
+    replace<Reader, [], ReadFrame | undefined>(
+      LogReader.prototype,
+      'next',
+      (next) =>
+        function () {
+          const whole = next.call(this);
+          const rest = this.file.read(this.at, this.file.size);
+          // Behind the header: the lengths of the first row, and the row.
+          const end = rest.length < 26 ? 0 : 25 + rest.readUInt32LE(18) + rest.readUInt32LE(22);
+          if (whole !== undefined || end <= 25 || end > rest.length) return whole;
+          this.at = this.file.size;
+          return { seq: rest.readUIntLE(12, 6), rows: rest.subarray(18, end), length: rest.length };
+        },
+    ),
+  ),
+  alone('frames behind a gap', 'frames behind a missing one are replayed', () =>
+    replace(log, 'framesAfter', () => everyFrame),
+  ),
+  alone('log older than the database', 'a log that has lost more than the database is replayed', () =>
+    replace<Log, [number], number>(
+      log,
+      'from',
+      () =>
+        function (seq) {
+          return Math.min(seq, new LogReader(this.file).after);
+        },
+    ),
+  ),
+  alone('database taken at its word', 'what the database had not synced is not replayed', () =>
+    replace(log, 'from', () => (seq: number) => seq),
+  ),
+  alone('refused frame left', 'what is left of a refused frame stays in the log', () =>
+    replace(log, 'cut', () => () => {}),
+  ),
+  alone('on after a failed sync', 'the log is written to after a sync has failed', () =>
+    replace<{ log: Log }, [Done], void>(
+      LoggedEngine.prototype,
+      'whenSound',
+      (whenSound) =>
+        function (done) {
+          this.log.isBroken = false;
+          whenSound.call(this, done);
+        },
+    ),
+  ),
+  alone('syncs side by side', 'a sync is believed though another one beside it has failed', () =>
+    replace<Log, [Done], void>(
+      log,
+      'sync',
+      () =>
+        function (done) {
+          this.syncFiles((error) => {
+            this.isBroken ||= error !== null;
+            done(error);
+          });
+        },
+    ),
+  ),
+  alone('older file not synced', 'only the newer file of the log is synced', () =>
+    replace<Log, [Done], void>(
+      log,
+      'syncFiles',
+      () =>
+        function (done) {
+          this.file.sync(done);
+        },
+    ),
+  ),
+  alone(
+    'rot taken for a torn tail',
+    'damage in the log is not told',
+    () => replace(LogReader.prototype, 'isZeroFrom', () => () => true),
+    true,
+  ),
+];
