@@ -1,4 +1,3 @@
-import { RecordScratch } from '../storage/records/record-scratch.js';
 import { Traffic } from './handover/traffic.js';
 import { Members } from './membership/members.js';
 import type { Greeting, Membership } from './membership/membership.js';
@@ -53,7 +52,6 @@ export class Node {
   private readonly readAnswers: ReadAnswers;
   private topologyNow: Topology | undefined;
   private readonly reader = new FrameReader();
-  private readonly scratch: RecordScratch;
   private readonly parts: NodePart[] = [];
   private readonly partOf: (NodePart | undefined)[] = [];
   private timer: unknown;
@@ -74,7 +72,6 @@ export class Node {
     private readonly options: NodeOptions,
   ) {
     const { store, transport, clock, log, requests, topology } = context;
-    this.scratch = new RecordScratch(store.writers);
     const { requestTimeout, maxPendingWriteBytes } = options;
     this.coordinator = new Coordinator(context, hlc, own, hints, options, this.planLook, () =>
       this.noticeAbsence(clock.elapsed()),
@@ -96,10 +93,10 @@ export class Node {
     reads.fetchMissing = (peer, entry, done) => this.replica.bases.ask(peer, entry, done);
     this.readAnswers = new ReadAnswers(reads, store.writers, hlc, clock, log);
     store.onCommitBegin = (seq) => groups.commitBegins(seq);
-    store.onCommitRecord = (entry, bytes, length, base) => {
+    store.onCommitRecord = (entry, bytes, base) => {
       if (!this.ready) return;
       if (base !== null && !this.topology.alone) this.replica.recent.keep(entry, base);
-      groups.commitRecord(entry, bytes, length, base);
+      groups.commitRecord(entry, bytes, base);
     };
     store.onCommitSent = (seq) => groups.commitSent(seq);
     store.onCommitEnd = (seq, error) => {
@@ -412,7 +409,7 @@ export class Node {
       this.noticeAbsence(elapsed);
       this.admission.tick(elapsed);
       this.coordinator.tick();
-      this.coordinator.groups.sendAhead(this.scratch);
+      this.coordinator.groups.sendAhead();
       this.forwarder.tick(elapsed);
       this.replica.recent.tick();
       this.replica.expire(elapsed - 2 * this.options.requestTimeout());

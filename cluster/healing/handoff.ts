@@ -1,12 +1,9 @@
 import type { Hint, HintFigures, HintStore } from '../../storage/indexes/hint-store.js';
 import type { KeyRecord } from '../../storage/records/record.js';
 import type { RecordEntry } from '../../storage/records/record-cache.js';
-import { RecordScratch } from '../../storage/records/record-scratch.js';
 import type { NodeContext } from '../node-context.js';
-import { encodeOffer } from '../replication/collection-change.js';
 import { HintAnswer, type Hints } from '../replication/hints.js';
-import { comesInParts } from '../replication/large-sides.js';
-import { OUTLINES_SINCE } from '../replication/outline.js';
+import { RecordSender } from '../replication/record-sender.js';
 import { recall } from '../replication/unwritten.js';
 import type { FrameReader } from '../rpc/frame-reader.js';
 import { Message } from '../rpc/messages.js';
@@ -81,7 +78,7 @@ export class Handoff implements Hints {
   /** Since when each member is down, by the clock that cannot be set; 0: it is up. */
   private readonly downSince: number[] = [];
   private readonly bucket: TokenBucket;
-  private readonly scratch: RecordScratch;
+  private readonly sender: RecordSender;
   private readonly peerTime: PeerTime;
   private loading = false;
   private loadAfterMs = 0;
@@ -93,7 +90,7 @@ export class Handoff implements Hints {
     private readonly options: HandoffOptions,
   ) {
     this.bucket = new TokenBucket(options.throttle);
-    this.scratch = new RecordScratch(context.store.writers);
+    this.sender = new RecordSender(context.store.writers, context.transport);
     this.peerTime = new PeerTime(context.transport);
     this.requests = new PeerCalls(context.requests, (request) => this.settle(request, false));
   }
@@ -289,14 +286,9 @@ export class Handoff implements Hints {
     }
     transfer.record = record;
     transfer.kept = hint.kept;
-    const { transport, store } = this.context;
     // Of a large collection they fetch what they lack.
-    const isOffer =
-      comesInParts(record) && receivers.every((peer) => transport.versionOf(peer) >= OUTLINES_SINCE);
-    const encoded = isOffer
-      ? encodeOffer(record, entry.hash, store.writers)
-      : this.encode(record, entry.hash);
-    const type = isOffer ? Message.HintOffer : Message.Hint;
+    const { form, bytes: encoded } = this.sender.hinted(record, entry.hash, receivers);
+    const type = form === 'offer' ? Message.HintOffer : Message.Hint;
     const bytes = encoded.length + entry.key.length + MESSAGE_OVERHEAD;
     transfer.bytes = bytes;
     delivery.sent(bytes);
@@ -310,11 +302,6 @@ export class Handoff implements Hints {
       this.requests.take(peer, id);
       this.settle(request, false);
     }
-  }
-
-  private encode(record: KeyRecord, keyHash: number): Buffer {
-    const length = this.scratch.encode(record, keyHash);
-    return this.scratch.buffer.subarray(0, length);
   }
 
   private write(peer: number, type: number, id: number, entry: RecordEntry, encoded: Buffer): boolean {

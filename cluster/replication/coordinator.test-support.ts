@@ -195,7 +195,7 @@ export class CoreBench {
     this.damaged.formed();
     const { groups } = this.coordinator;
     store.onCommitBegin = (seq) => groups.commitBegins(seq);
-    store.onCommitRecord = (entry, bytes, length, base) => groups.commitRecord(entry, bytes, length, base);
+    store.onCommitRecord = (entry, bytes, base) => groups.commitRecord(entry, bytes, base);
     store.onCommitSent = (seq) => groups.commitSent(seq);
     store.onCommitEnd = (seq, error) => {
       this.coordinator.commitEnds(seq, error);
@@ -318,7 +318,7 @@ export class CoreBench {
 
   /** A peer sends one record of a group, or its end. */
   write(peer: number, group: number, key: string, record: KeyRecord, epoch = this.topology.epoch): void {
-    const length = this.scratch.encode(record, fnv1a(key));
+    const encoded = this.scratch.encode(record, fnv1a(key));
     const message = new FrameWriter(1 << 20);
     message.begin();
     message.u32(group);
@@ -326,7 +326,7 @@ export class CoreBench {
     message.u8(0);
     message.u16(this.slot);
     message.latin1(key);
-    message.bytes(this.scratch.buffer, 0, length);
+    message.bytes(encoded);
     message.end();
     this.replica.onWrite(peer, readerOf(message));
   }

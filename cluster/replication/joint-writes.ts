@@ -1,9 +1,8 @@
-import type { Operation } from './operation.js';
-import type { WriteGroup } from './write-group.js';
+import type { Carrier, Operation } from './operation.js';
 
 interface JointWrite {
   /** That have yet to confirm their part. */
-  readonly groups: Set<WriteGroup>;
+  readonly groups: Set<Carrier>;
   failure: string | null;
 }
 
@@ -16,7 +15,7 @@ export class JointWrites {
   }
 
   /** The operation, which has a group, is to be in this one too. False: it is, or comes to be when it has run. */
-  join(operation: Operation, group: WriteGroup): boolean {
+  join(operation: Operation, group: Carrier): boolean {
     let joint = this.open.get(operation);
     if (joint === undefined) {
       if (group === operation.group) return false;
@@ -29,12 +28,12 @@ export class JointWrites {
   }
 
   /** The group has handed its part on. */
-  leave(operation: Operation, group: WriteGroup): void {
+  leave(operation: Operation, group: Carrier): void {
     this.open.get(operation)!.groups.delete(group);
   }
 
   /** The group's word on an operation. */
-  end(operation: Operation, group: WriteGroup, failure: string | null): void {
+  end(operation: Operation, group: Carrier, failure: string | null): void {
     const joint = this.open.size > 0 ? this.open.get(operation) : undefined;
     if (joint === undefined) return operation.end(failure);
     joint.failure ??= failure;

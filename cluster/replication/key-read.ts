@@ -6,8 +6,13 @@ import type { RecordDots } from '../versions/record-dots.js';
 import { sameRecord } from '../versions/version.js';
 import { comesInParts } from './large-sides.js';
 import { join, ReadAnswer, Want } from './read-answer.js';
-import type { ReadEffects, ReadOwner } from './read-effects.js';
+import type { ReadEffects } from './read-effects.js';
 import { WriteBack } from './write-back.js';
+
+/** Who asked for the read, told once. `failure` is a whole error line. */
+export interface ReadOwner {
+  readDone(read: KeyRead, record: KeyRecord | null, failure: string | null): void;
+}
 
 /**
  * One key read from R replicas (Dynamo 4.5): the full record from one, digests from the others; where a digest differs the
@@ -76,7 +81,7 @@ export class KeyRead implements LoadWaiter {
     readonly ownIsNeeded: boolean,
     /** Replicas that must have what is told before it is told; 0: whoever lacks it gets it without delaying the reply. */
     private mustHold: number,
-    private readonly effects: ReadEffects,
+    private readonly effects: ReadEffects<KeyRead>,
     elapsedMs: number,
     /** The state of the ring that it was begun under. */
     readonly ringEpoch: number,

@@ -2,9 +2,8 @@ import type { KeyRecord } from '../../storage/records/record.js';
 import { fnv1a } from '../../storage/records/writers.js';
 import type { NodeContext } from '../node-context.js';
 import { Message } from '../rpc/messages.js';
-import { encodeOffer } from './collection-change.js';
 import type { KeyRead } from './key-read.js';
-import { OUTLINES_SINCE } from './outline.js';
+import type { RecordSender } from './record-sender.js';
 
 /** A change of a large collection may be on its way for so long, ms. */
 const LATE_MS = 1000;
@@ -26,15 +25,16 @@ export class LateOffers {
   /** In the order in which they are due. */
   private readonly offers = new Map<string, Offer>();
 
-  constructor(private readonly context: Pick<NodeContext, 'store' | 'transport' | 'requests'>) {}
+  constructor(
+    private readonly context: Pick<NodeContext, 'transport' | 'requests'>,
+    private readonly sender: RecordSender,
+  ) {}
 
   /** The replica has not got all of what `read` has found, and this node has. */
   add({ db, slot, key }: KeyRead, peer: number, record: KeyRecord, nowMs: number): void {
-    const { store, transport } = this.context;
     const name = `${peer} ${db} ${key}`;
-    if (this.offers.has(name) || this.offers.size >= MOST || transport.versionOf(peer) < OUTLINES_SINCE)
-      return;
-    const bytes = encodeOffer(record, fnv1a(key), store.writers);
+    if (this.offers.has(name) || this.offers.size >= MOST || !this.sender.takesOffers(peer, 'read')) return;
+    const bytes = this.sender.offer(record, fnv1a(key));
     this.offers.set(name, { peer, read: { db, slot, key }, bytes, dueMs: nowMs + LATE_MS });
   }
 

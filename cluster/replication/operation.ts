@@ -2,10 +2,8 @@ import type { KeyRecord } from '../../storage/records/record.js';
 import { LOST_TEXT, type LoadWaiter, type RecordEntry } from '../../storage/records/record-cache.js';
 import type { Level } from '../ring/levels.js';
 import type { IncomingCall } from '../rpc/incoming-calls.js';
-import type { KeyRead } from './key-read.js';
-import type { ReadOwner } from './read-effects.js';
+import type { KeyRead, ReadOwner } from './key-read.js';
 import type { RequestKeys, StoredKey } from './request-keys.js';
-import type { WriteGroup } from './write-group.js';
 
 /** How a request has come to this node's coordinator. Of one that comes straight from a client nothing need be said. */
 export interface Route {
@@ -105,6 +103,13 @@ export class NotAtHand {
   constructor(readonly obtain: (done: () => void) => void) {}
 }
 
+/** Takes writes to their replicas, and ends the operations that have made them: a `WriteGroup`. */
+export interface Carrier {
+  /** The state of the ring that it goes by. */
+  readonly epoch: number;
+  add(operation: Operation): void;
+}
+
 /** Who sees operations through. */
 interface Owner {
   readonly reach: ReachKey;
@@ -131,7 +136,7 @@ export class Operation implements LoadWaiter, ReadOwner {
   /** It has run, and what it saw is being confirmed. */
   isConfirming = false;
   /** What carries its writes to their replicas. */
-  group: WriteGroup | null = null;
+  group: Carrier | null = null;
 
   constructor(
     readonly request: Request,

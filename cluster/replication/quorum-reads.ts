@@ -1,6 +1,5 @@
 import type { KeyRecord } from '../../storage/records/record.js';
 import type { RecordEntry } from '../../storage/records/record-cache.js';
-import { RecordScratch } from '../../storage/records/record-scratch.js';
 import { fnv1a, type WriterTable } from '../../storage/records/writers.js';
 import { DEFAULT } from '../ring/levels.js';
 import type { Topology } from '../ring/topology.js';
@@ -8,12 +7,13 @@ import { Message } from '../rpc/messages.js';
 import { PeerCalls } from '../rpc/peer-calls.js';
 import { applyRecord } from './apply.js';
 import type { CoordinatorContext } from './coordinator-options.js';
-import { KeyRead } from './key-read.js';
+import { KeyRead, type ReadOwner } from './key-read.js';
 import { comesInParts } from './large-sides.js';
 import { LateOffers } from './late-offers.js';
 import { PeerLatency } from './peer-latency.js';
 import { Want } from './read-answer.js';
-import type { ReadEffects, ReadOwner } from './read-effects.js';
+import type { ReadEffects } from './read-effects.js';
+import { RecordSender } from './record-sender.js';
 import { ShareBudget } from './share-budget.js';
 
 /** While questions are open they are looked through so often for those that are late, ms. */
@@ -55,14 +55,14 @@ export interface ReadCounters {
  * Promise: a replica that is slow or silent costs a read no more than its usual slowest answer, as long as another replica is
  * up and not more than a tenth of all reads need that.
  */
-export class QuorumReads implements ReadEffects {
+export class QuorumReads implements ReadEffects<KeyRead> {
   private readonly asked: PeerCalls<Asked>;
   /** Questions to be put at the next look. */
   private soon: { readonly read: KeyRead; readonly peer: number }[] = [];
   private unsent: Unsent[] = [];
   private readonly latency = new PeerLatency();
   private readonly budget = new ShareBudget(SPECULATIVE_SHARE, SPECULATIVE_BURST);
-  private readonly scratch: RecordScratch;
+  private readonly sender: RecordSender;
   private readonly offers: LateOffers;
   /** Fetches what an entry of ours lacks of a large collection that the peer has. */
   fetchMissing: (peer: number, entry: RecordEntry, done: (isThere: boolean) => void) => void = () => {};
@@ -79,8 +79,8 @@ export class QuorumReads implements ReadEffects {
     private readonly planLook: () => void,
   ) {
     this.asked = new PeerCalls(context.requests);
-    this.scratch = new RecordScratch(context.store.writers);
-    this.offers = new LateOffers(context);
+    this.sender = new RecordSender(context.store.writers, context.transport);
+    this.offers = new LateOffers(context, this.sender);
   }
 
   get writers(): WriterTable {
@@ -223,13 +223,12 @@ export class QuorumReads implements ReadEffects {
     const { transport } = this.context;
     const out = transport.queuedBytes(replica) > REPAIR_BEHIND_BYTES ? undefined : transport.writer(replica);
     if (out === undefined) return;
-    const length = this.scratch.encode(record, fnv1a(read.key));
     out.begin();
     out.u8(Message.Repair);
     out.u8(read.db);
     out.u16(read.slot);
     out.latin1(read.key);
-    out.bytes(this.scratch.buffer, 0, length);
+    out.bytes(this.sender.whole(record, fnv1a(read.key)));
     out.end();
   }
 
@@ -252,7 +251,6 @@ export class QuorumReads implements ReadEffects {
     const { transport } = this.context;
     let out = transport.writer(replica);
     if (out === undefined) return false;
-    const length = this.scratch.encode(record, fnv1a(read.key));
     out.begin();
     out.u8(Message.Write);
     out.u32(id);
@@ -260,7 +258,7 @@ export class QuorumReads implements ReadEffects {
     out.u8(read.db);
     out.u16(read.slot);
     out.latin1(read.key);
-    out.bytes(this.scratch.buffer, 0, length);
+    out.bytes(this.sender.whole(record, fnv1a(read.key)));
     if (!out.end()) return false;
     out = transport.writer(replica, true);
     if (out === undefined) return false;

@@ -1,37 +1,31 @@
 import type { KeyRecord } from '../../storage/records/record.js';
 import type { RecordEntry } from '../../storage/records/record-cache.js';
 import type { WriterTable } from '../../storage/records/writers.js';
-import type { KeyRead } from './key-read.js';
 import type { Want } from './read-answer.js';
 
-/** Who asked for the read, told once. `failure` is a whole error line. */
-export interface ReadOwner {
-  readDone(read: KeyRead, record: KeyRecord | null, failure: string | null): void;
-}
-
-/** What a read does to the world: carried out by `quorum-reads.ts`. */
-export interface ReadEffects {
+/** What a `KeyRead` does to the world: carried out by `quorum-reads.ts`. */
+export interface ReadEffects<Read> {
   readonly writers: WriterTable;
   /** Asks a peer; false when it cannot be reached. */
-  ask(read: KeyRead, peer: number, want: Want): boolean;
+  ask(read: Read, peer: number, want: Want): boolean;
   /** Asks it in a moment which versions it has by then. */
-  askSoon(read: KeyRead, peer: number): void;
+  askSoon(read: Read, peer: number): void;
   /** Fetches what this node's own copy lacks of a large collection that the peer has, for `completed`. False: all of it has to be sent. */
-  complete(read: KeyRead, peer: number): boolean;
+  complete(read: Read, peer: number): boolean;
   /** Fetches the record of this node's own entry. */
-  loadOwn(read: KeyRead, entry: RecordEntry): void;
+  loadOwn(read: Read, entry: RecordEntry): void;
   /** That fetch has ended. */
-  ownLoaded(read: KeyRead): void;
+  ownLoaded(read: Read): void;
   /** Gives a stale replica (this node included) the merged record. */
-  repair(read: KeyRead, replica: number, record: KeyRecord): void;
+  repair(read: Read, replica: number, record: KeyRecord): void;
   /** The same of a large collection, if a change that may be on its way does not come. */
-  offerLate(read: KeyRead, replica: number, record: KeyRecord): void;
+  offerLate(read: Read, replica: number, record: KeyRecord): void;
   /** Gives a stale replica the merged record and tells by `confirmed` whether its log has it. False: it cannot be sent. */
-  confirm(read: KeyRead, replica: number, record: KeyRecord): boolean;
+  confirm(read: Read, replica: number, record: KeyRecord): boolean;
   /** Whether there are others to ask by now than there were when it began. */
-  mayBegin(read: KeyRead): boolean;
+  mayBegin(read: Read): boolean;
   /** Reads the key once more, for the same owner. */
-  beginAgain(read: KeyRead): void;
+  beginAgain(read: Read): void;
   /** Nothing is expected any more, not even late answers. */
-  done(read: KeyRead): void;
+  done(read: Read): void;
 }

@@ -16,14 +16,14 @@ beforeEach(() => {
 /** Peer 1 hands over what this node has missed. */
 function hint(id: number, key: string, record: KeyRecord, slot = bench.slot): boolean {
   const scratch = new RecordScratch(bench.disk.writers);
-  const length = scratch.encode(record, fnv1a(key));
+  const encoded = scratch.encode(record, fnv1a(key));
   const message = new FrameWriter(1 << 20);
   message.begin();
   message.u32(id);
   message.u8(0);
   message.u16(slot);
   message.latin1(key);
-  message.bytes(scratch.buffer, 0, length);
+  message.bytes(encoded);
   message.end();
   const bytes = message.take();
   return bench.replica.onHint(1, new FrameReader().reset(bytes, 4, bytes.length));

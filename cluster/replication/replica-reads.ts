@@ -1,7 +1,6 @@
 import { SLOTS } from '../../storage/records/key-layout.js';
 import type { KeyRecord } from '../../storage/records/record.js';
 import type { RecordEntry } from '../../storage/records/record-cache.js';
-import { RecordScratch } from '../../storage/records/record-scratch.js';
 import type { RecordStore } from '../../storage/records/record-store.js';
 import type { Clock } from '../environment.js';
 import type { Topology } from '../ring/topology.js';
@@ -11,6 +10,7 @@ import type { Transport } from '../rpc/transport.js';
 import { writeDots } from '../versions/record-dots.js';
 import { digestA, digestB } from '../versions/version.js';
 import { Want } from './read-answer.js';
+import { NO_RECORD, RecordSender } from './record-sender.js';
 
 /** Records that wait for room in the queues of peers. Who asks for one more is told to ask another replica. */
 const MOST_WAITING = 4096;
@@ -27,7 +27,7 @@ interface Waiting {
 
 /** A replica's answers to reads: its record of the key, or a digest of that. What it tells is in its log. */
 export class ReplicaReads {
-  private readonly scratch: RecordScratch;
+  private readonly sender: RecordSender;
   private waiting: Waiting[] = [];
 
   constructor(
@@ -37,7 +37,7 @@ export class ReplicaReads {
     private readonly counters: { readsServed: number },
     private readonly clock: Clock,
   ) {
-    this.scratch = new RecordScratch(store.writers);
+    this.sender = new RecordSender(store.writers, transport);
   }
 
   /** False: the message is garbled or out of bounds. */
@@ -137,15 +137,13 @@ export class ReplicaReads {
   ): void {
     const isWhole = want === Want.Record && record !== null;
     if (isWhole && this.transport.isFull(peer)) return this.wait(peer, request, entry, record);
-    // Before its buffer is asked for: a long one gets another.
-    const length = isWhole ? this.scratch.encode(record, entry.hash) : 0;
     const out = this.transport.writer(peer, true);
     if (out !== undefined) {
       out.begin();
       if (want === Want.Record) {
         out.u8(Message.ReadRecord);
         out.u32(request);
-        out.bytes(this.scratch.buffer, 0, length);
+        out.bytes(record === null ? NO_RECORD : this.sender.whole(record, entry.hash));
       } else if (want === Want.Dots) {
         out.u8(Message.ReadDots);
         out.u32(request);

@@ -2,7 +2,6 @@ import { largeOf } from '../../storage/records/bodies.js';
 import { SLOTS } from '../../storage/records/key-layout.js';
 import type { KeyRecord } from '../../storage/records/record.js';
 import type { RecordEntry } from '../../storage/records/record-cache.js';
-import { RecordScratch } from '../../storage/records/record-scratch.js';
 import type { RecordStore } from '../../storage/records/record-store.js';
 import type { NodeContext } from '../node-context.js';
 import type { NodePart } from '../part.js';
@@ -21,6 +20,7 @@ import {
   writeParts,
 } from './outline.js';
 import { SentPieces } from './record-pieces.js';
+import { NO_RECORD, RecordSender } from './record-sender.js';
 
 /** What a replica has: the digests of its record, and what is in it, in short. */
 interface Held {
@@ -38,7 +38,7 @@ const MOST_AT_ONCE = 50_000;
 export class WholeRecords implements NodePart {
   readonly messages = [Message.WholeAsk, Message.PieceAsk];
   readonly counters = { sent: 0 };
-  private readonly scratch: RecordScratch;
+  private readonly sender: RecordSender;
   private readonly pieces: SentPieces;
   private readonly store: RecordStore;
   private readonly transport: Transport;
@@ -46,7 +46,7 @@ export class WholeRecords implements NodePart {
   constructor(context: NodeContext) {
     this.store = context.store;
     this.transport = context.transport;
-    this.scratch = new RecordScratch(context.store.writers);
+    this.sender = new RecordSender(context.store.writers, context.transport);
     this.pieces = new SentPieces(context);
   }
 
@@ -136,7 +136,6 @@ export class WholeRecords implements NodePart {
     const { db, slot, key, hash } = entry;
     const last = lastSent(entry);
     if (this.pieces.begin(peer, entry, last)) return void this.counters.sent++;
-    const length = last === null ? 0 : this.scratch.encode(last, hash);
     const out = this.transport.writer(peer, true);
     if (out === undefined) return;
     this.counters.sent++;
@@ -145,7 +144,7 @@ export class WholeRecords implements NodePart {
     out.u8(db);
     out.u16(slot);
     out.latin1(key);
-    out.bytes(this.scratch.buffer, 0, length);
+    out.bytes(last === null ? NO_RECORD : this.sender.whole(last, hash));
     out.end();
   }
 }

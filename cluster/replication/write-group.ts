@@ -3,13 +3,13 @@ import type { ReplicaSet } from '../ring/topology.js';
 import type { IncomingCall } from '../rpc/incoming-calls.js';
 import { AckCount } from './ack-count.js';
 import type { JointWrites } from './joint-writes.js';
-import type { Operation } from './operation.js';
+import type { Carrier, Operation } from './operation.js';
 
 /**
  * The writes of one turn that go to the same replicas: they travel together, are committed together on each replica, and so
  * share their acknowledgements. One count for all; each operation asks it with the number of replicas it needs.
  */
-export class WriteGroup {
+export class WriteGroup implements Carrier {
   readonly acks: AckCount;
   /** The keys written. */
   readonly entries: RecordEntry[] = [];

@@ -1,5 +1,4 @@
 import { beforeEach, describe, expect, it } from 'vitest';
-import { RecordScratch } from '../../storage/records/record-scratch.js';
 import { ringOf, topologyIn } from '../ring/changes/rings.test-support.js';
 import type { Phase } from '../ring/ring-state.js';
 import { Message } from '../rpc/messages.js';
@@ -224,7 +223,7 @@ describe('a write behind a group commit that does not end', () => {
     return write;
   }
 
-  const sendAhead = (): void => bench.coordinator.groups.sendAhead(new RecordScratch(bench.disk.writers));
+  const sendAhead = (): void => bench.coordinator.groups.sendAhead();
 
   beforeEach(() => {
     bench = new CoreBench(5, true);

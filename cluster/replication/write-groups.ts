@@ -1,15 +1,14 @@
 import { type KeyRecord, payloadBytes } from '../../storage/records/record.js';
 import type { RecordEntry } from '../../storage/records/record-cache.js';
-import { RecordScratch } from '../../storage/records/record-scratch.js';
 import type { Fallback } from '../ring/topology.js';
 import type { IncomingCall } from '../rpc/incoming-calls.js';
 import { Message } from '../rpc/messages.js';
-import { CHANGES_SINCE, encodeSide } from './collection-change.js';
 import type { CoordinatorContext } from './coordinator-options.js';
 import type { Hints } from './hints.js';
 import { JointWrites } from './joint-writes.js';
-import { comesInParts, sidesOf } from './large-sides.js';
+import { comesInParts } from './large-sides.js';
 import type { Operation } from './operation.js';
+import { RecordSender } from './record-sender.js';
 import { WriteGroup } from './write-group.js';
 
 /** Version of the protocol with `WriteAnswer`. */
@@ -41,7 +40,7 @@ export class WriteGroups {
   private ahead: WriteGroup[] = [];
   /** When the group commit under way began; -1: none is. */
   private commitBeganMs = -1;
-  private readonly scratch: RecordScratch;
+  private readonly sender: RecordSender;
 
   constructor(
     private readonly context: CoordinatorContext,
@@ -50,7 +49,7 @@ export class WriteGroups {
     /** How many replicas must have what the operation writes, as the ring is now. */
     private readonly neededBy: (operation: Operation) => number,
   ) {
-    this.scratch = new RecordScratch(context.store.writers);
+    this.sender = new RecordSender(context.store.writers, context.transport);
   }
 
   get underWay(): number {
@@ -70,9 +69,9 @@ export class WriteGroups {
     const gathered = entry.replicate as WriteGroup | null;
     const topology = this.context.topology();
     operation.group ??= gathered?.epoch === topology.epoch ? gathered : this.groupFor(entry.slot);
-    if (topology.setOf(entry.slot) !== topology.setOf(operation.group.slot))
+    const group = operation.group as WriteGroup;
+    if (topology.setOf(entry.slot) !== topology.setOf(group.slot))
       return this.carryApart(operation, entry, gathered);
-    const { group } = operation;
     if (entry.replicate === group) return;
     if (entry.replicate === null) {
       entry.replicate = group;
@@ -113,7 +112,7 @@ export class WriteGroups {
    * To be called some times a second: if this node's disk is slow, what waits for it goes to the peers already, who may confirm it without
    * us. Our own commit carries it, and counts, as ever.
    */
-  sendAhead(scratch: RecordScratch): void {
+  sendAhead(): void {
     if (this.commitBeganMs === -1 || this.elapsedMs() - this.commitBeganMs < SLOW_COMMIT_MS) return;
     for (const [set, group] of this.gathering) {
       if (!maySendAhead(group)) continue;
@@ -122,20 +121,19 @@ export class WriteGroups {
       for (const entry of group.entries) {
         // What is written from here on is another group's.
         entry.replicate = null;
-        const length = scratch.encode(entry.record!, entry.hash);
-        this.sendRecord(group, entry, scratch.buffer, length);
+        this.sendRecord(group, entry, this.sender.whole(entry.record!, entry.hash));
       }
       this.sendEnds(group);
     }
   }
 
   /** One record of the group commit, encoded. */
-  commitRecord(entry: RecordEntry, bytes: Buffer, length: number, base: KeyRecord | null): void {
+  commitRecord(entry: RecordEntry, bytes: Buffer, base: KeyRecord | null): void {
     const topology = this.context.topology();
     const group = entry.replicate as WriteGroup | null;
     if (group !== null) {
       entry.replicate = null;
-      if (length > 0) this.sendRecord(group, entry, bytes, length);
+      if (bytes.length > 0) this.sendRecord(group, entry, bytes);
       else this.sendLarge(group, entry, base);
       for (const replica of group.set.missing) this.hints.keep(replica, entry);
       if (group.set.fallbackFor !== -1) this.hints.insist(group.set.fallbackFor, entry);
@@ -223,12 +221,12 @@ export class WriteGroups {
     return group;
   }
 
-  private sendRecord(group: WriteGroup, entry: RecordEntry, bytes: Buffer, length: number): void {
+  private sendRecord(group: WriteGroup, entry: RecordEntry, bytes: Buffer): void {
     const { self } = this.context.topology();
     group.records++;
-    for (const peer of group.set.peers) this.send(peer, null, group, entry, bytes, length);
+    for (const peer of group.set.peers) this.send(peer, null, group, entry, bytes);
     for (const place of group.set.fallbacks)
-      if (place.member !== self) this.send(place.member, place, group, entry, bytes, length);
+      if (place.member !== self) this.send(place.member, place, group, entry, bytes);
   }
 
   /** A large collection: what has changed in each of its sides. */
@@ -236,26 +234,16 @@ export class WriteGroups {
     const { peers, fallbacks } = group.set;
     // A node alone has nobody to tell what has changed.
     if (peers.length + fallbacks.length === 0) return;
-    const record = entry.record!;
-    const [sides, before] = [sidesOf(record), sidesOf(base)];
-    if (sides.length === 0) this.sendSide(group, entry, record, undefined);
-    for (const side of sides)
-      this.sendSide(group, entry, side, encodeSide(before, side, entry.hash, this.scratch.writers));
-  }
-
-  /** All of it goes to nodes that do not know changes, and where there is none. */
-  private sendSide(group: WriteGroup, entry: RecordEntry, side: KeyRecord, change: Buffer | undefined): void {
     const { self } = this.context.topology();
-    group.records++;
-    let wholeBytes = 0;
-    const send = (peer: number, place: Fallback | null): void => {
-      const isChange = change !== undefined && this.context.transport.versionOf(peer) >= CHANGES_SINCE;
-      if (isChange) return this.send(peer, place, group, entry, change, change.length, true);
-      wholeBytes ||= this.scratch.encode(side, entry.hash);
-      this.send(peer, place, group, entry, this.scratch.buffer, wholeBytes);
-    };
-    for (const peer of group.set.peers) send(peer, null);
-    for (const place of group.set.fallbacks) if (place.member !== self) send(place.member, place);
+    this.sender.written(entry.record!, base, entry.hash, (forPeer) => {
+      group.records++;
+      const send = (peer: number, place: Fallback | null): void => {
+        const { form, bytes } = forPeer(peer);
+        this.send(peer, place, group, entry, bytes, form === 'change');
+      };
+      for (const peer of peers) send(peer, null);
+      for (const place of fallbacks) if (place.member !== self) send(place.member, place);
+    });
   }
 
   private sendEnds(group: WriteGroup): void {
@@ -274,7 +262,6 @@ export class WriteGroups {
     { id, epoch, cutOff, records }: WriteGroup,
     entry: RecordEntry,
     bytes: Buffer,
-    length: number,
     isChange = false,
   ): void {
     if (cutOff.has(peer)) return;
@@ -290,7 +277,7 @@ export class WriteGroups {
     out.u8(entry.db);
     out.u16(entry.slot);
     out.latin1(entry.key);
-    out.bytes(bytes, 0, length);
+    out.bytes(bytes);
     if (!out.end()) cutOff.add(peer);
   }
 

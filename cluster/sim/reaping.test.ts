@@ -79,8 +79,8 @@ function message(node: SimNode): Buffer {
   writer.u8(0);
   writer.u16(SLOT);
   writer.latin1(KEY);
-  const length = scratch.encode(record, fnv1a(KEY));
-  writer.bytes(scratch.buffer, 0, length);
+  const encoded = scratch.encode(record, fnv1a(KEY));
+  writer.bytes(encoded);
   writer.end();
   return Buffer.from(writer.take().subarray(4));
 }

@@ -100,9 +100,6 @@ const BANNED_IN_CLUSTER: readonly (readonly [what: RegExp, instead: string])[] =
   [/\bfetch\(|from 'node:(net|tls|fs|os|child_process)/, 'Transport or the storage engine'],
 ];
 
-/** Here files may refer to each other's types in a circle. The list may only become shorter. */
-const TYPE_CIRCLES = /^cluster\/replication\//;
-
 const MAX_LINES = 450;
 
 /** Every breach of the rules, as `path: what`. */
@@ -164,20 +161,9 @@ function importCycles(files: readonly SourceFile[]): string[] {
       return;
     }
     state.set(path, 'open');
-    const text = TYPE_CIRCLES.test(path) ? withoutTypes(file.text) : file.text;
-    for (const target of importsOf({ path, text })) visit(target, [...way, path]);
+    for (const target of importsOf(file)) visit(target, [...way, path]);
     state.set(path, 'done');
   };
   for (const { path } of files) visit(path, []);
   return found;
-}
-
-function withoutTypes(text: string): string {
-  return text
-    .replace(/^(import|export) type [^;]*;/gms, '')
-    .replace(/^import \{([^}]*)\} from/gms, (whole, names: string) =>
-      names.split(',').every((name) => name.trim() === '' || name.trim().startsWith('type '))
-        ? '// from'
-        : whole,
-    );
 }

@@ -1,6 +1,7 @@
 import { once } from 'node:events';
 import { setTimeout as wait } from 'node:timers/promises';
 import { Redis, ReplyError } from 'ioredis';
+import { TOMBSTONE, typeName, typeNamed } from '../../storage/records/version-type.js';
 import { tlsOptions } from './call.js';
 import { commandBytes } from './command-bytes.js';
 import type { NodeAddress } from './node-link.js';
@@ -14,8 +15,6 @@ const FOR_EVER = -1;
 const GONE = -2;
 /** What the payload of a string begins with in Redis's format. */
 const STRING = 0;
-/** Types that RingKV has, and that of a key which is gone by now. */
-const KNOWN = new Set(['string', 'hash', 'list', 'set', 'zset', 'stream', 'none']);
 /** So many databases a RingKV has at most. */
 const DATABASES = 16;
 /** What a server says that cannot answer now, and may soon. */
@@ -139,7 +138,9 @@ class Exporter {
   private async nameForeign(keys: readonly Buffer[]): Promise<void> {
     const types = await patiently(() => Promise.all(keys.map((key) => this.redis.type(key))));
     types.forEach((type, i) => {
-      if (!KNOWN.has(type)) this.notes.foreign(keys[i].toString('latin1'), type);
+      // Of a key that is gone by now the type is none.
+      if (typeNamed(type) === undefined && type !== typeName(TOMBSTONE))
+        this.notes.foreign(keys[i].toString('latin1'), type);
     });
   }
 

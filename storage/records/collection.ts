@@ -1,4 +1,5 @@
 import type { Context } from './context.js';
+import { placeIn } from './context.js';
 import { ageOfBase } from './counter.js';
 import type { Version } from './key-record.js';
 import { COUNTER, type CollectionType, isNewerStream, STRING } from './version-type.js';
@@ -107,11 +108,6 @@ export function encodeCollection(
   previous = latest;
   latest = { encoded, writers, collection };
   return encoded;
-}
-
-function placeIn(context: Context, writer: number): number {
-  for (let i = 0; i < context.length; i += 2) if (context[i] === writer) return i;
-  return 0;
 }
 
 /** A command looks at a collection and then changes it, and the next one often does the same with the same. Nobody changes what is here. */

@@ -17,6 +17,12 @@ export function hlcIn(context: Context, writer: number): number {
   return 0;
 }
 
+/** Where the pair of `writer` begins. Every version's and element's writer is in the context that it is encoded with. */
+export function placeIn(context: Context, writer: number): number {
+  for (let i = 0; i < context.length; i += 2) if (context[i] === writer) return i;
+  throw new Error('a writer that is not in its context');
+}
+
 export function covers(context: Context, { writer, hlc }: Dot): boolean {
   return hlcIn(context, writer) >= hlc;
 }

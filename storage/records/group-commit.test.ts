@@ -14,7 +14,8 @@ beforeEach(() => {
   log = [];
   const { store } = bench;
   store.onCommitBegin = (seq) => log.push(`begin ${seq}`);
-  store.onCommitRecord = (entry, bytes, length) => {
+  store.onCommitRecord = (entry, bytes) => {
+    const { length } = bytes;
     const record = length === 0 ? null : decodeRecord(entry.hash, bench.writers, bytes, 0, length);
     log.push(`${entry.key}=${record === CORRUPT ? 'corrupt' : (record?.siblings[0].payload ?? '')}`);
   };
@@ -24,8 +25,7 @@ beforeEach(() => {
 
 function encoded(entry: RecordEntry, record: KeyRecord): Buffer {
   const scratch = new RecordScratch(bench.writers);
-  const length = scratch.encode(record, entry.hash);
-  return Buffer.from(scratch.buffer.subarray(0, length));
+  return Buffer.from(scratch.encode(record, entry.hash));
 }
 
 /** The payload on the disk; null: there is no row. */
@@ -90,8 +90,8 @@ describe('more than may be handed over in a turn', () => {
   it('takes rows about its records with it, and no others', () => {
     const { store } = bench;
     const told = store.onCommitRecord;
-    store.onCommitRecord = (entry, bytes, length, base) => {
-      told(entry, bytes, length, base);
+    store.onCommitRecord = (entry, bytes, base) => {
+      told(entry, bytes, base);
       expect(store.putRow(metaKey(`about ${entry.key}`), Buffer.from('true'))).toBe(entry.dirtySeq);
     };
     bench.endTurn();

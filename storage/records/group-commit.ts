@@ -27,7 +27,7 @@ export interface CommitHost {
   plan(): void;
   onCommitBegin(seq: number): void;
   /** See `CommitVisitor`. */
-  onCommitRecord(entry: RecordEntry, bytes: Buffer, length: number, base: KeyRecord | null): void;
+  onCommitRecord(entry: RecordEntry, bytes: Buffer, base: KeyRecord | null): void;
   onCommitSent(seq: number): void;
   /** In the log, or failed; `committedSeq` is `seq` already, and nothing is being written. */
   committed(seq: number, entries: readonly RecordEntry[], error: Error | null): void;
@@ -174,7 +174,7 @@ export class GroupCommit {
     entry.inBatch = isFirst && isOne && encoded !== undefined && encoded.length <= KEPT_ENCODED_BYTES;
     if (entry.inBatch) {
       this.gatheringBatch ??= this.engine.batch();
-      this.putRecord(this.gatheringBatch, entry, entry.record!, encoded!);
+      this.putRows(this.gatheringBatch, entry, entry.record!, encoded!);
     }
     this.added();
   }
@@ -292,19 +292,12 @@ export class GroupCommit {
     }
     group.bytes = Math.max(0, group.bytes - sizeOf(entry));
     if (entry.inBatch && entry.replicate === null) {
-      this.host.onCommitRecord(entry, EMPTY, 0, null);
+      this.host.onCommitRecord(entry, EMPTY, null);
       return 0;
     }
-    const length = this.scratch.encode(record, entry.hash);
-    const { buffer } = this.scratch;
-    this.putRecord(
-      group.batch,
-      entry,
-      record,
-      length === buffer.length ? buffer : buffer.subarray(0, length),
-    );
-    this.host.onCommitRecord(entry, buffer, length, null);
-    return length;
+    const bytes = this.putRecord(group.batch, entry, record, record);
+    this.host.onCommitRecord(entry, bytes, null);
+    return bytes.length;
   }
 
   /** A large collection has rows of its own beside the record, or has had. */
@@ -318,15 +311,20 @@ export class GroupCommit {
       group.batch.del(this.keyOf(entry));
       return bytes;
     }
-    const length = this.scratch.encode(stored, entry.hash);
-    const { buffer } = this.scratch;
-    this.putRecord(group.batch, entry, record!, buffer.subarray(0, length));
-    if (body === null) this.host.onCommitRecord(entry, buffer, length, null);
-    else this.host.onCommitRecord(entry, EMPTY, 0, before?.record ?? null);
-    return bytes + length;
+    const row = this.putRecord(group.batch, entry, record!, stored);
+    if (body === null) this.host.onCommitRecord(entry, row, null);
+    else this.host.onCommitRecord(entry, EMPTY, before?.record ?? null);
+    return bytes + row.length;
   }
 
-  private putRecord(batch: WriteBatch, entry: RecordEntry, record: KeyRecord, bytes: Buffer): void {
+  /** `stored`: what of the record lies in its own row. Returns that, encoded. */
+  private putRecord(batch: WriteBatch, entry: RecordEntry, record: KeyRecord, stored: KeyRecord): Buffer {
+    const bytes = this.scratch.encode(stored, entry.hash);
+    this.putRows(batch, entry, record, bytes);
+    return bytes;
+  }
+
+  private putRows(batch: WriteBatch, entry: RecordEntry, record: KeyRecord, bytes: Buffer): void {
     const key = this.keyOf(entry);
     batch.put(key, bytes);
     if (record instanceof SingleRecord) this.putExpiry(batch, key, record);

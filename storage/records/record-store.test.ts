@@ -119,8 +119,8 @@ it('a commit is told in order: begin, each record as it is encoded, sent, end', 
   const log: string[] = [];
   const { store } = bench;
   store.onCommitBegin = (seq) => log.push(`begin ${seq}`);
-  store.onCommitRecord = (entry, bytes, length) => {
-    const record = decodeRecord(entry.hash, bench.writers, bytes, 0, length);
+  store.onCommitRecord = (entry, bytes) => {
+    const record = decodeRecord(entry.hash, bench.writers, bytes, 0, bytes.length);
     log.push(`${entry.key}=${record === CORRUPT ? 'corrupt' : record.siblings[0].payload}`);
   };
   store.onCommitSent = (seq) => log.push(`sent ${seq}, ${bench.batches.length} written`);

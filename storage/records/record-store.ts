@@ -16,12 +16,7 @@ import { fnv1a, type WriterTable } from './writers.js';
  * Sees each record of a group commit with its encoded bytes, valid only during the call. None are given for a record that came encoded
  * and that nobody else is to be sent (`entry.replicate` is null), and for a large collection. `base`: that one's record as it was handed over before.
  */
-export type CommitVisitor = (
-  entry: RecordEntry,
-  bytes: Buffer,
-  length: number,
-  base: KeyRecord | null,
-) => void;
+export type CommitVisitor = (entry: RecordEntry, bytes: Buffer, base: KeyRecord | null) => void;
 
 /**
  * The records of this node: a bounded cache of decoded records over an engine, with group commit (`group-commit.ts`).

@@ -204,15 +204,13 @@ describe('visible', () => {
   });
 });
 
-it('a scratch buffer holds a record of any size, and does not keep a huge one, also if no other follows', async () => {
+it('a scratch buffer holds a record of any size, and does not keep a huge one', () => {
   const scratch = new RecordScratch(writers);
   const sized = (length: number): KeyRecord => new SingleRecord(WRITERS[0], 1, STRING, 0, 'x'.repeat(length));
   for (const length of [0, 100_000, 10_000_000, 5]) {
-    const end = scratch.encode(sized(length), HASH);
-    expect(decode(scratch.buffer.subarray(0, end))).toEqual(sized(length));
+    expect(decode(scratch.encode(sized(length), HASH))).toEqual(sized(length));
   }
-  expect(scratch.buffer.length).toBeLessThan(1_000_000);
-  scratch.encode(sized(10_000_000), HASH);
-  await Promise.resolve();
-  expect(scratch.buffer.length).toBeLessThan(1_000_000);
+  const buffersForTwo = (length: number): number =>
+    new Set([1, 2].map(() => scratch.encode(sized(length), HASH).buffer)).size;
+  expect([buffersForTwo(100_000), buffersForTwo(10_000_000)]).toEqual([1, 2]);
 });

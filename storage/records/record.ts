@@ -2,6 +2,7 @@ import zlib from 'node:zlib';
 import { isHeadLayout } from './body-head.js';
 import { isLayout } from './collection.js';
 import { bytesOf, LargeVersion } from './collection-version.js';
+import { placeIn } from './context.js';
 import { counterText } from './counter.js';
 import type { KeyRecord, Version } from './key-record.js';
 import { SingleRecord } from './single-record.js';
@@ -116,7 +117,8 @@ export function encodeRecord(
     at = writeCounts(context.length >> 1, siblings.length, out);
     for (let i = 0; i < context.length; i += 2)
       at = writeContextEntry(context[i], context[i + 1], writers, out, at);
-    for (const version of siblings) at = writeVersion(version, placeOf(context, version.writer), out, at);
+    for (const version of siblings)
+      at = writeVersion(version, placeIn(context, version.writer) >> 1, out, at);
   }
   out.writeUInt32BE(zlib.crc32(body ?? bodyOf(out, at), keyHash), 1);
   return at;
@@ -239,9 +241,4 @@ export function isTombstone(record: KeyRecord): boolean {
   const { siblings } = record;
   for (const version of siblings) if (version.type !== TOMBSTONE) return false;
   return siblings.length > 0;
-}
-
-function placeOf(context: readonly number[], writer: number): number {
-  for (let i = 0; i < context.length; i += 2) if (context[i] === writer) return i >> 1;
-  throw new Error('a sibling whose writer is not in its context');
 }

@@ -1,8 +1,8 @@
 import type { HashRange, RangeList } from '../../../storage/indexes/range-list.js';
 import { CORRUPT, decodeRecord, type KeyRecord } from '../../../storage/records/record.js';
-import { RecordScratch } from '../../../storage/records/record-scratch.js';
 import { fnv1a, type WriterTable } from '../../../storage/records/writers.js';
-import { type CollectionChange, decodeChange, encodeOffer } from '../../replication/collection-change.js';
+import { type CollectionChange, decodeChange } from '../../replication/collection-change.js';
+import { RecordSender } from '../../replication/record-sender.js';
 import type { FrameReader } from '../../rpc/frame-reader.js';
 import { Message } from '../../rpc/messages.js';
 import type { PeerId, Transport } from '../../rpc/transport.js';
@@ -18,8 +18,6 @@ export const Depth = {
 } as const;
 /** The version of the bus protocol since which `Past` is understood, */
 const PAST_SINCE = 3;
-/** and since which large collections may be offered. */
-const OFFERS_SINCE = 9;
 
 /** What is asked about a range of keys. The numbers are on the wire: frozen. */
 export const Ask = {
@@ -76,14 +74,14 @@ export class PeerBytes {
 
 /** The messages of anti-entropy, written and read. Every `send` returns the bytes it took, 0 when it could not be sent. */
 export class Wire {
-  private readonly scratch: RecordScratch;
+  private readonly sender: RecordSender;
   private readonly bytesOf: PeerBytes[] = [];
 
   constructor(
     private readonly transport: Transport,
     private readonly writers: WriterTable,
   ) {
-    this.scratch = new RecordScratch(writers);
+    this.sender = new RecordSender(writers, transport);
   }
 
   /** Whether the peer can be asked for `Depth.Past`. */
@@ -137,19 +135,17 @@ export class Wire {
 
   /** Whether the peer asks for what it lacks of a large collection. */
   offersTo(peer: PeerId): boolean {
-    return this.transport.versionOf(peer) >= OFFERS_SINCE;
+    return this.sender.takesOffers(peer, 'antiEntropy');
   }
 
   sendRecord(peer: PeerId, sent: SentRecord): number {
-    // Before its buffer is asked for: a long one gets another.
-    const length = this.scratch.encode(sent.record, fnv1a(sent.key));
-    return this.sendKeyed(peer, Message.RepairRecord, sent, this.scratch.buffer, length);
+    return this.sendKeyed(peer, Message.RepairRecord, sent, this.sender.whole(sent.record, fnv1a(sent.key)));
   }
 
   /** The record holds a large collection, or the head of one. */
   sendOffer(peer: PeerId, sent: SentRecord): number {
-    const encoded = encodeOffer(sent.record, fnv1a(sent.key), this.writers);
-    return this.sendKeyed(peer, Message.RepairOffer, sent, encoded, encoded.length);
+    const encoded = this.sender.offer(sent.record, fnv1a(sent.key));
+    return this.sendKeyed(peer, Message.RepairOffer, sent, encoded);
   }
 
   private sendKeyed(
@@ -157,14 +153,13 @@ export class Wire {
     type: number,
     { request, pushed, db, slot, key }: SentRecord,
     encoded: Buffer,
-    length: number,
   ): number {
     return this.send(peer, type, request, (out) => {
       out.u8(pushed ? 1 : 0);
       out.u8(db);
       out.u16(slot);
       out.latin1(key);
-      out.bytes(encoded, 0, length);
+      out.bytes(encoded);
     });
   }
 

@@ -1,7 +1,7 @@
 import { LIST, SET, SORTED_SET, TOMBSTONE } from '../../../storage/records/version-type.js';
 import type { ReachingServerCall, ServerCommandSpec } from '../../call/server-call.js';
 import { parseScore } from '../../formats/score.js';
-import { Errors } from '../../resp/errors.js';
+import { wrongType } from '../../resp/errors.js';
 import { ONE_KEY } from '../../table/spec.js';
 import { membersIn } from '../sorted-sets/members.js';
 import type { KeyPattern } from './key-pattern.js';
@@ -11,7 +11,7 @@ import { storeKeyOf } from './sort-store-key.js';
 const NO_NUMBER = "ERR One or more scores can't be converted into double";
 
 /** Null: the key holds something else. */
-function elementsOf(call: ReachingServerCall, key: string): readonly string[] | null {
+function elementsOf(call: ReachingServerCall, key: string): readonly string[] {
   const type = call.typeOf(key);
   switch (type) {
     case TOMBSTONE:
@@ -25,7 +25,7 @@ function elementsOf(call: ReachingServerCall, key: string): readonly string[] | 
       return members.slice(0, members.size).map(([member]) => member);
     }
     default:
-      return null;
+      return wrongType();
   }
 }
 
@@ -87,7 +87,6 @@ function sort(call: ReachingServerCall, mayStore: boolean): void {
   const options = parseSort(call, mayStore);
   if (typeof options === 'string') return reply.error(options);
   const elements = elementsOf(call, argv[1]);
-  if (elements === null) return reply.error(Errors.wrongType);
   const { by, get, storeKey } = options;
   const isUnsorted = by !== undefined && !by.hasStar;
   let ordered: readonly string[] | string;
