@@ -70,6 +70,11 @@ const MAY_IMPORT: readonly (readonly [room: RegExp, allowed: RegExp])[] = [
     /^server\/operator\/restore-commands\.ts$/,
     /^(server\/operator\/|server\/commands\/generic\/rdb-|storage\/records\/version-type\.ts$|node:buffer$)/,
   ],
+  // It knows the types by their names.
+  [
+    /^server\/operator\/export\.ts$/,
+    /^(server\/operator\/|storage\/records\/version-type\.ts$|node:|ioredis$)/,
+  ],
   // A client of a running node, and nothing else.
   [/^server\/operator\//, /^(server\/(operator|formats)\/|node:|redis-parser$|ioredis$|commander$)/],
   [/^server\/plan\//, /^(server\/plan\/|server\/formats\/units\.ts$|commander$)/],
