@@ -241,16 +241,16 @@ export class Coordinator {
     type: VersionType,
     payload: string,
     expireAt: number,
-    seen: readonly number[] | null = null,
+    context: readonly number[] | null = null,
   ): void {
     const record = operation.record(index);
     const floor = highestHlc(record);
-    const hlc = this.hlc.next(this.clock.now(), seen === null ? floor : Math.max(floor, highestOf(seen)));
+    const hlc = this.hlc.next(this.clock.now(), context ? Math.max(floor, highestOf(context)) : floor);
     const writer = this.writerOf(operation, index);
     const next =
-      seen === null
+      context === null
         ? supersede(record, writer, hlc, type, payload, expireAt, this.writers)
-        : supersedeCovered(record, seen, writer, hlc, type, payload, expireAt, this.writers);
+        : supersedeCovered(record, context, writer, hlc, type, payload, expireAt, this.writers);
     this.replace(operation, index, next);
   }
 
@@ -298,11 +298,11 @@ export class Coordinator {
   }
 
   /** What counts of a context that a client has given back, for a key that holds `record`; null: it is too far ahead. */
-  admitContext(seen: readonly number[], record: KeyRecord | null): readonly number[] | null {
+  admitContext(context: readonly number[], record: KeyRecord | null): readonly number[] | null {
     const now = this.clock.now();
     // By the clock that is furthest ahead of ours.
     const forgottenUpTo = this.hlc.furthest(now - this.options.gcGrace());
-    return admitContext(seen, record, this.hlc, now, this.topology().alone, this.writers, forgottenUpTo);
+    return admitContext(context, record, this.hlc, now, this.topology().alone, this.writers, forgottenUpTo);
   }
 
   // --- replicas' answers, time, members ---

@@ -43,10 +43,10 @@ export interface ServerCall extends Call {
   readonly physical: readonly number[];
   /** The whole record of a key, for commands that show versions. */
   recordOf(key: string, db?: number): KeyRecord | null;
-  /** A new version takes the place of what `seen` covers and of nothing else; null deletes that. */
-  writeSeen(key: string, seen: readonly number[], payload: string | null, expireAt: number): void;
+  /** A new version takes the place of what `context` covers and of nothing else; null deletes that. */
+  supersede(key: string, context: readonly number[], payload: string | null, expireAt: number): void;
   /** What counts of a context that the client has given back; null: it is too far ahead of this node's clock. */
-  admitContext(key: string, seen: readonly number[]): readonly number[] | null;
+  admitContext(key: string, context: readonly number[]): readonly number[] | null;
   /** From now on the reply comes through the returned object; nothing may be written to `call.reply`. */
   later(): LateReply;
   /** Runs it when the command, and the transaction or script that it is in, has taken place for certain. */

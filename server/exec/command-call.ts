@@ -7,7 +7,7 @@ import { doubted, ofRead } from '../../cluster/rpc/forwarder.js';
 import { begun, edited, neededEdits, removed } from '../../cluster/versions/collection-edit.js';
 import { type Content, unchanged } from '../../cluster/versions/increment.js';
 import { collectionOf, expiringAt } from '../../storage/records/collection-version.js';
-import type { Dot } from '../../storage/records/context.js';
+import type { Context, Dot } from '../../storage/records/context.js';
 import {
   type KeyRecord,
   NEVER_WRITTEN,
@@ -296,16 +296,16 @@ export class CommandCall implements Request, ServerCall {
     this.writeAt(index, type, payload, expireAt);
   }
 
-  /** A new version takes the place of what `seen` covers and of nothing else; null deletes that, and hides nothing that was written meanwhile. */
-  writeSeen(key: string, seen: readonly number[], payload: string | null, expireAt: number): void {
+  /** A new version takes the place of what `context` covers and of nothing else; null deletes that, and hides nothing that was written meanwhile. */
+  supersede(key: string, context: Context, payload: string | null, expireAt: number): void {
     const index = this.placeOf(key);
-    if (payload === null) this.writeAt(index, TOMBSTONE, NEVER_WRITTEN, 0, seen);
-    else this.writeAt(index, STRING, payload, expireAt, seen);
+    if (payload === null) this.writeAt(index, TOMBSTONE, NEVER_WRITTEN, 0, context);
+    else this.writeAt(index, STRING, payload, expireAt, context);
   }
 
   /** What counts of a context that the client has given back; null: it is too far ahead of this node's clock. */
-  admitContext(key: string, seen: readonly number[]): readonly number[] | null {
-    return this.coordinatorOfRecords.admitContext(seen, this.recordOf(key));
+  admitContext(key: string, context: Context): readonly number[] | null {
+    return this.coordinatorOfRecords.admitContext(context, this.recordOf(key));
   }
 
   remove(key: string, db = this.db): boolean {
@@ -378,9 +378,9 @@ export class CommandCall implements Request, ServerCall {
     type: VersionType,
     payload: string,
     expireAt: number,
-    seen: readonly number[] | null = null,
+    over: Context | null = null,
   ): void {
-    this.coordinatorOfRecords.write(this.operation!, this.placeThere(index), type, payload, expireAt, seen);
+    this.coordinatorOfRecords.write(this.operation!, this.placeThere(index), type, payload, expireAt, over);
   }
 
   private changeAt(index: number, contentOf: (record: KeyRecord | null, dot: Dot) => Content): void {

@@ -24,7 +24,7 @@ const WRITES: Readonly<Record<string, number>> = {
   replace: 3,
   put: 2,
   keepUntil: 1,
-  writeSeen: -1,
+  supersede: -1,
   remove: 0,
 };
 

@@ -60,7 +60,7 @@ const put: ServerCommandSpec = {
     }
     const alive = covered.filter((version) => isLive(version, now));
     const expireAt = expiry.keyword && alive.length > 0 ? longestLife(alive) : time;
-    call.writeSeen(key, context, argv[3], expireAt);
+    call.supersede(key, context, argv[3], expireAt);
     reply.bulk(dotText(call.recordOf(key)!.siblings[0], server.writers));
   },
 };
@@ -111,7 +111,7 @@ const del: ServerCommandSpec = {
     const values = covered.filter((version) => isLive(version, now)).length;
     const rest = siblings.length - covered.length;
     const isChange = values > 0 || (covered.length > 0 && rest > 0) || !contextDominates(known, context);
-    if (isChange) call.writeSeen(key, context, null, 0);
+    if (isChange) call.supersede(key, context, null, 0);
     reply.integer(values);
   },
 };
