@@ -182,6 +182,17 @@ describe('a node that stops', () => {
     expect(clients.filter(({ unanswered }) => unanswered > 0).length).toBe(0);
   });
 
+  it('waits for a pause of a client whose commands take long', () => {
+    const world = new World();
+    const clients = Array.from({ length: 10 }, (_, i) => {
+      const client = new FakeClient(world, 20, 250 + 10 * i);
+      client.round = ['set', 'get', 'exec', 'mget'];
+      return client;
+    });
+    drain(world, clients);
+    expect(clients.filter(({ unanswered }) => unanswered > 0).length).toBe(0);
+  });
+
   it('ends idle connections soon', () => {
     const world = new World();
     const clients = Array.from({ length: 100 }, () => new FakeClient(world, Number.POSITIVE_INFINITY));

@@ -14,6 +14,8 @@ const LAST_REPLY_MS = 1000;
 const LAST_PAUSE_MS = 1750;
 /** After so many ms a connection takes no more commands, and ends when it has answered those it has. */
 const LAST_COMMANDS_MS = 2000;
+/** A client whose commands take long is watched beyond these times, until it has sent so many, for half of the node's patience at most. */
+const ENOUGH_COMMANDS = 16;
 /** So many ms clients may take to close their side. Many never do before they use the connection again. */
 const LINGER_MS = 1000;
 /** Between two looks. */
@@ -42,7 +44,7 @@ export interface DrainingHost {
  * connection ends as early as can be in a pause that its client makes between two commands, right after the node has read whatever had arrived.
  */
 export class Draining {
-  /** From then on no connection takes commands, ms after the beginning. */
+  /** From then on only connections with slow commands take more, ms after the beginning. */
   readonly lastCommandsMs: number;
   private readonly beganAt: number;
   private readonly watches = new Map<DrainedConnection, Watch>();
@@ -75,7 +77,9 @@ export class Draining {
     }
     const open = connections.filter(({ ended }) => !ended);
     const staying = open.filter((one) => !this.isMoving(one));
-    if (lasted >= this.lastCommandsMs) for (const connection of open) connection.finish();
+    const isGranted = (one: DrainedConnection): boolean =>
+      lasted < this.patienceMs / 2 && this.watches.get(one)?.isLearning === true;
+    if (lasted >= this.lastCommandsMs) for (const one of open) if (!isGranted(one)) one.finish();
     this.endNext(staying.map((one) => this.watchOf(one)).filter((watch) => watch.pauses()));
   }
 
@@ -113,6 +117,11 @@ class Watch implements ConnectionWatcher {
     connection.watcher = this;
   }
 
+  /** The client is at work, and has sent too little to tell when it pauses. */
+  get isLearning(): boolean {
+    return this.habit.count > 0 && this.habit.count < ENOUGH_COMMANDS;
+  }
+
   heard(): void {
     const now = this.host.elapsedMs();
     if (this.after !== null) this.habit.note(this.after, now - this.silentSince);
@@ -130,7 +139,8 @@ class Watch implements ConnectionWatcher {
     const { usualMs } = this.habit;
     const lastOfRounds = this.habit.lastOfRounds();
     const isLate = now - this.beganAt >= LAST_REPLY_MS;
-    const isHopeless = usualMs === 0 ? isLate : now - this.beganAt >= LAST_PAUSE_MS;
+    const isOver = usualMs === 0 ? isLate : now - this.beganAt >= LAST_PAUSE_MS;
+    const isHopeless = isOver && this.habit.count >= ENOUGH_COMMANDS;
     // Its next command is as good as sent; but many libraries look whether a connection has ended before they use it again (redis-py, go-redis).
     if (isHopeless && lastOfRounds.size === 0) return connection.end();
     const pauses = lastOfRounds.get(this.after);

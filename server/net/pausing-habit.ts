@@ -13,9 +13,11 @@ interface Silences {
  */
 export class PausingHabit {
   private readonly byCommand = new Map<string, Silences>();
-  /** Shortest first. A node watches for two seconds, so they are a thousand at most. */
+  /** Shortest first. A node watches a lively client for two seconds, so they are a thousand at most. */
   private readonly pausesMs: number[] = [];
   private totalMs = 0;
+  /** Of all silences. */
+  count = 0;
 
   /** The client has been silent for so long after the reply to this command. */
   note(command: string, ms: number): void {
@@ -24,6 +26,7 @@ export class PausingHabit {
     silences.shortestMs = Math.min(silences.shortestMs, ms);
     this.byCommand.set(command, silences);
     this.totalMs += ms;
+    this.count++;
     if (ms < LEAST_PAUSE_MS) return;
     this.pausesMs.push(ms);
     this.pausesMs.sort((a, b) => a - b);
