@@ -2,6 +2,7 @@ import { beforeEach, expect, it } from 'vitest';
 import { Backlog } from './backlog.js';
 import { getMany } from './engine.test-support.js';
 import { MemoryEngine } from './engine-memory.js';
+import { SYSTEM_CLOCK } from './log-clock.js';
 import { LogFrame, Slabs } from './log-frame.js';
 
 let database: MemoryEngine;
@@ -11,7 +12,7 @@ let seq: number;
 beforeEach(async () => {
   database = new MemoryEngine((run) => process.nextTick(run));
   await database.open();
-  [backlog, slabs, seq] = [new Backlog(database, 0), new Slabs(), 0];
+  [backlog, slabs, seq] = [new Backlog(database, SYSTEM_CLOCK, 0), new Slabs(), 0];
   return () => backlog.stop();
 });
 
