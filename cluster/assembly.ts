@@ -120,7 +120,6 @@ export class Assembly {
     this.ownClock = this.add(this.makeOwnClock());
     this.registers = this.add(this.makeRegisters());
     this.node.coordinator.registers = this.registers;
-    turn.addStage('commands', () => this.registers.flush());
     this.fieldSweeper = new FieldSweeper(this.context, this.node.coordinator);
     this.sweeper = new Sweeper(store, clock, () => this.ownClock.isRight, this.fieldSweeper.sweep);
     this.tombstoneCollector = this.add(this.makeTombstoneCollector());
@@ -131,8 +130,8 @@ export class Assembly {
     this.pace = this.add(this.makePace());
     this.repair = this.add(this.makeRepair());
     this.migrationTasks = this.add(this.makeMigrationTasks());
-    this.changes = this.add(new ChangeFeed(this.context, () => turn.plan()));
-    turn.addStage('disk', () => this.changes.flush());
+    const planChanges = turn.addOnDemand('disk', () => this.changes.flush());
+    this.changes = this.add(new ChangeFeed(this.context, planChanges));
     this.keyspace = this.add(this.makeKeyspace());
     this.followTraffic = this.add(new FollowTraffic(this.context, this.node, this.node.traffic, settings));
     this.loads = new Loads(this.node, counts, engine, settings.databases);
@@ -261,7 +260,7 @@ export class Assembly {
       proposer: proposerName(nodeId, startNumber),
       requestTimeout: settings.requestTimeout,
       saved: saved.registers,
-      plan: () => turn.plan(),
+      plan: turn.addOnDemand('commands', () => this.registers.flush()),
       spread: (entry) => this.node.coordinator.groups.spread(entry),
       pause: this.node.coordinator.pause,
       mayVote: (slot) => this.voteRecovery.mayVote(slot) && !this.ownClock.mayBeAhead,

@@ -14,3 +14,21 @@ it('sends what the disk confirms at once in the same turn', async () => {
   await new Promise((resolve) => setTimeout(resolve, 5));
   expect(order).toEqual(['commands', 'disk', 'confirmed', 'peers', 'clients']);
 });
+
+it('runs a stage on demand only in turns for which it was planned, and again while something is left', () => {
+  const deferred: (() => void)[] = [];
+  const turn = new Turn({ defer: (run: () => void) => void deferred.push(run) } as Clock);
+  let runs = 0;
+  const plan = turn.addOnDemand(
+    'disk',
+    () => void runs++,
+    () => runs === 2,
+  );
+  const runsAfter = (begin: () => void): number => {
+    begin();
+    deferred.pop()!();
+    return runs;
+  };
+  const other = (): void => turn.plan();
+  expect([other, plan, other, plan, other, other].map(runsAfter)).toEqual([0, 1, 1, 2, 3, 3]);
+});

@@ -3,12 +3,28 @@ import type { Clock } from './environment.js';
 /** What leaves at the end of a turn, in this order: each stage feeds the ones behind it. */
 export type Stage = 'commands' | 'disk' | 'peers' | 'clients';
 
+interface Step {
+  readonly run: () => void;
+  /** null: it runs in every turn. */
+  readonly isLeft: (() => boolean) | null;
+  isDue: boolean;
+}
+
+function runDue(steps: readonly Step[]): void {
+  for (const step of steps) {
+    if (!step.isDue) continue;
+    step.isDue = step.isLeft === null;
+    step.run();
+    if (step.isLeft?.()) step.isDue = true;
+  }
+}
+
 /**
  * The end of a turn of the event loop: everything that gathered in it leaves together, in one fixed order: commands that may
  * start now, the disk's batch (whose records also go into the peers' frames), one frame per peer, one write per client.
  */
 export class Turn {
-  private readonly stages: Readonly<Record<Stage, (() => void)[]>> = {
+  private readonly stages: Readonly<Record<Stage, Step[]>> = {
     commands: [],
     disk: [],
     peers: [],
@@ -26,7 +42,20 @@ export class Turn {
   ) {}
 
   addStage(stage: Stage, run: () => void): void {
-    this.stages[stage].push(run);
+    this.stages[stage].push({ run, isLeft: null, isDue: true });
+  }
+
+  /**
+   * A stage of a part that has nothing to do in most turns. It runs at the end of those in which the function that is returned was called, and of
+   * later ones as long as something `isLeft`.
+   */
+  addOnDemand(stage: Stage, run: () => void, isLeft: () => boolean = () => false): () => void {
+    const step = { run, isLeft, isDue: false };
+    this.stages[stage].push(step);
+    return () => {
+      step.isDue = true;
+      this.plan();
+    };
   }
 
   /** Something gathered: the stages run once at the end of this turn. */
@@ -39,13 +68,13 @@ export class Turn {
   private readonly run = (): void => {
     // What gathers behind its own stage plans the next turn.
     this.planned = false;
-    for (const run of this.stages.commands) run();
-    for (const run of this.stages.disk) run();
+    runDue(this.stages.commands);
+    runDue(this.stages.disk);
     this.afterDisk(this.send);
   };
 
   private readonly send = (): void => {
-    for (const run of this.stages.peers) run();
-    for (const run of this.stages.clients) run();
+    runDue(this.stages.peers);
+    runDue(this.stages.clients);
   };
 }

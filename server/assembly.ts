@@ -229,13 +229,12 @@ export class ServerAssembly {
 
   private makeTracking(): Tracking {
     const { values } = this.opened.settings;
-    const tracking = new Tracking({
+    const tracking: Tracking = new Tracking({
       client: (id) => this.listener.clients.get(id),
       maxKeys: () => values.trackingTableMaxKeys,
-      plan: () => this.turn.plan(),
+      plan: this.turn.addOnDemand('clients', () => tracking.flush()),
       changes: this.cluster.changes,
     });
-    this.turn.addStage('clients', () => tracking.flush());
     return tracking;
   }
 

@@ -63,14 +63,13 @@ export class Blocking implements NodePart {
       call: ({ peer, id }, slot) => this.call(peer, id, slot),
       now: () => clock.now(),
       elapsedMs: () => clock.elapsed(),
-      plan: () => turn.plan(),
+      // Whoever is called begins in this turn.
+      plan: turn.addOnDemand('commands', () => this.queues.flush()),
       watch: (isNeeded) =>
         changes.watch(isNeeded ? (entry, record) => this.queues.changed(entry, record) : null),
     });
     changes.onFlushed.push(() => this.queues.flushed());
     node.addPart(this);
-    // Whoever is called begins in this turn.
-    turn.addStage('commands', () => this.queues.flush());
   }
 
   /** Whether all members that may coordinate a key know clients who wait. */

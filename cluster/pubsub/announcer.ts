@@ -78,6 +78,10 @@ export class Announcer {
     for (const [peer, told] of this.peers) this.tell(peer, told);
   }
 
+  get hasUntold(): boolean {
+    return [...this.peers.values()].some(({ owed, due }) => owed || due.size > 0);
+  }
+
   linkUp(peer: PeerId): void {
     const told = { due: new Map(), count: 0, before: 0, owed: true, sent: 0, heard: 0, sentAt: 0 };
     this.peers.set(peer, told);

@@ -70,6 +70,11 @@ export class PubSub implements NodePart {
     this.announcer.flush();
   }
 
+  /** Some peer had no room for all that `flush` had for it. */
+  get hasUntold(): boolean {
+    return this.announcer.hasUntold;
+  }
+
   // --- the node's part ---
 
   onMessage(type: number, peer: PeerId, body: FrameReader): boolean {

@@ -184,22 +184,20 @@ export class Coordinator {
       operation.needed = this.neededBy(operation);
       if (operation.failure === null && this.freshnessGates.holdsBack(operation)) return;
     }
+    const { request, hasDiskTrouble } = operation;
+    if (hasDiskTrouble) operation.failure ??= lostWhileWaiting(operation);
     operation.failure ??=
-      lostWhileWaiting(operation) ??
-      this.precheck.refusal(operation) ??
-      clockRefusal(operation, this.topology(), this.hlc, this.clock);
+      this.precheck.refusal(operation) ?? clockRefusal(operation, this.topology(), this.hlc, this.clock);
     if (operation.failure !== null) {
       this.release(operation);
-      operation.end(operation.failure);
-      return;
+      return operation.end(operation.failure);
     }
     if (this.holds.current !== null && this.holds.delays(operation)) return;
     if (this.pause.isOn && this.isPaused(operation)) return;
-    if (operation.isWrite) recallUnwritten(this.store, operation);
-    const { request } = operation;
-    if (request.overwrites) showDamaged(operation);
+    if (hasDiskTrouble && operation.isWrite) recallUnwritten(this.store, operation);
+    if (hasDiskTrouble && request.overwrites) showDamaged(operation);
     request.run(operation);
-    if (request.overwrites) hideDamaged(operation);
+    if (hasDiskTrouble && request.overwrites) hideDamaged(operation);
     if (operation.wrote) {
       this.counters.writes++;
       operation.group!.add(operation);

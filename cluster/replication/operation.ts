@@ -153,6 +153,14 @@ export class Operation implements LoadWaiter, ReadOwner {
     return this.places.length;
   }
 
+  /** Of some key the record is damaged, is being read again, or could not be written. Hardly ever. */
+  get hasDiskTrouble(): boolean {
+    for (const { entry } of this.places)
+      if (entry !== undefined && (entry.record === undefined || entry.lost || entry.unwritten !== null))
+        return true;
+    return false;
+  }
+
   /** One more key, for its request too. */
   addKey(db: number, slot: number, key: string): KeyPlace {
     const place = new KeyPlace(db, slot, key);

@@ -31,15 +31,18 @@ export class Subscribers {
 
   /** Of this node, joined with those of the others. */
   static of(node: Node, { bus, settings }: Opened, turn: Turn, clock: Clock): Subscribers {
-    const cluster = new PubSub(bus.transport, {
-      plan: () => turn.plan(),
+    const cluster: PubSub = new PubSub(bus.transport, {
+      plan: turn.addOnDemand(
+        'disk',
+        () => cluster.flush(),
+        () => cluster.hasUntold,
+      ),
       elapsed: () => clock.elapsed(),
       patience: () => settings.values.requestTimeout,
       isUsable: (peer) => node.ready && node.isUp(peer),
       matches: globMatch,
     });
     node.addPart(cluster);
-    turn.addStage('disk', () => cluster.flush());
     return new Subscribers(cluster);
   }
 

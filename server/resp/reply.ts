@@ -30,6 +30,8 @@ export class ReplyWriter {
   private chunks: string[] | undefined;
   private out = '';
   private chunkBytes = 0;
+  /** False: it is no error for certain. To look at the first byte of a text that was joined makes V8 copy all of it. */
+  private mayBeError = false;
 
   constructor(public resp: RespVersion = 2) {}
 
@@ -40,7 +42,7 @@ export class ReplyWriter {
 
   /** Its line, if it is an error. */
   get errorLine(): string | undefined {
-    return this.chunks === undefined && isError(this.out) ? this.out : undefined;
+    return this.mayBeError && this.chunks === undefined && isError(this.out) ? this.out : undefined;
   }
 
   /** What was written, where it is short: it stays. */
@@ -57,6 +59,7 @@ export class ReplyWriter {
   take(): ReplyBytes {
     const last = this.out;
     this.out = '';
+    this.mayBeError = false;
     const chunks = this.chunks;
     if (chunks === undefined) return last;
     this.chunks = undefined;
@@ -67,6 +70,7 @@ export class ReplyWriter {
 
   /** Already encoded reply bytes, passed through. */
   raw(bytes: ReplyBytes): void {
+    this.mayBeError = true;
     if (typeof bytes === 'string') this.append(bytes);
     else for (const chunk of bytes) this.append(chunk);
   }
@@ -81,6 +85,7 @@ export class ReplyWriter {
 
   /** `text` starts with its code: `ERR syntax error`. Line breaks would end the reply early: inside they become spaces, at the end they go. */
   error(text: string): void {
+    this.mayBeError = true;
     let end = text.length;
     while (text[end - 1] === '\n' || text[end - 1] === '\r') end--;
     this.append(`-${text.slice(0, end).replace(/[\r\n]/g, ' ')}\r\n`);
