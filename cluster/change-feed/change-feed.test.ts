@@ -1,52 +1,19 @@
 import { describe, expect, it } from 'vitest';
-import { STRING, TOMBSTONE } from '../../storage/records/record.js';
 import { StoreBench } from '../../storage/records/record-store.test-support.js';
 import { writerId } from '../../storage/records/writers.js';
-import { testContext } from '../node-context.test-support.js';
+import { Frames, membersOf, readerOf, testContext } from '../kit.test-support.js';
 import { slotOf } from '../ring/slot.js';
 import { Topology } from '../ring/topology.js';
-import { membersOf } from '../ring/topology.test-support.js';
-import { FrameReader } from '../rpc/frame-reader.js';
-import { FrameWriter, LENGTH_BYTES } from '../rpc/frame-writer.js';
 import { Message } from '../rpc/messages.js';
-import type { Transport } from '../rpc/transport.js';
 import { ChangeFeed } from './change-feed.js';
-
-/** From one node to the other; each loses what it is told to lose. */
-class Wire {
-  readonly writer = new FrameWriter(1024 * 1024);
-  full = false;
-  private readonly reader = new FrameReader();
-
-  /** Hands over what is on the way, except what `drops` says by its number. */
-  deliver(
-    to: (type: number, body: FrameReader) => boolean,
-    drops: (nth: number) => boolean = () => false,
-  ): void {
-    if (this.writer.length === 0) return;
-    const { bytes, length } = this.take();
-    let nth = 0;
-    for (let at = 0; at < length; ) {
-      const end = at + LENGTH_BYTES + bytes.readUInt32BE(at);
-      const body = this.reader.reset(bytes, at + LENGTH_BYTES, end);
-      if (!drops(nth++)) expect(to(body.u8(), body)).toBe(true);
-      at = end;
-    }
-  }
-
-  private take(): { bytes: Buffer; length: number } {
-    const { length } = this.writer;
-    return { bytes: Buffer.from(this.writer.take().subarray(0, length)), length };
-  }
-}
 
 /** Node 0, whose clients cache, and node 1, the only replica of everything. */
 class FeedBench {
   readonly disk = new StoreBench();
   readonly there: ChangeFeed;
   readonly here: ChangeFeed;
-  readonly up = new Wire();
-  readonly down = new Wire();
+  readonly up = new Frames();
+  readonly down = new Frames();
   readonly told: string[] = [];
   drops: (nth: number) => boolean = () => false;
   now = 0;
@@ -63,10 +30,8 @@ class FeedBench {
     mine.replicas = () => Uint16Array.of(1);
     mine.liveReplicas = () => 1;
     this.topology = mine;
-    const transportOf = (wire: Wire): Transport =>
-      ({ writer: () => (wire.full ? undefined : wire.writer) }) as unknown as Transport;
-    const feed = ({ store }: StoreBench, wire: Wire, topology: () => Topology): ChangeFeed =>
-      new ChangeFeed(testContext({ store, topology, transport: transportOf(wire) }), () => {});
+    const feed = ({ store }: StoreBench, { transport }: Frames, topology: () => Topology): ChangeFeed =>
+      new ChangeFeed(testContext({ store, topology, transport }), () => {});
     this.here = feed(new StoreBench(), this.up, () => this.topology);
     this.there = feed(this.disk, this.down, () => mine);
     this.here.linkUp(1);
@@ -80,23 +45,20 @@ class FeedBench {
   }
 
   put(key: string, payload: string | null): void {
-    const { store } = this.disk;
-    const entry = store.pin(0, slotOf(key), key);
-    if (entry.record === undefined) store.load(entry, { loaded: () => {} });
-    this.disk.settle();
-    const type = payload === null ? TOMBSTONE : STRING;
-    const hlc = this.hlc++;
-    const version = { writer: this.writer, hlc, type, expireAt: 0, payload: payload ?? '' } as const;
-    store.put(entry, { context: [this.writer, hlc], siblings: [version] });
-    this.disk.settle();
-    store.unpin(entry);
+    this.disk.writeAt(slotOf(key), key, this.disk.record(payload, this.hlc++, 0, this.writer));
   }
 
   /** The end of a turn of both. */
   turn(): void {
     this.there.flush();
-    this.up.deliver((type, body) => this.there.onMessage(type, 0, body), this.drops);
-    this.down.deliver((type, body) => this.here.onMessage(type, 1, body), this.drops);
+    this.deliver(this.up, this.there, 0);
+    this.deliver(this.down, this.here, 1);
+  }
+
+  /** What is on the way, except what `drops` says by its number. */
+  private deliver(wire: Frames, to: ChangeFeed, from: number): void {
+    for (const [nth, { type, body }] of wire.sent().entries())
+      if (!this.drops(nth)) expect(to.onMessage(type, from, readerOf(body))).toBe(true);
   }
 
   /** Time goes by: ticks of both. */
@@ -178,12 +140,12 @@ describe('the feed of changes', () => {
     const bench = new FeedBench();
     bench.here.follow(slotOf('k'));
     bench.turn();
-    bench.down.full = true;
+    bench.down.deaf.add(0);
     bench.put('k', 'v');
     bench.turn();
     bench.pass(100);
     expect(bench.take()).toEqual([]);
-    bench.down.full = false;
+    bench.down.deaf.clear();
     bench.pass(100);
     expect(bench.take()).toEqual(['lost']);
     bench.put('k', 'w');
@@ -284,7 +246,7 @@ describe('the feed of changes', () => {
   it('refuses garbage', () => {
     const bench = new FeedBench();
     const isTaken = (...bytes: number[]): boolean => {
-      const body = new FrameReader().reset(Buffer.from(bytes), 0, bytes.length);
+      const body = readerOf(Buffer.from(bytes));
       return bench.there.onMessage(body.u8(), 0, body);
     };
     const session = [0, 0, 0, 1];

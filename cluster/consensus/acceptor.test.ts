@@ -169,7 +169,7 @@ describe('a proposal', () => {
     (isEvicted) => {
       bench.put('{t}a', bench.record('flushed elsewhere', 2, bench.otherSerial));
       bench.disk.settle();
-      if (isEvicted) bench.evict();
+      if (isEvicted) bench.disk.evict();
       const votes = bench.accept(proposal(3));
       bench.disk.settle();
       expect(votes).toEqual([NONE]);
@@ -181,7 +181,7 @@ describe('a proposal', () => {
   it('is no vote before it is known whether it is an orphan', () => {
     bench.put('{t}a', bench.record('flushed elsewhere', 2, bench.otherSerial));
     bench.disk.settle();
-    bench.evict();
+    bench.disk.evict();
     // The disk reads one thing at a time.
     bench.store.load(bench.store.pin(0, 0, 'other'), { loaded: () => {} });
     bench.disk.endTurn();

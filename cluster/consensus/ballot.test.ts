@@ -1,6 +1,6 @@
 import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
-import { FrameReader } from '../rpc/frame-reader.js';
+import { readerOf } from '../kit.test-support.js';
 import { FrameWriter } from '../rpc/frame-writer.js';
 import {
   type Ballot,
@@ -28,8 +28,7 @@ function written(one: Ballot): Buffer {
   return out.take().subarray(4);
 }
 
-const read = (bytes: Buffer): Ballot | undefined =>
-  readBallot(new FrameReader().reset(bytes, 0, bytes.length));
+const read = (bytes: Buffer): Ballot | undefined => readBallot(readerOf(bytes));
 
 describe('ballots', () => {
   it('have one order, in which two are equal only when they are the same', () => {

@@ -1,7 +1,7 @@
 import { beforeEach, describe, expect, it } from 'vitest';
 import { makeRecord, STRING } from '../../storage/records/record.js';
+import { membersOf } from '../kit.test-support.js';
 import { Topology } from '../ring/topology.js';
-import { membersOf } from '../ring/topology.test-support.js';
 import { NEWEST, OLDEST } from '../transport/versions.js';
 import type { Vote } from './acceptor.js';
 import { NO_BALLOT } from './ballot.js';

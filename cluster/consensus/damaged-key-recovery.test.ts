@@ -4,7 +4,7 @@ import { CORRUPT, type KeyRecord } from '../../storage/records/record.js';
 import { RecordEntry } from '../../storage/records/record-cache.js';
 import { fnv1a } from '../../storage/records/writers.js';
 import { type AskOthers, LOST } from '../healing/damaged-records.js';
-import { FrameReader } from '../rpc/frame-reader.js';
+import { readerOf } from '../kit.test-support.js';
 import { Message } from '../rpc/messages.js';
 import { NO_BALLOT } from './ballot.js';
 import type { Proposal } from './proposal.js';
@@ -116,7 +116,7 @@ describe('a replica that is asked', () => {
     expect(bench.take(1, Message.Prepare, bench.written())).toBe(true);
     bench.disk.settle();
     const [{ body }] = bench.sent(Message.Promise);
-    const rest = new FrameReader().reset(body, 4, body.length);
+    const rest = readerOf(body, 4);
     return bench.theirs.readPromise(rest, SLOT, [holding(null)])!;
   };
 
@@ -160,7 +160,7 @@ describe('a replica that is asked', () => {
   it('does not say so of one that was only misread: whoever asks would do without it for good', () => {
     bench.others.put(A, bench.others.record('sound', 5));
     bench.disk.settle();
-    bench.others.evict();
+    bench.others.disk.evict();
     let misreads = 1;
     bench.disk.readFailure = () => (misreads-- > 0 ? new Error('Corruption: bad block') : null);
     expect(answer()).toMatchObject({ vote: 'yes', records: [{ siblings: [{ payload: 'sound' }] }] });

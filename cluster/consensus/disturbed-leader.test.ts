@@ -1,6 +1,6 @@
 import { beforeEach, describe, expect, it } from 'vitest';
 import { RecordEntry } from '../../storage/records/record-cache.js';
-import { FrameReader } from '../rpc/frame-reader.js';
+import { readerOf } from '../kit.test-support.js';
 import { Message } from '../rpc/messages.js';
 import { NO_BALLOT } from './ballot.js';
 import { encodeProposal } from './proposal.js';
@@ -41,7 +41,7 @@ function answer(damaged?: string, by = 1, asked = bench.frames.sent()): void {
     for (const { type, body } of all) {
       const request = body.readUInt32BE(0);
       if (type === Message.Prepare) {
-        const { keys } = bench.theirs.readPrepare(new FrameReader().reset(body, 0, body.length))!;
+        const { keys } = bench.theirs.readPrepare(readerOf(body))!;
         const entries = keys.map(({ db, key }) =>
           key === damaged ? new RecordEntry(db, SLOT, key) : bench.loaded(key),
         );

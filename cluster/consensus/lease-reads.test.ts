@@ -1,8 +1,8 @@
 import { beforeEach, describe, expect, it } from 'vitest';
 import { CORRUPT } from '../../storage/records/record.js';
 import type { RecordEntry } from '../../storage/records/record-cache.js';
+import { membersOf } from '../kit.test-support.js';
 import { Topology } from '../ring/topology.js';
-import { membersOf } from '../ring/topology.test-support.js';
 import type { LeaderWorld } from './leader-world.js';
 import { LeaseReads } from './lease-reads.js';
 import { AcceptorBench, SLOT } from './register.test-support.js';

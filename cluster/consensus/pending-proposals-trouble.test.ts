@@ -136,7 +136,7 @@ describe('data that the disk did not take', () => {
     expect(pinned.map(({ record }) => record?.siblings[0].payload)).toEqual([`${A}=5`, `${B}=6`]);
     expect(bench.held.size).toBe(0);
     for (const entry of pinned) bench.store.unpin(entry);
-    bench.evict();
+    bench.disk.evict();
     expect([bench.value(A), bench.value(B)]).toEqual([`${A}=5`, `${B}=6`]);
   });
 });
@@ -284,7 +284,7 @@ describe('a flush', () => {
 describe('a damaged record', () => {
   /** Makes rubbish of what the disk has of the key, and forgets what the cache has of it. */
   function damage(key: string): void {
-    bench.evict();
+    bench.disk.evict();
     const batch = bench.disk.engine.batch();
     batch.put(dataKey(SLOT, 0, fnv1a(key), key), Buffer.from('rubbish'));
     batch.write(true, () => {});
@@ -328,7 +328,7 @@ describe('a disk that does not read', () => {
     const key = bench.key(A, 5);
     bench.put(A, key.record);
     bench.disk.settle();
-    bench.evict();
+    bench.disk.evict();
     bench.disk.readFailure = new Error('broken');
     hold(3, key);
     bench.disk.readFailure = null;

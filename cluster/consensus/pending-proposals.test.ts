@@ -57,7 +57,7 @@ describe('a proposal of which nobody knows what came of it', () => {
 
   it('stays in memory whatever else is thrown out of the cache', () => {
     hold(3, bench.key(A, 5));
-    bench.evict();
+    bench.disk.evict();
     expect(bench.store.peek(0, A)?.unsettled).toBe(true);
   });
 });
@@ -92,7 +92,7 @@ describe('a proposal that was chosen', () => {
   it('is known from the disk when the record is not cached', () => {
     const key = bench.key(A, 5);
     put(A, key.record);
-    bench.evict();
+    bench.disk.evict();
     expect(bench.store.peek(0, A)).toBeUndefined();
     hold(3, key);
     expect(bench.outcomes).toEqual([`${A} chosen`]);
@@ -109,7 +109,7 @@ describe('a proposal that was chosen', () => {
   it('loses its pins, so that its keys may be thrown out', () => {
     const { keys } = hold(3, bench.key(A, 5));
     put(A, keys[0].record);
-    bench.evict();
+    bench.disk.evict();
     expect(bench.store.peek(0, A)).toBeUndefined();
   });
 });
@@ -176,7 +176,7 @@ describe('a proposal of several keys', () => {
     put(A, key.record);
     bench.put(B, bench.record('plain', 1, bench.plain));
     bench.disk.settle();
-    bench.evict();
+    bench.disk.evict();
     bench.accept(bench.proposal(ballot(3), key, bench.key(B, 6)));
     expect(bench.outcomes).toEqual([]);
     expect([isUnsettled(A), isUnsettled(B)]).toEqual([false, false]);

@@ -107,7 +107,7 @@ it('a slot whose proposal cannot be made whole is in doubt, and nobody reads the
   const next = new AcceptorBench();
   next.put(KEY, grown(null, 12, next.plain, ...Array.from({ length: 600 }, (_, i) => `other ${i}`)));
   next.disk.settle();
-  next.evict();
+  next.disk.evict();
   const doubted: number[] = [];
   next.acceptor.restore(saved, (slot) => doubted.push(slot));
   const entry = next.store.pin(0, SLOT, KEY);

@@ -1,9 +1,9 @@
 import { beforeEach, describe, expect, it } from 'vitest';
 import type { KeyRecord } from '../../storage/records/record.js';
+import { readerOf } from '../kit.test-support.js';
 import type { Request } from '../replication/operation.js';
 import { RequestKeys } from '../replication/request-keys.js';
 import { DEFAULT, type Level } from '../ring/levels.js';
-import { FrameReader } from '../rpc/frame-reader.js';
 import { Message } from '../rpc/messages.js';
 import { NO_BALLOT } from './ballot.js';
 import { ballot, SLOT } from './register.test-support.js';
@@ -109,9 +109,7 @@ describe('what this replica holds of a key is told to the leader of another', ()
 
   function told(): unknown {
     const [{ body }] = bench.sent(Message.Promise);
-    const { vote, records } = bench.theirs.readPromise(new FrameReader().reset(body, 4, body.length), SLOT, [
-      bench.loaded(KEY),
-    ])!;
+    const { vote, records } = bench.theirs.readPromise(readerOf(body, 4), SLOT, [bench.loaded(KEY)])!;
     return { vote, payloads: records.map((record) => (record as KeyRecord).siblings[0].payload) };
   }
 

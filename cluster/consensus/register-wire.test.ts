@@ -1,11 +1,11 @@
 import { beforeEach, describe, expect, it } from 'vitest';
-import { FrameReader } from '../rpc/frame-reader.js';
+import { Frames, readerOf } from '../kit.test-support.js';
+import type { FrameReader } from '../rpc/frame-reader.js';
 import { Message } from '../rpc/messages.js';
 import { hlcFromMs } from '../versions/hlc.js';
 import { digestA, digestB } from '../versions/version.js';
 import type { Vote } from './acceptor.js';
 import { NO_BALLOT, nextBallot } from './ballot.js';
-import { Frames } from './frames.test-support.js';
 import { encodeProposal, type Proposal } from './proposal.js';
 import { AcceptorBench, ballot, SLOT } from './register.test-support.js';
 import { RegisterWire } from './register-wire.js';
@@ -16,8 +16,8 @@ const B = '{t}b';
 const YES: Vote = { vote: 'yes', promised: ballot(4) };
 const NONE: Vote = { vote: 'none', promised: NO_BALLOT };
 
-const reader = (body: Buffer): FrameReader => new FrameReader().reset(body, 0, body.length);
-const behindNumber = (body: Buffer): FrameReader => new FrameReader().reset(body, 4, body.length);
+const reader = (body: Buffer): FrameReader => readerOf(body);
+const behindNumber = (body: Buffer): FrameReader => readerOf(body, 4);
 
 describe('messages of registers', () => {
   let bench: AcceptorBench;

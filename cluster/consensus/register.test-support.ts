@@ -91,34 +91,17 @@ export class AcceptorBench {
 
   /** The key's entry, pinned and loaded. */
   loaded(key: string): RecordEntry {
-    const entry = this.store.pin(0, SLOT, key);
-    if (entry.record === undefined) {
-      this.store.load(entry, { loaded: () => {} });
-      this.disk.settle();
-    }
-    return entry;
+    return this.disk.pinLoaded(key, SLOT);
   }
 
   /** Puts a record into the data rows, as replication does, and lets nothing move. */
   put(key: string, record: KeyRecord): void {
-    const entry = this.loaded(key);
-    this.store.put(entry, record);
-    this.store.unpin(entry);
+    this.disk.putAt(SLOT, key, record);
   }
 
   /** What the data rows have of the key, from the disk if need be. */
   value(key: string): string | null {
-    const entry = this.loaded(key);
-    this.store.unpin(entry);
-    return entry.record?.siblings[0]?.payload ?? null;
-  }
-
-  /** Throws everything out of the cache that may go. */
-  evict(): void {
-    const { cacheBytes } = this.disk;
-    this.disk.cacheBytes = 0;
-    for (let i = 0; i < 3; i++) this.store.unpin(this.store.pin(0, 0, `other${i}`));
-    this.disk.cacheBytes = cacheBytes;
+    return this.disk.valueAt(SLOT, key);
   }
 
   /** What a start would read from the disk as it is now. */

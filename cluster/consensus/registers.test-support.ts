@@ -1,19 +1,15 @@
 import type { KeyRecord } from '../../storage/records/record.js';
 import type { RecordEntry } from '../../storage/records/record-cache.js';
 import { StoreBench } from '../../storage/records/record-store.test-support.js';
-import { handClock, QUIET, testContext } from '../node-context.test-support.js';
+import { Frames, handClock, liveTopology, logTo, readerOf, testContext } from '../kit.test-support.js';
 import type { Request, Route } from '../replication/operation.js';
 import { Operation } from '../replication/operation.js';
 import { RequestKeys } from '../replication/request-keys.js';
 import { WritePause } from '../replication/write-pause.js';
 import { DEFAULT, type Level } from '../ring/levels.js';
-import { Topology } from '../ring/topology.js';
-import { membersOf } from '../ring/topology.test-support.js';
-import { FrameReader } from '../rpc/frame-reader.js';
 import { Message } from '../rpc/messages.js';
 import { HybridClock } from '../versions/hlc.js';
 import { proposerName } from './ballot.js';
-import { Frames } from './frames.test-support.js';
 import { AcceptorBench, SLOT } from './register.test-support.js';
 import { RegisterWire } from './register-wire.js';
 import { Registers } from './registers.js';
@@ -63,7 +59,7 @@ export function operationOf(request: Request): Operation {
 export class RegistersBench {
   readonly disk = new StoreBench();
   readonly store = this.disk.store;
-  topology = new Topology(membersOf(3), 0, 3, 8);
+  topology = liveTopology(3);
   readonly frames = new Frames();
   readonly theirFrames = new Frames();
   readonly theirs = new RegisterWire(this.theirFrames.transport, this.disk.writers);
@@ -78,14 +74,13 @@ export class RegistersBench {
   readonly others = new AcceptorBench(this.disk);
 
   constructor() {
-    for (const peer of [1, 2]) this.topology.setAlive(peer, true);
     this.registers = new Registers({
       ...testContext({
         store: this.store,
         topology: () => this.topology,
         transport: this.frames.transport,
         clock: { ...handClock(() => this.elapsed), now: () => NOW },
-        log: { ...QUIET, warn: (_, text) => void this.warnings.push(text) },
+        log: logTo(this.warnings),
       }),
       hlc: this.hlc,
       names: new SerialNames(this.others.serial, () => this.others.otherSerial),
@@ -111,7 +106,7 @@ export class RegistersBench {
 
   /** False: the message was refused as garbled. */
   take(peer: number, type: number, body: Buffer): boolean {
-    return this.registers.onMessage(type, peer, new FrameReader().reset(body, 0, body.length));
+    return this.registers.onMessage(type, peer, readerOf(body));
   }
 
   /** The last message that the peers have written. */

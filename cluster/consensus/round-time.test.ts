@@ -1,6 +1,6 @@
 import { beforeEach, describe, expect, it } from 'vitest';
+import { membersOf } from '../kit.test-support.js';
 import { Topology } from '../ring/topology.js';
-import { membersOf } from '../ring/topology.test-support.js';
 import { RoundTime } from './round-time.js';
 
 const SLOT = 7;

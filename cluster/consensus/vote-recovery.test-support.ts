@@ -1,9 +1,6 @@
-import { testContext } from '../node-context.test-support.js';
+import { Frames, membersOf, readerOf, testContext } from '../kit.test-support.js';
 import { Topology } from '../ring/topology.js';
-import { membersOf } from '../ring/topology.test-support.js';
-import { FrameReader } from '../rpc/frame-reader.js';
 import { Message } from '../rpc/messages.js';
-import { Frames } from './frames.test-support.js';
 import { AcceptorBench } from './register.test-support.js';
 import { VoteRecovery } from './vote-recovery.js';
 
@@ -21,7 +18,7 @@ export class MemoryNode {
   topology: Topology;
   /** With whom data rows are being compared, and how to end that. */
   readonly comparing: { readonly peer: number; readonly end: (failure: string | null) => void }[] = [];
-  readonly frames = new Frames(1 << 24);
+  readonly frames = new Frames();
 
   constructor(
     readonly self: number,
@@ -61,7 +58,7 @@ export class MemoryNode {
 
   /** False: the message was refused as garbled. */
   take({ from, type, body }: Flying): boolean {
-    return this.memory.onMessage(type, from, new FrameReader().reset(body, 0, body.length));
+    return this.memory.onMessage(type, from, readerOf(body));
   }
 }
 

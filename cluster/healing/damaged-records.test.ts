@@ -1,9 +1,9 @@
 import { beforeEach, describe, expect, it } from 'vitest';
 import { dataKeyFrom, parseDataKey, SLOTS } from '../../storage/records/key-layout.js';
 import { fnv1a } from '../../storage/records/writers.js';
+import { membersOf } from '../kit.test-support.js';
 import { CoreBench, type TestOperation } from '../replication/coordinator.test-support.js';
 import { Topology } from '../ring/topology.js';
-import { membersOf } from '../ring/topology.test-support.js';
 import { Message } from '../rpc/messages.js';
 import { LOST } from './damaged-records.js';
 

@@ -1,11 +1,10 @@
 import { beforeEach, describe, expect, it } from 'vitest';
+import { membersOf, QUIET } from '../kit.test-support.js';
 import type { MemberFacts } from '../membership/member-view.js';
 import { Topology } from '../ring/topology.js';
-import { membersOf } from '../ring/topology.test-support.js';
 import { Filling } from './filling.js';
 
 const SLOT = 4711;
-const LOG = { info: () => {}, warn: () => {}, error: () => {} };
 
 function factsOf(id: string, filling = false): MemberFacts {
   return { id, address: '', filling };
@@ -16,7 +15,7 @@ it('a node whose tables are damaged leaves to others what it could answer alone,
   const topology = new Topology(membersOf(3), 0, 3, 8);
   for (const peer of [1, 2]) topology.setAlive(peer, true);
   const whole = { isNew: false, isWhole: () => true, idOf: () => '1', factsOf: () => factsOf('1') };
-  const filling = new Filling({ topology: () => topology, log: LOG, ...whole });
+  const filling = new Filling({ topology: () => topology, log: QUIET, ...whole });
   filling.unreadable(new Error('the database is closed'));
   filling.formed();
   expect([topology.isSource(SLOT), filling.isFilling]).toEqual([true, false]);
@@ -44,7 +43,7 @@ describe('a node whose disk is new', () => {
     now = 0;
     filling = new Filling({
       topology: () => topology,
-      log: LOG,
+      log: QUIET,
       isNew: true,
       isWhole: () => isWhole,
       idOf: (peer) => members[peer].nodeId,

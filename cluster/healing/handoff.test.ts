@@ -1,6 +1,6 @@
 import { beforeEach, describe, expect, it } from 'vitest';
+import { readerOf } from '../kit.test-support.js';
 import { HintAnswer } from '../replication/hints.js';
-import { FrameReader } from '../rpc/frame-reader.js';
 import { Message } from '../rpc/messages.js';
 import { HandoffBench } from './handoff.test-support.js';
 
@@ -44,7 +44,7 @@ describe('what a member missed', () => {
 
   it('is sent from the disk as well', () => {
     missed('k');
-    bench.evict();
+    bench.disk.evict();
     bench.up(target);
     expect(bench.answerAll()).toEqual(['k']);
     expect(bench.hints.count).toBe(0);
@@ -101,9 +101,9 @@ describe('what a member missed', () => {
     missed('k');
     bench.up(target);
     const [long] = bench.sent();
-    bench.heldUp.add(target);
+    bench.frames.heldUp.add(target);
     bench.tick(200_000);
-    bench.heldUp.clear();
+    bench.frames.heldUp.clear();
     bench.tick(9000);
     expect([keysSent(), bench.handoff.counters.failed]).toEqual([[], 0]);
     bench.answer(long, target);
@@ -124,17 +124,17 @@ describe('what a member missed', () => {
 
   it('waits while the connection takes nothing', () => {
     missed('k');
-    bench.deaf.add(target);
+    bench.frames.deaf.add(target);
     bench.up(target);
     expect(bench.hints.count).toBe(1);
-    bench.deaf.clear();
+    bench.frames.deaf.clear();
     bench.tick(1000);
     expect(bench.answerAll()).toEqual(['k']);
   });
 
   it('waits until the disk can be read', () => {
     missed('k');
-    bench.evict();
+    bench.disk.evict();
     bench.disk.readFailure = new Error('unreadable');
     bench.up(target);
     expect([keysSent(), bench.hints.count]).toEqual([[], 1]);
@@ -175,14 +175,14 @@ describe('what a member missed', () => {
     bench.up(target);
     const [one] = bench.sent();
     bench.answer(one, target === 1 ? 2 : 1);
-    const garbled = new FrameReader().reset(Buffer.alloc(3), 0, 3);
+    const garbled = readerOf(Buffer.alloc(3));
     expect(bench.handoff.onMessage(Message.HintAck, target, garbled)).toBe(false);
     expect(bench.hints.count).toBe(1);
   });
 
   it('is forgotten when it is gone: flushed, or forgotten as a tombstone', () => {
     missed('k');
-    const entry = bench.loaded(bench.replica, 'k');
+    const entry = bench.disk.pinLoaded('k', bench.replica);
     bench.store.put(entry, null);
     bench.store.unpin(entry);
     bench.up(target);
@@ -292,7 +292,7 @@ describe('bounds', () => {
     bench.answerAll();
     bench.down(target);
     for (let i = 0; i < 100; i++) bench.write(bench.replica, `large${i}`, 'x'.repeat(100_000), 1, target);
-    bench.evict();
+    bench.disk.evict();
     bench.up(target);
     expect(bench.sent().length).toBeLessThan(30);
   });
@@ -325,7 +325,7 @@ describe('a fallback', () => {
     expect(bench.answerAll()).toEqual(['k']);
     expect(bench.value(bench.foreign, 'k')).toBeNull();
     expect(bench.forgotten).toMatchObject([{ siblings: [{ payload: 'kept' }] }]);
-    bench.evict();
+    bench.disk.evict();
     expect(bench.value(bench.foreign, 'k')).toBeNull();
     expect(bench.hints.count).toBe(0);
   });
@@ -346,7 +346,7 @@ describe('a fallback', () => {
     const [, second] = bench.replicas(bench.foreign);
     stoodIn('k');
     bench.down(second);
-    const entry = bench.loaded(bench.foreign, 'k');
+    const entry = bench.disk.pinLoaded('k', bench.foreign);
     bench.disk.writeFailure = new Error('full');
     bench.handoff.keep(second, entry);
     bench.disk.settle();
@@ -374,7 +374,7 @@ describe('a fallback', () => {
     stoodIn('k');
     bench.up(foreignTarget);
     // By an operation that waits for another key, say.
-    const entry = bench.loaded(bench.foreign, 'k');
+    const entry = bench.disk.pinLoaded('k', bench.foreign);
     bench.answerAll();
     expect([bench.value(bench.foreign, 'k'), bench.hints.count]).toEqual(['kept', 1]);
     bench.store.unpin(entry);
@@ -385,7 +385,7 @@ describe('a fallback', () => {
 
   it('hands on also what its disk did not take at first', () => {
     stoodIn('k');
-    const entry = bench.loaded(bench.foreign, 'k');
+    const entry = bench.disk.pinLoaded('k', bench.foreign);
     entry.unwritten = bench.record('newer', 9);
     bench.up(foreignTarget);
     for (let i = 0; i < 3; i++) {
@@ -438,7 +438,7 @@ describe('a member that is away for longer than hint-window', () => {
 
   it('was away anew each time it was back in between', () => {
     missed('a');
-    bench.deaf.add(target);
+    bench.frames.deaf.add(target);
     bench.tick(9000);
     bench.up(target);
     bench.down(target);
@@ -468,7 +468,7 @@ describe('a member that is away for longer than hint-window', () => {
 });
 
 it('hints for who is no member any more end as those for one that is away for good', () => {
-  const entry = bench.loaded(bench.replica, 'k');
+  const entry = bench.disk.pinLoaded('k', bench.replica);
   bench.store.put(entry, bench.record('value', 1));
   bench.hints.keep('stranger', entry, 1);
   bench.hints.keep('node0', entry, 1);
@@ -482,7 +482,7 @@ it('shows who is waiting and who is being served', () => {
   const [first, second] = bench.replicas(bench.replica);
   bench.down(first, second);
   bench.write(bench.replica, 'k', 'value', 1, first, second);
-  bench.deaf.add(second);
+  bench.frames.deaf.add(second);
   bench.up(second);
   expect(bench.handoff.figures()).toMatchObject([
     { target: `node${first}`, clientAddress: `node${first}:2`, count: 1, delivering: false },

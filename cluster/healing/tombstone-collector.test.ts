@@ -1,18 +1,15 @@
 import { beforeEach, describe, expect, it } from 'vitest';
 import { dataKeyFrom, parseTombstoneKey, SLOTS, tombstoneRange } from '../../storage/records/key-layout.js';
 import { afterReaping } from '../../storage/records/reapable.js';
-import { type KeyRecord, STRING, TOMBSTONE } from '../../storage/records/record.js';
+import type { KeyRecord } from '../../storage/records/record.js';
 import { StoreBench } from '../../storage/records/record-store.test-support.js';
 import { writerId } from '../../storage/records/writers.js';
-import { testContext } from '../node-context.test-support.js';
+import { bodyOf, Frames, liveTopology, readerOf, testContext } from '../kit.test-support.js';
 import { applyRecord } from '../replication/apply.js';
 import { ringOf, topologyIn } from '../ring/changes/rings.test-support.js';
-import { Topology } from '../ring/topology.js';
-import { membersOf } from '../ring/topology.test-support.js';
-import { FrameReader } from '../rpc/frame-reader.js';
-import { FrameWriter } from '../rpc/frame-writer.js';
+import type { Topology } from '../ring/topology.js';
+import type { FrameReader } from '../rpc/frame-reader.js';
 import { Message } from '../rpc/messages.js';
-import type { Transport } from '../rpc/transport.js';
 import { hlcFromMs } from '../versions/hlc.js';
 import { digestA, digestB, merge, sameRecord } from '../versions/version.js';
 import { TombstoneCollector, tombstoneSince } from './tombstone-collector.js';
@@ -40,24 +37,19 @@ class CollectorBench {
   readonly own: number;
   readonly second: number;
   readonly foreign: number;
-  readonly deaf = new Set<number>();
+  readonly frames = new Frames();
   now = START;
   isClockRight = true;
-  private readonly frames = new Map<number, FrameWriter>();
   private readonly other = this.disk.writers.index(writerId('b'.repeat(32), 0));
 
   constructor(members = 5) {
-    const list = membersOf(members);
-    this.topology = new Topology(list, 0, 3, 8);
-    for (let peer = 1; peer < members; peer++) this.topology.setAlive(peer, true);
+    this.topology = liveTopology(members);
     this.own = this.topology.firstLive.indexOf(0);
     this.second = this.topology.isReplica.findIndex(
       (replica, slot) => replica === 1 && this.topology.firstLive[slot] !== 0,
     );
     this.foreign = this.topology.isReplica.indexOf(0);
-    const transport = {
-      writer: (peer: number) => (this.deaf.has(peer) ? undefined : this.frame(peer)),
-    } as unknown as Transport;
+    const { transport } = this.frames;
     this.disk.now = tombstoneSince(START, GRACE);
     const context = testContext({ store: this.store, topology: () => this.topology, transport });
     this.tombstoneCollector = new TombstoneCollector(context, {
@@ -68,9 +60,7 @@ class CollectorBench {
   }
 
   record(payload: string | null, hlc: number, writer = this.other): KeyRecord {
-    const type = payload === null ? TOMBSTONE : STRING;
-    const version = { writer, hlc, type, expireAt: 0, payload: payload ?? '' } as const;
-    return { context: [writer, hlc], siblings: [version] };
+    return this.disk.record(payload, hlc, 0, writer);
   }
 
   /** A value whose context tells of `bygone` writers more. */
@@ -84,12 +74,7 @@ class CollectorBench {
 
   /** Puts a record on the disk of node 0. */
   put(key: string, record: KeyRecord | null, slot = this.own): void {
-    const entry = this.store.pin(0, slot, key);
-    if (entry.record === undefined) this.store.load(entry, { loaded: () => {} });
-    this.disk.settle();
-    this.store.put(entry, record);
-    this.disk.settle();
-    this.store.unpin(entry);
+    this.disk.writeAt(slot, key, record);
   }
 
   has(key: string, slot = this.own): string | null | undefined {
@@ -98,12 +83,7 @@ class CollectorBench {
   }
 
   recordOf(key: string, slot = this.own): KeyRecord | null | undefined {
-    const entry = this.store.pin(0, slot, key);
-    if (entry.record === undefined) this.store.load(entry, { loaded: () => {} });
-    this.disk.settle();
-    const { record } = entry;
-    this.store.unpin(entry);
-    return record;
+    return this.disk.recordAt(slot, key);
   }
 
   /** Time passes; the tombstone collector looks. */
@@ -136,14 +116,11 @@ class CollectorBench {
   /** Peers answer what they were sent: yes, but for the keys named. */
   answer(heard: readonly Heard[], no: Readonly<Record<number, readonly string[]>> = {}): void {
     for (const { peer, request, keys } of heard) {
-      const message = new FrameWriter(1 << 20);
-      message.begin();
-      message.u32(request);
-      message.u16(keys.length);
-      for (const key of keys) message.u8(no[peer]?.includes(key) ? 0 : 1);
-      message.end();
-      const bytes = message.take();
-      const body = new FrameReader().reset(bytes, 4, bytes.length);
+      const body = bodyOf((message) => {
+        message.u32(request);
+        message.u16(keys.length);
+        for (const key of keys) message.u8(no[peer]?.includes(key) ? 0 : 1);
+      });
       expect(this.tombstoneCollector.onMessage(Message.ReapAnswer, peer, body)).toBe(true);
     }
     this.disk.settle();
@@ -155,21 +132,18 @@ class CollectorBench {
   }
 
   askedAll(keys: readonly string[], slot: number, about: KeyRecord, drop = false): boolean[] {
-    const message = new FrameWriter(1 << 20);
-    message.begin();
-    message.u32(77);
-    message.u8(drop ? 1 : 0);
-    message.u16(keys.length);
-    for (const key of keys) {
-      message.u8(0);
-      message.u16(slot);
-      message.latin1(key);
-      message.u32(digestA(about, this.disk.writers));
-      message.u32(digestB(about, this.disk.writers));
-    }
-    message.end();
-    const bytes = message.take();
-    const body = new FrameReader().reset(bytes, 4, bytes.length);
+    const body = bodyOf((message) => {
+      message.u32(77);
+      message.u8(drop ? 1 : 0);
+      message.u16(keys.length);
+      for (const key of keys) {
+        message.u8(0);
+        message.u16(slot);
+        message.latin1(key);
+        message.u32(digestA(about, this.disk.writers));
+        message.u32(digestB(about, this.disk.writers));
+      }
+    });
     expect(this.tombstoneCollector.onMessage(Message.ReapAsk, 1, body)).toBe(true);
     this.disk.settle();
     const [[peer, answer]] = this.messages(Message.ReapAnswer);
@@ -179,48 +153,17 @@ class CollectorBench {
 
   /** The keys the tombstone index names. */
   indexed(): string[] {
-    const keys: string[] = [];
-    const iterator = this.store.iterate(tombstoneRange(Number.MAX_SAFE_INTEGER));
-    iterator.next(1000, (_, rows) => keys.push(...rows.map((row) => parseTombstoneKey(row.key).key)));
-    this.disk.settle();
-    iterator.close(() => {});
-    this.disk.settle();
-    return keys;
+    const rows = this.disk.rowsIn(tombstoneRange(Number.MAX_SAFE_INTEGER));
+    return rows.map((row) => parseTombstoneKey(row.key).key);
   }
 
   rows(): number {
-    let count = 0;
-    const iterator = this.store.iterate({ from: dataKeyFrom(0), to: dataKeyFrom(SLOTS) });
-    iterator.next(1000, (_, rows) => {
-      count = rows.length;
-    });
-    this.disk.settle();
-    iterator.close(() => {});
-    this.disk.settle();
-    return count;
+    return this.disk.rowsIn({ from: dataKeyFrom(0), to: dataKeyFrom(SLOTS) }).length;
   }
 
   private messages(type: number): [peer: number, body: FrameReader][] {
-    const found: [number, FrameReader][] = [];
-    for (const [peer, frame] of this.frames) {
-      const bytes = frame.take();
-      for (let at = 0; at < bytes.length; ) {
-        const end = at + 4 + bytes.readUInt32BE(at);
-        const body = new FrameReader().reset(bytes, at + 4, end);
-        if (body.u8() === type) found.push([peer, body]);
-        at = end;
-      }
-    }
-    return found;
-  }
-
-  private frame(peer: number): FrameWriter {
-    let frame = this.frames.get(peer);
-    if (frame === undefined) {
-      frame = new FrameWriter(1 << 20);
-      this.frames.set(peer, frame);
-    }
-    return frame;
+    const found = this.frames.sent().filter((one) => one.type === type);
+    return found.map(({ peer, body }) => [peer, readerOf(body)]);
   }
 }
 
@@ -389,8 +332,7 @@ describe('the node that coordinates a deleted key', () => {
   });
 
   it('leaves a row alone whose record the disk does not give', () => {
-    bench.disk.cacheBytes = 0;
-    for (let i = 0; i < 3; i++) bench.store.unpin(bench.store.pin(0, 0, `other${i}`));
+    bench.disk.evict();
     bench.disk.readFailure = new Error('EIO');
     bench.pass(DUE);
     bench.disk.readFailure = null;

@@ -1,10 +1,10 @@
 import { describe, expect, it } from 'vitest';
 import { StoreBench } from '../../storage/records/record-store.test-support.js';
 import type { Clock } from '../environment.js';
+import { membersOf } from '../kit.test-support.js';
 import { TICK_MS } from '../part.js';
 import { WritePause } from '../replication/write-pause.js';
 import { Topology } from '../ring/topology.js';
-import { membersOf } from '../ring/topology.test-support.js';
 import { Forwarder } from '../rpc/forwarder.js';
 import type { CallDone } from '../rpc/peer-calls.js';
 import type { Peers } from '../rpc/peers.js';

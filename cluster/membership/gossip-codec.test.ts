@@ -1,6 +1,6 @@
 import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
-import { FrameReader } from '../rpc/frame-reader.js';
+import { readerOf } from '../kit.test-support.js';
 import { FrameWriter, LENGTH_BYTES } from '../rpc/frame-writer.js';
 import { GOSSIP_MESSAGES, type Names, readGossip, writeGossip } from './gossip-codec.js';
 import type { GossipMessage } from './gossip-messages.js';
@@ -18,7 +18,7 @@ function encode(message: GossipMessage): Buffer {
 }
 
 function decode(bytes: Buffer): GossipMessage | 'garbled' | null {
-  const body = new FrameReader().reset(bytes, 0, bytes.length);
+  const body = readerOf(bytes);
   return readGossip(body.u8(), body, names);
 }
 

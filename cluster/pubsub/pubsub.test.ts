@@ -1,6 +1,6 @@
 import { describe, expect, it } from 'vitest';
-import { FrameReader } from '../rpc/frame-reader.js';
-import { FrameWriter, LENGTH_BYTES } from '../rpc/frame-writer.js';
+import { messagesIn, readerOf } from '../kit.test-support.js';
+import { FrameWriter } from '../rpc/frame-writer.js';
 import type { PeerId, Transport } from '../rpc/transport.js';
 import { SimRandom } from '../sim/sim-random.js';
 import { NEWEST } from '../transport/versions.js';
@@ -79,15 +79,10 @@ class PubSubWorld {
   }
 
   private carry(writer: FrameWriter, from: PeerId, to: PeerId): void {
-    const bytes = Buffer.from(writer.take());
-    const reader = new FrameReader();
-    for (let at = 0; at < bytes.length; ) {
-      const end = at + LENGTH_BYTES + bytes.readUInt32BE(at);
-      const body = reader.reset(bytes, at + LENGTH_BYTES, end);
-      const type = body.u8();
+    for (const { type, body } of messagesIn(writer, to)) {
       expect(this.versions[to]).toBe(NEWEST);
-      if (!this.deaf.has(`${from}${to}`)) expect(this.nodes[to].onMessage(type, from, body)).toBe(true);
-      at = end;
+      if (!this.deaf.has(`${from}${to}`))
+        expect(this.nodes[to].onMessage(type, from, readerOf(body))).toBe(true);
     }
   }
 

@@ -1,6 +1,5 @@
 import { beforeEach, describe, expect, it } from 'vitest';
-import { FrameReader } from '../rpc/frame-reader.js';
-import { FrameWriter } from '../rpc/frame-writer.js';
+import { bodyOf } from '../kit.test-support.js';
 import type { IncomingCall } from '../rpc/incoming-calls.js';
 import { Message } from '../rpc/messages.js';
 import { CoreBench, type Sent, TestOperation } from './coordinator.test-support.js';
@@ -47,7 +46,7 @@ describe('a write that a replica has forwarded', () => {
   });
 
   it('is answered from here where the other node does not know of it', () => {
-    bench.version = 9;
+    bench.frames.version = 9;
     expect(forwarded().filter(({ type }) => type === Message.WriteAnswer)).toEqual([]);
   });
 });
@@ -63,14 +62,12 @@ describe('a replica that has forwarded a write', () => {
   });
 
   function answer(group: number): void {
-    const message = new FrameWriter(64);
-    message.begin();
-    message.u32(group);
-    message.u32(CALL);
-    message.latin1('+OK');
-    message.end();
-    const bytes = message.take();
-    expect(bench.replica.onWriteAnswer(1, new FrameReader().reset(bytes, 4, bytes.length))).toBe(true);
+    const body = bodyOf((message) => {
+      message.u32(group);
+      message.u32(CALL);
+      message.latin1('+OK');
+    });
+    expect(bench.replica.onWriteAnswer(1, body)).toBe(true);
   }
 
   it('tells its client when the write is in its own log, and says so', () => {

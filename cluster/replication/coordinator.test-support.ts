@@ -1,6 +1,5 @@
 import { expect } from 'vitest';
 import { Quarantine } from '../../storage/indexes/quarantine.js';
-import { dataKey } from '../../storage/records/key-layout.js';
 import { type KeyRecord, STRING } from '../../storage/records/record.js';
 import type { RecordEntry } from '../../storage/records/record-cache.js';
 import { RecordScratch } from '../../storage/records/record-scratch.js';
@@ -8,15 +7,10 @@ import { StoreBench } from '../../storage/records/record-store.test-support.js';
 import { fnv1a, writerId } from '../../storage/records/writers.js';
 import type { Clock } from '../environment.js';
 import { type AskOthers, DamagedRecords } from '../healing/damaged-records.js';
-import { testContext } from '../node-context.test-support.js';
+import { bodyOf, Frames, handClock, liveTopology, readerOf, testContext } from '../kit.test-support.js';
 import { DEFAULT, type Level } from '../ring/levels.js';
-import { Topology } from '../ring/topology.js';
-import { membersOf } from '../ring/topology.test-support.js';
-import { FrameReader } from '../rpc/frame-reader.js';
-import { FrameWriter } from '../rpc/frame-writer.js';
+import type { Topology } from '../ring/topology.js';
 import { Message } from '../rpc/messages.js';
-import type { Transport } from '../rpc/transport.js';
-import { NEWEST } from '../transport/versions.js';
 import { HybridClock, hlcFromMs } from '../versions/hlc.js';
 import { OwnWriters } from '../versions/own-writers.js';
 import { digestA, digestB } from '../versions/version.js';
@@ -119,18 +113,11 @@ export class CoreBench {
   readonly slot: number;
   readonly hints = new HintsInMemory();
   now = START_MS;
-  /** Peers that cannot be sent anything, though nobody has said that they are down. */
-  readonly deaf = new Set<number>();
-  /** Peers for which too much is queued. */
-  readonly crowded = new Set<number>();
+  readonly frames = new Frames();
   /** So much may wait for the disk before own clients are held up. */
   maxPendingBytes = 1 << 20;
-  /** So much may be queued for a peer. */
-  maxQueuedBytes = Number.POSITIVE_INFINITY;
   /** Before what peers have said is trusted. */
   noticeAbsence: () => void = () => {};
-  /** Of the protocol, that the peers speak. */
-  version = NEWEST;
   /** How often it was asked for a look at the reads under way. */
   looksPlanned = 0;
   readonly otherWriter = this.disk.writers.index(writerId('b'.repeat(32), 0));
@@ -140,31 +127,13 @@ export class CoreBench {
   private names = 0;
   /** Sent, and not yet looked at. */
   private readonly unread: Sent[] = [];
-  private readonly frames = new Map<number, FrameWriter>();
   private readonly scratch = new RecordScratch(this.disk.writers);
 
   constructor(members = 3, sloppy = false) {
-    const list = membersOf(members);
-    this.topology = new Topology(list, 0, 3, 8, sloppy);
-    for (let peer = 1; peer < members; peer++) this.topology.setAlive(peer, true);
+    this.topology = liveTopology(members, sloppy);
     this.slot = this.topology.firstLive.indexOf(0);
-    const clock: Clock = {
-      now: () => this.now,
-      defer: (run) => void this.deferred.push(run),
-      elapsed: () => this.now,
-      setTimer: () => 0,
-      clearTimer: () => {},
-    };
-    const transport = {
-      writer: (peer: number, isEnd = false) => {
-        const isFull = this.crowded.has(peer) || this.frame(peer).length >= this.maxQueuedBytes;
-        return this.deaf.has(peer) || (isFull && !isEnd) ? undefined : this.frame(peer);
-      },
-      isUp: (peer: number) => !this.deaf.has(peer),
-      versionOf: () => this.version,
-      isFull: (peer: number) => this.crowded.has(peer),
-      queuedBytes: (peer: number) => this.frame(peer).length,
-    } as unknown as Transport;
+    const clock: Clock = { ...handClock(() => this.now), defer: (run) => void this.deferred.push(run) };
+    const { transport } = this.frames;
     const hlc = new HybridClock(0, () => 60_000);
     const { store } = this;
     const topology = () => this.topology;
@@ -205,44 +174,29 @@ export class CoreBench {
 
   /** A record another node has written, `age` being the ticks since the world began. */
   record(payload: string, age: number): KeyRecord {
-    const hlc = hlcFromMs(START_MS) + age;
-    const version = { writer: this.otherWriter, hlc, type: STRING, expireAt: 0, payload } as const;
-    return { context: [this.otherWriter, hlc], siblings: [version] };
+    return this.disk.record(payload, hlcFromMs(START_MS) + age, 0, this.otherWriter);
   }
 
   /** Puts a record on this node's disk, out of its cache. */
   onDisk(key: string, record: KeyRecord): void {
     this.inCache(key, record);
-    const { cacheBytes } = this.disk;
-    this.disk.cacheBytes = 0;
-    for (let i = 0; i < 3; i++) this.store.unpin(this.store.pin(0, this.slot, `other${i}`));
-    this.disk.cacheBytes = cacheBytes;
+    this.disk.evict();
   }
 
   /** Puts a record on this node's disk and in its cache. */
   inCache(key: string, record: KeyRecord): void {
-    const entry = this.store.pin(0, this.slot, key);
-    this.store.load(entry, { loaded: () => this.store.put(entry, record) });
-    this.disk.settle();
-    this.store.unpin(entry);
+    this.disk.writeAt(this.slot, key, record);
   }
 
   /** Turns the record that is on the disk into rubbish. */
   damage(key: string): void {
-    const batch = this.disk.engine.batch();
-    batch.put(dataKey(this.slot, 0, fnv1a(key), key), Buffer.from('rubbish'));
-    batch.write(true, () => {});
-    this.disk.settle();
+    this.disk.damage(key, undefined, this.slot);
   }
 
   /** What this node has now, from the disk if need be. */
   load(key: string): string | null {
-    const entry = this.store.pin(0, this.slot, key);
-    if (entry.record === undefined) this.store.load(entry, { loaded: () => {} });
     this.disk.settle();
-    const payload = entry.record?.siblings[0]?.payload ?? null;
-    this.store.unpin(entry);
-    return payload;
+    return this.disk.valueAt(this.slot, key);
   }
 
   begin(key: string, append: string | null, level = 0, ...more: string[]): TestOperation {
@@ -267,18 +221,11 @@ export class CoreBench {
   /** What was sent since the last call. */
   sent(): Sent[] {
     const all = this.unread.splice(0);
-    for (const [peer, frame] of this.frames) {
-      const bytes = frame.take();
-      for (let at = 0; at < bytes.length; ) {
-        const end = at + 4 + bytes.readUInt32BE(at);
-        const body = new FrameReader().reset(bytes, at + 4, end);
-        const type = body.u8();
-        const id = body.u32();
-        if (CARRY_EPOCH.has(type)) expect(body.u32()).toBe(this.topology.epoch);
-        const value = type === Message.WriteEnd ? body.u32() : body.u8();
-        all.push({ peer, type, id, value });
-        at = end;
-      }
+    for (const { peer, type, body: bytes } of this.frames.sent()) {
+      const body = readerOf(bytes);
+      const id = body.u32();
+      if (CARRY_EPOCH.has(type)) expect(body.u32()).toBe(this.topology.epoch);
+      all.push({ peer, type, id, value: type === Message.WriteEnd ? body.u32() : body.u8() });
     }
     return all;
   }
@@ -319,52 +266,32 @@ export class CoreBench {
   /** A peer sends one record of a group, or its end. */
   write(peer: number, group: number, key: string, record: KeyRecord, epoch = this.topology.epoch): void {
     const encoded = this.scratch.encode(record, fnv1a(key));
-    const message = new FrameWriter(1 << 20);
-    message.begin();
-    message.u32(group);
-    message.u32(epoch);
-    message.u8(0);
-    message.u16(this.slot);
-    message.latin1(key);
-    message.bytes(encoded);
-    message.end();
-    this.replica.onWrite(peer, readerOf(message));
+    const body = bodyOf((message) => {
+      message.u32(group);
+      message.u32(epoch);
+      message.u8(0);
+      message.u16(this.slot);
+      message.latin1(key);
+      message.bytes(encoded);
+    });
+    this.replica.onWrite(peer, body);
   }
 
   writeEnd(peer: number, group: number, records: number): void {
-    const message = new FrameWriter(64);
-    message.begin();
-    message.u32(group);
-    message.u32(records);
-    message.end();
-    this.replica.onWriteEnd(peer, readerOf(message));
+    const body = bodyOf((out) => [out.u32(group), out.u32(records)]);
+    this.replica.onWriteEnd(peer, body);
   }
 
   /** A peer asks for the digest of a key. */
   read(peer: number, request: number, key: string, isWhole = false): void {
-    const message = new FrameWriter(1024);
-    message.begin();
-    message.u32(request);
-    message.u32(this.topology.epoch);
-    message.u8(Number(isWhole));
-    message.u8(0);
-    message.u16(this.slot);
-    message.latin1(key);
-    message.end();
-    this.replica.reads.onRead(peer, readerOf(message));
+    const body = bodyOf((message) => {
+      message.u32(request);
+      message.u32(this.topology.epoch);
+      message.u8(Number(isWhole));
+      message.u8(0);
+      message.u16(this.slot);
+      message.latin1(key);
+    });
+    this.replica.reads.onRead(peer, body);
   }
-
-  private frame(peer: number): FrameWriter {
-    let frame = this.frames.get(peer);
-    if (frame === undefined) {
-      frame = new FrameWriter(16 << 20);
-      this.frames.set(peer, frame);
-    }
-    return frame;
-  }
-}
-
-function readerOf(message: FrameWriter): FrameReader {
-  const bytes = message.take();
-  return new FrameReader().reset(bytes, 4, bytes.length);
 }

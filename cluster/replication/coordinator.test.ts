@@ -68,7 +68,7 @@ describe('a write whose verifying read ends at once', () => {
 
   it('fails once when no peer can be sent anything', () => {
     bench.inCache('k', bench.record('a', 1));
-    bench.deaf.add(1).add(2);
+    bench.frames.deaf.add(1).add(2);
     const write = bench.begin('k', 'b');
     bench.disk.settle();
     expect(write.found).toEqual([]);

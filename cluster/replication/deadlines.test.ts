@@ -133,12 +133,12 @@ describe('what waits for a disk that does not answer', () => {
 describe('peers that are up but have too much to take', () => {
   it('a write that cannot reach its quorum is refused before it is made, as long as that lasts', () => {
     bench.inCache('k', bench.record('a', 1));
-    bench.crowded.add(1).add(2);
+    bench.frames.full.add(1).add(2);
     wait(50);
     const refused = bench.begin('k', 'b');
     expect(refused.ends).toEqual([expect.stringMatching(/^OVERLOADED .* the write was not applied$/)]);
     expect(refused.found).toEqual([]);
-    bench.crowded.clear();
+    bench.frames.full.clear();
     wait(50);
     bench.begin('k', 'b');
     expect(bench.sent().length).toBeGreaterThan(0);
@@ -146,7 +146,7 @@ describe('peers that are up but have too much to take', () => {
 
   it('one of them that is not needed harms nobody', () => {
     bench.inCache('k', bench.record('a', 1));
-    bench.crowded.add(1);
+    bench.frames.full.add(1);
     wait(50);
     const operation = bench.begin('k', 'b');
     bench.answerReads({ 2: bench.record('a', 1) });

@@ -2,7 +2,7 @@ import { expect, it } from 'vitest';
 import { LargeElements } from '../../storage/records/large-elements.js';
 import { STRING } from '../../storage/records/version-type.js';
 import { WriterTable, writerId } from '../../storage/records/writers.js';
-import { FrameReader } from '../rpc/frame-reader.js';
+import { readerOf } from '../kit.test-support.js';
 import { FrameWriter } from '../rpc/frame-writer.js';
 import { differingParts, elementsIn, outlineOf, readOutline, writeOutline } from './outline.js';
 
@@ -65,7 +65,7 @@ it('an outline comes through a message as it was', () => {
   writeOutline(out, outline);
   out.end();
   const bytes = out.take();
-  expect(readOutline(new FrameReader().reset(bytes, 4, bytes.length))).toEqual(outline);
+  expect(readOutline(readerOf(bytes, 4))).toEqual(outline);
 });
 
 it('an outline grows with the root of the elements, wherever the levels of their tree lie', () => {

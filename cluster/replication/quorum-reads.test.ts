@@ -1,9 +1,9 @@
 import { beforeEach, describe, expect, it } from 'vitest';
+import { membersOf } from '../kit.test-support.js';
 import { ringOf } from '../ring/changes/rings.test-support.js';
 import { ALL } from '../ring/levels.js';
 import type { Phase } from '../ring/ring-state.js';
 import { Topology } from '../ring/topology.js';
-import { membersOf } from '../ring/topology.test-support.js';
 import { Message } from '../rpc/messages.js';
 import { CoreBench, type Sent, TestOperation } from './coordinator.test-support.js';
 import { LOOK_MS } from './quorum-reads.js';
@@ -95,7 +95,7 @@ describe('a replica that lets a read wait', () => {
 
   it('and cannot be replaced is not waited for without end', () => {
     bench.onDisk('k', bench.record('a', 1));
-    bench.deaf.add(1).add(2);
+    bench.frames.deaf.add(1).add(2);
     const read = bench.begin('k', null, ONE);
     pass(TIMEOUT_MS);
     bench.coordinator.tick();
@@ -194,7 +194,7 @@ describe('a replica that lets a read wait', () => {
     const { topology, coordinator } = bench;
     const { read, replicas } = foreign();
     bench.sent();
-    bench.deaf.add(replicas[2]);
+    bench.frames.deaf.add(replicas[2]);
     for (const replica of [replicas[2], replicas[0]]) {
       topology.setAlive(replica, false);
       coordinator.peerDown(replica);
@@ -340,7 +340,7 @@ it('no look is planned while nothing is asked', () => {
 
 it('a peer that is up but has too much to take already is not said to be silent', () => {
   bench.inCache('k', bench.record('a', 1));
-  bench.crowded.add(1).add(2);
+  bench.frames.full.add(1).add(2);
   const read = bench.begin('k', null);
   pass(TIMEOUT_MS);
   bench.coordinator.tick();
@@ -351,11 +351,11 @@ it('a peer that is up but has too much to take already is not said to be silent'
 
 it('a read waits for queues that a few long values have filled for a moment', () => {
   bench.inCache('k', bench.record('a', 1));
-  bench.crowded.add(1).add(2);
+  bench.frames.full.add(1).add(2);
   const read = bench.begin('k', null);
   pass(2 * LOOK_MS);
   expect(readsIn(bench.sent())).toEqual([]);
-  bench.crowded.clear();
+  bench.frames.full.clear();
   pass(LOOK_MS);
   bench.answerReads({ 1: bench.record('a', 1), 2: bench.record('a', 1) });
   expect(read.ends).toEqual([null]);

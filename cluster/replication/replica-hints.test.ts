@@ -2,8 +2,7 @@ import { beforeEach, describe, expect, it } from 'vitest';
 import type { KeyRecord } from '../../storage/records/record.js';
 import { RecordScratch } from '../../storage/records/record-scratch.js';
 import { fnv1a } from '../../storage/records/writers.js';
-import { FrameReader } from '../rpc/frame-reader.js';
-import { FrameWriter } from '../rpc/frame-writer.js';
+import { bodyOf, readerOf } from '../kit.test-support.js';
 import { Message } from '../rpc/messages.js';
 import { hlcFromMs } from '../versions/hlc.js';
 import { CoreBench } from './coordinator.test-support.js';
@@ -17,16 +16,14 @@ beforeEach(() => {
 function hint(id: number, key: string, record: KeyRecord, slot = bench.slot): boolean {
   const scratch = new RecordScratch(bench.disk.writers);
   const encoded = scratch.encode(record, fnv1a(key));
-  const message = new FrameWriter(1 << 20);
-  message.begin();
-  message.u32(id);
-  message.u8(0);
-  message.u16(slot);
-  message.latin1(key);
-  message.bytes(encoded);
-  message.end();
-  const bytes = message.take();
-  return bench.replica.onHint(1, new FrameReader().reset(bytes, 4, bytes.length));
+  const body = bodyOf((message) => {
+    message.u32(id);
+    message.u8(0);
+    message.u16(slot);
+    message.latin1(key);
+    message.bytes(encoded);
+  });
+  return bench.replica.onHint(1, body);
 }
 
 /** The acknowledgements since the last call: `id yes`. */
@@ -121,6 +118,6 @@ describe('a record handed over', () => {
   });
 
   it('is garbled when it is cut short', () => {
-    expect(bench.replica.onHint(1, new FrameReader().reset(Buffer.alloc(9), 0, 9))).toBe(false);
+    expect(bench.replica.onHint(1, readerOf(Buffer.alloc(9)))).toBe(false);
   });
 });

@@ -61,7 +61,7 @@ describe('a replica whose queue for the reader is full', () => {
   beforeEach(() => {
     bench = new CoreBench();
     bench.inCache('k', bench.record('a', 1));
-    bench.crowded.add(ASKS);
+    bench.frames.full.add(ASKS);
   });
 
   const types = (): number[] => bench.sent().map(({ type }) => type);
@@ -75,7 +75,7 @@ describe('a replica whose queue for the reader is full', () => {
     bench.read(ASKS, REQUEST, 'k', true);
     bench.replica.expire(0);
     expect(types()).toEqual([]);
-    bench.crowded.clear();
+    bench.frames.full.clear();
     bench.replica.expire(0);
     expect(types()).toEqual([Message.ReadRecord]);
     expect(bench.store.pin(0, bench.slot, 'k').pins).toBe(1);
@@ -87,7 +87,7 @@ describe('a replica whose queue for the reader is full', () => {
   ])('lets go of the record when the reader %s', (_, end) => {
     bench.read(ASKS, REQUEST, 'k', true);
     end();
-    bench.crowded.clear();
+    bench.frames.full.clear();
     bench.replica.expire(0);
     expect(types()).toEqual([]);
     expect(bench.store.pin(0, bench.slot, 'k').pins).toBe(1);

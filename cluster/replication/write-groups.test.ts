@@ -170,7 +170,7 @@ it.each(['writes', 'keys of one write'])(
 describe('a record that fills the queue of its peers', () => {
   beforeEach(() => {
     bench = new CoreBench(3);
-    bench.maxQueuedBytes = 50;
+    bench.frames.maxQueuedBytes = 50;
   });
 
   it('is followed by the end of its group all the same, and confirmed', () => {

@@ -1,6 +1,6 @@
 import { expect, it } from 'vitest';
 import type { Clock } from '../environment.js';
-import { handClock } from '../node-context.test-support.js';
+import { handClock } from '../kit.test-support.js';
 import { WritePause } from './write-pause.js';
 
 const timers = new Set<() => void>();

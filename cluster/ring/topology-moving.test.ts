@@ -1,9 +1,9 @@
 import { describe, expect, it } from 'vitest';
 import { SLOTS } from '../../storage/records/key-layout.js';
+import { membersOf } from '../kit.test-support.js';
 import { ALL, QUORUM } from './levels.js';
 import { advanced, changed, firstRing, type RingState, rolledBack } from './ring-state.js';
 import { Topology } from './topology.js';
-import { membersOf } from './topology.test-support.js';
 
 const VNODES = 16;
 

@@ -1,7 +1,7 @@
 import { describe, expect, it } from 'vitest';
+import { membersOf } from '../kit.test-support.js';
 import { ringOf, topologyIn } from './changes/rings.test-support.js';
 import { NOBODY, Topology } from './topology.js';
-import { membersOf } from './topology.test-support.js';
 
 const SLOT = 4711;
 

@@ -1,7 +1,7 @@
 import { beforeEach, expect, it } from 'vitest';
 import type { Clock } from '../environment.js';
+import { readerOf } from '../kit.test-support.js';
 import { Calls, NO_ROOM, TOO_LONG } from './calls.js';
-import { FrameReader } from './frame-reader.js';
 import { FrameWriter, LENGTH_BYTES } from './frame-writer.js';
 import { Message } from './messages.js';
 import { RequestNumbers } from './request-numbers.js';
@@ -38,14 +38,14 @@ function told(answer: string): string | undefined {
   for (const number of [7, 0, 2000]) command.u32(number);
   command.latin1('INCR');
   const sent = command.take();
-  expect(calls.onForward(PEER, new FrameReader().reset(sent, 0, sent.length))).toBe(true);
+  expect(calls.onForward(PEER, readerOf(sent))).toBe(true);
   return heard();
 }
 
 function heard(): string | undefined {
   const frame = out.take();
   if (frame.length === 0) return undefined;
-  const body = new FrameReader().reset(frame, LENGTH_BYTES, frame.length);
+  const body = readerOf(frame, LENGTH_BYTES);
   expect([body.u8(), body.u32()]).toEqual([Message.ForwardReply, 7]);
   const text = body.latin1();
   expect(body.finished).toBe(true);

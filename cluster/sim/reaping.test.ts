@@ -3,9 +3,9 @@ import { dataKeyFrom, parseDataKey, SLOTS, tombstoneRange } from '../../storage/
 import { type KeyRecord, STRING } from '../../storage/records/record.js';
 import { RecordScratch } from '../../storage/records/record-scratch.js';
 import { fnv1a } from '../../storage/records/writers.js';
+import { readerOf } from '../kit.test-support.js';
 import { ALL } from '../ring/levels.js';
 import { slotOf } from '../ring/slot.js';
-import { FrameReader } from '../rpc/frame-reader.js';
 import { FrameWriter } from '../rpc/frame-writer.js';
 import { hlcToMs } from '../versions/hlc.js';
 import type { SimNode } from './sim-node.js';
@@ -86,7 +86,7 @@ function message(node: SimNode): Buffer {
 }
 
 function comesLate(late: Buffer, node: SimNode): void {
-  expect(node.life!.node.replica.onRepair(new FrameReader().reset(late, 0, late.length))).toBe(true);
+  expect(node.life!.node.replica.onRepair(readerOf(late))).toBe(true);
   world.runFor(1000);
 }
 

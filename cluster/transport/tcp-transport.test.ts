@@ -1,9 +1,9 @@
 import { afterEach, describe, expect, it } from 'vitest';
+import { QUIET } from '../kit.test-support.js';
 import { hasDuplicateNode } from './duplicate-node.js';
 import type { TransportLimits } from './limits.js';
 import { Cable, idOf, pause, realClock, TestNode, until } from './test-nodes.js';
 
-const silentLog = { info: () => {}, warn: () => {}, error: () => {} };
 const open: { close(): Promise<void> }[] = [];
 
 afterEach(async () => {
@@ -153,7 +153,7 @@ describe('one connection per pair', () => {
 
   it('a node about to start finds the process that runs under its id, and nobody else', async () => {
     const [a, b] = [await node('a'), await node('b')];
-    const options = { nodeId: a.nodeId, secret: 'a shared secret', clock: realClock, log: silentLog };
+    const options = { nodeId: a.nodeId, secret: 'a shared secret', clock: realClock, log: QUIET };
     const starting = { ...options, random: { next: () => 0 } };
     expect(await hasDuplicateNode(a.address, starting)).toBe(true);
     expect(await hasDuplicateNode(b.address, starting)).toBe(false);

@@ -1,5 +1,6 @@
 import { beforeEach, expect, it } from 'vitest';
-import type { Clock, Log } from '../environment.js';
+import type { Clock } from '../environment.js';
+import { QUIET } from '../kit.test-support.js';
 import { ClockGuard } from '../membership/clock-guard.js';
 import type { Topology } from '../ring/topology.js';
 import { HybridClock, hlcFromMs } from './hlc.js';
@@ -8,7 +9,6 @@ import { OwnClock } from './own-clock.js';
 const DRIFT_MS = 500;
 const HOUR_MS = 3_600_000;
 const NAMES = ['n1', 'n2', 'n3', 'n4', 'n5'];
-const QUIET: Log = { info: () => {}, warn: () => {}, error: () => {} };
 
 let now: number;
 let elapsed: number;

@@ -2,6 +2,7 @@ import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { type KeyRecord, makeRecord, STRING } from '../../storage/records/record.js';
 import { WriterTable, writerId } from '../../storage/records/writers.js';
+import { readerOf } from '../kit.test-support.js';
 import { FrameReader } from '../rpc/frame-reader.js';
 import { FrameWriter } from '../rpc/frame-writer.js';
 import { hasAllOf, readDots, writeDots } from './record-dots.js';
@@ -123,7 +124,7 @@ describe('the dots of a record', () => {
       writeDots(out, record, writers);
       out.end();
       const bytes = out.take();
-      const read = readDots(new FrameReader().reset(bytes, 4, bytes.length), writers)!;
+      const read = readDots(readerOf(bytes, 4), writers)!;
       expect(read.context).toEqual(record.context);
       expect(read.siblings).toEqual(record.siblings.map(({ writer, hlc }) => ({ writer, hlc })));
       for (let end = 4; end < bytes.length; end++)

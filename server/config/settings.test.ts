@@ -2,9 +2,9 @@ import { existsSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'no
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, describe, expect, it } from 'vitest';
+import { membersOf } from '../../cluster/kit.test-support.js';
 import { parseRing, ringText } from '../../cluster/ring/ring-json.js';
 import { firstRing } from '../../cluster/ring/ring-state.js';
-import { membersOf } from '../../cluster/ring/topology.test-support.js';
 import { Settings } from './settings.js';
 
 it('a server that others can reach keeps its password, or says that it needs none', () => {

@@ -1,7 +1,7 @@
 import { beforeEach, describe, expect, it } from 'vitest';
+import { membersOf } from '../../cluster/kit.test-support.js';
 import { slotOf } from '../../cluster/ring/slot.js';
 import { NOBODY, Topology } from '../../cluster/ring/topology.js';
-import { membersOf } from '../../cluster/ring/topology.test-support.js';
 import type { ClientState } from '../client/client.js';
 import { RoutingHabit } from '../client/routing-habit.js';
 import { commandTable } from '../commands/all.js';

@@ -1,7 +1,7 @@
 import { beforeEach, describe, expect, it } from 'vitest';
+import { membersOf } from '../../cluster/kit.test-support.js';
 import { advanced, changed, firstRing } from '../../cluster/ring/ring-state.js';
 import { Topology } from '../../cluster/ring/topology.js';
-import { membersOf } from '../../cluster/ring/topology.test-support.js';
 import type { ClientState } from '../client/client.js';
 import { connectionCommands } from '../commands/connection/connection.js';
 import { TestDesk } from '../commands/connection/test-desk.js';

@@ -31,13 +31,6 @@ function dropAll(mayGo: (entry: RecordEntry) => boolean = () => true): Dropped[]
   return steps;
 }
 
-function evict(): void {
-  bench.cacheBytes = 0;
-  bench.store.unpin(bench.store.pin(0, 3, 'other'));
-  bench.store.unpin(bench.store.pin(0, 3, 'other'));
-  bench.cacheBytes = 1 << 20;
-}
-
 function rows(): number {
   let count = 0;
   const iterator = bench.store.iterate({ from: Buffer.from('a'), to: Buffer.from('z') });
@@ -68,7 +61,7 @@ describe('the rows of a slot', () => {
     const iterator = bench.store.iterate(expiryRange(9999));
     iterator.next(10, (_, found) => expect(found).toEqual([]));
     bench.settle();
-    evict();
+    bench.evict();
     expect([bench.read('a'), bench.read('b'), bench.read('c')]).toEqual([null, null, null]);
   });
 
@@ -100,17 +93,17 @@ describe('the rows of a slot', () => {
   it('go when they are damaged', () => {
     bench.put('a', '1');
     bench.settle();
-    evict();
+    bench.evict();
     bench.damage('a');
     expect(dropAll()).toMatchObject([{ dropped: 1, kept: [] }]);
-    evict();
+    bench.evict();
     expect(bench.read('a')).toBeNull();
   });
 
   it('are not looked up one by one, and leave the cache to others', () => {
     for (let i = 0; i < 100; i++) bench.put(`key${i}`, '1');
     bench.settle();
-    evict();
+    bench.evict();
     bench.reads.length = 0;
     const cached = bench.store.cachedRecords;
     expect(dropAll()).toMatchObject([{ dropped: 100 }]);
@@ -149,14 +142,14 @@ describe('the rows of a slot', () => {
     beforeEach(() => {
       bench.put('a', 'old');
       bench.settle();
-      evict();
+      bench.evict();
     });
 
     it('are judged as they are now', () => {
       const { seen, end } = begun();
       bench.put('a', 'new', 2);
       bench.settle();
-      evict();
+      bench.evict();
       expect([end().dropped, seen]).toEqual([1, ['new']]);
     });
 

@@ -31,14 +31,6 @@ class Bench extends StoreBench {
     return said(this.summaries);
   }
 
-  /** Forgets all that is cached: what comes next is read from the disk. */
-  dropCache(): void {
-    const { cacheBytes } = this;
-    this.cacheBytes = 0;
-    for (let i = 0; i < 3; i++) this.store.unpin(this.store.pin(0, 0, `other ${i}`));
-    this.cacheBytes = cacheBytes;
-  }
-
   /** The bytes of a row. */
   onDisk(key: string): Buffer {
     let found: Buffer | undefined;
@@ -192,7 +184,7 @@ describe('the filter of keys', () => {
     play(one: Event): void {
       if (one === 'turn') this.endTurn();
       else if (one === 'answer') this.answer();
-      else if (one === 'evict') this.dropCache();
+      else if (one === 'evict') this.evict();
       else if (one === 'fail') this.writeFailure = new Error('no room');
       else if (one === 'heal') this.writeFailure = null;
       else if (one === 'recount') {
@@ -206,7 +198,7 @@ describe('the filter of keys', () => {
       this.writeFailure = null;
       this.store.probe();
       this.settle();
-      this.dropCache();
+      this.evict();
       return [
         KEYS.filter((key) => this.onDisk(key) !== undefined),
         KEYS.filter((key) => this.read(key) !== null),
@@ -322,7 +314,7 @@ describe('a flush', () => {
     for (let hlc = 10; hlc < 100; hlc += 10) {
       for (const key of KEYS) bench.put(key, 'x', hlc);
       bench.settle();
-      bench.dropCache();
+      bench.evict();
       // Written while the flush was on its way.
       bench.put('key 3', 'x', hlc + 2);
       bench.flush(hlc + 1);
@@ -333,7 +325,7 @@ describe('a flush', () => {
     // It is not in the cache any more when the flush comes.
     bench.put('key 4', 'x', 200);
     bench.settle();
-    bench.dropCache();
+    bench.evict();
     bench.flush(199);
     expect(bench.recounter.known).toBe(false);
   });
@@ -358,7 +350,7 @@ describe('a flush', () => {
     bench.recounter.start(undefined);
     for (const key of KEYS) bench.put(key, 'x');
     bench.settle();
-    bench.dropCache();
+    bench.evict();
     bench.damage('key 3');
     bench.flush(1);
     expect(bench.recounter.known).toBe(true);
@@ -390,7 +382,7 @@ describe('a flush', () => {
     const happening = fc.constantFrom<Happening[]>(
       ...[put, put, put, endTurn, endTurn, answer, answer],
       (bench, hlc) => bench.flush(hlc),
-      (bench) => bench.dropCache(),
+      (bench) => bench.evict(),
       (bench) => bench.recounter.tick(1, true),
       (bench) => {
         bench.writeFailure = bench.writeFailure === null ? new Error('no room') : null;
@@ -402,7 +394,7 @@ describe('a flush', () => {
       const bench = new FlushBench();
       bench.put('key 0', 'x', 5);
       bench.settle();
-      bench.dropCache();
+      bench.evict();
       bench.recounter.start(undefined);
       for (const [happen, hlc, key] of steps) happen(bench, hlc, key);
       bench.writeFailure = null;
@@ -430,7 +422,7 @@ describe('a damaged record', () => {
     for (const key of KEYS) bench.put(key, 'x');
     bench.settle();
     const healthy = bench.said;
-    bench.dropCache();
+    bench.evict();
     bench.damage('key 3');
     bench.read('key 3');
     expect(bench.said).toEqual(healthy);
@@ -451,7 +443,7 @@ describe('a damaged record', () => {
     for (const key of KEYS) bench.put(key, 'x');
     bench.settle();
     const healthy = bench.said as unknown[];
-    bench.dropCache();
+    bench.evict();
     bench.damage('key 3');
     bench.read('key 3');
     bench.put('key 3', 'x');
@@ -466,7 +458,7 @@ it('a damaged record that is read again and again has its leaf summed once', () 
   bench.recounter.start(undefined);
   for (const key of KEYS) bench.put(key, 'x');
   bench.settle();
-  bench.dropCache();
+  bench.evict();
   bench.damage('key 3');
   for (let i = 0; i < 5; i++) {
     bench.read('key 3');
@@ -482,7 +474,7 @@ describe('a record that came damaged from a disk that holds it sound', () => {
     bench.recounter.start(undefined);
     for (const key of KEYS) bench.put(key, 'x');
     bench.settle();
-    bench.dropCache();
+    bench.evict();
     const sound = bench.onDisk('key 3');
     bench.damage('key 3');
     const entry = bench.pinLoaded('key 3');
@@ -523,7 +515,7 @@ describe('two who put the trees right at once', () => {
     bench.recounter.start(undefined);
     for (const key of KEYS) bench.put(key, 'x');
     bench.settle();
-    bench.dropCache();
+    bench.evict();
     bench.damage('key 3');
     bench.read('key 3');
     bench.put('key 3', 'x');

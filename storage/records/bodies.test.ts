@@ -51,13 +51,6 @@ class Bench extends StoreBench {
     return entry.record;
   }
 
-  evict(): void {
-    const { cacheBytes } = this;
-    this.cacheBytes = 0;
-    for (let i = 0; i < 3; i++) this.store.unpin(this.pinLoaded('other'));
-    this.cacheBytes = cacheBytes;
-  }
-
   /** Rows of elements of all keys. */
   rows(): number {
     let rows = 0;

@@ -149,9 +149,7 @@ describe('rows the engine itself cannot read', () => {
     bench.store.onCorrupt = ({ key }, bytes) => told.push(`${key} ${bytes}`);
     for (let i = 0; i < 20; i++) bench.put(`k${i}`, `v${i}`);
     bench.settle();
-    bench.cacheBytes = 0;
-    for (let i = 0; i < 3; i++) bench.store.unpin(bench.store.pin(0, 0, `other${i}`));
-    bench.cacheBytes = 1 << 20;
+    bench.evict();
     bench.readFailure = (keys) =>
       keys.some((key) => damaged.has(parseDataKey(key).key))
         ? new Error('Corruption: block checksum mismatch')

@@ -1,4 +1,4 @@
-import type { StorageEngine, WriteBatch } from '../engine/engine.js';
+import type { Entry, Range, StorageEngine, WriteBatch } from '../engine/engine.js';
 import { type MemoryDisk, MemoryEngine } from '../engine/engine-memory.js';
 import { LiveCounts } from '../indexes/live-counts.js';
 import { SlotTrees } from '../indexes/slot-trees.js';
@@ -97,15 +97,15 @@ export class StoreBench {
     return this.memory.disk(0);
   }
 
-  record(payload: string | null, hlc = 1, expireAt = 0): KeyRecord {
+  record(payload: string | null, hlc = 1, expireAt = 0, writer = this.writer): KeyRecord {
     const type = payload === null ? TOMBSTONE : STRING;
-    const version = { writer: this.writer, hlc, type, expireAt, payload: payload ?? '' } as const;
-    return { context: [this.writer, hlc], siblings: [version] };
+    const version = { writer, hlc, type, expireAt, payload: payload ?? '' } as const;
+    return { context: [writer, hlc], siblings: [version] };
   }
 
   /** The key's entry, pinned and loaded. */
-  pinLoaded(key: string): RecordEntry {
-    const entry = this.store.pin(0, 0, key);
+  pinLoaded(key: string, slot = 0): RecordEntry {
+    const entry = this.store.pin(0, slot, key);
     if (entry.record === undefined) {
       this.store.load(entry, { loaded: () => {} });
       this.settle();
@@ -114,10 +114,53 @@ export class StoreBench {
   }
 
   put(key: string, payload: string | null, hlc = 1, expireAt = 0): RecordEntry {
-    const entry = this.pinLoaded(key);
-    this.store.put(entry, this.record(payload, hlc, expireAt));
+    return this.putAt(0, key, this.record(payload, hlc, expireAt));
+  }
+
+  /** Once the key is loaded, nothing moves. */
+  putAt(slot: number, key: string, record: KeyRecord | null): RecordEntry {
+    const entry = this.pinLoaded(key, slot);
+    this.store.put(entry, record);
     this.store.unpin(entry);
     return entry;
+  }
+
+  /** The same, and it is on the disk. */
+  writeAt(slot: number, key: string, record: KeyRecord | null): void {
+    this.putAt(slot, key, record);
+    this.settle();
+  }
+
+  /** What there is of the key, from the disk if need be. */
+  recordAt(slot: number, key: string): KeyRecord | null | undefined {
+    const entry = this.pinLoaded(key, slot);
+    const { record } = entry;
+    this.store.unpin(entry);
+    return record;
+  }
+
+  /** Its payload; null: there is none. */
+  valueAt(slot: number, key: string): string | null {
+    return this.recordAt(slot, key)?.siblings[0]?.payload ?? null;
+  }
+
+  /** Throws everything out of the cache that may go. */
+  evict(): void {
+    const { cacheBytes } = this;
+    this.cacheBytes = 0;
+    for (let i = 0; i < 3; i++) this.store.unpin(this.store.pin(0, 0, `other${i}`));
+    this.cacheBytes = cacheBytes;
+  }
+
+  /** The first thousand rows of the range. */
+  rowsIn(range: Range): Entry[] {
+    const rows: Entry[] = [];
+    const iterator = this.store.iterate(range);
+    iterator.next(1000, (_, entries) => rows.push(...entries));
+    this.settle();
+    iterator.close(() => {});
+    this.settle();
+    return rows;
   }
 
   /** Puts a record for a key that is cached, and lets nothing move. */
@@ -128,9 +171,9 @@ export class StoreBench {
   }
 
   /** Turns the record that is on the disk into rubbish (or into something else), unseen by the cache. */
-  damage(key: string, bytes: Buffer = Buffer.from('rubbish')): void {
+  damage(key: string, bytes: Buffer = Buffer.from('rubbish'), slot = 0): void {
     const batch = this.engine.batch();
-    batch.put(dataKey(0, 0, fnv1a(key), key), bytes);
+    batch.put(dataKey(slot, 0, fnv1a(key), key), bytes);
     batch.write(true, () => {});
     this.settle();
   }

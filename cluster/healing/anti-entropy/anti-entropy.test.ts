@@ -1,15 +1,14 @@
 import fc from 'fast-check';
 import { beforeEach, describe, expect, it } from 'vitest';
-import { type KeyRecord, STRING } from '../../../storage/records/record.js';
+import type { KeyRecord } from '../../../storage/records/record.js';
 import { RecordScratch } from '../../../storage/records/record-scratch.js';
 import { StoreBench } from '../../../storage/records/record-store.test-support.js';
 import { writerId } from '../../../storage/records/writers.js';
-import { handClock, testContext } from '../../node-context.test-support.js';
+import { bodyOf, Frames, handClock, readerOf, testContext } from '../../kit.test-support.js';
 import { Topology } from '../../ring/topology.js';
-import { FrameReader } from '../../rpc/frame-reader.js';
-import { FrameWriter } from '../../rpc/frame-writer.js';
+import type { FrameReader } from '../../rpc/frame-reader.js';
+import type { FrameWriter } from '../../rpc/frame-writer.js';
 import { Message } from '../../rpc/messages.js';
-import type { Transport } from '../../rpc/transport.js';
 import { HybridClock, hlcFromMs } from '../../versions/hlc.js';
 import { TokenBucket } from '../token-bucket.js';
 import { AntiEntropy } from './anti-entropy.js';
@@ -37,10 +36,8 @@ class Bench {
   now = START_MS;
   ready = true;
   exact = true;
-  /** Something long is on its way between the two. */
-  isHeldUp = false;
   streamThrottle = 1 << 20;
-  private readonly frame = new FrameWriter(1 << 22);
+  readonly frames = new Frames();
 
   constructor() {
     for (const peer of [1, 2]) this.topology.setAlive(peer, true);
@@ -48,7 +45,7 @@ class Bench {
     const replicas = (slot: number): number[] => [...this.topology.replicas(slot)];
     this.shared = slots.find((slot) => replicas(slot).includes(0) && replicas(slot).includes(PEER))!;
     const clock = handClock(() => this.now - START_MS, START_MS);
-    const transport = { writer: () => this.frame, isHeldUp: () => this.isHeldUp } as unknown as Transport;
+    const { transport } = this.frames;
     const hlc = new HybridClock(0, () => 60_000);
     const { store, summaries } = this.disk;
     const context = testContext({ store, topology: () => this.topology, transport, clock });
@@ -65,26 +62,15 @@ class Bench {
 
   /** The peer says something; what this node makes of it. */
   hear(type: number, write: (out: FrameWriter) => void, request = 1): boolean {
-    const message = new FrameWriter(1 << 20);
-    message.begin();
-    message.u32(request);
-    write(message);
-    message.end();
-    const bytes = message.take();
-    return this.repair.onMessage(type, PEER, new FrameReader().reset(bytes, 4, bytes.length));
+    const body = bodyOf((out) => [out.u32(request), write(out)]);
+    return this.repair.onMessage(type, PEER, body);
   }
 
   /** What was said since the last call: types and requests. */
   said(): { type: number; request: number; body: FrameReader }[] {
-    const bytes = Buffer.from(this.frame.take());
-    const all = [];
-    for (let at = 0; at < bytes.length; ) {
-      const end = at + 4 + bytes.readUInt32BE(at);
-      const body = new FrameReader().reset(bytes, at + 4, end);
-      all.push({ type: body.u8(), request: body.u32(), body });
-      at = end;
-    }
-    return all;
+    return this.frames
+      .sent()
+      .map(({ type, body }) => ({ type, request: body.readUInt32BE(0), body: readerOf(body, 4) }));
   }
 
   settle(): void {
@@ -96,7 +82,7 @@ class Bench {
 
   record(hlc: number): KeyRecord {
     const writer = this.disk.writers.index(writerId('d'.repeat(32), 0));
-    return { context: [writer, hlc], siblings: [{ writer, hlc, type: STRING, expireAt: 0, payload: 'x' }] };
+    return this.disk.record('x', hlc, 0, writer);
   }
 }
 
@@ -159,7 +145,7 @@ describe('what makes no sense closes the connection', () => {
     fc.assert(
       fc.property(fc.constantFrom(...messages), fc.uint8Array({ maxLength: 60 }), (type, bytes) => {
         const buffer = Buffer.from(bytes);
-        bench.repair.onMessage(type, PEER, new FrameReader().reset(buffer, 0, buffer.length));
+        bench.repair.onMessage(type, PEER, readerOf(buffer));
         bench.settle();
         bench.said();
       }),
@@ -255,12 +241,12 @@ describe('the asking side', () => {
 
   it('does not count the time that a long value takes on its way', () => {
     const { ended } = begin();
-    bench.isHeldUp = true;
+    bench.frames.heldUp.add(PEER);
     for (let i = 0; i < 20; i++) {
       bench.now += 11_000;
       bench.repair.tick();
     }
-    bench.isHeldUp = false;
+    bench.frames.heldUp.clear();
     bench.now += 9000;
     bench.repair.tick();
     expect([ended, bench.said().length]).toEqual([[], 1]);

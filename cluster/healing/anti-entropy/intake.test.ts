@@ -1,21 +1,14 @@
 import { expect, it } from 'vitest';
 import type { KeyRecord } from '../../../storage/records/record.js';
+import { handClock, QUIET } from '../../kit.test-support.js';
 import { CoreBench } from '../../replication/coordinator.test-support.js';
 import { HybridClock } from '../../versions/hlc.js';
 import { Intake, type Taken } from './intake.js';
 
-const QUIET = { info: () => {}, warn: () => {}, error: () => {} };
-
 // Seed 3001826 of `simulate -- --serial --minutes 0.4`: a swap that was acknowledged by three of five was undone.
 it('does not put what one peer has in the place of a damaged copy, which may have held more', () => {
   const bench = new CoreBench();
-  const clock = {
-    now: () => bench.now,
-    elapsed: () => bench.now,
-    defer: () => {},
-    setTimer: () => 0,
-    clearTimer: () => {},
-  };
+  const clock = handClock(() => bench.now);
   const hlc = new HybridClock(0, () => 60_000);
   const intake = new Intake(bench.store, bench.disk.trees, clock, hlc, QUIET, () => {});
   const sent = (key: string, record: KeyRecord) => ({

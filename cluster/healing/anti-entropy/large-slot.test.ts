@@ -1,7 +1,7 @@
 import { describe, expect, it } from 'vitest';
 import type { RecordStore } from '../../../storage/records/record-store.js';
+import { membersOf } from '../../kit.test-support.js';
 import { Topology } from '../../ring/topology.js';
-import { membersOf } from '../../ring/topology.test-support.js';
 import { ReplicaBench, ReplicaRing } from './replicas.test-support.js';
 import { MAX_HASHES } from './wire.js';
 

@@ -1,14 +1,12 @@
 import type { MemoryDisk } from '../../../storage/engine/engine-memory.js';
 import { Recounter } from '../../../storage/indexes/recount.js';
-import { dataKey, SLOTS } from '../../../storage/records/key-layout.js';
-import { type KeyRecord, STRING } from '../../../storage/records/record.js';
+import { SLOTS } from '../../../storage/records/key-layout.js';
+import type { KeyRecord } from '../../../storage/records/record.js';
 import { StoreBench } from '../../../storage/records/record-store.test-support.js';
-import { fnv1a, writerId } from '../../../storage/records/writers.js';
-import { Frames } from '../../consensus/frames.test-support.js';
+import { writerId } from '../../../storage/records/writers.js';
 import type { Clock } from '../../environment.js';
-import { handClock, testContext } from '../../node-context.test-support.js';
+import { Frames, handClock, readerOf, testContext } from '../../kit.test-support.js';
 import type { Topology } from '../../ring/topology.js';
-import { FrameReader } from '../../rpc/frame-reader.js';
 import { Message } from '../../rpc/messages.js';
 import { HybridClock, hlcFromMs } from '../../versions/hlc.js';
 import { TokenBucket } from '../token-bucket.js';
@@ -20,7 +18,7 @@ const START_MS = Date.UTC(2026, 0, 1);
 export class ReplicaBench {
   readonly disk: StoreBench;
   readonly repair: AntiEntropy;
-  readonly frames = new Frames(1 << 24);
+  readonly frames = new Frames();
   readonly recounter: Recounter;
   elapsed = 0;
   exact = true;
@@ -58,12 +56,7 @@ export class ReplicaBench {
 
   /** A write of the node with this digit all over, at that time. */
   put(slot: number, key: string, payload: string, at = 1, digit = 'd'): void {
-    const entry = this.disk.store.pin(0, slot, key);
-    if (entry.record === undefined) this.disk.store.load(entry, { loaded: () => {} });
-    this.disk.settle();
-    this.disk.store.put(entry, this.record(payload, at, digit));
-    this.disk.store.unpin(entry);
-    this.disk.settle();
+    this.disk.writeAt(slot, key, this.record(payload, at, digit));
   }
 
   /** The same of one key in each of these slots. */
@@ -99,30 +92,18 @@ export class ReplicaBench {
 
   record(payload: string, at = 1, digit = 'd', expireAt = 0): KeyRecord {
     const writer = this.disk.writers.index(writerId(digit.repeat(32), 0));
-    const hlc = hlcFromMs(START_MS) + at;
-    return { context: [writer, hlc], siblings: [{ writer, hlc, type: STRING, expireAt, payload }] };
+    return this.disk.record(payload, hlcFromMs(START_MS) + at, expireAt, writer);
   }
 
   /** The payload; undefined: no record. */
   get(slot: number, key: string): string | undefined {
-    const entry = this.disk.store.pin(0, slot, key);
-    if (entry.record === undefined) this.disk.store.load(entry, { loaded: () => {} });
-    this.disk.settle();
-    this.disk.store.unpin(entry);
-    return entry.record?.siblings[0]?.payload;
+    return this.disk.valueAt(slot, key) ?? undefined;
   }
 
   /** Turns the record that is on the disk into rubbish, and forgets what the cache has. */
   damage(slot: number, key: string): void {
-    const { disk } = this;
-    const { cacheBytes } = disk;
-    disk.cacheBytes = 0;
-    for (let i = 0; i < 3; i++) disk.store.unpin(disk.store.pin(0, 0, `other${i}`));
-    disk.cacheBytes = cacheBytes;
-    const batch = disk.engine.batch();
-    batch.put(dataKey(slot, 0, fnv1a(key), key), Buffer.from('rubbish'));
-    batch.write(false, () => {});
-    disk.settle();
+    this.disk.evict();
+    this.disk.damage(key, undefined, slot);
   }
 
   keys(slot: number): number {
@@ -167,7 +148,7 @@ export class ReplicaRing<T extends ReplicaBench = ReplicaBench> {
   }
 
   protected take(node: T, from: number, type: number, body: Buffer): boolean {
-    return node.repair.onMessage(type, from, new FrameReader().reset(body, 0, body.length));
+    return node.repair.onMessage(type, from, readerOf(body));
   }
 
   protected tick(node: T): void {

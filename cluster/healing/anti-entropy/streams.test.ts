@@ -1,7 +1,7 @@
 import { beforeEach, describe, expect, it } from 'vitest';
 import { fnv1a } from '../../../storage/records/writers.js';
+import { membersOf } from '../../kit.test-support.js';
 import { Topology } from '../../ring/topology.js';
-import { membersOf } from '../../ring/topology.test-support.js';
 import { Message } from '../../rpc/messages.js';
 import type { StreamEnd } from './anti-entropy.js';
 import { ReplicaBench, ReplicaRing } from './replicas.test-support.js';
@@ -91,9 +91,7 @@ describe('a stream', () => {
       ring.deliver(rounds);
       for (let i = 0; i < 100; i += 9) node.put(slots[0], `key${i}`, 'new', 2);
       // It is in the cache no longer.
-      node.disk.cacheBytes = 0;
-      for (let i = 0; i < 2; i++) node.disk.store.unpin(node.disk.store.pin(0, slots[1], 'other'));
-      node.disk.cacheBytes = 1 << 20;
+      node.disk.evict();
       ring.pass(500);
       expect(ends.map(({ failure }) => failure)).toEqual([null]);
       for (let i = 0; i < 100; i++) expect(node.get(slots[0], `key${i}`)).toBe(i % 9 === 0 ? 'new' : 'old');

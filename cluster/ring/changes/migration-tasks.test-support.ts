@@ -3,6 +3,7 @@ import { HintStore } from '../../../storage/indexes/hint-store.js';
 import type { KeyRecord } from '../../../storage/records/record.js';
 import { ReplicaBench, ReplicaRing } from '../../healing/anti-entropy/replicas.test-support.js';
 import { TokenBucket } from '../../healing/token-bucket.js';
+import { QUIET } from '../../kit.test-support.js';
 import { type Level, QUORUM } from '../levels.js';
 import type { RingState } from '../ring-state.js';
 import type { Topology } from '../topology.js';
@@ -62,7 +63,7 @@ export class MigrationNode extends ReplicaBench {
       requestTimeout: () => REQUEST_MS,
       pace: new TokenBucket(() => this.streamThrottle),
       forgot: (record) => this.forgotten.push(record),
-      log: { info: () => {}, warn: () => {}, error: () => {} },
+      log: QUIET,
     });
     this.migrationTasks.formed();
   }

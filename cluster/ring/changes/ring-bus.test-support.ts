@@ -1,8 +1,7 @@
 import { metaKey } from '../../../storage/records/key-layout.js';
 import { StoreBench } from '../../../storage/records/record-store.test-support.js';
 import { proposerName } from '../../consensus/ballot.js';
-import { Frames } from '../../consensus/frames.test-support.js';
-import { handClock, testContext } from '../../node-context.test-support.js';
+import { Frames, handClock, testContext } from '../../kit.test-support.js';
 import { FrameReader } from '../../rpc/frame-reader.js';
 import { RequestNumbers } from '../../rpc/request-numbers.js';
 import { parseRing, ringText } from '../ring-json.js';
@@ -43,7 +42,7 @@ export function leaving(name: string): RingChange {
 
 /** One node's part in the vote; its disk and its time move only when told. */
 export class RingNode {
-  readonly frames = new Frames(1 << 24);
+  readonly frames = new Frames();
   readonly register: RingRegister;
   ring: RingState | undefined;
   /** What became of changes asked for here. */

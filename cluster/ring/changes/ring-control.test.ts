@@ -1,8 +1,7 @@
 import { describe, expect, it } from 'vitest';
-import { Frames } from '../../consensus/frames.test-support.js';
+import { Frames, QUIET, readerOf } from '../../kit.test-support.js';
 import type { MemberFacts, State } from '../../membership/member-view.js';
 import { redisId } from '../../membership/redis-id.js';
-import { FrameReader } from '../../rpc/frame-reader.js';
 import { Message } from '../../rpc/messages.js';
 import { everybody } from '../ring-state.js';
 import type { Member } from '../topology.js';
@@ -175,7 +174,7 @@ describe('a node that wants to be a member', () => {
     const told: number[] = [];
     const member = new RingJoining({
       transport: frames.transport,
-      log: { info: () => {}, warn: () => {}, error: () => {} },
+      log: QUIET,
       control: bench.control,
       replaces: '',
       hosts: () => [],
@@ -185,8 +184,7 @@ describe('a node that wants to be a member', () => {
     const asker = applicant(() => [0], 'b');
     asker.joining.tick(0, 0);
     const [ask] = asker.frames.sent();
-    const take = (to: RingJoining, type: number, body: Buffer) =>
-      to.onMessage(type, 3, new FrameReader().reset(body, 0, body.length));
+    const take = (to: RingJoining, type: number, body: Buffer) => to.onMessage(type, 3, readerOf(body));
     expect(take(member, Message.JoinAsk, ask.body)).toBe(true);
     const [answer] = frames.sent();
     expect(answer.type).toBe(Message.JoinAnswer);

@@ -1,9 +1,9 @@
 import { describe, expect, it } from 'vitest';
+import { membersOf, QUIET } from '../../kit.test-support.js';
 import type { MemberView, RingProgress } from '../../membership/member-view.js';
 import { QUORUM } from '../levels.js';
 import { advanced, changed, firstRing, type RingState, rolledBack } from '../ring-state.js';
 import { Topology } from '../topology.js';
-import { membersOf } from '../topology.test-support.js';
 import { RingDriver } from './ring-driver.js';
 import type { RingChange } from './ring-proposals.js';
 
@@ -33,7 +33,7 @@ class Bench {
       views: () => MEMBERS.map((_, member) => this.view(member)),
       change: (change, done) => void this.proposed.push({ change, done }),
       writeQuorum: () => QUORUM,
-      log: { info: () => {}, warn: () => {}, error: () => {} },
+      log: QUIET,
     });
     for (const peer of MEMBERS.keys()) {
       this.topology.setAlive(peer, true);

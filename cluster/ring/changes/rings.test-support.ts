@@ -1,6 +1,6 @@
+import { membersOf } from '../../kit.test-support.js';
 import type { Phase, RingState } from '../ring-state.js';
 import { Topology } from '../topology.js';
-import { membersOf } from '../topology.test-support.js';
 
 const EPOCHS: Readonly<Record<Phase, number>> = { stable: 1, copying: 2, joint: 3, sealed: 4, clearing: 5 };
 
