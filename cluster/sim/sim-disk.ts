@@ -1,8 +1,10 @@
+import { LOGGED_ROW } from '../../storage/engine/backlog.js';
 import { CommitLog, type CommitLogOptions } from '../../storage/engine/commit-log.js';
 import type { Done, EngineIterator, Range, StorageEngine, WriteBatch } from '../../storage/engine/engine.js';
 import { LoggedEngine } from '../../storage/engine/engine-logged.js';
 import { type MemoryDisk, MemoryEngine } from '../../storage/engine/engine-memory.js';
 import type { LogClock } from '../../storage/engine/log-clock.js';
+import { copyRows } from '../../storage/engine/log-frame.js';
 import type { ProcessClock } from './sim-clock.js';
 import { type FileDisk, SimLogFile } from './sim-log-file.js';
 import type { SimRandom } from './sim-random.js';
@@ -102,18 +104,31 @@ export class SimDisk {
 
   /** The rows of records, as a process that reads them would find them. */
   dataRows(): { readonly key: Buffer; readonly value: Buffer }[] {
-    return rowsOf(this.present)
+    return rowsOf(this.replayed)
       .filter(({ key }) => isData(key))
       .map(({ key, value }) => ({ key, value: this.damaged.get(value) ?? value }));
   }
 
   /** The keys of all rows that begin with this byte, also of a machine that is off. */
   rowsOfKind(kind: number): Buffer[] {
-    return rowsOf(this.present).flatMap(({ key }) => (key[0] === kind ? [key] : []));
+    return rowsOf(this.replayed).flatMap(({ key }) => (key[0] === kind ? [key] : []));
   }
 
   private get present(): MemoryDisk {
     return this.engine?.disk(Number.POSITIVE_INFINITY) ?? this.left;
+  }
+
+  /** With the rows that are in the log and on their way to the database (elastic seed 6, with the log). */
+  private get replayed(): MemoryDisk {
+    if (this.files === undefined) return this.present;
+    const disk = folded(this.present);
+    const seq = new Map(disk.batches[0]).get(LOGGED_ROW.latin1Slice())?.readDoubleBE() ?? 0;
+    const database = new MemoryEngine(() => {}, disk);
+    void database.open();
+    const batch = database.batch();
+    for (const frame of new CommitLog(this.files).framesAfter(seq)) copyRows(frame, batch);
+    batch.write(false, () => {});
+    return database.disk(Number.POSITIVE_INFINITY);
   }
 
   /** Some of the values on it are damaged from now on. */
