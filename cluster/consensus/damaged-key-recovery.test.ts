@@ -29,13 +29,13 @@ function holding(record: KeyRecord | null): RecordEntry {
 
 describe('a replica that asks the others what it knew of a key', () => {
   let found: Found[];
-  let id: number;
+  let ids: number[];
   beforeEach(() => {
     found = [];
     bench.registers.recoveries.ask(bench.store.pin(0, SLOT, A), (what) => void found.push(what));
     const asked = bench.sent(Message.Prepare);
     expect(asked.map(({ peer }) => peer)).toEqual([1, 2]);
-    id = asked[0].body.readUInt32BE(0);
+    ids = asked.map(({ body }) => body.readUInt32BE(0));
   });
 
   const tell = (
@@ -46,7 +46,7 @@ describe('a replica that asks the others what it knew of a key', () => {
   ): void => {
     const entries = vote === 'yes' ? [holding(record)] : [];
     const keys = [{ db: 0, key: A, a: 0, b: 0 }];
-    bench.theirs.sendPromise(0, id, { vote, promised: NO_BALLOT }, proposals, keys, entries);
+    bench.theirs.sendPromise(0, ids[peer - 1], { vote, promised: NO_BALLOT }, proposals, keys, entries);
     expect(bench.take(peer, Message.Promise, bench.written())).toBe(true);
     bench.disk.settle();
   };
@@ -86,7 +86,7 @@ describe('a replica that asks the others what it knew of a key', () => {
     tell(2, 'yes', record);
     expect(found).toMatchObject([{ siblings: [{ payload: 'one' }] }]);
     bench.registers.recoveries.ask(bench.store.pin(0, SLOT, A), (what) => void found.push(what));
-    id++;
+    ids = bench.sent(Message.Prepare).map(({ body }) => body.readUInt32BE(0));
     tell(1, 'damaged', null);
     tell(2, 'damaged', null);
     expect(found[1]).toBe(LOST);
