@@ -19,17 +19,15 @@ export const clusterSlots = topologyRow(
 
 function slotsReply({ topology, nodes }: Cluster, resp: RespVersion): ReplyBytes {
   const { ranges } = slotMapOf(topology);
-  // Few nodes, to be written over and over.
-  const encoded = nodes.map((node) => encodedNode(node, resp));
-  const writer = new ReplyWriter(resp);
-  writer.array(ranges.length);
-  for (const range of ranges) {
-    writer.array(2 + range.nodes.length);
-    writer.integer(range.start);
-    writer.integer(range.end);
-    for (const node of range.nodes) writer.raw(encoded[node]);
+  // Few nodes and few lists of them, to be written over and over: the reply has megabytes, and other clients wait while it is made.
+  const encoded = nodes.map((node) => [encodedNode(node, resp)].flat().join(''));
+  const lists = new Map<readonly number[], string>();
+  const parts = [`*${ranges.length}\r\n`];
+  for (const { start, end, nodes: list } of ranges) {
+    if (!lists.has(list)) lists.set(list, list.map((node) => encoded[node]).join(''));
+    parts.push(`*${2 + list.length}\r\n:${start}\r\n:${end}\r\n`, lists.get(list)!);
   }
-  return flat(writer.take());
+  return parts.join('');
 }
 
 function encodedNode({ id, host, port }: ClusterNode, resp: RespVersion): ReplyBytes {

@@ -64,8 +64,16 @@ export function slotMapOf(topology: Topology): SlotMap {
 function rangesOf(topology: Topology): SlotRange[] {
   const ranges: SlotRange[] = [];
   let last: SlotRange | undefined;
+  // Slots share few lists of replicas.
+  const byReplicas = new Map<Uint16Array, (readonly number[])[]>();
   for (let slot = 0; slot < SLOTS; slot++) {
-    const nodes = nodesOfSlot(topology, slot);
+    const sources = topology.sources(slot);
+    const first = topology.masters[slot];
+    const master = first === NOBODY ? topology.replicas(slot)[0] : first;
+    const byMaster = byReplicas.get(sources) ?? [];
+    if (byMaster.length === 0) byReplicas.set(sources, byMaster);
+    byMaster[master] ??= nodesOf(topology, master, sources);
+    const nodes = byMaster[master];
     if (last !== undefined && sameNodes(last.nodes, nodes)) {
       last.end = slot;
     } else {
@@ -81,19 +89,16 @@ function rangesOf(topology: Topology): SlotRange[] {
  * more of their keys can go in one pipeline. Replicas that are down are left out, as by Redis. Where nobody lives the first replica
  * is named all the same, so that every slot is told. While slots move only who has everything is a replica to read from.
  */
-function nodesOfSlot(topology: Topology, slot: number): number[] {
-  const first = topology.masters[slot];
-  const master = first === NOBODY ? topology.replicas(slot)[0] : first;
+function nodesOf(topology: Topology, master: number, sources: Uint16Array): number[] {
   const nodes: number[] = [];
-  for (const replica of topology.sources(slot))
-    if (replica !== master && topology.alive[replica] === 1) nodes.push(replica);
+  for (const replica of sources) if (replica !== master && topology.alive[replica] === 1) nodes.push(replica);
   nodes.sort((a, b) => a - b);
   nodes.unshift(master);
   return nodes;
 }
 
 function sameNodes(a: readonly number[], b: readonly number[]): boolean {
-  return a.length === b.length && a.every((node, i) => node === b[i]);
+  return a === b || (a[0] === b[0] && a.length === b.length && a.every((node, i) => node === b[i]));
 }
 
 function spanText(span: readonly number[]): string {
