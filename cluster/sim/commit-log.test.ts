@@ -1,10 +1,10 @@
 import { describe, expect, it } from 'vitest';
-import { logLives } from './log-lives.js';
+import { logRuns } from './log-runs.js';
 
 const SEEDS = Array.from({ length: 60 }, (_, i) => i + 1);
 
 function wrong(rots: boolean): string[] {
-  return SEEDS.flatMap((seed) => logLives(seed, rots).map((text) => `seed ${seed}: ${text}`));
+  return SEEDS.flatMap((seed) => logRuns(seed, rots).map((text) => `seed ${seed}: ${text}`));
 }
 
 describe('a log in front of a database', () => {
@@ -13,7 +13,7 @@ describe('a log in front of a database', () => {
   });
 
   it('believes no sync that ran beside one that failed (seed 206)', () => {
-    expect(logLives(206)).toEqual([]);
+    expect(logRuns(206)).toEqual([]);
   });
 
   it('tells what damage costs', () => {

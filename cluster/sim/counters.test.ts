@@ -55,7 +55,7 @@ describe('a side of a partition that knows nothing of the key', () => {
   beforeEach(() => {
     world = new SimWorld('unaware', 5, { sloppy: true, repairIntervalSeconds: 0 });
     world.form();
-    const { topology } = world.nodes[0].life!.node;
+    const { topology } = world.nodes[0].instance!.node;
     const addresses = [...topology.replicas(slotOf(KEY))].map(
       (replica) => topology.members[replica].busAddress,
     );

@@ -43,7 +43,9 @@ export class CountingClients {
 
   /** Whoever takes a member for dead or slow coordinates in its place, handover or not. */
   private lookForTwo(): void {
-    const views = this.world.nodes.flatMap(({ life }) => (life?.node.ready ? life.node.topology : []));
+    const views = this.world.nodes.flatMap(({ instance }) =>
+      instance?.node.ready ? instance.node.topology : [],
+    );
     if (views.some(({ anySlow, peers, alive }) => anySlow || peers.some((peer) => alive[peer] === 0))) return;
     for (const key of COUNTERS)
       if (views.filter((view) => view.coordinates(slotOf(key))).length > 1)
@@ -65,7 +67,7 @@ export function troubleOfHandovers(seed: number): string[] {
     clients.add(() => node, 400, DEFAULT, COUNTERS.slice(0, 4));
     clients.add(() => node, 50, SERIAL, COUNTERS.slice(3, 6));
   }
-  const handovers = nodes.map(({ life }) => life!.assembly.followTraffic.handover);
+  const handovers = nodes.map(({ instance }) => instance!.assembly.followTraffic.handover);
   for (let i = 0; i < 12; i++) {
     for (const one of new Set([random.pick(handovers), random.pick(handovers)]))
       one.begin(!one.isAnnounced, () => {});

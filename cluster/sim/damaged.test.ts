@@ -5,7 +5,7 @@ import { LENGTH_BYTES } from '../rpc/frame-writer.js';
 import { Message } from '../rpc/messages.js';
 import { judge } from './judgement.js';
 import type { Outcome } from './sim-call.js';
-import type { SimSettings } from './sim-life.js';
+import type { SimSettings } from './sim-instance.js';
 import type { SimNode } from './sim-node.js';
 import { SimWorld } from './sim-world.js';
 
@@ -24,7 +24,7 @@ function formed(nodes: number, settings: Partial<SimSettings> = {}): SimWorld {
 }
 
 function replicasOf(world: SimWorld): SimNode[] {
-  const { topology } = world.nodes[0].life!.node;
+  const { topology } = world.nodes[0].instance!.node;
   return [...topology.replicas(slotOf(KEY))].map((member) => {
     const { busAddress } = topology.members[member];
     return world.nodes.find(({ address }) => address === busAddress)!;
@@ -36,7 +36,7 @@ function rot(world: SimWorld, node: SimNode): void {
   node.rot(1);
   node.crash();
   node.start();
-  world.runUntil(() => node.life?.node.ready === true);
+  world.runUntil(() => node.instance?.node.ready === true);
 }
 
 const set = (world: SimWorld, node: SimNode, value: string, level = 0): Outcome => {
@@ -123,10 +123,10 @@ it('other hints do not wait for one that a damaged copy has refused', () => {
   second.crash();
   third.start();
   world.runFor(LONG_MS);
-  expect(first.life!.assembly.hints.count).toBe(1);
+  expect(first.instance!.assembly.hints.count).toBe(1);
   second.start();
   world.runFor(LONG_MS);
-  expect(first.life!.assembly.hints.count).toBe(0);
+  expect(first.instance!.assembly.hints.count).toBe(0);
   judge(world);
   expect(world.checker.violations).toEqual([]);
 });
@@ -136,7 +136,7 @@ it('a walk lists a key whose copy is damaged as long as nobody can tell whether 
   const [first, , third] = replicasOf(world);
   const walk = (): readonly string[] | undefined => {
     let keys: readonly string[] | undefined;
-    first.life!.assembly.keyspace.slotKeys(0, slotOf(KEY), 10, (failure, found) => {
+    first.instance!.assembly.keyspace.slotKeys(0, slotOf(KEY), 10, (failure, found) => {
       expect(failure).toBe(null);
       keys = found;
     });
@@ -165,7 +165,7 @@ describe('of two replicas', () => {
     // What was chosen does not come to the second, which goes on holding it as something that may have been.
     world.network.meddle = (frame) => without([Message.Write, Message.WriteEnd, Message.Hint], frame);
     expect(world.ask(first, { kind: 'step', keys: [KEY], step, level: SERIAL }).failure).toBe(null);
-    expect(second.life!.assembly.registers.held.size).toBe(1);
+    expect(second.instance!.assembly.registers.held.size).toBe(1);
     rot(world, first);
     world.network.meddle = (frame) => frame;
     world.runFor(LONG_MS);
@@ -251,14 +251,14 @@ describe('while slots move', () => {
     const joiner = world.addNode();
     joiner.start();
     expect(moved(world, world.nodes)).toBe(false);
-    first.life!.assembly.control.rollback((failure) => expect(failure).toBe(null));
+    first.instance!.assembly.control.rollback((failure) => expect(failure).toBe(null));
     expect(moved(world, [first, second, third])).toBe(true);
     world.retire(second);
     world.retire(joiner);
     world.addNode({ replaces: second.address }).start();
     expect(moved(world, world.nodes)).toBe(true);
     expect(found(world, first)).toEqual(new Set(['kept']));
-    expect(third.life!.assembly.damaged.open).toBe(0);
+    expect(third.instance!.assembly.damaged.open).toBe(0);
     judge(world);
     expect(world.checker.violations).toEqual([]);
   });

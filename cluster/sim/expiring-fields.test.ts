@@ -30,11 +30,11 @@ class Change implements Request {
   ) {
     this.now = now;
     this.keys.add(0, slotOf(KEY), KEY);
-    node.life!.node.coordinator.begin(this);
+    node.instance!.node.coordinator.begin(this);
   }
 
   run(operation: Operation): void {
-    const { coordinator } = this.node.life!.node;
+    const { coordinator } = this.node.instance!.node;
     const { now, edits } = this;
     coordinator.change(operation, 0, (record, dot) =>
       edited(record, now, dot, HASH, edits, coordinator.writers),
@@ -70,7 +70,8 @@ it('an expired field leaves all disks, the others stay, and the hash is gone wit
     world.runFor(LONG_MS);
     expect(world.nodes.map((node) => holds(node, CODE))).toEqual([false, false, false]);
     expect(world.nodes.map((node) => holds(node, 'ada'))).toEqual(world.nodes.map(() => edits.length > 0));
-    for (const { life } of world.nodes) expect(life!.assembly.records.counts.total(0)).toBe(edits.length);
+    for (const { instance } of world.nodes)
+      expect(instance!.assembly.records.counts.total(0)).toBe(edits.length);
   }
 });
 

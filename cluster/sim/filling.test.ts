@@ -13,7 +13,7 @@ function walk(world: SimWorld, node: SimNode): readonly string[] {
   const found: string[] = [];
   let over = false;
   const from = (cursor: number): void =>
-    node.life!.assembly.keyspace.scan(0, cursor, 1000, (failure, next, items) => {
+    node.instance!.assembly.keyspace.scan(0, cursor, 1000, (failure, next, items) => {
       if (failure !== null) throw new Error(failure);
       found.push(...items.map(({ key }) => key));
       if (next === 0) over = true;
@@ -26,7 +26,7 @@ function walk(world: SimWorld, node: SimNode): readonly string[] {
 
 function size(world: SimWorld, node: SimNode): number | string {
   let size: number | string | undefined;
-  node.life!.assembly.keyspace.size(0, (failure, keys) => {
+  node.instance!.assembly.keyspace.size(0, (failure, keys) => {
     size = failure ?? keys;
   });
   expect(world.runUntil(() => size !== undefined)).toBe(true);
@@ -41,7 +41,7 @@ function lost(world: SimWorld, node: SimNode): readonly string[] {
 }
 
 function isFilling(node: SimNode): boolean {
-  return node.life!.assembly.filling.isFilling;
+  return node.instance!.assembly.filling.isFilling;
 }
 
 function filled(name: string, nodes: number): SimWorld {
@@ -83,8 +83,8 @@ describe.each([3, 5])('one of %i nodes is back with an empty disk', (nodes) => {
   });
 
   it('every node knows that it fills', () => {
-    for (const { life } of world.nodes) {
-      const { members, filling, inRing } = life!.node.topology;
+    for (const { instance } of world.nodes) {
+      const { members, filling, inRing } = instance!.node.topology;
       const known = members.filter((_, i) => inRing[i] === 1 && filling[i] === 1);
       expect(known.map(({ name }) => name)).toEqual([empty.address]);
     }
@@ -92,7 +92,7 @@ describe.each([3, 5])('one of %i nodes is back with an empty disk', (nodes) => {
 
   it('it answers by itself when it has everything', () => {
     expect(world.runUntil(() => !isFilling(empty), WITHIN_MS)).toBe(true);
-    const { topology } = empty.life!.node;
+    const { topology } = empty.instance!.node;
     for (let slot = 0; slot < SLOTS; slot++)
       expect(topology.isSource(slot)).toBe(topology.isReplica[slot] === 1);
     expect(walk(world, empty)).toEqual([...KEYS].sort());
@@ -104,7 +104,7 @@ describe.each([3, 5])('one of %i nodes is back with an empty disk', (nodes) => {
     expect(isFilling(empty)).toBe(true);
     for (const node of world.nodes) if (node !== empty) node.crash();
     world.runFor(10_000);
-    const { topology } = empty.life!.node;
+    const { topology } = empty.instance!.node;
     for (let slot = 0; slot < SLOTS; slot++)
       expect(topology.isSource(slot)).toBe(topology.isReplica[slot] === 1);
   });

@@ -120,7 +120,7 @@ it('a node that dies in the middle of FLUSHALL holds the writes of others up for
   world.form();
   const [flusher, other] = world.nodes;
   flusher.ask({ kind: 'flush', keys: [], value: '', level: DEFAULT }, () => {});
-  const { pause } = other.life!.node.coordinator;
+  const { pause } = other.instance!.node.coordinator;
   for (let i = 0; i < 1000 && !pause.isOn; i++) world.runFor(0.05);
   expect(pause.isOn).toBe(true);
   flusher.crash();

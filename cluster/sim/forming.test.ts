@@ -32,7 +32,7 @@ describe('while the cluster forms, node by node', () => {
   it.each(SEEDS)('seed %i: no request of the first that has formed waits for one that has not', (seed) => {
     const world = new SimWorld(seed, 3, { requestTimeoutMs: REQUEST_TIMEOUT_MS });
     world.startAll();
-    const ready = (): SimNode | undefined => world.nodes.find(({ life }) => life?.node.ready);
+    const ready = (): SimNode | undefined => world.nodes.find(({ instance }) => instance?.node.ready);
     while (ready() === undefined) world.runFor(0.1);
     const answers: Outcome[] = [];
     expectAnsweredSoon(world, answers, askMuch(ready()!, answers));
@@ -50,7 +50,7 @@ describe('while the cluster forms, node by node', () => {
       node.setup = { ...node.setup, rack: racks[i] };
     });
     world.form();
-    const rings = world.nodes.map(({ life }) => life!.node.topology.ring);
+    const rings = world.nodes.map(({ instance }) => instance!.node.topology.ring);
     expect(rings[0].current.map(({ rack }) => rack).sort()).toEqual([...racks].sort());
     for (const ring of rings) expect(ring).toEqual(rings[0]);
   });
@@ -62,8 +62,8 @@ describe('while the cluster forms, node by node', () => {
       node.setup = { ...node.setup, ...(releases[i] !== undefined && { release: releases[i] }) };
     });
     world.form();
-    const told = ({ life }: SimNode): (string | undefined)[] =>
-      life!.assembly.gossip.views().map(({ facts }) => facts?.release);
+    const told = ({ instance }: SimNode): (string | undefined)[] =>
+      instance!.assembly.gossip.views().map(({ facts }) => facts?.release);
     const isKnown = (): boolean => world.nodes.every((node) => told(node).filter(Boolean).length === 2);
     expect(world.runUntil(isKnown)).toBe(true);
     for (const node of world.nodes) expect(told(node).sort()).toEqual(['0.2.0', '0.3.0', undefined]);
@@ -74,14 +74,14 @@ describe('while the cluster forms, node by node', () => {
     for (let seed = 1; seed <= 60; seed++) {
       const world = new SimWorld(seed, 3, { requestTimeoutMs: REQUEST_TIMEOUT_MS });
       world.startAll();
-      const ready = (): SimNode[] => world.nodes.filter(({ life }) => life?.node.ready);
+      const ready = (): SimNode[] => world.nodes.filter(({ instance }) => instance?.node.ready);
       const pairServes = (): boolean =>
-        ready().every(({ life }) => life!.node.topology.liveReplicas(0) === 2);
+        ready().every(({ instance }) => instance!.node.topology.liveReplicas(0) === 2);
       while (ready().length < 2 || (ready().length === 2 && !pairServes())) world.runFor(0.1);
       const third = world.nodes.find((node) => !ready().includes(node));
       if (third === undefined) continue;
       const slot = slotOf('key');
-      const one = ready().find(({ life }) => life!.node.topology.firstLive[slot] === SELF)!;
+      const one = ready().find(({ instance }) => instance!.node.topology.firstLive[slot] === SELF)!;
       const other = ready().find((node) => node !== one)!;
       // What the third lacks comes later than the write.
       world.network.cut(other.address, third.address);
@@ -90,8 +90,8 @@ describe('while the cluster forms, node by node', () => {
       one.ask({ kind: 'incr', keys: ['key'], value: '', level: DEFAULT }, (outcome) => answers.push(outcome));
       // Not so long that what was cut off has found another way.
       world.runFor(500);
-      if (third.life!.node.ready || answers[0]?.failure !== null) continue;
-      expect(one.life!.node.coordinator.inFlight).toBe(0);
+      if (third.instance!.node.ready || answers[0]?.failure !== null) continue;
+      expect(one.instance!.node.coordinator.inFlight).toBe(0);
       seen++;
     }
     expect(seen).toBeGreaterThan(0);

@@ -82,7 +82,7 @@ it('what is read from a clock that is far ahead does not drag ours along', () =>
   third.crash();
   world.runFor(LONG_MS);
   world.ask(second, { kind: 'set', keys: [KEY], value: 'two', level: ONE });
-  const { latestMs } = second.life!;
+  const { latestMs } = second.instance!;
   expect(latestMs).toBeLessThan(WORLD_BEGINS + world.queue.now + 1000);
   expect(world.checker.violations).toEqual([]);
 });
@@ -134,7 +134,7 @@ it('a record that was damaged on the disk and sound in the cache is in the tree 
   world.ask(first, { kind: 'set', keys: [KEY], value: 'one', level: ALL });
   world.runFor(1000);
   second.disk.rot(1);
-  const { store, assembly } = second.life!;
+  const { store, assembly } = second.instance!;
   store.doubt({ db: 0, slot: slotOf(KEY), hash: fnv1a(KEY), key: KEY });
   world.runFor(LONG_MS);
   expect(assembly.damaged.counters).toEqual({ found: 1, repaired: 1 });
@@ -178,7 +178,7 @@ it.each([1, 2, 3, 4])(
     world.form();
     const [first, ...others] = world.replicasOf(KEY);
     first.takeBackup();
-    for (let life = 0; life < 3; life++) {
+    for (let start = 0; start < 3; start++) {
       first.crash();
       first.start();
       world.runFor(LONG_MS);
@@ -210,14 +210,14 @@ it('trees summed while the disk gave damaged values are not kept over a clean st
   const world = new SimWorld(1, 3);
   world.form();
   const [first, ...others] = world.replicasOf(KEY);
-  const sum = (): number => first.life!.assembly.records.recounter.summaries.trees.slotA(slotOf(KEY));
+  const sum = (): number => first.instance!.assembly.records.recounter.summaries.trees.slotA(slotOf(KEY));
   world.ask(first, { kind: 'set', keys: [KEY], value: 'x', level: ALL });
   const sound = sum();
   for (const node of [first, ...others]) node.crash();
   first.disk.misreads = 1;
   first.start();
   world.runFor(LONG_MS);
-  expect(first.life!.assembly.records.recounter.exact).toBe(true);
+  expect(first.instance!.assembly.records.recounter.exact).toBe(true);
   expect(sum()).not.toBe(sound);
   first.disk.misreads = 0;
   first.stop();
@@ -242,7 +242,7 @@ it('trees kept over a clean stop know of what was put while the node stopped', (
   first.disk.delay = () => 10;
   first.ask({ kind: 'set', keys: [KEY], value: 'two', level: ONE }, () => {});
   world.runFor(1);
-  expect(first.life!.store.idle).toBe(true);
+  expect(first.instance!.store.idle).toBe(true);
   // So the record comes from the disk before what is noted last has got there.
   first.disk.delay = () => 100;
   first.stop();
@@ -263,7 +263,7 @@ it('a node that takes long to stop is started once it has stopped', () => {
   first.disk.slowMs = 4000;
   first.stop();
   world.healFaults();
-  expect(first.life).toBeDefined();
+  expect(first.instance).toBeDefined();
   expect(world.runUntil(() => first.folder.life === 1 && world.whole)).toBe(true);
 });
 

@@ -105,8 +105,11 @@ function fateOf(failure: string | null): Fate {
   return SURELY_NOT.test(failure) ? 'not done' : 'unknown';
 }
 
-function coordinates({ life }: SimNode, { key }: Game): boolean {
-  return life?.node.ready === true && life.node.topology.firstLive[slotOf(key)] === life.node.topology.self;
+function coordinates({ instance }: SimNode, { key }: Game): boolean {
+  return (
+    instance?.node.ready === true &&
+    instance.node.topology.firstLive[slotOf(key)] === instance.node.topology.self
+  );
 }
 
 function play(
@@ -118,9 +121,9 @@ function play(
   done: (outcome: Outcome, elements: Elements) => void,
 ): void {
   let call: GameCall | undefined;
-  const begin: Service = (life, clock, answered) => {
-    const { coordinator } = life.node;
-    const refusal = life.node.refusal(clock.elapsed());
+  const begin: Service = (instance, clock, answered) => {
+    const { coordinator } = instance.node;
+    const refusal = instance.node.refusal(clock.elapsed());
     if (refusal !== null) return answered(failed(refusal));
     call = new GameCall(coordinator, checker, game, move, level, clock.now(), node.nodeId, answered);
     coordinator.begin(call);

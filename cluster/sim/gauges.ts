@@ -13,10 +13,10 @@ export class Gauges {
 
   /** To be called regularly. */
   sample(): void {
-    for (const { address, life } of this.nodes) {
-      if (life === undefined) continue;
-      const { bounds } = life;
-      for (const [name, value] of Object.entries(life.gauges())) {
+    for (const { address, instance } of this.nodes) {
+      if (instance === undefined) continue;
+      const { bounds } = instance;
+      for (const [name, value] of Object.entries(instance.gauges())) {
         if (value > (this.most.get(name) ?? 0)) this.most.set(name, value);
         if (value > (bounds[name] ?? value))
           this.exceeded.add(`${address} had more ${name} than ${bounds[name]}`);
@@ -26,9 +26,9 @@ export class Gauges {
 
   /** What is under way on nodes of which nobody wants anything, or kept beyond what may be kept. */
   leftovers(): string[] {
-    return this.nodes.flatMap(({ address, life }) =>
-      Object.entries((life?.gauges() ?? {}) as Sample)
-        .filter(([name, value]) => value > (life!.keeps[name] ?? 0))
+    return this.nodes.flatMap(({ address, instance }) =>
+      Object.entries((instance?.gauges() ?? {}) as Sample)
+        .filter(([name, value]) => value > (instance!.keeps[name] ?? 0))
         .map(([name, value]) => `${address} still has ${value} ${name}`),
     );
   }

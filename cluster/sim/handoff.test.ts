@@ -1,6 +1,6 @@
 import { describe, expect, it } from 'vitest';
 import { replicasDiffer } from './replicas.js';
-import type { SimSettings } from './sim-life.js';
+import type { SimSettings } from './sim-instance.js';
 import type { SimNode } from './sim-node.js';
 import { SimWorld } from './sim-world.js';
 
@@ -36,9 +36,9 @@ function writeKeys(world: SimWorld, round: string): void {
   world.runFor(NOTICED_MS);
 }
 
-const hintsOf = ({ life }: SimNode): number => life?.assembly.hints.count ?? 0;
-const hasNone = ({ life }: SimNode): boolean =>
-  life?.assembly.hints.loaded === true && life.assembly.hints.count === 0;
+const hintsOf = ({ instance }: SimNode): number => instance?.assembly.hints.count ?? 0;
+const hasNone = ({ instance }: SimNode): boolean =>
+  instance?.assembly.hints.loaded === true && instance.assembly.hints.count === 0;
 const hintsIn = (world: SimWorld): number => world.nodes.reduce((sum, node) => sum + hintsOf(node), 0);
 
 function expectHealed(world: SimWorld): void {
@@ -80,7 +80,7 @@ describe.each([
       holder.crash();
       world.runFor(world.random.below(3000));
       holder.start();
-      expect(world.runUntil(() => holder.life?.assembly.hints.loaded === true)).toBe(true);
+      expect(world.runUntil(() => holder.instance?.assembly.hints.loaded === true)).toBe(true);
       expect(hintsOf(holder)).toBe(held);
       world.startAll();
       for (let round = 0; round < 4; round++) {
@@ -103,7 +103,7 @@ it.each([21, 22, 23])('seed %i: two nodes away at once, and clients go on', (see
   world.runFor(NOTICED_MS);
   writeKeys(world, 'meanwhile');
   world.nodes[1].start();
-  expect(world.runUntil(() => world.nodes[1].life?.node.ready === true)).toBe(true);
+  expect(world.runUntil(() => world.nodes[1].instance?.node.ready === true)).toBe(true);
   world.runFor(NOTICED_MS);
   writeKeys(world, 'later');
   expectHealed(world);

@@ -11,8 +11,9 @@ function cluster(nodes = 3, settings = {}, options = {}) {
   for (const { disk } of world.nodes) disk.delay = () => 0.2;
   world.form();
   world.runFor(3000);
-  const parts = () => world.nodes.map(({ life }) => life!.assembly.followTraffic.handover);
-  const forwards = () => world.nodes.reduce((sum, { life }) => sum + life!.node.forwarder.counters.sent, 0);
+  const parts = () => world.nodes.map(({ instance }) => instance!.assembly.followTraffic.handover);
+  const forwards = () =>
+    world.nodes.reduce((sum, { instance }) => sum + instance!.node.forwarder.counters.sent, 0);
   return {
     world,
     nodes: world.nodes,
@@ -74,7 +75,7 @@ describe('the coordinator follows the traffic', () => {
 
   it('back to each master, once clients route by slot', () => {
     const { world, nodes, clients, forwardsIn } = followed();
-    const { masters, members } = nodes[0].life!.node.topology;
+    const { masters, members } = nodes[0].instance!.node.topology;
     expect(new Set(masters).size).toBe(3);
     clients.stopAll();
     clients.add((key) => nodes.find(({ address }) => address === members[masters[slotOf(key)]].name)!, 150);
@@ -101,7 +102,7 @@ describe('a handover', () => {
 
   it.each([0, 0.7, 1.2, 1.7, 2.2])('whose node stands still after %d ms holds nobody for long', (afterMs) => {
     const { world, nodes, clients } = cluster();
-    nodes[0].life!.assembly.followTraffic.handover.begin(true, () => {});
+    nodes[0].instance!.assembly.followTraffic.handover.begin(true, () => {});
     world.runFor(afterMs);
     nodes[0].freeze();
     clients.add(() => nodes[1], 50);
@@ -111,7 +112,7 @@ describe('a handover', () => {
     world.runFor(100);
     clients.stopAll();
     world.runFor(100);
-    expect(nodes.map(({ life }) => life!.node.forwarder.underWay)).toEqual([0, 0, 0]);
+    expect(nodes.map(({ instance }) => instance!.node.forwarder.underWay)).toEqual([0, 0, 0]);
     expect(clients.answers).toBeGreaterThan(30);
     expect([...clients.trouble]).toEqual([]);
   });
@@ -122,8 +123,8 @@ describe('a handover', () => {
     nodes[1].crash();
     world.runFor(2000);
     nodes[1].start();
-    while (nodes[1].life?.node.ready !== true) world.runFor(0.1);
-    expect(nodes[1].life.node.topology.firstLive).not.toContain(nodes[1].life.node.topology.self);
+    while (nodes[1].instance?.node.ready !== true) world.runFor(0.1);
+    expect(nodes[1].instance.node.topology.firstLive).not.toContain(nodes[1].instance.node.topology.self);
   });
 
   it.each(['dies', 'is cut off'])('is over when its node %s', (what) => {
@@ -136,7 +137,8 @@ describe('a handover', () => {
     world.healFaults();
     world.runUntil(() => world.whole);
     expect(preferred()).toEqual([false, false, false]);
-    for (const { life } of nodes) expect(life!.node.topology.firstLive).toEqual(life!.node.topology.masters);
+    for (const { instance } of nodes)
+      expect(instance!.node.topology.firstLive).toEqual(instance!.node.topology.masters);
   });
 
   it('is over when the disk of its node is full', () => {
@@ -152,7 +154,7 @@ describe('a handover', () => {
     const { world, nodes, preferred } = followed();
     nodes[1].crash();
     world.runFor(100);
-    nodes[0].life!.node['context'].transport.versionOf = () => 11;
+    nodes[0].instance!.node['context'].transport.versionOf = () => 11;
     nodes[1].start();
     world.runFor(20_000);
     expect(preferred()).toEqual([false, false, false]);

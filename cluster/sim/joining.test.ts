@@ -14,8 +14,8 @@ function formed(seed: number, nodes = 3): SimWorld {
   return world;
 }
 
-function ringOf({ life }: SimNode): RingState | undefined {
-  return life?.node.ready ? life.node.topology.ring : undefined;
+function ringOf({ instance }: SimNode): RingState | undefined {
+  return instance?.node.ready ? instance.node.topology.ring : undefined;
 }
 
 /** All of them serve by one ring. */
@@ -59,11 +59,11 @@ describe.each([1, 2, 3, 4, 5])('seed %i: a node with an empty folder', (seed) =>
     joiner.start();
     world.runFor(20_000);
     expect(ringOf(world.nodes[0])!.epoch).toBe(1);
-    expect(joiner.life!.node.ready).toBe(false);
-    expect(joiner.life!.assembly.joining.waitsFor).toMatch(/nothing was changed/);
+    expect(joiner.instance!.node.ready).toBe(false);
+    expect(joiner.instance!.assembly.joining.waitsFor).toMatch(/nothing was changed/);
     world.startAll();
     expect(world.runUntil(() => agree(world.nodes), 20_000)).toBe(true);
-    expect(joiner.life!.assembly.joining.waitsFor).toBe(null);
+    expect(joiner.instance!.assembly.joining.waitsFor).toBe(null);
   });
 
   it('that dies while it joins is a member when it comes again, wherever it died', () => {
@@ -88,8 +88,8 @@ it.each([
   const [, behind] = world.nodes;
   const joiner = world.addNode();
   joiner.start();
-  expect(world.runUntil(() => joiner.life?.node.members.hosts.length === 3)).toBe(true);
-  const { node } = joiner.life!;
+  expect(world.runUntil(() => joiner.instance?.node.members.hosts.length === 3)).toBe(true);
+  const { node } = joiner.instance!;
   const number = node.members.peerOf(behind.address)!;
   // A ring is in use once it is on the disk.
   behind.disk.delay = () => 10_000;
@@ -137,14 +137,14 @@ it('a member whose disk is lost comes back under its name, and the ring stays as
   lost.start();
   expect(world.runUntil(() => agree(world.nodes), 30_000)).toBe(true);
   expect(ringOf(lost)!.epoch).toBe(1);
-  const member = other.life!.node.members;
+  const member = other.instance!.node.members;
   expect(namesIn(member.ring!)).toContain(lost.address);
 });
 
 describe('a node that is in the ring no longer', () => {
   /** Takes the last node out, step by step, as if nothing had to be moved. */
   function takeOut(world: SimWorld, name: string, by: SimNode): void {
-    const { ring, control } = by.life!.assembly;
+    const { ring, control } = by.instance!.assembly;
     control.leave(name, () => {});
     expect(world.runUntil(() => ringOf(by)!.phase === 'copying')).toBe(true);
     for (const phase of ['joint', 'sealed', 'clearing', 'stable'] as const) {
@@ -177,15 +177,15 @@ describe('a node that is in the ring no longer', () => {
     const gone = world.nodes[3];
     gone.crash();
     world.runFor(20_000);
-    world.nodes[0].life!.assembly.control.leave(gone.address, (failure) =>
+    world.nodes[0].instance!.assembly.control.leave(gone.address, (failure) =>
       expect(failure).toMatch(/is down: it cannot hand over/),
     );
     let removed: string | null = 'never';
-    world.nodes[0].life!.assembly.control.remove(gone.address, (failure) => {
+    world.nodes[0].instance!.assembly.control.remove(gone.address, (failure) => {
       removed = failure;
     });
     expect(world.runUntil(() => removed === null, 30_000)).toBe(true);
-    const { ring } = world.nodes[0].life!.assembly;
+    const { ring } = world.nodes[0].instance!.assembly;
     for (let i = 0; i < 4; i++) {
       let done = false;
       ring.change(advanced, () => {

@@ -65,9 +65,9 @@ export function judge(world: SimWorld, repairedBy: 'trees' | 'reads' = 'trees'):
 
 /** Why the ring has not come to rest. */
 function unsettled({ operator, nodes }: SimWorld): string[] {
-  const states = nodes.map(({ address, life }) => {
-    if (life === undefined || !life.node.ready) return `${address} serves nobody`;
-    const { topology } = life.node;
+  const states = nodes.map(({ address, instance }) => {
+    if (instance === undefined || !instance.node.ready) return `${address} serves nobody`;
+    const { topology } = instance.node;
     const missed = topology.peers.filter((peer) => topology.alive[peer] === 0);
     const names = missed.map((peer) => topology.members[peer].name);
     return `${address} is at ${ringText(topology.ring)}${names.length > 0 ? `, without ${names.join(' ')}` : ''}`;
@@ -83,7 +83,7 @@ const NOTHING: Sight = { context: {}, siblings: [] };
 
 /** Who was ahead has made versions that others refuse until their clocks are there too. */
 function outwaitClocks(world: SimWorld): void {
-  let latest = Math.max(...world.nodes.map(({ life }) => life?.latestMs ?? 0));
+  let latest = Math.max(...world.nodes.map(({ instance }) => instance?.latestMs ?? 0));
   for (const { held } of holdings(world.nodes).values())
     for (const { sight } of held.values())
       if (sight !== DAMAGED)
@@ -102,8 +102,8 @@ function settles(world: SimWorld, holds: () => boolean, withinMs = SETTLE_WITHIN
 
 /** Who does not vote in registers yet, or does not know what came of a vote. */
 function votersLack({ nodes }: SimWorld): readonly string[] {
-  return nodes.flatMap(({ address, life }) => {
-    const { voteRecovery, registers } = life!.assembly;
+  return nodes.flatMap(({ address, instance }) => {
+    const { voteRecovery, registers } = instance!.assembly;
     const lacks: string[] = voteRecovery.complete ? [] : [`${address} does not remember what it voted`];
     if (registers.held.size > 0) lacks.push(`${address} does not settle ${registers.held.size} proposals`);
     return lacks;
@@ -111,14 +111,14 @@ function votersLack({ nodes }: SimWorld): readonly string[] {
 }
 
 function hintsLeft({ nodes }: SimWorld): number {
-  return nodes.reduce((sum, { life }) => sum + (life?.assembly.hints.count ?? 0), 0);
+  return nodes.reduce((sum, { instance }) => sum + (instance?.assembly.hints.count ?? 0), 0);
 }
 
 /** Every node once repairs all it has with all others that have it. */
 function repairAll(world: SimWorld): void {
-  for (const { address, life } of world.nodes) {
+  for (const { address, instance } of world.nodes) {
     let failures: readonly string[] | undefined;
-    life!.assembly.repair.repair(null, (all) => {
+    instance!.assembly.repair.repair(null, (all) => {
       failures = all;
     });
     if (!settles(world, () => failures !== undefined))
@@ -130,7 +130,8 @@ function repairAll(world: SimWorld): void {
 
 /** Nodes that hold the same have the same trees over it, once these are known to tell of everything. */
 function compareTrees(world: SimWorld): void {
-  const counted = (): boolean => world.nodes.every(({ life }) => life!.assembly.records.recounter.known);
+  const counted = (): boolean =>
+    world.nodes.every(({ instance }) => instance!.assembly.records.recounter.known);
   if (!settles(world, counted))
     world.checker.violation('a node does not come to an end with counting its records');
   settles(world, () => treesDiffer(world).length === 0, SAME_WITHIN_MS);
@@ -140,7 +141,7 @@ function compareTrees(world: SimWorld): void {
 
 function treesDiffer({ nodes }: SimWorld): (readonly [SimNode, SimNode])[] {
   const rootOf = (one: SimNode, other: SimNode): string => {
-    const { assembly, node } = one.life!;
+    const { assembly, node } = one.instance!;
     const peer = node.topology.members.findIndex(({ busAddress }) => busAddress === other.address);
     const { a, b } = assembly.repair.rootWith(peer);
     return `${a} ${b}`;
@@ -151,8 +152,8 @@ function treesDiffer({ nodes }: SimWorld): (readonly [SimNode, SimNode])[] {
 
 /** Nobody's hybrid clock follows one that was far off. */
 function checkClocks({ nodes, checker, settings, queue }: SimWorld): void {
-  for (const { address, life, clockWasOff } of nodes) {
-    const ahead = life!.latestMs - (WORLD_BEGINS + queue.now);
+  for (const { address, instance, clockWasOff } of nodes) {
+    const ahead = instance!.latestMs - (WORLD_BEGINS + queue.now);
     if (!clockWasOff && ahead > settings.maxClockDriftMs + LITTLE_OFF_MS)
       checker.violation(`the hybrid clock of ${address} is ${Math.round(ahead)} ms ahead`);
   }

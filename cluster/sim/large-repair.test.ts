@@ -2,7 +2,7 @@ import { expect, it } from 'vitest';
 import { LIST } from '../../storage/records/version-type.js';
 import { AFTER, BEFORE, KEY, membersOf, put } from './large-set.test-support.js';
 import { bytesOf, differingSlots, formed, MANUAL, repair } from './repair.test-support.js';
-import type { SimSettings } from './sim-life.js';
+import type { SimSettings } from './sim-instance.js';
 
 /** One of the two nodes runs the oldest version. */
 const OLD_SEED = 1;
@@ -45,7 +45,7 @@ it('a node that has nothing of a large set gets it in pieces, also after it died
     if (parcel.kind === 'frame') frames.push(parcel.bytes.length);
   };
   const isLong = (bytes: number): boolean => bytes > 100_000;
-  full.life!.assembly.repair.repair(null, () => {});
+  full.instance!.assembly.repair.repair(null, () => {});
   world.runUntil(() => frames.filter(isLong).length === 3);
   empty.crash();
   empty.start();

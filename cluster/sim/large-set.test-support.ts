@@ -24,7 +24,7 @@ export function put(
   members: readonly string[],
   type: CollectionType = SET,
 ): void {
-  const { store } = node.life!.assembly;
+  const { store } = node.instance!.assembly;
   const dots = ['d', 'e'].map((digit, i) => ({
     writer: store.writers.index(writerId(digit.repeat(32), 0)),
     hlc: hlcFromMs(WORLD_BEGINS) - 2 ** 40 + i,
@@ -43,7 +43,7 @@ export function put(
 }
 
 export function membersOf(world: SimWorld, node: SimNode): Set<string> {
-  const { store } = node.life!.assembly;
+  const { store } = node.instance!.assembly;
   const entry = store.pin(0, slotOf(KEY), KEY);
   node.serve(
     () => store.load(entry, { loaded: () => {} }),

@@ -4,7 +4,7 @@ import { QUORUM } from '../ring/levels.js';
 import { slotOf } from '../ring/slot.js';
 import { BEFORE, KEY, membersOf, put } from './large-set.test-support.js';
 import { differingSlots, formed, MANUAL, repair } from './repair.test-support.js';
-import type { SimSettings } from './sim-life.js';
+import type { SimSettings } from './sim-instance.js';
 import type { SimWorld } from './sim-world.js';
 
 const FOUND_OUT_MS = 8000;
@@ -64,8 +64,8 @@ it('while two nodes coordinate a large set, each change applies everywhere witho
   const world = withLargeSet();
   const [first, second] = world.replicasOf(KEY);
   world.network.delay = () => 5;
-  const { topology } = second.life!.node;
-  const asked = world.nodes.map(({ life }) => vi.spyOn(life!.node.replica.bases, 'ask'));
+  const { topology } = second.instance!.node;
+  const asked = world.nodes.map(({ instance }) => vi.spyOn(instance!.node.replica.bases, 'ask'));
   // It has heard that the first is slow, and the first has yet to.
   topology.firstLive[slotOf(KEY)] = topology.self;
   const frames = watchFrames(world);
@@ -80,7 +80,7 @@ it('while two nodes coordinate a large set, each change applies everywhere witho
     world.runFor(2);
   }
   world.runFor(1000);
-  expect(largeSiblings(first.life!.store.peek(0, KEY)!.record!)).toHaveLength(2);
+  expect(largeSiblings(first.instance!.store.peek(0, KEY)!.record!)).toHaveLength(2);
   expect(added.size).toBe(BEFORE.length + 2 * ADDED);
   for (const node of world.nodes) expect(membersOf(world, node)).toEqual(added);
   expect(asked.map(({ mock }) => mock.calls.length)).toEqual([0, 0, 0]);

@@ -14,7 +14,7 @@ const STOPS: Readonly<Record<string, (world: SimWorld, coordinator: SimNode, wri
   },
   begun(world, coordinator, write) {
     write();
-    while (coordinator.life!.node.coordinator.inFlight === 0) world.runFor(MOMENT_MS);
+    while (coordinator.instance!.node.coordinator.inFlight === 0) world.runFor(MOMENT_MS);
     coordinator.freeze();
   },
 };

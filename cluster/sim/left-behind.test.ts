@@ -38,7 +38,7 @@ class Leaving {
     for (const node of this.leavers) {
       let isBegun = false;
       const ask = (): void =>
-        this.leavers[1].life!.assembly.control.leave(node.address, (failure) => {
+        this.leavers[1].instance!.assembly.control.leave(node.address, (failure) => {
           isBegun = failure === null;
         });
       ask();
@@ -48,7 +48,7 @@ class Leaving {
   }
 
   private isTheirs(key: string): boolean {
-    const { topology } = this.world.nodes[0].life!.node;
+    const { topology } = this.world.nodes[0].instance!.node;
     const names = [...topology.replicas(slotOf(key))].map((replica) => topology.members[replica].name);
     return (
       names[0] === this.leavers[0].address &&
@@ -81,8 +81,8 @@ class Leaving {
 
   /** Nobody tells these how the ring goes on after that. */
   hearNothingAfter(phase: Phase, ...nodes: readonly SimNode[]): void {
-    for (const { life } of nodes) {
-      const register = life!.assembly.ring as unknown as { learn: (ring: RingState) => void };
+    for (const { instance } of nodes) {
+      const register = instance!.assembly.ring as unknown as { learn: (ring: RingState) => void };
       const { learn } = register;
       register.learn = (ring) => {
         if (!isAfter(ring.phase, phase)) learn.call(register, ring);
@@ -99,7 +99,7 @@ class Leaving {
 
   /** These, or those who stay, come to that phase, or have been there. */
   comesTo(phase: Phase, nodes = this.stayers): boolean {
-    const isThere = ({ life }: SimNode): boolean => !isAfter(phase, life!.node.topology.ring.phase);
+    const isThere = ({ instance }: SimNode): boolean => !isAfter(phase, instance!.node.topology.ring.phase);
     return this.world.runUntil(() => nodes.every(isThere), PHASE_WITHIN_MS);
   }
 }
@@ -129,7 +129,7 @@ describe('a coordinator that is left behind', () => {
     expect(leaving.comesTo('clearing', [...others, ...leaving.stayers])).toBe(true);
     // Before they have cleared their slots they may still hand on what they take.
     const haveCleared = (): boolean =>
-      others.every(({ life }) => life!.assembly.migrationTasks.facts()?.done === true);
+      others.every(({ instance }) => instance!.assembly.migrationTasks.facts()?.done === true);
     expect(leaving.world.runUntil(haveCleared)).toBe(true);
     return [leaving.set('new'), leaving.seen(leaving.stayers[0])];
   }

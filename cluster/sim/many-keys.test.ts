@@ -9,8 +9,8 @@ const ROUNDS = 25;
 
 /** One operation on all keys that have the same coordinator, as this node sees it. */
 function setMany(world: SimWorld, node: SimNode, value: string): void {
-  if (node.life?.node.ready !== true) return;
-  const { firstLive } = node.life.node.topology;
+  if (node.instance?.node.ready !== true) return;
+  const { firstLive } = node.instance.node.topology;
   const first = firstLive[slotOf(world.random.pick(KEYS))];
   const keys = KEYS.filter((key) => firstLive[slotOf(key)] === first);
   node.ask({ kind: 'set', keys, value, level: 0 }, ({ dots }) => {
@@ -27,14 +27,14 @@ it.each([1, 2])(
     for (let round = 0; round < ROUNDS; round++) {
       for (const node of world.nodes) setMany(world, node, `${node.address} ${round}`);
       const node = world.random.pick(world.nodes);
-      if (node.life === undefined) node.start();
-      else if (world.nodes.every(({ life }) => life !== undefined)) node.crash();
+      if (node.instance === undefined) node.start();
+      else if (world.nodes.every(({ instance }) => instance !== undefined)) node.crash();
       world.runFor(world.random.between(1, 1500));
     }
     expect(world.checker.acknowledged).toBeGreaterThan(500);
     // Enough other replicas have what was acknowledged.
     const lost = world.random.pick(world.nodes);
-    if (lost.life !== undefined) lost.crash();
+    if (lost.instance !== undefined) lost.crash();
     lost.loseDisk();
     judge(world);
     expect(world.checker.violations).toEqual([]);

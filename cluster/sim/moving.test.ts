@@ -19,7 +19,7 @@ function formed(seed: number, nodes: number): SimWorld {
 /** Plain writes and linearizable ones. While a death has not been noticed, these may be lost with their leader. */
 function write(world: SimWorld, round: string, isQuiet = true): void {
   // A newcomer serves nobody before it knows the ring.
-  const running = world.nodes.filter(({ life }) => life?.node.ready);
+  const running = world.nodes.filter(({ instance }) => instance?.node.ready);
   for (let i = 0; i < KEYS; i++) {
     const key = `key${i}`;
     const by = world.random.pick(running);
@@ -44,8 +44,8 @@ function readable(world: SimWorld, round: string): void {
   }
 }
 
-function ringOf({ life }: SimNode): RingState | undefined {
-  return life?.node.ready ? life.node.topology.ring : undefined;
+function ringOf({ instance }: SimNode): RingState | undefined {
+  return instance?.node.ready ? instance.node.topology.ring : undefined;
 }
 
 const isStable = (world: SimWorld, members: number): boolean =>
@@ -64,7 +64,7 @@ function changes(world: SimWorld, members: number): void {
 
 /** State left behind when replicas change (scylladb#5251): slots of which a node has rows, or remembers registers, and is no replica. */
 function leftBehind(node: SimNode): number[] {
-  const { node: own, records, registers } = node.life!.assembly;
+  const { node: own, records, registers } = node.instance!.assembly;
   const { trees } = records;
   const { isReplica } = own.topology;
   return [...isReplica.keys()].filter((slot) => {
@@ -96,7 +96,7 @@ describe.each([1, 2])('no state is left behind when replicas change (scylladb#52
     const world = formed(seed, 4);
     write(world, 'before');
     const [leaver, other] = world.nodes;
-    other.life!.assembly.control.leave(leaver.address, (failure) => expect(failure).toBe(null));
+    other.instance!.assembly.control.leave(leaver.address, (failure) => expect(failure).toBe(null));
     changes(world, 3);
     expectInPlace(world);
     readable(world, 'before');
@@ -115,7 +115,10 @@ describe.each([1, 2])('no state is left behind when replicas change (scylladb#52
       world.nodes[1].start();
       changes(world, 4);
       expect(
-        world.runUntil(() => world.nodes.every(({ life }) => life!.assembly.hints.count === 0), 60_000),
+        world.runUntil(
+          () => world.nodes.every(({ instance }) => instance!.assembly.hints.count === 0),
+          60_000,
+        ),
       ).toBe(true);
       expectInPlace(world);
     },
@@ -134,7 +137,10 @@ describe.each([1, 2])('no state is left behind when replicas change (scylladb#52
       joiner.start();
       changes(world, 4);
       expect(
-        world.runUntil(() => world.nodes.every(({ life }) => life!.assembly.hints.count === 0), 60_000),
+        world.runUntil(
+          () => world.nodes.every(({ instance }) => instance!.assembly.hints.count === 0),
+          60_000,
+        ),
       ).toBe(true);
       expectInPlace(world);
     },
@@ -146,7 +152,7 @@ describe.each([1, 2])('no state is left behind when replicas change (scylladb#52
     const joiner = world.addNode();
     joiner.start();
     expect(world.runUntil(() => ringOf(world.nodes[0])?.phase === 'joint', CHANGED_WITHIN_MS)).toBe(true);
-    world.nodes[0].life!.assembly.control.rollback((failure) => expect(failure).toBe(null));
+    world.nodes[0].instance!.assembly.control.rollback((failure) => expect(failure).toBe(null));
     changes(world, 3);
     expectInPlace(world);
     expect(joiner.running).toBe(false);

@@ -147,7 +147,7 @@ export class Operator {
     if (wish.what === 'join') return this.begin(wish.node);
     if (wish.what === 'replace') return this.begin(wish.by);
     const asked = wish.what === 'leave' ? wish.node : random.pick(nodes);
-    asked.life?.changeRing(wish);
+    asked.instance?.changeRing(wish);
   }
 
   /**
@@ -158,7 +158,7 @@ export class Operator {
     if (node.takenOut && !node.running) node.loseDisk();
     const { nodes } = this.world;
     const knowsNobody = !nodes.some(({ address }) => node.setup.seeds.includes(address));
-    if (knowsNobody && node.life?.node.ready !== true) {
+    if (knowsNobody && node.instance?.node.ready !== true) {
       node.setup = { ...node.setup, seeds: this.world.someMembers() };
       node.crash();
     }

@@ -54,7 +54,7 @@ describe('a replica whose disk is slow', () => {
   it.each([1, 2, 3])('seed %i: is not waited for by reads, which have others to ask', async (seed) => {
     const world = new SimWorld(seed, 3, { cacheBytes: 0 });
     expect(await slowest(world)).toBeLessThan(SLOW_MS / 2);
-    const { counters } = world.nodes[1].life!.node.coordinator;
+    const { counters } = world.nodes[1].instance!.node.coordinator;
     expect(counters.speculativeReads).toBeGreaterThan(0);
     expect(counters.speculativeReads).toBeLessThan(100);
   });
@@ -95,7 +95,7 @@ describe('a node that dies under load', () => {
         expect(all.filter(({ outcome }) => outcome.failure !== null)).toEqual([]);
         expect(Math.max(...all.map(({ ms }) => ms))).toBeLessThan(1000);
         expect(world.checker.violations).toEqual([]);
-        retried += client.life!.node.forwarder.counters.retried;
+        retried += client.instance!.node.forwarder.counters.retried;
       }
       expect(retried).toBeGreaterThan(0);
     },
@@ -183,7 +183,7 @@ describe('a node that has more to do than it may', () => {
     for (const node of others) node.freeze();
     const values = keys(300);
     const answers = values.map((value) => ask(world, client, { kind: 'set', keys: [value], value }));
-    const { node } = client.life!;
+    const { node } = client.instance!;
     expect(node.coordinator.underWay + node.forwardsUnderWay).toBe(maxRequests);
     world.runFor(50);
     for (const other of others) other.thaw();
@@ -212,6 +212,6 @@ describe('a node that has more to do than it may', () => {
     const failures = (await Promise.all(answers)).flatMap(({ outcome }) => outcome.failure ?? []);
     expect(failures.length).toBeGreaterThan(0);
     for (const failure of failures) expect(failure).toMatch(/^OVERLOADED .*nothing was read or written$/);
-    expect(first.life!.node.admission.counters.refused).toBe(failures.length);
+    expect(first.instance!.node.admission.counters.refused).toBe(failures.length);
   });
 });

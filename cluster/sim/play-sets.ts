@@ -3,7 +3,7 @@ import { DEFAULT } from '../ring/levels.js';
 import { judge } from './judgement.js';
 import { Teams } from './member-client.js';
 import { SimChaos, type Troubles } from './sim-chaos.js';
-import type { SimSettings } from './sim-life.js';
+import type { SimSettings } from './sim-instance.js';
 import { SimWorld } from './sim-world.js';
 
 const TROUBLES: Troubles = {

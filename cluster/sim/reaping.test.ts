@@ -49,8 +49,8 @@ function holders(rangeOf: 'data' | 'index' = 'data'): string[] {
       : tombstoneRange(Number.MAX_SAFE_INTEGER);
   const found: string[] = [];
   let left = world.nodes.length;
-  for (const { life, address } of world.nodes) {
-    const iterator = life!.store.iterate(range);
+  for (const { instance, address } of world.nodes) {
+    const iterator = instance!.store.iterate(range);
     iterator.next(100, (_, rows) => {
       if (rows.some(({ key }) => parseDataKey(key, rangeOf === 'data' ? 0 : 9).key === KEY))
         found.push(address);
@@ -62,7 +62,7 @@ function holders(rangeOf: 'data' | 'index' = 'data'): string[] {
 }
 
 function replicas(): SimNode[] {
-  const { topology } = world.nodes[0].life!.node;
+  const { topology } = world.nodes[0].instance!.node;
   return [...topology.replicas(SLOT)].map((member) => {
     const { busAddress } = topology.members[member];
     return world.nodes.find((node) => node.address === busAddress)!;
@@ -71,7 +71,7 @@ function replicas(): SimNode[] {
 
 /** What this node has of the key now, and may still be on its way somewhere: as the body of a `Repair`. */
 function message(node: SimNode): Buffer {
-  const { store } = node.life!;
+  const { store } = node.instance!;
   const record = store.peek(0, KEY)!.record as KeyRecord;
   const scratch = new RecordScratch(store.writers);
   const writer = new FrameWriter(1 << 20);
@@ -86,7 +86,7 @@ function message(node: SimNode): Buffer {
 }
 
 function comesLate(late: Buffer, node: SimNode): void {
-  expect(node.life!.node.replica.onRepair(readerOf(late))).toBe(true);
+  expect(node.instance!.node.replica.onRepair(readerOf(late))).toBe(true);
   world.runFor(1000);
 }
 
@@ -108,7 +108,7 @@ it('while a node is down it is kept, however long; the node learns of it when it
   world.runFor(5000);
   expect(world.ask(first, { kind: 'del', keys: [KEY] }).failure).toBe(null);
   world.runFor(GRACE_MS * 5);
-  expect(first.life!.store.peek(0, KEY)?.record).toBeTruthy();
+  expect(first.instance!.store.peek(0, KEY)?.record).toBeTruthy();
   third.start();
   expect(world.runUntil(() => world.whole)).toBe(true);
   // Its old value holds the tombstone in place until a hint or a read has brought it; then it may go at any time.
@@ -207,11 +207,11 @@ describe.each([
   });
 });
 
-it('what a context tells of lives that have ended is forgotten after the grace, unless a node is away that may hold what it is about', () => {
-  const writersAt = ({ life }: SimNode): number =>
-    (life!.store.peek(0, KEY)!.record as KeyRecord).context.length / 2;
+it('what a context tells of processes that have ended is forgotten after the grace, unless a node is away that may hold what it is about', () => {
+  const writersAt = ({ instance }: SimNode): number =>
+    (instance!.store.peek(0, KEY)!.record as KeyRecord).context.length / 2;
   const contexts = (): number[] => replicas().map(writersAt);
-  const lives = (count: number): void => {
+  const restarts = (count: number): void => {
     for (let i = 0; i < count; i++) {
       const [first] = replicas();
       first.crash();
@@ -222,7 +222,7 @@ it('what a context tells of lives that have ended is forgotten after the grace, 
       );
     }
   };
-  lives(6);
+  restarts(6);
   for (const writers of contexts()) expect(writers).toBeGreaterThan(5);
   const late = message(replicas()[1]);
   const [first, , third] = replicas();
@@ -255,7 +255,7 @@ it('a tombstone that comes late to a key that stayed deleted goes again', () => 
 
 it('expired keys are forgotten on every replica as well, and repair brings none back', () => {
   const [first] = replicas();
-  const { store, node } = first.life!;
+  const { store, node } = first.instance!;
   done('set', 'for a while');
   const entry = store.peek(0, KEY)!;
   const record = entry.record as KeyRecord;
@@ -296,14 +296,15 @@ it('an old value with a fallback that was away holds the tombstone in place unti
   set('kept by another');
   world.runFor(1000);
   const fallback = world.nodes.find(
-    ({ life }) => life?.store.peek(0, KEY) && life.node.topology.isReplica[SLOT] === 0,
+    ({ instance }) => instance?.store.peek(0, KEY) && instance.node.topology.isReplica[SLOT] === 0,
   )!;
   fallback.crash();
   third.start();
   world.runFor(8000);
   expect(world.ask(first, { kind: 'del', keys: [KEY], level: ALL }).failure).toBe(null);
   world.runFor(GRACE_MS * 5);
-  for (const { life } of replicas()) expect(life!.store.peek(0, KEY)?.record?.siblings).toHaveLength(1);
+  for (const { instance } of replicas())
+    expect(instance!.store.peek(0, KEY)?.record?.siblings).toHaveLength(1);
   fallback.start();
   expect(world.runUntil(() => world.whole)).toBe(true);
   world.runFor(5000);

@@ -1,6 +1,6 @@
 import { expect } from 'vitest';
 import { SLOTS } from '../../storage/records/key-layout.js';
-import type { SimSettings } from './sim-life.js';
+import type { SimSettings } from './sim-instance.js';
 import type { SimNode } from './sim-node.js';
 import { SimWorld } from './sim-world.js';
 
@@ -19,7 +19,7 @@ export function formed(seed: number, nodes: number, settings: Partial<SimSetting
 export function repair(world: SimWorld, node: SimNode): readonly string[] {
   let ended: readonly string[] | undefined;
   expect(
-    node.life!.assembly.repair.repair(null, (failures) => {
+    node.instance!.assembly.repair.repair(null, (failures) => {
       ended = failures;
     }),
   ).toBe(true);
@@ -29,13 +29,13 @@ export function repair(world: SimWorld, node: SimNode): readonly string[] {
 
 /** Slots whose replicas do not all have the same tree. */
 export function differingSlots(world: SimWorld): number[] {
-  const { topology } = world.nodes[0].life!.node;
-  const lifeOf = (member: number) =>
-    world.nodes.find((node) => node.address === topology.members[member].busAddress)!.life!;
+  const { topology } = world.nodes[0].instance!.node;
+  const instanceAt = (member: number) =>
+    world.nodes.find((node) => node.address === topology.members[member].busAddress)!.instance!;
   const differing: number[] = [];
   for (let slot = 0; slot < SLOTS; slot++) {
     const sums = [...topology.replicas(slot)].map((member) => {
-      const { trees } = lifeOf(member).assembly.records;
+      const { trees } = instanceAt(member).assembly.records;
       return `${trees.slotA(slot)} ${trees.slotB(slot)}`;
     });
     if (new Set(sums).size > 1) differing.push(slot);
@@ -45,12 +45,12 @@ export function differingSlots(world: SimWorld): number[] {
 
 export function bytesOf(node: SimNode): number {
   return node
-    .life!.assembly.repair.figures()
+    .instance!.assembly.repair.figures()
     .reduce((sum, one) => sum + one.bytesSent + one.bytesReceived, 0);
 }
 
 export function figuresOf(node: SimNode) {
-  const all = node.life!.assembly.repair.figures();
+  const all = node.instance!.assembly.repair.figures();
   return {
     sent: all.reduce((sum, one) => sum + one.keysSent, 0),
     received: all.reduce((sum, one) => sum + one.keysReceived, 0),

@@ -39,7 +39,7 @@ function put(world: SimWorld, nodes: readonly SimNode[], names: readonly string[
 }
 
 function putOne(node: SimNode, key: string, version: number): void {
-  const { store, node: member } = node.life!;
+  const { store, node: member } = node.instance!;
   const slot = slotOf(key);
   if (member.topology.isReplica[slot] === 0) return;
   const writer = store.writers.index(writerId('e'.repeat(32), 0));
@@ -94,7 +94,7 @@ it('trees that show nothing of what is there are put right by a repair', () => {
     [one, one],
     [one, other],
   ]) {
-    wrong.life!.assembly.records.recounter.summaries.trees.cleared(0);
+    wrong.instance!.assembly.records.recounter.summaries.trees.cleared(0);
     expect(differingSlots(world).length).toBeGreaterThan(0);
     expect(repair(world, asking)).toEqual([]);
     world.runFor(PATIENCE_MS);
@@ -108,7 +108,11 @@ it('a database that is flushed every few seconds does not keep the nodes from re
   for (let i = 0; i < 5; i++) {
     for (const key of keys(0, 20)) world.ask(first, { kind: 'set', keys: [key], value: VALUE });
     expect(world.ask(first, { kind: 'flush', keys: [] }).failure).toBeNull();
-    expect(world.nodes.map(({ life }) => life!.assembly.records.recounter.known)).toEqual([true, true, true]);
+    expect(world.nodes.map(({ instance }) => instance!.assembly.records.recounter.known)).toEqual([
+      true,
+      true,
+      true,
+    ]);
     expect(repair(world, first)).toEqual([]);
   }
 });
@@ -120,8 +124,8 @@ describe('all nodes told to repair at once', () => {
       put(world, [node], keys(i * 1000, 100));
     });
     const ended: (readonly string[])[] = [];
-    for (const { life } of world.nodes)
-      life!.assembly.repair.repair(null, (failures) => ended.push(failures));
+    for (const { instance } of world.nodes)
+      instance!.assembly.repair.repair(null, (failures) => ended.push(failures));
     expect(world.runUntil(() => ended.length === 5, PATIENCE_MS)).toBe(true);
     expect(ended.flat()).toEqual([]);
     expect(differingSlots(world)).toEqual([]);
@@ -176,7 +180,7 @@ describe('a repair whose peer dies', () => {
     const [whole, stale] = world.nodes;
     put(world, [whole], keys(0, 4000));
     let ended: readonly string[] | undefined;
-    stale.life!.assembly.repair.repair(null, (failures) => {
+    stale.instance!.assembly.repair.repair(null, (failures) => {
       ended = failures;
     });
     world.runUntil(() => figuresOf(stale).received > 1000, PATIENCE_MS);
@@ -213,7 +217,7 @@ describe('after everything that can go wrong', () => {
     const { world } = simulate({ seed, nodes: 3, seconds: 60, troubles: TROUBLES });
     world.runFor(10_000);
     for (const node of world.nodes) {
-      const { trees, store, recounter } = node.life!.assembly.records;
+      const { trees, store, recounter } = node.instance!.assembly.records;
       expect(world.runUntil(() => recounter.exact)).toBe(true);
       const fresh = new Recounter(
         store,

@@ -33,7 +33,7 @@ interface Held {
 export function holdings(nodes: readonly SimNode[]): Map<string, Holding> {
   const all = new Map<string, Holding>();
   for (const node of nodes) {
-    const { store } = node.life!;
+    const { store } = node.instance!;
     for (const { key, value } of node.disk.dataRows()) {
       const row = parseDataKey(key);
       const record = store.decodeRow(row, value);
@@ -92,7 +92,7 @@ export function replicasDiffer(nodes: readonly SimNode[]): Difference[] {
 }
 
 function replicasOf(nodes: readonly SimNode[], slot: number): SimNode[] {
-  const { topology } = nodes[0].life!.node;
+  const { topology } = nodes[0].instance!.node;
   const addresses = [...topology.replicas(slot)].map((member) => topology.members[member].busAddress);
   return nodes.filter(({ address }) => addresses.includes(address));
 }

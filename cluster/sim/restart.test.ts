@@ -12,7 +12,8 @@ const KEY = 'plate';
 /** Who holds the key, and in a cluster of five the other two, of which the first would stand in before the second. */
 function places(world: SimWorld): { replicas: SimNode[]; fallback: SimNode; last: SimNode } {
   const slot = slotOf(KEY);
-  const { topology } = world.nodes.find(({ life }) => life!.node.topology.isReplica[slot] === 0)!.life!.node;
+  const { topology } = world.nodes.find(({ instance }) => instance!.node.topology.isReplica[slot] === 0)!
+    .instance!.node;
   const nodeOf = (member: number): SimNode =>
     world.nodes.find(({ address }) => address === topology.members[member].busAddress)!;
   const replicas = [...topology.replicas(slot)];
@@ -25,8 +26,8 @@ function places(world: SimWorld): { replicas: SimNode[]; fallback: SimNode; last
 
 /** Whether the node would ask the other one things. */
 function uses(node: SimNode, other: SimNode): boolean {
-  if (node.life?.node.ready !== true) return false;
-  const { topology } = node.life.node;
+  if (node.instance?.node.ready !== true) return false;
+  const { topology } = node.instance.node;
   return topology.alive[topology.members.findIndex(({ busAddress }) => busAddress === other.address)] === 1;
 }
 
@@ -64,7 +65,7 @@ it.each([1, 2, 3, 4, 5])('seed %i: a node that starts again knows who lives befo
   expect(
     world.runUntil(() => {
       seen.push(...others.slice(1).map((other) => uses(restarted, other)));
-      return restarted.life?.node.ready === true;
+      return restarted.instance?.node.ready === true;
     }, 600),
   ).toBe(true);
   // None was used before all could be.
@@ -80,7 +81,7 @@ it('a member that neither answers nor refuses keeps a node that starts again fro
   world.runFor(LONG_MS);
   world.network.cutBoth(restarted.address, silent.address);
   restarted.start();
-  const isReady = (): boolean => restarted.life?.node.ready === true;
+  const isReady = (): boolean => restarted.instance?.node.ready === true;
   expect(world.runUntil(isReady, 900)).toBe(false);
   expect(world.runUntil(isReady, 300)).toBe(true);
   expect(uses(restarted, other)).toBe(true);

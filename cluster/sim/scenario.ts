@@ -2,7 +2,7 @@ import { DEFAULT, type Level } from '../ring/levels.js';
 import { slotOf } from '../ring/slot.js';
 import { Describer } from './describe-message.js';
 import type { Request } from './sim-call.js';
-import type { SimSettings } from './sim-life.js';
+import type { SimSettings } from './sim-instance.js';
 import type { SimNode } from './sim-node.js';
 import { SimWorld } from './sim-world.js';
 
@@ -32,7 +32,7 @@ export class Scenario {
     world.network.delay = () => WIRE_MS;
     for (const { disk } of world.nodes) disk.delay = () => DISK_MS;
     world.form();
-    const { topology } = world.nodes[0].life!.node;
+    const { topology } = world.nodes[0].instance!.node;
     const [first, second, third] = [...topology.replicas(slotOf(key))].map((member) => {
       const { busAddress } = topology.members[member];
       return world.nodes.find((node) => node.address === busAddress)!;

@@ -13,7 +13,7 @@ import type { Setup } from './setup.js';
 import { failed, type Outcome, type Request } from './sim-call.js';
 import { type EventQueue, ProcessClock } from './sim-clock.js';
 import { type DiskCopy, SimDisk } from './sim-disk.js';
-import { SimLife, type SimSettings } from './sim-life.js';
+import { SimInstance, type SimSettings } from './sim-instance.js';
 import type { SimNetwork } from './sim-network.js';
 import type { SimRandom } from './sim-random.js';
 import { SimTransport } from './sim-transport.js';
@@ -52,13 +52,17 @@ interface Backup {
 const NEW_FOLDER: FolderStart = { life: -1, incarnation: 0, cleanShutdown: true };
 
 /** What a node's process does for a client. */
-export type Service = (life: SimLife, clock: ProcessClock, answered: (outcome: Outcome) => void) => void;
+export type Service = (
+  instance: SimInstance,
+  clock: ProcessClock,
+  answered: (outcome: Outcome) => void,
+) => void;
 
-/** A machine of the cluster: its disk and its clock go on through the lives and deaths of its process. */
+/** A machine of the cluster: its disk and its clock go on through the starts and deaths of its process. */
 export class SimNode {
   readonly disk: SimDisk;
   /** Present from the end of its start to its death. */
-  life: SimLife | undefined;
+  instance: SimInstance | undefined;
   skewMs = 0;
   /** Its clock was far ahead at some time: versions on its disk, and so its hybrid clock, may be. */
   clockWasOff = false;
@@ -66,7 +70,7 @@ export class SimNode {
   retired = false;
   /** It was told that it is in the ring no longer: that stays so, as long as it has its disk. */
   takenOut = false;
-  /** What its data folder says of its lives. */
+  /** What its data folder says of its starts. */
   folder = NEW_FOLDER;
   private clock: ProcessClock | undefined;
   private transport: SimTransport | undefined;
@@ -118,7 +122,7 @@ export class SimNode {
     this.transport = transport;
     const { log, checker, votes, rings } = world;
     this.openDisk(clock, cleanShutdown, (engine) =>
-      SimLife.boot(
+      SimInstance.boot(
         {
           settings,
           setup: this.setup,
@@ -138,9 +142,9 @@ export class SimNode {
             this.folder = folderStarts.outlive(this.folder, this.folder);
           },
         },
-        (life) => {
-          this.life = life;
-          if (life === undefined) this.restart();
+        (instance) => {
+          this.instance = instance;
+          if (instance === undefined) this.restart();
         },
       ),
     );
@@ -182,7 +186,7 @@ export class SimNode {
     this.disk.processDied(withMachine);
   }
 
-  /** Others have seen a later life than this disk knows of: it goes on as a later one still. */
+  /** Others have seen a later start than this disk knows of: it goes on as a later one still. */
   private outlived(by: Outlived): void {
     this.world.tell(`${this.address} is told that its data folder is old`);
     this.folder = folderStarts.outlive(this.folder, by);
@@ -211,8 +215,8 @@ export class SimNode {
 
   /** A clean stop; it takes a little while. */
   stop(): void {
-    const { life, clock, logged } = this;
-    if (life === undefined || this.stopping || this.frozen) return;
+    const { instance, clock, logged } = this;
+    if (instance === undefined || this.stopping || this.frozen) return;
     this.stopping = true;
     this.world.tell(`${this.address} is stopped`);
     const stopped = (clean: boolean): void => {
@@ -223,7 +227,7 @@ export class SimNode {
       this.folder = { ...this.folder, cleanShutdown: clean };
       if (startsAgain) this.start();
     };
-    life.stop((clean) => (logged === undefined ? stopped(clean) : logged.stop(() => stopped(clean))));
+    instance.stop((clean) => (logged === undefined ? stopped(clean) : logged.stop(() => stopped(clean))));
   }
 
   /** The process gets no time until it is thawed. */
@@ -282,8 +286,8 @@ export class SimNode {
     return this.world.queue.now - this.backup!.takenAt;
   }
 
-  /** The folder was copied in the very life that goes on: put back, it looks as after any crash, and nobody can tell. */
-  get backupOfThisLife(): boolean {
+  /** The folder was copied in the very process that goes on: put back, it looks as after any crash, and nobody can tell. */
+  get backupOfThisProcess(): boolean {
     return this.backup!.folder.life === this.folder.life;
   }
 
@@ -321,17 +325,17 @@ export class SimNode {
 
   /** A client of this node; `done` comes once, with the loss of the connection at the latest. */
   ask(request: Request, done: (outcome: Outcome) => void): void {
-    this.serve((life, _, answered) => life.ask(request, answered), done);
+    this.serve((instance, _, answered) => instance.ask(request, answered), done);
   }
 
   /** The same for whatever the node's process is to do for a client. */
   serve(service: Service, done: (outcome: Outcome) => void): void {
-    if (this.life === undefined || this.life.closed) return done(failed('connection refused'));
+    if (this.instance === undefined || this.instance.closed) return done(failed('connection refused'));
     this.waiting.add(done);
-    const { life } = this;
+    const { instance } = this;
     const clock = this.clock!;
     clock.enter(() => {
-      service(life, clock, (outcome) => {
+      service(instance, clock, (outcome) => {
         if (this.waiting.delete(done)) done(outcome);
       });
     });
@@ -340,7 +344,7 @@ export class SimNode {
   private end(): void {
     this.clock!.dead = true;
     this.clock = undefined;
-    this.life = undefined;
+    this.instance = undefined;
     this.stopping = false;
     this.startsAgain = false;
     const waiting = [...this.waiting];

@@ -11,7 +11,7 @@ import { RingWatch } from './ring-watch.js';
 import type { Setup } from './setup.js';
 import type { Outcome, Request } from './sim-call.js';
 import { EventQueue, WORLD_BEGINS } from './sim-clock.js';
-import { type SimSettings, USUAL } from './sim-life.js';
+import { type SimSettings, USUAL } from './sim-instance.js';
 import { type NetworkObserver, SimNetwork } from './sim-network.js';
 import { SimNode, type Surroundings } from './sim-node.js';
 import { SimRandom } from './sim-random.js';
@@ -115,7 +115,7 @@ export class SimWorld {
     this.checker = new Checker({
       now: () => queue.now,
       lastFlush: () => (this.flushes.underWay > 0 ? queue.now : this.flushes.lastEnd),
-      flushed: (hlc) => this.nodes.some(({ life }) => life?.hasFlushed(hlc)),
+      flushed: (hlc) => this.nodes.some(({ instance }) => instance?.hasFlushed(hlc)),
       hasExpired: (expireAt) => expireAt <= WORLD_BEGINS + queue.now + this.mostAheadMs,
       timeOf: (hlc) => hlcToMs(hlc) - WORLD_BEGINS,
       graceMs: this.settings.gcGraceMs,
@@ -208,7 +208,7 @@ export class SimWorld {
 
   /** The key's replicas, first the one that coordinates it as long as it lives. */
   replicasOf(key: string): SimNode[] {
-    const { topology } = this.nodes.find(({ running }) => running)!.life!.node;
+    const { topology } = this.nodes.find(({ running }) => running)!.instance!.node;
     return [...topology.replicas(slotOf(key))].map(
       (replica) => this.nodes.find(({ address }) => address === topology.members[replica].busAddress)!,
     );
@@ -233,14 +233,14 @@ export class SimWorld {
   }
 
   noteFounded(): void {
-    this.isFounded ||= this.nodes.every(({ life }) => life?.assembly.ring.remembers === true);
+    this.isFounded ||= this.nodes.every(({ instance }) => instance?.assembly.ring.remembers === true);
   }
 
   /** All nodes run, are in the ring, and everybody is connected with everybody. */
   get whole(): boolean {
-    return this.nodes.every(({ life }) => {
-      if (life === undefined || !life.node.ready) return false;
-      const { self, inRing, peers, alive } = life.node.topology;
+    return this.nodes.every(({ instance }) => {
+      if (instance === undefined || !instance.node.ready) return false;
+      const { self, inRing, peers, alive } = instance.node.topology;
       return inRing[self] === 1 && peers.every((peer) => alive[peer] === 1);
     });
   }
@@ -251,7 +251,7 @@ export class SimWorld {
     if (!operator.idle || !this.whole) return false;
     const { epoch, phase, current } = rings.latest!;
     if (phase !== 'stable' || current.length !== nodes.length) return false;
-    return nodes.every(({ life }) => life!.node.topology.epoch === epoch);
+    return nodes.every(({ instance }) => instance!.node.topology.epoch === epoch);
   }
 
   /** Starts the cluster and waits until it is whole. */

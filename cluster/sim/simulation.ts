@@ -8,7 +8,7 @@ import { type MemberHabits, Teams } from './member-client.js';
 import { isCounter } from './sight.js';
 import { SimChaos, type Troubles } from './sim-chaos.js';
 import { type Mix, SimClient, USUAL_MIX } from './sim-client.js';
-import { type SimSettings, USUAL } from './sim-life.js';
+import { type SimSettings, USUAL } from './sim-instance.js';
 import { SimWorld } from './sim-world.js';
 import { WalkClient, type WalkHabits } from './walk-client.js';
 import { JobQueue, type QueueHabits } from './worker-client.js';
@@ -40,7 +40,7 @@ export interface Plan {
   /** Clients that walk the whole keyspace, beside the others. */
   readonly walks?: WalkHabits & { readonly clients: number };
   /** The ring may have so few members while slots move about, and the machines stand in so many racks. */
-  readonly elastic?: { readonly leastMembers: number; readonly racks: number };
+  readonly ringChanges?: { readonly leastMembers: number; readonly racks: number };
   /** The key whose timeline is kept. */
   readonly traced?: string;
   /** What is promised, where a test wants more than the plan can keep. */
@@ -98,7 +98,7 @@ function play(plan: Plan): Report {
     votesMatter: plan.serial !== undefined,
     clocksOffMs: troubles.faults.some((name) => name.startsWith('clock')) ? CLOCK_FAULTS_MS : LITTLE_MS,
     deadMayReturn: readsMeet(plan) && writesMeet(plan),
-    ...plan.elastic,
+    ...plan.ringChanges,
   });
   plan.prepare?.(world);
   world.form();

@@ -45,7 +45,7 @@ it('a node for whose disk too much waits turns writes away that others send it t
   world.ask(coordinator, { kind: 'set', keys: [key], value: 'v' });
   coordinator.disk.delay = () => STUCK_MS;
   world.ask(coordinator, { kind: 'set', keys: [key], value: 'w' });
-  const { store } = coordinator.life!;
+  const { store } = coordinator.instance!;
   const entry = store.peek(0, key)!;
   const [version] = entry.record!.siblings;
   const payload = 'x'.repeat(FAR_TOO_MUCH);

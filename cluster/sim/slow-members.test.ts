@@ -20,7 +20,7 @@ it('a slow node is asked where a quorum needs it', () => {
   world.form();
   const [slow, second, third] = world.replicasOf('plate');
   world.starve(slow, 20_000);
-  const isKnown = (): boolean => world.nodes.every(({ life }) => life!.node.topology.anySlow);
+  const isKnown = (): boolean => world.nodes.every(({ instance }) => instance!.node.topology.anySlow);
   const ask = (kind: 'incr' | 'get') => world.ask(second, { kind, keys: ['plate'] });
   expect(world.runUntil(() => ask('incr').failure === null && isKnown())).toBe(true);
   third.crash();
@@ -33,7 +33,7 @@ it('a slow node that is started anew is used again a while later', () => {
   const world = new SimWorld(1, 3);
   world.form();
   const [slow, other] = world.replicasOf('plate');
-  const { topology } = other.life!.node;
+  const { topology } = other.instance!.node;
   const isSlow = (): boolean => topology.anySlow;
   world.network.lose(slow.address, 0.4);
   expect(world.runUntil(() => world.ask(other, { kind: 'incr', keys: ['plate'] }) && isSlow())).toBe(true);
@@ -49,7 +49,7 @@ it('a cluster that is slow all over excludes nobody', () => {
   world.network.delay = () => world.random.between(100, 200);
   for (let i = 0; i < 100; i++) {
     world.ask(world.nodes[i % 3], { kind: 'incr', keys: [`key${i}`] });
-    expect(world.nodes.some(({ life }) => life!.node.topology.anySlow)).toBe(false);
+    expect(world.nodes.some(({ instance }) => instance!.node.topology.anySlow)).toBe(false);
   }
 });
 
@@ -63,7 +63,7 @@ it.each([
   const write = (): void =>
     other.ask({ kind: 'set', keys: ['plate'], value: 'x', level: 0 }, () => world.queue.after(20, write));
   for (let i = 0; i < clients; i++) write();
-  const isFound = (): boolean => world.nodes.some(({ life }) => life!.node.topology.anySlow);
+  const isFound = (): boolean => world.nodes.some(({ instance }) => instance!.node.topology.anySlow);
   let wasFound = false;
   // Turns of its event loop take long.
   for (let turn = 0; turn < 12; turn++) {

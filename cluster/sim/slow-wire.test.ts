@@ -15,7 +15,7 @@ let carried: number;
 function formed(count: number): void {
   world = new SimWorld(1, count, { replicas: count });
   world.form();
-  const { topology } = world.nodes[0].life!.node;
+  const { topology } = world.nodes[0].instance!.node;
   replicas = [...topology.replicas(slotOf(KEY))].map(
     (replica) => world.nodes.find(({ address }) => address === topology.members[replica].busAddress)!,
   );

@@ -22,7 +22,7 @@ it.each([1, 2, 3, 4, 5, 6])('seed %i: writes through it know those that the othe
   set(first, 'here');
   const { sights } = world.ask(third, { kind: 'get', keys: [KEY] });
   expect(sights[0].siblings.map(({ value }) => value)).toEqual(['here']);
-  expect(first.life?.closed).toBe(false);
+  expect(first.instance?.closed).toBe(false);
   expect(world.runUntil(() => !first.running)).toBe(true);
   expect(world.checker.violations).toEqual([]);
 });

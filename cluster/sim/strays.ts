@@ -10,8 +10,8 @@ const KINDS = [
 
 /** What nodes have on their disks of registers whose replica they are not, in words. All nodes run. */
 export function strayRegisters(nodes: readonly SimNode[]): string[] {
-  return nodes.flatMap(({ address, disk, life }) => {
-    const { isReplica } = life!.node.topology;
+  return nodes.flatMap(({ address, disk, instance }) => {
+    const { isReplica } = instance!.node.topology;
     return KINDS.flatMap(([what, kind]) => {
       const strays = disk.rowsOfKind(kind).filter((key) => isReplica[key.readUInt16BE(1)] === 0);
       return strays.length === 0

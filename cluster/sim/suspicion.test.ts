@@ -1,6 +1,6 @@
 import { describe, expect, it } from 'vitest';
 import type { MemberView } from '../membership/member-view.js';
-import type { SimSettings } from './sim-life.js';
+import type { SimSettings } from './sim-instance.js';
 import type { SimNode } from './sim-node.js';
 import { SimWorld } from './sim-world.js';
 
@@ -18,7 +18,7 @@ function formed(seed: number, settings: Partial<SimSettings> = {}): SimWorld {
 
 /** How `by` sees `node`. */
 function view(by: SimNode, node: SimNode): MemberView {
-  const { assembly } = by.life!;
+  const { assembly } = by.instance!;
   const member = assembly.node.topology.members.findIndex(({ busAddress }) => busAddress === node.address);
   return assembly.gossip.views()[member];
 }
@@ -109,7 +109,7 @@ describe('a node that is stopped and goes on (SIGSTOP, a long pause)', () => {
   it('for seconds has to ask the others before it trusts its copies again', () => {
     const world = formed(8);
     const [stopped] = world.nodes;
-    const { topology } = stopped.life!.node;
+    const { topology } = stopped.instance!.node;
     const before = topology.membershipVersion;
     stopped.freeze();
     // Not long enough to be suspected, hence to be told of it.
@@ -217,7 +217,7 @@ describe('a node that is slow but alive', () => {
 });
 
 describe('a restarted node', () => {
-  it('has a higher generation, and what was said of the life before does not stick to it', () => {
+  it('has a higher generation, and what was said of the process before does not stick to it', () => {
     const world = formed(12);
     const [node, ...rest] = world.nodes;
     const before = view(rest[0], node);

@@ -6,8 +6,8 @@ describe.each([
   { name: 'plain commands', seeds: 20, options: { minutes: 0.5 } },
   { name: 'contexts', seeds: 8, options: { minutes: 0.5, contexts: true } },
   { name: 'steps that have to be linearizable', seeds: 16, options: { minutes: 0.3, serial: true } },
-  { name: 'an elastic ring', seeds: 8, options: { minutes: 0.4, elastic: true } },
-  { name: 'steps on an elastic ring', seeds: 8, options: { minutes: 0.4, elastic: true, serial: true } },
+  { name: 'a ring that changes', seeds: 8, options: { minutes: 0.4, elastic: true } },
+  { name: 'steps on a ring that changes', seeds: 8, options: { minutes: 0.4, elastic: true, serial: true } },
   { name: 'handovers', seeds: 6, options: { minutes: 0.3, handovers: true, serial: true, waiting: true } },
 ])('any faults, any settings: $name', { timeout: 300_000 }, ({ seeds, options }) => {
   it.each(Array.from({ length: seeds }, (_, i) => i + 1))('seed %i', (seed) => {

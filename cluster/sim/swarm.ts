@@ -10,7 +10,7 @@ import {
   SICKNESS_FAULTS,
 } from './faults/all.js';
 import { type Mix, USUAL_MIX } from './sim-client.js';
-import type { SimSettings } from './sim-life.js';
+import type { SimSettings } from './sim-instance.js';
 import { SimRandom } from './sim-random.js';
 import type { Plan } from './simulation.js';
 
@@ -128,7 +128,7 @@ function withSickness(plan: Plan, random: SimRandom): Plan {
 function withWalks(plan: Plan, random: SimRandom): Plan {
   const { faults, everyMs } = plan.troubles!;
   const harmless = faults.filter((name) =>
-    plan.elastic === undefined ? !UNWALKED.has(name) : RING_CHANGES.has(name),
+    plan.ringChanges === undefined ? !UNWALKED.has(name) : RING_CHANGES.has(name),
   );
   return {
     ...plan,
@@ -154,7 +154,7 @@ function withRingChanges(plan: Plan, random: SimRandom): Plan {
     ...plan,
     troubles: { faults: [...usual, ...new Set([first, ...changes]), ...lost], everyMs },
     // With two voters nothing is decided without one that is dead.
-    elastic: {
+    ringChanges: {
       leastMembers: Math.max(LEAST_VOTERS, Math.min(plan.nodes, plan.settings?.replicas ?? 0)),
       racks,
     },

@@ -14,7 +14,7 @@ it.each<Phase>(['joint', 'sealed'])(
       const { failure } = world.ask(one, { kind: 'step', keys: ['key'], step: { do: 'set', value } });
       return failure;
     };
-    const ring = () => one.life!.node.topology.ring;
+    const ring = () => one.instance!.node.topology.ring;
     expect(step('before')).toBe(null);
     dead.crash(true);
     world.retire(dead);

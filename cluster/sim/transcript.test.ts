@@ -25,7 +25,7 @@ describe('what nodes say to each other', () => {
     await expectTranscript('handoff', scenario);
   });
 
-  it('the holder of a hint dies before it has delivered it, and does so in its next life', async () => {
+  it('the holder of a hint dies before it has delivered it, and does so after its restart', async () => {
     const scenario = new Scenario('plate');
     const { first, second, third } = scenario;
     scenario.dies(third);

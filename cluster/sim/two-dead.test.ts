@@ -21,7 +21,7 @@ describe('two machines of five that are lost for good', () => {
     const second = world.addNode({ replaces: dead[1].address });
     second.start();
     const isDone = (): boolean => {
-      const ring = one.life!.node.topology.ring;
+      const ring = one.instance!.node.topology.ring;
       return ring.phase === 'stable' && ring.current.some(({ name }) => name.startsWith(second.address));
     };
     expect(world.runUntil(isDone, PATIENCE_MS)).toBe(true);

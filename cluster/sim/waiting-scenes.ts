@@ -1,5 +1,5 @@
 import { DEFAULT, type Level, SERIAL } from '../ring/levels.js';
-import type { SimSettings } from './sim-life.js';
+import type { SimSettings } from './sim-instance.js';
 import type { SimNode } from './sim-node.js';
 import { SimWorld } from './sim-world.js';
 
@@ -68,7 +68,7 @@ export function afterFailover(seed: number): readonly string[] {
 export function afterLostPlace(seed: number): readonly string[] {
   const scene = new Scene(seed);
   scene.wait('forgotten', 1);
-  const { blocking, node } = scene.nodes[0].life!;
+  const { blocking, node } = scene.nodes[0].instance!;
   for (const peer of node.topology.peers) blocking.queues.forget(peer);
   scene.add('a');
   scene.world.runFor(POLLED_MS);

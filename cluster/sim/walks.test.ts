@@ -17,7 +17,7 @@ describe('walks of the keyspace', () => {
       ...PLAN,
       seed,
       troubles: { faults: ['node joins', 'node leaves', 'weight changed'], everyMs: 3000 },
-      elastic: { leastMembers: 3, racks: 0 },
+      ringChanges: { leastMembers: 3, racks: 0 },
     });
     expect(report.violations).toEqual([]);
     expect(report.walked).toBeGreaterThan(100);
@@ -37,7 +37,7 @@ describe('walks of the keyspace', () => {
     const keys = Array.from({ length: 30 }, (_, i) => `key${i}`);
     for (const key of keys)
       expect(world.ask(world.nodes[0], { kind: 'set', keys: [key], value: 'v' }).failure).toBe(null);
-    const { keyspace } = world.nodes[0].life!.assembly;
+    const { keyspace } = world.nodes[0].instance!.assembly;
     const found: string[] = [];
     let steps = 0;
     let end = false;

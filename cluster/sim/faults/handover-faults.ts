@@ -10,9 +10,9 @@ export const handoverFaults: readonly Fault[] = (['', 'dies', 'stands still'] as
   strike(world) {
     const { queue, random } = world;
     const node = runningNode(world);
-    if (node?.life?.node.ready !== true) return false;
-    const { life } = node;
-    const { handover } = life.assembly.followTraffic;
+    if (node?.instance?.node.ready !== true) return false;
+    const { instance } = node;
+    const { handover } = instance.assembly.followTraffic;
     world.tell(`${node.address} is to ${handover.isAnnounced ? 'give back' : 'take over'} slots`);
     // As its own process does it, which may stand still.
     node.serve(
@@ -23,7 +23,7 @@ export const handoverFaults: readonly Fault[] = (['', 'dies', 'stands still'] as
       () => {},
     );
     queue.after(random.between(0, MIDDLE_MS), () => {
-      if (then === '' || world.calm || node.life !== life) return;
+      if (then === '' || world.calm || node.instance !== instance) return;
       world.tell(`${node.address} ${then}`);
       if (then === 'dies') node.crash();
       else node.freeze();

@@ -38,7 +38,7 @@ describe('a read at SERIAL, and a compare that fails', () => {
         });
       third.crash();
       world.runFor(LONG_MS);
-      const { counters } = first.life!.assembly.registers;
+      const { counters } = first.instance!.assembly.registers;
       const before = counters.proposals;
       for (const key of [...keys, ...keys])
         world.ask(first, { kind: 'step', keys: [key], level: SERIAL, step: get });

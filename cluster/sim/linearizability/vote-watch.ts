@@ -2,7 +2,7 @@ import type { Acceptor, Vote } from '../../consensus/acceptor.js';
 import { type Ballot, compareBallots, NO_BALLOT, nextBallot } from '../../consensus/ballot.js';
 import type { Checker } from '../checker.js';
 
-/** What one acceptor has said yes to in one slot, over all its lives. */
+/** What one acceptor has said yes to in one slot, over all its processes. */
 interface Said {
   /** Nothing below this may have a yes any more. */
   floor: Ballot;
@@ -19,7 +19,7 @@ export class VoteWatch {
 
   constructor(private readonly checker: Checker) {}
 
-  /** A node begins a life; it votes by this. */
+  /** A node starts; it votes by this. */
   watch(nodeId: string, acceptor: Acceptor): void {
     const prepare = acceptor.prepare.bind(acceptor);
     const accept = acceptor.accept.bind(acceptor);

@@ -2,7 +2,7 @@ import { expect } from 'vitest';
 import { SERIAL } from '../../ring/levels.js';
 import { SURELY_NOT } from '../client-habits.js';
 import type { Outcome } from '../sim-call.js';
-import type { SimSettings } from '../sim-life.js';
+import type { SimSettings } from '../sim-instance.js';
 import type { SimNode } from '../sim-node.js';
 import { SimWorld } from '../sim-world.js';
 import { History } from './history.js';

@@ -94,7 +94,7 @@ describe('a majority that would forget what was promised', () => {
     world.network.healAll();
     world.network.cutBoth(second.address, third.address);
     first.start();
-    world.runUntil(() => first.life?.node.ready === true);
+    world.runUntil(() => first.instance?.node.ready === true);
     ward.isolate(second);
     world.runFor(LONG_MS);
     // Neither of the two ever heard of it: no answer is right, an old one is not.
@@ -115,7 +115,7 @@ describe('a majority that would forget what was promised', () => {
       for (const node of nodes) node.stop();
       expect(world.runUntil(() => nodes.every(({ running }) => !running))).toBe(true);
     };
-    const votes = ({ life }: SimNode): boolean => life?.assembly.voteRecovery.complete === true;
+    const votes = ({ instance }: SimNode): boolean => instance?.assembly.voteRecovery.complete === true;
     stop(third);
     third.takeBackup();
     third.loseDisk();

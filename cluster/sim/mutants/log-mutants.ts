@@ -6,7 +6,7 @@ import type { LogClock } from '../../../storage/engine/log-clock.js';
 import type { LogFile } from '../../../storage/engine/log-file.js';
 import type { ReadFrame } from '../../../storage/engine/log-frame.js';
 import { LogReader } from '../../../storage/engine/log-reader.js';
-import { logLives } from '../log-lives.js';
+import { logRuns } from '../log-runs.js';
 import { type Mutant, mutantsOf, replace, type Undo } from './mutant.js';
 
 /** What is private in a log. */
@@ -29,7 +29,7 @@ const { prototype: backlog } = Backlog;
 const commitLog = { longBytes: 5000, turnEveryMs: 100 };
 const OF_POWER = ['power loss', 'crash of all'];
 /** Of one seed of a mutant that is played on a log alone. */
-const LIVES_OF_A_SEED = 20;
+const RUNS_OF_A_SEED = 20;
 
 /** All nodes may lose power at once. */
 const inCluster = mutantsOf(
@@ -40,7 +40,7 @@ const inCluster = mutantsOf(
 /** For what other replicas would make up for, or what only the log promises. */
 function alone(name: string, mistake: string, make: () => Undo, rots = false): Mutant {
   const scenario = (seed: number): string[] =>
-    Array.from({ length: LIVES_OF_A_SEED }, (_, i) => logLives(seed * LIVES_OF_A_SEED + i, rots)).flat();
+    Array.from({ length: RUNS_OF_A_SEED }, (_, i) => logRuns(seed * RUNS_OF_A_SEED + i, rots)).flat();
   return { name, mistake, faults: [], scenario, make };
 }
 

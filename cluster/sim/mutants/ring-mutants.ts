@@ -42,11 +42,11 @@ const STEPS = {
   },
 } as const;
 
-const ELASTIC = { leastMembers: 3, racks: 0 } as const;
+const RING_CHANGES = { leastMembers: 3, racks: 0 } as const;
 const QUIET = { sloppy: false, syncMode: 'always', maxHintsBytes: 0, repairIntervalSeconds: 0 } as const;
 
 const mutant = mutantsOf(
-  (plan) => ({ ...BUSY, elastic: ELASTIC, ...plan, settings: { ...QUIET, ...plan.settings } }),
+  (plan) => ({ ...BUSY, ringChanges: RING_CHANGES, ...plan, settings: { ...QUIET, ...plan.settings } }),
   EVERY_MS,
 );
 

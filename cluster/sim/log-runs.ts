@@ -7,7 +7,7 @@ import { SimRandom } from './sim-random.js';
 /** Each batch leaves its number here. */
 const LAST = 'last';
 const KEYS = ['a', 'b', 'c', 'd', 'e', 'f', 'g', LAST];
-const LIVES = 5;
+const RUNS = 5;
 const BATCHES = 40;
 const SHORT_LOG = { longBytes: 600, turnEveryMs: 30 };
 const PATIENCE_MS = 60_000;
@@ -15,16 +15,16 @@ const PATIENCE_MS = 60_000;
 type Row = readonly [key: string, value: string | null];
 
 /**
- * One database and its log, over several lives that end in every way; says where a life does not find what the one before had promised. In a cluster
+ * One database and its log, over several runs that end in every way; says where a run does not find what the one before had promised. In a cluster
  * other replicas make up for much of that. `rots`: the log may be damaged when its process is gone, and what that costs must be told.
  */
-export function logLives(seed: number, rots = false): string[] {
-  const lives = new Lives(new SimRandom(seed), rots);
-  for (let i = 0; i < LIVES && lives.wrong.length === 0; i++) lives.live();
-  return lives.wrong;
+export function logRuns(seed: number, rots = false): string[] {
+  const runs = new Runs(new SimRandom(seed), rots);
+  for (let i = 0; i < RUNS && runs.wrong.length === 0; i++) runs.runOnce();
+  return runs.wrong;
 }
 
-class Lives {
+class Runs {
   readonly wrong: string[] = [];
   private readonly queue = new EventQueue();
   private readonly disk: SimDisk;
@@ -45,7 +45,7 @@ class Lives {
     this.disk.delay = () => random.below(random.chance(0.9) ? 3 : 60);
   }
 
-  live(): void {
+  runOnce(): void {
     const { disk, queue, random } = this;
     const died = (error: unknown): void => void this.wrong.push(`it died of ${(error as Error).stack}`);
     const clock = new ProcessClock(queue, () => 0, died);
@@ -115,7 +115,7 @@ class Lives {
     if (this.isRotten) disk.rotLog();
   }
 
-  /** All batches up to one that is not before what has to be there, and nothing of the others. Whatever is left, this life has to keep it. */
+  /** All batches up to one that is not before what has to be there, and nothing of the others. Whatever is left, this run has to keep it. */
   private takeOver(): void {
     const rows = this.rows();
     const found = Number(rows.get(LAST) ?? 0);

@@ -1,6 +1,6 @@
 import { describe, expect, it } from 'vitest';
 import { judge } from './judgement.js';
-import type { SimSettings } from './sim-life.js';
+import type { SimSettings } from './sim-instance.js';
 import type { SimNode } from './sim-node.js';
 import { SimWorld } from './sim-world.js';
 
@@ -28,7 +28,7 @@ function changes(world: SimWorld): void {
   const end = world.queue.now + CHANGE_WITHIN_MS;
   for (let i = 0; !world.settled; i++) {
     if (world.queue.now > end) throw new Error(`it never came true to ${world.operator.wishes.join(', ')}`);
-    const members = world.nodes.filter(({ life }) => life?.node.ready);
+    const members = world.nodes.filter(({ instance }) => instance?.node.ready);
     const key = KEYS[i % KEYS.length];
     const { failure, dots } = world.ask(world.random.pick(members), {
       kind: 'set',
@@ -134,14 +134,14 @@ describe('in peace, while clients write and no write fails,', () => {
   it('a dead machine is replaced: the new one has its tokens, nothing else moves', () => {
     const world = filled('replaced', 4);
     const [, dead] = world.nodes;
-    const { topology } = world.nodes[0].life!.node;
+    const { topology } = world.nodes[0].instance!.node;
     const slots = topology.slotsOf(topology.numberOf(dead.address)!);
     dies(world, dead);
     const by = world.addNode({ replaces: dead.address });
     world.operator.wants({ what: 'replace', node: dead, by });
     changes(world);
     expect(members(world)).toEqual(['n1:1', 'n3:1', 'n4:1', 'n5:1']);
-    expect(Buffer.compare(by.life!.node.topology.isReplica, slots)).toBe(0);
+    expect(Buffer.compare(by.instance!.node.topology.isReplica, slots)).toBe(0);
     expect(judged(world)).toEqual([]);
   });
 
@@ -162,7 +162,7 @@ describe('in peace, while clients write and no write fails,', () => {
     const replicas = world.nodes.map(slotsOf);
     world.operator.wants({ what: 'leave', node: world.nodes[1] });
     expect(world.runUntil(() => world.rings.latest!.phase === 'joint')).toBe(true);
-    world.nodes[0].life!.changeRing({ what: 'roll back' });
+    world.nodes[0].instance!.changeRing({ what: 'roll back' });
     expect(world.runUntil(() => world.rings.latest!.phase === 'stable')).toBe(true);
     expect(members(world)).toHaveLength(4);
     expect(world.runUntil(() => world.whole)).toBe(true);
@@ -254,6 +254,6 @@ describe('a machine that was removed', () => {
   );
 });
 
-function slotsOf({ life }: SimNode): number {
-  return life!.node.topology.isReplica.reduce((sum, is) => sum + is, 0);
+function slotsOf({ instance }: SimNode): number {
+  return instance!.node.topology.isReplica.reduce((sum, is) => sum + is, 0);
 }

@@ -125,7 +125,7 @@ export interface ProcessParts {
 }
 
 /** One run of a node: the real parts, put together as the server does it. */
-export class SimLife {
+export class SimInstance {
   readonly assembly: Assembly;
   readonly blocking: Blocking;
   /** It takes no more from clients. */
@@ -276,8 +276,10 @@ export class SimLife {
   }
 
   /** Reads what the node kept about itself, then starts it; undefined: the disk does not let it. */
-  static boot(parts: ProcessParts, done: (process: SimLife | undefined) => void): void {
-    readFacts(parts.engine, Number.POSITIVE_INFINITY, (_, facts) => done(facts && new SimLife(parts, facts)));
+  static boot(parts: ProcessParts, done: (instance: SimInstance | undefined) => void): void {
+    readFacts(parts.engine, Number.POSITIVE_INFINITY, (_, facts) =>
+      done(facts && new SimInstance(parts, facts)),
+    );
   }
 
   /** A client of this node asks; `done` is called once, perhaps before this returns. */
