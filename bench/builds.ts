@@ -3,8 +3,7 @@ import { Command } from 'commander';
 import { warmUp } from './fill.js';
 import { LOADS, type Load } from './loads.js';
 import { inTurn, medianFigures, pairedRatio } from './measure.js';
-import { savePart } from './report.js';
-import { table, whole } from './speed-table.js';
+import { savePart, table, whole } from './report.js';
 import { ringkv, type System } from './systems.js';
 
 const command = new Command('bench:builds')

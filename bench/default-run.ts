@@ -1,7 +1,8 @@
 import { execFile } from 'node:child_process';
 import { promisify } from 'node:util';
 import { inTurn } from './measure.js';
-import { share, table, whole } from './speed-table.js';
+import { table, whole } from './report.js';
+import { share } from './speed-table.js';
 import type { System } from './systems.js';
 
 const ROWS = 20;

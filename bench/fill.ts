@@ -7,7 +7,12 @@ const COMMANDS_PER_CHUNK = 500;
 const CHUNKS_AHEAD = 8;
 const REPLY_BYTES = '+OK\r\n'.length;
 
-/** Sets keys `key:000000000000` and up, the names redis-benchmark uses. Rejects when a reply is not OK. */
+/** `key:000000000000` and up, the names redis-benchmark uses. */
+export function filledKey(index: number): string {
+  return `key:${String(index).padStart(12, '0')}`;
+}
+
+/** Sets so many of these keys. Rejects when a reply is not OK. */
 export async function fill(
   port: number,
   keys: number,
@@ -24,7 +29,7 @@ export async function fill(
         let chunk = '';
         const end = Math.min(keys, sent + COMMANDS_PER_CHUNK);
         for (; sent < end; sent++)
-          chunk += `*3\r\n$3\r\nSET\r\n$16\r\nkey:${String(sent).padStart(12, '0')}\r\n$${valueBytes}\r\n${value}\r\n`;
+          chunk += `*3\r\n$3\r\nSET\r\n$16\r\n${filledKey(sent)}\r\n$${valueBytes}\r\n${value}\r\n`;
         socket.write(chunk, 'latin1');
       }
     };

@@ -2,9 +2,10 @@ import { setTimeout as pause } from 'node:timers/promises';
 import { parseArgs } from 'node:util';
 import type { RespConnection } from '../compat-tests/harness/connection.js';
 import { RingCluster, type RingNode } from '../compat-tests/harness/servers.js';
-import { fill } from './fill.js';
+import { fill, filledKey } from './fill.js';
 import { cpuSeconds } from './measure.js';
-import { savePart, say } from './report.js';
+import { repairAll } from './repair-client.js';
+import { Report, say, verdict, whole } from './report.js';
 
 const HELP = `npm run bench:hints -- [--keys 100000] [--dry]
 Writes while one of three nodes is down, starts it again and measures how what it missed is handed over; writes
@@ -51,16 +52,21 @@ if (options.help) say(HELP);
 else await main(Number(options.keys));
 
 async function main(keys: number): Promise<void> {
-  const lines = [
-    '| `hint-throttle` | hints | sent by both holders | drained in | MB/s of each | of the throttle | CPU µs/hint | keys that differ | found by `KV.REPAIR` | |',
-    '|---|---|---|---|---|---|---|---|---|---|',
-  ];
-  for (const throttle of THROTTLES) {
-    const one = await drain(keys, throttle);
-    lines.push(line(one));
-    say(`${lines.at(-1)}`);
-  }
-  if (!options.dry) savePart('npm run bench:hints', lines.join('\n'));
+  const report = new Report();
+  report.head(
+    '`hint-throttle`',
+    'hints',
+    'sent by both holders',
+    'drained in',
+    'MB/s of each',
+    'of the throttle',
+    'CPU µs/hint',
+    'keys that differ',
+    'found by `KV.REPAIR`',
+    '',
+  );
+  for (const throttle of THROTTLES) report.row(...cellsOf(await drain(keys, throttle)));
+  if (!options.dry) report.save('npm run bench:hints');
 }
 
 async function drain(keys: number, throttle: string): Promise<Drained> {
@@ -76,7 +82,7 @@ async function drain(keys: number, throttle: string): Promise<Drained> {
     const before = cpuSeconds(pids);
     const drained = await Promise.all(holders.map((holder, i) => secondsToDrain(holder, counts[i])));
     const cpu = cpuSeconds(pids) - before;
-    const bytes = await Promise.all(holders.map(bytesSent));
+    const bytes = await Promise.all(holders.map((holder) => holder.figure('handoff_sent_bytes', 'ringkv')));
     return {
       throttle,
       hints: counts[0] + counts[1],
@@ -103,11 +109,6 @@ async function secondsToDrain(holder: RespConnection, hints: number): Promise<nu
   return (performance.now() - began) / 1000;
 }
 
-async function bytesSent(holder: RespConnection): Promise<number> {
-  const info = await holder.command('INFO', 'ringkv');
-  return Number(/handoff_sent_bytes:(\d+)/.exec(info)![1]);
-}
-
 async function count(holder: RespConnection): Promise<number> {
   const reply = await holder.command('KV.HINTS');
   return Number(/\$5\r\nhints\r\n:(\d+)\r\n/.exec(reply)?.[1] ?? 0);
@@ -122,7 +123,7 @@ async function differing(nodes: readonly RingNode[], keys: number): Promise<numb
       'KV.AT',
       'ONE',
       'KV.SIBLINGS',
-      `key:${String(at + i).padStart(12, '0')}`,
+      filledKey(at + i),
     ]);
     const replies = await Promise.all(connections.map((connection) => connection.pipeline(commands)));
     for (let i = 0; i < commands.length; i++) {
@@ -135,19 +136,15 @@ async function differing(nodes: readonly RingNode[], keys: number): Promise<numb
 }
 
 async function repaired(node: RingNode): Promise<number> {
-  const connection = await node.connect();
-  const reply = await connection.command('KV.REPAIR', 'ALL', 'WAIT', String(PATIENCE_MS));
-  connection.close();
-  if (!reply.includes('\r\ndone\r\n')) throw new Error(`repair did not end: ${reply}`);
-  const numbers = reply.matchAll(/\r\nkeys-(?:differing|sent|received)\r\n:(\d+)\r\n/g);
-  return [...numbers].reduce((sum, [, keys]) => sum + Number(keys), 0);
+  const { sum } = await repairAll(node, PATIENCE_MS);
+  return sum('keys-differing') + sum('keys-sent') + sum('keys-received');
 }
 
-function line(one: Drained): string {
+function cellsOf(one: Drained): (string | number)[] {
   const share = one.rate / MEGABYTE / megabytes(one.throttle);
-  const cells = [
+  return [
     `\`${one.throttle}\``,
-    one.hints.toLocaleString('en'),
+    whole(one.hints),
     `${(one.bytes / MEGABYTE).toFixed(1)} MB`,
     `${one.seconds.toFixed(1)} s`,
     (one.rate / MEGABYTE).toFixed(2),
@@ -155,9 +152,8 @@ function line(one: Drained): string {
     one.cpu.toFixed(0),
     one.differing,
     one.repaired,
-    one.differing + one.repaired === 0 && share <= MAX_SHARE ? 'yes' : '**no**',
+    verdict(one.differing + one.repaired === 0 && share <= MAX_SHARE),
   ];
-  return `| ${cells.join(' | ')} |`;
 }
 
 function megabytes(size: string): number {

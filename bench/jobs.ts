@@ -1,9 +1,9 @@
 import { setTimeout as pause } from 'node:timers/promises';
 import { parseArgs } from 'node:util';
-import type { RespConnection } from '../compat-tests/harness/connection.js';
-import { RedisServer, RingCluster } from '../compat-tests/harness/servers.js';
+import { RespConnection } from '../compat-tests/harness/connection.js';
 import { fight } from './queue-under-kills.js';
-import { savePart } from './report.js';
+import { Report, say, verdict, whole } from './report.js';
+import { redis, ringkv, type System } from './systems.js';
 
 const HELP = `npm run bench:jobs -- [--workers 50] [--jobs 1500] [--every 10] [--systems redis,1,3] [--many 100000] [--seed 1] [--only times|kills] [--dry]
 Workers that wait in BLMOVE get one job every few ms: how long it takes from the push to the worker.
@@ -16,12 +16,6 @@ const WARM_UP = 300;
 /** For the last jobs, ms. */
 const PATIENCE_MS = 10_000;
 const QUEUE = '{jobs}';
-
-interface Server {
-  readonly name: string;
-  connect(client: number): Promise<RespConnection>;
-  stop(): Promise<void>;
-}
 
 const { values: options } = parseArgs({
   options: {
@@ -37,25 +31,18 @@ const { values: options } = parseArgs({
   },
 });
 
-async function start(system: string): Promise<Server> {
-  if (system === 'redis') {
-    const server = await RedisServer.start('--appendonly', 'yes', '--appendfsync', 'everysec');
-    return { name: 'redis', connect: () => server.connect(), stop: () => server.stop() };
-  }
-  const cluster = await RingCluster.start(Number(system));
-  const { nodes } = cluster;
-  return {
-    name: system === '1' ? 'one node' : `${system} nodes`,
-    connect: (client) => nodes[client % nodes.length].connect(),
-    stop: () => cluster.stop(),
-  };
-}
-
 /** From the push of each job to its worker, ms, in rising order. */
-async function latencies(server: Server, workers: number, jobs: number, everyMs: number): Promise<number[]> {
+async function latencies(
+  { ports }: System,
+  workers: number,
+  jobs: number,
+  everyMs: number,
+): Promise<number[]> {
+  const connect = (client: number): Promise<RespConnection> =>
+    RespConnection.open(ports[client % ports.length]);
   const pushedAt: number[] = [];
   const took: number[] = [];
-  const connections = await Promise.all(Array.from({ length: workers }, (_, i) => server.connect(i)));
+  const connections = await Promise.all(Array.from({ length: workers }, (_, i) => connect(i)));
   const running = connections.map(async (connection, i) => {
     for (;;) {
       const reply = await connection.command('BLMOVE', QUEUE, `${QUEUE}:${i}`, 'RIGHT', 'LEFT', '0');
@@ -67,7 +54,7 @@ async function latencies(server: Server, workers: number, jobs: number, everyMs:
     }
   });
   const failed = Promise.race(running);
-  const producer = await server.connect(0);
+  const producer = await connect(0);
   const all = WARM_UP + jobs;
   const produce = async (): Promise<void> => {
     const pushes: Promise<string>[] = [];
@@ -89,9 +76,10 @@ async function latencies(server: Server, workers: number, jobs: number, everyMs:
 }
 
 async function times(): Promise<void> {
-  const rows = ['| system | p50 ms | p99 ms | slowest ms | to reach | |', '|---|---|---|---|---|---|'];
+  const report = new Report();
+  report.head('system', 'p50 ms', 'p99 ms', 'slowest ms', 'to reach', '');
   for (const system of options.systems.split(',')) {
-    const server = await start(system);
+    const server = await (system === 'redis' ? redis() : ringkv(Number(system)));
     try {
       const all = await latencies(
         server,
@@ -100,41 +88,31 @@ async function times(): Promise<void> {
         Number(options.every),
       );
       const [p50, p99] = [0.5, 0.99].map((part) => all[Math.floor(all.length * part)]);
-      const verdict =
-        system !== '3'
-          ? ' | '
-          : `p50 ${P50_MS}, p99 ${P99_MS} | ${p50 <= P50_MS && p99 <= P99_MS ? 'yes' : '**no**'}`;
-      rows.push(
-        `| ${server.name} | ${p50.toFixed(2)} | ${p99.toFixed(2)} | ${all.at(-1)!.toFixed(1)} | ${verdict} |`,
-      );
+      const mark =
+        system === '3' ? [`p50 ${P50_MS}, p99 ${P99_MS}`, verdict(p50 <= P50_MS && p99 <= P99_MS)] : ['', ''];
+      report.row(server.name, p50.toFixed(2), p99.toFixed(2), all.at(-1)!.toFixed(1), ...mark);
     } finally {
       await server.stop();
     }
   }
-  process.stdout.write(`${rows.join('\n')}\n`);
-  if (!options.dry) savePart('npm run bench:jobs', rows.join('\n'));
+  if (!options.dry) report.save('npm run bench:jobs');
 }
 
 async function kills(): Promise<void> {
-  const rows = [
-    '| level | jobs | seconds | nodes killed | lost | given out twice | to reach | |',
-    '|---|---|---|---|---|---|---|---|',
-  ];
+  const report = new Report();
+  report.head('level', 'jobs', 'seconds', 'nodes killed', 'lost', 'given out twice', 'to reach', '');
   for (const serial of [false, true]) {
     const told = await fight(serial, Number(options.many) / 2, Number(options.seed));
     const { jobs, seconds, lost, twice } = told;
     const isReached = lost === 0 && !(serial && twice > 0);
-    const figures = [jobs.toLocaleString('en'), seconds.toFixed(0), told.kills, lost, twice];
+    const figures = [whole(jobs), seconds.toFixed(0), told.kills, lost, twice];
     const mark = serial ? 'none lost, none twice' : 'none lost';
-    rows.push(
-      `| ${[serial ? '`SERIAL`' : 'plain', ...figures, mark, isReached ? 'yes' : '**no**'].join(' | ')} |`,
-    );
+    report.row(serial ? '`SERIAL`' : 'plain', ...figures, mark, verdict(isReached));
   }
-  process.stdout.write(`${rows.join('\n')}\n`);
-  if (!options.dry) savePart('npm run bench:jobs, nodes killed', rows.join('\n'));
+  if (!options.dry) report.save('npm run bench:jobs, nodes killed');
 }
 
-if (options.help) process.stdout.write(`${HELP}\n`);
+if (options.help) say(HELP);
 else {
   if (options.only !== 'kills') await times();
   if (options.only !== 'times') await kills();

@@ -4,7 +4,8 @@ import type { RespConnection } from '../compat-tests/harness/connection.js';
 import { RingCluster, type RingNode } from '../compat-tests/harness/servers.js';
 import { WiredCluster } from '../compat-tests/harness/wired-cluster.js';
 import { median } from './measure.js';
-import { savePart } from './report.js';
+import { repairAll } from './repair-client.js';
+import { Report, say, verdict } from './report.js';
 
 const HELP = `npm run bench:large -- [--members 1000000] [--only change|commands|repair|refill] [--dry]
 Measures what a large sorted set costs: one member changed in it, beside one in a set of 100 (three nodes); ZADD, ZRANK and ZRANGE (one
@@ -41,23 +42,21 @@ const { values: options } = parseArgs({
   },
 });
 
-const lines = ['| work | figure | to reach | |', '|---|---|---|---|'];
+const report = new Report();
 const PARTS = { change, commands, repair, refill };
 
-if (options.help) process.stdout.write(`${HELP}\n`);
+if (options.help) say(HELP);
 else await main(Number(options.members));
 
 async function main(members: number): Promise<void> {
-  process.stdout.write(`${lines.join('\n')}\n`);
+  report.head('work', 'figure', 'to reach', '');
   for (const [name, part] of Object.entries(PARTS))
     if (options.only === undefined || options.only === name) await part(members);
-  if (!options.dry && options.only === undefined) savePart('npm run bench:large', lines.join('\n'));
+  if (!options.dry && options.only === undefined) report.save('npm run bench:large');
 }
 
-function say(work: string, figure: string, target: string, isReached: boolean): void {
-  const line = `| ${work} | ${figure} | ${target} | ${isReached ? 'yes' : '**no**'} |`;
-  lines.push(line);
-  process.stdout.write(`${line}\n`);
+function tell(work: string, figure: string, target: string, isReached: boolean): void {
+  report.row(work, figure, target, verdict(isReached));
 }
 
 // --- the parts ---
@@ -92,7 +91,7 @@ async function change(members: number): Promise<void> {
     for (const [i, what] of kinds.entries()) {
       const figure = `${large[i].toFixed(0)} ${what}, ${small[i].toFixed(0)} in one of ${FEW}`;
       const isReached = large[i] <= MOST_TIMES * small[i];
-      say(`\`ZADD\` of one member in ${count(members)}`, figure, `at most ${MOST_TIMES} times`, isReached);
+      tell(`\`ZADD\` of one member in ${count(members)}`, figure, `at most ${MOST_TIMES} times`, isReached);
     }
   });
 }
@@ -117,11 +116,11 @@ async function commands(members: number): Promise<void> {
       const ms = (await time(connection, COMMANDS, command)).sort((a, b) => a - b);
       const [middle, late] = [median(ms), ms[Math.floor(ms.length * 0.99)]];
       const figure = `${middle.toFixed(3)} ms, p99 ${late.toFixed(3)} ms`;
-      say(`\`${name}\` in ${count(members)}, one node`, figure, `${MOST_MS} ms`, late <= MOST_MS);
+      tell(`\`${name}\` in ${count(members)}, one node`, figure, `${MOST_MS} ms`, late <= MOST_MS);
     }
     const each = ((await memoryOf(node, connection)) - before) / members;
     const isReached = each <= MOST_MEMORY;
-    say(
+    tell(
       `memory a member, ${count(members)} members`,
       `${each.toFixed(0)} bytes`,
       `${MOST_MEMORY} bytes`,
@@ -137,7 +136,7 @@ async function repair(members: number): Promise<void> {
     const [first, , stale] = nodes;
     const connection = await first.connect();
     await fill(connection, 'set', members);
-    await repaired(stale);
+    await repairAll(stale);
     await stale.process.stop('SIGTERM');
     for (let i = 0; i < DIFFERENT; i++)
       await succeed(connection, ['ZADD', 'set', '-1', i % 2 === 0 ? `new ${i}` : nameOf(i * 997)]);
@@ -146,7 +145,7 @@ async function repair(members: number): Promise<void> {
     await idle();
     const { carried } = wires;
     const began = performance.now();
-    await repaired(stale);
+    await repairAll(stale);
     const seconds = (performance.now() - began) / 1000;
     const bytes = wires.carried - carried;
     const own = await stale.connect();
@@ -156,7 +155,7 @@ async function repair(members: number): Promise<void> {
     connection.close();
     const figure = `${bytes.toLocaleString('en')} bytes on the wires, ${seconds.toFixed(2)} s`;
     const isReached = bytes <= MOST_REPAIR_BYTES && seconds <= MOST_REPAIR_SECONDS;
-    say(`repair where ${DIFFERENT} of ${count(members)} differ`, figure, '1 MB, 5 s', isReached);
+    tell(`repair where ${DIFFERENT} of ${count(members)} differ`, figure, '1 MB, 5 s', isReached);
   });
 }
 
@@ -182,7 +181,7 @@ async function refillNode(node: RingNode, members: number): Promise<void> {
   let isOver = false;
   const pauses = longestPause(connection, () => isOver);
   const began = performance.now();
-  await repaired(node);
+  await repairAll(node);
   const seconds = (performance.now() - began) / 1000;
   isOver = true;
   const pause = await pauses;
@@ -190,7 +189,7 @@ async function refillNode(node: RingNode, members: number): Promise<void> {
   if (found !== `:${members}\r\n`) throw new Error(`not everything came: ${found}`);
   connection.close();
   const figure = `${seconds.toFixed(1)} s, longest pause ${pause.toFixed(0)} ms`;
-  say(
+  tell(
     `repair where a node has none of ${count(members)}`,
     figure,
     `pauses of ${MOST_PAUSE_MS} ms`,
@@ -250,13 +249,6 @@ async function time(
 async function succeed(connection: RespConnection, command: string[]): Promise<void> {
   const reply = await connection.command(...command);
   if (reply.startsWith('-')) throw new Error(`${command.slice(0, 3).join(' ')}: ${reply}`);
-}
-
-async function repaired(node: RingNode): Promise<void> {
-  const connection = await node.connect();
-  const reply = await connection.command('KV.REPAIR', 'ALL', 'WAIT', '0');
-  connection.close();
-  if (!reply.includes('$5\r\nstate\r\n$4\r\ndone\r\n')) throw new Error(`the repair failed: ${reply}`);
 }
 
 /** What an idle node keeps, without its garbage. */

@@ -1,8 +1,8 @@
 import { Command } from 'commander';
 import { fill } from './fill.js';
 import { inTurn, KEYS, measure, medianFigures, pairedRatio, residentMB } from './measure.js';
-import { savePart } from './report.js';
-import { type Fact, factTable, whole } from './speed-table.js';
+import { savePart, whole } from './report.js';
+import { type Fact, factTable } from './speed-table.js';
 import { type RingSystem, ringkv } from './systems.js';
 
 const MANY_KEYS = 5_000_000;

@@ -1,8 +1,9 @@
 import { rmSync } from 'node:fs';
 import { parseArgs } from 'node:util';
 import { RingCluster, type RingNode } from '../compat-tests/harness/servers.js';
-import { fill } from './fill.js';
-import { savePart, say } from './report.js';
+import { fill, filledKey } from './fill.js';
+import { repairAll } from './repair-client.js';
+import { Report, say, verdict, whole } from './report.js';
 
 const HELP = `npm run bench:repair -- [--keys 1000000] [--skip-refill] [--dry]
 Fills three nodes, lets one of them miss 100 writes, and measures what it takes to make it equal again: with so many keys, with
@@ -39,26 +40,22 @@ if (options.help) say(HELP);
 else await main(Number(options.keys));
 
 async function main(keys: number): Promise<void> {
-  const lines = [
-    '| keys of 100 bytes | keys repaired | bytes exchanged | seconds | to reach | |',
-    '|---|---|---|---|---|---|',
-  ];
-  const say = (line: string): void => {
-    lines.push(line);
-    say(line);
-  };
+  const report = new Report();
+  report.head('keys of 100 bytes', 'keys repaired', 'bytes exchanged', 'seconds', 'to reach', '');
+  const tell = ({ work, received, bytes, seconds }: Repaired, target: string, isReached = ''): void =>
+    report.row(work, whole(received), whole(bytes), seconds.toFixed(2), target, isReached);
   const once = await repairDifferent(keys, '10mb');
   const within = `${MAX_BYTES / 1e6} MB, ${MAX_SECONDS} s`;
-  say(row(once, within, once.bytes <= MAX_BYTES && once.seconds <= MAX_SECONDS));
+  tell(once, within, verdict(once.bytes <= MAX_BYTES && once.seconds <= MAX_SECONDS));
   const twice = await repairDifferent(2 * keys, '10mb');
   const growth = `at most ${MAX_GROWTH} times the bytes`;
-  say(row(twice, growth, twice.bytes <= MAX_GROWTH * once.bytes));
+  tell(twice, growth, verdict(twice.bytes <= MAX_GROWTH * once.bytes));
   if (!options['skip-refill']) {
     const refill = await repairEmpty(keys);
     const rate = `${(refill.bytes / refill.seconds / 1e6).toFixed(1)} MB/s`;
-    say(row(refill, `no mark (\`repair-throttle\` 1gb: ${rate})`, undefined));
+    tell(refill, `no mark (\`repair-throttle\` 1gb: ${rate})`);
   }
-  if (!options.dry) savePart('npm run bench:repair', lines.join('\n'));
+  if (!options.dry) report.save('npm run bench:repair');
 }
 
 /** One node is away while 50 keys are overwritten and 50 are new; then it is repaired. */
@@ -72,7 +69,7 @@ async function repairDifferent(keys: number, throttle: string): Promise<Repaired
     await stale.process.stop('SIGTERM');
     const half = DIFFERENT / 2;
     const changed = Array.from({ length: DIFFERENT }, (_, i) =>
-      nameOf(i < half ? Math.floor((i * keys) / half) : keys + i),
+      filledKey(i < half ? Math.floor((i * keys) / half) : keys + i),
     );
     await set(first, changed, 'new');
     await stale.start();
@@ -103,22 +100,8 @@ async function repairEmpty(keys: number): Promise<Repaired> {
 }
 
 async function repair(node: RingNode, work: string): Promise<Repaired> {
-  const connection = await node.connect();
-  const began = performance.now();
-  const reply = await connection.command('KV.REPAIR', 'ALL', 'WAIT', '0');
-  const seconds = (performance.now() - began) / 1000;
-  connection.close();
-  if (!reply.includes('$5\r\nstate\r\n$4\r\ndone\r\n')) throw new Error(`the repair failed: ${reply}`);
-  const bytes = sum(reply, 'bytes-sent') + sum(reply, 'bytes-received');
-  return { work, received: sum(reply, 'keys-received'), bytes, seconds };
-}
-
-/** A figure of a KV.REPAIR reply, of all peers together. */
-function sum(reply: string, name: string): number {
-  let total = 0;
-  for (const [, number] of reply.matchAll(new RegExp(`\\r\\n${name}\\r\\n:(\\d+)`, 'g')))
-    total += Number(number);
-  return total;
+  const { seconds, sum } = await repairAll(node);
+  return { work, received: sum('keys-received'), bytes: sum('bytes-sent') + sum('bytes-received'), seconds };
 }
 
 async function set(node: RingNode, keys: readonly string[], value: string): Promise<void> {
@@ -140,21 +123,6 @@ async function others(node: RingNode, keys: readonly string[], value: string): P
   return wrong;
 }
 
-/** As `fill` names them. */
-function nameOf(index: number): string {
-  return `key:${String(index).padStart(12, '0')}`;
-}
-
 function millions(keys: number): string {
   return keys >= 1e6 ? `${keys / 1e6} M` : keys.toLocaleString('en');
-}
-
-function row(
-  { work, received, bytes, seconds }: Repaired,
-  target: string,
-  reached: boolean | undefined,
-): string {
-  const verdict = reached === undefined ? '' : reached ? 'yes' : '**no**';
-  const figures = [received, bytes].map((number) => number.toLocaleString('en'));
-  return `| ${[work, ...figures, seconds.toFixed(2), target, verdict].join(' | ')} |`;
 }

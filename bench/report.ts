@@ -44,3 +44,38 @@ export function head(names: readonly string[]): string {
 export function say(line: string): void {
   process.stdout.write(`${line}\n`);
 }
+
+export function table(heads: readonly string[], rows: readonly (readonly string[])[]): string {
+  return [head(heads), ...rows.map(row)].join('\n');
+}
+
+export function whole(figure: number): string {
+  return Math.round(figure).toLocaleString('en');
+}
+
+export function verdict(isReached: boolean): string {
+  return isReached ? 'yes' : '**no**';
+}
+
+/** What a program says line by line while it measures, and saves at the end. */
+export class Report {
+  private readonly lines: string[] = [];
+
+  say(line: string): void {
+    this.lines.push(line);
+    say(line);
+  }
+
+  /** Begins a table. */
+  head(...names: readonly string[]): void {
+    this.say(head(names));
+  }
+
+  row(...cells: readonly (string | number)[]): void {
+    this.say(row(cells));
+  }
+
+  save(program: string): void {
+    savePart(program, this.lines.join('\n'));
+  }
+}

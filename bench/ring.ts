@@ -4,7 +4,7 @@ import { planChange, slotShifts } from '../cluster/ring/ring-plan.js';
 import { RingReplicas } from '../cluster/ring/ring-replicas.js';
 import { seat } from '../cluster/ring/ring-seats.js';
 import { dueFirsts, dueReplicas } from '../cluster/ring/ring-share.js';
-import { row, savePart, say } from './report.js';
+import { Report, say, verdict } from './report.js';
 
 const HELP = `npm run bench:ring -- [--most 1000] [--dry]
 Lets a cluster grow one node at a time, and measures at some sizes how long placement takes, what a lookup costs, how even the shares
@@ -27,27 +27,35 @@ const { values: options } = parseArgs({
   },
 });
 
-const lines: string[] = [];
+const report = new Report();
 
 if (options.help) say(HELP);
 else main(Number(options.most));
 
 function main(most: number): void {
-  say(
-    '| nodes | place all slots, ms: first time, again | lookup, ns | first places, max/mean | homes, max/mean | by names alone | moved by the last join | of 1/n | |',
+  report.head(
+    'nodes',
+    'place all slots, ms: first time, again',
+    'lookup, ns',
+    'first places, max/mean',
+    'homes, max/mean',
+    'by names alone',
+    'moved by the last join',
+    'of 1/n',
+    '',
   );
-  say('|---|---|---|---|---|---|---|---|---|');
   const worst = grow(most);
-  say('');
-  say(`Over all joins from 3 to ${most} nodes the share of copies that moved was ${ratios(worst)} of 1/n.`);
-  say('');
-  say('| cluster | node | first places, of its due | homes, of its due |');
-  say('|---|---|---|---|');
+  report.say('');
+  report.say(
+    `Over all joins from 3 to ${most} nodes the share of copies that moved was ${ratios(worst)} of 1/n.`,
+  );
+  report.say('');
+  report.head('cluster', 'node', 'first places, of its due', 'homes, of its due');
   uneven('6 nodes, the last of weight 2', 6, 1, 2);
   uneven('20 nodes, the last of weight 2', 20, 1, 2);
   uneven('6 nodes in 3 racks', 6, 3, 1);
   uneven('9 nodes in 3 racks, the last of weight 2', 9, 3, 2);
-  if (!options.dry) savePart('npm run bench:ring', lines.join('\n'));
+  if (!options.dry) report.save('npm run bench:ring');
 }
 
 /** Nodes join one at a time. Returns how much of its share each of them moved. */
@@ -91,9 +99,9 @@ function measure(members: readonly RingMember[], before: readonly RingMember[]):
     maxOverMean(loads(byNames, n, SHAPE.replicas)).toFixed(3),
     `${(share * 100).toFixed(2)} %`,
     (share * n).toFixed(3),
-    isGood ? 'yes' : '**no**',
+    verdict(isGood),
   ];
-  say(row(cells));
+  report.row(...cells);
 }
 
 /** Shares where not all are due the same: `n` nodes, of which the last has a weight of its own. */
@@ -110,8 +118,8 @@ function uneven(title: string, n: number, racks: number, lastWeight: number): vo
   const slots = ring.preference.length;
   const firsts = share(loads(ring, n, 1), dueFirsts(members), slots);
   const copies = share(loads(ring, n, SHAPE.replicas), dueReplicas(members, SHAPE.replicas), slots);
-  say(`| ${title} | the others | ${ratios(firsts.slice(0, -1))} | ${ratios(copies.slice(0, -1))} |`);
-  say(`| ${title} | the last | ${ratios(firsts.slice(-1))} | ${ratios(copies.slice(-1))} |`);
+  report.say(`| ${title} | the others | ${ratios(firsts.slice(0, -1))} | ${ratios(copies.slice(0, -1))} |`);
+  report.say(`| ${title} | the last | ${ratios(firsts.slice(-1))} | ${ratios(copies.slice(-1))} |`);
 }
 
 function share(held: readonly number[], due: readonly number[], slots: number): number[] {

@@ -1,5 +1,6 @@
 import type { Load } from './loads.js';
 import type { Figures } from './measure.js';
+import { table, whole } from './report.js';
 
 /** What a load came to on each system: first Redis, then others, then RingKV on one node and on three. */
 export interface LoadResult {
@@ -53,12 +54,4 @@ export function share(ratio: number, mark: number | undefined): string {
   const text = ratio.toFixed(2);
   if (mark === undefined) return text;
   return `${ratio < mark ? `**${text}**` : text} (${mark.toFixed(2)})`;
-}
-
-export function table(heads: readonly string[], rows: readonly (readonly string[])[]): string {
-  return [heads, heads.map(() => '---'), ...rows].map((cells) => `| ${cells.join(' | ')} |`).join('\n');
-}
-
-export function whole(figure: number): string {
-  return Math.round(figure).toLocaleString('en');
 }

@@ -6,7 +6,7 @@ import type { RespConnection } from '../compat-tests/harness/connection.js';
 import { TestProcess } from '../compat-tests/harness/process.js';
 import { fill } from './fill.js';
 import { cpuSeconds, KEYS, residentMB, VALUE_BYTES } from './measure.js';
-import { table, whole } from './speed-table.js';
+import { table, whole } from './report.js';
 import { type RingSystem, ringkv } from './systems.js';
 
 const LEAST_SHARE = 0.97;

@@ -1,5 +1,5 @@
 import { median } from '../measure.js';
-import { head, row } from '../report.js';
+import { head, row, verdict, whole } from '../report.js';
 import type { CasFigures } from './load.js';
 
 /** What was measured of one system at one work. */
@@ -51,9 +51,7 @@ export function medianOf(runs: readonly CasFigures[]): CasFigures {
 function rowLine({ work, system, runs, goals }: CasRow): string {
   const own = medianOf(runs);
   const rates = runs.map(({ successes }) => successes);
-  const verdicts = goals.map(
-    (goal) => `${goal.share(own).toFixed(2)}: ${goal.reached(own) ? 'yes' : '**no**'}`,
-  );
+  const verdicts = goals.map((goal) => `${goal.share(own).toFixed(2)}: ${verdict(goal.reached(own))}`);
   return row([
     work,
     system,
@@ -66,8 +64,4 @@ function rowLine({ work, system, runs, goals }: CasRow): string {
     goals.map(({ text }) => text).join('; '),
     verdicts.join('; '),
   ]);
-}
-
-function whole(value: number): string {
-  return Math.round(value).toLocaleString('en');
 }

@@ -1,4 +1,4 @@
-import { head, row } from '../report.js';
+import { head, row, verdict, whole } from '../report.js';
 import { perSecond, type Span } from './load.js';
 
 const KEEPS = 0.7;
@@ -80,7 +80,7 @@ export function missed(step: Step): string[] {
     told.push(`more than ${MOVES} of the ideal number of keys moved`);
   if (keys !== undefined && unevenness(keys) > EVEN)
     told.push(`keys are spread worse than within ${100 * EVEN} %`);
-  const at = offered === null ? '' : ` (${number(offered)} requests/s)`;
+  const at = offered === null ? '' : ` (${whole(offered)} requests/s)`;
   return told.map((text) => `${name}${at}: ${text}`);
 }
 
@@ -99,39 +99,35 @@ export function noticed(step: Step): string {
   return row([
     name,
     `${span.seconds.toFixed(0)} s`,
-    offered === null ? 'all it can' : number(offered),
-    number(perSecond(before)),
-    after === undefined ? '' : number(perSecond(after)),
-    number(perSecond(span)),
+    offered === null ? 'all it can' : whole(offered),
+    whole(perSecond(before)),
+    after === undefined ? '' : whole(perSecond(after)),
+    whole(perSecond(span)),
     share(perSecond(before)),
     after === undefined ? '' : share(Math.min(perSecond(before), perSecond(after))),
-    number(span.worstSecond),
+    whole(span.worstSecond),
     String(span.failed),
     String(span.stale),
     ms('readP99Ms'),
     ms('writeP99Ms'),
     `${span.slowestMs.toFixed(0)} ms`,
     `${cpu(span)} (${[before, ...(after ? [after] : [])].map(cpu).join(', ')})`,
-    missed(step).length === 0 ? 'yes' : '**no**',
+    verdict(missed(step).length === 0),
   ]);
 }
 
 function moved({ name, moved, received, bytes, keys }: Step): string {
   return row([
     name,
-    moved === undefined ? '' : `${number(moved.copies)}, ${(moved.copies / moved.ideal).toFixed(2)}`,
-    received === undefined ? '' : `${number(received.added)}, ${(received.added / received.due).toFixed(2)}`,
-    received === undefined ? '' : number(received.renewed),
+    moved === undefined ? '' : `${whole(moved.copies)}, ${(moved.copies / moved.ideal).toFixed(2)}`,
+    received === undefined ? '' : `${whole(received.added)}, ${(received.added / received.due).toFixed(2)}`,
+    received === undefined ? '' : whole(received.renewed),
     bytes === undefined ? '' : `${(bytes / 1e6).toFixed(1)} MB`,
-    keys === undefined ? '' : `${keys.map(number).join(' ')}, ${(100 * unevenness(keys)).toFixed(1)} %`,
+    keys === undefined ? '' : `${keys.map(whole).join(' ')}, ${(100 * unevenness(keys)).toFixed(1)} %`,
   ]);
 }
 
 /** Of nodes and clients together, with all that moves meanwhile. */
 function cpu({ cpuSeconds, requests }: Span): string {
-  return number((cpuSeconds * 1e6) / requests);
-}
-
-function number(value: number): string {
-  return Math.round(value).toLocaleString('en');
+  return whole((cpuSeconds * 1e6) / requests);
 }

@@ -1,4 +1,4 @@
-import { head, row } from '../report.js';
+import { head, row, verdict } from '../report.js';
 import type { Outcome } from './campaign.js';
 import { kindOf, type Service } from './service.js';
 
@@ -88,7 +88,7 @@ function line({ title, lost, replicas, calm }: Facts, outcome: Outcome, service:
 /** One node dying costs clients of the others no failed request, and little time. */
 function target({ fault, slowestBeforeMs }: Outcome, service: Service): string {
   if (fault.target === undefined || service.group.nodeIsDead) return '';
-  return service.failed === 0 && service.slowestMs - slowestBeforeMs <= MAX_ADDED_MS ? 'yes' : '**no**';
+  return verdict(service.failed === 0 && service.slowestMs - slowestBeforeMs <= MAX_ADDED_MS);
 }
 
 function errors(service: Service): string {
