@@ -1,10 +1,11 @@
+import type { KeyRecord } from '../../storage/records/record.js';
 import { STRING, TOMBSTONE, type Version, type VersionType, visible } from '../../storage/records/record.js';
 import { SET } from '../../storage/records/version-type.js';
 import { visibleCollection } from '../../storage/records/visible.js';
 import type { Visit } from '../blocking/blocked-client.js';
 import type { AwaitedKey, WaitQueues } from '../blocking/wait-queues.js';
 import type { Coordinator } from '../replication/coordinator.js';
-import type { Request as KeyRequest, Operation } from '../replication/operation.js';
+import { type Request as KeyRequest, Operation } from '../replication/operation.js';
 import { RequestKeys } from '../replication/request-keys.js';
 import { type Level, SERIAL } from '../ring/levels.js';
 import { slotOf } from '../ring/slot.js';
@@ -152,6 +153,14 @@ export class SimCall implements SimOperation {
     if (this.request.visit !== undefined) this.take(this.request.visit);
     else if (this.request.step === undefined) this.runSimple();
     else this.runStep(this.request.step);
+  }
+
+  /** The coordinator's short way, which the server's commands take too. */
+  readAtOnce(record: KeyRecord | null): void {
+    const operation = new Operation(this, this.coordinatorOfRecords);
+    operation.places[0].found = record;
+    this.run(operation);
+    this.finish(null);
   }
 
   finish(failure: string | null): void {
