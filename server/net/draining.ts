@@ -8,6 +8,8 @@ const IDLE_MS = 250;
 const ENOUGH_PAUSES = 8;
 /** After so many ms a silence is taken for a pause, though no command has foretold it. */
 const GUESSING_MS = 600;
+/** A shorter pause that a command foretells is used from its very beginning only: delays may be most of what was measured. */
+const LONG_PAUSE_MS = 100;
 /** Who has not paused for so many ms never does: the connection ends with a reply. */
 const LAST_REPLY_MS = 1000;
 /** After so many ms the same goes for a client whose pauses the node has missed. */
@@ -164,7 +166,9 @@ class Watch implements ConnectionWatcher {
     const lastOfRounds = this.habit.lastOfRounds();
     if (lastOfRounds.size === 0) return true;
     const shortestMs = lastOfRounds.get(this.after)?.shortestMs;
+    if (shortestMs === undefined) return false;
     // One far below the usual pause is the way to the client and back.
-    return shortestMs !== undefined && (silentMs <= shortestMs / 2 || shortestMs < usualMs / 3);
+    if (shortestMs < usualMs / 3) return true;
+    return shortestMs >= LONG_PAUSE_MS && silentMs <= shortestMs / 2;
   }
 }
