@@ -16,6 +16,10 @@ describe('a log in front of a database', () => {
     expect(logRuns(206)).toEqual([]);
   });
 
+  it('tells of damage in the older file, though the newer one goes on where the database ends (seed 1794)', () => {
+    expect(logRuns(1794, true)).toEqual([]);
+  });
+
   it('tells what damage costs', () => {
     expect(wrong(true)).toEqual([]);
   });

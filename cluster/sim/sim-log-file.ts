@@ -82,6 +82,7 @@ export class SimLogFile implements LogFile {
     this.isCut ||= size < this.safe.length;
     for (const one of this.syncing) one.size = Math.min(one.size, size);
     for (const hole of this.holes) hole.to = Math.min(hole.to, size);
+    this.holes = this.holes.filter(({ from, to }) => from < to);
   }
 
   read(at: number, length: number): Buffer {
@@ -96,7 +97,7 @@ export class SimLogFile implements LogFile {
     this.holes = [];
   }
 
-  /** No sync has failed: what was appended can all be on the disk. */
+  /** Nothing is left of a sync that failed: what was appended can all be on the disk. */
   get isSound(): boolean {
     return this.holes.length === 0;
   }

@@ -194,8 +194,8 @@ export class CommitLog {
         yield frame;
         next++;
       }
-      // What is behind the last frame of one file does not matter where the other goes on.
-      if (isAny || rest === null) rest = reader.rest();
+      // A torn end of one file does not matter where the other goes on. Damage does: the database may lack a part of what it has not synced.
+      if (rest === null || (isAny && rest.isTornTail)) rest = reader.rest();
     }
     return rest;
   }

@@ -37,7 +37,7 @@ describe('a deliberate mistake in the protocol is found (all of them: npm run si
     'log not replayed',
     ...logMutants.filter(({ scenario }) => scenario !== undefined).map(({ name }) => name),
   ])('%s', { timeout: 300_000 }, (name) => {
-    expect(hunt(name, 15, SHORT_RUN_SECONDS)).toMatchObject(FOUND);
+    expect(hunt(name, 30, SHORT_RUN_SECONDS)).toMatchObject(FOUND);
   });
 
   it('new replicas not written to, which takes longer runs', { timeout: 300_000 }, () => {
