@@ -1,51 +1,50 @@
-import type { Done } from '../storage/engine/engine.js';
-import { HintStore } from '../storage/indexes/hint-store.js';
-import type { RecordStore } from '../storage/records/record-store.js';
-import { RECORDS } from '../storage/records/version-type.js';
-import { ChangeFeed } from './change-feed/change-feed.js';
-import { proposerName } from './consensus/ballot.js';
-import { Registers } from './consensus/registers.js';
-import { SerialNames } from './consensus/serial-names.js';
-import { VoteRecovery } from './consensus/vote-recovery.js';
-import { FollowTraffic } from './handover/follow-traffic.js';
-import { HANDOVER_QUERY } from './handover/handover.js';
-import { AntiEntropy } from './healing/anti-entropy/anti-entropy.js';
-import { type AskOthers, DamagedRecords } from './healing/damaged-records.js';
-import { FieldSweeper } from './healing/field-sweeper.js';
-import { Filling } from './healing/filling.js';
-import { Handoff } from './healing/handoff.js';
-import { StreamPace, servedBy } from './healing/stream-pace.js';
-import { Sweeper } from './healing/sweeper.js';
-import { TombstoneCollector } from './healing/tombstone-collector.js';
-import { ClusterKeyspace } from './keyspace/keyspace.js';
-import { LOAD_QUERY, Loads } from './keyspace/loads.js';
-import { ClockGuard } from './membership/clock-guard.js';
-import { GossipPart } from './membership/gossip-part.js';
-import type { Membership } from './membership/membership.js';
-import { PeerLoads } from './membership/peer-loads.js';
-import type { Outlived } from './membership/process-starts.js';
-import { randomId } from './membership/random-id.js';
-import { SlowMembers } from './membership/slow-members.js';
+import type { Done } from '../storage/engine/index.js';
+import { HintStore } from '../storage/indexes/index.js';
+import { RECORDS, type RecordStore } from '../storage/records/index.js';
+import { ChangeFeed } from './change-feed/index.js';
+import { proposerName, Registers, SerialNames, VoteRecovery } from './consensus/index.js';
+import { FollowTraffic, HANDOVER_QUERY } from './handover/index.js';
+import {
+  AntiEntropy,
+  type AskOthers,
+  DamagedRecords,
+  FieldSweeper,
+  Filling,
+  Handoff,
+  StreamPace,
+  Sweeper,
+  servedBy,
+  TombstoneCollector,
+} from './healing/index.js';
+import { ClusterKeyspace, LOAD_QUERY, Loads } from './keyspace/index.js';
+import {
+  ClockGuard,
+  GossipPart,
+  type Membership,
+  type Outlived,
+  PeerLoads,
+  randomId,
+  SlowMembers,
+} from './membership/index.js';
 import { Node } from './node.js';
 import type { NodeContext } from './node-context.js';
 import { ownMembership } from './own-membership.js';
 import type { NodePart } from './part.js';
 import { Records } from './records.js';
-import { Unwritten } from './replication/unwritten.js';
-import { WholeRecords } from './replication/whole-records.js';
-import { forgetMemory } from './ring/changes/forget-votes.js';
-import { MigrationTasks } from './ring/changes/migration-tasks.js';
-import type { RingControl } from './ring/changes/ring-control.js';
-import type { RingDriver } from './ring/changes/ring-driver.js';
-import type { RingJoining } from './ring/changes/ring-joining.js';
-import type { RingRegister } from './ring/changes/ring-register.js';
+import { Unwritten, WholeRecords } from './replication/index.js';
+import {
+  forgetMemory,
+  MigrationTasks,
+  type RingControl,
+  type RingDriver,
+  type RingJoining,
+  type RingRegister,
+} from './ring/changes/index.js';
 import { RingParts } from './ring-parts.js';
-import type { CallHandlers } from './rpc/calls.js';
-import { RequestNumbers } from './rpc/request-numbers.js';
+import { type CallHandlers, RequestNumbers } from './rpc/index.js';
 import { writeFacts } from './saved-facts.js';
 import type { Surroundings } from './surroundings.js';
-import { OwnClock } from './versions/own-clock.js';
-import { serialWriterId } from './versions/serial-writers.js';
+import { OwnClock, serialWriterId } from './versions/index.js';
 
 /** One node's protocol parts, made and joined in the one way there is. The server and the simulator both stand on it. */
 export class Assembly {

@@ -1,8 +1,7 @@
-import type { RecordStore } from '../storage/records/record-store.js';
+import type { RecordStore } from '../storage/records/index.js';
 import type { Clock, Log, Random } from './environment.js';
-import type { Topology } from './ring/topology.js';
-import type { RequestNumbers } from './rpc/request-numbers.js';
-import type { Transport } from './rpc/transport.js';
+import type { Topology } from './ring/index.js';
+import type { RequestNumbers, Transport } from './rpc/index.js';
 
 /** What every part of a node works with. */
 export interface NodeContext {

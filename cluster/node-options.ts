@@ -1,8 +1,6 @@
-import type { ClockGuard } from './membership/clock-guard.js';
-import type { SavedStarts } from './membership/members.js';
-import type { Outlived } from './membership/process-starts.js';
-import type { CoordinatorOptions } from './replication/coordinator-options.js';
-import type { PeerId } from './rpc/transport.js';
+import type { ClockGuard, Outlived, SavedStarts } from './membership/index.js';
+import type { CoordinatorOptions } from './replication/index.js';
+import type { PeerId } from './rpc/index.js';
 import type { ClusterSettings } from './settings.js';
 
 type OwnSettings = 'replicas' | 'vnodes' | 'sloppy' | 'maxRequests' | 'maxLag' | 'maxPendingWriteBytes';

@@ -1,28 +1,32 @@
-import { Traffic } from './handover/traffic.js';
-import { Members } from './membership/members.js';
-import type { Greeting, Membership } from './membership/membership.js';
+import { Traffic } from './handover/index.js';
+import { type Greeting, Members, type Membership } from './membership/index.js';
 import type { NodeContext } from './node-context.js';
 import type { NodeOptions } from './node-options.js';
 import { type NodePart, TICK_MS } from './part.js';
-import { Admission } from './replication/admission.js';
-import { Coordinator } from './replication/coordinator.js';
-import type { Hints } from './replication/hints.js';
-import type { Request } from './replication/operation.js';
-import { LOOK_MS } from './replication/quorum-reads.js';
-import { ReadAnswers } from './replication/read-answers.js';
-import { Replica } from './replication/replica.js';
-import { NOBODY, type Topology } from './ring/topology.js';
-import { type CallHandlers, Calls } from './rpc/calls.js';
-import { Forwarder, type TopologyWaiter } from './rpc/forwarder.js';
-import { FrameReader } from './rpc/frame-reader.js';
-import type { IncomingCall } from './rpc/incoming-calls.js';
-import { Message } from './rpc/messages.js';
-import type { CallDone } from './rpc/peer-calls.js';
-import type { PeerId } from './rpc/transport.js';
-import { SELF } from './rpc/transport.js';
+import {
+  Admission,
+  Coordinator,
+  type Hints,
+  LOOK_MS,
+  ReadAnswers,
+  Replica,
+  type Request,
+} from './replication/index.js';
+import { NOBODY, type Topology } from './ring/index.js';
+import {
+  type CallDone,
+  type CallHandlers,
+  Calls,
+  Forwarder,
+  FrameReader,
+  type IncomingCall,
+  Message,
+  type PeerId,
+  SELF,
+  type TopologyWaiter,
+} from './rpc/index.js';
 import type { Turn } from './turn.js';
-import type { HybridClock } from './versions/hlc.js';
-import type { OwnWriters } from './versions/own-writers.js';
+import type { HybridClock, OwnWriters } from './versions/index.js';
 
 const TOO_LATE = 'NOQUORUM the write came to its coordinator too late; it was not applied';
 const DISK_BEHIND = "OVERLOADED try again, this node's disk is far behind; the write was not applied";

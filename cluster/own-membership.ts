@@ -1,4 +1,4 @@
-import { Membership } from './membership/membership.js';
+import { Membership } from './membership/index.js';
 import type { Surroundings } from './surroundings.js';
 
 /** Who this node is, as it greets others, and whom it turns to. */

@@ -1,6 +1,5 @@
-import type { Topology } from './ring/topology.js';
-import type { FrameReader } from './rpc/frame-reader.js';
-import type { PeerId } from './rpc/transport.js';
+import type { Topology } from './ring/index.js';
+import type { FrameReader, PeerId } from './rpc/index.js';
 
 /** From tick to tick of a node, ms. */
 export const TICK_MS = 50;

@@ -1,20 +1,16 @@
-import { DroppedBodies } from '../storage/indexes/dropped-bodies.js';
-import { LiveCounts } from '../storage/indexes/live-counts.js';
-import { Quarantine } from '../storage/indexes/quarantine.js';
-import { Recounter } from '../storage/indexes/recount.js';
-import { SlotTrees } from '../storage/indexes/slot-trees.js';
-import { Summaries } from '../storage/indexes/summaries.js';
-import { SLOTS } from '../storage/records/key-layout.js';
-import { RecordStore } from '../storage/records/record-store.js';
-import { WriterTable, writerId } from '../storage/records/writers.js';
-import { tombstoneSince } from './healing/tombstone-collector.js';
-import { randomId } from './membership/random-id.js';
+import {
+  DroppedBodies,
+  LiveCounts,
+  Quarantine,
+  Recounter,
+  SlotTrees,
+  Summaries,
+} from '../storage/indexes/index.js';
+import { RecordStore, SLOTS, WriterTable, writerId } from '../storage/records/index.js';
+import { tombstoneSince } from './healing/index.js';
+import { randomId } from './membership/index.js';
 import type { Surroundings } from './surroundings.js';
-import { FlushMarks } from './versions/flush-marks.js';
-import { HybridClock } from './versions/hlc.js';
-import { OwnWriters } from './versions/own-writers.js';
-import { SiblingWatch } from './versions/sibling-watch.js';
-import { digestA, digestB } from './versions/version.js';
+import { digestA, digestB, FlushMarks, HybridClock, OwnWriters, SiblingWatch } from './versions/index.js';
 
 /** What the records tell the rest of the node. */
 export interface RecordEvents {

@@ -1,12 +1,8 @@
-import { proposerName } from './consensus/ballot.js';
-import type { GossipPart } from './membership/gossip-part.js';
-import type { Membership } from './membership/membership.js';
+import { proposerName } from './consensus/index.js';
+import type { GossipPart, Membership } from './membership/index.js';
 import type { Node } from './node.js';
 import type { NodeContext } from './node-context.js';
-import { RingControl } from './ring/changes/ring-control.js';
-import { RingDriver } from './ring/changes/ring-driver.js';
-import { RingJoining } from './ring/changes/ring-joining.js';
-import { RingRegister } from './ring/changes/ring-register.js';
+import { RingControl, RingDriver, RingJoining, RingRegister } from './ring/changes/index.js';
 import type { Surroundings } from './surroundings.js';
 
 /** What decides on changes of the ring, and sees them through. */

@@ -1,15 +1,20 @@
-import type { Done, StorageEngine } from '../storage/engine/engine.js';
-import type { SavedSummaries } from '../storage/indexes/summaries.js';
-import { checked, DamagedRow, jsonRow, parseJsonRow, uncheckedBody } from '../storage/records/checked-row.js';
-import { metaKey } from '../storage/records/key-layout.js';
-import { readRegisters, type SavedRegisters } from './consensus/register-rows.js';
-import { FLUSHING_ROW } from './healing/sweeper.js';
-import { FLUSH_ROW } from './keyspace/flushing.js';
-import { MEMBERS_ROW, type SavedStarts, STARTS_ROW } from './membership/members.js';
-import { forgetMemory } from './ring/changes/forget-votes.js';
-import { RING_VOTES_ROW, readVotes, type Votes } from './ring/changes/ring-acceptor.js';
-import { parseSavedRing, type SavedRing } from './ring/saved-ring.js';
-import type { HybridClock } from './versions/hlc.js';
+import type { Done, StorageEngine } from '../storage/engine/index.js';
+import type { SavedSummaries } from '../storage/indexes/index.js';
+import {
+  checked,
+  DamagedRow,
+  jsonRow,
+  metaKey,
+  parseJsonRow,
+  uncheckedBody,
+} from '../storage/records/index.js';
+import { readRegisters, type SavedRegisters } from './consensus/index.js';
+import { FLUSHING_ROW } from './healing/index.js';
+import { FLUSH_ROW } from './keyspace/index.js';
+import { MEMBERS_ROW, type SavedStarts, STARTS_ROW } from './membership/index.js';
+import { forgetMemory, RING_VOTES_ROW, readVotes, type Votes } from './ring/changes/index.js';
+import { parseSavedRing, type SavedRing } from './ring/index.js';
+import type { HybridClock } from './versions/index.js';
 
 const CLOCK_ROW = metaKey('clock');
 const ABANDONED_ROW = metaKey('abandoned clock');

@@ -1,5 +1,5 @@
-import type { SyncMode } from '../storage/records/group-commit.js';
-import type { Level } from './ring/levels.js';
+import type { SyncMode } from '../storage/records/index.js';
+import type { Level } from './ring/index.js';
 
 /** What the operator decided, as far as replicas are concerned. Functions are asked each time: they may change while it runs. */
 export interface ClusterSettings {

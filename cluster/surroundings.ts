@@ -1,8 +1,8 @@
-import type { StorageEngine } from '../storage/engine/engine.js';
+import type { StorageEngine } from '../storage/engine/index.js';
 import type { Clock, Log, Random } from './environment.js';
-import type { ShownByPolicy } from './keyspace/local-keyspace.js';
-import type { Outlived } from './membership/process-starts.js';
-import type { Transport } from './rpc/transport.js';
+import type { ShownByPolicy } from './keyspace/index.js';
+import type { Outlived } from './membership/index.js';
+import type { Transport } from './rpc/index.js';
 import type { SavedFacts } from './saved-facts.js';
 import type { ClusterSettings } from './settings.js';
 import type { Turn } from './turn.js';

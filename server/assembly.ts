@@ -2,48 +2,47 @@ import { randomBytes } from 'node:crypto';
 import type { Socket } from 'node:net';
 import type { Duplex } from 'node:stream';
 import { Assembly } from '../cluster/assembly.js';
-import { Blocking } from '../cluster/blocking/blocking.js';
+import { Blocking } from '../cluster/blocking/index.js';
 import type { Log } from '../cluster/environment.js';
-import { isUnwritten } from '../cluster/replication/unwritten.js';
-import { RingMeter } from '../cluster/ring/changes/ring-meter.js';
-import { QuietLog } from '../cluster/transport/quiet-log.js';
-import { SocketListener } from '../cluster/transport/socket-listener.js';
+import { isUnwritten } from '../cluster/replication/index.js';
+import { RingMeter } from '../cluster/ring/changes/index.js';
+import { QuietLog, SocketListener } from '../cluster/transport/index.js';
 import { Turn } from '../cluster/turn.js';
-import { jsonRow } from '../storage/records/checked-row.js';
-import type { ServerContext } from './call/server-call.js';
-import { commandTable } from './commands/all.js';
-import type { Settings } from './config/settings.js';
-import { BlockingCommands } from './exec/blocking-commands.js';
-import { Databases } from './exec/databases.js';
-import { Executor } from './exec/executor.js';
-import { answered, Question } from './exec/questions.js';
-import { RemoteCommands } from './exec/remote-commands.js';
-import { DATABASES_ROW, LIBRARIES_ROW, type SavedRows } from './exec/saved-rows.js';
-import { HotKeys } from './hot-keys/hot-keys.js';
-import { HotReads } from './hot-keys/hot-reads.js';
-import type { HttpPort } from './http/http-port.js';
-import { infoSections } from './info/info-sections.js';
-import { reportOf } from './info/own-report.js';
-import { BackPressure } from './net/back-pressure.js';
-import { otherNode } from './net/client-migration.js';
-import { firstClientId, Listener } from './net/listener.js';
-import { Pause } from './net/pause.js';
-import { KeyEvents } from './notifications/key-events.js';
-import { askReports } from './observe/node-report.js';
-import { Stats } from './observe/stats.js';
-import type { ConflictPolicies } from './policies/conflict-policies.js';
-import type { PolicyWatch } from './policies/policy-watch.js';
-import { busyMeter } from './process/busy-meter.js';
-import { clusterSettings } from './process/cluster-settings.js';
-import { EXIT_REMOVED } from './process/exit-codes.js';
-import type { Bus } from './process/open-bus.js';
-import type { OpenDatabase } from './process/open-database.js';
-import { systemClock, systemRandom } from './process/system.js';
-import { Subscribers } from './pubsub/subscribers.js';
-import { LibraryStore } from './scripts/library-store.js';
-import { LIBRARIES, Scripts, YES } from './scripts/scripts.js';
-import { LOOK_EVERY_MS, type openCertificates } from './tls/certificates.js';
-import { Tracking } from './tracking/tracking.js';
+import { jsonRow } from '../storage/records/index.js';
+import type { ServerContext } from './call/index.js';
+import { commandTable } from './commands/index.js';
+import type { Settings } from './config/index.js';
+import {
+  answered,
+  BlockingCommands,
+  DATABASES_ROW,
+  Databases,
+  Executor,
+  LIBRARIES_ROW,
+  Question,
+  RemoteCommands,
+  type SavedRows,
+} from './exec/index.js';
+import { HotKeys, HotReads } from './hot-keys/index.js';
+import type { HttpPort } from './http/index.js';
+import { infoSections, reportOf } from './info/index.js';
+import { BackPressure, firstClientId, Listener, otherNode, Pause } from './net/index.js';
+import { KeyEvents } from './notifications/index.js';
+import { askReports, Stats } from './observe/index.js';
+import type { ConflictPolicies, PolicyWatch } from './policies/index.js';
+import {
+  type Bus,
+  busyMeter,
+  clusterSettings,
+  EXIT_REMOVED,
+  type OpenDatabase,
+  systemClock,
+  systemRandom,
+} from './process/index.js';
+import { Subscribers } from './pubsub/index.js';
+import { LIBRARIES, LibraryStore, Scripts, YES } from './scripts/index.js';
+import { LOOK_EVERY_MS, type openCertificates } from './tls/index.js';
+import { Tracking } from './tracking/index.js';
 
 const TAKEN_OUT =
   'it was taken out of its cluster, which has gone on without it; to join again it needs an empty data folder';

@@ -1,25 +1,19 @@
 import type { Logger } from 'pino';
 import type { Log } from '../cluster/environment.js';
 import type { Node } from '../cluster/node.js';
-import { shapeObjection } from '../cluster/ring/saved-ring.js';
-import { setSlotPrefixes } from '../cluster/ring/slot.js';
+import { setSlotPrefixes, shapeObjection } from '../cluster/ring/index.js';
 import { LostClock } from '../cluster/saved-facts.js';
-import { QuietLog } from '../cluster/transport/quiet-log.js';
-import { hlcFromMs } from '../cluster/versions/hlc.js';
-import { DamagedRow } from '../storage/records/checked-row.js';
+import { QuietLog } from '../cluster/transport/index.js';
+import { hlcFromMs } from '../cluster/versions/index.js';
+import { DamagedRow } from '../storage/records/index.js';
 import { ServerAssembly } from './assembly.js';
-import { SettingError, type Settings } from './config/settings.js';
-import { readRows } from './exec/saved-rows.js';
-import { clientsThatFit } from './net/file-limit.js';
-import { PatientLog } from './observe/patient-log.js';
-import { ConflictPolicies } from './policies/conflict-policies.js';
-import { loadPolicies, readModules } from './policies/load-policies.js';
-import { PolicyWatch } from './policies/policy-watch.js';
-import { wayOut } from './process/disk-health.js';
-import { openBus } from './process/open-bus.js';
-import { type OpenDatabase, openDatabase } from './process/open-database.js';
-import { systemClock } from './process/system.js';
-import { openCertificates } from './tls/certificates.js';
+import { SettingError, type Settings } from './config/index.js';
+import { readRows } from './exec/index.js';
+import { clientsThatFit } from './net/index.js';
+import { PatientLog } from './observe/index.js';
+import { ConflictPolicies, loadPolicies, PolicyWatch, readModules } from './policies/index.js';
+import { type OpenDatabase, openBus, openDatabase, systemClock, wayOut } from './process/index.js';
+import { openCertificates } from './tls/index.js';
 
 /** A node that runs. */
 export interface RunningServer {

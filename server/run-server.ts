@@ -1,11 +1,10 @@
 import type { AddressInfo } from 'node:net';
 import { setFlagsFromString } from 'node:v8';
 import type { Logger } from 'pino';
-import { listenAddresses } from '../cluster/transport/listen-address.js';
-import { heapGrowthWithin, memoryLimitOf } from './config/memory-budget.js';
-import { SettingError, Settings } from './config/settings.js';
-import { makeLogger } from './observe/logger.js';
-import { EXIT_FAILED, EXIT_SETTINGS } from './process/exit-codes.js';
+import { listenAddresses } from '../cluster/transport/index.js';
+import { heapGrowthWithin, memoryLimitOf, SettingError, Settings } from './config/index.js';
+import { makeLogger } from './observe/index.js';
+import { EXIT_FAILED, EXIT_SETTINGS } from './process/index.js';
 import { type RunningServer, startServer } from './ringkv.js';
 import { VERSION } from './version.js';
 

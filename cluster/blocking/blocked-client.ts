@@ -1,6 +1,6 @@
 import type { Clock, TimerHandle } from '../environment.js';
-import { NOBODY, type Topology } from '../ring/topology.js';
-import type { PeerId } from '../rpc/transport.js';
+import { NOBODY, type Topology } from '../ring/index.js';
+import type { PeerId } from '../rpc/index.js';
 
 /** What a client's node asks the coordinator of a slot for. */
 export interface Visit {

@@ -1,8 +1,7 @@
 import type { Clock } from '../environment.js';
 import { TICK_MS } from '../part.js';
-import { NOBODY, type Topology } from '../ring/topology.js';
-import { RequestNumbers } from '../rpc/request-numbers.js';
-import type { PeerId } from '../rpc/transport.js';
+import { NOBODY, type Topology } from '../ring/index.js';
+import { type PeerId, RequestNumbers } from '../rpc/index.js';
 import { BlockedClient, type BlockedClientHost, type BlockingCommand } from './blocked-client.js';
 
 /** Each client asks for its places again about so often, should a call have been lost, ms. */

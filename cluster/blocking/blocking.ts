@@ -1,16 +1,17 @@
-import type { ElementMap } from '../../storage/records/collection.js';
-import type { RecordStore } from '../../storage/records/record-store.js';
-import { available, rowOf } from '../../storage/records/stream-layout.js';
-import { type CollectionType, STREAM } from '../../storage/records/version-type.js';
-import { visibleCollection } from '../../storage/records/visible.js';
-import type { ChangeFeed } from '../change-feed/change-feed.js';
+import {
+  available,
+  type CollectionType,
+  type ElementMap,
+  type RecordStore,
+  rowOf,
+  STREAM,
+  visibleCollection,
+} from '../../storage/records/index.js';
+import type { ChangeFeed } from '../change-feed/index.js';
 import type { Clock } from '../environment.js';
 import type { Node } from '../node.js';
 import type { NodePart } from '../part.js';
-import type { FrameReader } from '../rpc/frame-reader.js';
-import { Message } from '../rpc/messages.js';
-import type { PeerId, Transport } from '../rpc/transport.js';
-import { SELF } from '../rpc/transport.js';
+import { type FrameReader, Message, type PeerId, SELF, type Transport } from '../rpc/index.js';
 import type { Turn } from '../turn.js';
 import { BlockedClients } from './blocked-clients.js';
 import { WaitQueues } from './wait-queues.js';

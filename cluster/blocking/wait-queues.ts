@@ -1,7 +1,5 @@
-import type { KeyRecord } from '../../storage/records/record.js';
-import { isForGroup } from '../../storage/records/stream-layout.js';
-import { type CollectionType, STREAM } from '../../storage/records/version-type.js';
-import type { PeerId } from '../rpc/transport.js';
+import { type CollectionType, isForGroup, type KeyRecord, STREAM } from '../../storage/records/index.js';
+import type { PeerId } from '../rpc/index.js';
 
 /** Who was called and does not come within so long goes to the end of the queue, ms. */
 const CALLED_MS = 1000;

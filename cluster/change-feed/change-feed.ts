@@ -1,11 +1,7 @@
-import type { KeyRecord } from '../../storage/records/record.js';
-import type { RecordEntry } from '../../storage/records/record-cache.js';
+import type { KeyRecord, RecordEntry } from '../../storage/records/index.js';
 import type { NodeContext } from '../node-context.js';
-import { SLOTS, slotOf } from '../ring/slot.js';
-import type { Topology } from '../ring/topology.js';
-import type { FrameReader } from '../rpc/frame-reader.js';
-import { Message } from '../rpc/messages.js';
-import type { PeerId } from '../rpc/transport.js';
+import { SLOTS, slotOf, type Topology } from '../ring/index.js';
+import { type FrameReader, Message, type PeerId } from '../rpc/index.js';
 import { Followers } from './followers.js';
 import { Following } from './following.js';
 import { isVisibleChange } from './visible-change.js';

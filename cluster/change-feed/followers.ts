@@ -1,7 +1,5 @@
-import { SLOTS } from '../ring/slot.js';
-import type { FrameReader } from '../rpc/frame-reader.js';
-import { Message } from '../rpc/messages.js';
-import type { PeerId, Transport } from '../rpc/transport.js';
+import { SLOTS } from '../ring/index.js';
+import { type FrameReader, Message, type PeerId, type Transport } from '../rpc/index.js';
 import { SlotSet } from './slot-set.js';
 
 /** How a `Follow` is meant: frozen. */

@@ -1,8 +1,5 @@
-import { SLOTS } from '../ring/slot.js';
-import type { FrameReader } from '../rpc/frame-reader.js';
-import { Message } from '../rpc/messages.js';
-import type { RequestNumbers } from '../rpc/request-numbers.js';
-import type { PeerId, Transport } from '../rpc/transport.js';
+import { SLOTS } from '../ring/index.js';
+import { type FrameReader, Message, type PeerId, type RequestNumbers, type Transport } from '../rpc/index.js';
 import { How } from './followers.js';
 import { type SlotRange, SlotSet } from './slot-set.js';
 

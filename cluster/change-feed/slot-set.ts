@@ -1,4 +1,4 @@
-import { SLOTS } from '../ring/slot.js';
+import { SLOTS } from '../ring/index.js';
 
 /** From the first to the last, both in it. */
 export type SlotRange = readonly [first: number, last: number];

@@ -1,5 +1,4 @@
-import { checked } from '../../storage/records/checked-row.js';
-import type { RecordStore } from '../../storage/records/record-store.js';
+import { checked, type RecordStore } from '../../storage/records/index.js';
 import { type Ballot, compareBallots, NO_BALLOT, nextBallot } from './ballot.js';
 import { NO_VOTE, refusal } from './paxos.js';
 import type { PendingProposals } from './pending-proposals.js';

@@ -1,5 +1,4 @@
-import type { FrameReader } from '../rpc/frame-reader.js';
-import type { Transport } from '../rpc/transport.js';
+import type { FrameReader, Transport } from '../rpc/index.js';
 
 type Frame = NonNullable<ReturnType<Transport['writer']>>;
 

@@ -1,8 +1,13 @@
-import { isLarge } from '../../storage/records/bodies.js';
-import { type KeyRecord, NEVER_WRITTEN, payloadBytes, TOMBSTONE } from '../../storage/records/record.js';
-import type { RecordEntry } from '../../storage/records/record-cache.js';
-import type { Operation } from '../replication/operation.js';
-import { highestHlc, hlcIn, supersede, witnessed } from '../versions/version.js';
+import {
+  isLarge,
+  type KeyRecord,
+  NEVER_WRITTEN,
+  payloadBytes,
+  type RecordEntry,
+  TOMBSTONE,
+} from '../../storage/records/index.js';
+import type { Operation } from '../replication/index.js';
+import { highestHlc, hlcIn, supersede, witnessed } from '../versions/index.js';
 import type { LeaderWorld } from './leader-world.js';
 import { bytesToSend, type ProposalKey } from './proposal.js';
 import { TOLD_AT_ONCE } from './retry-queue.js';

@@ -1,9 +1,7 @@
-import { CORRUPT, type KeyRecord } from '../../storage/records/record.js';
-import type { RecordEntry } from '../../storage/records/record-cache.js';
-import { type AskOthers, LOST } from '../healing/damaged-records.js';
-import { type PeerCall, PeerCalls } from '../rpc/peer-calls.js';
-import type { RequestNumbers } from '../rpc/request-numbers.js';
-import { merge } from '../versions/version.js';
+import { CORRUPT, type KeyRecord, type RecordEntry } from '../../storage/records/index.js';
+import { type AskOthers, LOST } from '../healing/index.js';
+import { type PeerCall, PeerCalls, type RequestNumbers } from '../rpc/index.js';
+import { merge } from '../versions/index.js';
 import type { Acceptor } from './acceptor.js';
 import { NO_BALLOT } from './ballot.js';
 import { InheritedProposals } from './inherited-proposals.js';

@@ -1,6 +1,5 @@
-import type { RecordEntry } from '../../storage/records/record-cache.js';
-import type { RecordStore } from '../../storage/records/record-store.js';
-import { hlcIn } from '../versions/version.js';
+import type { RecordEntry, RecordStore } from '../../storage/records/index.js';
+import { hlcIn } from '../versions/index.js';
 import { compareBallots } from './ballot.js';
 import { type Proposal, type ProposalKey, sameProposal } from './proposal.js';
 import { knowsMoreSerial } from './serial-names.js';

@@ -1,7 +1,6 @@
-import type { RecordEntry } from '../../storage/records/record-cache.js';
-import type { RecordStore } from '../../storage/records/record-store.js';
-import type { Topology } from '../ring/topology.js';
-import type { HybridClock } from '../versions/hlc.js';
+import type { RecordEntry, RecordStore } from '../../storage/records/index.js';
+import type { Topology } from '../ring/index.js';
+import type { HybridClock } from '../versions/index.js';
 import type { Acceptor } from './acceptor.js';
 import type { Ballot } from './ballot.js';
 import type { Proposal } from './proposal.js';

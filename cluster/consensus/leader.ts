@@ -1,4 +1,4 @@
-import type { RecordEntry } from '../../storage/records/record-cache.js';
+import type { RecordEntry } from '../../storage/records/index.js';
 import type { Vote } from './acceptor.js';
 import { type Ballot, compareBallots, NO_BALLOT, nextBallot } from './ballot.js';
 import { Batch, type BatchWorld } from './batch.js';

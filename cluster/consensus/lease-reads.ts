@@ -1,5 +1,5 @@
-import type { RecordEntry } from '../../storage/records/record-cache.js';
-import { hlcIn } from '../versions/version.js';
+import type { RecordEntry } from '../../storage/records/index.js';
+import { hlcIn } from '../versions/index.js';
 import type { LeaderWorld } from './leader-world.js';
 import { type Ask, isAwaited, mergeAnswers, tellersOf } from './rounds.js';
 

@@ -1,4 +1,4 @@
-import type { RingState } from '../ring/ring-state.js';
+import type { RingState } from '../ring/index.js';
 import { type Ballot, compareBallots, NO_BALLOT } from './ballot.js';
 
 // What the registers of keys (CASPaxos) and the register of the ring (single-decree Paxos, `ring/changes/`) have in common beside their ballots.

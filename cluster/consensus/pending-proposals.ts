@@ -1,11 +1,13 @@
-import type { Done } from '../../storage/engine/engine.js';
-import { checked } from '../../storage/records/checked-row.js';
-import { loadAll } from '../../storage/records/load-all.js';
-import type { RecordEntry } from '../../storage/records/record-cache.js';
-import type { RecordStore } from '../../storage/records/record-store.js';
-import { whenLogged } from '../../storage/records/when-logged.js';
-import { applyRecord } from '../replication/apply.js';
-import { hlcIn } from '../versions/version.js';
+import type { Done } from '../../storage/engine/index.js';
+import {
+  checked,
+  loadAll,
+  type RecordEntry,
+  type RecordStore,
+  whenLogged,
+} from '../../storage/records/index.js';
+import { applyRecord } from '../replication/index.js';
+import { hlcIn } from '../versions/index.js';
 import { compareBallots } from './ballot.js';
 import { encodeProposal, type Proposal, sameProposal } from './proposal.js';
 import { proposalRow } from './register-rows.js';

@@ -1,4 +1,4 @@
-import type { RecordEntry } from '../../storage/records/record-cache.js';
+import type { RecordEntry } from '../../storage/records/index.js';
 import { type Ballot, NO_BALLOT } from './ballot.js';
 import type { LeaderWorld } from './leader-world.js';
 import type { AskAnswer } from './register-wire.js';

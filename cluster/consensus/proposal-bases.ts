@@ -1,9 +1,6 @@
-import { loadAll } from '../../storage/records/load-all.js';
-import type { RecordEntry } from '../../storage/records/record-cache.js';
-import type { RecordStore } from '../../storage/records/record-store.js';
-import { whenLogged } from '../../storage/records/when-logged.js';
-import { withChange } from '../replication/collection-change.js';
-import { hlcIn, sameRecord } from '../versions/version.js';
+import { loadAll, type RecordEntry, type RecordStore, whenLogged } from '../../storage/records/index.js';
+import { withChange } from '../replication/index.js';
+import { hlcIn, sameRecord } from '../versions/index.js';
 import type { Ballot } from './ballot.js';
 import type { PendingProposals } from './pending-proposals.js';
 import { changedKeys, decodeProposal, type Proposal, type Rebuild } from './proposal.js';

@@ -3,12 +3,14 @@ import {
   decodeRecord,
   encodedBytes,
   encodeRecord,
+  fnv1a,
   type KeyRecord,
-} from '../../storage/records/record.js';
-import { fnv1a, WRITER_BYTES, type WriterTable } from '../../storage/records/writers.js';
-import { type CollectionChange, decodeChange, encodeChange } from '../replication/collection-change.js';
-import { slotOf } from '../ring/slot.js';
-import { hlcIn } from '../versions/version.js';
+  WRITER_BYTES,
+  type WriterTable,
+} from '../../storage/records/index.js';
+import { type CollectionChange, decodeChange, encodeChange } from '../replication/index.js';
+import { slotOf } from '../ring/index.js';
+import { hlcIn } from '../versions/index.js';
 import type { Ballot } from './ballot.js';
 
 /** One key's new record, as a round of its slot's register proposes it. */

@@ -1,6 +1,5 @@
-import type { StorageEngine } from '../../storage/engine/engine.js';
-import { checked, uncheckedBody } from '../../storage/records/checked-row.js';
-import { metaKey, SLOTS } from '../../storage/records/key-layout.js';
+import type { StorageEngine } from '../../storage/engine/index.js';
+import { checked, metaKey, SLOTS, uncheckedBody } from '../../storage/records/index.js';
 import type { Ballot } from './ballot.js';
 import type { Proposal } from './proposal.js';
 

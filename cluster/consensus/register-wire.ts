@@ -4,14 +4,12 @@ import {
   encodedBytes,
   encodeRecord,
   type KeyRecord,
-} from '../../storage/records/record.js';
-import type { RecordEntry } from '../../storage/records/record-cache.js';
-import type { WriterTable } from '../../storage/records/writers.js';
-import { slotOf } from '../ring/slot.js';
-import type { FrameReader } from '../rpc/frame-reader.js';
-import { Message } from '../rpc/messages.js';
-import type { Transport } from '../rpc/transport.js';
-import { digestA, digestB } from '../versions/version.js';
+  type RecordEntry,
+  type WriterTable,
+} from '../../storage/records/index.js';
+import { slotOf } from '../ring/index.js';
+import { type FrameReader, Message, type Transport } from '../rpc/index.js';
+import { digestA, digestB } from '../versions/index.js';
 import type { Vote } from './acceptor.js';
 import { type Ballot, readBallot, writeBallot } from './ballot.js';
 import { changedKeys, decodeProposal, encodeProposal, type Proposal } from './proposal.js';

@@ -1,15 +1,15 @@
-import { loadAll } from '../../storage/records/load-all.js';
-import { CORRUPT, type KeyRecord } from '../../storage/records/record.js';
-import type { RecordEntry } from '../../storage/records/record-cache.js';
-import { whenLogged } from '../../storage/records/when-logged.js';
+import {
+  CORRUPT,
+  type KeyRecord,
+  loadAll,
+  type RecordEntry,
+  whenLogged,
+} from '../../storage/records/index.js';
 import type { NodeContext } from '../node-context.js';
-import type { Operation } from '../replication/operation.js';
-import type { SerialOperations } from '../replication/serial-operations.js';
-import type { WritePause } from '../replication/write-pause.js';
-import type { Topology } from '../ring/topology.js';
-import type { FrameReader } from '../rpc/frame-reader.js';
-import { Message } from '../rpc/messages.js';
-import type { HybridClock } from '../versions/hlc.js';
+import type { Operation, SerialOperations, WritePause } from '../replication/index.js';
+import type { Topology } from '../ring/index.js';
+import { type FrameReader, Message } from '../rpc/index.js';
+import type { HybridClock } from '../versions/index.js';
 import { Acceptor } from './acceptor.js';
 import { isOf } from './ballot.js';
 import type { Batch } from './batch.js';

@@ -1,4 +1,4 @@
-import type { Topology } from '../ring/topology.js';
+import type { Topology } from '../ring/index.js';
 import type { LeaderWorld } from './leader-world.js';
 import { Resending } from './paxos.js';
 

@@ -1,9 +1,7 @@
-import { isLarge } from '../../storage/records/bodies.js';
-import { CORRUPT, type KeyRecord } from '../../storage/records/record.js';
-import type { RecordEntry } from '../../storage/records/record-cache.js';
-import { applyRecord } from '../replication/apply.js';
-import type { Topology } from '../ring/topology.js';
-import { sameRecord } from '../versions/version.js';
+import { CORRUPT, isLarge, type KeyRecord, type RecordEntry } from '../../storage/records/index.js';
+import { applyRecord } from '../replication/index.js';
+import type { Topology } from '../ring/index.js';
+import { sameRecord } from '../versions/index.js';
 import type { Ballot } from './ballot.js';
 import type { LeaderWorld } from './leader-world.js';
 import { type Proposal, sameProposal } from './proposal.js';

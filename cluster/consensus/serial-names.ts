@@ -1,6 +1,5 @@
-import type { WriterTable } from '../../storage/records/writers.js';
-import { isSerial } from '../versions/serial-writers.js';
-import { hlcIn } from '../versions/version.js';
+import type { WriterTable } from '../../storage/records/index.js';
+import { hlcIn, isSerial } from '../versions/index.js';
 import type { ProposalKey } from './proposal.js';
 
 /**

@@ -1,7 +1,5 @@
-import { SLOTS } from '../../storage/records/key-layout.js';
-import type { RecordStore } from '../../storage/records/record-store.js';
-import type { RequestNumbers } from '../rpc/request-numbers.js';
-import type { Transport } from '../rpc/transport.js';
+import { type RecordStore, SLOTS } from '../../storage/records/index.js';
+import type { RequestNumbers, Transport } from '../rpc/index.js';
 import type { Acceptor } from './acceptor.js';
 import { sendAsk, type Told, type ToldSlot } from './vote-recovery-wire.js';
 

@@ -1,5 +1,5 @@
-import type { RecordEntry } from '../../storage/records/record-cache.js';
-import type { Operation } from '../replication/operation.js';
+import type { RecordEntry } from '../../storage/records/index.js';
+import type { Operation } from '../replication/index.js';
 
 /** An operation on its way through a register. */
 export interface Task {

@@ -1,8 +1,5 @@
-import { SLOTS } from '../../storage/records/key-layout.js';
-import type { WriterTable } from '../../storage/records/writers.js';
-import type { FrameReader } from '../rpc/frame-reader.js';
-import { Message } from '../rpc/messages.js';
-import type { Transport } from '../rpc/transport.js';
+import { SLOTS, type WriterTable } from '../../storage/records/index.js';
+import { type FrameReader, Message, type Transport } from '../rpc/index.js';
 import { type Ballot, readBallot, writeBallot } from './ballot.js';
 import { decodeProposal, type Proposal } from './proposal.js';
 

@@ -1,7 +1,6 @@
-import { SLOTS } from '../../storage/records/key-layout.js';
+import { SLOTS } from '../../storage/records/index.js';
 import type { NodeContext } from '../node-context.js';
-import type { FrameReader } from '../rpc/frame-reader.js';
-import { Message } from '../rpc/messages.js';
+import { type FrameReader, Message } from '../rpc/index.js';
 import type { Acceptor } from './acceptor.js';
 import { NO_BALLOT } from './ballot.js';
 import { joinsAs, roundsOverMs } from './paxos.js';

@@ -1,10 +1,6 @@
-import { SLOTS } from '../../storage/records/key-layout.js';
-import { loadAll } from '../../storage/records/load-all.js';
-import type { RecordStore } from '../../storage/records/record-store.js';
-import { whenLogged } from '../../storage/records/when-logged.js';
-import type { Topology } from '../ring/topology.js';
-import type { FrameReader } from '../rpc/frame-reader.js';
-import { Message } from '../rpc/messages.js';
+import { loadAll, type RecordStore, SLOTS, whenLogged } from '../../storage/records/index.js';
+import type { Topology } from '../ring/index.js';
+import { type FrameReader, Message } from '../rpc/index.js';
 import { type Acceptor, LACKS_BASE, type Vote } from './acceptor.js';
 import { NO_BALLOT } from './ballot.js';
 import { NO_VOTE } from './paxos.js';

@@ -1,7 +1,7 @@
 import type { NodeContext } from '../node-context.js';
 import type { NodePart } from '../part.js';
-import type { Topology } from '../ring/topology.js';
-import type { PeerId } from '../rpc/transport.js';
+import type { Topology } from '../ring/index.js';
+import type { PeerId } from '../rpc/index.js';
 import { HANDOVER_QUERY, Handover, type HandoverNode } from './handover.js';
 import { type Effect, NO_EFFECT, sumOf, type Traffic } from './traffic.js';
 

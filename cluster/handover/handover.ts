@@ -1,8 +1,6 @@
 import type { TimerHandle } from '../environment.js';
 import type { NodeContext } from '../node-context.js';
-import type { Calls } from '../rpc/calls.js';
-import type { Forwarder } from '../rpc/forwarder.js';
-import type { PeerId } from '../rpc/transport.js';
+import type { Calls, Forwarder, PeerId } from '../rpc/index.js';
 
 /** Version of the bus protocol. */
 const HANDOVER_SINCE = 12;

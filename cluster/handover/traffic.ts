@@ -1,5 +1,5 @@
-import { SLOTS } from '../../storage/records/key-layout.js';
-import type { Topology } from '../ring/topology.js';
+import { SLOTS } from '../../storage/records/index.js';
+import type { Topology } from '../ring/index.js';
 
 /** What a change of coordinators would do to requests, each a second. */
 export interface Effect {

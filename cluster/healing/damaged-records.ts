@@ -1,8 +1,5 @@
-import type { Quarantine } from '../../storage/indexes/quarantine.js';
-import type { DataKey } from '../../storage/records/key-layout.js';
-import type { KeyRecord } from '../../storage/records/record.js';
-import type { RecordEntry } from '../../storage/records/record-cache.js';
-import { fnv1a } from '../../storage/records/writers.js';
+import type { Quarantine } from '../../storage/indexes/index.js';
+import { type DataKey, fnv1a, type KeyRecord, type RecordEntry } from '../../storage/records/index.js';
 import type { Log } from '../environment.js';
 import type { NodeContext } from '../node-context.js';
 

@@ -1,12 +1,15 @@
-import type { RecordEntry } from '../../storage/records/record-cache.js';
-import { HASH, TOMBSTONE } from '../../storage/records/version-type.js';
-import { hasExpired, haveFieldsExpired, visible } from '../../storage/records/visible.js';
+import {
+  HASH,
+  hasExpired,
+  haveFieldsExpired,
+  type RecordEntry,
+  TOMBSTONE,
+  visible,
+} from '../../storage/records/index.js';
 import type { NodeContext } from '../node-context.js';
-import type { Coordinator } from '../replication/coordinator.js';
-import type { Operation, Request } from '../replication/operation.js';
-import { RequestKeys } from '../replication/request-keys.js';
-import { DEFAULT, type Level } from '../ring/levels.js';
-import { edited } from '../versions/collection-edit.js';
+import { type Coordinator, type Operation, type Request, RequestKeys } from '../replication/index.js';
+import { DEFAULT, type Level } from '../ring/index.js';
+import { edited } from '../versions/index.js';
 
 /** Hashes that are written at once for this. */
 const MOST_UNDER_WAY = 512;

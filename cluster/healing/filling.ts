@@ -1,9 +1,9 @@
-import { isUnreadable } from '../../storage/engine/engine.js';
-import { SLOTS } from '../../storage/records/key-layout.js';
+import { isUnreadable } from '../../storage/engine/index.js';
+import { SLOTS } from '../../storage/records/index.js';
 import type { Log } from '../environment.js';
-import type { MemberFacts } from '../membership/member-view.js';
-import type { Topology } from '../ring/topology.js';
-import type { PeerId } from '../rpc/transport.js';
+import type { MemberFacts } from '../membership/index.js';
+import type { Topology } from '../ring/index.js';
+import type { PeerId } from '../rpc/index.js';
 
 /** What others say of themselves is looked at so often, and whether this node is whole, ms. */
 const LOOK_EVERY_MS = 1000;

@@ -1,15 +1,9 @@
-import type { Hint, HintFigures, HintStore } from '../../storage/indexes/hint-store.js';
-import type { KeyRecord } from '../../storage/records/record.js';
-import type { RecordEntry } from '../../storage/records/record-cache.js';
+import type { Hint, HintFigures, HintStore } from '../../storage/indexes/index.js';
+import type { KeyRecord, RecordEntry } from '../../storage/records/index.js';
 import type { NodeContext } from '../node-context.js';
-import { HintAnswer, type Hints } from '../replication/hints.js';
-import { RecordSender } from '../replication/record-sender.js';
-import { recall } from '../replication/unwritten.js';
-import type { FrameReader } from '../rpc/frame-reader.js';
-import { Message } from '../rpc/messages.js';
-import { PeerCalls } from '../rpc/peer-calls.js';
-import { PeerTime } from '../rpc/peer-time.js';
-import { sameRecord } from '../versions/version.js';
+import { HintAnswer, type Hints, RecordSender, recall } from '../replication/index.js';
+import { type FrameReader, Message, PeerCalls, PeerTime } from '../rpc/index.js';
+import { sameRecord } from '../versions/index.js';
 import { HintDelivery } from './hint-delivery.js';
 import { TokenBucket } from './token-bucket.js';
 

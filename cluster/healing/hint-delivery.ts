@@ -1,4 +1,4 @@
-import type { Hint, HintStore } from '../../storage/indexes/hint-store.js';
+import type { Hint, HintStore } from '../../storage/indexes/index.js';
 
 /** Hints under way to one member at once, whatever their size. */
 const MAX_UNDER_WAY = 256;

@@ -1,9 +1,14 @@
-import type { EngineIterator } from '../../storage/engine/engine.js';
-import { type DataKey, dataKeyFrom, parseDataKey } from '../../storage/records/key-layout.js';
-import { loadAll } from '../../storage/records/load-all.js';
-import { type KeyRecord, UNKNOWN } from '../../storage/records/record.js';
-import type { RecordEntry } from '../../storage/records/record-cache.js';
-import type { RecordStore } from '../../storage/records/record-store.js';
+import type { EngineIterator } from '../../storage/engine/index.js';
+import {
+  type DataKey,
+  dataKeyFrom,
+  type KeyRecord,
+  loadAll,
+  parseDataKey,
+  type RecordEntry,
+  type RecordStore,
+  UNKNOWN,
+} from '../../storage/records/index.js';
 
 /** A place in the order of all data: the next key has this slot and at least this hash. */
 export interface ScanPlace {

@@ -1,5 +1,4 @@
-import type { Coordinator } from '../replication/coordinator.js';
-import type { Replica } from '../replication/replica.js';
+import type { Coordinator, Replica } from '../replication/index.js';
 import type { Throttle } from './anti-entropy/worker.js';
 import { TokenBucket } from './token-bucket.js';
 

@@ -1,30 +1,30 @@
-import { type Entry, sizeOf } from '../../storage/engine/engine.js';
-import { isHead } from '../../storage/records/body-head.js';
-import { jsonRow } from '../../storage/records/checked-row.js';
-import { swept } from '../../storage/records/collection-merge.js';
-import { expiriesOf, firstFieldExpiry, oldestIn } from '../../storage/records/collection-version.js';
-import {
-  type DataKey,
-  dataKeyFrom,
-  expiryKey,
-  expiryRange,
-  metaKey,
-  parseDataKey,
-  parseExpiryKey,
-  SLOTS,
-} from '../../storage/records/key-layout.js';
+import { type Entry, sizeOf } from '../../storage/engine/index.js';
 import {
   CORRUPT,
+  type DataKey,
+  dataKeyFrom,
   decodeRecord,
   encodedBytes,
+  expiriesOf,
+  expiryKey,
+  expiryRange,
+  firstFieldExpiry,
+  isHead,
+  jsonRow,
   type KeyRecord,
   makeRecord,
+  metaKey,
+  oldestIn,
+  parseDataKey,
+  parseExpiryKey,
+  type RecordEntry,
+  type RecordStore,
+  SLOTS,
+  swept,
   TOMBSTONE,
   type Version,
-} from '../../storage/records/record.js';
-import type { RecordEntry } from '../../storage/records/record-cache.js';
-import type { RecordStore } from '../../storage/records/record-store.js';
-import { visitRecords } from '../../storage/records/visit-records.js';
+  visitRecords,
+} from '../../storage/records/index.js';
 import type { Clock } from '../environment.js';
 
 /** An expired version is swept so long after its time, so that a replica whose clock runs ahead hides nothing still alive. */

@@ -1,16 +1,18 @@
-import type { Entry } from '../../storage/engine/engine.js';
-import { parseTombstoneKey, tombstoneRange } from '../../storage/records/key-layout.js';
-import { afterReaping, isGone, isReapable, newestOf } from '../../storage/records/reapable.js';
-import type { KeyRecord } from '../../storage/records/record.js';
-import type { RecordEntry } from '../../storage/records/record-cache.js';
-import { visitRecords } from '../../storage/records/visit-records.js';
+import type { Entry } from '../../storage/engine/index.js';
+import {
+  afterReaping,
+  isGone,
+  isReapable,
+  type KeyRecord,
+  newestOf,
+  parseTombstoneKey,
+  type RecordEntry,
+  tombstoneRange,
+  visitRecords,
+} from '../../storage/records/index.js';
 import type { NodeContext } from '../node-context.js';
-import type { FrameReader } from '../rpc/frame-reader.js';
-import { Message } from '../rpc/messages.js';
-import { type PeerCall, PeerCalls } from '../rpc/peer-calls.js';
-import type { PeerId } from '../rpc/transport.js';
-import { hlcToMs } from '../versions/hlc.js';
-import { digestA, digestB, highestHlc } from '../versions/version.js';
+import { type FrameReader, Message, type PeerCall, PeerCalls, type PeerId } from '../rpc/index.js';
+import { digestA, digestB, highestHlc, hlcToMs } from '../versions/index.js';
 import { isSettled, KEYS_PER_ASK, TombstoneVote } from './tombstone-vote.js';
 
 export interface TombstoneCollectorOptions {

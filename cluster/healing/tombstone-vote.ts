@@ -1,11 +1,13 @@
-import { afterReaping, isReapable } from '../../storage/records/reapable.js';
-import type { RecordEntry } from '../../storage/records/record-cache.js';
-import type { RecordStore } from '../../storage/records/record-store.js';
-import { visitRecords } from '../../storage/records/visit-records.js';
+import {
+  afterReaping,
+  isReapable,
+  type RecordEntry,
+  type RecordStore,
+  visitRecords,
+} from '../../storage/records/index.js';
 import type { NodeContext } from '../node-context.js';
-import type { FrameReader } from '../rpc/frame-reader.js';
-import { Message } from '../rpc/messages.js';
-import { digestA, digestB } from '../versions/version.js';
+import { type FrameReader, Message } from '../rpc/index.js';
+import { digestA, digestB } from '../versions/index.js';
 
 /** Keys of one `ReapAsk`, at most. */
 export const KEYS_PER_ASK = 256;

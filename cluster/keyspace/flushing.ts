@@ -1,14 +1,9 @@
-import { jsonRow } from '../../storage/records/checked-row.js';
-import { metaKey } from '../../storage/records/key-layout.js';
-import type { RecordStore } from '../../storage/records/record-store.js';
+import { jsonRow, metaKey, type RecordStore } from '../../storage/records/index.js';
 import type { Clock } from '../environment.js';
-import type { WritePause } from '../replication/write-pause.js';
-import { majority } from '../ring/levels.js';
-import type { CallDone } from '../rpc/peer-calls.js';
-import type { Peers } from '../rpc/peers.js';
-import { SELF } from '../rpc/transport.js';
-import type { FlushMarks } from '../versions/flush-marks.js';
-import { type HybridClock, hlcFromMs, hlcToMs } from '../versions/hlc.js';
+import type { WritePause } from '../replication/index.js';
+import { majority } from '../ring/index.js';
+import { type CallDone, type Peers, SELF } from '../rpc/index.js';
+import { type FlushMarks, type HybridClock, hlcFromMs, hlcToMs } from '../versions/index.js';
 import { parse, Query } from './keyspace-questions.js';
 
 const TELL_EVERY_MS = 1000;

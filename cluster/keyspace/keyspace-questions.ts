@@ -1,7 +1,5 @@
-import { packStrings, unpackStrings } from '../../storage/records/string-list.js';
-import type { TopologyWaiter } from '../rpc/forwarder.js';
-import type { CallFailure } from '../rpc/peer-calls.js';
-import type { Peers } from '../rpc/peers.js';
+import { packStrings, unpackStrings } from '../../storage/records/index.js';
+import type { CallFailure, Peers, TopologyWaiter } from '../rpc/index.js';
 
 /** So long a question about slots that have moved is asked again while nothing changes, ms, */
 const RING_PATIENCE_MS = 2000;

@@ -1,20 +1,12 @@
-import type { LiveCounts } from '../../storage/indexes/live-counts.js';
-import { SLOTS } from '../../storage/records/key-layout.js';
-import { STRING, type VersionType } from '../../storage/records/record.js';
-import type { RecordStore } from '../../storage/records/record-store.js';
-import { fnv1a } from '../../storage/records/writers.js';
+import type { LiveCounts } from '../../storage/indexes/index.js';
+import { fnv1a, type RecordStore, SLOTS, STRING, type VersionType } from '../../storage/records/index.js';
 import type { Clock, Random } from '../environment.js';
 import type { NodeContext } from '../node-context.js';
 import type { NodePart } from '../part.js';
-import type { WritePause } from '../replication/write-pause.js';
-import { slotOf } from '../ring/slot.js';
-import type { Topology } from '../ring/topology.js';
-import { NOBODY } from '../ring/topology.js';
-import type { CallDone } from '../rpc/peer-calls.js';
-import type { Peers } from '../rpc/peers.js';
-import { SELF } from '../rpc/transport.js';
-import type { FlushMarks } from '../versions/flush-marks.js';
-import type { HybridClock } from '../versions/hlc.js';
+import type { WritePause } from '../replication/index.js';
+import { NOBODY, slotOf, type Topology } from '../ring/index.js';
+import { type CallDone, type Peers, SELF } from '../rpc/index.js';
+import type { FlushMarks, HybridClock } from '../versions/index.js';
 import { Flushing } from './flushing.js';
 import {
   askAgain,

@@ -1,7 +1,7 @@
-import type { StorageEngine } from '../../storage/engine/engine.js';
-import type { LiveCounts } from '../../storage/indexes/live-counts.js';
-import type { NodeLoad } from '../membership/member-view.js';
-import type { Peers } from '../rpc/peers.js';
+import type { StorageEngine } from '../../storage/engine/index.js';
+import type { LiveCounts } from '../../storage/indexes/index.js';
+import type { NodeLoad } from '../membership/index.js';
+import type { Peers } from '../rpc/index.js';
 
 /** The question for it, among those about the keyspace (`keyspace.ts`); frozen. */
 export const LOAD_QUERY = 5;

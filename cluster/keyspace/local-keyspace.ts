@@ -1,10 +1,15 @@
-import type { LiveCounts } from '../../storage/indexes/live-counts.js';
-import { SLOTS } from '../../storage/records/key-layout.js';
-import { type KeyRecord, STRING, type VersionType, visible } from '../../storage/records/record.js';
-import type { RecordEntry } from '../../storage/records/record-cache.js';
-import type { RecordStore } from '../../storage/records/record-store.js';
+import type { LiveCounts } from '../../storage/indexes/index.js';
+import {
+  type KeyRecord,
+  type RecordEntry,
+  type RecordStore,
+  SLOTS,
+  STRING,
+  type VersionType,
+  visible,
+} from '../../storage/records/index.js';
 import type { Clock } from '../environment.js';
-import { ENOUGH_BYTES, type IsThere, scanLocal } from '../healing/local-scan.js';
+import { ENOUGH_BYTES, type IsThere, scanLocal } from '../healing/index.js';
 import { LongWork } from '../long-work.js';
 
 /** A cursor is the place of the next key, slot and hash in one number. */

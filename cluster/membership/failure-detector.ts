@@ -1,8 +1,5 @@
 import type { Random } from '../environment.js';
-import { grown } from '../rpc/grown.js';
-import type { RequestNumbers } from '../rpc/request-numbers.js';
-import { sample } from '../rpc/sample.js';
-import type { PeerId } from '../rpc/transport.js';
+import { grown, type PeerId, type RequestNumbers, sample } from '../rpc/index.js';
 import { PhiDetector } from './phi-detector.js';
 
 /** Others are asked about a peer from this phi on: the answer is there when it would be suspected. */

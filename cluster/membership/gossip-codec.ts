@@ -1,7 +1,4 @@
-import type { FrameReader } from '../rpc/frame-reader.js';
-import type { FrameWriter } from '../rpc/frame-writer.js';
-import { Message } from '../rpc/messages.js';
-import type { PeerId } from '../rpc/transport.js';
+import { type FrameReader, type FrameWriter, Message, type PeerId } from '../rpc/index.js';
 import {
   type Ack,
   type GossipMessage,

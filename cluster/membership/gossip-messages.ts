@@ -1,4 +1,4 @@
-import type { PeerId } from '../rpc/transport.js';
+import type { PeerId } from '../rpc/index.js';
 import type { Digest, MemberState } from './gossip-table.js';
 
 /** Entries of one message at most: what does not fit goes with the next exchange. */

@@ -1,9 +1,7 @@
 import type { NodeContext } from '../node-context.js';
 import { type NodePart, TICK_MS } from '../part.js';
-import type { Topology } from '../ring/topology.js';
-import type { Calls } from '../rpc/calls.js';
-import type { FrameReader } from '../rpc/frame-reader.js';
-import type { PeerId } from '../rpc/transport.js';
+import type { Topology } from '../ring/index.js';
+import type { Calls, FrameReader, PeerId } from '../rpc/index.js';
 import type { ClockGuard } from './clock-guard.js';
 import { Gossip } from './gossip.js';
 import { GOSSIP_MESSAGES, type Names, readGossip, writeGossip } from './gossip-codec.js';

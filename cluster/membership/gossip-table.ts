@@ -1,6 +1,5 @@
-import { fnv1a } from '../../storage/records/writers.js';
-import { grown } from '../rpc/grown.js';
-import type { PeerId } from '../rpc/transport.js';
+import { fnv1a } from '../../storage/records/index.js';
+import { grown, type PeerId } from '../rpc/index.js';
 
 /** A generation further ahead than this is damage, not news (CASSANDRA-8113): nobody could ever contradict it. */
 const MAX_GENERATION_AHEAD_MS = 366 * 86_400_000;

@@ -1,7 +1,5 @@
 import type { Random } from '../environment.js';
-import type { RequestNumbers } from '../rpc/request-numbers.js';
-import { sample } from '../rpc/sample.js';
-import type { PeerId } from '../rpc/transport.js';
+import { type PeerId, type RequestNumbers, sample } from '../rpc/index.js';
 import { FailureDetector } from './failure-detector.js';
 import {
   type Ack,

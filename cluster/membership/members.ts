@@ -1,14 +1,15 @@
-import { jsonRow } from '../../storage/records/checked-row.js';
-import { metaKey } from '../../storage/records/key-layout.js';
+import { jsonRow, metaKey } from '../../storage/records/index.js';
 import type { NodeContext } from '../node-context.js';
-import type { RingHost } from '../ring/ring-host.js';
-import type { RingState } from '../ring/ring-state.js';
-import { namesOf } from '../ring/saved-ring.js';
-import { type Member, Topology } from '../ring/topology.js';
-import type { FrameReader } from '../rpc/frame-reader.js';
-import { Message } from '../rpc/messages.js';
-import type { DialOutcome, HelloVerdict, PeerId, TransportHandlers } from '../rpc/transport.js';
-import { SELF } from '../rpc/transport.js';
+import { type Member, namesOf, type RingHost, type RingState, Topology } from '../ring/index.js';
+import {
+  type DialOutcome,
+  type FrameReader,
+  type HelloVerdict,
+  Message,
+  type PeerId,
+  SELF,
+  type TransportHandlers,
+} from '../rpc/index.js';
 import type { ClusterSettings } from '../settings.js';
 import type { ClockGuard } from './clock-guard.js';
 import type { MemberEvents } from './member-events.js';

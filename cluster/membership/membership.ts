@@ -1,14 +1,17 @@
-import { seatAll } from '../ring/ring-seats.js';
-import { everybody, firstRing, membersToBe, type RingState } from '../ring/ring-state.js';
-import { isWeight } from '../ring/ring-tokens.js';
 import {
+  everybody,
+  firstRing,
+  isWeight,
   type LastingShape,
+  type Member,
+  membersToBe,
   nameOfCluster,
   namesOf,
   placedAlone,
+  type RingState,
   type SavedRing,
-} from '../ring/saved-ring.js';
-import type { Member } from '../ring/topology.js';
+  seatAll,
+} from '../ring/index.js';
 
 /** What nodes tell each other when they meet, and whenever it changes. */
 export interface Greeting {

@@ -1,4 +1,4 @@
-import type { PeerId } from '../rpc/transport.js';
+import type { PeerId } from '../rpc/index.js';
 
 /** How far back a peer's average wait reaches, in ticks. */
 const MEMORY = 20;

@@ -1,4 +1,4 @@
-import type { PeerId } from '../rpc/transport.js';
+import type { PeerId } from '../rpc/index.js';
 
 /** How far back a node's own load reaches, ms. */
 const MEMORY_MS = 500;

@@ -1,4 +1,4 @@
-import { grown } from '../rpc/grown.js';
+import { grown } from '../rpc/index.js';
 
 /** Intervals kept of each peer: at five signs a second the last twenty seconds. */
 const WINDOW = 100;

@@ -1,4 +1,4 @@
-import type { Member } from '../ring/topology.js';
+import type { Member } from '../ring/index.js';
 import type { Greeting } from './membership.js';
 
 /** One run of a node's process, as others remember it. */

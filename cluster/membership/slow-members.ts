@@ -1,9 +1,7 @@
 import type { NodeContext } from '../node-context.js';
 import { type NodePart, TICK_MS } from '../part.js';
-import type { Topology } from '../ring/topology.js';
-import type { Calls } from '../rpc/calls.js';
-import type { Forwarder } from '../rpc/forwarder.js';
-import type { PeerId } from '../rpc/transport.js';
+import type { Topology } from '../ring/index.js';
+import type { Calls, Forwarder, PeerId } from '../rpc/index.js';
 import { PeerHealth } from './peer-health.js';
 import type { PeerLoads } from './peer-loads.js';
 

@@ -1,4 +1,4 @@
-import type { DialOutcome, NodeIdHex, Transport } from '../rpc/transport.js';
+import type { DialOutcome, NodeIdHex, Transport } from '../rpc/index.js';
 import type { Membership } from './membership.js';
 
 /** Which addresses are dialled: those of the ring's members, and, while some have not been met, all where these may have moved to. */

@@ -1,5 +1,4 @@
-import { Message } from '../rpc/messages.js';
-import type { PeerId, Transport } from '../rpc/transport.js';
+import { Message, type PeerId, type Transport } from '../rpc/index.js';
 import type { Kind, Listeners } from './listeners.js';
 
 /** Since this version of the protocol nodes publish and subscribe. */

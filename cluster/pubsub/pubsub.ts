@@ -1,7 +1,5 @@
 import type { NodePart } from '../part.js';
-import type { FrameReader } from '../rpc/frame-reader.js';
-import { Message } from '../rpc/messages.js';
-import type { PeerId, Transport } from '../rpc/transport.js';
+import { type FrameReader, Message, type PeerId, type Transport } from '../rpc/index.js';
 import { Announcer, type AnnouncerOptions, PUBSUB_SINCE } from './announcer.js';
 import { type ChannelKind, Kind, Listeners } from './listeners.js';
 

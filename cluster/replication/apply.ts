@@ -1,7 +1,5 @@
-import type { KeyRecord } from '../../storage/records/record.js';
-import type { RecordEntry } from '../../storage/records/record-cache.js';
-import type { RecordStore } from '../../storage/records/record-store.js';
-import { merge, sameRecord } from '../versions/version.js';
+import type { KeyRecord, RecordEntry, RecordStore } from '../../storage/records/index.js';
+import { merge, sameRecord } from '../versions/index.js';
 
 /**
  * Merges a record that came from another replica into a pinned entry of ours, whose own record is known (`RecordStore.loadWhole`). True when it

@@ -1,17 +1,23 @@
-import { largeOf } from '../../storage/records/bodies.js';
-import { collectionOf, collectionVersion } from '../../storage/records/collection-version.js';
-import type { Context } from '../../storage/records/context.js';
-import { checksumOf, packDifferences, unpackDifferences } from '../../storage/records/element-row.js';
-import { type Difference, LargeElements } from '../../storage/records/large-elements.js';
-import { type KeyRecord, makeRecord } from '../../storage/records/record.js';
 import {
   type CollectionType,
+  type Context,
+  checksumOf,
+  collectionOf,
+  collectionVersion,
+  type Difference,
   isCollection,
   isVersionType,
+  type KeyRecord,
+  LargeElements,
+  largeOf,
   liesByName,
-} from '../../storage/records/version-type.js';
-import { WRITER_BYTES, type WriterTable } from '../../storage/records/writers.js';
-import { contextDominates, digestA, digestB } from '../versions/version.js';
+  makeRecord,
+  packDifferences,
+  unpackDifferences,
+  WRITER_BYTES,
+  type WriterTable,
+} from '../../storage/records/index.js';
+import { contextDominates, digestA, digestB } from '../versions/index.js';
 
 /** The version of the bus protocol since which changes are understood. */
 export const CHANGES_SINCE = 6;

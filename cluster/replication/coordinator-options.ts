@@ -1,5 +1,5 @@
 import type { NodeContext } from '../node-context.js';
-import type { Level } from '../ring/levels.js';
+import type { Level } from '../ring/index.js';
 
 export type CoordinatorContext = Pick<NodeContext, 'store' | 'topology' | 'transport' | 'clock' | 'requests'>;
 

@@ -1,18 +1,27 @@
-import { LargeVersion } from '../../storage/records/collection-version.js';
-import type { Dot } from '../../storage/records/context.js';
-import type { Int } from '../../storage/records/counter.js';
-import type { KeyRecord, VersionType } from '../../storage/records/record.js';
-import type { RecordEntry } from '../../storage/records/record-cache.js';
-import type { RecordStore } from '../../storage/records/record-store.js';
-import type { WriterTable } from '../../storage/records/writers.js';
+import {
+  type Dot,
+  type Int,
+  type KeyRecord,
+  LargeVersion,
+  type RecordEntry,
+  type RecordStore,
+  type VersionType,
+  type WriterTable,
+} from '../../storage/records/index.js';
 import type { Clock } from '../environment.js';
-import { DEFAULT } from '../ring/levels.js';
-import type { Topology } from '../ring/topology.js';
-import { admitContext } from '../versions/admit-context.js';
-import type { HybridClock } from '../versions/hlc.js';
-import { type Content, incremented } from '../versions/increment.js';
-import type { OwnWriters } from '../versions/own-writers.js';
-import { highestHlc, highestOf, supersede, supersedeCovered, supersedeWith } from '../versions/version.js';
+import { DEFAULT, type Topology } from '../ring/index.js';
+import {
+  admitContext,
+  type Content,
+  type HybridClock,
+  highestHlc,
+  highestOf,
+  incremented,
+  type OwnWriters,
+  supersede,
+  supersedeCovered,
+  supersedeWith,
+} from '../versions/index.js';
 import { CommitWaiters } from './commit-waiters.js';
 import type { CoordinatorContext, CoordinatorOptions } from './coordinator-options.js';
 import { FreshnessGates } from './freshness-gates.js';

@@ -1,7 +1,6 @@
-import type { RecordEntry } from '../../storage/records/record-cache.js';
-import type { RecordStore } from '../../storage/records/record-store.js';
+import type { RecordEntry, RecordStore } from '../../storage/records/index.js';
 import type { Clock } from '../environment.js';
-import type { Topology } from '../ring/topology.js';
+import type { Topology } from '../ring/index.js';
 import { applyRecord } from './apply.js';
 import type { ReadOwner } from './key-read.js';
 import type { Operation } from './operation.js';

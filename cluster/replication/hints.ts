@@ -1,4 +1,4 @@
-import type { RecordEntry } from '../../storage/records/record-cache.js';
+import type { RecordEntry } from '../../storage/records/index.js';
 
 /** What a member says of a record that was handed over to it. The numbers are on the wire: frozen. */
 export const HintAnswer = {

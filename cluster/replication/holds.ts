@@ -1,5 +1,4 @@
-import type { RecordEntry } from '../../storage/records/record-cache.js';
-import type { RecordStore } from '../../storage/records/record-store.js';
+import type { RecordEntry, RecordStore } from '../../storage/records/index.js';
 import type { Operation } from './operation.js';
 
 /** Keys let go of in one piece. */

@@ -1,9 +1,6 @@
-import type { KeyRecord } from '../../storage/records/record.js';
-import type { LoadWaiter } from '../../storage/records/record-cache.js';
-import { LOST_TEXT, type RecordEntry } from '../../storage/records/record-cache.js';
-import { DEFAULT, type Level } from '../ring/levels.js';
-import type { RecordDots } from '../versions/record-dots.js';
-import { sameRecord } from '../versions/version.js';
+import { type KeyRecord, LOST_TEXT, type LoadWaiter, type RecordEntry } from '../../storage/records/index.js';
+import { DEFAULT, type Level } from '../ring/index.js';
+import { type RecordDots, sameRecord } from '../versions/index.js';
 import { comesInParts } from './large-sides.js';
 import { join, ReadAnswer, Want } from './read-answer.js';
 import type { ReadEffects } from './read-effects.js';

@@ -1,10 +1,14 @@
-import { largeSiblings } from '../../storage/records/bodies.js';
-import { isHead } from '../../storage/records/body-head.js';
-import { isLongCollection, type LargeVersion } from '../../storage/records/collection-version.js';
-import { hlcIn } from '../../storage/records/context.js';
-import { type KeyRecord, makeRecord } from '../../storage/records/record.js';
-import { SingleRecord } from '../../storage/records/single-record.js';
-import { merge, sameRecord } from '../versions/version.js';
+import {
+  hlcIn,
+  isHead,
+  isLongCollection,
+  type KeyRecord,
+  type LargeVersion,
+  largeSiblings,
+  makeRecord,
+  SingleRecord,
+} from '../../storage/records/index.js';
+import { merge, sameRecord } from '../versions/index.js';
 
 /** The version of the bus protocol since which a node that asks for a large collection can be sent several sides of it. */
 export const SIDES_SINCE = 11;

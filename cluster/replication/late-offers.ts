@@ -1,7 +1,6 @@
-import type { KeyRecord } from '../../storage/records/record.js';
-import { fnv1a } from '../../storage/records/writers.js';
+import { fnv1a, type KeyRecord } from '../../storage/records/index.js';
 import type { NodeContext } from '../node-context.js';
-import { Message } from '../rpc/messages.js';
+import { Message } from '../rpc/index.js';
 import type { KeyRead } from './key-read.js';
 import type { RecordSender } from './record-sender.js';
 

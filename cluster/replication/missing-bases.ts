@@ -1,13 +1,15 @@
-import { largeOf } from '../../storage/records/bodies.js';
-import { SLOTS } from '../../storage/records/key-layout.js';
-import { CORRUPT, decodeRecord, type KeyRecord } from '../../storage/records/record.js';
-import type { RecordEntry } from '../../storage/records/record-cache.js';
-import type { RecordStore } from '../../storage/records/record-store.js';
-import { fnv1a } from '../../storage/records/writers.js';
-import type { FrameReader } from '../rpc/frame-reader.js';
-import { Message } from '../rpc/messages.js';
-import type { Transport } from '../rpc/transport.js';
-import { digestA, digestB } from '../versions/version.js';
+import {
+  CORRUPT,
+  decodeRecord,
+  fnv1a,
+  type KeyRecord,
+  largeOf,
+  type RecordEntry,
+  type RecordStore,
+  SLOTS,
+} from '../../storage/records/index.js';
+import { type FrameReader, Message, type Transport } from '../rpc/index.js';
+import { digestA, digestB } from '../versions/index.js';
 import { type CollectionChange, decodeChange, withChange } from './collection-change.js';
 import { SIDES_SINCE, sidesOf } from './large-sides.js';
 import {

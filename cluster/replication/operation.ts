@@ -1,7 +1,6 @@
-import type { KeyRecord } from '../../storage/records/record.js';
-import { LOST_TEXT, type LoadWaiter, type RecordEntry } from '../../storage/records/record-cache.js';
-import type { Level } from '../ring/levels.js';
-import type { IncomingCall } from '../rpc/incoming-calls.js';
+import { type KeyRecord, LOST_TEXT, type LoadWaiter, type RecordEntry } from '../../storage/records/index.js';
+import type { Level } from '../ring/index.js';
+import type { IncomingCall } from '../rpc/index.js';
 import type { KeyRead, ReadOwner } from './key-read.js';
 import type { RequestKeys, StoredKey } from './request-keys.js';
 

@@ -1,8 +1,12 @@
-import type { Element, LargeElements, Place } from '../../storage/records/large-elements.js';
-import { fnv1a, type WriterTable } from '../../storage/records/writers.js';
-import type { FrameReader } from '../rpc/frame-reader.js';
-import type { FrameWriter } from '../rpc/frame-writer.js';
-import { mix } from '../versions/version.js';
+import {
+  type Element,
+  fnv1a,
+  type LargeElements,
+  type Place,
+  type WriterTable,
+} from '../../storage/records/index.js';
+import type { FrameReader, FrameWriter } from '../rpc/index.js';
+import { mix } from '../versions/index.js';
 
 /** The version of the bus protocol since which outlines are understood, */
 export const OUTLINES_SINCE = 8;

@@ -1,5 +1,4 @@
-import { UNKNOWN } from '../../storage/records/record.js';
-import type { RecordEntry } from '../../storage/records/record-cache.js';
+import { type RecordEntry, UNKNOWN } from '../../storage/records/index.js';
 import type { Operation } from './operation.js';
 
 /**

@@ -1,8 +1,7 @@
 import type { Clock } from '../environment.js';
-import type { ReplicaSet, Topology } from '../ring/topology.js';
-import type { Transport } from '../rpc/transport.js';
-import type { HybridClock } from '../versions/hlc.js';
-import { highestHlc } from '../versions/version.js';
+import type { ReplicaSet, Topology } from '../ring/index.js';
+import type { Transport } from '../rpc/index.js';
+import { type HybridClock, highestHlc } from '../versions/index.js';
 import type { Hints } from './hints.js';
 import type { Operation } from './operation.js';
 

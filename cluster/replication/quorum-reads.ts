@@ -1,10 +1,6 @@
-import type { KeyRecord } from '../../storage/records/record.js';
-import type { RecordEntry } from '../../storage/records/record-cache.js';
-import { fnv1a, type WriterTable } from '../../storage/records/writers.js';
-import { DEFAULT } from '../ring/levels.js';
-import type { Topology } from '../ring/topology.js';
-import { Message } from '../rpc/messages.js';
-import { PeerCalls } from '../rpc/peer-calls.js';
+import { fnv1a, type KeyRecord, type RecordEntry, type WriterTable } from '../../storage/records/index.js';
+import { DEFAULT, type Topology } from '../ring/index.js';
+import { Message, PeerCalls } from '../rpc/index.js';
 import { applyRecord } from './apply.js';
 import type { CoordinatorContext } from './coordinator-options.js';
 import { KeyRead, type ReadOwner } from './key-read.js';

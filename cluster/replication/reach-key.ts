@@ -1,5 +1,5 @@
-import type { RecordStore } from '../../storage/records/record-store.js';
-import type { Topology } from '../ring/topology.js';
+import type { RecordStore } from '../../storage/records/index.js';
+import type { Topology } from '../ring/index.js';
 import type { Holds } from './holds.js';
 import type { ReachKey } from './operation.js';
 import type { SerialOperations } from './serial-operations.js';

@@ -1,7 +1,5 @@
-import type { KeyRecord } from '../../storage/records/record.js';
-import type { WriterTable } from '../../storage/records/writers.js';
-import { hasAllOf, NO_DOTS, type RecordDots } from '../versions/record-dots.js';
-import { digestA, digestB, merge } from '../versions/version.js';
+import type { KeyRecord, WriterTable } from '../../storage/records/index.js';
+import { digestA, digestB, hasAllOf, merge, NO_DOTS, type RecordDots } from '../versions/index.js';
 
 /**
  * What a replica is asked to tell of its record. On the wire: frozen. Nodes that do not know `Dots` answer with a digest.

@@ -1,11 +1,7 @@
-import { CORRUPT, decodeRecord } from '../../storage/records/record.js';
-import { fnv1a, type WriterTable } from '../../storage/records/writers.js';
+import { CORRUPT, decodeRecord, fnv1a, type WriterTable } from '../../storage/records/index.js';
 import type { Clock, Log } from '../environment.js';
-import type { FrameReader } from '../rpc/frame-reader.js';
-import { Message } from '../rpc/messages.js';
-import type { PeerId } from '../rpc/transport.js';
-import type { HybridClock } from '../versions/hlc.js';
-import { readDots } from '../versions/record-dots.js';
+import { type FrameReader, Message, type PeerId } from '../rpc/index.js';
+import { type HybridClock, readDots } from '../versions/index.js';
 import type { QuorumReads } from './quorum-reads.js';
 
 /** Takes the answers of replicas to the reads that asked. */

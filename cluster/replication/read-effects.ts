@@ -1,6 +1,4 @@
-import type { KeyRecord } from '../../storage/records/record.js';
-import type { RecordEntry } from '../../storage/records/record-cache.js';
-import type { WriterTable } from '../../storage/records/writers.js';
+import type { KeyRecord, RecordEntry, WriterTable } from '../../storage/records/index.js';
 import type { Want } from './read-answer.js';
 
 /** What a `KeyRead` does to the world: carried out by `quorum-reads.ts`. */

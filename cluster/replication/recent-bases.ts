@@ -1,6 +1,4 @@
-import type { KeyRecord } from '../../storage/records/record.js';
-import type { RecordEntry } from '../../storage/records/record-cache.js';
-import type { WriterTable } from '../../storage/records/writers.js';
+import type { KeyRecord, RecordEntry, WriterTable } from '../../storage/records/index.js';
 import { type CollectionChange, withChange } from './collection-change.js';
 import { sidesOf } from './large-sides.js';
 

@@ -1,14 +1,17 @@
-import { largeOf } from '../../storage/records/bodies.js';
-import { collectionVersion } from '../../storage/records/collection-version.js';
-import { type Element, LargeElements } from '../../storage/records/large-elements.js';
-import { type KeyRecord, makeRecord } from '../../storage/records/record.js';
-import type { RecordEntry } from '../../storage/records/record-cache.js';
-import type { RecordStore } from '../../storage/records/record-store.js';
-import { StagedBody } from '../../storage/records/staged-body.js';
-import { liesByName } from '../../storage/records/version-type.js';
+import {
+  collectionVersion,
+  type Element,
+  type KeyRecord,
+  LargeElements,
+  largeOf,
+  liesByName,
+  makeRecord,
+  type RecordEntry,
+  type RecordStore,
+  StagedBody,
+} from '../../storage/records/index.js';
 import type { NodeContext } from '../node-context.js';
-import { Message } from '../rpc/messages.js';
-import { type PeerCall, PeerCalls } from '../rpc/peer-calls.js';
+import { Message, type PeerCall, PeerCalls } from '../rpc/index.js';
 import { type CollectionChange, encodeDifferences } from './collection-change.js';
 
 /** The version of the bus protocol since which large collections may come in pieces. */

@@ -1,7 +1,5 @@
-import type { KeyRecord } from '../../storage/records/record.js';
-import { RecordScratch } from '../../storage/records/record-scratch.js';
-import type { WriterTable } from '../../storage/records/writers.js';
-import type { PeerId, Transport } from '../rpc/transport.js';
+import { type KeyRecord, RecordScratch, type WriterTable } from '../../storage/records/index.js';
+import type { PeerId, Transport } from '../rpc/index.js';
 import { CHANGES_SINCE, encodeOffer, encodeSide } from './collection-change.js';
 import { comesInParts, sidesOf } from './large-sides.js';
 import { OUTLINES_SINCE } from './outline.js';

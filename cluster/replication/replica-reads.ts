@@ -1,14 +1,8 @@
-import { SLOTS } from '../../storage/records/key-layout.js';
-import type { KeyRecord } from '../../storage/records/record.js';
-import type { RecordEntry } from '../../storage/records/record-cache.js';
-import type { RecordStore } from '../../storage/records/record-store.js';
+import { type KeyRecord, type RecordEntry, type RecordStore, SLOTS } from '../../storage/records/index.js';
 import type { Clock } from '../environment.js';
-import type { Topology } from '../ring/topology.js';
-import type { FrameReader } from '../rpc/frame-reader.js';
-import { Message } from '../rpc/messages.js';
-import type { Transport } from '../rpc/transport.js';
-import { writeDots } from '../versions/record-dots.js';
-import { digestA, digestB } from '../versions/version.js';
+import type { Topology } from '../ring/index.js';
+import { type FrameReader, Message, type Transport } from '../rpc/index.js';
+import { digestA, digestB, writeDots } from '../versions/index.js';
 import { Want } from './read-answer.js';
 import { NO_RECORD, RecordSender } from './record-sender.js';
 

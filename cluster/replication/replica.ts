@@ -1,13 +1,16 @@
-import { SLOTS } from '../../storage/records/key-layout.js';
-import { CORRUPT, decodeRecord, type KeyRecord } from '../../storage/records/record.js';
-import type { LoadWaiter, RecordEntry } from '../../storage/records/record-cache.js';
-import type { RecordStore } from '../../storage/records/record-store.js';
-import { fnv1a } from '../../storage/records/writers.js';
+import {
+  CORRUPT,
+  decodeRecord,
+  fnv1a,
+  type KeyRecord,
+  type LoadWaiter,
+  type RecordEntry,
+  type RecordStore,
+  SLOTS,
+} from '../../storage/records/index.js';
 import type { NodeContext } from '../node-context.js';
-import type { FrameReader } from '../rpc/frame-reader.js';
-import { Message } from '../rpc/messages.js';
-import type { HybridClock } from '../versions/hlc.js';
-import { highestOf } from '../versions/version.js';
+import { type FrameReader, Message } from '../rpc/index.js';
+import { type HybridClock, highestOf } from '../versions/index.js';
 import { applyRecord } from './apply.js';
 import { type CollectionChange, coversChange, decodeChange } from './collection-change.js';
 import { HintAnswer, type Hints } from './hints.js';

@@ -1,7 +1,5 @@
-import type { RecordEntry } from '../../storage/records/record-cache.js';
-import type { RecordStore } from '../../storage/records/record-store.js';
-import type { OwnWriters } from '../versions/own-writers.js';
-import { merge } from '../versions/version.js';
+import type { RecordEntry, RecordStore } from '../../storage/records/index.js';
+import { merge, type OwnWriters } from '../versions/index.js';
 import { applyRecord } from './apply.js';
 import type { Operation } from './operation.js';
 

@@ -1,13 +1,13 @@
-import { largeOf } from '../../storage/records/bodies.js';
-import { SLOTS } from '../../storage/records/key-layout.js';
-import type { KeyRecord } from '../../storage/records/record.js';
-import type { RecordEntry } from '../../storage/records/record-cache.js';
-import type { RecordStore } from '../../storage/records/record-store.js';
+import {
+  type KeyRecord,
+  largeOf,
+  type RecordEntry,
+  type RecordStore,
+  SLOTS,
+} from '../../storage/records/index.js';
 import type { NodeContext } from '../node-context.js';
 import type { NodePart } from '../part.js';
-import type { FrameReader } from '../rpc/frame-reader.js';
-import { Message } from '../rpc/messages.js';
-import type { Transport } from '../rpc/transport.js';
+import { type FrameReader, Message, type Transport } from '../rpc/index.js';
 import { encodeDifferences } from './collection-change.js';
 import { SIDES_SINCE, sidesOf } from './large-sides.js';
 import {

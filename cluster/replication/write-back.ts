@@ -1,5 +1,5 @@
-import type { KeyRecord } from '../../storage/records/record.js';
-import { hasAllOf, type RecordDots } from '../versions/record-dots.js';
+import type { KeyRecord } from '../../storage/records/index.js';
+import { hasAllOf, type RecordDots } from '../versions/index.js';
 
 /** What it needs of the read that it belongs to. Each `false`: the replica cannot be reached. */
 export interface WriteBackEffects {

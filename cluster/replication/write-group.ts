@@ -1,6 +1,6 @@
-import type { RecordEntry } from '../../storage/records/record-cache.js';
-import type { ReplicaSet } from '../ring/topology.js';
-import type { IncomingCall } from '../rpc/incoming-calls.js';
+import type { RecordEntry } from '../../storage/records/index.js';
+import type { ReplicaSet } from '../ring/index.js';
+import type { IncomingCall } from '../rpc/index.js';
 import { AckCount } from './ack-count.js';
 import type { JointWrites } from './joint-writes.js';
 import type { Carrier, Operation } from './operation.js';

@@ -1,8 +1,6 @@
-import { type KeyRecord, payloadBytes } from '../../storage/records/record.js';
-import type { RecordEntry } from '../../storage/records/record-cache.js';
-import type { Fallback } from '../ring/topology.js';
-import type { IncomingCall } from '../rpc/incoming-calls.js';
-import { Message } from '../rpc/messages.js';
+import { type KeyRecord, payloadBytes, type RecordEntry } from '../../storage/records/index.js';
+import type { Fallback } from '../ring/index.js';
+import { type IncomingCall, Message } from '../rpc/index.js';
 import type { CoordinatorContext } from './coordinator-options.js';
 import type { Hints } from './hints.js';
 import { JointWrites } from './joint-writes.js';

@@ -1,4 +1,4 @@
-import { NOBODY, type Topology } from '../ring/topology.js';
+import { NOBODY, type Topology } from '../ring/index.js';
 import { DECLINED } from './incoming-calls.js';
 import type { CallDone, CallFailure } from './peer-calls.js';
 import type { PeerId } from './transport.js';

@@ -1,4 +1,4 @@
-import type { Topology } from '../ring/topology.js';
+import type { Topology } from '../ring/index.js';
 import type { Forwarder } from './forwarder.js';
 import type { CallDone } from './peer-calls.js';
 import type { PeerId } from './transport.js';

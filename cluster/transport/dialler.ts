@@ -1,5 +1,5 @@
 import type { Random } from '../environment.js';
-import type { DialOutcome, NodeIdHex } from '../rpc/transport.js';
+import type { DialOutcome, NodeIdHex } from '../rpc/index.js';
 import { type Address, parseAddress } from './address.js';
 import type { TransportLimits } from './limits.js';
 import type { Link } from './link.js';

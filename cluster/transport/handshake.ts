@@ -19,7 +19,7 @@
  * the proofs on from one session to another. Without TLS it is empty.
  */
 import { createHmac, timingSafeEqual } from 'node:crypto';
-import { LENGTH_BYTES } from '../rpc/frame-writer.js';
+import { LENGTH_BYTES } from '../rpc/index.js';
 import { NEWEST, OLDEST } from './versions.js';
 
 const NOTHING = Buffer.alloc(0);

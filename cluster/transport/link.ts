@@ -1,7 +1,6 @@
 import type { Socket } from 'node:net';
 import { TLSSocket } from 'node:tls';
-import { FrameWriter } from '../rpc/frame-writer.js';
-import type { NodeIdHex, PeerId } from '../rpc/transport.js';
+import { FrameWriter, type NodeIdHex, type PeerId } from '../rpc/index.js';
 import type { Counters } from './counters.js';
 import { type Control, controlFrame, Handshake, type HandshakeHost, type Opening } from './handshake.js';
 import { MOST_FRAME_BYTES, type TransportLimits } from './limits.js';

@@ -1,8 +1,14 @@
 import { randomBytes } from 'node:crypto';
 import type { Socket } from 'node:net';
 import type { Clock, Log, Random } from '../environment.js';
-import type { FrameWriter } from '../rpc/frame-writer.js';
-import type { DialOutcome, NodeIdHex, PeerId, Transport, TransportHandlers } from '../rpc/transport.js';
+import type {
+  DialOutcome,
+  FrameWriter,
+  NodeIdHex,
+  PeerId,
+  Transport,
+  TransportHandlers,
+} from '../rpc/index.js';
 import type { Address } from './address.js';
 import { type Counters, newCounters } from './counters.js';
 import { type DialHost, Dialler } from './dialler.js';

@@ -1,5 +1,4 @@
-import type { KeyRecord } from '../../storage/records/record.js';
-import type { WriterTable } from '../../storage/records/writers.js';
+import type { KeyRecord, WriterTable } from '../../storage/records/index.js';
 import type { HybridClock } from './hlc.js';
 import { isSerial } from './serial-writers.js';
 import { highestOf, hlcIn } from './version.js';

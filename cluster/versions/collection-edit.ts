@@ -1,18 +1,25 @@
-import { type Collection, encodeCollection } from '../../storage/records/collection.js';
-import { collectionVersion } from '../../storage/records/collection-version.js';
 import {
   advanced,
+  type Collection,
+  type CollectionType,
   type Context,
+  changed,
+  collectionVersion,
   contextDominates,
   type Dot,
+  encodeCollection,
+  type Int,
   joinContexts,
-} from '../../storage/records/context.js';
-import type { Int } from '../../storage/records/counter.js';
-import { changed, ordered } from '../../storage/records/element-draft.js';
-import { type KeyRecord, makeRecord, STRING, TOMBSTONE, type Version } from '../../storage/records/record.js';
-import { type CollectionType, LIST } from '../../storage/records/version-type.js';
-import { visibleCollection } from '../../storage/records/visible.js';
-import type { WriterTable } from '../../storage/records/writers.js';
+  type KeyRecord,
+  LIST,
+  makeRecord,
+  ordered,
+  STRING,
+  TOMBSTONE,
+  type Version,
+  visibleCollection,
+  type WriterTable,
+} from '../../storage/records/index.js';
 import { writersOf } from './forgotten-writers.js';
 import { type Content, incremented, unchanged } from './increment.js';
 import { ListPositions, type Place } from './list-positions.js';

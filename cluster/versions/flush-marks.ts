@@ -1,14 +1,18 @@
-import { isHead } from '../../storage/records/body-head.js';
-import { ageOf, encodeCollection } from '../../storage/records/collection.js';
 import {
+  ageOf,
   collectionOf,
   collectionVersion,
+  encodeCollection,
+  isCollection,
+  isHead,
+  type KeyRecord,
   LargeVersion,
+  makeRecord,
   oldestIn,
-} from '../../storage/records/collection-version.js';
-import { type KeyRecord, makeRecord, TOMBSTONE, type Version } from '../../storage/records/record.js';
-import { isCollection } from '../../storage/records/version-type.js';
-import { WriterTable } from '../../storage/records/writers.js';
+  TOMBSTONE,
+  type Version,
+  WriterTable,
+} from '../../storage/records/index.js';
 
 /**
  * FLUSHALL without a tombstone per key: for each database a reading of the hybrid clock; every version up to it is void. Marks

@@ -1,10 +1,17 @@
-import { contextIn, type ElementMap } from '../../storage/records/collection.js';
-import { collectionOf, LargeVersion } from '../../storage/records/collection-version.js';
-import { type Context, contextDominates, joinContexts } from '../../storage/records/context.js';
-import { LargeElements } from '../../storage/records/large-elements.js';
-import type { KeyRecord, Version } from '../../storage/records/record.js';
-import { isCollection } from '../../storage/records/version-type.js';
-import type { WriterTable } from '../../storage/records/writers.js';
+import {
+  type Context,
+  collectionOf,
+  contextDominates,
+  contextIn,
+  type ElementMap,
+  isCollection,
+  joinContexts,
+  type KeyRecord,
+  LargeElements,
+  LargeVersion,
+  type Version,
+  type WriterTable,
+} from '../../storage/records/index.js';
 
 const NOTHING: Context = [];
 

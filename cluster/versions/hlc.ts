@@ -1,4 +1,4 @@
-import { hlcFromMs, hlcToMs } from '../../storage/records/hlc-time.js';
+import { hlcFromMs, hlcToMs } from '../../storage/records/index.js';
 
 export { hlcFromMs, hlcToMs };
 

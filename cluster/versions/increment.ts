@@ -1,14 +1,18 @@
 import {
   addShare,
   baseAt,
+  COUNTER,
   type Counter,
+  countedFrom,
   encodeCounter,
   type Int,
+  type KeyRecord,
   nothingAt,
-} from '../../storage/records/counter.js';
-import { COUNTER, type KeyRecord, STRING, type VersionType } from '../../storage/records/record.js';
-import { countedFrom, together } from '../../storage/records/visible.js';
-import type { WriterTable } from '../../storage/records/writers.js';
+  STRING,
+  together,
+  type VersionType,
+  type WriterTable,
+} from '../../storage/records/index.js';
 import { highestHlc } from './version.js';
 
 /** What a new version is to hold. */

@@ -1,6 +1,6 @@
 import type { Clock } from '../environment.js';
-import type { ClockGuard } from '../membership/clock-guard.js';
-import type { Topology } from '../ring/topology.js';
+import type { ClockGuard } from '../membership/index.js';
+import type { Topology } from '../ring/index.js';
 import type { HybridClock } from './hlc.js';
 
 /** A node alone has nobody to ask: it waits so long after its clock was set, ms, whether it is set right again. */

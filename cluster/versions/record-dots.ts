@@ -1,8 +1,13 @@
-import { type Context, contextDominates, covers, type Dot } from '../../storage/records/context.js';
-import type { KeyRecord } from '../../storage/records/record.js';
-import { WRITER_BYTES, type WriterTable } from '../../storage/records/writers.js';
-import type { FrameReader } from '../rpc/frame-reader.js';
-import type { FrameWriter } from '../rpc/frame-writer.js';
+import {
+  type Context,
+  contextDominates,
+  covers,
+  type Dot,
+  type KeyRecord,
+  WRITER_BYTES,
+  type WriterTable,
+} from '../../storage/records/index.js';
+import type { FrameReader, FrameWriter } from '../rpc/index.js';
 
 /** A record without what its versions hold: enough to tell which of two records has seen more. */
 export interface RecordDots {

@@ -1,4 +1,4 @@
-import { type WriterTable, writerId } from '../../storage/records/writers.js';
+import { type WriterTable, writerId } from '../../storage/records/index.js';
 
 /** In the first byte of a writer's incarnation: its versions are made by rounds of registers. */
 const MARK = 0x80;

@@ -1,6 +1,4 @@
-import type { KeyRecord } from '../../storage/records/record.js';
-import type { RecordObserver } from '../../storage/records/record-observer.js';
-import { SingleRecord } from '../../storage/records/single-record.js';
+import { type KeyRecord, type RecordObserver, SingleRecord } from '../../storage/records/index.js';
 import type { Clock, Log } from '../environment.js';
 
 /** One line so often, however many keys there are. */

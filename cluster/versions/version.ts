@@ -3,22 +3,20 @@ import {
   contextDominates,
   covers,
   highestOf,
+  isCollection,
   joinContexts,
-} from '../../storage/records/context.js';
-import {
   type KeyRecord,
   makeRecord,
   NewRecord,
+  SingleRecord,
   TOMBSTONE,
   type Version,
   type VersionType,
-} from '../../storage/records/record.js';
-import { SingleRecord } from '../../storage/records/single-record.js';
-import { isCollection } from '../../storage/records/version-type.js';
-import type { WriterTable } from '../../storage/records/writers.js';
+  type WriterTable,
+} from '../../storage/records/index.js';
 import { removedOfForgotten } from './forgotten-writers.js';
 
-export { contextDominates, covers, highestOf, hlcIn } from '../../storage/records/context.js';
+export { contextDominates, covers, highestOf, hlcIn } from '../../storage/records/index.js';
 
 /**
  * How records come together. The one merge of RingKV: idempotent, commutative, associative (property-tested). A version

@@ -100,7 +100,6 @@ export class Faces {
     return importsIn(file).flatMap((one) => {
       const face = faceFor(file.path, one);
       if (face === undefined || face === one.target) return [];
-      if (!this.shown.has(face)) return [];
       return `${file.path}: reaches for ${one.target}, past ${face}`;
     });
   }

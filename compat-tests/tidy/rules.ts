@@ -117,11 +117,16 @@ export function breaches(files: readonly SourceFile[]): string[] {
     ...faces.breaches(),
     ...program.filter(({ path }) => isCore(path)).flatMap(bannedNames),
     ...program
-      .filter(({ text }) => text.split('\n').length > MAX_LINES)
+      .filter(({ text }) => linesOf(text) > MAX_LINES)
       .map(({ path }) => `${path}: over ${MAX_LINES} lines`),
     ...unusedFiles(files),
     ...importCycles(program),
   ];
+}
+
+/** An import counts as one, however many names it takes from a face. */
+function linesOf(text: string): number {
+  return text.replace(/^import [^;]*;/gm, '').split('\n').length;
 }
 
 function isCore(path: string): boolean {

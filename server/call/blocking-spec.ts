@@ -1,4 +1,4 @@
-import type { RowSpec } from '../table/table.js';
+import type { RowSpec } from '../table/index.js';
 import type { Awaited, ServerCommandSpec } from './server-call.js';
 
 /** Or an error line. */

@@ -1,6 +1,5 @@
-import type { MemberView } from '../../cluster/membership/member-view.js';
-import { redisId } from '../../cluster/membership/redis-id.js';
-import type { Member } from '../../cluster/ring/topology.js';
+import { type MemberView, redisId } from '../../cluster/membership/index.js';
+import type { Member } from '../../cluster/ring/index.js';
 
 /** A member as cluster clients are told of it. */
 export interface ClusterNode {

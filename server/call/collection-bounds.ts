@@ -1,9 +1,7 @@
-import type { Edit } from '../../cluster/versions/collection-edit.js';
-import type { Content } from '../../cluster/versions/increment.js';
-import { bytesOf, ELEMENT_OVERHEAD, memoryOf } from '../../storage/records/collection-version.js';
-import { RECORDS_IN_PARTS } from '../../storage/records/version-type.js';
-import { collectionBytes } from '../config/memory-budget.js';
-import { CommandError } from '../resp/command-error.js';
+import type { Content, Edit } from '../../cluster/versions/index.js';
+import { bytesOf, ELEMENT_OVERHEAD, memoryOf, RECORDS_IN_PARTS } from '../../storage/records/index.js';
+import { collectionBytes } from '../config/index.js';
+import { CommandError } from '../resp/index.js';
 import { knownToAll, unknownToSome } from './collections-known.js';
 import type { ServerContext } from './server-call.js';
 

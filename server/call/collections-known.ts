@@ -1,13 +1,13 @@
-import type { Content } from '../../cluster/versions/increment.js';
-import { firstFieldExpiry } from '../../storage/records/collection-version.js';
+import type { Content } from '../../cluster/versions/index.js';
 import {
+  firstFieldExpiry,
   RECORDS_WITH_COLLECTIONS,
   RECORDS_WITH_FIELD_EXPIRY,
   RECORDS_WITH_PRODUCERS,
   RECORDS_WITH_STREAMS,
   STREAM,
-} from '../../storage/records/version-type.js';
-import { CommandError } from '../resp/command-error.js';
+} from '../../storage/records/index.js';
+import { CommandError } from '../resp/index.js';
 import type { ServerContext } from './server-call.js';
 import { hasPeers } from './server-call.js';
 

@@ -1,4 +1,4 @@
-import type { VersionType } from '../../storage/records/version-type.js';
+import type { VersionType } from '../../storage/records/index.js';
 
 /** One key found by a scan. */
 export interface ScanItem {

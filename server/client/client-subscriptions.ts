@@ -1,4 +1,4 @@
-import { type ChannelKind, Kind, type Listeners } from '../../cluster/pubsub/listeners.js';
+import { type ChannelKind, Kind, type Listeners } from '../../cluster/pubsub/index.js';
 
 export { type ChannelKind, Kind, type Listeners };
 

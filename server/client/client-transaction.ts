@@ -1,6 +1,5 @@
-import type { ReplyBytes } from '../resp/reply.js';
-import type { Call, KeyRef } from '../table/spec.js';
-import type { CommandRow } from '../table/table.js';
+import type { ReplyBytes } from '../resp/index.js';
+import type { Call, CommandRow, KeyRef } from '../table/index.js';
 
 export interface QueuedCommand {
   readonly argv: readonly string[];

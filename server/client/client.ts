@@ -1,6 +1,6 @@
-import type { BlockedClient } from '../../cluster/blocking/blocked-client.js';
-import { DEFAULT, type Level } from '../../cluster/ring/levels.js';
-import type { ReplyBytes, RespVersion } from '../resp/reply.js';
+import type { BlockedClient } from '../../cluster/blocking/index.js';
+import { DEFAULT, type Level } from '../../cluster/ring/index.js';
+import type { ReplyBytes, RespVersion } from '../resp/index.js';
 import type { ClientSubscriptions } from './client-subscriptions.js';
 import type { ClientTracking } from './client-tracking.js';
 import type { ClientTransaction } from './client-transaction.js';

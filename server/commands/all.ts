@@ -1,4 +1,4 @@
-import { CommandTable } from '../table/table.js';
+import { CommandTable } from '../table/index.js';
 import { bitmapCommands } from './bitmap/bitmap.js';
 import { clusterCommands } from './cluster/cluster.js';
 import { connectionCommands } from './connection/connection.js';

@@ -1,4 +1,4 @@
-import type { CommandFlag, CommandGroup, CommandSpec } from '../table/spec.js';
+import type { CommandFlag, CommandGroup, CommandSpec } from '../table/index.js';
 
 const BY_FLAG: Partial<Record<CommandFlag, readonly string[]>> = {
   write: ['@write'],

@@ -1,6 +1,6 @@
-import type { ServerCommandSpec } from '../call/server-call.js';
-import { beforeNul } from '../resp/errors.js';
-import { NO_KEYS } from '../table/spec.js';
+import type { ServerCommandSpec } from '../call/index.js';
+import { beforeNul } from '../resp/index.js';
+import { NO_KEYS } from '../table/index.js';
 
 /** A container's HELP: Redis's frame around the lines that tell its subcommands (`addReplyHelp`). */
 export function helpRow(container: string, since: string, lines: readonly string[]): ServerCommandSpec {

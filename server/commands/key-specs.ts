@@ -1,5 +1,4 @@
-import { countedKeys } from '../table/counted-keys.js';
-import type { CommandRow } from '../table/table.js';
+import { type CommandRow, countedKeys } from '../table/index.js';
 import { storeKeyOf } from './generic/sort-store-key.js';
 
 /** A run of a command's keys and what it does to them (https://redis.io/docs/latest/develop/reference/key-specs/). */

@@ -1,6 +1,6 @@
 import { readdirSync, readFileSync, realpathSync, statSync } from 'node:fs';
 import { basename, dirname, join } from 'node:path';
-import { globMatch } from '../formats/glob.js';
+import { globMatch } from '../formats/index.js';
 import { type ConfigLine, parseLine } from './config-line.js';
 import { replaceFile } from './replace-file.js';
 

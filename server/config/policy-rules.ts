@@ -1,4 +1,4 @@
-import { toWire } from '../resp/wire-text.js';
+import { toWire } from '../resp/index.js';
 import { wordsOf } from './words.js';
 
 /** The policies that need no operator's module. */

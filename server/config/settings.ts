@@ -1,5 +1,5 @@
-import { isServiceLink } from '../formats/service-links.js';
-import { beforeNul } from '../resp/errors.js';
+import { isServiceLink } from '../formats/index.js';
+import { beforeNul } from '../resp/index.js';
 import { rewriteConfigFile } from './config-file.js';
 import { printLine } from './config-line.js';
 import { conflictsIn, unprotectedHosts } from './conflicts.js';

@@ -1,5 +1,4 @@
-import { splitArguments } from '../resp/inline.js';
-import { fromWire, toWire } from '../resp/wire-text.js';
+import { fromWire, splitArguments, toWire } from '../resp/index.js';
 
 /**
  * Words stand between blanks; one with blanks in it, or none at all, stands in double quotes. Text that is not of this form is split as Redis

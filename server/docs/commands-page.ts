@@ -1,7 +1,5 @@
-import { commandTable } from '../commands/all.js';
-import { categoriesOf } from '../commands/categories.js';
-import type { CommandGroup } from '../table/spec.js';
-import type { CommandRow } from '../table/table.js';
+import { categoriesOf, commandTable } from '../commands/index.js';
+import type { CommandGroup, CommandRow } from '../table/index.js';
 import { ABSENT_COMMANDS } from './absent-commands.js';
 
 const TITLES: Readonly<Record<CommandGroup, string>> = {

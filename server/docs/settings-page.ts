@@ -1,7 +1,4 @@
-import { REDIS_SETTINGS, WITHOUT_EFFECT } from '../config/redis-settings.js';
-import type { SettingRow } from '../config/setting-row.js';
-import { envName } from '../config/settings.js';
-import { SETTINGS } from '../config/table.js';
+import { envName, REDIS_SETTINGS, SETTINGS, type SettingRow, WITHOUT_EFFECT } from '../config/index.js';
 
 /** The reference page of settings, from their table. */
 export function settingsPage(): string {

@@ -1,11 +1,15 @@
-import type { BlockingCommand, Ending, Visit, VisitDone } from '../../cluster/blocking/blocked-client.js';
-import type { Blocking } from '../../cluster/blocking/blocking.js';
-import { slotOf } from '../../cluster/ring/slot.js';
-import { SELF } from '../../cluster/rpc/transport.js';
-import { unknownToSome } from '../call/collections-known.js';
-import type { Awaited, BlockingCalls, LateReply, Reading, ServerCall } from '../call/server-call.js';
-import { Errors } from '../resp/errors.js';
-import type { ReplyBytes } from '../resp/reply.js';
+import type { Blocking, BlockingCommand, Ending, Visit, VisitDone } from '../../cluster/blocking/index.js';
+import { slotOf } from '../../cluster/ring/index.js';
+import { SELF } from '../../cluster/rpc/index.js';
+import {
+  type Awaited,
+  type BlockingCalls,
+  type LateReply,
+  type Reading,
+  type ServerCall,
+  unknownToSome,
+} from '../call/index.js';
+import { Errors, type ReplyBytes } from '../resp/index.js';
 import type { CommandCall } from './command-call.js';
 import type { Executor } from './executor.js';
 import { StreamRead } from './stream-read.js';

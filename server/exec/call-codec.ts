@@ -1,10 +1,10 @@
 import { constants } from 'node:buffer';
-import type { Visit } from '../../cluster/blocking/blocked-client.js';
-import { NO_ROOM, TOO_LONG } from '../../cluster/rpc/calls.js';
-import { packStrings, unpackStrings } from '../../storage/records/string-list.js';
-import type { QueuedCommand, WatchedKey } from '../client/client-transaction.js';
-import type { ReplyBytes, RespVersion } from '../resp/reply.js';
-import type { CommandRow, CommandTable } from '../table/table.js';
+import type { Visit } from '../../cluster/blocking/index.js';
+import { NO_ROOM, TOO_LONG } from '../../cluster/rpc/index.js';
+import { packStrings, unpackStrings } from '../../storage/records/index.js';
+import type { QueuedCommand, WatchedKey } from '../client/index.js';
+import type { ReplyBytes, RespVersion } from '../resp/index.js';
+import type { CommandRow, CommandTable } from '../table/index.js';
 
 /** What of a client's state goes along with its commands to another node. */
 export interface RemoteSettings {

@@ -1,7 +1,5 @@
-import type { ElementMap } from '../../storage/records/collection.js';
-import { LargeElements } from '../../storage/records/large-elements.js';
-import { textOf } from '../../storage/records/record.js';
-import type { Elements } from '../table/spec.js';
+import { type ElementMap, LargeElements, textOf } from '../../storage/records/index.js';
+import type { Elements } from '../table/index.js';
 
 /** A collection's elements as commands see them. */
 export class CollectionView implements Elements {

@@ -1,37 +1,60 @@
-import type { Coordinator } from '../../cluster/replication/coordinator.js';
-import type { Operation, Request, Route } from '../../cluster/replication/operation.js';
-import { RequestKeys } from '../../cluster/replication/request-keys.js';
-import { DEFAULT, type Level, SERIAL } from '../../cluster/ring/levels.js';
-import { slotOf } from '../../cluster/ring/slot.js';
-import { doubted, ofRead } from '../../cluster/rpc/forwarder.js';
-import { begun, edited, neededEdits, removed } from '../../cluster/versions/collection-edit.js';
-import { type Content, unchanged } from '../../cluster/versions/increment.js';
-import { collectionOf, expiringAt } from '../../storage/records/collection-version.js';
-import type { Context, Dot } from '../../storage/records/context.js';
 import {
+  type Coordinator,
+  type Operation,
+  type Request,
+  RequestKeys,
+  type Route,
+} from '../../cluster/replication/index.js';
+import { DEFAULT, type Level, SERIAL, slotOf } from '../../cluster/ring/index.js';
+import { doubted, ofRead } from '../../cluster/rpc/index.js';
+import {
+  begun,
+  type Content,
+  edited,
+  neededEdits,
+  removed,
+  unchanged,
+} from '../../cluster/versions/index.js';
+import {
+  type CollectionType,
+  type Context,
+  collectionOf,
+  type Dot,
+  expiringAt,
+  isCollection,
   type KeyRecord,
+  LIST,
   NEVER_WRITTEN,
   STRING,
   TOMBSTONE,
   textOf,
   type VersionType,
   visible,
+  visibleCollection,
   written,
-} from '../../storage/records/record.js';
-import { type CollectionType, isCollection, LIST } from '../../storage/records/version-type.js';
-import { visibleCollection } from '../../storage/records/visible.js';
-import { allowed, refuseTooMany, refuseTooManyAdded } from '../call/collection-bounds.js';
-import type { LateReply, ServerCall, ServerContext } from '../call/server-call.js';
-import { hasPeers, runCommand } from '../call/server-call.js';
-import type { ClientState } from '../client/client.js';
-import type { ConflictPolicy } from '../policies/conflict-policies.js';
-import { isLive } from '../policies/is-live.js';
-import { CommandError } from '../resp/command-error.js';
-import { wrongType } from '../resp/errors.js';
-import { ReplyWriter } from '../resp/reply.js';
-import { isSerial, type Levels } from '../table/serial.js';
-import type { Edit, Elements, KeyRef, Value } from '../table/spec.js';
-import type { CommandRow } from '../table/table.js';
+} from '../../storage/records/index.js';
+import {
+  allowed,
+  hasPeers,
+  type LateReply,
+  refuseTooMany,
+  refuseTooManyAdded,
+  runCommand,
+  type ServerCall,
+  type ServerContext,
+} from '../call/index.js';
+import type { ClientState } from '../client/index.js';
+import { type ConflictPolicy, isLive } from '../policies/index.js';
+import { CommandError, ReplyWriter, wrongType } from '../resp/index.js';
+import {
+  type CommandRow,
+  type Edit,
+  type Elements,
+  isSerial,
+  type KeyRef,
+  type Levels,
+  type Value,
+} from '../table/index.js';
 import { CollectionView, NO_ELEMENTS } from './collection-view.js';
 
 /** Who is told how a call goes on: a session, a fan-out, a transaction or another node's request. */

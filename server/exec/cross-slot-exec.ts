@@ -1,6 +1,6 @@
-import { slotOf } from '../../cluster/ring/slot.js';
-import type { ExecDone, QueuedCommand } from '../client/client-transaction.js';
-import type { ReplyBytes } from '../resp/reply.js';
+import { slotOf } from '../../cluster/ring/index.js';
+import type { ExecDone, QueuedCommand } from '../client/index.js';
+import type { ReplyBytes } from '../resp/index.js';
 import { isTooLate } from './pieces.js';
 
 /** What runs the parts; `done` is called once. */

@@ -1,6 +1,6 @@
-import type { VersionType } from '../../storage/records/version-type.js';
-import type { Keyspace, ScanItem } from '../call/keyspace.js';
-import type { KeyRef } from '../table/spec.js';
+import type { VersionType } from '../../storage/records/index.js';
+import type { Keyspace, ScanItem } from '../call/index.js';
+import type { KeyRef } from '../table/index.js';
 
 type Failure = string | null;
 

@@ -1,7 +1,7 @@
 import type { LongWork } from '../../cluster/long-work.js';
 import type { Node } from '../../cluster/node.js';
-import type { Coordinator } from '../../cluster/replication/coordinator.js';
-import type { ServerContext } from '../call/server-call.js';
+import type { Coordinator } from '../../cluster/replication/index.js';
+import type { ServerContext } from '../call/index.js';
 import type { CommandCall } from './command-call.js';
 
 /** What a command under way asks of the `Executor` that has started it. */

@@ -1,7 +1,6 @@
-import { slotOf } from '../../cluster/ring/slot.js';
-import type { Topology } from '../../cluster/ring/topology.js';
-import { doubted } from '../../cluster/rpc/forwarder.js';
-import type { ReplyBytes } from '../resp/reply.js';
+import { slotOf, type Topology } from '../../cluster/ring/index.js';
+import { doubted } from '../../cluster/rpc/index.js';
+import type { ReplyBytes } from '../resp/index.js';
 import type { CallOwner, CommandCall } from './command-call.js';
 import type { ExecHost } from './exec-host.js';
 import { ForwardedCall } from './forwarded-call.js';

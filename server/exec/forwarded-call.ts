@@ -1,4 +1,4 @@
-import { doubted, ForwardedRequest } from '../../cluster/rpc/forwarder.js';
+import { doubted, ForwardedRequest } from '../../cluster/rpc/index.js';
 import { encodeCommand } from './call-codec.js';
 import type { CommandCall } from './command-call.js';
 import type { ExecHost } from './exec-host.js';

@@ -1,5 +1,5 @@
-import { ForwardedRequest } from '../../cluster/rpc/forwarder.js';
-import type { ExecDone, QueuedCommand, WatchedKey } from '../client/client-transaction.js';
+import { ForwardedRequest } from '../../cluster/rpc/index.js';
+import type { ExecDone, QueuedCommand, WatchedKey } from '../client/index.js';
 import { decodeOutcome, encodeExec, type RemoteSettings } from './call-codec.js';
 import type { ExecRun } from './exec-run.js';
 

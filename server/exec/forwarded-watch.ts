@@ -1,4 +1,4 @@
-import { ForwardedRequest, ofRead } from '../../cluster/rpc/forwarder.js';
+import { ForwardedRequest, ofRead } from '../../cluster/rpc/index.js';
 import { decodeOutcome, encodeWatch, type RemoteSettings } from './call-codec.js';
 import type { Executor } from './executor.js';
 import type { WatchDone, WatchRead } from './watch-read.js';

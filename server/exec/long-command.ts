@@ -1,6 +1,6 @@
-import type { Hold } from '../../cluster/replication/holds.js';
-import { doubted } from '../../cluster/rpc/forwarder.js';
-import type { ReplyBytes } from '../resp/reply.js';
+import type { Hold } from '../../cluster/replication/index.js';
+import { doubted } from '../../cluster/rpc/index.js';
+import type { ReplyBytes } from '../resp/index.js';
 import type { CommandCall } from './command-call.js';
 import type { ExecHost } from './exec-host.js';
 import { startFanout } from './fanout.js';

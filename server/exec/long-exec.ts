@@ -1,7 +1,6 @@
-import type { Hold } from '../../cluster/replication/holds.js';
-import type { ClientState } from '../client/client.js';
-import type { ExecDone, QueuedCommand, WatchedKey } from '../client/client-transaction.js';
-import type { ReplyBytes } from '../resp/reply.js';
+import type { Hold } from '../../cluster/replication/index.js';
+import type { ClientState, ExecDone, QueuedCommand, WatchedKey } from '../client/index.js';
+import type { ReplyBytes } from '../resp/index.js';
 import type { RemoteSettings } from './call-codec.js';
 import { ExecRun } from './exec-run.js';
 import type { Executor } from './executor.js';

@@ -1,9 +1,6 @@
-import type { ClientState } from '../client/client.js';
-import type { ExecDone, QueuedCommand, WatchedKey } from '../client/client-transaction.js';
-import { isError, type ReplyBytes } from '../resp/reply.js';
-import { type LongScript, UNKILLABLE } from '../scripts/long-scripts.js';
-import type { ScriptCalls } from '../scripts/lua/redis-library.js';
-import { type Asked, LuaThread } from '../scripts/lua-thread.js';
+import type { ClientState, ExecDone, QueuedCommand, WatchedKey } from '../client/index.js';
+import { isError, type ReplyBytes } from '../resp/index.js';
+import { type Asked, type LongScript, LuaThread, type ScriptCalls, UNKILLABLE } from '../scripts/index.js';
 import { ExecRun, isChanged } from './exec-run.js';
 import { Rehearsal, RehearsalEnd } from './rehearsal.js';
 import { ENDED, prepareScript, TOO_LONG } from './script-run.js';

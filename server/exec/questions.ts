@@ -1,6 +1,6 @@
-import type { ServerContext } from '../call/server-call.js';
-import { reportOf } from '../info/own-report.js';
-import { REPORT } from '../observe/node-report.js';
+import type { ServerContext } from '../call/index.js';
+import { reportOf } from '../info/index.js';
+import { REPORT } from '../observe/index.js';
 
 /** Questions between nodes that the server answers, with their numbers on the wire: frozen. Those of the keyspace are below them. */
 export const Question = { HotKeys: 64, Scripts: 65, Report: REPORT } as const;

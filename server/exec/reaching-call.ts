@@ -1,8 +1,8 @@
-import { NotAtHand, type Operation } from '../../cluster/replication/operation.js';
-import { slotOf } from '../../cluster/ring/slot.js';
-import type { ReachingServerCall } from '../call/server-call.js';
-import { CommandError } from '../resp/command-error.js';
-import type { KeyRef } from '../table/spec.js';
+import { NotAtHand, type Operation } from '../../cluster/replication/index.js';
+import { slotOf } from '../../cluster/ring/index.js';
+import type { ReachingServerCall } from '../call/index.js';
+import { CommandError } from '../resp/index.js';
+import type { KeyRef } from '../table/index.js';
 import { CommandCall } from './command-call.js';
 import type { ExecHost } from './exec-host.js';
 

@@ -1,10 +1,8 @@
-import { SLOTS, slotOf } from '../../cluster/ring/slot.js';
-import { NOBODY, type Topology } from '../../cluster/ring/topology.js';
-import { clusterNode } from '../call/cluster-node.js';
-import type { ServerContext } from '../call/server-call.js';
-import type { ClientState } from '../client/client.js';
-import { Errors } from '../resp/errors.js';
-import type { CommandRow } from '../table/table.js';
+import { NOBODY, SLOTS, slotOf, type Topology } from '../../cluster/ring/index.js';
+import { clusterNode, type ServerContext } from '../call/index.js';
+import type { ClientState } from '../client/index.js';
+import { Errors } from '../resp/index.js';
+import type { CommandRow } from '../table/index.js';
 
 /** After so long every node has heard who is slow, ms. */
 const NEWS_MS = 1000;

@@ -1,16 +1,14 @@
-import type { Request } from '../../cluster/replication/operation.js';
-import { NotAtHand, type Operation } from '../../cluster/replication/operation.js';
-import { RequestKeys } from '../../cluster/replication/request-keys.js';
-import { DEFAULT, type Level, QUORUM, SERIAL } from '../../cluster/ring/levels.js';
-import { slotOf } from '../../cluster/ring/slot.js';
-import type { ElementMap } from '../../storage/records/collection.js';
-import { LargeElements } from '../../storage/records/large-elements.js';
-import type { KeyRecord } from '../../storage/records/record.js';
-import { visibleCollection } from '../../storage/records/visible.js';
-import type { QueuedCommand, WatchedKey } from '../client/client-transaction.js';
-import { effectOf } from '../scripts/effects.js';
-import { ScriptNeeds } from '../scripts/script-needs.js';
-import type { KeyRef } from '../table/spec.js';
+import { NotAtHand, type Operation, type Request, RequestKeys } from '../../cluster/replication/index.js';
+import { DEFAULT, type Level, QUORUM, SERIAL, slotOf } from '../../cluster/ring/index.js';
+import {
+  type ElementMap,
+  type KeyRecord,
+  LargeElements,
+  visibleCollection,
+} from '../../storage/records/index.js';
+import type { QueuedCommand, WatchedKey } from '../client/index.js';
+import { effectOf, ScriptNeeds } from '../scripts/index.js';
+import type { KeyRef } from '../table/index.js';
 import type { CallOwner, CommandCall } from './command-call.js';
 import { fingerprint } from './exec-run.js';
 import { ScratchStep } from './scratch-step.js';

@@ -1,7 +1,6 @@
-import type { IncomingCall } from '../../cluster/rpc/incoming-calls.js';
-import type { PeerId } from '../../cluster/rpc/transport.js';
-import { awaitedBy } from '../call/blocking-spec.js';
-import { ClientState } from '../client/client.js';
+import type { IncomingCall, PeerId } from '../../cluster/rpc/index.js';
+import { awaitedBy } from '../call/index.js';
+import { ClientState } from '../client/index.js';
 import {
   decodeRequest,
   encodeOutcome,

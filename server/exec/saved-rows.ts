@@ -1,8 +1,7 @@
 import { readFacts, type SavedFacts } from '../../cluster/saved-facts.js';
-import type { StorageEngine } from '../../storage/engine/engine.js';
-import { DamagedRow, parseJsonRow } from '../../storage/records/checked-row.js';
-import { metaKey } from '../../storage/records/key-layout.js';
-import { isLibrary, type StoredLibrary } from '../scripts/library-store.js';
+import type { StorageEngine } from '../../storage/engine/index.js';
+import { DamagedRow, metaKey, parseJsonRow } from '../../storage/records/index.js';
+import { isLibrary, type StoredLibrary } from '../scripts/index.js';
 
 /** The mapping of SWAPDB. */
 export const DATABASES_ROW = metaKey('databases');

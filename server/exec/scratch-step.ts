@@ -1,10 +1,10 @@
-import { NotAtHand, Operation } from '../../cluster/replication/operation.js';
-import { slotOf } from '../../cluster/ring/slot.js';
-import type { KeyRecord } from '../../storage/records/record.js';
-import type { QueuedCommand } from '../client/client-transaction.js';
-import { CommandError } from '../resp/command-error.js';
-import type { ScriptNeeds } from '../scripts/script-needs.js';
-import type { KeyRef } from '../table/spec.js';
+import { NotAtHand, Operation } from '../../cluster/replication/index.js';
+import { slotOf } from '../../cluster/ring/index.js';
+import type { KeyRecord } from '../../storage/records/index.js';
+import type { QueuedCommand } from '../client/index.js';
+import { CommandError } from '../resp/index.js';
+import type { ScriptNeeds } from '../scripts/index.js';
+import type { KeyRef } from '../table/index.js';
 import { runScript } from './script-run.js';
 import { NOBODY_ELSE, NOT_LOCAL, Step } from './step.js';
 

@@ -1,7 +1,7 @@
-import { hasPeers } from '../call/server-call.js';
-import type { ExecDone } from '../client/client-transaction.js';
-import { Errors } from '../resp/errors.js';
-import { countedKeys } from '../table/counted-keys.js';
+import { hasPeers } from '../call/index.js';
+import type { ExecDone } from '../client/index.js';
+import { Errors } from '../resp/index.js';
+import { countedKeys } from '../table/index.js';
 import type { CommandCall } from './command-call.js';
 import type { ExecHost } from './exec-host.js';
 import { ExecRun } from './exec-run.js';

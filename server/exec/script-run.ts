@@ -1,20 +1,19 @@
-import { NotAtHand } from '../../cluster/replication/operation.js';
-import { hasPeers } from '../call/server-call.js';
-import { Kind } from '../client/client-subscriptions.js';
-import type { QueuedCommand } from '../client/client-transaction.js';
-import { globMatch } from '../formats/glob.js';
-import { parseInt64 } from '../formats/numbers.js';
-import { CommandError } from '../resp/command-error.js';
-import { Errors } from '../resp/errors.js';
-import { isError, type ReplyBytes } from '../resp/reply.js';
-import { type ScriptInput, ScriptTimeout } from '../scripts/lua/engine.js';
-import type { ScriptCalls } from '../scripts/lua/redis-library.js';
-import { LOOKS_AT_ALL, type OwnWrite, withOwnWrites } from '../scripts/own-writes.js';
-import type { ScriptNeeds } from '../scripts/script-needs.js';
-import type { Program } from '../scripts/scripts.js';
-import { countedKeys } from '../table/counted-keys.js';
-import { levelOf } from '../table/serial.js';
-import type { CommandRow } from '../table/table.js';
+import { NotAtHand } from '../../cluster/replication/index.js';
+import { hasPeers } from '../call/index.js';
+import { Kind, type QueuedCommand } from '../client/index.js';
+import { globMatch, parseInt64 } from '../formats/index.js';
+import { CommandError, Errors, isError, type ReplyBytes } from '../resp/index.js';
+import {
+  LOOKS_AT_ALL,
+  type OwnWrite,
+  type Program,
+  type ScriptCalls,
+  type ScriptInput,
+  type ScriptNeeds,
+  ScriptTimeout,
+  withOwnWrites,
+} from '../scripts/index.js';
+import { type CommandRow, countedKeys, levelOf } from '../table/index.js';
 import type { CallOwner, CommandCall } from './command-call.js';
 
 /** A PUBLISH of a script, which comes behind so many notices. */

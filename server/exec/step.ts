@@ -1,12 +1,9 @@
-import type { Operation, Request, Route } from '../../cluster/replication/operation.js';
-import { RequestKeys } from '../../cluster/replication/request-keys.js';
-import { DEFAULT, type Level } from '../../cluster/ring/levels.js';
-import { type KeyRecord, visible } from '../../storage/records/record.js';
-import type { ClientState } from '../client/client.js';
-import type { QueuedCommand } from '../client/client-transaction.js';
-import type { OwnWrite } from '../scripts/own-writes.js';
-import type { ScriptNeeds } from '../scripts/script-needs.js';
-import type { KeyRef } from '../table/spec.js';
+import { type Operation, type Request, RequestKeys, type Route } from '../../cluster/replication/index.js';
+import { DEFAULT, type Level } from '../../cluster/ring/index.js';
+import { type KeyRecord, visible } from '../../storage/records/index.js';
+import type { ClientState, QueuedCommand } from '../client/index.js';
+import type { OwnWrite, ScriptNeeds } from '../scripts/index.js';
+import type { KeyRef } from '../table/index.js';
 import type { RemoteSettings } from './call-codec.js';
 import type { CallOwner, CommandCall, Whole } from './command-call.js';
 import { haveDatabases } from './databases.js';

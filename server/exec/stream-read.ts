@@ -1,11 +1,7 @@
-import { DEFAULT } from '../../cluster/ring/levels.js';
-import { slotOf } from '../../cluster/ring/slot.js';
-import { awaitedBy } from '../call/blocking-spec.js';
-import type { BlockingCalls, LateReply, Reading } from '../call/server-call.js';
-import type { ReplyBytes } from '../resp/reply.js';
-import type { Levels } from '../table/serial.js';
-import type { Call } from '../table/spec.js';
-import { CommandRow } from '../table/table.js';
+import { DEFAULT, slotOf } from '../../cluster/ring/index.js';
+import { awaitedBy, type BlockingCalls, type LateReply, type Reading } from '../call/index.js';
+import type { ReplyBytes } from '../resp/index.js';
+import { type Call, CommandRow, type Levels } from '../table/index.js';
 import type { CommandCall } from './command-call.js';
 import type { Executor } from './executor.js';
 

@@ -1,12 +1,8 @@
-import { SERIAL } from '../../cluster/ring/levels.js';
-import { slotOf } from '../../cluster/ring/slot.js';
-import type { ClientState } from '../client/client.js';
-import type { ClientTransaction, ExecDone, QueuedCommand, WatchedKey } from '../client/client-transaction.js';
-import { parseInt32 } from '../formats/numbers.js';
-import { Errors } from '../resp/errors.js';
-import type { ReplyBytes } from '../resp/reply.js';
-import type { KeyRef } from '../table/spec.js';
-import type { CommandRow } from '../table/table.js';
+import { SERIAL, slotOf } from '../../cluster/ring/index.js';
+import type { ClientState, ClientTransaction, ExecDone, QueuedCommand, WatchedKey } from '../client/index.js';
+import { parseInt32 } from '../formats/index.js';
+import { Errors, type ReplyBytes } from '../resp/index.js';
+import type { CommandRow, KeyRef } from '../table/index.js';
 import type { RemoteSettings } from './call-codec.js';
 import type { CommandCall } from './command-call.js';
 import { CrossSlotExec, type CrossSlotHost, Parts } from './cross-slot-exec.js';

@@ -1,9 +1,7 @@
-import type { Operation, Request, Route } from '../../cluster/replication/operation.js';
-import { RequestKeys } from '../../cluster/replication/request-keys.js';
-import { DEFAULT, type Level } from '../../cluster/ring/levels.js';
-import { slotOf } from '../../cluster/ring/slot.js';
-import { ofRead } from '../../cluster/rpc/forwarder.js';
-import { hasPeers } from '../call/server-call.js';
+import { type Operation, type Request, RequestKeys, type Route } from '../../cluster/replication/index.js';
+import { DEFAULT, type Level, slotOf } from '../../cluster/ring/index.js';
+import { ofRead } from '../../cluster/rpc/index.js';
+import { hasPeers } from '../call/index.js';
 import type { RemoteSettings } from './call-codec.js';
 import { fingerprint } from './exec-run.js';
 import type { Executor } from './executor.js';

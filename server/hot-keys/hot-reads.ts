@@ -1,6 +1,5 @@
-import type { RequestKeys, StoredKey } from '../../cluster/replication/request-keys.js';
-import type { KeyRecord } from '../../storage/records/record.js';
-import { payloadBytes } from '../../storage/records/record.js';
+import type { RequestKeys, StoredKey } from '../../cluster/replication/index.js';
+import { type KeyRecord, payloadBytes } from '../../storage/records/index.js';
 
 /** What an entry costs beyond its key and its values, bytes: roughly. */
 const ENTRY_OVERHEAD = 400;

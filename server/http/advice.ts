@@ -1,4 +1,4 @@
-import type { Advice, ClusterView, MemberView } from '../page/cluster-view.js';
+import type { Advice, ClusterView, MemberView } from '../page/index.js';
 
 /** Below it a database has little room to compact, */
 const LITTLE_FREE = 0.2;

@@ -1,14 +1,7 @@
-import type { ServerContext } from '../call/server-call.js';
-import { type NodeReport, summed } from '../observe/node-report.js';
-import { percentilesMs } from '../observe/recent-load.js';
-import { type MemberRow, type RingView, ringView } from '../operator/ring-view.js';
-import {
-  type ClusterView,
-  GRAVITIES,
-  type HintView,
-  type MemberView,
-  type WorkView,
-} from '../page/cluster-view.js';
+import type { ServerContext } from '../call/index.js';
+import { type NodeReport, percentilesMs, summed } from '../observe/index.js';
+import { type MemberRow, type RingView, ringView } from '../operator/index.js';
+import { type ClusterView, GRAVITIES, type HintView, type MemberView, type WorkView } from '../page/index.js';
 import { adviceOn } from './advice.js';
 import { sound } from './answer.js';
 import type { InnerClient, Reply } from './inner-client.js';

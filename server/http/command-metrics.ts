@@ -1,5 +1,5 @@
-import type { ServerContext } from '../call/server-call.js';
-import type { CommandRow } from '../table/table.js';
+import type { ServerContext } from '../call/index.js';
+import type { CommandRow } from '../table/index.js';
 import type { Metric, Sample } from './exposition.js';
 
 /** Commands by name, level and outcome. There are only so many of each, whatever clients send. */

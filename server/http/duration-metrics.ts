@@ -1,7 +1,6 @@
-import type { ServerContext } from '../call/server-call.js';
-import { isTimed, KINDS, type Kind, kindOf, percentilesMs } from '../observe/recent-load.js';
-import { usecOf } from '../table/latency-histogram.js';
-import type { CommandRow } from '../table/table.js';
+import type { ServerContext } from '../call/index.js';
+import { isTimed, KINDS, type Kind, kindOf, percentilesMs } from '../observe/index.js';
+import { type CommandRow, usecOf } from '../table/index.js';
 import type { Metric } from './exposition.js';
 
 /** Boundaries are powers of two of a microsecond: buckets can be added up over nodes, and there are few of them. */

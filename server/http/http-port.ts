@@ -2,7 +2,7 @@ import { createServer, type IncomingMessage, type RequestListener, type Server }
 import { createServer as createTls, Server as TlsServer } from 'node:https';
 import type { AddressInfo } from 'node:net';
 import { getRequestListener } from '@hono/node-server';
-import type { TlsFiles } from '../../cluster/transport/socket-listener.js';
+import type { TlsFiles } from '../../cluster/transport/index.js';
 import { Metrics } from './metrics.js';
 import { routes } from './routes.js';
 import type { HttpHost } from './visitors.js';

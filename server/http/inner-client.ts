@@ -1,6 +1,6 @@
 import { Duplex } from 'node:stream';
 import RedisParser from 'redis-parser';
-import { commandBytes } from '../operator/command-bytes.js';
+import { commandBytes } from '../operator/index.js';
 
 /** A reply in the shape of RESP2; an error is a value here, since in a transaction it is one of several. */
 export type Reply = Buffer | number | null | Error | readonly Reply[];

@@ -1,6 +1,6 @@
-import { hlcToMs } from '../../cluster/versions/hlc.js';
-import { isVersionText } from '../../server/commands/ringkv/dots.js';
-import { Errors } from '../resp/errors.js';
+import { hlcToMs } from '../../cluster/versions/index.js';
+import { isVersionText } from '../commands/index.js';
+import { Errors } from '../resp/index.js';
 import { answer, errorAnswer, json, refuse, sound } from './answer.js';
 import type { InnerClient, Reply } from './inner-client.js';
 import { type KeyRequest, keyOf, levelOf, type Put, putOf, RAW, tagsOf } from './kv-request.js';

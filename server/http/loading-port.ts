@@ -2,8 +2,8 @@ import { createServer, type RequestListener } from 'node:http';
 import { createServer as createTls } from 'node:https';
 import { getRequestListener } from '@hono/node-server';
 import { Hono } from 'hono';
-import type { SettingValues } from '../config/table.js';
-import { readFiles } from '../tls/identity.js';
+import type { SettingValues } from '../config/index.js';
+import { readFiles } from '../tls/index.js';
 import { errorAnswer, plain } from './answer.js';
 
 /**

@@ -1,4 +1,4 @@
-import type { ServerContext } from '../call/server-call.js';
+import type { ServerContext } from '../call/index.js';
 import type { Metric, Sample } from './exposition.js';
 
 const STATES = ['up', 'suspect', 'down'] as const;

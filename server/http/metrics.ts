@@ -1,6 +1,6 @@
 import { statfsSync } from 'node:fs';
 import { monitorEventLoopDelay } from 'node:perf_hooks';
-import type { ServerContext } from '../call/server-call.js';
+import type { ServerContext } from '../call/index.js';
 import { commandMetrics } from './command-metrics.js';
 import { durations } from './duration-metrics.js';
 import type { Metric, Sample } from './exposition.js';

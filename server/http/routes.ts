@@ -1,7 +1,7 @@
 import { Hono, type MiddlewareHandler } from 'hono';
 import { etag } from 'hono/etag';
 import { HTTPException } from 'hono/http-exception';
-import { isFit } from '../operator/fitness.js';
+import { isFit } from '../operator/index.js';
 import { answer, ErrorReply, errorAnswer, json, plain } from './answer.js';
 import { ClusterSight } from './cluster-sight.js';
 import { EXPOSITION_TYPE, exposition } from './exposition.js';

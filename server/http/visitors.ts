@@ -1,7 +1,7 @@
 import type { IncomingMessage } from 'node:http';
 import type { Socket } from 'node:net';
 import type { Duplex } from 'node:stream';
-import type { ServerContext } from '../call/server-call.js';
+import type { ServerContext } from '../call/index.js';
 import { refuse, sound } from './answer.js';
 import { InnerClient } from './inner-client.js';
 

@@ -1,8 +1,8 @@
 import { totalmem } from 'node:os';
-import type { RecordStore } from '../../storage/records/record-store.js';
-import type { ServerContext } from '../call/server-call.js';
-import { memoryLimitOf, rowCacheBytes } from '../config/memory-budget.js';
-import { usedMemory } from '../observe/used-memory.js';
+import type { RecordStore } from '../../storage/records/index.js';
+import type { ServerContext } from '../call/index.js';
+import { memoryLimitOf, rowCacheBytes } from '../config/index.js';
+import { usedMemory } from '../observe/index.js';
 import type { InfoFields } from './info-fields.js';
 
 const MACHINE_BYTES = totalmem();

@@ -1,6 +1,6 @@
-import type { StorageEngine } from '../../storage/engine/engine.js';
-import type { RecordStore } from '../../storage/records/record-store.js';
-import type { ServerContext } from '../call/server-call.js';
+import type { StorageEngine } from '../../storage/engine/index.js';
+import type { RecordStore } from '../../storage/records/index.js';
+import type { ServerContext } from '../call/index.js';
 import type { InfoFields } from './info-fields.js';
 
 /** Of a Redis with `save ""`, whose last save is its start: there are no snapshots, and nothing waits for one. */

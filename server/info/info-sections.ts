@@ -1,24 +1,23 @@
-import type { Registers } from '../../cluster/consensus/registers.js';
-import type { VoteRecovery } from '../../cluster/consensus/vote-recovery.js';
-import type { Handover } from '../../cluster/handover/handover.js';
-import type { AntiEntropy } from '../../cluster/healing/anti-entropy/anti-entropy.js';
-import type { DamagedRecords } from '../../cluster/healing/damaged-records.js';
-import type { Handoff } from '../../cluster/healing/handoff.js';
-import type { StreamPace } from '../../cluster/healing/stream-pace.js';
-import type { Sweeper } from '../../cluster/healing/sweeper.js';
-import type { TombstoneCollector } from '../../cluster/healing/tombstone-collector.js';
+import type { Registers, VoteRecovery } from '../../cluster/consensus/index.js';
+import type { Handover } from '../../cluster/handover/index.js';
+import type {
+  AntiEntropy,
+  DamagedRecords,
+  Handoff,
+  StreamPace,
+  Sweeper,
+  TombstoneCollector,
+} from '../../cluster/healing/index.js';
 import type { Node } from '../../cluster/node.js';
-import { Kind } from '../../cluster/pubsub/listeners.js';
-import type { Counters } from '../../cluster/transport/counters.js';
-import type { SiblingWatch } from '../../cluster/versions/sibling-watch.js';
-import type { StorageEngine } from '../../storage/engine/engine.js';
-import type { HintStore } from '../../storage/indexes/hint-store.js';
-import type { LiveCounts } from '../../storage/indexes/live-counts.js';
-import type { Quarantine } from '../../storage/indexes/quarantine.js';
-import type { RecordStore } from '../../storage/records/record-store.js';
-import type { ServerContext } from '../call/server-call.js';
-import { serverMode } from '../config/server-mode.js';
-import { percentile } from '../table/latency-histogram.js';
+import { Kind } from '../../cluster/pubsub/index.js';
+import type { Counters } from '../../cluster/transport/index.js';
+import type { SiblingWatch } from '../../cluster/versions/index.js';
+import type { StorageEngine } from '../../storage/engine/index.js';
+import type { HintStore, LiveCounts, Quarantine } from '../../storage/indexes/index.js';
+import type { RecordStore } from '../../storage/records/index.js';
+import type { ServerContext } from '../call/index.js';
+import { serverMode } from '../config/index.js';
+import { percentile } from '../table/index.js';
 import { REDIS_VERSION, VERSION } from '../version.js';
 import type { InfoFields } from './info-fields.js';
 import { memory } from './info-memory.js';

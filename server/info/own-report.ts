@@ -1,6 +1,6 @@
 import { statfsSync } from 'node:fs';
-import type { ServerContext } from '../call/server-call.js';
-import type { NodeReport } from '../observe/node-report.js';
+import type { ServerContext } from '../call/index.js';
+import type { NodeReport } from '../observe/index.js';
 
 export function reportOf(server: ServerContext): NodeReport {
   const { bavail, blocks, bsize } = statfsSync(server.settings.values.dir);

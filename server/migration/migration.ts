@@ -1,5 +1,5 @@
-import { DEFAULT } from '../../cluster/ring/levels.js';
-import type { ServerCall } from '../call/server-call.js';
+import { DEFAULT } from '../../cluster/ring/index.js';
+import type { ServerCall } from '../call/index.js';
 import { Target, TargetError } from './target.js';
 
 /** What MIGRATE is asked for. */

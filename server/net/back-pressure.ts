@@ -1,4 +1,4 @@
-import type { LoggedEngine } from '../../storage/engine/engine-logged.js';
+import type { LoggedEngine } from '../../storage/engine/index.js';
 
 interface Writes {
   readonly store: { readonly gatheringBytes: number };

@@ -1,7 +1,6 @@
-import { membersToBe } from '../../cluster/ring/ring-state.js';
-import type { Topology } from '../../cluster/ring/topology.js';
-import type { ClientState } from '../client/client.js';
-import { ReplyWriter } from '../resp/reply.js';
+import { membersToBe, type Topology } from '../../cluster/ring/index.js';
+import type { ClientState } from '../client/index.js';
+import { ReplyWriter } from '../resp/index.js';
 
 /** Where clients of this node find another one that lives and stays, by chance (0 to 1) so that they spread; null: there is none. */
 export function otherNode({ peers, alive, members, ring }: Topology, chance: number): string | null {

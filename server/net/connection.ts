@@ -1,9 +1,8 @@
 import type { Socket } from 'node:net';
-import type { ClientState } from '../client/client.js';
-import type { OutputLimit, OutputLimits } from '../config/output-limits.js';
-import type { Stats } from '../observe/stats.js';
-import type { RequestDecoder } from '../resp/decoder.js';
-import type { ReplyBytes } from '../resp/reply.js';
+import type { ClientState } from '../client/index.js';
+import type { OutputLimit, OutputLimits } from '../config/index.js';
+import type { Stats } from '../observe/index.js';
+import type { ReplyBytes, RequestDecoder } from '../resp/index.js';
 import { Outbox } from './outbox.js';
 import type { Session } from './session.js';
 import { UnreadOutput } from './unread-output.js';

@@ -1,11 +1,10 @@
 import type { Socket } from 'node:net';
-import type { SocketListener } from '../../cluster/transport/socket-listener.js';
+import type { SocketListener } from '../../cluster/transport/index.js';
 import type { Turn } from '../../cluster/turn.js';
-import type { ServerContext } from '../call/server-call.js';
-import { ClientState } from '../client/client.js';
-import type { Executor } from '../exec/executor.js';
-import { Transaction } from '../exec/transaction.js';
-import { RequestDecoder } from '../resp/decoder.js';
+import type { ServerContext } from '../call/index.js';
+import { ClientState } from '../client/index.js';
+import { type Executor, Transaction } from '../exec/index.js';
+import { RequestDecoder } from '../resp/index.js';
 import { tellToMove } from './client-migration.js';
 import { Connection, endSoon } from './connection.js';
 import { Draining } from './draining.js';

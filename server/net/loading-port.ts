@@ -1,7 +1,7 @@
 import type { Socket } from 'node:net';
-import { type ListenerTls, SocketListener } from '../../cluster/transport/socket-listener.js';
-import type { SettingValues } from '../config/table.js';
-import { identityOf, readFiles } from '../tls/identity.js';
+import { type ListenerTls, SocketListener } from '../../cluster/transport/index.js';
+import type { SettingValues } from '../config/index.js';
+import { identityOf, readFiles } from '../tls/index.js';
 import { endSoon } from './connection.js';
 
 export const LOADING = 'LOADING RingKV is reading all of its database, since the last runs ended soon';

@@ -1,13 +1,8 @@
-import { slotOf } from '../../cluster/ring/slot.js';
-import type { ClientState } from '../client/client.js';
-import type { CallOwner, CommandCall } from '../exec/command-call.js';
-import type { Executor } from '../exec/executor.js';
-import { isLong } from '../exec/long-command.js';
-import { mayTouchAnything } from '../exec/script-request.js';
-import { ProtocolError, type RequestDecoder } from '../resp/decoder.js';
-import { Errors } from '../resp/errors.js';
-import { type ReplyBytes, ReplyWriter } from '../resp/reply.js';
-import type { CommandRow } from '../table/table.js';
+import { slotOf } from '../../cluster/ring/index.js';
+import type { ClientState } from '../client/index.js';
+import { type CallOwner, type CommandCall, type Executor, isLong, mayTouchAnything } from '../exec/index.js';
+import { Errors, ProtocolError, type ReplyBytes, ReplyWriter, type RequestDecoder } from '../resp/index.js';
+import type { CommandRow } from '../table/index.js';
 import { type Hold, PendingSlots } from './pending-slots.js';
 
 /** What a session needs of its server. */

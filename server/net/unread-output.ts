@@ -1,4 +1,4 @@
-import type { OutputLimit } from '../config/output-limits.js';
+import type { OutputLimit } from '../config/index.js';
 
 /** Tells when a client is too slow for what it is sent. */
 export class UnreadOutput {

@@ -1,6 +1,6 @@
-import type { EventClass } from '../config/event-classes.js';
-import { parseInteger } from '../formats/numbers.js';
-import type { CommandRow } from '../table/table.js';
+import type { EventClass } from '../config/index.js';
+import { parseInteger } from '../formats/index.js';
+import type { CommandRow } from '../table/index.js';
 
 /** What a command does to its keys, in the order in which they stand in its arguments; of the last name are all that follow. */
 type Names = readonly string[];

@@ -1,18 +1,10 @@
 import type { Assembly } from '../../cluster/assembly.js';
-import {
-  type CollectionType,
-  SET,
-  SORTED_SET,
-  STREAM,
-  TOMBSTONE,
-} from '../../storage/records/version-type.js';
-import type { ServerCall } from '../call/server-call.js';
-import { type CallWatcher, runCommand } from '../call/server-call.js';
-import { Kind } from '../client/client-subscriptions.js';
-import { type EventClass, parseClasses } from '../config/event-classes.js';
-import type { Settings } from '../config/settings.js';
-import type { Subscribers } from '../pubsub/subscribers.js';
-import type { Edit } from '../table/spec.js';
+import { type CollectionType, SET, SORTED_SET, STREAM, TOMBSTONE } from '../../storage/records/index.js';
+import { type CallWatcher, runCommand, type ServerCall } from '../call/index.js';
+import { Kind } from '../client/index.js';
+import { type EventClass, parseClasses, type Settings } from '../config/index.js';
+import type { Subscribers } from '../pubsub/index.js';
+import type { Edit } from '../table/index.js';
 import { classOf, eventsOf, MAKES_ANEW, TELLS_LAST_FIRST, tellsOfNothing } from './event-names.js';
 import { streamEvents } from './stream-events.js';
 

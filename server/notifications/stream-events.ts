@@ -1,5 +1,5 @@
-import { CONSUMER, ENTRY, IDEMPOTENCE } from '../../storage/records/stream-layout.js';
-import type { Edit, Elements } from '../table/spec.js';
+import { CONSUMER, ENTRY, IDEMPOTENCE } from '../../storage/records/index.js';
+import type { Edit, Elements } from '../table/index.js';
 
 /** Their own effect Redis does not tell. */
 const SILENT: ReadonlySet<string> = new Set([

@@ -1,6 +1,6 @@
 import pino, { type Logger } from 'pino';
 import { prettyFactory } from 'pino-pretty';
-import type { SettingValues } from '../config/table.js';
+import type { SettingValues } from '../config/index.js';
 import { standardOutput } from './log-output.js';
 
 /** Log lines to standard output: for people on a terminal, JSON otherwise. */

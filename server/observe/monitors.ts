@@ -1,5 +1,5 @@
-import type { ClientState } from '../client/client.js';
-import type { CommandRow } from '../table/table.js';
+import type { ClientState } from '../client/index.js';
+import type { CommandRow } from '../table/index.js';
 import { shownCommand } from './slow-log.js';
 
 /** What is shown of a command: enough for nearly all, and never more than fits a string. */

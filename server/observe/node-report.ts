@@ -1,6 +1,6 @@
 import { z } from 'zod';
-import type { Peers } from '../../cluster/rpc/peers.js';
-import { type LatencyHistogram, latencyHistogram } from '../table/latency-histogram.js';
+import type { Peers } from '../../cluster/rpc/index.js';
+import { type LatencyHistogram, latencyHistogram } from '../table/index.js';
 
 /** A node that takes longer than that is left out, ms: whoever looks wants to see the others. */
 const PATIENCE_MS = 1500;

@@ -1,5 +1,10 @@
-import { type LatencyHistogram, latencyHistogram, percentile } from '../table/latency-histogram.js';
-import type { CommandRow, CommandTable } from '../table/table.js';
+import {
+  type CommandRow,
+  type CommandTable,
+  type LatencyHistogram,
+  latencyHistogram,
+  percentile,
+} from '../table/index.js';
 
 const SAMPLE_EVERY_MS = 1000;
 /** Latencies are those of the last so many seconds, which makes a p99.9 of a thousand requests, */

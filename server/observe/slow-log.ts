@@ -1,6 +1,6 @@
-import { partOf } from '../../storage/records/string-list.js';
-import type { ClientState } from '../client/client.js';
-import { isSecret } from '../config/table.js';
+import { partOf } from '../../storage/records/index.js';
+import type { ClientState } from '../client/index.js';
+import { isSecret } from '../config/index.js';
 
 /** Arguments kept of a slow command, and characters of each (Redis's `SLOWLOG_ENTRY_MAX_ARGC` and `_STRING`). */
 const MAX_ARGUMENTS = 32;

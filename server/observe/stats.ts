@@ -1,11 +1,8 @@
-import type { Level } from '../../cluster/ring/levels.js';
-import type { ClientState } from '../client/client.js';
-import type { QueuedCommand } from '../client/client-transaction.js';
-import type { SettingValues } from '../config/table.js';
-import { isError, type ReplyBytes } from '../resp/reply.js';
-import { bucketOf } from '../table/latency-histogram.js';
-import { type Levels, levelOf } from '../table/serial.js';
-import type { CommandRow, CommandTable } from '../table/table.js';
+import type { Level } from '../../cluster/ring/index.js';
+import type { ClientState, QueuedCommand } from '../client/index.js';
+import type { SettingValues } from '../config/index.js';
+import { isError, type ReplyBytes } from '../resp/index.js';
+import { bucketOf, type CommandRow, type CommandTable, type Levels, levelOf } from '../table/index.js';
 import { LatencyEvents } from './latency-events.js';
 import { Monitors } from './monitors.js';
 import { Rate } from './rate.js';

@@ -1,7 +1,7 @@
 import { once } from 'node:events';
 import { setTimeout as wait } from 'node:timers/promises';
 import { Redis, ReplyError } from 'ioredis';
-import { TOMBSTONE, typeName, typeNamed } from '../../storage/records/version-type.js';
+import { TOMBSTONE, typeName, typeNamed } from '../../storage/records/index.js';
 import { tlsOptions } from './call.js';
 import { commandBytes } from './command-bytes.js';
 import type { NodeAddress } from './node-link.js';

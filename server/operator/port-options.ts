@@ -1,5 +1,5 @@
 import type { Command } from 'commander';
-import { isServiceLink } from '../formats/service-links.js';
+import { isServiceLink } from '../formats/index.js';
 import type { NodePort } from './call.js';
 
 const DEFAULT_PORT = 6379;

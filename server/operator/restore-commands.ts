@@ -1,5 +1,5 @@
 import { constants } from 'node:buffer';
-import { HASH, LIST, SET, SORTED_SET } from '../../storage/records/version-type.js';
+import { HASH, LIST, SET, SORTED_SET } from '../../storage/records/index.js';
 import { collectionOf, hasFieldExpiry } from '../commands/generic/rdb-collections.js';
 import { FOOTER_BYTES, framed } from '../commands/generic/rdb-frame.js';
 import { Reader } from '../commands/generic/rdb-reader.js';

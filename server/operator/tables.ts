@@ -1,4 +1,4 @@
-import { size, time } from '../formats/units.js';
+import { size, time } from '../formats/index.js';
 import type { MemberRow, RingView } from './ring-view.js';
 
 const PHASES = ['copying', 'joint', 'sealed', 'clearing'];

@@ -1,17 +1,17 @@
 import {
+  isCollection,
   isCounted,
+  isSketch,
   type KeyRecord,
+  SingleRecord,
   STRING,
   textOf,
   type Version,
   written,
-} from '../../storage/records/record.js';
-import { SingleRecord } from '../../storage/records/single-record.js';
-import { isSketch } from '../../storage/records/sketch.js';
-import { isCollection } from '../../storage/records/version-type.js';
-import { isFor, type PolicyRule } from '../config/policy-rules.js';
-import { CommandError } from '../resp/command-error.js';
-import type { Value } from '../table/spec.js';
+} from '../../storage/records/index.js';
+import { isFor, type PolicyRule } from '../config/index.js';
+import { CommandError } from '../resp/index.js';
+import type { Value } from '../table/index.js';
 import { largest, smallest } from './extremes.js';
 import { isLive } from './is-live.js';
 import { unionOfArrays } from './json-union.js';

@@ -2,7 +2,7 @@ import { readFile } from 'node:fs/promises';
 import { resolve } from 'node:path';
 import { pathToFileURL } from 'node:url';
 import { isAsyncFunction } from 'node:util/types';
-import type { PolicyRule } from '../config/policy-rules.js';
+import type { PolicyRule } from '../config/index.js';
 import { type ConflictPolicy, type MergeFunction, ownPolicy } from './conflict-policies.js';
 
 const MODULE = 'module:';

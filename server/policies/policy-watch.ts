@@ -1,6 +1,6 @@
 import { createHash } from 'node:crypto';
 import type { Log } from '../../cluster/environment.js';
-import type { MemberView } from '../../cluster/membership/member-view.js';
+import type { MemberView } from '../../cluster/membership/index.js';
 
 /**
  * Says so when a member goes by other conflict policies than this node: what clients see, and what writes that read first supersede, depends on

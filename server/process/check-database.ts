@@ -5,7 +5,7 @@ import { fileURLToPath } from 'node:url';
 import { isLoss } from '../../storage/engine/dropped-log.js';
 import type { EngineIterator } from '../../storage/engine/engine.js';
 import { DiskEngine } from '../../storage/engine/engine-disk.js';
-import { isStoppedCleanly } from '../../storage/folder/data-folder.js';
+import { isStoppedCleanly } from '../../storage/folder/index.js';
 import { lossIn } from './disk-health.js';
 
 const KEYS_AT_ONCE = 1024;

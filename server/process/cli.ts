@@ -1,6 +1,5 @@
 import { Command, InvalidArgumentError } from 'commander';
-import { addOperatorCommands } from '../operator/commands.js';
-import { addPortOptions, type PortGiven, portOf } from '../operator/port-options.js';
+import { addOperatorCommands, addPortOptions, type PortGiven, portOf } from '../operator/index.js';
 import { VERSION } from '../version.js';
 import type { Actions } from './actions.js';
 import { EXIT_SETTINGS } from './exit-codes.js';

@@ -4,8 +4,7 @@ import { mkdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { listenAddresses } from '../../cluster/transport/listen-address.js';
-import { memoryLimitOf } from '../config/memory-budget.js';
-import { BUS_PORT_OFFSET, LEAST_MEMORY_BYTES } from '../config/table.js';
+import { BUS_PORT_OFFSET, LEAST_MEMORY_BYTES, memoryLimitOf } from '../config/index.js';
 import { EXIT_FAILED, EXIT_SETTINGS } from './exit-codes.js';
 
 export interface ClusterOptions {

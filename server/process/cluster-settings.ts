@@ -1,8 +1,6 @@
-import { DEFAULT, type Level, parseLevel } from '../../cluster/ring/levels.js';
+import { DEFAULT, type Level, parseLevel } from '../../cluster/ring/index.js';
 import type { ClusterSettings } from '../../cluster/settings.js';
-import { rowCacheBytes } from '../config/memory-budget.js';
-import type { Settings } from '../config/settings.js';
-import type { SettingName } from '../config/table.js';
+import { rowCacheBytes, type SettingName, type Settings } from '../config/index.js';
 import { VERSION } from '../version.js';
 
 /** The settings that concern replicas. `policies` names the rules by which clients see concurrent versions. */

@@ -1,7 +1,4 @@
-import { call, type NodePort } from '../operator/call.js';
-import { isFit, type Sight } from '../operator/fitness.js';
-import { NodeLink, type Reply } from '../operator/node-link.js';
-import { fieldsOf } from '../operator/ring-view.js';
+import { call, fieldsOf, isFit, NodeLink, type NodePort, type Reply, type Sight } from '../operator/index.js';
 
 const PATIENCE_MS = 2000;
 

@@ -1,7 +1,5 @@
 import { type Command, Option } from 'commander';
-import { YES_NO } from '../config/kinds.js';
-import type { SettingRow } from '../config/setting-row.js';
-import { SETTINGS } from '../config/table.js';
+import { SETTINGS, type SettingRow, YES_NO } from '../config/index.js';
 import type { Actions } from './actions.js';
 
 /** The commands that run nodes, or read a node's folder. Every setting is a flag of `server`, made from the table of settings. */

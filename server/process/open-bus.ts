@@ -1,9 +1,7 @@
 import type { Log } from '../../cluster/environment.js';
 import type { SavedFacts } from '../../cluster/saved-facts.js';
-import { hasDuplicateNode } from '../../cluster/transport/duplicate-node.js';
-import { TcpTransport, type TcpTransportOptions } from '../../cluster/transport/tcp-transport.js';
-import { SettingError } from '../config/settings.js';
-import type { SettingValues } from '../config/table.js';
+import { hasDuplicateNode, TcpTransport, type TcpTransportOptions } from '../../cluster/transport/index.js';
+import { SettingError, type SettingValues } from '../config/index.js';
 import { announcedHost, busPortOf } from './own-address.js';
 import { systemClock, systemRandom } from './system.js';
 

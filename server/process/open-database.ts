@@ -5,10 +5,9 @@ import { forgetFacts } from '../../cluster/saved-facts.js';
 import { isLoss } from '../../storage/engine/dropped-log.js';
 import { DiskEngine } from '../../storage/engine/engine-disk.js';
 import { rocksOptionsFor } from '../../storage/engine/engine-rocksdb.js';
-import { type DataFolder, isOpenToAll, openDataFolder } from '../../storage/folder/data-folder.js';
-import { memoryLimitOf } from '../config/memory-budget.js';
-import type { SettingValues } from '../config/table.js';
-import { LOADING, openLoadingPort } from '../net/loading-port.js';
+import { type DataFolder, isOpenToAll, openDataFolder } from '../../storage/folder/index.js';
+import { memoryLimitOf, type SettingValues } from '../config/index.js';
+import { LOADING, openLoadingPort } from '../net/index.js';
 import { troubleOf } from './check-database.js';
 import { DiskHealth, lossIn, Merges, wayBack, wayOut } from './disk-health.js';
 

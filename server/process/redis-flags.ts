@@ -1,7 +1,4 @@
-import { YES_NO } from '../config/kinds.js';
-import { isOnlyOfRedis } from '../config/settings-file.js';
-import { SETTINGS, type SettingName } from '../config/table.js';
-import { printWords } from '../config/words.js';
+import { isOnlyOfRedis, printWords, SETTINGS, type SettingName, YES_NO } from '../config/index.js';
 
 /**
  * Takes the flags that only redis-server has out of a command line. As there, each has all words up to the next flag (`--save 60 1`), and a single

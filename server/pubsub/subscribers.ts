@@ -1,14 +1,12 @@
 import type { Clock } from '../../cluster/environment.js';
 import type { Node } from '../../cluster/node.js';
-import { CHANNEL_KINDS, type ChannelKind, Kind } from '../../cluster/pubsub/listeners.js';
-import { PubSub } from '../../cluster/pubsub/pubsub.js';
-import type { Transport } from '../../cluster/rpc/transport.js';
+import { CHANNEL_KINDS, type ChannelKind, Kind, PubSub } from '../../cluster/pubsub/index.js';
+import type { Transport } from '../../cluster/rpc/index.js';
 import type { Turn } from '../../cluster/turn.js';
-import type { ClientState } from '../client/client.js';
-import { ClientSubscriptions } from '../client/client-subscriptions.js';
-import type { Settings } from '../config/settings.js';
-import { globMatch } from '../formats/glob.js';
-import { type ReplyBytes, ReplyWriter, type RespVersion } from '../resp/reply.js';
+import { type ClientState, ClientSubscriptions } from '../client/index.js';
+import type { Settings } from '../config/index.js';
+import { globMatch } from '../formats/index.js';
+import { type ReplyBytes, ReplyWriter, type RespVersion } from '../resp/index.js';
 
 /** A message is no answer to a command about keys: it need not wait for any. */
 const NO_SLOTS: ReadonlySet<number> = new Set();

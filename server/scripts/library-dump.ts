@@ -1,5 +1,4 @@
-import { crc64 } from '../formats/crc64.js';
-import { packedString, stringAt } from '../formats/rdb-string.js';
+import { crc64, packedString, stringAt } from '../formats/index.js';
 
 /** What stands before a library in an RDB file. */
 const LIBRARY = 0xf5;

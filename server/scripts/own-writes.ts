@@ -1,4 +1,4 @@
-import { globMatch } from '../formats/glob.js';
+import { globMatch } from '../formats/index.js';
 import { bulksOf } from './effects.js';
 
 /** A key that a run has made or deleted so far. */

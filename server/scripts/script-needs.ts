@@ -1,4 +1,4 @@
-import type { KeyRef } from '../table/spec.js';
+import type { KeyRef } from '../table/index.js';
 
 /** What the scripts of a request have turned out to need. It stays from one run to the next. */
 export class ScriptNeeds {

@@ -1,4 +1,4 @@
-import type { ReplyWriter } from '../resp/reply.js';
+import type { ReplyWriter } from '../resp/index.js';
 import { FunctionLibraries } from './functions.js';
 import type { LibraryStore } from './library-store.js';
 import { LongScripts, NOT_BUSY } from './long-scripts.js';

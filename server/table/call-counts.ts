@@ -1,4 +1,4 @@
-import { type Level, SERIAL } from '../../cluster/ring/levels.js';
+import { type Level, SERIAL } from '../../cluster/ring/index.js';
 
 /** The levels that are told apart: whatever number of replicas clients ask for, there are so few. From `SERIAL` up. */
 const COUNTED_LEVELS = ['serial', 'all', 'quorum', 'default', 'one', 'two', 'more'] as const;

@@ -1,4 +1,4 @@
-import { parseInt64 } from '../formats/numbers.js';
+import { parseInt64 } from '../formats/index.js';
 
 /** The keys behind the argument that says how many they are; none where that is wrong, which the command itself then says. */
 export function countedKeys(at: number, argv: readonly string[], step = 1): readonly string[] {

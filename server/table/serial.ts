@@ -1,4 +1,4 @@
-import { type Level, SERIAL } from '../../cluster/ring/levels.js';
+import { type Level, SERIAL } from '../../cluster/ring/index.js';
 import type { CommandRow } from './table.js';
 
 /** The levels a command is asked for at. */

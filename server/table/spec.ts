@@ -1,7 +1,6 @@
-import type { Edit } from '../../cluster/versions/collection-edit.js';
-import type { LargeElements } from '../../storage/records/large-elements.js';
-import type { CollectionType, VersionType } from '../../storage/records/version-type.js';
-import type { ReplyWriter } from '../resp/reply.js';
+import type { Edit } from '../../cluster/versions/index.js';
+import type { CollectionType, LargeElements, VersionType } from '../../storage/records/index.js';
+import type { ReplyWriter } from '../resp/index.js';
 
 export type { Edit };
 

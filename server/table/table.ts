@@ -1,4 +1,4 @@
-import { beforeNul, Errors } from '../resp/errors.js';
+import { beforeNul, Errors } from '../resp/index.js';
 import { CallCounts } from './call-counts.js';
 import { countedKeys } from './counted-keys.js';
 import { latencyHistogram } from './latency-histogram.js';

@@ -1,6 +1,6 @@
 import type { Log } from '../../cluster/environment.js';
-import type { ListenerTls, TlsFiles } from '../../cluster/transport/socket-listener.js';
-import { SettingError, type Settings } from '../config/settings.js';
+import type { ListenerTls, TlsFiles } from '../../cluster/transport/index.js';
+import { SettingError, type Settings } from '../config/index.js';
 import { identityOf, type Loaded, readFiles } from './identity.js';
 
 /** How often `look` is to be called, ms. */

@@ -1,9 +1,8 @@
 import { X509Certificate } from 'node:crypto';
 import { readFileSync } from 'node:fs';
 import { createSecureContext, type SecureContext } from 'node:tls';
-import type { Identity, TlsFiles } from '../../cluster/transport/socket-listener.js';
-import { SettingError } from '../config/settings.js';
-import type { SettingValues } from '../config/table.js';
+import type { Identity, TlsFiles } from '../../cluster/transport/index.js';
+import { SettingError, type SettingValues } from '../config/index.js';
 
 const BEGIN = '-----BEGIN ';
 const CERTIFICATE = /^(X509 |TRUSTED )?CERTIFICATE-----/;

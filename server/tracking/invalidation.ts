@@ -1,5 +1,5 @@
-import type { ClientState } from '../client/client.js';
-import { type ReplyBytes, ReplyWriter } from '../resp/reply.js';
+import type { ClientState } from '../client/index.js';
+import { type ReplyBytes, ReplyWriter } from '../resp/index.js';
 
 /** The channel by which connections that speak RESP2 get what others push. */
 const INVALIDATE_CHANNEL = '__redis__:invalidate';

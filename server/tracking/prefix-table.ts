@@ -1,4 +1,4 @@
-import type { ClientState } from '../client/client.js';
+import type { ClientState } from '../client/index.js';
 
 /** Changed keys kept for one message to broadcasting clients; beyond it they are told that anything may have changed. */
 const MAX_BROADCAST_KEYS = 10_000;

@@ -1,4 +1,4 @@
-import { SLOTS } from '../../cluster/ring/slot.js';
+import { SLOTS } from '../../cluster/ring/index.js';
 
 /** So many clients of one key are looked at, whether they are still there. */
 const CROWD = 64;

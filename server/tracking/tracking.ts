@@ -1,7 +1,6 @@
-import type { ChangeListener } from '../../cluster/change-feed/change-feed.js';
-import { SLOTS, slotOf } from '../../cluster/ring/slot.js';
-import type { ClientState } from '../client/client.js';
-import { ClientTracking, type TrackingOptions } from '../client/client-tracking.js';
+import type { ChangeListener } from '../../cluster/change-feed/index.js';
+import { SLOTS, slotOf } from '../../cluster/ring/index.js';
+import { type ClientState, ClientTracking, type TrackingOptions } from '../client/index.js';
 import { brokenRedirect, invalidation } from './invalidation.js';
 import { PrefixTable } from './prefix-table.js';
 import { TrackingTable } from './tracking-table.js';

@@ -1,9 +1,14 @@
-import { expiriesOf } from '../records/collection-version.js';
-import { type DataKey, dataKey, dataKeyFrom, expiryKey } from '../records/key-layout.js';
-import { loadAll } from '../records/load-all.js';
-import { payloadBytes } from '../records/record.js';
-import type { RecordEntry } from '../records/record-cache.js';
-import type { RecordStore } from '../records/record-store.js';
+import {
+  type DataKey,
+  dataKey,
+  dataKeyFrom,
+  expiriesOf,
+  expiryKey,
+  loadAll,
+  payloadBytes,
+  type RecordEntry,
+  type RecordStore,
+} from '../records/index.js';
 import { walkRows } from './row-walk.js';
 import type { SlotTrees } from './slot-trees.js';
 

@@ -1,5 +1,4 @@
-import { droppedRange, elementRange, parseDroppedKey } from '../records/key-layout.js';
-import type { RecordStore } from '../records/record-store.js';
+import { droppedRange, elementRange, parseDroppedKey, type RecordStore } from '../records/index.js';
 
 /** Rows that go with one group commit. */
 const ROWS_AT_ONCE = 512;

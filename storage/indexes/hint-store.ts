@@ -1,7 +1,5 @@
-import { isCorruption } from '../engine/engine.js';
-import { dataKey, hintKey, hintRange, parseHintKey } from '../records/key-layout.js';
-import type { RecordStore } from '../records/record-store.js';
-import { fnv1a } from '../records/writers.js';
+import { isCorruption } from '../engine/index.js';
+import { dataKey, fnv1a, hintKey, hintRange, parseHintKey, type RecordStore } from '../records/index.js';
 
 /** What names a key; a `RecordEntry` does. */
 export interface HintedKey {

@@ -1,7 +1,11 @@
-import { type KeyRecord, TOMBSTONE, type Version } from '../records/record.js';
-import type { RecordObserver } from '../records/record-observer.js';
-import { standing } from '../records/visible.js';
-import type { WriterTable } from '../records/writers.js';
+import {
+  type KeyRecord,
+  type RecordObserver,
+  standing,
+  TOMBSTONE,
+  type Version,
+  type WriterTable,
+} from '../records/index.js';
 
 /** Of a database in what `save` keeps: its number, the keys that have an expiry, and the sum of these. */
 const HEADER_BYTES = 17;

@@ -1,6 +1,5 @@
 import zlib from 'node:zlib';
-import { type DataKey, dataKey, quarantineKey, quarantineRange } from '../records/key-layout.js';
-import type { RecordStore } from '../records/record-store.js';
+import { type DataKey, dataKey, quarantineKey, quarantineRange, type RecordStore } from '../records/index.js';
 
 /** Rows kept, at most: each costs some memory. */
 const MAX_ROWS = 10_000;

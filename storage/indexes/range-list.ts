@@ -1,6 +1,4 @@
-import { dataKeyFrom } from '../records/key-layout.js';
-import type { KeyRecord } from '../records/record.js';
-import type { RecordStore } from '../records/record-store.js';
+import { dataKeyFrom, type KeyRecord, type RecordStore } from '../records/index.js';
 import { walkRows } from './row-walk.js';
 import { leafOf, leafRange } from './slot-trees.js';
 import type { Summaries } from './summaries.js';

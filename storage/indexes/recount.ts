@@ -1,6 +1,5 @@
-import { isClosed } from '../engine/engine.js';
-import { DATABASES, dataKeyFrom, SLOTS } from '../records/key-layout.js';
-import type { RecordStore } from '../records/record-store.js';
+import { isClosed } from '../engine/index.js';
+import { DATABASES, dataKeyFrom, type RecordStore, SLOTS } from '../records/index.js';
 import { listRange } from './range-list.js';
 import { walkRows } from './row-walk.js';
 import { leafOf, leafRange } from './slot-trees.js';

@@ -1,6 +1,5 @@
-import type { Range } from '../engine/engine.js';
-import { type DataKey, parseDataKey } from '../records/key-layout.js';
-import type { RecordStore } from '../records/record-store.js';
+import type { Range } from '../engine/index.js';
+import { type DataKey, parseDataKey, type RecordStore } from '../records/index.js';
 
 /** Rows asked for at once: first few, then as many as fit the bytes below at the size of those before them. */
 const FIRST_ROWS = 16;

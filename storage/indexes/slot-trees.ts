@@ -1,5 +1,4 @@
-import { type KeyRecord, UNKNOWN } from '../records/record.js';
-import type { RecordObserver } from '../records/record-observer.js';
+import { type KeyRecord, type RecordObserver, UNKNOWN } from '../records/index.js';
 
 /** Two 32-bit hashes of a record, the same on every node. */
 export interface RecordDigest {

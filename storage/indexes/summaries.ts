@@ -1,6 +1,4 @@
-import { DATABASES } from '../records/key-layout.js';
-import { type KeyRecord, UNKNOWN } from '../records/record.js';
-import type { RecordObserver } from '../records/record-observer.js';
+import { DATABASES, type KeyRecord, type RecordObserver, UNKNOWN } from '../records/index.js';
 import type { LiveCounts } from './live-counts.js';
 import type { SlotTrees } from './slot-trees.js';
 

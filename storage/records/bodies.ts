@@ -1,4 +1,4 @@
-import type { StorageEngine, WriteBatch } from '../engine/engine.js';
+import type { StorageEngine, WriteBatch } from '../engine/index.js';
 import { decodeHead, encodeHead } from './body-head.js';
 import { inLargeForm, isLongCollection, LargeVersion } from './collection-version.js';
 import { decodeElement, encodeElement, unpackDifferences } from './element-row.js';

@@ -1,4 +1,4 @@
-import type { Done, StorageEngine, WriteBatch } from '../engine/engine.js';
+import type { Done, StorageEngine, WriteBatch } from '../engine/index.js';
 import { type Bodies, largeSiblings } from './bodies.js';
 import { bytesOf, expiriesOf } from './collection-version.js';
 import { DataKeyScratch, expiryKey, tombstoneKey } from './key-layout.js';

@@ -1,4 +1,4 @@
-import { isCorruption, type StorageEngine } from '../engine/engine.js';
+import { isCorruption, type StorageEngine } from '../engine/index.js';
 import type { Bodies } from './bodies.js';
 import { decodeHead, headOf } from './body-head.js';
 import { dataKey } from './key-layout.js';

@@ -1,4 +1,4 @@
-import type { Done, EngineIterator, Range, StorageEngine } from '../engine/engine.js';
+import type { Done, EngineIterator, Range, StorageEngine } from '../engine/index.js';
 import { Bodies, inMemory } from './bodies.js';
 import { headOf } from './body-head.js';
 import { type CommitHost, GroupCommit } from './group-commit.js';

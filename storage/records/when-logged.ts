@@ -1,4 +1,4 @@
-import type { Done } from '../engine/engine.js';
+import type { Done } from '../engine/index.js';
 import type { RecordEntry } from './record-cache.js';
 import type { RecordStore } from './record-store.js';
 

@@ -1,12 +1,9 @@
-import type { Summaries } from '../../../storage/indexes/summaries.js';
-import type { RecordEntry } from '../../../storage/records/record-cache.js';
+import type { Summaries } from '../../../storage/indexes/index.js';
+import type { RecordEntry } from '../../../storage/records/index.js';
 import type { NodeContext } from '../../node-context.js';
-import type { Pace, Resume } from '../../replication/missing-bases.js';
-import type { FrameReader } from '../../rpc/frame-reader.js';
-import { Message } from '../../rpc/messages.js';
-import { PeerTime } from '../../rpc/peer-time.js';
-import type { PeerId } from '../../rpc/transport.js';
-import type { HybridClock } from '../../versions/hlc.js';
+import type { Pace, Resume } from '../../replication/index.js';
+import { type FrameReader, Message, type PeerId, PeerTime } from '../../rpc/index.js';
+import type { HybridClock } from '../../versions/index.js';
 import { TokenBucket } from '../token-bucket.js';
 import { Intake } from './intake.js';
 import { PastSums } from './past-sums.js';

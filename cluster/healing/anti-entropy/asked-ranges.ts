@@ -1,5 +1,4 @@
-import { neighbours } from '../../../storage/indexes/neighbours.js';
-import type { HashRange } from '../../../storage/indexes/range-list.js';
+import { type HashRange, neighbours } from '../../../storage/indexes/index.js';
 
 /** A range whose records a peer waits for. */
 export interface AskedRange {

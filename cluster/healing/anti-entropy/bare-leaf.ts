@@ -1,5 +1,4 @@
-import type { HashRange } from '../../../storage/indexes/range-list.js';
-import { leafOf, type SlotTrees } from '../../../storage/indexes/slot-trees.js';
+import { type HashRange, leafOf, type SlotTrees } from '../../../storage/indexes/index.js';
 
 /**
  * Of a range in which this node had nothing when it was compared: whether it still has nothing but what a stream has brought there. Then a key that

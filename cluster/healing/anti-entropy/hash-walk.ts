@@ -1,7 +1,5 @@
-import { type HashRange, rowsOf } from '../../../storage/indexes/range-list.js';
-import { walkRows } from '../../../storage/indexes/row-walk.js';
-import type { KeyRecord } from '../../../storage/records/record.js';
-import type { RecordStore } from '../../../storage/records/record-store.js';
+import { type HashRange, rowsOf, walkRows } from '../../../storage/indexes/index.js';
+import type { KeyRecord, RecordStore } from '../../../storage/records/index.js';
 
 /** A key and its record; UNKNOWN: it is damaged. */
 export interface Found {

@@ -1,13 +1,9 @@
-import { leafOf, type SlotTrees } from '../../../storage/indexes/slot-trees.js';
-import type { KeyRecord } from '../../../storage/records/record.js';
-import type { RecordEntry } from '../../../storage/records/record-cache.js';
-import type { RecordStore } from '../../../storage/records/record-store.js';
+import { leafOf, type SlotTrees } from '../../../storage/indexes/index.js';
+import type { KeyRecord, RecordEntry, RecordStore } from '../../../storage/records/index.js';
 import type { Clock, Log } from '../../environment.js';
-import { applyRecord } from '../../replication/apply.js';
-import type { CollectionChange } from '../../replication/collection-change.js';
-import type { PeerId } from '../../rpc/transport.js';
-import type { HybridClock } from '../../versions/hlc.js';
-import { hasAllOf, NO_DOTS } from '../../versions/record-dots.js';
+import { applyRecord, type CollectionChange } from '../../replication/index.js';
+import type { PeerId } from '../../rpc/index.js';
+import { type HybridClock, hasAllOf, NO_DOTS } from '../../versions/index.js';
 import { isOffer, type Offer, type SentRecord } from './wire.js';
 
 /**

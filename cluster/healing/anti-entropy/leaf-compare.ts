@@ -1,5 +1,4 @@
-import type { HashRange } from '../../../storage/indexes/range-list.js';
-import { LEAVES, leafOf, leafRange, type SlotTrees } from '../../../storage/indexes/slot-trees.js';
+import { type HashRange, LEAVES, leafOf, leafRange, type SlotTrees } from '../../../storage/indexes/index.js';
 import { NOTHING, type Sum, same } from './shared-slots.js';
 
 /** Keys of one slot and database that are not the same on two nodes. */

@@ -1,5 +1,5 @@
-import type { SlotTrees } from '../../../storage/indexes/slot-trees.js';
-import { SLOTS } from '../../../storage/records/key-layout.js';
+import type { SlotTrees } from '../../../storage/indexes/index.js';
+import { SLOTS } from '../../../storage/records/index.js';
 import { NOTHING, type Sum } from './shared-slots.js';
 
 /**

@@ -1,5 +1,5 @@
-import type { Topology } from '../../ring/topology.js';
-import type { PeerId } from '../../rpc/transport.js';
+import type { Topology } from '../../ring/index.js';
+import type { PeerId } from '../../rpc/index.js';
 import { Progress } from './session.js';
 import type { SharedSlots } from './shared-slots.js';
 import type { PeerBytes } from './wire.js';

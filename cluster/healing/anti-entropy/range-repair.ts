@@ -1,11 +1,6 @@
-import { type HashRange, listRange, type RangeList } from '../../../storage/indexes/range-list.js';
-import { LEAVES } from '../../../storage/indexes/slot-trees.js';
-import { headOf } from '../../../storage/records/body-head.js';
-import { loadAll } from '../../../storage/records/load-all.js';
-import { UNKNOWN } from '../../../storage/records/record.js';
-import type { RecordEntry } from '../../../storage/records/record-cache.js';
-import { fnv1a } from '../../../storage/records/writers.js';
-import { mayHaveSides, sidesOf } from '../../replication/large-sides.js';
+import { type HashRange, LEAVES, listRange, type RangeList } from '../../../storage/indexes/index.js';
+import { fnv1a, headOf, loadAll, type RecordEntry, UNKNOWN } from '../../../storage/records/index.js';
+import { mayHaveSides, sidesOf } from '../../replication/index.js';
 import { BareLeaf } from './bare-leaf.js';
 import { type Found, type Hashes, walkHashes } from './hash-walk.js';
 import type { Taken } from './intake.js';

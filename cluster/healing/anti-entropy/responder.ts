@@ -1,16 +1,15 @@
-import { type HashRange, listRange } from '../../../storage/indexes/range-list.js';
-import { LEAVES } from '../../../storage/indexes/slot-trees.js';
-import type { Summaries } from '../../../storage/indexes/summaries.js';
-import { headOf } from '../../../storage/records/body-head.js';
-import { SLOTS } from '../../../storage/records/key-layout.js';
-import { loadAll } from '../../../storage/records/load-all.js';
-import { type KeyRecord, UNKNOWN } from '../../../storage/records/record.js';
-import type { RecordEntry } from '../../../storage/records/record-cache.js';
-import type { RecordStore } from '../../../storage/records/record-store.js';
-import { mayHaveSides, sidesOf } from '../../replication/large-sides.js';
-import type { FrameReader } from '../../rpc/frame-reader.js';
-import type { PeerTime } from '../../rpc/peer-time.js';
-import type { PeerId } from '../../rpc/transport.js';
+import { type HashRange, LEAVES, listRange, type Summaries } from '../../../storage/indexes/index.js';
+import {
+  headOf,
+  type KeyRecord,
+  loadAll,
+  type RecordEntry,
+  type RecordStore,
+  SLOTS,
+  UNKNOWN,
+} from '../../../storage/records/index.js';
+import { mayHaveSides, sidesOf } from '../../replication/index.js';
+import type { FrameReader, PeerId, PeerTime } from '../../rpc/index.js';
 import { type AskedRange, AskedRanges } from './asked-ranges.js';
 import { around, type Found, walkHashes } from './hash-walk.js';
 import type { Intake, Taken } from './intake.js';

@@ -1,10 +1,12 @@
-import type { RangeList } from '../../../storage/indexes/range-list.js';
-import { LEAVES } from '../../../storage/indexes/slot-trees.js';
-import { DATABASES } from '../../../storage/records/key-layout.js';
-import type { FrameReader } from '../../rpc/frame-reader.js';
-import { type PeerCall, PeerCalls } from '../../rpc/peer-calls.js';
-import type { RequestNumbers } from '../../rpc/request-numbers.js';
-import type { PeerId } from '../../rpc/transport.js';
+import { LEAVES, type RangeList } from '../../../storage/indexes/index.js';
+import { DATABASES } from '../../../storage/records/index.js';
+import {
+  type FrameReader,
+  type PeerCall,
+  PeerCalls,
+  type PeerId,
+  type RequestNumbers,
+} from '../../rpc/index.js';
 import type { Taken } from './intake.js';
 import { type DifferingRange, differingRanges, leavesOf } from './leaf-compare.js';
 import { countStreamed, type RepairGround } from './responder.js';

@@ -1,7 +1,7 @@
-import type { SlotTrees } from '../../../storage/indexes/slot-trees.js';
-import { SLOTS } from '../../../storage/records/key-layout.js';
-import type { Topology } from '../../ring/topology.js';
-import type { PeerId } from '../../rpc/transport.js';
+import type { SlotTrees } from '../../../storage/indexes/index.js';
+import { SLOTS } from '../../../storage/records/index.js';
+import type { Topology } from '../../ring/index.js';
+import type { PeerId } from '../../rpc/index.js';
 
 /** Slots are compared in groups before they are compared one by one. */
 export const GROUPS = 128;

@@ -1,11 +1,13 @@
-import type { HashRange, RangeList } from '../../../storage/indexes/range-list.js';
-import { CORRUPT, decodeRecord, type KeyRecord } from '../../../storage/records/record.js';
-import { fnv1a, type WriterTable } from '../../../storage/records/writers.js';
-import { type CollectionChange, decodeChange } from '../../replication/collection-change.js';
-import { RecordSender } from '../../replication/record-sender.js';
-import type { FrameReader } from '../../rpc/frame-reader.js';
-import { Message } from '../../rpc/messages.js';
-import type { PeerId, Transport } from '../../rpc/transport.js';
+import type { HashRange, RangeList } from '../../../storage/indexes/index.js';
+import {
+  CORRUPT,
+  decodeRecord,
+  fnv1a,
+  type KeyRecord,
+  type WriterTable,
+} from '../../../storage/records/index.js';
+import { type CollectionChange, decodeChange, RecordSender } from '../../replication/index.js';
+import { type FrameReader, Message, type PeerId, type Transport } from '../../rpc/index.js';
 
 /** How far down the tree a question goes. The numbers are on the wire: frozen. */
 export const Depth = {

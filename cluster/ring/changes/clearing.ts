@@ -1,6 +1,6 @@
-import { walkRows } from '../../../storage/indexes/row-walk.js';
-import { dataKeyFrom, SLOTS } from '../../../storage/records/key-layout.js';
-import type { StreamEnd } from '../../healing/anti-entropy/anti-entropy.js';
+import { walkRows } from '../../../storage/indexes/index.js';
+import { dataKeyFrom, SLOTS } from '../../../storage/records/index.js';
+import type { StreamEnd } from '../../healing/index.js';
 import { Dropping, type Pass } from './dropping.js';
 import { firstOf, fullest, type MigrationTask, type MigrationWorld, Patience } from './migration-task.js';
 

@@ -1,4 +1,4 @@
-import type { StreamEnd } from '../../healing/anti-entropy/anti-entropy.js';
+import type { StreamEnd } from '../../healing/index.js';
 import {
   firstOf,
   fullest,

@@ -1,7 +1,5 @@
-import { SLOTS } from '../../../storage/records/key-layout.js';
-import { majority } from '../levels.js';
-import { isJoint } from '../ring-state.js';
-import type { Topology } from '../topology.js';
+import { SLOTS } from '../../../storage/records/index.js';
+import { isJoint, majority, type Topology } from '../index.js';
 
 /**
  * Whether some slot has no quorum with these members down, and would have one if the change of the ring were taken back: while both sides serve

@@ -1,9 +1,7 @@
-import { type Dropped, dropRows } from '../../../storage/indexes/drop-rows.js';
-import { neighbours } from '../../../storage/indexes/neighbours.js';
-import type { RecordEntry } from '../../../storage/records/record-cache.js';
-import { Worker } from '../../healing/anti-entropy/worker.js';
-import { isSettled } from '../../healing/tombstone-vote.js';
-import { recall } from '../../replication/unwritten.js';
+import { type Dropped, dropRows, neighbours } from '../../../storage/indexes/index.js';
+import type { RecordEntry } from '../../../storage/records/index.js';
+import { isSettled, Worker } from '../../healing/index.js';
+import { recall } from '../../replication/index.js';
 import type { MigrationWorld } from './migration-task.js';
 
 /** Walks over the disk at once: each mostly waits for it, and for others' turns of the event loop. */

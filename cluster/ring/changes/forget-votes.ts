@@ -1,5 +1,5 @@
-import type { StorageEngine } from '../../../storage/engine/engine.js';
-import { LOST, MEMORY_ROW } from '../../consensus/register-rows.js';
+import type { StorageEngine } from '../../../storage/engine/index.js';
+import { LOST, MEMORY_ROW } from '../../consensus/index.js';
 import { FORGOTTEN_VOTES, RING_VOTES_ROW } from './ring-acceptor.js';
 
 /** This node no longer remembers all its votes, on keys and on the ring: it is to find that at its next start. Synced. */

@@ -1,14 +1,9 @@
-import type { HintStore } from '../../../storage/indexes/hint-store.js';
-import type { SlotTrees } from '../../../storage/indexes/slot-trees.js';
-import type { KeyRecord } from '../../../storage/records/record.js';
-import type { RecordStore } from '../../../storage/records/record-store.js';
-import type { Registers } from '../../consensus/registers.js';
-import type { VoteRecovery } from '../../consensus/vote-recovery.js';
+import type { HintStore, SlotTrees } from '../../../storage/indexes/index.js';
+import type { KeyRecord, RecordStore } from '../../../storage/records/index.js';
+import type { Registers, VoteRecovery } from '../../consensus/index.js';
 import type { Log } from '../../environment.js';
-import type { AntiEntropy, StreamEnd } from '../../healing/anti-entropy/anti-entropy.js';
-import type { Throttle } from '../../healing/anti-entropy/worker.js';
-import type { Level } from '../levels.js';
-import type { Topology } from '../topology.js';
+import type { AntiEntropy, StreamEnd, Throttle } from '../../healing/index.js';
+import type { Level, Topology } from '../index.js';
 
 /** Slots of one stream at most, so that peers take turns. */
 const SLOTS_PER_STREAM = 256;

@@ -1,4 +1,4 @@
-import type { RingProgress } from '../../membership/member-view.js';
+import type { RingProgress } from '../../membership/index.js';
 import { Clearing } from './clearing.js';
 import { Copying } from './copying.js';
 import type { MigrationTask, MigrationWorld } from './migration-task.js';

@@ -1,10 +1,6 @@
-import { checked, uncheckedBody } from '../../../storage/records/checked-row.js';
-import { metaKey } from '../../../storage/records/key-layout.js';
-import type { RecordStore } from '../../../storage/records/record-store.js';
-import { type Ballot, NO_BALLOT } from '../../consensus/ballot.js';
-import { NO_VOTE, refusal } from '../../consensus/paxos.js';
-import { ringOf } from '../ring-json.js';
-import type { RingState } from '../ring-state.js';
+import { checked, metaKey, type RecordStore, uncheckedBody } from '../../../storage/records/index.js';
+import { type Ballot, NO_BALLOT, NO_VOTE, refusal } from '../../consensus/index.js';
+import { type RingState, ringOf } from '../index.js';
 
 /** The row with a node's votes on the next ring: what `Votes` says, in JSON, behind its checksum. */
 export const RING_VOTES_ROW = metaKey('ring-votes');

@@ -1,7 +1,13 @@
-import { planChange, type RingChange } from '../ring-plan.js';
-import type { RingShape } from '../ring-replicas.js';
-import { changed, everybody, type RingState, rolledBack } from '../ring-state.js';
-import type { Member } from '../topology.js';
+import {
+  changed,
+  everybody,
+  type Member,
+  planChange,
+  type RingChange,
+  type RingShape,
+  type RingState,
+  rolledBack,
+} from '../index.js';
 
 /** What is to become of a ring: the next one; null: it is so already, or is on the way there; a text: why it cannot be. */
 type Outcome = RingState | string | null;

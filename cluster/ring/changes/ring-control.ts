@@ -1,8 +1,5 @@
-import type { MemberFacts, State } from '../../membership/member-view.js';
-import type { RingChange } from '../ring-plan.js';
-import type { RingShape } from '../ring-replicas.js';
-import type { RingState } from '../ring-state.js';
-import type { Member } from '../topology.js';
+import type { MemberFacts, State } from '../../membership/index.js';
+import type { Member, RingChange, RingShape, RingState } from '../index.js';
 import { stepTowards, targetOf, undone } from './ring-changes.js';
 import type { RingRegister } from './ring-register.js';
 import { whoIsMeant } from './who-is-meant.js';

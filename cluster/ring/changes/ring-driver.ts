@@ -1,8 +1,6 @@
 import type { Log } from '../../environment.js';
-import type { MemberView } from '../../membership/member-view.js';
-import { DEFAULT, type Level } from '../levels.js';
-import { advanced, type RingState, rolledBack } from '../ring-state.js';
-import type { Topology } from '../topology.js';
+import type { MemberView } from '../../membership/index.js';
+import { advanced, DEFAULT, type Level, type RingState, rolledBack, type Topology } from '../index.js';
 import { costsQuorum } from './costs-quorum.js';
 import type { RingChange, RingChanged } from './ring-proposals.js';
 import { replicasMissed, slotsToSeal } from './sealing.js';

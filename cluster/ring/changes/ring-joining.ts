@@ -1,8 +1,6 @@
 import type { Log } from '../../environment.js';
-import type { FrameReader } from '../../rpc/frame-reader.js';
-import { Message } from '../../rpc/messages.js';
-import type { Transport } from '../../rpc/transport.js';
-import type { Member } from '../topology.js';
+import { type FrameReader, Message, type Transport } from '../../rpc/index.js';
+import type { Member } from '../index.js';
 import type { RingControl } from './ring-control.js';
 
 /** A node that wants to be a member asks so often, ms. */

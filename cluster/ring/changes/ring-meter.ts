@@ -1,6 +1,5 @@
-import type { MemberView } from '../../membership/member-view.js';
-import type { Phase } from '../ring-state.js';
-import type { Topology } from '../topology.js';
+import type { MemberView } from '../../membership/index.js';
+import type { Phase, Topology } from '../index.js';
 import { changeText, type PhaseProgress, progressOf } from './ring-progress.js';
 
 /** The rate is that of the last so many ms, */

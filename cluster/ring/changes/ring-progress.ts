@@ -1,6 +1,5 @@
-import type { MemberView } from '../../membership/member-view.js';
-import { everybody, type RingState } from '../ring-state.js';
-import type { Member, Topology } from '../topology.js';
+import type { MemberView } from '../../membership/index.js';
+import { everybody, type Member, type RingState, type Topology } from '../index.js';
 
 /** What the present change of the ring makes of a member. */
 export type Role = 'member' | 'joining' | 'leaving' | 'replacing' | 'replaced' | 'reweighted';

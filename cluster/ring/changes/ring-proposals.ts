@@ -1,8 +1,5 @@
-import { type Ballot, compareBallots } from '../../consensus/ballot.js';
-import { Backoff, Resending } from '../../consensus/paxos.js';
-import { majority } from '../levels.js';
-import { parseRing, ringText, sameRing } from '../ring-json.js';
-import type { RingState } from '../ring-state.js';
+import { Backoff, type Ballot, compareBallots, Resending } from '../../consensus/index.js';
+import { majority, parseRing, type RingState, ringText, sameRing } from '../index.js';
 import type { AcceptedRing, RingVote } from './ring-acceptor.js';
 import { VOTE_LIFE_MS } from './ring-vote-recovery.js';
 

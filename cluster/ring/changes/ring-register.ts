@@ -1,10 +1,7 @@
-import { type Ballot, NO_BALLOT, readBallot, writeBallot } from '../../consensus/ballot.js';
+import { type Ballot, NO_BALLOT, readBallot, writeBallot } from '../../consensus/index.js';
 import type { NodeContext } from '../../node-context.js';
-import type { FrameReader } from '../../rpc/frame-reader.js';
-import { Message } from '../../rpc/messages.js';
-import type { RingHost } from '../ring-host.js';
-import { parseRing, ringText } from '../ring-json.js';
-import { everybody, type RingState } from '../ring-state.js';
+import { type FrameReader, Message } from '../../rpc/index.js';
+import { everybody, parseRing, type RingHost, type RingState, ringText } from '../index.js';
 import { type AcceptedRing, RingAcceptor, type RingVote, type Votes } from './ring-acceptor.js';
 import { type RingChange, type RingChanged, RingProposals } from './ring-proposals.js';
 import { RingVoteRecovery } from './ring-vote-recovery.js';

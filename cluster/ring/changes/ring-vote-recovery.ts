@@ -1,7 +1,5 @@
-import { type Ballot, compareBallots, NO_BALLOT } from '../../consensus/ballot.js';
-import { joinsAs, roundsOverMs } from '../../consensus/paxos.js';
-import { majority } from '../levels.js';
-import type { RingState } from '../ring-state.js';
+import { type Ballot, compareBallots, joinsAs, NO_BALLOT, roundsOverMs } from '../../consensus/index.js';
+import { majority, type RingState } from '../index.js';
 import type { AcceptedRing, RingAcceptor } from './ring-acceptor.js';
 
 /** A vote counts for so long after it was asked for, ms. */

@@ -1,7 +1,6 @@
-import { SLOTS } from '../../../storage/records/key-layout.js';
-import type { StreamEnd } from '../../healing/anti-entropy/anti-entropy.js';
-import { type Level, majority, QUORUM, replicasNeeded } from '../levels.js';
-import type { Topology } from '../topology.js';
+import { SLOTS } from '../../../storage/records/index.js';
+import type { StreamEnd } from '../../healing/index.js';
+import { type Level, majority, QUORUM, replicasNeeded, type Topology } from '../index.js';
 import { firstOf, type MigrationTask, type MigrationWorld, Patience } from './migration-task.js';
 
 /** A live replica with which it came to nothing so often is done without, if the others are enough. */

@@ -1,6 +1,5 @@
-import type { MemberFacts } from '../../membership/member-view.js';
-import { redisId } from '../../membership/redis-id.js';
-import type { Member } from '../topology.js';
+import { type MemberFacts, redisId } from '../../membership/index.js';
+import type { Member } from '../index.js';
 
 /** Shorter beginnings of an id are likely to be a mistake. */
 const MIN_PREFIX = 4;

@@ -1,5 +1,5 @@
-import { parseInteger } from '../../formats/numbers.js';
-import { Errors } from '../../resp/errors.js';
+import { parseInteger } from '../../formats/index.js';
+import { Errors } from '../../resp/index.js';
 
 /** Bits from `first` to `last`, both included; empty when `last` is smaller. */
 export interface BitRange {

@@ -1,4 +1,4 @@
-import { type CommandSpec, ONE_KEY } from '../../table/spec.js';
+import { type CommandSpec, ONE_KEY } from '../../table/index.js';
 import { isTooLong, TOO_LONG } from '../strings/limits.js';
 import { BAD_OFFSET, grownBytes, parseBitOffset } from './bit-args.js';
 

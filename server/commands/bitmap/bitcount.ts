@@ -1,5 +1,5 @@
-import { Errors } from '../../resp/errors.js';
-import { type CommandSpec, ONE_KEY } from '../../table/spec.js';
+import { Errors } from '../../resp/index.js';
+import { type CommandSpec, ONE_KEY } from '../../table/index.js';
 import { type BitRange, bitRange, parseIndex, parseUnit } from './bit-range.js';
 
 /** BITCOUNT. */

@@ -1,4 +1,4 @@
-import { type Call, type CommandSpec, ONE_KEY } from '../../table/spec.js';
+import { type Call, type CommandSpec, ONE_KEY } from '../../table/index.js';
 import { isTooLong, TOO_LONG } from '../strings/limits.js';
 import { grownBytes } from './bit-args.js';
 import { type FieldOperation, parseFieldOperations } from './bitfield-args.js';

@@ -1,5 +1,5 @@
-import { Errors } from '../../resp/errors.js';
-import type { CommandSpec } from '../../table/spec.js';
+import { Errors } from '../../resp/index.js';
+import type { CommandSpec } from '../../table/index.js';
 
 /** BITOP. */
 export const bitopCommand: CommandSpec = {

@@ -1,6 +1,6 @@
-import { parseInt64 } from '../../formats/numbers.js';
-import { Errors } from '../../resp/errors.js';
-import { type CommandSpec, ONE_KEY } from '../../table/spec.js';
+import { parseInt64 } from '../../formats/index.js';
+import { Errors } from '../../resp/index.js';
+import { type CommandSpec, ONE_KEY } from '../../table/index.js';
 import { type BitRange, bitRange, parseIndex, parseUnit } from './bit-range.js';
 
 /** BITPOS. */

@@ -1,6 +1,4 @@
-import { type Level, parseLevel, QUORUM } from '../../../cluster/ring/levels.js';
-import { SLOTS } from '../../../cluster/ring/slot.js';
-import { NOBODY, type Topology } from '../../../cluster/ring/topology.js';
+import { type Level, NOBODY, parseLevel, QUORUM, SLOTS, type Topology } from '../../../cluster/ring/index.js';
 import { topologyRow } from './cluster-row.js';
 
 interface SlotHealth {

@@ -1,7 +1,7 @@
-import { SLOTS, slotOf } from '../../../cluster/ring/slot.js';
-import type { ServerCommandSpec } from '../../call/server-call.js';
-import { parseInt64 } from '../../formats/numbers.js';
-import { Errors } from '../../resp/errors.js';
+import { SLOTS, slotOf } from '../../../cluster/ring/index.js';
+import type { ServerCommandSpec } from '../../call/index.js';
+import { parseInt64 } from '../../formats/index.js';
+import { Errors } from '../../resp/index.js';
 import { clusterRow } from './cluster-row.js';
 
 export const clusterKeySlot: ServerCommandSpec = clusterRow(

@@ -1,4 +1,4 @@
-import type { State } from '../../../cluster/membership/member-view.js';
+import type { State } from '../../../cluster/membership/index.js';
 import { type Cluster, nodeRow, topologyRow } from './cluster-row.js';
 import { slotMapOf } from './slot-map.js';
 

@@ -1,10 +1,8 @@
-import type { MemberView } from '../../../cluster/membership/member-view.js';
-import { redisId } from '../../../cluster/membership/redis-id.js';
-import type { Topology } from '../../../cluster/ring/topology.js';
-import { type ClusterNode, clusterNode } from '../../call/cluster-node.js';
-import type { ServerCall, ServerCommandSpec } from '../../call/server-call.js';
-import { beforeNul, Errors } from '../../resp/errors.js';
-import { NO_KEYS } from '../../table/spec.js';
+import { type MemberView, redisId } from '../../../cluster/membership/index.js';
+import type { Topology } from '../../../cluster/ring/index.js';
+import { type ClusterNode, clusterNode, type ServerCall, type ServerCommandSpec } from '../../call/index.js';
+import { beforeNul, Errors } from '../../resp/index.js';
+import { NO_KEYS } from '../../table/index.js';
 
 type RowParts = Pick<ServerCommandSpec, 'name' | 'since' | 'summary' | 'complexity'> &
   Partial<Pick<ServerCommandSpec, 'arity' | 'flags' | 'syntax'>>;

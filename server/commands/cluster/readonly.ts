@@ -1,5 +1,5 @@
-import type { ServerCall, ServerCommandSpec } from '../../call/server-call.js';
-import { type CommandFlag, NO_KEYS } from '../../table/spec.js';
+import type { ServerCall, ServerCommandSpec } from '../../call/index.js';
+import { type CommandFlag, NO_KEYS } from '../../table/index.js';
 import { ofClusters } from './cluster-row.js';
 
 /** What clients of a Redis Cluster send before their commands. */

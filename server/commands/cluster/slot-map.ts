@@ -1,7 +1,6 @@
-import { SLOTS } from '../../../cluster/ring/slot.js';
-import { NOBODY, type Topology } from '../../../cluster/ring/topology.js';
-import type { ClusterNode } from '../../call/cluster-node.js';
-import type { ReplyBytes } from '../../resp/reply.js';
+import { NOBODY, SLOTS, type Topology } from '../../../cluster/ring/index.js';
+import type { ClusterNode } from '../../call/index.js';
+import type { ReplyBytes } from '../../resp/index.js';
 
 /** Adjacent slots with the same master and the same replicas. */
 export interface SlotRange {

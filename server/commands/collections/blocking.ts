@@ -1,9 +1,8 @@
-import type { CollectionType } from '../../../storage/records/version-type.js';
-import type { BlockingSpec, ParseAwaited } from '../../call/blocking-spec.js';
-import type { Awaited, Reading, ServerCall } from '../../call/server-call.js';
-import { strtod } from '../../formats/score.js';
-import type { ReplyWriter } from '../../resp/reply.js';
-import type { Call, CommandSpec } from '../../table/spec.js';
+import type { CollectionType } from '../../../storage/records/index.js';
+import type { Awaited, BlockingSpec, ParseAwaited, Reading, ServerCall } from '../../call/index.js';
+import { strtod } from '../../formats/index.js';
+import type { ReplyWriter } from '../../resp/index.js';
+import type { Call, CommandSpec } from '../../table/index.js';
 import { type PopOptions, parsePopOptions } from './pop-options.js';
 
 /** A run whose key was chosen beforehand: it is the client's turn there. */

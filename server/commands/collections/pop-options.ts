@@ -1,5 +1,5 @@
-import { parseInt64 } from '../../formats/numbers.js';
-import { Errors } from '../../resp/errors.js';
+import { parseInt64 } from '../../formats/index.js';
+import { Errors } from '../../resp/index.js';
 
 export interface PopOptions<End> {
   readonly keys: readonly string[];

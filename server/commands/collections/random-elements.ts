@@ -1,7 +1,6 @@
-import { parseInt64 } from '../../formats/numbers.js';
-import { CommandError } from '../../resp/command-error.js';
-import { Errors } from '../../resp/errors.js';
-import type { Elements } from '../../table/spec.js';
+import { parseInt64 } from '../../formats/index.js';
+import { CommandError, Errors } from '../../resp/index.js';
+import type { Elements } from '../../table/index.js';
 
 /** Redis's bounds of a count: C's LONG_MAX, of either sign. */
 const MAX_COUNT = 2n ** 63n - 1n;

@@ -1,7 +1,6 @@
-import { textOf } from '../../../storage/records/record.js';
-import { type CollectionType, SORTED_SET } from '../../../storage/records/version-type.js';
-import { scoreText } from '../../formats/score.js';
-import type { Elements } from '../../table/spec.js';
+import { type CollectionType, SORTED_SET, textOf } from '../../../storage/records/index.js';
+import { scoreText } from '../../formats/index.js';
+import type { Elements } from '../../table/index.js';
 import { membersIn } from '../sorted-sets/members.js';
 
 interface Page {

@@ -1,7 +1,7 @@
-import type { ServerCall, ServerCommandSpec } from '../../call/server-call.js';
-import { serverMode } from '../../config/server-mode.js';
-import { parseInteger } from '../../formats/numbers.js';
-import { beforeNul, Errors } from '../../resp/errors.js';
+import type { ServerCall, ServerCommandSpec } from '../../call/index.js';
+import { serverMode } from '../../config/index.js';
+import { parseInteger } from '../../formats/index.js';
+import { beforeNul, Errors } from '../../resp/index.js';
 import { REDIS_VERSION } from '../../version.js';
 import { BAD_NAME, isPlainWord } from './client-name.js';
 import { handshakeRow } from './connection-row.js';

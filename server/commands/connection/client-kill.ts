@@ -1,7 +1,7 @@
-import type { ServerCall } from '../../call/server-call.js';
-import type { ClientState } from '../../client/client.js';
-import { parseInteger } from '../../formats/numbers.js';
-import { beforeNul, Errors } from '../../resp/errors.js';
+import type { ServerCall } from '../../call/index.js';
+import type { ClientState } from '../../client/index.js';
+import { parseInteger } from '../../formats/index.js';
+import { beforeNul, Errors } from '../../resp/index.js';
 import { type ClientType, parseClientType, presentClients, typeOf } from './client-list.js';
 import { clientAdminRow } from './connection-row.js';
 import { isUser } from './password.js';

@@ -1,8 +1,7 @@
-import type { ServerCall, ServerContext } from '../../call/server-call.js';
-import type { ClientState } from '../../client/client.js';
-import { Kind } from '../../client/client-subscriptions.js';
-import { parseInteger } from '../../formats/numbers.js';
-import { beforeNul, Errors } from '../../resp/errors.js';
+import type { ServerCall, ServerContext } from '../../call/index.js';
+import { type ClientState, Kind } from '../../client/index.js';
+import { parseInteger } from '../../formats/index.js';
+import { beforeNul, Errors } from '../../resp/index.js';
 import { clientAdminRow, clientRow } from './connection-row.js';
 
 export type ClientType = 'normal' | 'master' | 'replica' | 'pubsub';

@@ -1,6 +1,6 @@
-import type { ServerCall, ServerCommandSpec } from '../../call/server-call.js';
-import type { ReplyMode } from '../../client/client.js';
-import { Errors } from '../../resp/errors.js';
+import type { ServerCall, ServerCommandSpec } from '../../call/index.js';
+import type { ReplyMode } from '../../client/index.js';
+import { Errors } from '../../resp/index.js';
 import { BAD_NAME, isPlainWord } from './client-name.js';
 import { clientAdminRow, clientRow } from './connection-row.js';
 

@@ -1,8 +1,7 @@
-import type { ServerCall, ServerCommandSpec, ServerContext } from '../../call/server-call.js';
-import type { ClientState } from '../../client/client.js';
-import type { TrackingOptions } from '../../client/client-tracking.js';
-import { parseInteger } from '../../formats/numbers.js';
-import { beforeNul, Errors } from '../../resp/errors.js';
+import type { ServerCall, ServerCommandSpec, ServerContext } from '../../call/index.js';
+import type { ClientState, TrackingOptions } from '../../client/index.js';
+import { parseInteger } from '../../formats/index.js';
+import { beforeNul, Errors } from '../../resp/index.js';
 import { clientRow } from './connection-row.js';
 
 const ONE_REDIRECT = 'ERR A client can only redirect to a single other client';

@@ -1,8 +1,8 @@
 import { createHash, timingSafeEqual } from 'node:crypto';
-import { DEFAULT } from '../../../cluster/ring/levels.js';
-import type { ServerCall, ServerContext } from '../../call/server-call.js';
-import type { User } from '../../config/users.js';
-import { toWire } from '../../resp/wire-text.js';
+import { DEFAULT } from '../../../cluster/ring/index.js';
+import type { ServerCall, ServerContext } from '../../call/index.js';
+import type { User } from '../../config/index.js';
+import { toWire } from '../../resp/index.js';
 
 export const WRONG_PASSWORD = 'WRONGPASS invalid username-password pair or user is disabled.';
 

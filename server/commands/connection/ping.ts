@@ -1,10 +1,9 @@
-import { DEFAULT } from '../../../cluster/ring/levels.js';
-import type { ServerCall, ServerCommandSpec } from '../../call/server-call.js';
-import { RoutingHabit } from '../../client/routing-habit.js';
-import { parseInt64 } from '../../formats/numbers.js';
-import { Errors } from '../../resp/errors.js';
-import type { ReplyWriter } from '../../resp/reply.js';
-import { NO_KEYS } from '../../table/spec.js';
+import { DEFAULT } from '../../../cluster/ring/index.js';
+import type { ServerCall, ServerCommandSpec } from '../../call/index.js';
+import { RoutingHabit } from '../../client/index.js';
+import { parseInt64 } from '../../formats/index.js';
+import { Errors, type ReplyWriter } from '../../resp/index.js';
+import { NO_KEYS } from '../../table/index.js';
 import { fastRow, handshakeRow } from './connection-row.js';
 
 const ping: ServerCommandSpec = {

@@ -1,6 +1,6 @@
-import type { ServerCall, ServerCommandSpec } from '../../call/server-call.js';
-import { Errors } from '../../resp/errors.js';
-import type { KeyRef } from '../../table/spec.js';
+import type { ServerCall, ServerCommandSpec } from '../../call/index.js';
+import { Errors } from '../../resp/index.js';
+import type { KeyRef } from '../../table/index.js';
 import { parseDb, possibleDb } from './db-index.js';
 
 const SAME_OBJECT = 'ERR source and destination objects are the same';

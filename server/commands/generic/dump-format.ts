@@ -1,9 +1,8 @@
 import { constants } from 'node:buffer';
 import zlib from 'node:zlib';
-import { type CollectionType, STREAM } from '../../../storage/records/version-type.js';
-import { crc64 } from '../../formats/crc64.js';
-import { packedString, stringAt } from '../../formats/rdb-string.js';
-import type { Elements } from '../../table/spec.js';
+import { type CollectionType, STREAM } from '../../../storage/records/index.js';
+import { crc64, packedString, stringAt } from '../../formats/index.js';
+import type { Elements } from '../../table/index.js';
 import {
   collectionOf,
   hasFieldExpiry,

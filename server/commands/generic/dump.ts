@@ -1,7 +1,7 @@
-import { isCollection, STRING } from '../../../storage/records/version-type.js';
-import { parseInt64 } from '../../formats/numbers.js';
-import { Errors } from '../../resp/errors.js';
-import { type Call, type CommandSpec, ONE_KEY } from '../../table/spec.js';
+import { isCollection, STRING } from '../../../storage/records/index.js';
+import { parseInt64 } from '../../formats/index.js';
+import { Errors } from '../../resp/index.js';
+import { type Call, type CommandSpec, ONE_KEY } from '../../table/index.js';
 import { maxValueBytes, TOO_LONG } from '../strings/limits.js';
 import { canDump, decodeDump, encodeCollectionDump, encodeDump } from './dump-format.js';
 

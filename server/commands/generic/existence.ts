@@ -1,5 +1,5 @@
-import { typeName } from '../../../storage/records/version-type.js';
-import { ALL_KEYS, type Call, type CommandSpec, ONE_KEY } from '../../table/spec.js';
+import { typeName } from '../../../storage/records/index.js';
+import { ALL_KEYS, type Call, type CommandSpec, ONE_KEY } from '../../table/index.js';
 
 /** DEL, UNLINK, EXISTS, TOUCH, TYPE. */
 export const existenceCommands: readonly CommandSpec[] = [

@@ -1,6 +1,6 @@
-import { parseInt64 } from '../../formats/numbers.js';
-import { Errors } from '../../resp/errors.js';
-import { type Call, type CommandSpec, ONE_KEY } from '../../table/spec.js';
+import { parseInt64 } from '../../formats/index.js';
+import { Errors } from '../../resp/index.js';
+import { type Call, type CommandSpec, ONE_KEY } from '../../table/index.js';
 import { conditionHolds, expiryTime, parseExpireCondition } from './expire-time.js';
 
 /** EXPIRE, PEXPIRE, EXPIREAT, PEXPIREAT, PERSIST. */

@@ -1,6 +1,6 @@
-import { slotOf } from '../../../cluster/ring/slot.js';
-import { HASH, TOMBSTONE } from '../../../storage/records/version-type.js';
-import type { Call } from '../../table/spec.js';
+import { slotOf } from '../../../cluster/ring/index.js';
+import { HASH, TOMBSTONE } from '../../../storage/records/index.js';
+import type { Call } from '../../table/index.js';
 
 /** `weight_*` or `object_*->field`: the key, or the field of a hash, that belongs to an element. */
 export class KeyPattern {

@@ -1,6 +1,5 @@
-import type { Keyspace } from '../../call/keyspace.js';
-import type { ServerCommandSpec } from '../../call/server-call.js';
-import { NO_KEYS } from '../../table/spec.js';
+import type { Keyspace, ServerCommandSpec } from '../../call/index.js';
+import { NO_KEYS } from '../../table/index.js';
 import { FoundKeys } from './found-keys.js';
 
 /** Keys asked for in one step. */

@@ -1,7 +1,7 @@
-import type { ServerCall, ServerCommandSpec } from '../../call/server-call.js';
-import { parseInteger } from '../../formats/numbers.js';
-import { type Migration, migrate } from '../../migration/migration.js';
-import { Errors } from '../../resp/errors.js';
+import type { ServerCall, ServerCommandSpec } from '../../call/index.js';
+import { parseInteger } from '../../formats/index.js';
+import { type Migration, migrate } from '../../migration/index.js';
+import { Errors } from '../../resp/index.js';
 import { dumpForValkey } from './dump-format.js';
 
 const DEFAULT_TIMEOUT_MS = 1000;

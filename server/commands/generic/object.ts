@@ -5,10 +5,10 @@ import {
   SET,
   SORTED_SET,
   STREAM,
-} from '../../../storage/records/version-type.js';
-import type { ServerCall, ServerCommandSpec } from '../../call/server-call.js';
-import { parseInt64 } from '../../formats/numbers.js';
-import { type Call, type Elements, type KeyPositions, NO_KEYS, type Value } from '../../table/spec.js';
+} from '../../../storage/records/index.js';
+import type { ServerCall, ServerCommandSpec } from '../../call/index.js';
+import { parseInt64 } from '../../formats/index.js';
+import { type Call, type Elements, type KeyPositions, NO_KEYS, type Value } from '../../table/index.js';
 
 const SECOND_ARGUMENT: KeyPositions = { first: 2, last: 2, step: 1 };
 /** Longer strings are an allocation of their own in Redis (`object.c`, OBJ_ENCODING_EMBSTR_SIZE_LIMIT). */

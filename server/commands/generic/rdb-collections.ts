@@ -1,9 +1,8 @@
-import { type CollectionType, HASH, LIST, SET, SORTED_SET } from '../../../storage/records/version-type.js';
-import { DUMP_TOO_LARGE } from '../../call/collection-bounds.js';
-import { packedLength, packedString, packedTime } from '../../formats/rdb-string.js';
-import { storedScore, strtod } from '../../formats/score.js';
-import { CommandError } from '../../resp/command-error.js';
-import type { Elements } from '../../table/spec.js';
+import { type CollectionType, HASH, LIST, SET, SORTED_SET } from '../../../storage/records/index.js';
+import { DUMP_TOO_LARGE } from '../../call/index.js';
+import { packedLength, packedString, packedTime, storedScore, strtod } from '../../formats/index.js';
+import { CommandError } from '../../resp/index.js';
+import type { Elements } from '../../table/index.js';
 import { intset, listpack, type Unpack, ziplist } from './rdb-packed.js';
 import { Damage, type DumpedCollection, Reader } from './rdb-reader.js';
 import { readStream, STREAM_TYPES } from './rdb-stream.js';

@@ -1,4 +1,4 @@
-import { crc64 } from '../../formats/crc64.js';
+import { crc64 } from '../../formats/index.js';
 
 export const CHECKSUM_BYTES = 8;
 export const FOOTER_BYTES = 2 + CHECKSUM_BYTES;

@@ -1,7 +1,7 @@
-import type { CollectionType } from '../../../storage/records/version-type.js';
-import { DUMP_TOO_LARGE, MOST_DUMPED_BYTES } from '../../call/collection-bounds.js';
-import { lengthAt, stringAt } from '../../formats/rdb-string.js';
-import { CommandError } from '../../resp/command-error.js';
+import type { CollectionType } from '../../../storage/records/index.js';
+import { DUMP_TOO_LARGE, MOST_DUMPED_BYTES } from '../../call/index.js';
+import { lengthAt, stringAt } from '../../formats/index.js';
+import { CommandError } from '../../resp/index.js';
 
 const LONG_LENGTH = 0x81;
 

@@ -10,11 +10,10 @@ import {
   GROUP,
   ofGroup,
   PENDING,
-} from '../../../storage/records/stream-layout.js';
-import { STREAM } from '../../../storage/records/version-type.js';
-import { normalized } from '../../formats/numbers.js';
-import { packedLength, packedString, packedTime } from '../../formats/rdb-string.js';
-import type { Elements } from '../../table/spec.js';
+  STREAM,
+} from '../../../storage/records/index.js';
+import { normalized, packedLength, packedString, packedTime } from '../../formats/index.js';
+import type { Elements } from '../../table/index.js';
 import { type ConsumerGroup, groupsOf } from '../streams/group.js';
 import { type Entry, entryTexts, Stream } from '../streams/stream.js';
 import { halvesOf, idOf, idText } from '../streams/stream-id.js';

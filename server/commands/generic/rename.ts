@@ -1,5 +1,5 @@
-import { Errors } from '../../resp/errors.js';
-import type { Call, CommandSpec, KeyPositions } from '../../table/spec.js';
+import { Errors } from '../../resp/index.js';
+import type { Call, CommandSpec, KeyPositions } from '../../table/index.js';
 
 const TWO_KEYS: KeyPositions = { first: 1, last: 2, step: 1 };
 

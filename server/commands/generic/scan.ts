@@ -1,11 +1,8 @@
-import { typeNamed } from '../../../storage/records/version-type.js';
-import type { ScanItem } from '../../call/keyspace.js';
-import type { ServerCommandSpec } from '../../call/server-call.js';
-import { globMatch } from '../../formats/glob.js';
-import { parseInt64 } from '../../formats/numbers.js';
-import { beforeNul, Errors } from '../../resp/errors.js';
-import type { ReplyWriter } from '../../resp/reply.js';
-import { NO_KEYS } from '../../table/spec.js';
+import { typeNamed } from '../../../storage/records/index.js';
+import type { ScanItem, ServerCommandSpec } from '../../call/index.js';
+import { globMatch, parseInt64 } from '../../formats/index.js';
+import { beforeNul, Errors, type ReplyWriter } from '../../resp/index.js';
+import { NO_KEYS } from '../../table/index.js';
 import { FoundKeys } from './found-keys.js';
 
 /** One step's work is done in one go, on one node, and its keys are held until they are sent: no client may ask for more. */

@@ -1,8 +1,8 @@
-import { LIST, SET, SORTED_SET, TOMBSTONE } from '../../../storage/records/version-type.js';
-import type { ReachingServerCall, ServerCommandSpec } from '../../call/server-call.js';
-import { parseScore } from '../../formats/score.js';
-import { wrongType } from '../../resp/errors.js';
-import { ONE_KEY } from '../../table/spec.js';
+import { LIST, SET, SORTED_SET, TOMBSTONE } from '../../../storage/records/index.js';
+import type { ReachingServerCall, ServerCommandSpec } from '../../call/index.js';
+import { parseScore } from '../../formats/index.js';
+import { wrongType } from '../../resp/index.js';
+import { ONE_KEY } from '../../table/index.js';
 import { membersIn } from '../sorted-sets/members.js';
 import type { KeyPattern } from './key-pattern.js';
 import { ELSEWHERE, parseSort, type SortOptions } from './sort-options.js';

@@ -1,5 +1,5 @@
-import { parseInteger } from '../../formats/numbers.js';
-import { beforeNul, Errors } from '../../resp/errors.js';
+import { parseInteger } from '../../formats/index.js';
+import { beforeNul, Errors } from '../../resp/index.js';
 import { parseBox, parsePosition, parseRadius, type Sized } from './arguments.js';
 import type { Position } from './cell.js';
 

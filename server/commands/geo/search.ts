@@ -1,6 +1,6 @@
-import { SORTED_SET } from '../../../storage/records/version-type.js';
-import type { Scored } from '../../formats/score.js';
-import type { Call, KeyRef } from '../../table/spec.js';
+import { SORTED_SET } from '../../../storage/records/index.js';
+import type { Scored } from '../../formats/index.js';
+import type { Call, KeyRef } from '../../table/index.js';
 import { type Members, membersIn } from '../sorted-sets/members.js';
 import { scoreOf, storeScored } from '../sorted-sets/sorted-set.js';
 import { firstScore, type Position, positionOf, scoresIn } from './cell.js';

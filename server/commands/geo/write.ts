@@ -1,5 +1,5 @@
-import { scoreText } from '../../formats/score.js';
-import type { ReplyWriter } from '../../resp/reply.js';
+import { scoreText } from '../../formats/index.js';
+import type { ReplyWriter } from '../../resp/index.js';
 import type { Position } from './cell.js';
 
 /** With four digits behind the point, whatever the unit. */

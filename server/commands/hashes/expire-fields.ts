@@ -1,6 +1,6 @@
-import { HASH } from '../../../storage/records/version-type.js';
-import { beforeNul } from '../../resp/errors.js';
-import { type Call, type CommandSpec, type Elements, ONE_KEY } from '../../table/spec.js';
+import { HASH } from '../../../storage/records/index.js';
+import { beforeNul } from '../../resp/index.js';
+import { type Call, type CommandSpec, type Elements, ONE_KEY } from '../../table/index.js';
 import { conditionHolds, type ExpireCondition, toSeconds } from '../generic/expire-time.js';
 import {
   FIELDS_TWICE,

@@ -1,6 +1,6 @@
-import { HASH } from '../../../storage/records/version-type.js';
-import { beforeNul, Errors } from '../../resp/errors.js';
-import { type CommandSpec, ONE_KEY } from '../../table/spec.js';
+import { HASH } from '../../../storage/records/index.js';
+import { beforeNul, Errors } from '../../resp/index.js';
+import { type CommandSpec, ONE_KEY } from '../../table/index.js';
 import {
   FIELDS_TWICE,
   parseFieldCount,

@@ -1,5 +1,5 @@
-import { HASH } from '../../../storage/records/version-type.js';
-import { type Call, type CommandSpec, type Elements, ONE_KEY } from '../../table/spec.js';
+import { HASH } from '../../../storage/records/index.js';
+import { type Call, type CommandSpec, type Elements, ONE_KEY } from '../../table/index.js';
 
 const WHOLE = 'O(N) where N is the size of the hash.';
 

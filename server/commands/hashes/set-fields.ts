@@ -1,6 +1,6 @@
-import { HASH } from '../../../storage/records/version-type.js';
-import { Errors } from '../../resp/errors.js';
-import { type Call, type CommandSpec, ONE_KEY } from '../../table/spec.js';
+import { HASH } from '../../../storage/records/index.js';
+import { Errors } from '../../resp/index.js';
+import { type Call, type CommandSpec, ONE_KEY } from '../../table/index.js';
 
 /** Sets fields and returns how many are new; undefined: the arguments are no pairs, and that has been answered. */
 function setFields(call: Call, command: string): number | undefined {

@@ -1,6 +1,6 @@
-import { Sketch } from '../../../storage/records/sketch.js';
-import { beforeNul } from '../../resp/errors.js';
-import { type Call, type CommandSpec, NO_KEYS } from '../../table/spec.js';
+import { Sketch } from '../../../storage/records/index.js';
+import { beforeNul } from '../../resp/index.js';
+import { type Call, type CommandSpec, NO_KEYS } from '../../table/index.js';
 import { placeOf } from './element-hash.js';
 import { estimated } from './estimate.js';
 import { ofSketches, readSketch, writeSketch } from './read-sketch.js';

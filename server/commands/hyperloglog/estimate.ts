@@ -1,4 +1,4 @@
-import { REGISTERS } from '../../../storage/records/sketch.js';
+import { REGISTERS } from '../../../storage/records/index.js';
 
 /** The highest value of a register is one more. */
 const Q = 50;

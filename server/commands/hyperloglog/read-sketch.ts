@@ -1,6 +1,6 @@
-import { DamagedSketch, isSketch, Sketch } from '../../../storage/records/sketch.js';
-import { CommandError } from '../../resp/command-error.js';
-import type { Call } from '../../table/spec.js';
+import { DamagedSketch, isSketch, Sketch } from '../../../storage/records/index.js';
+import { CommandError } from '../../resp/index.js';
+import type { Call } from '../../table/index.js';
 
 /** What the key counts; undefined: there is none. Ends the command where it holds something else. */
 export function readSketch(call: Call, key: string): Sketch | undefined {

@@ -1,7 +1,7 @@
-import { LIST } from '../../../storage/records/version-type.js';
-import type { Awaited, ServerCommandSpec } from '../../call/server-call.js';
-import { Errors } from '../../resp/errors.js';
-import { type CommandSpec, NO_KEYS } from '../../table/spec.js';
+import { LIST } from '../../../storage/records/index.js';
+import type { Awaited, ServerCommandSpec } from '../../call/index.js';
+import { Errors } from '../../resp/index.js';
+import { type CommandSpec, NO_KEYS } from '../../table/index.js';
 import {
   blockingRow,
   keysAndTimeout,

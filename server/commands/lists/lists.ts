@@ -1,8 +1,8 @@
-import { LIST } from '../../../storage/records/version-type.js';
-import type { ServerCommandSpec } from '../../call/server-call.js';
-import { parseInteger } from '../../formats/numbers.js';
-import { Errors } from '../../resp/errors.js';
-import { type CommandSpec, type Elements, ONE_KEY } from '../../table/spec.js';
+import { LIST } from '../../../storage/records/index.js';
+import type { ServerCommandSpec } from '../../call/index.js';
+import { parseInteger } from '../../formats/index.js';
+import { Errors } from '../../resp/index.js';
+import { type CommandSpec, type Elements, ONE_KEY } from '../../table/index.js';
 import { blockingListCommands } from './blocking.js';
 import { lposCommand } from './lpos.js';
 import { popCommands } from './pop.js';

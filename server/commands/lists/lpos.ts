@@ -1,7 +1,7 @@
-import { LIST } from '../../../storage/records/version-type.js';
-import { parseInt64 } from '../../formats/numbers.js';
-import { Errors } from '../../resp/errors.js';
-import { type CommandSpec, ONE_KEY } from '../../table/spec.js';
+import { LIST } from '../../../storage/records/index.js';
+import { parseInt64 } from '../../formats/index.js';
+import { Errors } from '../../resp/index.js';
+import { type CommandSpec, ONE_KEY } from '../../table/index.js';
 
 interface Options {
   /** The first match that counts, from the end when negative. */

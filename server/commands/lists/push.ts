@@ -1,6 +1,6 @@
-import { LIST } from '../../../storage/records/version-type.js';
-import { Errors } from '../../resp/errors.js';
-import { type Call, type CommandSpec, ONE_KEY } from '../../table/spec.js';
+import { LIST } from '../../../storage/records/index.js';
+import { Errors } from '../../resp/index.js';
+import { type Call, type CommandSpec, ONE_KEY } from '../../table/index.js';
 
 export type End = 'first' | 'last';
 

@@ -1,6 +1,6 @@
-import type { ServerCall, ServerCommandSpec } from '../../call/server-call.js';
-import { type ChannelKind, Kind } from '../../client/client-subscriptions.js';
-import { NO_KEYS, ONE_KEY } from '../../table/spec.js';
+import type { ServerCall, ServerCommandSpec } from '../../call/index.js';
+import { type ChannelKind, Kind } from '../../client/index.js';
+import { NO_KEYS, ONE_KEY } from '../../table/index.js';
 
 const COMMON = { arity: 3, flags: ['pubsub', 'loading', 'stale', 'fast'], group: 'pubsub' } as const;
 

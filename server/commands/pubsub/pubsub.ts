@@ -1,7 +1,7 @@
-import type { ServerCall, ServerCommandSpec, ServerContext } from '../../call/server-call.js';
-import { type ChannelKind, Kind, type Listeners } from '../../client/client-subscriptions.js';
-import { globMatch } from '../../formats/glob.js';
-import { NO_KEYS } from '../../table/spec.js';
+import type { ServerCall, ServerCommandSpec, ServerContext } from '../../call/index.js';
+import { type ChannelKind, Kind, type Listeners } from '../../client/index.js';
+import { globMatch } from '../../formats/index.js';
+import { NO_KEYS } from '../../table/index.js';
 import { container, helpRow } from '../container.js';
 import { publishCommands } from './publish.js';
 import { subscribeCommands } from './subscribe.js';

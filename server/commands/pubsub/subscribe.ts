@@ -1,6 +1,6 @@
-import type { ServerCall, ServerCommandSpec } from '../../call/server-call.js';
-import { type ChannelKind, Kind } from '../../client/client-subscriptions.js';
-import { type KeyPositions, NO_KEYS } from '../../table/spec.js';
+import type { ServerCall, ServerCommandSpec } from '../../call/index.js';
+import { type ChannelKind, Kind } from '../../client/index.js';
+import { type KeyPositions, NO_KEYS } from '../../table/index.js';
 
 /** What of a row depends on the kind of its channels. */
 interface Family {

@@ -1,6 +1,6 @@
-import type { ServerCall, ServerCommandSpec } from '../../call/server-call.js';
-import { Errors } from '../../resp/errors.js';
-import { ONE_KEY, type Value } from '../../table/spec.js';
+import type { ServerCall, ServerCommandSpec } from '../../call/index.js';
+import { Errors } from '../../resp/index.js';
+import { ONE_KEY, type Value } from '../../table/index.js';
 import { ExpiryOption, writeUntil } from '../strings/expiry.js';
 import { isVersionText, versionText } from './dots.js';
 

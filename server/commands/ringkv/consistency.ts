@@ -1,7 +1,7 @@
-import { type Level, levelName, parseLevel } from '../../../cluster/ring/levels.js';
-import type { ServerCommandSpec } from '../../call/server-call.js';
-import { isError } from '../../resp/reply.js';
-import { NO_KEYS } from '../../table/spec.js';
+import { type Level, levelName, parseLevel } from '../../../cluster/ring/index.js';
+import type { ServerCommandSpec } from '../../call/index.js';
+import { isError } from '../../resp/index.js';
+import { NO_KEYS } from '../../table/index.js';
 
 const LEVELS = 'DEFAULT, ONE, TWO, QUORUM, ALL, SERIAL or a number of replicas';
 

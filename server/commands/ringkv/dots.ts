@@ -1,5 +1,9 @@
-import type { KeyRecord, Version } from '../../../storage/records/record.js';
-import { type WriterTable, writerName } from '../../../storage/records/writers.js';
+import {
+  type KeyRecord,
+  type Version,
+  type WriterTable,
+  writerName,
+} from '../../../storage/records/index.js';
 
 /** A version's name as people see it: `writer:hlc`. It names one version for ever, on every node. */
 export function dotText(version: Version, writers: WriterTable): string {

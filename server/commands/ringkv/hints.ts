@@ -1,5 +1,5 @@
-import type { ServerCommandSpec } from '../../call/server-call.js';
-import { NO_KEYS } from '../../table/spec.js';
+import type { ServerCommandSpec } from '../../call/index.js';
+import { NO_KEYS } from '../../table/index.js';
 
 /** `KV.HINTS` -> a map per member that has missed writes which this node keeps for it. */
 const hints: ServerCommandSpec = {

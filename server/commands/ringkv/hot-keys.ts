@@ -1,7 +1,7 @@
-import type { ServerCommandSpec } from '../../call/server-call.js';
-import { parseInteger } from '../../formats/numbers.js';
-import { Errors } from '../../resp/errors.js';
-import { NO_KEYS } from '../../table/spec.js';
+import type { ServerCommandSpec } from '../../call/index.js';
+import { parseInteger } from '../../formats/index.js';
+import { Errors } from '../../resp/index.js';
+import { NO_KEYS } from '../../table/index.js';
 
 const DEFAULT_COUNT = 16;
 

@@ -1,10 +1,8 @@
-import type { MemberFacts, MemberView } from '../../../cluster/membership/member-view.js';
-import { slotOf } from '../../../cluster/ring/slot.js';
-import type { Member } from '../../../cluster/ring/topology.js';
-import type { ServerCall, ServerCommandSpec } from '../../call/server-call.js';
-import type { ReplyWriter } from '../../resp/reply.js';
-import { toWire } from '../../resp/wire-text.js';
-import { NO_KEYS } from '../../table/spec.js';
+import type { MemberFacts, MemberView } from '../../../cluster/membership/index.js';
+import { type Member, slotOf } from '../../../cluster/ring/index.js';
+import type { ServerCall, ServerCommandSpec } from '../../call/index.js';
+import { type ReplyWriter, toWire } from '../../resp/index.js';
+import { NO_KEYS } from '../../table/index.js';
 
 /**
  * `KV.NODES` -> a map per member as this node sees it: who and where it is, its state and how sure that is (`phi`), the generation and

@@ -1,10 +1,9 @@
-import { contextDominates, covers } from '../../../cluster/versions/version.js';
-import type { KeyRecord, Version } from '../../../storage/records/record.js';
-import type { ServerCall, ServerCommandSpec } from '../../call/server-call.js';
-import { longestLife } from '../../policies/conflict-policies.js';
-import { isLive } from '../../policies/is-live.js';
-import { Errors } from '../../resp/errors.js';
-import { ONE_KEY } from '../../table/spec.js';
+import { contextDominates, covers } from '../../../cluster/versions/index.js';
+import type { KeyRecord, Version } from '../../../storage/records/index.js';
+import type { ServerCall, ServerCommandSpec } from '../../call/index.js';
+import { isLive, longestLife } from '../../policies/index.js';
+import { Errors } from '../../resp/index.js';
+import { ONE_KEY } from '../../table/index.js';
 import { ExpiryOption } from '../strings/expiry.js';
 import { decodeToken } from './context-token.js';
 import { dotText } from './dots.js';

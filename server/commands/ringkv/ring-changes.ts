@@ -1,9 +1,15 @@
-import { WAIT } from '../../../cluster/ring/changes/ring-changes.js';
-import type { RingControl, RingControlDone } from '../../../cluster/ring/changes/ring-control.js';
-import { IN_DOUBT, NOT_DECIDED, NOT_KNOWN, RING_BUSY } from '../../../cluster/ring/changes/ring-proposals.js';
-import type { ServerCall, ServerCommandSpec } from '../../call/server-call.js';
-import { toWire } from '../../resp/wire-text.js';
-import { NO_KEYS } from '../../table/spec.js';
+import {
+  IN_DOUBT,
+  NOT_DECIDED,
+  NOT_KNOWN,
+  RING_BUSY,
+  type RingControl,
+  type RingControlDone,
+  WAIT,
+} from '../../../cluster/ring/changes/index.js';
+import type { ServerCall, ServerCommandSpec } from '../../call/index.js';
+import { toWire } from '../../resp/index.js';
+import { NO_KEYS } from '../../table/index.js';
 
 const DECIMAL = /^\d{1,3}(\.\d{1,6})?$/;
 

@@ -1,13 +1,9 @@
-import type { MemberView, NodeLoad } from '../../../cluster/membership/member-view.js';
-import type { RingFigures } from '../../../cluster/ring/changes/ring-meter.js';
-import { type Role, rolesIn, sum } from '../../../cluster/ring/changes/ring-progress.js';
-import { everybody } from '../../../cluster/ring/ring-state.js';
-import { SLOTS } from '../../../cluster/ring/slot.js';
-import type { Topology } from '../../../cluster/ring/topology.js';
-import type { ServerCall, ServerCommandSpec } from '../../call/server-call.js';
-import type { ReplyWriter } from '../../resp/reply.js';
-import { toWire } from '../../resp/wire-text.js';
-import { NO_KEYS } from '../../table/spec.js';
+import type { MemberView, NodeLoad } from '../../../cluster/membership/index.js';
+import { type RingFigures, type Role, rolesIn, sum } from '../../../cluster/ring/changes/index.js';
+import { everybody, SLOTS, type Topology } from '../../../cluster/ring/index.js';
+import type { ServerCall, ServerCommandSpec } from '../../call/index.js';
+import { type ReplyWriter, toWire } from '../../resp/index.js';
+import { NO_KEYS } from '../../table/index.js';
 
 /**
  * `KV.RING` -> the state of the ring, how far the change is that is under way, and a map per member: who it is, what it owns, what it

@@ -1,12 +1,18 @@
-import { hlcToMs } from '../../../cluster/versions/hlc.js';
-import { collectionOf } from '../../../storage/records/collection-version.js';
-import { type KeyRecord, textOf, type Version, written } from '../../../storage/records/record.js';
-import { isCollection } from '../../../storage/records/version-type.js';
-import { type WriterTable, writerName } from '../../../storage/records/writers.js';
-import type { ServerCall, ServerCommandSpec } from '../../call/server-call.js';
-import { isLive } from '../../policies/is-live.js';
-import type { ReplyWriter } from '../../resp/reply.js';
-import { ALL_KEYS, ONE_KEY } from '../../table/spec.js';
+import { hlcToMs } from '../../../cluster/versions/index.js';
+import {
+  collectionOf,
+  isCollection,
+  type KeyRecord,
+  textOf,
+  type Version,
+  type WriterTable,
+  writerName,
+  written,
+} from '../../../storage/records/index.js';
+import type { ServerCall, ServerCommandSpec } from '../../call/index.js';
+import { isLive } from '../../policies/index.js';
+import type { ReplyWriter } from '../../resp/index.js';
+import { ALL_KEYS, ONE_KEY } from '../../table/index.js';
 import { encodeToken } from './context-token.js';
 import { dotText, versionText } from './dots.js';
 

@@ -1,8 +1,7 @@
-import type { ServerCall, ServerCommandSpec } from '../../call/server-call.js';
-import { globMatch } from '../../formats/glob.js';
-import type { RestorePolicy } from '../../scripts/functions.js';
-import { dumpLibraries } from '../../scripts/library-dump.js';
-import { NO_KEYS } from '../../table/spec.js';
+import type { ServerCall, ServerCommandSpec } from '../../call/index.js';
+import { globMatch } from '../../formats/index.js';
+import { dumpLibraries, type RestorePolicy } from '../../scripts/index.js';
+import { NO_KEYS } from '../../table/index.js';
 import { container, helpRow } from '../container.js';
 
 const HELP = `LOAD [REPLACE] <FUNCTION CODE>

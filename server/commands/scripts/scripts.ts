@@ -1,5 +1,5 @@
-import type { ServerCommandSpec } from '../../call/server-call.js';
-import { NO_KEYS } from '../../table/spec.js';
+import type { ServerCommandSpec } from '../../call/index.js';
+import { NO_KEYS } from '../../table/index.js';
 import { container, helpRow } from '../container.js';
 import { changed, functionCommands } from './functions.js';
 

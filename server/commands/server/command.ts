@@ -1,8 +1,7 @@
-import type { ServerCall, ServerCommandSpec } from '../../call/server-call.js';
-import { globMatch } from '../../formats/glob.js';
-import type { ReplyWriter } from '../../resp/reply.js';
-import { NO_KEYS } from '../../table/spec.js';
-import type { CommandRow } from '../../table/table.js';
+import type { ServerCall, ServerCommandSpec } from '../../call/index.js';
+import { globMatch } from '../../formats/index.js';
+import type { ReplyWriter } from '../../resp/index.js';
+import { type CommandRow, NO_KEYS } from '../../table/index.js';
 import { categoriesOf } from '../categories.js';
 import { helpRow } from '../container.js';
 import { flagsIn, type KeySpec, keySpecsOf, keysAt } from '../key-specs.js';

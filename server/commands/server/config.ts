@@ -1,8 +1,7 @@
-import type { ServerCommandSpec } from '../../call/server-call.js';
-import { globMatch } from '../../formats/glob.js';
-import { Errors } from '../../resp/errors.js';
-import { fromWire, toWire } from '../../resp/wire-text.js';
-import { NO_KEYS } from '../../table/spec.js';
+import type { ServerCommandSpec } from '../../call/index.js';
+import { globMatch } from '../../formats/index.js';
+import { Errors, fromWire, toWire } from '../../resp/index.js';
+import { NO_KEYS } from '../../table/index.js';
 import { killStrangers } from '../connection/client-kill.js';
 import { container, helpRow } from '../container.js';
 

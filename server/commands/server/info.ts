@@ -1,6 +1,6 @@
-import type { ServerCommandSpec } from '../../call/server-call.js';
-import type { InfoSections } from '../../info/info-sections.js';
-import { NO_KEYS } from '../../table/spec.js';
+import type { ServerCommandSpec } from '../../call/index.js';
+import type { InfoSections } from '../../info/index.js';
+import { NO_KEYS } from '../../table/index.js';
 
 /** Shown only when asked for by name, or with `all` or `everything`. */
 const EXTRA_SECTIONS = new Set(['commandstats', 'latencystats']);

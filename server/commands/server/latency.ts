@@ -1,7 +1,5 @@
-import type { ServerCommandSpec } from '../../call/server-call.js';
-import { redisBuckets } from '../../table/latency-histogram.js';
-import { NO_KEYS } from '../../table/spec.js';
-import type { CommandRow } from '../../table/table.js';
+import type { ServerCommandSpec } from '../../call/index.js';
+import { type CommandRow, NO_KEYS, redisBuckets } from '../../table/index.js';
 import { container, helpRow } from '../container.js';
 
 const COMMON = {

@@ -1,7 +1,7 @@
-import { memoryOf } from '../../../storage/records/collection-version.js';
-import type { ServerCommandSpec } from '../../call/server-call.js';
-import { parseInteger } from '../../formats/numbers.js';
-import { Errors } from '../../resp/errors.js';
+import { memoryOf } from '../../../storage/records/index.js';
+import type { ServerCommandSpec } from '../../call/index.js';
+import { parseInteger } from '../../formats/index.js';
+import { Errors } from '../../resp/index.js';
 import { container, helpRow } from '../container.js';
 
 /** About what a cached record costs beside its key and value, in bytes: the entry, its context and its version. */

@@ -1,6 +1,6 @@
-import type { ServerCommandSpec } from '../../call/server-call.js';
-import { beforeNul, Errors } from '../../resp/errors.js';
-import { NO_KEYS } from '../../table/spec.js';
+import type { ServerCommandSpec } from '../../call/index.js';
+import { beforeNul, Errors } from '../../resp/index.js';
+import { NO_KEYS } from '../../table/index.js';
 
 const time: ServerCommandSpec = {
   name: 'time',

@@ -1,5 +1,5 @@
-import type { ServerCommandSpec } from '../../call/server-call.js';
-import { NO_KEYS } from '../../table/spec.js';
+import type { ServerCommandSpec } from '../../call/index.js';
+import { NO_KEYS } from '../../table/index.js';
 
 /** Every node takes writes, and none follows another: each is a master without replicas of its own, as INFO says. */
 export const roleCommand: ServerCommandSpec = {

@@ -1,4 +1,4 @@
-import type { ServerCommandSpec } from '../../call/server-call.js';
+import type { ServerCommandSpec } from '../../call/index.js';
 import { command } from './command.js';
 import { config } from './config.js';
 import { infoCommand } from './info.js';

@@ -1,6 +1,6 @@
-import type { ServerCommandSpec } from '../../call/server-call.js';
-import { parseInteger } from '../../formats/numbers.js';
-import { NO_KEYS } from '../../table/spec.js';
+import type { ServerCommandSpec } from '../../call/index.js';
+import { parseInteger } from '../../formats/index.js';
+import { NO_KEYS } from '../../table/index.js';
 import { container, helpRow } from '../container.js';
 
 const COMMON = {

@@ -1,7 +1,7 @@
-import { SET } from '../../../storage/records/version-type.js';
-import { parseInt64 } from '../../formats/numbers.js';
-import { Errors } from '../../resp/errors.js';
-import { ALL_KEYS, type Call, type CommandSpec, type Elements, NO_KEYS } from '../../table/spec.js';
+import { SET } from '../../../storage/records/index.js';
+import { parseInt64 } from '../../formats/index.js';
+import { Errors } from '../../resp/index.js';
+import { ALL_KEYS, type Call, type CommandSpec, type Elements, NO_KEYS } from '../../table/index.js';
 
 type Combine = (sets: readonly Elements[]) => readonly string[];
 

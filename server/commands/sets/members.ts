@@ -1,5 +1,5 @@
-import { SET } from '../../../storage/records/version-type.js';
-import { type Call, type CommandSpec, type Elements, ONE_KEY } from '../../table/spec.js';
+import { SET } from '../../../storage/records/index.js';
+import { type Call, type CommandSpec, type Elements, ONE_KEY } from '../../table/index.js';
 
 /** Members are the names of elements that hold nothing. `set`: what there is. */
 function addMembers(call: Call, key: string, members: Iterable<string>, set: Elements): void {

@@ -1,7 +1,7 @@
-import { SET } from '../../../storage/records/version-type.js';
-import { parseInt64 } from '../../formats/numbers.js';
-import { Errors } from '../../resp/errors.js';
-import { type CommandSpec, ONE_KEY } from '../../table/spec.js';
+import { SET } from '../../../storage/records/index.js';
+import { parseInt64 } from '../../formats/index.js';
+import { Errors } from '../../resp/index.js';
+import { type CommandSpec, ONE_KEY } from '../../table/index.js';
 import { chosen, parseRandomCount } from '../collections/random-elements.js';
 import { removeMembers } from './members.js';
 

@@ -1,5 +1,5 @@
-import { SET } from '../../../storage/records/version-type.js';
-import { type CommandSpec, ONE_KEY } from '../../table/spec.js';
+import { SET } from '../../../storage/records/index.js';
+import { type CommandSpec, ONE_KEY } from '../../table/index.js';
 import { elementScanRow } from '../collections/element-scan.js';
 import { combineCommands } from './combine.js';
 import { memberCommands } from './members.js';

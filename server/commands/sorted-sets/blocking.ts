@@ -1,7 +1,7 @@
-import { SORTED_SET } from '../../../storage/records/version-type.js';
-import type { ServerCommandSpec } from '../../call/server-call.js';
-import { scoreText } from '../../formats/score.js';
-import { type CommandSpec, NO_KEYS } from '../../table/spec.js';
+import { SORTED_SET } from '../../../storage/records/index.js';
+import type { ServerCommandSpec } from '../../call/index.js';
+import { scoreText } from '../../formats/index.js';
+import { type CommandSpec, NO_KEYS } from '../../table/index.js';
 import { blockingRow, keysAndTimeout, nullArray, timeoutAndKeys } from '../collections/blocking.js';
 import { membersOf, removeScored } from './sorted-set.js';
 import { ENDS, outermost, popSome } from './zpop.js';

@@ -1,8 +1,6 @@
-import type { LargeElements } from '../../../storage/records/large-elements.js';
-import { textOf, type Version } from '../../../storage/records/record.js';
-import { SortedTree } from '../../../storage/records/sorted-tree.js';
-import { byScore, type Scored, strtod } from '../../formats/score.js';
-import type { Elements } from '../../table/spec.js';
+import { type LargeElements, SortedTree, textOf, type Version } from '../../../storage/records/index.js';
+import { byScore, type Scored, strtod } from '../../formats/index.js';
+import type { Elements } from '../../table/index.js';
 
 /** The members of a sorted set by their ranks, lowest score first. */
 export interface Members {

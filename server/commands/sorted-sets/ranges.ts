@@ -1,6 +1,5 @@
-import { parseInteger } from '../../formats/numbers.js';
-import { strtod } from '../../formats/score.js';
-import { beforeNul, Errors } from '../../resp/errors.js';
+import { parseInteger, strtod } from '../../formats/index.js';
+import { beforeNul, Errors } from '../../resp/index.js';
 import type { Members } from './members.js';
 
 export type RangeKind = 'rank' | 'score' | 'lex';

@@ -1,5 +1,5 @@
-import { SORTED_SET } from '../../../storage/records/version-type.js';
-import type { ServerCommandSpec } from '../../call/server-call.js';
+import { SORTED_SET } from '../../../storage/records/index.js';
+import type { ServerCommandSpec } from '../../call/index.js';
 import { elementScanRow } from '../collections/element-scan.js';
 import { blockingSortedSetCommands } from './blocking.js';
 import { zaddCommands } from './zadd.js';

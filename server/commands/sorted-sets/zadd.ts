@@ -1,7 +1,7 @@
-import { SORTED_SET } from '../../../storage/records/version-type.js';
-import { parseScore, scoreText, storedScore } from '../../formats/score.js';
-import { Errors } from '../../resp/errors.js';
-import { type Call, type CommandSpec, type Edit, type Elements, ONE_KEY } from '../../table/spec.js';
+import { SORTED_SET } from '../../../storage/records/index.js';
+import { parseScore, scoreText, storedScore } from '../../formats/index.js';
+import { Errors } from '../../resp/index.js';
+import { type Call, type CommandSpec, type Edit, type Elements, ONE_KEY } from '../../table/index.js';
 import { scoreOf } from './sorted-set.js';
 
 const OPTIONS = ['nx', 'xx', 'gt', 'lt', 'ch', 'incr'] as const;

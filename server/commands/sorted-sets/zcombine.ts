@@ -1,8 +1,7 @@
-import { SET, SORTED_SET } from '../../../storage/records/version-type.js';
-import { parseInt64 } from '../../formats/numbers.js';
-import { byScore, parseScore, type Scored, strtod } from '../../formats/score.js';
-import { Errors } from '../../resp/errors.js';
-import { type Call, type CommandSpec, NO_KEYS, ONE_KEY } from '../../table/spec.js';
+import { SET, SORTED_SET } from '../../../storage/records/index.js';
+import { byScore, parseInt64, parseScore, type Scored, strtod } from '../../formats/index.js';
+import { Errors } from '../../resp/index.js';
+import { type Call, type CommandSpec, NO_KEYS, ONE_KEY } from '../../table/index.js';
 import { storeScored, writeMembers } from './sorted-set.js';
 
 type Scores = ReadonlyMap<string, number>;

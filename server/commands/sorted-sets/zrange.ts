@@ -1,7 +1,6 @@
-import { parseInteger } from '../../formats/numbers.js';
-import type { Scored } from '../../formats/score.js';
-import { Errors } from '../../resp/errors.js';
-import { type Call, type CommandSpec, ONE_KEY } from '../../table/spec.js';
+import { parseInteger, type Scored } from '../../formats/index.js';
+import { Errors } from '../../resp/index.js';
+import { type Call, type CommandSpec, ONE_KEY } from '../../table/index.js';
 import type { Members } from './members.js';
 import { type Choose, limited, parseRange, type RangeKind } from './ranges.js';
 import { membersOf, storeScored, writeMembers } from './sorted-set.js';

@@ -1,7 +1,7 @@
-import { SORTED_SET } from '../../../storage/records/version-type.js';
-import { scoreText } from '../../formats/score.js';
-import { Errors } from '../../resp/errors.js';
-import { type Call, type CommandSpec, type Elements, ONE_KEY } from '../../table/spec.js';
+import { SORTED_SET } from '../../../storage/records/index.js';
+import { scoreText } from '../../formats/index.js';
+import { Errors } from '../../resp/index.js';
+import { type Call, type CommandSpec, type Elements, ONE_KEY } from '../../table/index.js';
 import { membersIn } from './members.js';
 import { parseRange, type RangeKind } from './ranges.js';
 import { membersOf, removeScored, scoreOf } from './sorted-set.js';

@@ -1,6 +1,6 @@
-import { parseInt64 } from '../../formats/numbers.js';
-import { beforeNul, Errors } from '../../resp/errors.js';
-import { type Call, type CommandSpec, type Edit, ONE_KEY } from '../../table/spec.js';
+import { parseInt64 } from '../../formats/index.js';
+import { beforeNul, Errors } from '../../resp/index.js';
+import { type Call, type CommandSpec, type Edit, ONE_KEY } from '../../table/index.js';
 import { editStream } from './deliveries.js';
 import { type ConsumerGroup, groupOf, noGroup, oneMore } from './group.js';
 import { type Entry, writeEntries } from './stream.js';

@@ -1,29 +1,27 @@
 import {
+  behind,
+  type Delivery,
+  decodeDelivery,
   deliveryOfRun,
+  encodeDelivery,
   encodeRun,
+  FIRST_ID,
+  idIn,
   idsOfRun,
   isInRun,
   lastOfRun,
   MOST_IN_RUN,
-  ownName,
-  runFrom,
-  sizeOfRun,
-} from '../../../storage/records/delivery-runs.js';
-import {
-  behind,
-  type Delivery,
-  decodeDelivery,
-  encodeDelivery,
-  FIRST_ID,
-  idIn,
   ofGroup,
+  ownName,
   PENDING,
+  RECORDS_WITH_RUNS,
   RUN,
-} from '../../../storage/records/stream-layout.js';
-import { RECORDS_WITH_RUNS, STREAM } from '../../../storage/records/version-type.js';
-import { knownToAll } from '../../call/collections-known.js';
-import type { ServerCall } from '../../call/server-call.js';
-import type { Call, Edit } from '../../table/spec.js';
+  runFrom,
+  STREAM,
+  sizeOfRun,
+} from '../../../storage/records/index.js';
+import { knownToAll, type ServerCall } from '../../call/index.js';
+import type { Call, Edit } from '../../table/index.js';
 import type { Stream } from './stream.js';
 
 /** An entry that was delivered and has yet to be acknowledged. */

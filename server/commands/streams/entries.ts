@@ -1,8 +1,7 @@
-import { encodeFacts, FACTS, FIRST_ID } from '../../../storage/records/stream-layout.js';
-import { STREAM } from '../../../storage/records/version-type.js';
-import { parseInt64 } from '../../formats/numbers.js';
-import { Errors } from '../../resp/errors.js';
-import { type Call, type CommandSpec, ONE_KEY } from '../../table/spec.js';
+import { encodeFacts, FACTS, FIRST_ID, STREAM } from '../../../storage/records/index.js';
+import { parseInt64 } from '../../formats/index.js';
+import { Errors } from '../../resp/index.js';
+import { type Call, type CommandSpec, ONE_KEY } from '../../table/index.js';
 import { editStream } from './deliveries.js';
 import { streamOf, writeEntries } from './stream.js';
 import { INVALID_ID, parseId, parseInterval } from './stream-id.js';

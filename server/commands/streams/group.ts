@@ -11,10 +11,10 @@ import {
   ofGroup,
   PENDING,
   RUN,
-} from '../../../storage/records/stream-layout.js';
-import { addInt64 } from '../../formats/numbers.js';
-import { beforeNul } from '../../resp/errors.js';
-import type { Call, Edit } from '../../table/spec.js';
+} from '../../../storage/records/index.js';
+import { addInt64 } from '../../formats/index.js';
+import { beforeNul } from '../../resp/index.js';
+import type { Call, Edit } from '../../table/index.js';
 import { Deliveries } from './deliveries.js';
 import { positionOf, readAfter } from './lag.js';
 import { type Entry, type Stream, streamOf } from './stream.js';

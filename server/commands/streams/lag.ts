@@ -1,4 +1,4 @@
-import { FIRST_ID, type Group, LAST_ID } from '../../../storage/records/stream-layout.js';
+import { FIRST_ID, type Group, LAST_ID } from '../../../storage/records/index.js';
 import type { Stream } from './stream.js';
 
 const UNKNOWN = -1;

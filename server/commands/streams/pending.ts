@@ -1,7 +1,7 @@
-import { FIRST_ID } from '../../../storage/records/stream-layout.js';
-import { parseInt64 } from '../../formats/numbers.js';
-import { Errors } from '../../resp/errors.js';
-import { type Call, type CommandSpec, ONE_KEY } from '../../table/spec.js';
+import { FIRST_ID } from '../../../storage/records/index.js';
+import { parseInt64 } from '../../formats/index.js';
+import { Errors } from '../../resp/index.js';
+import { type Call, type CommandSpec, ONE_KEY } from '../../table/index.js';
 import { editStream, type Pending } from './deliveries.js';
 import { type ConsumerGroup, groupOf, noGroup } from './group.js';
 import { INVALID_ID, idText, parseId, parseInterval } from './stream-id.js';

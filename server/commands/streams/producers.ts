@@ -6,11 +6,10 @@ import {
   ofGroup,
   PRODUCED,
   PRODUCED_IDS,
-} from '../../../storage/records/stream-layout.js';
-import { RECORDS_WITH_PRODUCERS } from '../../../storage/records/version-type.js';
-import { refuseUnknown } from '../../call/collections-known.js';
-import type { ServerCall } from '../../call/server-call.js';
-import type { Edit } from '../../table/spec.js';
+  RECORDS_WITH_PRODUCERS,
+} from '../../../storage/records/index.js';
+import { refuseUnknown, type ServerCall } from '../../call/index.js';
+import type { Edit } from '../../table/index.js';
 import type { Stream } from './stream.js';
 import { halvesOf } from './stream-id.js';
 

@@ -1,6 +1,6 @@
-import { parseInt64 } from '../../formats/numbers.js';
-import { Errors } from '../../resp/errors.js';
-import type { KeyRef } from '../../table/spec.js';
+import { parseInt64 } from '../../formats/index.js';
+import { Errors } from '../../resp/index.js';
+import type { KeyRef } from '../../table/index.js';
 import { checkedTimeout } from '../collections/blocking.js';
 
 /** What XREAD and XREADGROUP are asked for. */

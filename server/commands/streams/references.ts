@@ -1,5 +1,5 @@
-import { MISSED, ofGroup } from '../../../storage/records/stream-layout.js';
-import type { Edit } from '../../table/spec.js';
+import { MISSED, ofGroup } from '../../../storage/records/index.js';
+import type { Edit } from '../../table/index.js';
 import { groupsOf } from './group.js';
 import type { Stream } from './stream.js';
 

@@ -1,4 +1,4 @@
-import { FIRST_ID, ID_BYTES, LAST_ID } from '../../../storage/records/stream-layout.js';
+import { FIRST_ID, ID_BYTES, LAST_ID } from '../../../storage/records/index.js';
 
 export const INVALID_ID = 'ERR Invalid stream ID specified as stream command argument';
 const MOST = 2n ** 64n - 1n;

@@ -10,11 +10,11 @@ import {
   lastIdIn,
   type Row,
   rowOf,
+  STREAM,
   type StreamFacts,
-} from '../../../storage/records/stream-layout.js';
-import { STREAM } from '../../../storage/records/version-type.js';
-import type { ReplyWriter } from '../../resp/reply.js';
-import type { Call, Edit, Elements } from '../../table/spec.js';
+} from '../../../storage/records/index.js';
+import type { ReplyWriter } from '../../resp/index.js';
+import type { Call, Edit, Elements } from '../../table/index.js';
 import { idText } from './stream-id.js';
 
 /** Its id, and its fields and values as they are kept. */

@@ -1,6 +1,6 @@
-import { parseInt64 } from '../../formats/numbers.js';
-import { Errors } from '../../resp/errors.js';
-import type { Edit } from '../../table/spec.js';
+import { parseInt64 } from '../../formats/index.js';
+import { Errors } from '../../resp/index.js';
+import type { Edit } from '../../table/index.js';
 import type { Origin } from './producers.js';
 import { forgetting, isAwaited, parseReferences, type References } from './references.js';
 import type { Entry, Stream } from './stream.js';

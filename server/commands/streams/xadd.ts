@@ -1,9 +1,8 @@
 import { createHash } from 'node:crypto';
-import { ENTRY, encodeEntry, FIRST_ID, ID_BYTES, LAST_ID } from '../../../storage/records/stream-layout.js';
-import type { ServerCall, ServerCommandSpec } from '../../call/server-call.js';
-import { hasPeers } from '../../call/server-call.js';
-import { Errors } from '../../resp/errors.js';
-import { ONE_KEY } from '../../table/spec.js';
+import { ENTRY, encodeEntry, FIRST_ID, ID_BYTES, LAST_ID } from '../../../storage/records/index.js';
+import { hasPeers, type ServerCall, type ServerCommandSpec } from '../../call/index.js';
+import { Errors } from '../../resp/index.js';
+import { ONE_KEY } from '../../table/index.js';
 import { TOO_LONG } from '../strings/limits.js';
 import { editStream } from './deliveries.js';
 import { type Origin, Producers } from './producers.js';

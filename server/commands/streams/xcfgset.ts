@@ -1,7 +1,7 @@
-import type { ServerCommandSpec } from '../../call/server-call.js';
-import { parseInt64 } from '../../formats/numbers.js';
-import { Errors } from '../../resp/errors.js';
-import { ONE_KEY } from '../../table/spec.js';
+import type { ServerCommandSpec } from '../../call/index.js';
+import { parseInt64 } from '../../formats/index.js';
+import { Errors } from '../../resp/index.js';
+import { ONE_KEY } from '../../table/index.js';
 import { editStream } from './deliveries.js';
 import { type Memory, Producers } from './producers.js';
 import { streamOf } from './stream.js';

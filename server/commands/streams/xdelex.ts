@@ -1,6 +1,6 @@
-import { parseInt64 } from '../../formats/numbers.js';
-import { Errors } from '../../resp/errors.js';
-import { type Call, type CommandSpec, type Edit, ONE_KEY } from '../../table/spec.js';
+import { parseInt64 } from '../../formats/index.js';
+import { Errors } from '../../resp/index.js';
+import { type Call, type CommandSpec, type Edit, ONE_KEY } from '../../table/index.js';
 import { editStream } from './deliveries.js';
 import { type ConsumerGroup, groupIn } from './group.js';
 import { forgetting, isAwaited, parseReferences, type References } from './references.js';

@@ -1,9 +1,8 @@
-import { FIRST_ID, type Group, MISSED } from '../../../storage/records/stream-layout.js';
-import { STREAM } from '../../../storage/records/version-type.js';
-import type { ServerCommandSpec } from '../../call/server-call.js';
-import { parseInt64 } from '../../formats/numbers.js';
-import { Errors } from '../../resp/errors.js';
-import type { Call, CommandSpec, KeyPositions } from '../../table/spec.js';
+import { FIRST_ID, type Group, MISSED, STREAM } from '../../../storage/records/index.js';
+import type { ServerCommandSpec } from '../../call/index.js';
+import { parseInt64 } from '../../formats/index.js';
+import { Errors } from '../../resp/index.js';
+import type { Call, CommandSpec, KeyPositions } from '../../table/index.js';
 import { container, helpRow, otherArguments } from '../container.js';
 import { editStream } from './deliveries.js';
 import { ConsumerGroup, groupIn, noGroupOf } from './group.js';

@@ -1,9 +1,8 @@
-import { FIRST_ID } from '../../../storage/records/stream-layout.js';
-import type { ServerCommandSpec } from '../../call/server-call.js';
-import { parseInt64 } from '../../formats/numbers.js';
-import { Errors } from '../../resp/errors.js';
-import type { ReplyWriter } from '../../resp/reply.js';
-import type { CommandSpec, KeyPositions } from '../../table/spec.js';
+import { FIRST_ID } from '../../../storage/records/index.js';
+import type { ServerCommandSpec } from '../../call/index.js';
+import { parseInt64 } from '../../formats/index.js';
+import { Errors, type ReplyWriter } from '../../resp/index.js';
+import type { CommandSpec, KeyPositions } from '../../table/index.js';
 import { container, helpRow, otherArguments } from '../container.js';
 import type { Pending } from './deliveries.js';
 import { type ConsumerGroup, groupIn, groupsOf, noGroupOf } from './group.js';

@@ -1,6 +1,6 @@
-import { addInt64, parseInt64 } from '../../formats/numbers.js';
-import { beforeNul, Errors } from '../../resp/errors.js';
-import { type Call, type CommandSpec, ONE_KEY } from '../../table/spec.js';
+import { addInt64, parseInt64 } from '../../formats/index.js';
+import { beforeNul, Errors } from '../../resp/index.js';
+import { type Call, type CommandSpec, ONE_KEY } from '../../table/index.js';
 import { editStream } from './deliveries.js';
 import { groupOf, noGroup } from './group.js';
 import { INVALID_ID, parseId } from './stream-id.js';

@@ -1,8 +1,7 @@
-import { entriesAfter, FIRST_ID, LAST_ID } from '../../../storage/records/stream-layout.js';
-import { STREAM } from '../../../storage/records/version-type.js';
-import type { Reading, ServerCommandSpec } from '../../call/server-call.js';
-import type { ReplyWriter } from '../../resp/reply.js';
-import type { Call } from '../../table/spec.js';
+import { entriesAfter, FIRST_ID, LAST_ID, STREAM } from '../../../storage/records/index.js';
+import type { Reading, ServerCommandSpec } from '../../call/index.js';
+import type { ReplyWriter } from '../../resp/index.js';
+import type { Call } from '../../table/index.js';
 import { nullArray, readingRow } from '../collections/blocking.js';
 import { parseRead, type ReadRequest, streamKeys } from './read-request.js';
 import { type Entry, type Stream, streamOf, writeEntries } from './stream.js';

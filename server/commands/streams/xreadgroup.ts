@@ -1,7 +1,6 @@
-import { entriesFor, FIRST_ID } from '../../../storage/records/stream-layout.js';
-import { STREAM } from '../../../storage/records/version-type.js';
-import type { Reading, ServerCall, ServerCommandSpec } from '../../call/server-call.js';
-import type { Call, Edit } from '../../table/spec.js';
+import { entriesFor, FIRST_ID, STREAM } from '../../../storage/records/index.js';
+import type { Reading, ServerCall, ServerCommandSpec } from '../../call/index.js';
+import type { Call, Edit } from '../../table/index.js';
 import { nullArray, readingRow } from '../collections/blocking.js';
 import { editStream, type Pending } from './deliveries.js';
 import { type ConsumerGroup, groupOf, noGroup, oneMore } from './group.js';

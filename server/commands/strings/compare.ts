@@ -1,6 +1,6 @@
-import { isCollection } from '../../../storage/records/version-type.js';
-import { Errors } from '../../resp/errors.js';
-import { type Call, type CommandSpec, ONE_KEY } from '../../table/spec.js';
+import { isCollection } from '../../../storage/records/index.js';
+import { Errors } from '../../resp/index.js';
+import { type Call, type CommandSpec, ONE_KEY } from '../../table/index.js';
 import { digestOf } from './digest.js';
 import { holdsFor, valueCondition } from './value-condition.js';
 

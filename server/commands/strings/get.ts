@@ -1,6 +1,6 @@
-import { isCollection } from '../../../storage/records/version-type.js';
-import { Errors } from '../../resp/errors.js';
-import { ALL_KEYS, type CommandSpec, ONE_KEY, type Value } from '../../table/spec.js';
+import { isCollection } from '../../../storage/records/index.js';
+import { Errors } from '../../resp/index.js';
+import { ALL_KEYS, type CommandSpec, ONE_KEY, type Value } from '../../table/index.js';
 import { ExpiryOption } from './expiry.js';
 
 /** As in Redis MGET finds nothing where there is no string. */

@@ -1,6 +1,6 @@
-import { addInt64, parseInt64 } from '../../formats/numbers.js';
-import { Errors } from '../../resp/errors.js';
-import { type Call, type CommandSpec, ONE_KEY } from '../../table/spec.js';
+import { addInt64, parseInt64 } from '../../formats/index.js';
+import { Errors } from '../../resp/index.js';
+import { type Call, type CommandSpec, ONE_KEY } from '../../table/index.js';
 
 const MIN_INT64 = -(2n ** 63n);
 

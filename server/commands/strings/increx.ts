@@ -1,6 +1,6 @@
-import { normalized, parseInt64 } from '../../formats/numbers.js';
-import { Errors } from '../../resp/errors.js';
-import { type Call, type CommandSpec, ONE_KEY, type Value } from '../../table/spec.js';
+import { normalized, parseInt64 } from '../../formats/index.js';
+import { Errors } from '../../resp/index.js';
+import { type Call, type CommandSpec, ONE_KEY, type Value } from '../../table/index.js';
 import { ALL_UNITS, type ExpiryUnit, expireTime, writeUntil } from './expiry.js';
 import {
   addLongDoubles,

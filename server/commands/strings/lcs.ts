@@ -1,7 +1,7 @@
-import { isCollection } from '../../../storage/records/version-type.js';
-import { parseInteger } from '../../formats/numbers.js';
-import { Errors } from '../../resp/errors.js';
-import type { CommandSpec } from '../../table/spec.js';
+import { isCollection } from '../../../storage/records/index.js';
+import { parseInteger } from '../../formats/index.js';
+import { Errors } from '../../resp/index.js';
+import type { CommandSpec } from '../../table/index.js';
 import { maxBulkBytes } from './limits.js';
 
 /** A stretch that both strings have; positions are inclusive. */

@@ -1,7 +1,13 @@
-import { parseInteger } from '../../formats/numbers.js';
-import { Errors } from '../../resp/errors.js';
-import { countedKeys } from '../../table/counted-keys.js';
-import { type Call, type CommandSpec, type KeyPositions, type KeyRef, NO_KEYS } from '../../table/spec.js';
+import { parseInteger } from '../../formats/index.js';
+import { Errors } from '../../resp/index.js';
+import {
+  type Call,
+  type CommandSpec,
+  countedKeys,
+  type KeyPositions,
+  type KeyRef,
+  NO_KEYS,
+} from '../../table/index.js';
 import { ExpiryOption, writeUntil } from './expiry.js';
 
 /** Key, value, key, value. */

@@ -1,6 +1,6 @@
-import { parseInteger } from '../../formats/numbers.js';
-import { Errors } from '../../resp/errors.js';
-import { type CommandSpec, type Handler, ONE_KEY } from '../../table/spec.js';
+import { parseInteger } from '../../formats/index.js';
+import { Errors } from '../../resp/index.js';
+import { type CommandSpec, type Handler, ONE_KEY } from '../../table/index.js';
 import { isTooLong, TOO_LONG } from './limits.js';
 
 /** Offsets count from the end when negative, and are cut to the string; the end is inclusive. */

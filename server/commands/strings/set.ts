@@ -1,5 +1,5 @@
-import { Errors } from '../../resp/errors.js';
-import { type Call, type CommandSpec, type Handler, ONE_KEY } from '../../table/spec.js';
+import { Errors } from '../../resp/index.js';
+import { type Call, type CommandSpec, type Handler, ONE_KEY } from '../../table/index.js';
 import { ExpiryOption, expireTime, writeUntil } from './expiry.js';
 import { holdsFor, type ValueCondition, valueCondition } from './value-condition.js';
 

@@ -1,5 +1,5 @@
-import type { ServerCommandSpec } from '../../call/server-call.js';
-import { ALL_KEYS, NO_KEYS } from '../../table/spec.js';
+import type { ServerCommandSpec } from '../../call/index.js';
+import { ALL_KEYS, NO_KEYS } from '../../table/index.js';
 
 /** MULTI, EXEC, DISCARD, WATCH, UNWATCH: the rows; what they do is in `server/exec/transaction.ts`. */
 export const transactionCommands: readonly ServerCommandSpec[] = [

@@ -1,4 +1,4 @@
-import { strtod } from '../../formats/score.js';
+import { strtod } from '../../formats/index.js';
 import type { LuaState, Pointer } from './state.js';
 
 /** What scripts can set. */

@@ -1,4 +1,4 @@
-import { scoreText } from '../../formats/score.js';
+import { scoreText } from '../../formats/index.js';
 import { sha1hex } from '../script-text.js';
 import { pushError, pushReply } from './replies.js';
 import type { Library } from './sandbox.js';

@@ -1,5 +1,5 @@
-import { scoreText } from '../../formats/score.js';
-import type { ReplyWriter } from '../../resp/reply.js';
+import { scoreText } from '../../formats/index.js';
+import type { ReplyWriter } from '../../resp/index.js';
 import { type LuaState, LuaType, type Pointer } from './state.js';
 
 /** Places on Lua's stack that one level of a reply needs. */

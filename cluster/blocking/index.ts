@@ -1,0 +1,5 @@
+// Whose turn it is among the clients, on all nodes, that wait for an element.
+
+export type { BlockedClient, BlockingCommand, Ending, Visit, VisitDone } from './blocked-client.js';
+export { Blocking } from './blocking.js';
+export type { AwaitedKey, WaitQueues } from './wait-queues.js';

@@ -1,0 +1,15 @@
+// Brings replicas together again and clears up: hint delivery, anti-entropy, damaged records, expired keys
+// and old tombstones.
+
+export { AntiEntropy, type RepairControl, type StreamEnd } from './anti-entropy/anti-entropy.js';
+export type { RepairFigures } from './anti-entropy/peer-repair.js';
+export { type Throttle, Worker } from './anti-entropy/worker.js';
+export { type AskOthers, DamagedRecords, LOST } from './damaged-records.js';
+export { FieldSweeper } from './field-sweeper.js';
+export { Filling } from './filling.js';
+export { Handoff, type HandoffFigures } from './handoff.js';
+export { ENOUGH_BYTES, type IsThere, scanLocal } from './local-scan.js';
+export { StreamPace, servedBy } from './stream-pace.js';
+export { FLUSHING_ROW, Sweeper } from './sweeper.js';
+export { TombstoneCollector, tombstoneSince } from './tombstone-collector.js';
+export { isSettled } from './tombstone-vote.js';

@@ -1,0 +1,12 @@
+// Who belongs to the cluster, and who of them is up, slow or down: forming, gossip and the failure detector.
+
+export { ClockGuard } from './clock-guard.js';
+export { GossipPart } from './gossip-part.js';
+export type { MemberFacts, MemberView, NodeLoad, RingProgress, State } from './member-view.js';
+export { MEMBERS_ROW, Members, type SavedStarts, STARTS_ROW } from './members.js';
+export { type Greeting, Membership } from './membership.js';
+export { PeerLoads } from './peer-loads.js';
+export type { Outlived } from './process-starts.js';
+export { randomId } from './random-id.js';
+export { redisId } from './redis-id.js';
+export { SlowMembers } from './slow-members.js';

@@ -1,0 +1,13 @@
+// Moves slots while clients go on: nodes join, leave and are replaced, by a vote on each next ring.
+
+export { forgetMemory } from './forget-votes.js';
+export { MigrationTasks } from './migration-tasks.js';
+export { RING_VOTES_ROW, readVotes, type Votes } from './ring-acceptor.js';
+export { WAIT } from './ring-changes.js';
+export { RingControl, type RingControlDone } from './ring-control.js';
+export { RingDriver } from './ring-driver.js';
+export { RingJoining } from './ring-joining.js';
+export { type RingFigures, RingMeter } from './ring-meter.js';
+export { type Role, rolesIn, sum } from './ring-progress.js';
+export { IN_DOUBT, NOT_DECIDED, NOT_KNOWN, RING_BUSY } from './ring-proposals.js';
+export { RingRegister } from './ring-register.js';

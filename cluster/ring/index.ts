@@ -1,0 +1,41 @@
+// Which nodes hold which slot: the ring, the topology that a node makes of it, and how many replicas a level
+// asks for.
+
+export {
+  DEFAULT,
+  type Level,
+  levelName,
+  majority,
+  parseLevel,
+  QUORUM,
+  replicasNeeded,
+  SERIAL,
+} from './levels.js';
+export type { RingHost } from './ring-host.js';
+export { parseRing, ringOf, ringText, sameRing } from './ring-json.js';
+export { planChange, type RingChange } from './ring-plan.js';
+export type { RingShape } from './ring-replicas.js';
+export { seatAll } from './ring-seats.js';
+export {
+  advanced,
+  changed,
+  everybody,
+  firstRing,
+  isJoint,
+  membersToBe,
+  type Phase,
+  type RingState,
+  rolledBack,
+} from './ring-state.js';
+export { isWeight } from './ring-tokens.js';
+export {
+  type LastingShape,
+  nameOfCluster,
+  namesOf,
+  parseSavedRing,
+  placedAlone,
+  type SavedRing,
+  shapeObjection,
+} from './saved-ring.js';
+export { SLOTS, setSlotPrefixes, slotOf } from './slot.js';
+export { type Fallback, type Member, NOBODY, type ReplicaSet, Topology } from './topology.js';

@@ -1,0 +1,24 @@
+// How a node talks to a peer: messages and their frames, requests with numbers and deadlines, and commands
+// forwarded to their coordinator. The connections are handed in as a `Transport`.
+
+export { type CallHandlers, Calls, NO_ROOM, TOO_LONG } from './calls.js';
+export { doubted, ForwardedRequest, Forwarder, ofRead, type TopologyWaiter } from './forwarder.js';
+export { FrameReader } from './frame-reader.js';
+export { FrameWriter, LENGTH_BYTES } from './frame-writer.js';
+export { grown } from './grown.js';
+export type { IncomingCall } from './incoming-calls.js';
+export { Message } from './messages.js';
+export { type CallDone, type CallFailure, type PeerCall, PeerCalls } from './peer-calls.js';
+export { PeerTime } from './peer-time.js';
+export type { Peers } from './peers.js';
+export { RequestNumbers } from './request-numbers.js';
+export { sample } from './sample.js';
+export {
+  type DialOutcome,
+  type HelloVerdict,
+  type NodeIdHex,
+  type PeerId,
+  SELF,
+  type Transport,
+  type TransportHandlers,
+} from './transport.js';

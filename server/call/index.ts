@@ -1,0 +1,26 @@
+// What a call and the server offer to a command. Commands are written against this, and `exec/` provides it.
+
+export { awaitedBy, type BlockingSpec, type ParseAwaited } from './blocking-spec.js';
+export { type ClusterNode, clusterNode } from './cluster-node.js';
+export {
+  allowed,
+  DUMP_TOO_LARGE,
+  MOST_DUMPED_BYTES,
+  refuseTooMany,
+  refuseTooManyAdded,
+} from './collection-bounds.js';
+export { knownToAll, refuseUnknown, unknownToSome } from './collections-known.js';
+export type { Keyspace, ScanItem } from './keyspace.js';
+export {
+  type Awaited,
+  type BlockingCalls,
+  type CallWatcher,
+  hasPeers,
+  type LateReply,
+  type ReachingServerCall,
+  type Reading,
+  runCommand,
+  type ServerCall,
+  type ServerCommandSpec,
+  type ServerContext,
+} from './server-call.js';

@@ -1,0 +1,7 @@
+// What a connection carries between commands: its settings, transaction, subscriptions and tracking.
+
+export { ClientState, type ReplyMode } from './client.js';
+export { type ChannelKind, ClientSubscriptions, Kind, type Listeners } from './client-subscriptions.js';
+export { ClientTracking, type TrackingOptions } from './client-tracking.js';
+export type { ClientTransaction, ExecDone, QueuedCommand, WatchedKey } from './client-transaction.js';
+export { RoutingHabit } from './routing-habit.js';

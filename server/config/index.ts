@@ -1,0 +1,22 @@
+// The settings: their table, their values in a running node, config files and users.
+
+export { type EventClass, parseClasses } from './event-classes.js';
+export { YES_NO } from './kinds.js';
+export { collectionBytes, heapGrowthWithin, memoryLimitOf, rowCacheBytes } from './memory-budget.js';
+export type { OutputLimit, OutputLimits } from './output-limits.js';
+export { isFor, type PolicyRule } from './policy-rules.js';
+export { REDIS_SETTINGS, WITHOUT_EFFECT } from './redis-settings.js';
+export { serverMode } from './server-mode.js';
+export type { SettingRow } from './setting-row.js';
+export { envName, SettingError, Settings } from './settings.js';
+export { isOnlyOfRedis } from './settings-file.js';
+export {
+  BUS_PORT_OFFSET,
+  isSecret,
+  LEAST_MEMORY_BYTES,
+  SETTINGS,
+  type SettingName,
+  type SettingValues,
+} from './table.js';
+export type { User } from './users.js';
+export { printWords } from './words.js';

@@ -1,0 +1,5 @@
+// What a node tells of itself: the sections of INFO, and its report to other members.
+
+export type { InfoFields } from './info-fields.js';
+export { type InfoSections, infoSections } from './info-sections.js';
+export { reportOf } from './own-report.js';

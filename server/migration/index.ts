@@ -1,0 +1,3 @@
+// MIGRATE: takes keys to another server.
+
+export { type Migration, migrate } from './migration.js';

@@ -1,0 +1,8 @@
+// Clients' connections: bytes in, replies out in order, and what holds clients back or sends them elsewhere.
+
+export { BackPressure } from './back-pressure.js';
+export { otherNode } from './client-migration.js';
+export { clientsThatFit } from './file-limit.js';
+export { firstClientId, Listener } from './listener.js';
+export { LOADING, openLoadingPort } from './loading-port.js';
+export { Pause } from './pause.js';

@@ -1,0 +1,9 @@
+// A client of a running node, for `ringkv status`, `leave`, `export` and the probes.
+
+export { call, type NodePort } from './call.js';
+export { commandBytes } from './command-bytes.js';
+export { addOperatorCommands } from './commands.js';
+export { isFit, type Sight } from './fitness.js';
+export { NodeLink, type Reply } from './node-link.js';
+export { addPortOptions, type PortGiven, portOf } from './port-options.js';
+export { fieldsOf, type MemberRow, type RingView, ringView } from './ring-view.js';

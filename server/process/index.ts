@@ -1,0 +1,9 @@
+// What a node needs of its machine: the opened disk and bus, clock and chance, exit codes.
+
+export { busyMeter } from './busy-meter.js';
+export { clusterSettings } from './cluster-settings.js';
+export { wayOut } from './disk-health.js';
+export { EXIT_FAILED, EXIT_REMOVED, EXIT_SETTINGS } from './exit-codes.js';
+export { type Bus, openBus } from './open-bus.js';
+export { type OpenDatabase, openDatabase } from './open-database.js';
+export { systemClock, systemRandom } from './system.js';

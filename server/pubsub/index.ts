@@ -1,0 +1,3 @@
+// This node's subscribers, and the delivery of messages to them.
+
+export { Subscribers } from './subscribers.js';

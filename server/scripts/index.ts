@@ -1,0 +1,13 @@
+// Keeps Lua scripts and libraries of functions, and runs them. What `redis.call` does is handed in.
+
+export { effectOf } from './effects.js';
+export type { RestorePolicy } from './functions.js';
+export { dumpLibraries } from './library-dump.js';
+export { isLibrary, LibraryStore, type StoredLibrary } from './library-store.js';
+export { type LongScript, UNKILLABLE } from './long-scripts.js';
+export { type ScriptInput, ScriptTimeout } from './lua/engine.js';
+export type { ScriptCalls } from './lua/redis-library.js';
+export { type Asked, LuaThread } from './lua-thread.js';
+export { LOOKS_AT_ALL, type OwnWrite, withOwnWrites } from './own-writes.js';
+export { ScriptNeeds } from './script-needs.js';
+export { LIBRARIES, type Program, Scripts, YES } from './scripts.js';

@@ -1,0 +1,29 @@
+// What the row of a command says, what a handler may do with its keys, and the table that finds a row by
+// name. It holds no command itself.
+
+export { countedKeys } from './counted-keys.js';
+export {
+  bucketOf,
+  type LatencyHistogram,
+  latencyHistogram,
+  percentile,
+  redisBuckets,
+  usecOf,
+} from './latency-histogram.js';
+export { isSerial, type Levels, levelOf } from './serial.js';
+export {
+  ALL_KEYS,
+  type Call,
+  type CommandFlag,
+  type CommandGroup,
+  type CommandSpec,
+  type Edit,
+  type Elements,
+  type Handler,
+  type KeyPositions,
+  type KeyRef,
+  NO_KEYS,
+  ONE_KEY,
+  type Value,
+} from './spec.js';
+export { CommandRow, CommandTable, type RowSpec } from './table.js';

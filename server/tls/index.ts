@@ -1,0 +1,4 @@
+// Certificates for the ports and the bus, and their renewal.
+
+export { LOOK_EVERY_MS, openCertificates } from './certificates.js';
+export { identityOf, readFiles } from './identity.js';

@@ -1,0 +1,3 @@
+// Client-side caching: remembers who has read which key, and tells them when it changes.
+
+export { Tracking } from './tracking.js';

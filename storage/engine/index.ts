@@ -1,0 +1,16 @@
+// An ordered store of bytes behind one interface. It knows nothing of records. Who opens one names its file:
+// `engine-disk.ts` is RocksDB with a commit log in front of it.
+
+export {
+  type Done,
+  type EngineIterator,
+  type Entry,
+  isClosed,
+  isCorruption,
+  isUnreadable,
+  type Range,
+  type StorageEngine,
+  sizeOf,
+  type WriteBatch,
+} from './engine.js';
+export type { LoggedEngine } from './engine-logged.js';

@@ -1,0 +1,3 @@
+// A node's data folder: whose it is, that one process has it, and how often it was started.
+
+export { type DataFolder, isOpenToAll, isStoppedCleanly, openDataFolder } from './data-folder.js';

@@ -1,0 +1,14 @@
+// What is kept beside the records so that nobody has to read them all: hints, counts, Merkle trees, damaged
+// records, and walks over rows.
+
+export { type Dropped, dropRows } from './drop-rows.js';
+export { DroppedBodies } from './dropped-bodies.js';
+export { type Hint, type HintFigures, HintStore } from './hint-store.js';
+export { LiveCounts } from './live-counts.js';
+export { neighbours } from './neighbours.js';
+export { Quarantine } from './quarantine.js';
+export { type HashRange, listRange, type RangeList, rowsOf } from './range-list.js';
+export { Recounter } from './recount.js';
+export { walkRows } from './row-walk.js';
+export { LEAVES, leafOf, leafRange, SlotTrees } from './slot-trees.js';
+export { type SavedSummaries, Summaries } from './summaries.js';
