@@ -1,4 +1,4 @@
-import { DEFAULT, QUORUM } from '../../ring/levels.js';
+import { DEFAULT, QUORUM, SERIAL } from '../../ring/levels.js';
 import { type Plan, simulate } from '../simulation.js';
 import { swarmPlan } from '../swarm.js';
 import { MUTANTS } from './all.js';
@@ -56,6 +56,8 @@ function planFor({ faults, everyMs = EVERY_MS, plan = {} }: Mutant, seed: number
   return {
     ...base,
     levels: [DEFAULT],
+    // Without plain clients all machines may lose power at once, which only linearizable writes outlive.
+    ...(plan.clients === 0 && { collections: { ...base.collections!, levels: [SERIAL] } }),
     ...plan,
     seconds: Math.min(plan.seconds ?? base.seconds, mostSeconds),
     rounds: 1,
