@@ -132,7 +132,7 @@ it('steps no more over what it has deleted from the index, but for once a minute
   expect(looks[239]).toBe(now - 250 - 250 - 250 - 1000);
 });
 
-it('turns each sibling into a tombstone at its own time, and the key into one that can be reaped after the last', () => {
+it('turns each sibling into a tombstone at its own time, and the key into one that can be collected after the last', () => {
   const dead = (): boolean => isTombstone(bench.pinLoaded('k').record!);
   const sibling = (writer: number, hlc: number, expireAt: number) =>
     ({ writer, hlc, type: STRING, expireAt, payload: `v${hlc}` }) as const;

@@ -1,6 +1,6 @@
 import { beforeEach, describe, expect, it } from 'vitest';
+import { afterCollecting } from '../../storage/records/collectable.js';
 import { dataKeyFrom, parseTombstoneKey, SLOTS, tombstoneRange } from '../../storage/records/key-layout.js';
-import { afterReaping } from '../../storage/records/reapable.js';
 import type { KeyRecord } from '../../storage/records/record.js';
 import { StoreBench } from '../../storage/records/record-store.test-support.js';
 import { writerId } from '../../storage/records/writers.js';
@@ -97,7 +97,7 @@ class CollectorBench {
   /** What the tombstone collector has sent since the last call. */
   heard(): Heard[] {
     const all: Heard[] = [];
-    for (const [peer, body] of this.messages(Message.ReapAsk)) {
+    for (const [peer, body] of this.messages(Message.TombstoneAsk)) {
       const request = body.u32();
       const drop = body.u8() === 1;
       const keys: string[] = [];
@@ -121,7 +121,7 @@ class CollectorBench {
         message.u16(keys.length);
         for (const key of keys) message.u8(no[peer]?.includes(key) ? 0 : 1);
       });
-      expect(this.tombstoneCollector.onMessage(Message.ReapAnswer, peer, body)).toBe(true);
+      expect(this.tombstoneCollector.onMessage(Message.TombstoneAnswer, peer, body)).toBe(true);
     }
     this.disk.settle();
   }
@@ -144,9 +144,9 @@ class CollectorBench {
         message.u32(digestB(about, this.disk.writers));
       }
     });
-    expect(this.tombstoneCollector.onMessage(Message.ReapAsk, 1, body)).toBe(true);
+    expect(this.tombstoneCollector.onMessage(Message.TombstoneAsk, 1, body)).toBe(true);
     this.disk.settle();
-    const [[peer, answer]] = this.messages(Message.ReapAnswer);
+    const [[peer, answer]] = this.messages(Message.TombstoneAnswer);
     expect([peer, answer.u32(), answer.u16()]).toEqual([1, 77, keys.length]);
     return [...answer.bytes(keys.length)].map((yes) => yes === 1);
   }
@@ -413,7 +413,7 @@ describe('a context that tells of many writers without a version', () => {
   it('is brought back whole by a replica that was not told', () => {
     const { writers } = bench.disk;
     const long = bench.long(10, 5);
-    const pruned = afterReaping(long)!;
+    const pruned = afterCollecting(long)!;
     expect(sameRecord(merge(pruned, long, writers), long)).toBe(true);
     expect(sameRecord(merge(long, pruned, writers), long)).toBe(true);
   });
@@ -425,8 +425,8 @@ describe('a context that tells of many writers without a version', () => {
     ];
     const { context } = bench.long(40, 5);
     const record = { context: [...context, ...b.context], siblings: [...a.siblings, ...b.siblings] };
-    expect(afterReaping(record)).toMatchObject({ context: [...context.slice(0, 2), ...b.context] });
-    expect(afterReaping(record)!.siblings).toEqual(record.siblings);
+    expect(afterCollecting(record)).toMatchObject({ context: [...context.slice(0, 2), ...b.context] });
+    expect(afterCollecting(record)!.siblings).toEqual(record.siblings);
   });
 });
 

@@ -1,8 +1,8 @@
 import type { Entry } from '../../storage/engine/index.js';
 import {
-  afterReaping,
+  afterCollecting,
+  isCollectable,
   isGone,
-  isReapable,
   type KeyRecord,
   newestOf,
   parseTombstoneKey,
@@ -62,7 +62,7 @@ interface Asked extends PeerCall {
 }
 
 /**
- * Forgets deleted keys for good, and in records that live on the writers of whom nothing is left (`storage/records/reapable.ts`). The first replica of a key does it, following its index of tombstones, once `gc-grace` has
+ * Forgets deleted keys for good, and in records that live on the writers of whom nothing is left (`storage/records/collectable.ts`). The first replica of a key does it, following its index of tombstones, once `gc-grace` has
  * passed, and only while every member of the ring is up, and no slot moves: who copies one must not be handed what is forgotten meanwhile.
  *
  * Promise: a tombstone goes only when every replica holds the very same one or nothing, and no other member holds anything of
@@ -74,7 +74,7 @@ interface Asked extends PeerCall {
  * versions, should they turn up (riak_core#613). Where one replica was told and another was not, merging brings back what was pruned.
  */
 export class TombstoneCollector {
-  readonly messages = [Message.ReapAsk, Message.ReapAnswer];
+  readonly messages = [Message.TombstoneAsk, Message.TombstoneAnswer];
   readonly counters = { reaped: 0, pruned: 0, refused: 0, staleRows: 0 };
   private readonly judge: TombstoneVote;
   private readonly calls: PeerCalls<Asked>;
@@ -97,7 +97,7 @@ export class TombstoneCollector {
   }
 
   onMessage(type: number, peer: PeerId, body: FrameReader): boolean {
-    return type === Message.ReapAsk ? this.judge.onAsk(peer, body) : this.onAnswer(peer, body);
+    return type === Message.TombstoneAsk ? this.judge.onAsk(peer, body) : this.onAnswer(peer, body);
   }
 
   peerDown(): void {
@@ -120,7 +120,7 @@ export class TombstoneCollector {
     this.abandon();
   }
 
-  private get mayReap(): boolean {
+  private get mayCollect(): boolean {
     const { ring, peers, alive } = this.context.topology();
     return ring.phase === 'stable' && peers.every((peer) => alive[peer] === 1) && this.options.isClockRight();
   }
@@ -132,7 +132,7 @@ export class TombstoneCollector {
 
   /** Looks at the next rows that are due. */
   private walk(): void {
-    if (this.walking || this.stopped || this.context.store.writeError !== null || !this.mayReap) return;
+    if (this.walking || this.stopped || this.context.store.writeError !== null || !this.mayCollect) return;
     this.walking = true;
     const { from, to } = tombstoneRange(this.nowMs - this.options.graceMs());
     const iterator = this.context.store.iterate({ from: this.cursor ?? from, to });
@@ -175,7 +175,7 @@ export class TombstoneCollector {
   private candidate(entry: RecordEntry, row: Buffer, newest: Buffer): Candidate | null {
     const record = entry.record;
     if (record === undefined) return null;
-    if (record === null || !isReapable(record) || newestOf(record) !== newest.readDoubleBE(0)) {
+    if (record === null || !isCollectable(record) || newestOf(record) !== newest.readDoubleBE(0)) {
       this.counters.staleRows++;
       this.context.store.putRow(row, null);
       return null;
@@ -191,7 +191,7 @@ export class TombstoneCollector {
   private begin(candidates: readonly Candidate[], error: Error | null): void {
     this.walking = false;
     const others = this.context.topology().peers;
-    if (error !== null || this.stopped || !this.mayReap) this.release(candidates);
+    if (error !== null || this.stopped || !this.mayCollect) this.release(candidates);
     else this.ask(false, candidates, new Map(others.map((peer) => [peer, candidates])));
   }
 
@@ -229,7 +229,7 @@ export class TombstoneCollector {
     const out = this.context.transport.writer(peer);
     if (out === undefined) return false;
     out.begin();
-    out.u8(Message.ReapAsk);
+    out.u8(Message.TombstoneAsk);
     out.u32(id);
     out.u8(drop ? 1 : 0);
     out.u16(candidates.length);
@@ -272,7 +272,7 @@ export class TombstoneCollector {
     if (going.length > 0 && !drop) return this.dropElsewhere(going);
     for (const { entry, record, row } of going) {
       this.counters[isGone(record) ? 'reaped' : 'pruned']++;
-      this.context.store.put(entry, afterReaping(record));
+      this.context.store.put(entry, afterCollecting(record));
       this.context.store.putRow(row, null);
     }
     this.release(going);

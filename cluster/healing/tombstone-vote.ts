@@ -1,6 +1,6 @@
 import {
-  afterReaping,
-  isReapable,
+  afterCollecting,
+  isCollectable,
   type RecordEntry,
   type RecordStore,
   visitRecords,
@@ -9,7 +9,7 @@ import type { NodeContext } from '../node-context.js';
 import { type FrameReader, Message } from '../rpc/index.js';
 import { digestA, digestB } from '../versions/index.js';
 
-/** Keys of one `ReapAsk`, at most. */
+/** Keys of one `TombstoneAsk`, at most. */
 export const KEYS_PER_ASK = 256;
 
 /** A tombstone that a coordinator wants to be rid of, or a record whose context it wants to prune. */
@@ -55,7 +55,7 @@ export class TombstoneVote {
     const visit = (entry: RecordEntry, i: number): boolean => {
       verdicts[i] = this.agrees(entry, asked[i]);
       if (drop && verdicts[i] && entry.record != null)
-        this.context.store.put(entry, afterReaping(entry.record));
+        this.context.store.put(entry, afterCollecting(entry.record));
       return true;
     };
     const answer = (error: Error | null): void => this.answer(peer, request, verdicts, error === null);
@@ -72,7 +72,7 @@ export class TombstoneVote {
     const record = entry.record ?? null;
     // What has nothing cannot hand anything back.
     if (record === null) return true;
-    if (this.context.topology().isReplica[entry.slot] === 0 || !isReapable(record)) return false;
+    if (this.context.topology().isReplica[entry.slot] === 0 || !isCollectable(record)) return false;
     return digestA(record, store.writers) === a && digestB(record, store.writers) === b;
   }
 
@@ -80,7 +80,7 @@ export class TombstoneVote {
     const out = this.context.transport.writer(peer);
     if (out === undefined) return;
     out.begin();
-    out.u8(Message.ReapAnswer);
+    out.u8(Message.TombstoneAnswer);
     out.u32(request);
     out.u16(verdicts.length);
     for (const yes of verdicts) out.u8(yes && valid ? 1 : 0);

@@ -69,9 +69,9 @@ export const Message = {
    * request:u32 drop:u8 count:u16, then of each key db:u8 slot:u16 key a:u32 b:u32 -- tombstones with these digests may be forgotten as far as
    * their coordinator knows: does the receiver agree; with `drop`, it forgets them.
    */
-  ReapAsk: 30,
+  TombstoneAsk: 30,
   /** request:u32 count:u16, then of each key yes:u8 */
-  ReapAnswer: 31,
+  TombstoneAnswer: 31,
   /**
    * request:u32 epoch:u32 slot:u16 ballot count:u32, then of each key db:u8 key a:u32 b:u32 -- promise that ballot (round:f64 proposer) for the slot's
    * register; and what do you hold of these keys, of which our records have these digests? The ballot of round 0: only say what you hold.

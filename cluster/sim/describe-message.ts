@@ -23,8 +23,8 @@ const TOLD: ReadonlySet<number> = new Set([
   Message.Hint,
   Message.HintAck,
   Message.RepairRecord,
-  Message.ReapAsk,
-  Message.ReapAnswer,
+  Message.TombstoneAsk,
+  Message.TombstoneAnswer,
 ]);
 
 /** Commands and hints are numbered apart from groups and reads. */
@@ -33,8 +33,8 @@ const SERIES: ReadonlyMap<number, string> = new Map<number, string>([
   [Message.ForwardReply, 'command '],
   [Message.Hint, 'hint '],
   [Message.HintAck, 'hint '],
-  [Message.ReapAsk, 'reap '],
-  [Message.ReapAnswer, 'reap '],
+  [Message.TombstoneAsk, 'tombstone '],
+  [Message.TombstoneAnswer, 'tombstone '],
 ]);
 
 /** A message in words, and the keys it is about as far as they are known. */
@@ -129,13 +129,13 @@ export class Describer {
         const { text, keys } = this.keyed(body);
         return { text: `${id} ${pushed}: ${text}`, keys };
       }
-      case Message.ReapAsk: {
+      case Message.TombstoneAsk: {
         const drop = body.u8() === 1;
         const keys = this.tombstones(body);
         this.keysOf.set(asked, keys);
         return { text: `${id} ${drop ? 'forget' : 'forget?'} ${keys}`, keys };
       }
-      case Message.ReapAnswer: {
+      case Message.TombstoneAnswer: {
         const keys = this.keysOf.get(answered) ?? [];
         const verdicts = body.bytes(body.u16());
         return { text: `${id} ${keys.map((key, i) => `${key} ${verdicts[i] === 1 ? 'yes' : 'no'}`)}`, keys };

@@ -14,7 +14,7 @@ const GRACE_MS = 20_000;
  * those whom it has not heard of.
  */
 describe('a lock taken just before its leader is cut off', () => {
-  it.each(['flushed', 'reaped'])('is not lost to a %s history of its key', (how) => {
+  it.each(['flushed', 'collected'])('is not lost to a %s history of its key', (how) => {
     const world = new SimWorld(how, 5, { sloppy: true, gcGraceMs: GRACE_MS });
     world.form();
     const replicas = world.replicasOf(KEY);
@@ -29,7 +29,7 @@ describe('a lock taken just before its leader is cut off', () => {
     step(a, { do: 'cas', expected: null, value: 'old' });
     const seen = world.ask(a, { kind: 'get', keys: [KEY] }).sights![0];
     step(a, { do: 'delifeq', expected: 'old' });
-    world.runFor(how === 'reaped' ? 2 * GRACE_MS : 1000);
+    world.runFor(how === 'collected' ? 2 * GRACE_MS : 1000);
     // Its next serial versions have another name.
     a.crash();
     world.runFor(2000);
@@ -40,7 +40,7 @@ describe('a lock taken just before its leader is cut off', () => {
     world.runFor(8000);
     if (how === 'flushed') expect(world.ask(a, { kind: 'flush', keys: [] }).failure).toBe(null);
     world.runFor(1000);
-    const put = how === 'reaped' ? { kind: 'put' as const, seen } : { kind: 'set' as const };
+    const put = how === 'collected' ? { kind: 'put' as const, seen } : { kind: 'set' as const };
     expect(world.ask(c, { ...put, keys: [KEY], value: 'x' }).failure).toBe(null);
     world.ask(c, { kind: 'del', keys: [KEY] });
 

@@ -1,9 +1,9 @@
 import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
+import { afterCollecting } from '../../storage/records/collectable.js';
 import { decodeCollection } from '../../storage/records/collection.js';
 import { swept } from '../../storage/records/collection-merge.js';
 import { hlcFromMs, hlcToMs } from '../../storage/records/hlc-time.js';
-import { afterReaping } from '../../storage/records/reapable.js';
 import { type KeyRecord, makeRecord, STRING, textOf, visible } from '../../storage/records/record.js';
 import {
   type CollectionType,
@@ -99,7 +99,7 @@ class Replicas {
     for (let on = 0; on < REPLICAS; on++) for (let from = 0; from < REPLICAS; from++) this.receive(on, from);
     this.receive(0, REPLICAS - 1);
     this.records.forEach((record, on) => {
-      this.records[on] = record === null ? null : afterReaping(record);
+      this.records[on] = record === null ? null : afterCollecting(record);
     });
   }
 

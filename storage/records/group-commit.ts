@@ -1,8 +1,8 @@
 import type { Done, StorageEngine, WriteBatch } from '../engine/index.js';
 import { type Bodies, largeSiblings } from './bodies.js';
+import { isCollectable, newestOf } from './collectable.js';
 import { bytesOf, expiriesOf } from './collection-version.js';
 import { DataKeyScratch, expiryKey, tombstoneKey } from './key-layout.js';
-import { isReapable, newestOf } from './reapable.js';
 import type { KeyRecord, Version } from './record.js';
 import type { RecordEntry } from './record-cache.js';
 import { RecordScratch } from './record-scratch.js';
@@ -15,7 +15,7 @@ export interface GroupCommitOptions {
   readonly syncMode: () => SyncMode;
   /** Bytes of records that are handed over in one turn; the rest of their group follows in the next ones. */
   readonly turnBytes: () => number;
-  /** Since when what can be reaped as of now could be, Unix ms: its place in the tombstone index. See `tombstone collector.ts`. */
+  /** Since when what can be collected as of now could be, Unix ms: its place in the tombstone index. See `tombstone-collector.ts`. */
   readonly tombstoneSince: () => number;
   /** A row of this time (Unix ms) is put in the expiry index. */
   readonly expires: (expireAt: number) => void;
@@ -329,7 +329,7 @@ export class GroupCommit {
     batch.put(key, bytes);
     if (record instanceof SingleRecord) this.putExpiry(batch, key, record);
     else for (const version of record.siblings) this.putExpiry(batch, key, version);
-    if (isReapable(record)) {
+    if (isCollectable(record)) {
       this.newest.writeDoubleBE(newestOf(record));
       batch.put(tombstoneKey(this.options.tombstoneSince(), key), this.newest);
     }

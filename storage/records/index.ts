@@ -4,6 +4,7 @@
 export { isLarge, largeOf, largeSiblings } from './bodies.js';
 export { headOf, isHead } from './body-head.js';
 export { checked, DamagedRow, jsonRow, parseJsonRow, uncheckedBody } from './checked-row.js';
+export { afterCollecting, isCollectable, isGone, newestOf } from './collectable.js';
 export { ageOf, type Collection, contextIn, type ElementMap, encodeCollection } from './collection.js';
 export { swept } from './collection-merge.js';
 export {
@@ -69,7 +70,6 @@ export {
 export type { KeyRecord, Version } from './key-record.js';
 export { type Difference, type Element, LargeElements, type Place } from './large-elements.js';
 export { loadAll } from './load-all.js';
-export { afterReaping, isGone, isReapable, newestOf } from './reapable.js';
 export {
   CORRUPT,
   decodeRecord,

@@ -110,7 +110,7 @@ export function expiryRange(now: number, from = 0): KeyRange {
   return { from: timedKey(EXPIRY, from, NO_KEY), to: timedRange(EXPIRY, now).to };
 }
 
-/** The tombstone index row of a data key whose record can be reaped (`reapable.ts`) since then (Unix ms). */
+/** The tombstone index row of a data key whose record can be collected (`collectable.ts`) since then (Unix ms). */
 export function tombstoneKey(since: number, dataKeyBytes: Buffer): Buffer {
   return timedKey(TOMBSTONES, since, dataKeyBytes);
 }

@@ -51,7 +51,7 @@ export const healingMutants: readonly Mutant[] = [
     faults: ['crash', 'partition'],
     plan: { settings: { ...FORGETFUL, maxHintsBytes: 0, repairIntervalSeconds: 0 } },
     make: () => {
-      const alive = replaceGetter(TombstoneCollector.prototype, 'mayReap', () => true);
+      const alive = replaceGetter(TombstoneCollector.prototype, 'mayCollect', () => true);
       const ask = replace<Forgetful, [boolean, readonly Candidate[]], void>(
         TombstoneCollector.prototype,
         'ask',

@@ -20,7 +20,7 @@ export function isGone(record: KeyRecord): boolean {
 }
 
 /** Whether the record keeps what will be of no use once nothing older is left of its key: see `cluster/healing/tombstone collector.ts`. */
-export function isReapable(record: KeyRecord): boolean {
+export function isCollectable(record: KeyRecord): boolean {
   return isGone(record) || isLong(record);
 }
 
@@ -34,7 +34,7 @@ export function newestOf(record: KeyRecord): number {
 }
 
 /** What is left of the record then: of what is gone nothing, else its versions and what its context says of their writers. */
-export function afterReaping(record: KeyRecord): KeyRecord | null {
+export function afterCollecting(record: KeyRecord): KeyRecord | null {
   if (isGone(record)) return null;
   const { context, siblings } = record;
   const left: number[] = [];

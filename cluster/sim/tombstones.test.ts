@@ -17,7 +17,7 @@ const KEY = 'plate';
 const SLOT = slotOf(KEY);
 const GRACE_MS = 20_000;
 /** Longer than the grace, its part in the index, the pause between two walks, and the answers. */
-const REAPED_MS = GRACE_MS * 1.5;
+const COLLECTED_MS = GRACE_MS * 1.5;
 const TTL_MS = 3000;
 
 let world: SimWorld;
@@ -96,7 +96,7 @@ it('a deleted key is gone from every disk after the grace, not before, and so is
   done('del');
   world.runFor(GRACE_MS - 2000);
   expect([holders().length, holders('index').length]).toEqual([3, 3]);
-  world.runFor(REAPED_MS - GRACE_MS + 2000);
+  world.runFor(COLLECTED_MS - GRACE_MS + 2000);
   expect([holders(), holders('index')]).toEqual([[], []]);
   expect(seen()).toEqual([[], [], [], []]);
 });
@@ -112,13 +112,13 @@ it('while a node is down it is kept, however long; the node learns of it when it
   third.start();
   expect(world.runUntil(() => world.whole)).toBe(true);
   // Its old value holds the tombstone in place until a hint or a read has brought it; then it may go at any time.
-  world.runFor(REAPED_MS);
+  world.runFor(COLLECTED_MS);
   expect(
     seen()
       .flat()
       .filter((value) => value !== null),
   ).toEqual([]);
-  world.runFor(GRACE_MS + REAPED_MS);
+  world.runFor(GRACE_MS + COLLECTED_MS);
   expect(holders()).toEqual([]);
   expect(seen()).toEqual([[], [], [], []]);
 });
@@ -132,7 +132,7 @@ describe('after a key was forgotten and written again', () => {
     oldValue = message(replicas()[0]);
     done('del');
     oldTombstone = message(replicas()[1]);
-    world.runFor(REAPED_MS);
+    world.runFor(COLLECTED_MS);
     expect(holders()).toEqual([]);
     done('set', 'new');
   });
@@ -149,7 +149,7 @@ describe('after a key was forgotten and written again', () => {
     expect(seen()).toEqual([['newer'], ['newer'], ['newer'], ['newer']]);
     done('del');
     for (const values of seen()) expect(values).toEqual([null]);
-    world.runFor(REAPED_MS);
+    world.runFor(COLLECTED_MS);
     expect(holders()).toEqual([]);
   });
 
@@ -188,7 +188,7 @@ describe.each([
     expect(shown()).toEqual(['8', '8', '8', '8']);
     ends();
     late = message(replicas()[1]);
-    world.runFor(REAPED_MS);
+    world.runFor(COLLECTED_MS);
     expect(holders()).toEqual([]);
     // Under another name, which does not claim to have seen what the first has made.
     replicas()[0].crash();
@@ -227,11 +227,11 @@ it('what a context tells of processes that have ended is forgotten after the gra
   const late = message(replicas()[1]);
   const [first, , third] = replicas();
   third.crash();
-  world.runFor(REAPED_MS * 2);
+  world.runFor(COLLECTED_MS * 2);
   expect(writersAt(first)).toBeGreaterThan(5);
   third.start();
   expect(world.runUntil(() => world.whole)).toBe(true);
-  world.runFor(GRACE_MS + REAPED_MS);
+  world.runFor(GRACE_MS + COLLECTED_MS);
   expect(contexts()).toEqual([1, 1, 1]);
   expect(seen()).toEqual([['life 5'], ['life 5'], ['life 5'], ['life 5']]);
   expect(holders('index')).toEqual([]);
@@ -245,11 +245,11 @@ it('a tombstone that comes late to a key that stayed deleted goes again', () => 
   done('set', 'old');
   done('del');
   const late = message(replicas()[2]);
-  world.runFor(REAPED_MS);
+  world.runFor(COLLECTED_MS);
   comesLate(late, replicas()[0]);
   expect(holders()).toHaveLength(1);
   expect(seen().every(([value]) => value === null || value === undefined)).toBe(true);
-  world.runFor(REAPED_MS);
+  world.runFor(COLLECTED_MS);
   expect(holders()).toEqual([]);
 });
 
@@ -280,7 +280,7 @@ it('expired keys are forgotten on every replica as well, and repair brings none 
   }
   expect(node.coordinator.counters.repairs).toBe(repairs);
   expect(holders()).toHaveLength(3);
-  world.runFor(REAPED_MS);
+  world.runFor(COLLECTED_MS);
   expect([holders(), holders('index')]).toEqual([[], []]);
 });
 
@@ -309,7 +309,7 @@ it('an old value with a fallback that was away holds the tombstone in place unti
   expect(world.runUntil(() => world.whole)).toBe(true);
   world.runFor(5000);
   for (const values of seen()) expect(values).not.toContain('kept by another');
-  world.runFor(REAPED_MS);
+  world.runFor(COLLECTED_MS);
   expect([holders(), holders('index')]).toEqual([[], []]);
   expect(seen()).toEqual([[], [], [], [], []]);
 });
