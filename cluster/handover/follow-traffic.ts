@@ -72,43 +72,51 @@ export class FollowTraffic implements NodePart {
   private consider(topology: Topology): void {
     const least = this.settings.handoverMinWrites();
     const isPreferred = this.handover.isAnnounced;
-    if (least === 0) return isPreferred ? this.handOver(false) : undefined;
-    if (topology.alone) return;
+    if (topology.alone || (least === 0 && !isPreferred)) return;
     const own = this.traffic.effectOf(topology, topology.self, !isPreferred);
     if (!isPreferred && (own.saved < least || !this.handover.mayTake)) {
       this.streak = 0;
       return;
     }
-    this.askForEffect(topology, own, ({ moved, saved }) => {
+    this.askForEffect(topology, own, ({ moved, saved }, roundTripMs) => {
       const share = isPreferred ? -KEEP_SHARE : TAKE_SHARE;
       this.streak = moved >= least && saved >= share * moved ? this.streak + 1 : 0;
-      if (this.streak === 0) this.pause(AGAIN_MS + AGAIN_BY_PEER_MS * topology.peers.length);
-      else if (this.streak >= PERIODS && !this.handover.isBusy) this.handOver(!isPreferred);
+      const isDue = least === 0 || this.streak >= PERIODS;
+      if (isDue && !this.handover.isBusy) this.handOver(!isPreferred, roundTripMs);
+      else if (this.streak === 0) this.pause(AGAIN_MS + AGAIN_BY_PEER_MS * topology.peers.length);
     });
   }
 
-  /** What the change would do to the clients of all live members; nothing, if one of them does not say. */
-  private askForEffect({ peers, alive }: Topology, own: Effect, done: (effect: Effect) => void): void {
-    const asked = peers.filter((peer) => alive[peer] === 1);
+  /** What the change would do to the clients of all members that are well; nothing, if one of them does not say. */
+  private askForEffect(
+    { peers, alive, slow }: Topology,
+    own: Effect,
+    done: (effect: Effect, tookMs: number) => void,
+  ): void {
+    const { clock } = this.context;
+    const asked = peers.filter((peer) => alive[peer] === 1 && slow[peer] === 0);
+    if (asked.length === 0) return done(own, 0);
+    const askedMs = clock.elapsed();
     let sum = own;
     let missing = asked.length;
-    this.isAsking = missing > 0;
+    this.isAsking = true;
     for (const peer of asked)
       this.node.calls.query(peer, HANDOVER_QUERY, EFFECT, (answer) => {
         const [moved, saved] = answer?.split(' ').map(Number) ?? [];
         sum = sumOf(sum, { moved, saved });
         if (--missing > 0) return;
         this.isAsking = false;
-        done(Number.isFinite(sum.saved) ? sum : NO_EFFECT);
+        done(Number.isFinite(sum.saved) ? sum : NO_EFFECT, clock.elapsed() - askedMs);
       });
   }
 
-  private handOver(isPreferred: boolean): void {
-    this.streak = 0;
-    this.handover.begin(isPreferred, (isDone) => {
+  private handOver(isPreferred: boolean, roundTripMs: number): void {
+    const done = (isDone: boolean): void => {
       this.failures = isDone ? 0 : this.failures + 1;
       this.pause(isDone ? REST_MS : Math.min(LONGEST_PAUSE_MS, PERIOD_MS * 2 ** this.failures));
-    });
+    };
+    this.streak = 0;
+    this.handover.begin(isPreferred, done, roundTripMs);
   }
 
   private pause(ms: number): void {

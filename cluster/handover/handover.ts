@@ -7,8 +7,12 @@ const HANDOVER_SINCE = 12;
 /** Its questions, frozen among those of `keyspace-questions.ts`. */
 export const HANDOVER_QUERY = 11;
 
-/** So long each of the first two steps may take, ms; a tenth of `request-timeout` at most. */
+/** So long each of the first two steps may take, ms; */
 const STEP_MS = 100;
+/** or so many round trips, since a write that is under way takes up to three; */
+const STEP_ROUND_TRIPS = 5;
+/** but no more than this share of `request-timeout`, within which held writes have yet to run. */
+const STEP_SHARE = 0.2;
 /** A node holds its clients' writes for the time of so many steps at most: whoever has asked for it may be gone. */
 const HOLD_STEPS = 3;
 /** So often a node looks whether its writes have ended, ms. */
@@ -39,6 +43,7 @@ export class Handover {
   /** What the others have been told. */
   isAnnounced = false;
   private isUnderWay = false;
+  private stepMs = STEP_MS;
   /** For whom this node holds its clients' writes, and what ends that. */
   private readonly holds = new Map<PeerId, TimerHandle>();
 
@@ -78,9 +83,13 @@ export class Handover {
     if (this.isAnnounced && !this.speaks(peer)) this.resign();
   }
 
-  /** `done` says whether it is so. */
-  begin(isPreferred: boolean, done: (isDone: boolean) => void): void {
+  /** `done` says whether it is so. `roundTripMs`: to the farthest member. */
+  begin(isPreferred: boolean, done: (isDone: boolean) => void, roundTripMs = 0): void {
     if (this.isUnderWay || (isPreferred && !this.mayTake)) return done(false);
+    this.stepMs = Math.min(
+      Math.max(STEP_MS, STEP_ROUND_TRIPS * roundTripMs),
+      STEP_SHARE * this.requestTimeout(),
+    );
     const { topology, log } = this.context;
     const end = (isDone: boolean): void => {
       this.isUnderWay = false;
@@ -90,7 +99,7 @@ export class Handover {
       done(isDone);
     };
     this.isUnderWay = true;
-    this.askAll('hold', (allHold) => {
+    this.askAll(`hold ${HOLD_STEPS * this.stepMs}`, (allHold) => {
       if (!allHold || (isPreferred && !this.mayTake)) return end(false);
       if (!isPreferred) {
         this.resign();
@@ -116,7 +125,7 @@ export class Handover {
   /** A step of the member's handover, which may be this node's own. */
   answer(member: PeerId, step: string, reply: (answer: string) => void): void {
     const topology = this.context.topology();
-    if (step === 'hold') return this.hold(member, reply);
+    if (step.startsWith('hold ')) return this.hold(member, reply, Number(step.slice(5)));
     if (step === 'resume') this.release(member);
     const isKnown = member === topology.self ? this.isAnnounced : topology.preferred[member] === 1;
     reply(step === `confirm ${isKnown ? YES : NO}` ? YES : NO);
@@ -127,10 +136,10 @@ export class Handover {
     this.node.announcePreferred(is);
   }
 
-  private hold(member: PeerId, reply: (answer: string) => void): void {
+  private hold(member: PeerId, reply: (answer: string) => void, atMostMs: number): void {
     const { clock } = this.context;
     const { forwarder, coordinator } = this.node;
-    const timer = clock.setTimer(HOLD_STEPS * this.stepMs, () => this.release(member));
+    const timer = clock.setTimer(atMostMs, () => this.release(member));
     if (this.holds.has(member)) clock.clearTimer(this.holds.get(member));
     this.holds.set(member, timer);
     forwarder.pause();
@@ -149,13 +158,14 @@ export class Handover {
     if (this.holds.size === 0) this.node.forwarder.resume();
   }
 
-  /** All live members, this node last. `done` comes once: whether all have said yes in time. */
+  /** All live members, this node last. `done` comes once: whether all that are well have said yes in time. */
   private askAll(step: string, done: (allAgree: boolean) => void): void {
     const { clock, topology } = this.context;
-    const { peers, alive, self } = topology();
+    const { peers, alive, slow, self } = topology();
     const asked = peers.filter((peer) => alive[peer] === 1 && this.speaks(peer));
     const deadline = clock.elapsed() + this.stepMs;
-    let missing = asked.length + 1;
+    const awaited = new Set(asked.filter((peer) => slow[peer] === 0));
+    let missing = awaited.size + 1;
     const answered = (answer: string | null): void => {
       if (missing === 0) return;
       missing = answer === YES ? missing - 1 : 0;
@@ -166,7 +176,8 @@ export class Handover {
     const timer = clock.setTimer(this.stepMs, () => answered(null));
     const answers: (string | null)[] = [];
     let take = (answer: string | null): void => void answers.push(answer);
-    for (const peer of asked) this.node.calls.query(peer, HANDOVER_QUERY, step, (answer) => take(answer));
+    for (const peer of asked)
+      this.node.calls.query(peer, HANDOVER_QUERY, step, (answer) => awaited.has(peer) && take(answer));
     this.answer(self, step, (answer) => take(answer));
     // Only now: the next step must not overtake this one.
     take = answered;
@@ -175,9 +186,5 @@ export class Handover {
 
   private speaks(peer: PeerId): boolean {
     return this.context.transport.versionOf(peer) >= HANDOVER_SINCE;
-  }
-
-  private get stepMs(): number {
-    return Math.min(STEP_MS, this.requestTimeout() / 10);
   }
 }

@@ -336,6 +336,15 @@ describe('while nobody is sure yet who coordinates', () => {
     expect(requests.filter(({ ends }) => ends.length === 0)).toHaveLength(4096);
   });
 
+  it('however many a pause has held, each ends, also if it has to wait again', () => {
+    forwarder.pause();
+    const requests = Array.from({ length: 5000 }, () => start('no'));
+    cut.add(1);
+    forwarder.resume();
+    forwarder.tick(now + TIMEOUT_MS);
+    expect(requests.filter(({ ends }) => ends.length !== 1)).toHaveLength(0);
+  });
+
   it('a node that is the coordinator itself is asked once nobody waits before', () => {
     firstLive.fill(SELF);
     expect(forwarder.runsHere(SLOT)).toBe(true);

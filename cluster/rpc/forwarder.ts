@@ -153,7 +153,7 @@ export class Forwarder {
     this.waitingOfSlot.clear();
     for (const waiter of waiting) {
       // One of the same slot that came before it waits again.
-      if (this.holds(waiter.slot)) this.hold(waiter);
+      if (this.holds(waiter.slot)) this.keep(waiter);
       else waiter.again();
     }
   }
@@ -168,10 +168,14 @@ export class Forwarder {
   /** False: too many wait already. */
   hold(waiter: TopologyWaiter): boolean {
     if (this.waiting.length >= MAX_WAITING && !this.isPaused) return false;
+    this.keep(waiter);
+    return true;
+  }
+
+  private keep(waiter: TopologyWaiter): void {
     this.counters.held++;
     this.waiting.push(waiter);
     this.count(waiter, 1);
-    return true;
   }
 
   private expire(now: number): void {

@@ -84,6 +84,23 @@ describe('the coordinator follows the traffic', () => {
     expect([...clients.trouble]).toEqual([]);
   });
 
+  it('also where nodes are 80 ms apart', () => {
+    const { world, nodes, clients, preferred, handovers } = cluster();
+    world.network.delay = () => 40;
+    clients.add(() => nodes[0], 100);
+    world.runFor(SETTLES_MS);
+    expect([preferred(), handovers(), [...clients.trouble]]).toEqual([[true, false, false], 1, []]);
+  });
+
+  it('away again beside a slow member', () => {
+    const { world, nodes, clients, preferred } = followed();
+    for (const other of nodes.slice(0, 2)) world.network.lag(nodes[2].address, other.address, 450);
+    clients.stopAll();
+    clients.add(() => nodes[1], 100);
+    world.runFor(15_000);
+    expect([nodes[0].instance!.node.topology.anySlow, preferred()]).toEqual([true, [false, false, false]]);
+  });
+
   it('into the rack that has all writers', () => {
     const { world, nodes, clients, preferred } = cluster(6, {}, { racks: 3 });
     const isWriting = nodes.map(({ setup }) => setup.rack === 'r1');

@@ -17,12 +17,12 @@ export const handoverMutants: readonly Mutant[] = [
     replace(Forwarder.prototype, 'pause', () => () => {}),
   ),
   mutant('handover without waiting', 'a node says that it holds its writes while some are under way', () =>
-    replace<Handover, [number, Reply], void>(
+    replace<Handover, [number, Reply, number], void>(
       Handover.prototype,
       'hold',
       (hold) =>
-        function (this: Handover, member: number, reply: Reply) {
-          hold.call(this, member, () => {});
+        function (this: Handover, member: number, reply: Reply, atMostMs: number) {
+          hold.call(this, member, () => {}, atMostMs);
           reply('yes');
         },
     ),
