@@ -19,7 +19,7 @@ const HOLD_STEPS = 3;
 const LOOK_MS = 1;
 
 const TAKEN = 'most writes come in at this node: it coordinates all slots that it is a replica of';
-const GIVEN_BACK = 'writes come in at other nodes as well: this node coordinates its own share of the slots';
+const GIVEN_BACK = 'this node is not preferred any more: it coordinates its own share of the slots';
 
 const YES = 'yes';
 const NO = 'no';
@@ -95,7 +95,7 @@ export class Handover {
       this.isUnderWay = false;
       this.askAll('resume', () => {});
       this.counters[isDone ? 'done' : 'abandoned']++;
-      if (isDone) log.info({ preferred: isPreferred }, isPreferred ? TAKEN : GIVEN_BACK);
+      if (isDone && isPreferred) log.info({ preferred: true }, TAKEN);
       done(isDone);
     };
     this.isUnderWay = true;
@@ -118,7 +118,7 @@ export class Handover {
   /** At once. This node first, then the others. */
   resign(): void {
     const topology = this.context.topology();
-    topology.setPreferred(topology.self, false);
+    if (topology.setPreferred(topology.self, false)) this.context.log.info({ preferred: false }, GIVEN_BACK);
     this.announce(false);
   }
 
@@ -165,23 +165,23 @@ export class Handover {
     const asked = peers.filter((peer) => alive[peer] === 1 && this.speaks(peer));
     const deadline = clock.elapsed() + this.stepMs;
     const awaited = new Set(asked.filter((peer) => slow[peer] === 0));
-    let missing = awaited.size + 1;
+    // Those of the peers, this node's own, and one for the end of the asking: the next step must not overtake this one.
+    let missing = awaited.size + 2;
+    let allAgree = true;
+    const timer = clock.setTimer(this.stepMs, () => {
+      missing = 0;
+      done(false);
+    });
     const answered = (answer: string | null): void => {
-      if (missing === 0) return;
-      missing = answer === YES ? missing - 1 : 0;
-      if (missing > 0) return;
+      allAgree &&= answer === YES;
+      if (--missing !== 0) return;
       clock.clearTimer(timer);
-      done(answer === YES && clock.elapsed() <= deadline);
+      done(allAgree && clock.elapsed() <= deadline);
     };
-    const timer = clock.setTimer(this.stepMs, () => answered(null));
-    const answers: (string | null)[] = [];
-    let take = (answer: string | null): void => void answers.push(answer);
     for (const peer of asked)
-      this.node.calls.query(peer, HANDOVER_QUERY, step, (answer) => awaited.has(peer) && take(answer));
-    this.answer(self, step, (answer) => take(answer));
-    // Only now: the next step must not overtake this one.
-    take = answered;
-    answers.forEach(answered);
+      this.node.calls.query(peer, HANDOVER_QUERY, step, (answer) => awaited.has(peer) && answered(answer));
+    this.answer(self, step, answered);
+    answered(YES);
   }
 
   private speaks(peer: PeerId): boolean {
