@@ -11,3 +11,11 @@ it('knows every page on which a program writes its figures', () => {
     .filter((name) => name.endsWith('.md') && readFileSync(name, 'utf8').includes('<!-- latest run'));
   expect(pages.sort()).toEqual([...PAGES].sort());
 });
+
+it('heads the tables of bench:ring with the words that its page has', () => {
+  const heads = [...readFileSync('bench/ring.ts', 'utf8').matchAll(/report\.head\(([^)]*)\)/g)];
+  const names = heads.flatMap(([, list]) => [...list.matchAll(/'([^']*)'/g)].map(([, name]) => name));
+  const page = readFileSync('cluster/ring/README.md', 'utf8');
+  expect(names).toContain('nodes');
+  expect(names.filter((name) => name !== '' && !page.includes(`| ${name} |`))).toEqual([]);
+});

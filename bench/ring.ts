@@ -38,7 +38,7 @@ function main(most: number): void {
     'place all slots, ms: first time, again',
     'lookup, ns',
     'first places, max/mean',
-    'homes, max/mean',
+    'replicas, max/mean',
     'by names alone',
     'moved by the last join',
     'of 1/n',
@@ -50,7 +50,7 @@ function main(most: number): void {
     `Over all joins from 3 to ${most} nodes the share of copies that moved was ${ratios(worst)} of 1/n.`,
   );
   report.say('');
-  report.head('cluster', 'node', 'first places, of its due', 'homes, of its due');
+  report.head('cluster', 'node', 'first places, of its due', 'replicas, of its due');
   uneven('6 nodes, the last of weight 2', 6, 1, 2);
   uneven('20 nodes, the last of weight 2', 20, 1, 2);
   uneven('6 nodes in 3 racks', 6, 3, 1);
