@@ -128,6 +128,23 @@ describe.skipIf(!mounted)(`a database on a full disk${note}`, () => {
     await engine.close();
   });
 
+  it('takes the write that it had no room for, torn in its log, for no loss when there is room again', async () => {
+    const lostSome = vi.fn();
+    const engine = new RocksEngine(path, options, { failed: () => {}, lostSome, closing: () => () => {} });
+    await engine.open();
+    await write(engine, [['a', 'acknowledged']]);
+    spawnSync('dd', ['if=/dev/zero', `of=${rest}`, 'bs=4k']);
+    const writeUntilFull = async (): Promise<void> => {
+      for (let i = 0; ; i++) await write(engine, [[`key ${i}`, valueFor(i)]]);
+    };
+    await expect(writeUntilFull()).rejects.toThrow(/\.log: No space left on device/);
+    rmSync(rest);
+    await vi.waitFor(() => write(engine, [['c', 'taken']]), { timeout: 15_000 });
+    expect(await getMany(engine, 'a', 'c')).toEqual(['acknowledged', 'taken']);
+    await engine.close();
+    expect(lostSome).not.toHaveBeenCalled();
+  });
+
   it('has what it acknowledged, and nothing of what it refused', async () => {
     const engine = new DiskEngine(path, options);
     await engine.open();

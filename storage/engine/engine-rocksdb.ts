@@ -5,6 +5,7 @@ import type { Done, EngineIterator, EngineStats, Range, StorageEngine, WriteBatc
 import { CLOSED, ClosedIterator, HeldIterator, RocksIterator } from './rocks-iterator.js';
 import { loadRocksdb, type RocksBinding } from './rocksdb-binding.js';
 import { figuresIn } from './rocksdb-tables.js';
+import { markLogEnds } from './torn-log.js';
 import { WriteGate } from './write-gate.js';
 
 export interface RocksOptions {
@@ -76,6 +77,8 @@ export class RocksEngine implements StorageEngine {
   /** It was closed to be mended, and did not open again yet. */
   private down: Error | null = null;
   private mendAfterMs = 0;
+  /** A write has failed since the database was opened: see `markLogEnds`. */
+  private cutLogs: (() => void) | null = null;
   private readonly gate = new WriteGate((done) => this.mend(done));
 
   private readonly options: RocksOptions;
@@ -119,7 +122,7 @@ export class RocksEngine implements StorageEngine {
         if (error) reject(error);
         else resolve();
       };
-      if (this.down === null) this.rocks.db_close(this.db, done);
+      if (this.down === null) this.closeDatabase(done);
       else done(null);
     });
   }
@@ -202,7 +205,10 @@ export class RocksEngine implements StorageEngine {
     if (!this.isOpen) return void process.nextTick(done, new Error(CLOSED));
     const options = sync ? SYNC : NO_SYNC;
     this.gate.pass((written) => {
-      this.rocks.batch_write(batch, options, (error) => written(error ?? null));
+      this.rocks.batch_write(batch, options, (error) => {
+        if (error) this.cutLogs = markLogEnds(this.location);
+        written(error ?? null);
+      });
     }, done);
   }
 
@@ -234,6 +240,14 @@ export class RocksEngine implements StorageEngine {
     };
     this.rocks.db_open(this.db, this.location, options, (error) => {
       done(error ? new Error(`the database in ${this.location} does not open: ${error.message}`) : null);
+    });
+  }
+
+  private closeDatabase(done: Done): void {
+    this.rocks.db_close(this.db, (error) => {
+      this.cutLogs?.();
+      this.cutLogs = null;
+      done(error);
     });
   }
 
@@ -275,7 +289,7 @@ export class RocksEngine implements StorageEngine {
     const closed = this.watch.closing();
     const close = (): void => {
       this.whenUnused = null;
-      this.rocks.db_close(this.db, (error) => {
+      this.closeDatabase((error) => {
         closed();
         if (error) opened(error);
         else this.openDatabase(opened);
