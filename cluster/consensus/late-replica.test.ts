@@ -59,6 +59,7 @@ it('a key is asked for again when the disk of the leader did not take what other
   bench.store.put(entry, bench.others.record('newer', 20, bench.others.plain, entry.record));
   bench.settle();
   bench.disk.writeFailure = null;
+  bench.store.probe();
   bench.settle();
   expect(entry.record?.siblings[0].payload).toBe('v');
   const seen: unknown[] = [];

@@ -16,6 +16,7 @@ import { entriesOf, hindered, inDoubt, needing, notApplied, type Task, takeLate,
 
 const TOO_LARGE =
   'NOQUORUM what would be written at once is too large for a message between nodes; the write was not applied';
+const NO_VOTES = "NOQUORUM this home replica's disk takes no votes";
 const DAMAGED = "NOQUORUM the key's stored value is damaged, and too few other home replicas can tell of it";
 /** Operations wait so long for replicas that are there and do not vote yet, ms. */
 const PATIENCE_MS = 1500;
@@ -121,8 +122,7 @@ export class Leader {
     const { world, slot } = this;
     if (this.lease === 0) {
       // Without its own vote it would only take the lease from others, again and again.
-      if (world.store.writeError !== null)
-        return this.handOn("NOQUORUM this home replica's disk takes no votes");
+      if (world.store.writeError !== null) return this.handOn(NO_VOTES);
       const round = Math.max(this.ballot.round, world.acceptor.promised(slot).round) + 1;
       this.ballot = { round, proposer: world.proposer };
       this.first = this.ballot;
@@ -212,6 +212,9 @@ export class Leader {
     if (this.isUnsettled() || this.world.isPaused(this)) return;
     const tasks = this.queue.first();
     if (tasks.length === 0) return;
+    // A round that lacks its leader's vote ends in doubt.
+    if (this.world.store.writeError !== null && tasks.some((task) => !task.readsOnly))
+      return this.handOn(NO_VOTES);
     const unknown = new Set(unknownOf(entriesOf(tasks), this.lease));
     // What only reads is told on the word of a majority given after it had come.
     const open = tasks.filter((task) => task.readsOnly && !task.confirmed);

@@ -15,6 +15,8 @@ const REPEAT_MS = 1000;
 const SILENT_MS = 700;
 /** Members named at most, so that what a member says of itself stays short. */
 const MAX_NAMED = 16;
+/** A disk that has refused a write has to refuse none for so long, ms: one that is nearly full takes some. */
+const DISK_REST_MS = 3000;
 
 /** A part that asks peers. */
 interface Waiting {
@@ -57,6 +59,8 @@ interface Sign {
  *
  * A peer is measured by what is asked of it for clients anyway. How long a command takes says nothing about who runs it: so while the peer runs some, it
  * is asked for signs of life besides; and so is everybody once one of them lets wait, since only he is slow who is slower than the others.
+ *
+ * A node whose disk refuses writes answers at once, so nobody finds it slow: it names itself.
  */
 export class SlowMembers implements NodePart {
   private readonly health = new PeerHealth((peer) => this.options.loads.isBusy(peer));
@@ -64,13 +68,21 @@ export class SlowMembers implements NodePart {
   private readonly signs = new Map<PeerId, Sign>();
   /** Whom this node itself finds slow. */
   private found: readonly PeerId[] = [];
+  private isDiskFailing = false;
   private tickedMs = 0;
+  /** The last group commit that is known to have failed, and from when on that is forgiven. */
+  private failedSeq = 0;
+  private diskWellFromMs = 0;
 
   constructor(private readonly options: SlowMembersOptions) {}
 
   /** The names of those whom this node finds slow, for the others. */
   get accused(): readonly string[] {
-    return this.found.slice(0, MAX_NAMED).map((peer) => this.options.topology().members[peer].name);
+    return this.named.slice(0, MAX_NAMED).map((peer) => this.options.topology().members[peer].name);
+  }
+
+  private get named(): readonly PeerId[] {
+    return this.isDiskFailing ? [this.options.topology().self, ...this.found] : this.found;
   }
 
   answered(peer: PeerId, number: number): void {
@@ -91,8 +103,22 @@ export class SlowMembers implements NodePart {
     for (const peer of topology().peers)
       if (transport.isUp(peer)) waits.set(peer, this.waitOf(peer, elapsedMs));
     if (!isLate && this.health.tick(waits, elapsedMs)) this.find([...waits.keys()]);
+    this.lookAtDisk(topology(), elapsedMs);
     this.doWithout(this.weighed(topology()), topology());
     if (topology().anySlow) this.leaveSilent(topology(), elapsedMs);
+  }
+
+  private lookAtDisk({ alone }: Topology, now: number): void {
+    const { store, log, tell } = this.options;
+    if (store.writeError !== null || store.failedSeq !== this.failedSeq)
+      this.diskWellFromMs = now + DISK_REST_MS;
+    this.failedSeq = store.failedSeq;
+    const isFailing = !alone && now < this.diskWellFromMs;
+    if (isFailing === this.isDiskFailing) return;
+    this.isDiskFailing = isFailing;
+    if (isFailing) log.warn({}, 'the disk refuses writes: other replicas coordinate in place of this node');
+    else log.info({}, 'the disk takes writes again: this node coordinates its slots');
+    tell();
   }
 
   /** What runs on a slow peer that does not even answer goes on elsewhere, or is in doubt, as if the peer were down; unless nobody else can do it. */
@@ -162,7 +188,7 @@ export class SlowMembers implements NodePart {
   private weighed(topology: Topology): Set<PeerId> {
     const { accusedBy } = this.options;
     const accusations = new Map<PeerId, readonly PeerId[]>();
-    if (this.found.length > 0) accusations.set(topology.self, this.found);
+    if (this.named.length > 0) accusations.set(topology.self, this.named);
     for (const peer of topology.peers) {
       // Who is not there has no say.
       const names = topology.alive[peer] === 1 ? accusedBy(peer) : [];

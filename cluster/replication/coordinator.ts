@@ -29,7 +29,7 @@ import type { Hints } from './hints.js';
 import { Holds } from './holds.js';
 import { Operation, type ReachKey, type Request } from './operation.js';
 import { hideDamaged, lostWhileWaiting, showDamaged } from './overwrite.js';
-import { clockRefusal, QuorumPrecheck } from './quorum-precheck.js';
+import { clockRefusal, othersSuffice, QuorumPrecheck } from './quorum-precheck.js';
 import { QuorumReads } from './quorum-reads.js';
 import { reachKey } from './reach-key.js';
 import type { SerialOperations } from './serial-operations.js';
@@ -393,7 +393,7 @@ export class Coordinator {
       operation.pending++;
       this.freshnessGates.wait(entry, operation, topology);
     }
-    if (this.store.writeError !== null && operation.failure === null) this.checkDisk(operation);
+    if (this.store.writeError !== null && operation.failure === null) this.checkDisk(operation, topology);
   }
 
   /** How many replicas must have what the operation writes, as the ring is now: as many as the slot that needs the most. */
@@ -406,9 +406,9 @@ export class Coordinator {
     return needed;
   }
 
-  /** After a failed write one operation at a time is let through to see whether the disk has recovered. */
-  private checkDisk(operation: Operation): void {
-    if (this.store.idle) return;
+  /** After a failed write, of the operations that need this disk one at a time is let through to see whether it has recovered. */
+  private checkDisk(operation: Operation, topology: Topology): void {
+    if (this.store.idle || othersSuffice(operation, topology)) return;
     operation.failure = `MISCONF Errors writing to disk: ${this.store.writeError!.message}; the write was not applied`;
   }
 

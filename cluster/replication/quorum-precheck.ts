@@ -59,6 +59,12 @@ export class QuorumPrecheck {
   }
 }
 
+/** Whether the operation's writes reach as many replicas as they need without this node's own disk. */
+export function othersSuffice({ places, count, needed }: Operation, topology: Topology): boolean {
+  for (let i = 0; i < count; i++) if (topology.setOf(places[i].slot).reachable <= needed) return false;
+  return true;
+}
+
 /**
  * Why no version may take the place of what the keys hold: a newer reading would take this node's clock, and those it talks to,
  * along with one that is too far ahead. A node alone has nobody to mislead.

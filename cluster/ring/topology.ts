@@ -43,7 +43,7 @@ export class Topology {
   /** There is no other node. */
   readonly alone: boolean;
   readonly alive: Uint8Array;
-  /** By number: 1 for members that keep others waiting (`slow-members.ts`). They are asked last, and coordinate nothing that another replica can. */
+  /** By number: 1 for members that keep others waiting, or cannot write (`slow-members.ts`). They are asked last, and coordinate nothing that another replica can. */
   readonly slow: Uint8Array;
   anySlow = false;
   /** The epoch of trust in which that last changed; 0: it never did. */

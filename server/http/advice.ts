@@ -117,8 +117,9 @@ const suspect: Rule = (facts) => {
   };
 };
 
+/** A node whose disk refuses writes names itself slow; `refusing` tells of it. */
 const slow: Rule = ({ members }) => {
-  const some = members.filter((member) => member.slow && member.state === 'up');
+  const some = members.filter(({ slow, state, report }) => slow && state === 'up' && !report?.writeError);
   if (some.length === 0) return undefined;
   return {
     gravity: 'warning',
