@@ -96,6 +96,9 @@ export class CommandCall implements Request, ServerCall {
   /** Its effect is past; only the reply may be outstanding. */
   hasRun = false;
   done = false;
+  /** Its session's: see `server/net/pending-slots.ts`. */
+  slotHold: 'read' | 'write' | 'exclusive' | null = null;
+  countedKeys = 0;
   /** An earlier try of it, on another node, may have been applied. */
   doubtful = false;
   /** The keys it reads are to be remembered for its client: CLIENT TRACKING. */

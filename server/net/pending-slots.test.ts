@@ -1,6 +1,6 @@
 import fc from 'fast-check';
 import { expect, it } from 'vitest';
-import { type Hold, PendingSlots } from './pending-slots.js';
+import { type Hold, type Pending, PendingSlots } from './pending-slots.js';
 
 const HOLDS: readonly Hold[] = ['read', 'write', 'exclusive'];
 /** What may not overtake what, on one slot. */
@@ -10,34 +10,60 @@ const CONFLICTS: Readonly<Record<Hold, readonly Hold[]>> = {
   exclusive: ['read', 'write', 'exclusive'],
 };
 
+function command(...slots: number[]): Pending {
+  const keys = { count: slots.length, at: (index: number) => ({ db: 0, slot: slots[index], key: '' }) };
+  return { keys, slotHold: null, countedKeys: 0 };
+}
+
 it.each(HOLDS)('a pending %s keeps back exactly what must not overtake it, until it is over', (pending) => {
   const slots = new PendingSlots();
-  slots.add(5, pending);
+  const one = command(5);
+  slots.add(one, pending);
   for (const hold of HOLDS) {
     expect(slots.conflicts(5, hold)).toBe(CONFLICTS[pending].includes(hold));
     expect(slots.conflicts(6, hold)).toBe(false);
   }
-  slots.remove(5, pending);
+  expect([slots.remove(one), slots.remove(one)]).toEqual([true, false]);
   for (const hold of HOLDS) expect(slots.conflicts(5, hold)).toBe(false);
 });
 
+it('a command that reaches one more key while it runs takes no hold of another command with it', () => {
+  const slots = new PendingSlots();
+  const reaching = command(5);
+  slots.add(command(5), 'write');
+  slots.add(reaching, 'write');
+  Object.assign(reaching, { keys: command(5, 5).keys });
+  slots.remove(reaching);
+  expect(slots.conflicts(5, 'read')).toBe(true);
+  slots.add(command(5), 'write');
+  expect(slots.conflicts(5, 'read')).toBe(true);
+});
+
 it('agrees with a plain list of what is pending, in any mixture', () => {
-  const step = fc.tuple(fc.nat(2), fc.constantFrom(...HOLDS), fc.boolean());
+  const step = fc.record({
+    of: fc.array(fc.nat(2), { maxLength: 3 }),
+    hold: fc.constantFrom(...HOLDS),
+    ends: fc.option(fc.nat(), { freq: 2 }),
+    asks: fc.boolean(),
+  });
   fc.assert(
-    fc.property(fc.array(step, { maxLength: 60 }), (steps) => {
+    fc.property(fc.array(step, { maxLength: 60, size: 'max' }), (steps) => {
       const slots = new PendingSlots();
-      const pending: [slot: number, hold: Hold][] = [];
-      for (const [slot, hold, ends] of steps) {
-        const over = ends ? pending.shift() : undefined;
-        if (over) {
-          slots.remove(...over);
+      const pending: { one: Pending; of: number[]; hold: Hold }[] = [];
+      for (const { of, hold, ends, asks } of steps) {
+        if (ends !== null && pending.length > 0) {
+          expect(slots.remove(pending.splice(ends % pending.length, 1)[0].one)).toBe(true);
         } else {
-          slots.add(slot, hold);
-          pending.push([slot, hold]);
+          pending.push({ one: command(...of), of, hold });
+          slots.add(pending.at(-1)!.one, hold);
         }
-        for (const one of HOLDS) {
-          const waits = pending.some(([at, by]) => at === slot && CONFLICTS[by].includes(one));
-          expect(slots.conflicts(slot, one)).toBe(waits);
+        expect(slots.size).toBe(pending.length);
+        if (!asks) continue;
+        for (const slot of [0, 1, 2]) {
+          const holds = pending.filter((one) => one.of.includes(slot)).map((one) => one.hold);
+          expect(HOLDS.map((next) => slots.conflicts(slot, next))).toEqual(
+            HOLDS.map((next) => holds.some((by) => CONFLICTS[by].includes(next))),
+          );
         }
       }
     }),

@@ -1,37 +1,73 @@
+import type { RequestKeys } from '../../cluster/replication/index.js';
+
 /**
  * How a command holds a slot: `exclusive` is a write of several keys, whose parts may take their time one by one, and what goes through a
  * register, in whose queue it neither overtakes what is written past it nor is overtaken.
  */
 export type Hold = 'read' | 'write' | 'exclusive';
 
+/** A command whose effect may be still to come. */
+export interface Pending {
+  readonly keys: Pick<RequestKeys, 'count' | 'at'>;
+  /** `PendingSlots`'s own: how it holds the slots of its keys, null where it does not, and of how many keys these are counted. */
+  slotHold: Hold | null;
+  countedKeys: number;
+}
+
 /** The slots of a session's commands whose effect is still to come, and whether something else may overtake them. */
 export class PendingSlots {
-  private readonly counts = new Map<number, { reads: number; writes: number }>();
+  /** Commands. */
+  size = 0;
+  /** Most clients wait for each reply: the slots of a lone command are counted only when another one asks. */
+  private uncounted: Pending | null = null;
+  /** Given up whenever nothing is pending: see `cluster/rpc/renewed.ts`. */
+  private counts: Map<number, { reads: number; writes: number }> | null = null;
 
   /** True when a command on `slot` has to wait. Two reads need not, nor two writes of one key each: they take the same way. */
   conflicts(slot: number, hold: Hold): boolean {
-    const count = this.counts.get(slot);
+    if (this.uncounted !== null) this.count(this.uncounted);
+    this.uncounted = null;
+    const count = this.counts?.get(slot);
     if (count === undefined) return false;
     if (hold === 'exclusive') return true;
     return hold === 'write' ? count.reads > 0 : count.writes > 0;
   }
 
-  add(slot: number, hold: Hold): void {
-    this.change(slot, hold, 1);
+  add(command: Pending, hold: Hold): void {
+    command.slotHold = hold;
+    command.countedKeys = 0;
+    if (this.size++ === 0) this.uncounted = command;
+    else this.count(command);
   }
 
-  remove(slot: number, hold: Hold): void {
-    this.change(slot, hold, -1);
+  /** False: it was not pending. */
+  remove(command: Pending): boolean {
+    if (command.slotHold === null) return false;
+    if (command === this.uncounted) this.uncounted = null;
+    if (--this.size === 0) this.counts = null;
+    else this.change(command, -1);
+    command.slotHold = null;
+    return true;
   }
 
-  private change(slot: number, hold: Hold, by: 1 | -1): void {
-    let count = this.counts.get(slot);
-    if (count === undefined) {
-      count = { reads: 0, writes: 0 };
-      this.counts.set(slot, count);
+  /** Keys that it reaches later, while it runs, are not counted. */
+  private count(command: Pending): void {
+    command.countedKeys = command.keys.count;
+    this.change(command, 1);
+  }
+
+  private change({ keys, slotHold, countedKeys }: Pending, by: 1 | -1): void {
+    this.counts ??= new Map();
+    for (let i = 0; i < countedKeys; i++) {
+      const { slot } = keys.at(i);
+      let count = this.counts.get(slot);
+      if (count === undefined) {
+        count = { reads: 0, writes: 0 };
+        this.counts.set(slot, count);
+      }
+      if (slotHold !== 'write') count.reads += by;
+      if (slotHold !== 'read') count.writes += by;
+      if (count.reads === 0 && count.writes === 0) this.counts.delete(slot);
     }
-    if (hold !== 'write') count.reads += by;
-    if (hold !== 'read') count.writes += by;
-    if (count.reads === 0 && count.writes === 0) this.counts.delete(slot);
   }
 }

@@ -45,7 +45,6 @@ export class Session implements CallOwner {
   private readonly slots = new PendingSlots();
   /** The ring's `membershipVersion` when the oldest of the commands under way began. */
   private membershipVersion = 0;
-  private readonly unrun = new Set<CommandCall>();
   /** Under way by itself: nothing may start before its end. */
   private alone: CommandCall | null = null;
   private readonly free: CommandCall[] = [];
@@ -168,10 +167,8 @@ export class Session implements CallOwner {
   }
 
   ran(call: CommandCall): void {
-    if (!this.unrun.delete(call)) return;
+    if (!this.slots.remove(call)) return;
     if (call === this.alone && call.row.reaches) this.alone = null;
-    const hold = holdOf(call);
-    for (let i = 0; i < call.keys.count; i++) this.slots.remove(call.keys.at(i).slot, hold);
     this.host.wake(this);
   }
 
@@ -337,7 +334,7 @@ export class Session implements CallOwner {
     if (this.alone !== null || this.isHeldUp(call)) return false;
     // The queue's last is the call itself.
     if (row.alone || isLong(call)) return this.underWay === 1;
-    if (this.unrun.size === 0) return true;
+    if (this.slots.size === 0) return true;
     if (row.reaches && mayTouchAnything(call)) return false;
     const hold = holdOf(call);
     if (row.oneKey) return !this.slots.conflicts(slotOf(call.argv[1]), hold);
@@ -374,9 +371,7 @@ export class Session implements CallOwner {
     else executor.node.calls.unread.begin(waitedMs, () => executor.start(call));
     if (call.hasRun) return;
     if (call.row.reaches && mayTouchAnything(call)) this.alone = call;
-    this.unrun.add(call);
-    const hold = holdOf(call);
-    for (let i = 0; i < call.keys.count; i++) this.slots.add(call.keys.at(i).slot, hold);
+    this.slots.add(call, holdOf(call));
   }
 
   /** CLIENT CACHING is for one command, or for the transaction that it begins (Redis's `resetClient`). */
