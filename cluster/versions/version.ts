@@ -118,7 +118,8 @@ export function witnessed(record: KeyRecord, writer: number, hlc: number, writer
 
 /** Same dots, same contexts: the same record, since a dot names one version for ever. */
 export function sameRecord(a: KeyRecord | null, b: KeyRecord | null): boolean {
-  if (a === null || b === null) return a === b;
+  if (a === b) return true;
+  if (a === null || b === null) return false;
   if (a instanceof SingleRecord && b instanceof SingleRecord) return a.hlc === b.hlc && a.writer === b.writer;
   if (a.siblings.length !== b.siblings.length || a.context.length !== b.context.length) return false;
   for (const version of a.siblings) if (!hasDot(b.siblings, version)) return false;

@@ -60,7 +60,8 @@ export function joinContexts(a: Context, b: Context, writers: WriterTable): Cont
       j += 2;
     }
   }
-  return joined;
+  // A list that was pushed to has room for 17, and this one stays in the cache.
+  return joined.slice();
 }
 
 /** The context with one writer's newest dot; `hlc` is above what it has seen. */

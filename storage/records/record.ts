@@ -171,12 +171,14 @@ export function decodeRecord(
   at += 4;
   if (at + contextCount * CONTEXT_ENTRY_BYTES + siblingCount * SIBLING_BYTES > end) return CORRUPT;
   if (contextCount === 1 && siblingCount === 1) return decodeSingle(writers, bytes, at, end, isOwn);
-  const context: number[] = [];
+  // Of their exact lengths: a list that is pushed to takes room for 17, and these stay in the cache.
+  const context = new Array<number>(2 * contextCount);
   for (let i = 0; i < contextCount; i++) {
-    context.push(writers.indexAt(bytes, at), bytes.readDoubleBE(at + WRITER_BYTES));
+    context[2 * i] = writers.indexAt(bytes, at);
+    context[2 * i + 1] = bytes.readDoubleBE(at + WRITER_BYTES);
     at += CONTEXT_ENTRY_BYTES;
   }
-  const siblings: Version[] = [];
+  const siblings = new Array<Version>(siblingCount);
   for (let i = 0; i < siblingCount; i++) {
     if (at + SIBLING_BYTES > end) return CORRUPT;
     const place = bytes.readUInt16BE(at);
@@ -184,13 +186,13 @@ export function decodeRecord(
     const length = bytes.readUInt32BE(at + 19);
     if (place >= contextCount || at + SIBLING_BYTES + length > end) return CORRUPT;
     if (!isReadable(type, length, bytes[at + SIBLING_BYTES], isOwn)) return CORRUPT;
-    siblings.push({
+    siblings[i] = {
       writer: context[place * 2],
       hlc: bytes.readDoubleBE(at + 3),
       type,
       expireAt: bytes.readDoubleBE(at + 11),
       payload: bytes.latin1Slice(at + SIBLING_BYTES, at + SIBLING_BYTES + length),
-    });
+    };
     at += SIBLING_BYTES + length;
   }
   return at === end ? makeRecord(context, siblings) : CORRUPT;
