@@ -1,6 +1,7 @@
 import type { RecordEntry, RecordStore } from '../../storage/records/index.js';
 import type { Clock } from '../environment.js';
 import type { Topology } from '../ring/index.js';
+import { renewed } from '../rpc/index.js';
 import { applyRecord } from './apply.js';
 import type { ReadOwner } from './key-read.js';
 import type { Operation } from './operation.js';
@@ -24,7 +25,7 @@ interface FreshnessGate {
  * to meet every acknowledged write. One read serves all that wait for the key.
  */
 export class FreshnessGates {
-  private readonly open = new Map<RecordEntry, FreshnessGate>();
+  private open = new Map<RecordEntry, FreshnessGate>();
 
   constructor(
     private readonly store: RecordStore,
@@ -97,6 +98,7 @@ export class FreshnessGates {
 
   /** Operations that nobody waits for any more give up; those behind them go on waiting. */
   expire(now: number): void {
+    this.open = renewed(this.open);
     for (const gate of this.open.values()) {
       const late = gate.operations.filter((operation) => operation.deadline <= now);
       if (late.length === 0) continue;

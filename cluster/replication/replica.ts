@@ -9,7 +9,7 @@ import {
   SLOTS,
 } from '../../storage/records/index.js';
 import type { NodeContext } from '../node-context.js';
-import { type FrameReader, Message } from '../rpc/index.js';
+import { type FrameReader, Message, renewed } from '../rpc/index.js';
 import { type HybridClock, highestOf } from '../versions/index.js';
 import { applyRecord } from './apply.js';
 import { type CollectionChange, coversChange, decodeChange } from './collection-change.js';
@@ -237,11 +237,12 @@ export class Replica {
   expire(limitMs: number): void {
     this.bases.expire(limitMs);
     this.reads.sendWaiting(limitMs);
-    for (const open of this.incoming.values()) {
+    for (const [peer, open] of this.incoming) {
       for (const [id, group] of open) {
         if (group.startedMs > limitMs) break;
         open.delete(id);
       }
+      this.incoming.set(peer, renewed(open));
     }
   }
 

@@ -1,6 +1,6 @@
 import { type KeyRecord, payloadBytes, type RecordEntry } from '../../storage/records/index.js';
 import type { Fallback } from '../ring/index.js';
-import { type IncomingCall, Message } from '../rpc/index.js';
+import { type IncomingCall, Message, renewed } from '../rpc/index.js';
 import type { CoordinatorContext } from './coordinator-options.js';
 import type { Hints } from './hints.js';
 import { JointWrites } from './joint-writes.js';
@@ -28,12 +28,12 @@ const MAX_AHEAD_COLLECTION_BYTES = 64 * 1024;
  * that stood in for it, unless there is no more room for hints.
  */
 export class WriteGroups {
-  private readonly gathering = new Map<object, WriteGroup>();
-  private readonly sent = new Map<number, WriteGroup>();
+  private gathering = new Map<object, WriteGroup>();
+  private sent = new Map<number, WriteGroup>();
   /** By peer: groups sent to it and not answered. */
   private readonly open: number[] = [];
   private readonly joint = new JointWrites();
-  private readonly groupsOfSeq = new Map<number, WriteGroup[]>();
+  private groupsOfSeq = new Map<number, WriteGroup[]>();
   /** Sent, while the group commit they belong to has not begun. */
   private ahead: WriteGroup[] = [];
   /** When the group commit under way began; -1: none is. */
@@ -190,6 +190,9 @@ export class WriteGroups {
 
   /** Gives up on what has waited for `timeoutMs`. Returns how many operations did. To be called some times a second. */
   expire(now: number, timeoutMs: number): number {
+    this.gathering = renewed(this.gathering);
+    this.sent = renewed(this.sent);
+    this.groupsOfSeq = renewed(this.groupsOfSeq);
     let late = 0;
     // Their group commit waits for one that does not end. They have run, and will be sent.
     for (const group of this.gathering.values()) late += group.giveUp(now, timeoutMs);

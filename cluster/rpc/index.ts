@@ -11,6 +11,7 @@ export { Message } from './messages.js';
 export { type CallDone, type CallFailure, type PeerCall, PeerCalls } from './peer-calls.js';
 export { PeerTime } from './peer-time.js';
 export type { Peers } from './peers.js';
+export { renewed } from './renewed.js';
 export { RequestNumbers } from './request-numbers.js';
 export { sample } from './sample.js';
 export {

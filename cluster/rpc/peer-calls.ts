@@ -1,4 +1,5 @@
 import type { PeerTime } from './peer-time.js';
+import { renewed } from './renewed.js';
 import type { RequestNumbers } from './request-numbers.js';
 import type { PeerId } from './transport.js';
 
@@ -27,7 +28,7 @@ export interface PeerCall {
  * peer. They are no calls, and share only the `RequestNumbers`.
  */
 export class PeerCalls<Call extends PeerCall> {
-  private readonly open = new Map<number, Call>();
+  private open = new Map<number, Call>();
 
   constructor(
     private readonly numbers: RequestNumbers,
@@ -82,6 +83,7 @@ export class PeerCalls<Call extends PeerCall> {
       this.open.delete(id);
       over.push(call);
     }
+    this.open = renewed(this.open);
     return over;
   }
 
