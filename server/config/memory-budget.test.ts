@@ -36,3 +36,11 @@ it('a collection may take 64 MB on a small machine too, unless cache-size is set
   expect(collectionBytes(load({ 'cache-size': '16mb' }))).toBe(8 * MB);
   expect(collectionBytes(load({ 'memory-limit': '8gb' }))).toBe(256 * MB);
 });
+
+it('caches that do not fit into the limit are named at the start', () => {
+  expect(load({ 'memory-limit': '384mb' }).notes).toEqual([]);
+  for (const cache of ['cache-size', 'row-cache-size'])
+    expect(load({ 'memory-limit': '384mb', [cache]: '8gb' }).notes).toEqual([
+      expect.stringMatching(/come to 8\d{3} MB.*memory-limit of 384 MB/),
+    ]);
+});

@@ -50,3 +50,14 @@ export function rowCacheBytes(values: Limit & Pick<SettingValues, 'rowCacheSize'
 export function heapGrowthWithin(limit: number): number | undefined {
   return limit >= 4 * GB ? undefined : Math.round((60 * limit) / GB);
 }
+
+/** A note for the log where caches that were given by name leave no room for the node itself. */
+export function overBudget(values: Limit & Pick<SettingValues, 'cacheSize' | 'rowCacheSize'>): string[] {
+  const limit = memoryLimitOf(values);
+  const caches = values.cacheSize + rowCacheBytes(values);
+  if (caches + BASE_BYTES <= limit) return [];
+  const mb = (bytes: number): string => `${Math.round(bytes / MB)} MB`;
+  return [
+    `cache-size and row-cache-size come to ${mb(caches)}, and a node needs ${mb(BASE_BYTES)} beside them: it may exceed its memory-limit of ${mb(limit)}`,
+  ];
+}

@@ -3,7 +3,7 @@ import { beforeNul } from '../resp/index.js';
 import { rewriteConfigFile } from './config-file.js';
 import { printLine } from './config-line.js';
 import { conflictsIn, unprotectedHosts } from './conflicts.js';
-import { defaultsWithin, memoryLimitOf } from './memory-budget.js';
+import { defaultsWithin, memoryLimitOf, overBudget } from './memory-budget.js';
 import type { SettingRow } from './setting-row.js';
 import { type GivenSetting, isOnlyOfRedis, readSettingsFile, settingOf } from './settings-file.js';
 import { camelCase, SETTINGS, type SettingName, type SettingValues } from './table.js';
@@ -67,7 +67,7 @@ export class Settings {
     wrong.push(...file.wrong, ...all.flatMap((one) => settings.take(one)));
     if (wrong.length === 0) wrong.push(...conflictsIn(settings.values));
     if (wrong.length > 0) throw new SettingError(wrong.join('\n'));
-    settings.notes.push(...file.notes);
+    settings.notes.push(...file.notes, ...overBudget(settings.values));
     if (file.idle.length > 0) {
       settings.notes.push(`settings of Redis without effect here: ${file.idle.join(', ')}`);
       if (!all.some(({ name }) => name === 'host'))
