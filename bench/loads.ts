@@ -36,6 +36,9 @@ export const LOADS: readonly Load[] = [
   { title: '16 mixed commands in a pipeline', requests: 200_000, run: measureMixed },
 ];
 
+/** Measured while no node is preferred, as where clients are spread over all nodes. */
+export const FORWARDED_SET: Load = benchmark('SET, forwarded', { test: 'set', requests: 60_000 });
+
 export const SCRIPT_LOADS: readonly Load[] = [
   benchmark('`EVALSHA`, three calls', { test: EVALSHA, requests: 30_000 }),
   { title: 'PUBLISH to 100 subscribers', requests: 20_000, run: measurePubSub },

@@ -1,15 +1,16 @@
 import { setTimeout as pause } from 'node:timers/promises';
 import { parseArgs } from 'node:util';
 import { RespConnection } from '../compat-tests/harness/connection.js';
+import { SETTINGS } from '../server/config/index.js';
 import { defaultRun } from './default-run.js';
 import { warmUp } from './fill.js';
-import { LOADS, type Load, SCRIPT, SCRIPT_LOADS } from './loads.js';
+import { FORWARDED_SET, LOADS, type Load, SCRIPT, SCRIPT_LOADS } from './loads.js';
 import { inTurn, KEYS, medianFigures, residentMB } from './measure.js';
 import { savePart } from './report.js';
 import { restartSeconds } from './restart.js';
 import { type Fact, factTable, type LoadResult, speedTable } from './speed-table.js';
 import { STREAM_LOADS } from './streams.js';
-import { others, redis, ringkv, type System } from './systems.js';
+import { others, type RingSystem, redis, ringkv, type System } from './systems.js';
 
 const HELP = `npm run bench -- [--repeat 3] [--scale 1] [--skip-restart] [--only set,evalsha,default] [--dry]
 Measures RingKV against redis-server on this machine and writes bench/RESULTS.md (not with --dry; with --only no table in part).
@@ -38,7 +39,9 @@ if (options.help) process.stdout.write(`${HELP}\n`);
 else await main();
 
 async function main(): Promise<void> {
-  const systems = [await redis(), ...(await others()), await ringkv(1), await ringkv(3)];
+  const systems = [await redis(), ...(await others()), await ringkv(1)];
+  const cluster = await ringkv(3);
+  systems.push(cluster);
   const names = systems.map(({ name }) => name);
   const facts: Fact[] = [];
   const results: LoadResult[] = [];
@@ -51,6 +54,8 @@ async function main(): Promise<void> {
     facts.push(fact('memory of an idle node', idle, IDLE_MB, 'MB'));
     for (const system of systems) await prepare(system);
     for (const load of LOADS.filter(isWanted)) results.push(await compare(systems, load));
+    if (isWanted(FORWARDED_SET))
+      results.push(await withoutHandover(cluster, () => compare(systems, FORWARDED_SET)));
     for (const load of SCRIPT_LOADS.filter(isWanted)) scripts.push(await compare(systems, load));
     for (const load of STREAM_LOADS.filter(isWanted)) streams.push(await compare(systems, load));
     if (isWanted({ title: 'default' })) ofDefault = await defaultRun([systems[0], ...systems.slice(-2)]);
@@ -76,6 +81,23 @@ async function prepare(system: System): Promise<void> {
   const connection = await RespConnection.open(system.ports[0], system.host);
   await connection.command('SCRIPT', 'LOAD', SCRIPT);
   connection.close();
+}
+
+/** Meanwhile each node coordinates its own third of the slots. */
+async function withoutHandover<Result>(cluster: RingSystem, run: () => Promise<Result>): Promise<Result> {
+  const configure = async (least: string): Promise<void> => {
+    for (const port of cluster.ports) {
+      const connection = await RespConnection.open(port);
+      const reply = await connection.command('CONFIG', 'SET', 'handover-min-writes', least);
+      connection.close();
+      if (!reply.startsWith('+OK')) throw new Error(`CONFIG SET was answered with ${reply}`);
+    }
+    await warmUp(cluster);
+  };
+  await configure('0');
+  const result = await run();
+  await configure(SETTINGS['handover-min-writes'].byDefault);
+  return result;
 }
 
 async function compare(systems: readonly System[], load: Load): Promise<LoadResult> {

@@ -78,7 +78,7 @@ describe('the plan', () => {
     // Later runs differ a little, and need not change the plan.
     for (const [work, cost] of [
       ['GET', MEASURED.readUs],
-      ['SET', MEASURED.writeUs],
+      ['SET, forwarded', MEASURED.writeUs],
     ] as const)
       expect(Math.abs(cost / costOf(work) - 1)).toBeLessThan(0.25);
     const [, three, six] = /^\| 3 nodes become 6 \|.* \((\d+), (\d+)\)/m.exec(results)!.map(Number);
