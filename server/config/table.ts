@@ -89,7 +89,7 @@ export const SETTINGS = {
   sloppy: row(
     yesNo(),
     'yes',
-    'While home replicas of a key are down, other nodes take its writes in their place and hand them over later; no: only home replicas count, and a write that cannot reach enough of them is refused.',
+    "While replicas of a key are down, other nodes take its writes in their place and hand them over later; no: only the key's own replicas count, and a write that cannot reach enough of them is refused.",
     { shared: true },
   ),
   'hint-throttle': row(

@@ -34,7 +34,7 @@ export function commandsPage(): string {
     'On a cluster: *any slots* = the keys may be anywhere; *one slot* = all keys must share a slot (use a `{hash tag}`),',
     'else `-CROSSSLOT`; *per key* = the command is cut per key and is not atomic over several slots.',
     '',
-    '*linearizable* = it goes through the register of its slot at whatever level, and only a majority of the home replicas can decide it;',
+    '*linearizable* = it goes through the register of its slot at whatever level, and only a majority of the replicas can decide it;',
     '*conditions linearizable* = so it does when its options ask for a condition or for the old value. At level `SERIAL` every command with',
     'keys does, reads as well, and then all its keys must share a slot. So does `EXEC` where a key is watched, or a command in it does.',
   ];

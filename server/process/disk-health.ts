@@ -32,7 +32,7 @@ export function wayOut(alone: boolean): string {
 
 /** Of a log that was damaged. */
 export function lossIn(folder: string, { bytes, reason }: DroppedLog): string {
-  return `the log of the database in ${folder} was damaged (${reason}): ${bytes} bytes of it are lost, with acknowledged writes in them`;
+  return `the log of the database in ${folder} was damaged (${reason}): ${bytes} bytes of it are lost, which may have held acknowledged writes`;
 }
 
 /** What becomes of these writes. */

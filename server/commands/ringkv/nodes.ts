@@ -60,7 +60,7 @@ const where: ServerCommandSpec = {
   keys: NO_KEYS,
   since: '0.1.0',
   group: 'ringkv',
-  summary: 'Show the slot of a key and its home replicas, its coordinator first',
+  summary: 'Show the slot of a key and its replicas, its coordinator first',
   complexity: 'O(N) where N is the number of replicas',
   syntax: 'KV.WHERE key',
   run(call) {
