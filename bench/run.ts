@@ -1,7 +1,6 @@
 import { setTimeout as pause } from 'node:timers/promises';
 import { parseArgs } from 'node:util';
 import { RespConnection } from '../compat-tests/harness/connection.js';
-import { SETTINGS } from '../server/config/index.js';
 import { defaultRun } from './default-run.js';
 import { warmUp } from './fill.js';
 import { FORWARDED_SET, LOADS, type Load, SCRIPT, SCRIPT_LOADS } from './loads.js';
@@ -17,6 +16,7 @@ Measures RingKV against redis-server on this machine and writes bench/RESULTS.md
 Others are measured beside it where they are: NEWEST_REDIS=/path/to/redis-server, valkey-server on the PATH, and PEER=host:port,
 a server of any kind that speaks the Redis protocol and holds nothing of worth: it is filled with ${KEYS} keys.`;
 
+const HANDOVER = 'handover-min-writes';
 const IDLE_MB = 120;
 const IDLE_WAIT_MS = 3000;
 const RESTART_KEYS = 5_000_000;
@@ -86,17 +86,16 @@ async function prepare(system: System): Promise<void> {
 /** Meanwhile each node coordinates its own third of the slots. */
 async function withoutHandover<Result>(cluster: RingSystem, run: () => Promise<Result>): Promise<Result> {
   const configure = async (least: string): Promise<void> => {
-    for (const port of cluster.ports) {
-      const connection = await RespConnection.open(port);
-      const reply = await connection.command('CONFIG', 'SET', 'handover-min-writes', least);
-      connection.close();
+    for (const node of cluster.nodes) {
+      const reply = await node.command('CONFIG', 'SET', HANDOVER, least);
       if (!reply.startsWith('+OK')) throw new Error(`CONFIG SET was answered with ${reply}`);
     }
     await warmUp(cluster);
   };
+  const [before] = /\d+(?=\r\n$)/.exec(await cluster.nodes[0].command('CONFIG', 'GET', HANDOVER))!;
   await configure('0');
   const result = await run();
-  await configure(SETTINGS['handover-min-writes'].byDefault);
+  await configure(before);
   return result;
 }
 
