@@ -1,16 +1,38 @@
+import { randomInt } from 'node:crypto';
+import { createSocket } from 'node:dgram';
 import { createServer } from 'node:net';
 
-/** Ports of 127.0.0.1 that the system gave and nobody listens on. All are held until the last is found, so they differ. */
+/** Below those that the system gives to outgoing connections, and to servers that ask for port 0. */
+const FIRST_PORT = 20_000;
+const END_PORT = 32_768;
+
+/** Ports of 127.0.0.1 that nobody listens on. They stay free for this process, also while a server on them is down. */
 export async function freePorts(count: number): Promise<number[]> {
-  const servers = Array.from({ length: count }, () => createServer());
   const ports: number[] = [];
-  for (const server of servers) {
-    await new Promise<void>((resolve, reject) => {
-      server.once('error', reject);
-      server.listen(0, '127.0.0.1', resolve);
-    });
-    ports.push((server.address() as { port: number }).port);
+  while (ports.length < count) {
+    const port = randomInt(FIRST_PORT, END_PORT);
+    if ((await reserve(port)) && (await mayListen(port))) ports.push(port);
   }
-  await Promise.all(servers.map((server) => new Promise((resolve) => server.close(resolve))));
   return ports;
+}
+
+/** Holds the UDP port of that number until this process ends, by which other tests know that it is taken. */
+function reserve(port: number): Promise<boolean> {
+  const socket = createSocket('udp4').unref();
+  return new Promise((resolve, reject) => {
+    socket.once('error', (error) => socket.close(() => (isInUse(error) ? resolve(false) : reject(error))));
+    socket.bind(port, '127.0.0.1', () => resolve(true));
+  });
+}
+
+function mayListen(port: number): Promise<boolean> {
+  const server = createServer();
+  return new Promise((resolve, reject) => {
+    server.once('error', (error) => (isInUse(error) ? resolve(false) : reject(error)));
+    server.listen(port, '127.0.0.1', () => server.close(() => resolve(true)));
+  });
+}
+
+function isInUse({ code }: NodeJS.ErrnoException): boolean {
+  return code === 'EADDRINUSE';
 }
