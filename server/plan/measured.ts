@@ -1,6 +1,6 @@
 /**
  * What one request, one key and one node cost: everything the planner knows of the program. The processor's part is that of the rows `GET` and `SET, forwarded`
- * with three nodes in `bench/RESULTS.md`, where it counts on all nodes together; a test compares them.
+ * with three nodes in `bench/RESULTS.md`, where it counts on all nodes together; a test holds them within a quarter of each other.
  */
 export const MEASURED = {
   /** µs of one core for a read and a write of 100 bytes, */
