@@ -19,6 +19,8 @@ export const ClusterLevel = {
   Joint: 3,
   /** A slot's register takes steps, and keeps their journals (`consensus/leader/slot-step-batch.ts`). */
   SlotSteps: 3,
+  /** Users and function libraries travel as shared facts. */
+  Facts: 4,
 } as const;
 
 /** Whether new versions get stamps. A node that is alone has no siblings to merge, and saves the bytes. */
