@@ -1,5 +1,6 @@
 import { isLoopback, listenAddresses } from '../../cluster/transport/listen-address.js';
-import { BUS_PORT_OFFSET, type SettingValues } from './table.js';
+import type { SettingValues } from './table.js';
+import { BUS_PORT_OFFSET } from './topics/node.js';
 
 type Rule = readonly [isBroken: boolean, what: string];
 

@@ -19,11 +19,11 @@ export type { SettingRow } from './setting-row.js';
 export { envName, SettingError, Settings } from './settings.js';
 export { isOnlyOfRedis } from './settings-file.js';
 export {
-  BUS_PORT_OFFSET,
-  LEAST_MEMORY_BYTES,
   SETTINGS,
   type SettingName,
   type SettingValues,
 } from './table.js';
+export { LEAST_MEMORY_BYTES } from './topics/memory.js';
+export { BUS_PORT_OFFSET } from './topics/node.js';
 export type { User } from './users.js';
 export { printWords } from './words.js';

@@ -13,6 +13,9 @@ export interface Kind<T> {
   print(value: T): string;
 }
 
+export const MB = 1024 * 1024;
+export const GB = 1024 * MB;
+
 const UNITS: Readonly<Record<string, number>> = {
   '': 1,
   b: 1,

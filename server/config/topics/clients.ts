@@ -1,0 +1,71 @@
+import { GB, integer, MB, memory } from '../kinds.js';
+import { outputLimits } from '../output-limits.js';
+import { mutable, mutableBytes, mutableMs, row } from '../setting-row.js';
+
+/** Bounds on connections and their commands. */
+export const CLIENTS = {
+  maxclients: row(
+    integer(1, 1_000_000),
+    '10000',
+    'Most clients connected at once. The limit on open files can lower it.',
+    mutable,
+  ),
+  timeout: row(integer(0, 31_536_000), '0', 'Close a client that has been idle this long; 0 = never.', {
+    mutable: true,
+    unit: 's',
+  }),
+  'tcp-keepalive': row(integer(0, 86_400), '300', 'Keepalive interval of idle connections; 0 = none.', {
+    mutable: true,
+    unit: 's',
+  }),
+  'tcp-backlog': row(integer(1, 65535), '511', 'Connections waiting to be accepted.'),
+  'proto-max-bulk-len': row(
+    memory(MB, 512 * MB),
+    '512mb',
+    'Longest argument of a command, and longest value.',
+    mutableBytes,
+  ),
+  'proto-inline-max-bytes': row(memory(1024, GB), '64kb', 'Longest inline command.', { unit: 'bytes' }),
+  'client-query-buffer-limit': row(
+    memory(MB, 4 * GB),
+    '1gb',
+    'Most bytes of an incomplete command that a client may have pending.',
+    { unit: 'bytes' },
+  ),
+  'client-output-buffer-limit': row(
+    outputLimits(),
+    'normal 256mb 0 0 replica 256mb 64mb 60 pubsub 32mb 8mb 60',
+    'Unread bytes at which a client is disconnected; 0 = no limit. `normal` covers replies, and `pubsub` messages. The hard limit applies at once, the soft one after its seconds. Classes that are not named keep their limits; `replica` has no effect.',
+    { mutable: true, inParts: true },
+  ),
+  'max-pipeline': row(
+    integer(1, 1_000_000),
+    '1024',
+    'Most commands of one connection in progress at once. The rest waits unread.',
+    mutable,
+  ),
+  'max-requests': row(
+    integer(1, 10_000_000),
+    '20000',
+    'Most requests in progress on a node, including those of other nodes. More get OVERLOADED.',
+    mutable,
+  ),
+  'max-lag': row(
+    integer(100, 600_000),
+    '1000',
+    'A node that stays further behind than this answers with OVERLOADED.',
+    mutableMs,
+  ),
+  'busy-reply-threshold': row(
+    integer(0, 3_600_000),
+    '5000',
+    'After a script has run this long, the other clients of its node get BUSY until it ends or is killed. 0 = never, and a script blocks its node for as long as it runs.',
+    mutableMs,
+  ),
+  'tracking-table-max-keys': row(
+    integer(0, 1_000_000_000),
+    '1000000',
+    'Most keys remembered for CLIENT TRACKING. Beyond it, some are invalidated; 0 = no limit.',
+    mutable,
+  ),
+} as const;

@@ -1,0 +1,44 @@
+import { GB, integer, MB, memory, memoryOrAuto } from '../kinds.js';
+import { mutableBytes, mutableMs, row } from '../setting-row.js';
+
+export const LEAST_MEMORY_BYTES = 384 * MB;
+
+/** The memory of a node, and its caches. */
+export const MEMORY = {
+  'memory-limit': row(
+    memoryOrAuto(LEAST_MEMORY_BYTES, 65_536 * GB),
+    'auto',
+    'Memory budget of the node; auto = that of the container or machine, without soft limits of cgroup v1. `ringkv cluster` splits it among its nodes. The defaults of `cache-size`, `row-cache-size`, `max-hints-bytes`, `max-pending-write-bytes` and `client-output-buffer-limit` follow it; those shown are for 2 GB.',
+  ),
+  'cache-size': row(
+    memory(MB, 64 * GB),
+    '128mb',
+    'Cache of decoded records, capped below half of the heap. Up to an eighth of it is a filter that saves disk reads for new keys. One collection may take half of it, and at least 64 MB unless you set less than 128 MB.',
+    mutableBytes,
+  ),
+  'row-cache-size': row(
+    memoryOrAuto(0, 64 * GB),
+    'auto',
+    'Cache of short records that do not fit into `cache-size`, in their disk format. Each takes 55 bytes more than its key and value. auto = an eighth of `memory-limit` above 1 GB.',
+    mutableBytes,
+  ),
+  'hot-key-cache-ms': row(
+    integer(0, 60_000),
+    '0',
+    'How long a node that does not hold a hot key may reuse its reply for reads at level ONE; 0 = off. A write through the same node drops the reply.',
+    mutableMs,
+  ),
+  'hot-key-cache-size': row(memory(0, 64 * GB), '16mb', 'Space for those replies.', mutableBytes),
+  'max-pending-write-bytes': row(
+    memory(MB, 4 * GB),
+    '64mb',
+    'Bytes of writes that may wait for the disk before clients are held up.',
+    mutableBytes,
+  ),
+  'turn-write-bytes': row(
+    memory(4096, GB),
+    '4mb',
+    'Bytes of records that are encoded for the disk and replicas before other work gets a turn.',
+    mutableBytes,
+  ),
+} as const;

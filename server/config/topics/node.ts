@@ -1,0 +1,64 @@
+import { integer, oneOf, text, yesNo } from '../kinds.js';
+import { mutable, row } from '../setting-row.js';
+
+/** From the port for clients to the one for other nodes, as in Redis Cluster. */
+export const BUS_PORT_OFFSET = 10_000;
+
+/** What a node is known by in the ring: a ring with longer texts would be formed, and read by nobody when the nodes start again (`ring-json.ts`). */
+export const ringName = text('up to 255 characters', /^.{0,255}$/);
+
+/** Where a node listens, keeps its files and logs. */
+export const NODE = {
+  host: row(
+    text('addresses to listen on, with blanks between them', /^\S+( +\S+)*$/),
+    '127.0.0.1',
+    'Addresses to listen on, for clients and other nodes. An address that starts with `-` is optional.',
+  ),
+  port: row(integer(0, 65535), '6379', 'Port for clients; 0 = any free port.'),
+  'bus-port': row(integer(-1, 65535), '-1', 'Port for other nodes; -1 = port + 10000, 0 = any free port.'),
+  'http-port': row(
+    integer(-1, 65535),
+    '-1',
+    'Port for health, metrics and keys by HTTP (docs/http.md); -1 = none, 0 = any free port.',
+  ),
+  'http-host': row(text('an address', /^\S+$/), '127.0.0.1', 'Address that the HTTP port listens on.'),
+  'http-allowed-hosts': row(
+    text('host names, separated by commas', /^[\w.,\s-]*$/),
+    '',
+    'Extra names to accept in Host or Origin while the HTTP port is on loopback without a password.',
+    mutable,
+  ),
+  'announce-host': row(
+    ringName,
+    '',
+    'Address at which other nodes and cluster clients reach this node. Empty = the first `host` that is not loopback, if there is one. Required in a cluster if `host` is 0.0.0.0 or ::.',
+  ),
+  dir: row(text('a folder', /./), './data', 'Data folder.'),
+  rebuild: row(
+    yesNo(),
+    'no',
+    'If the database is damaged or does not open, move it aside (`db.broken-1` in the data folder) and refill it from the other nodes.',
+  ),
+  config: row(text(), '', 'Config file with lines `name value`.'),
+  'log-level': row(
+    oneOf('trace', 'debug', 'info', 'warn', 'error', 'fatal', 'silent'),
+    'info',
+    'Lowest level that is logged.',
+    mutable,
+  ),
+  'log-format': row(
+    oneOf('auto', 'pretty', 'json'),
+    'auto',
+    'Log lines for people or for machines; auto = pretty on a terminal.',
+  ),
+  'shutdown-timeout': row(integer(0, 3600), '10', 'How long a stopping node waits for its clients.', {
+    mutable: true,
+    unit: 's',
+  }),
+  'moving-endpoint': row(
+    text('host:port, nodes or empty', /^(nodes|\S+:\d{1,5})?$/),
+    '',
+    'Where to send clients that ask for an internal endpoint (`CLIENT MAINT_NOTIFICATIONS`) before this node stops: a load balancer for all nodes, or `nodes` for another node. All those clients must be able to reach it. Empty = do not tell them.',
+    mutable,
+  ),
+} as const;

@@ -1,0 +1,75 @@
+import { GB, integer, level, memory, oneOf, policyTable, yesNo } from '../kinds.js';
+import { mutable, mutableBytes, mutableMs, row } from '../setting-row.js';
+
+/** When a write counts as done, and how replicas come to agree. */
+export const REPLICATION = {
+  'read-quorum': row(level(), 'quorum', 'R: replicas that must answer a read.', mutable),
+  'write-quorum': row(
+    level(),
+    'quorum',
+    'W: replicas that must have a write in their log before it is acknowledged.',
+    mutable,
+  ),
+  sloppy: row(
+    yesNo(),
+    'yes',
+    "While replicas of a key are down, other nodes take its writes and hand them over later. no = refuse a write that cannot reach enough of the key's own replicas.",
+    { shared: true },
+  ),
+  appendfsync: row(
+    oneOf('everysec', 'always', 'no'),
+    'everysec',
+    'When the log is synced to disk: once a second, before each acknowledgement, or when the system decides.',
+    mutable,
+  ),
+  'request-timeout': row(integer(10, 600_000), '2000', 'How long a request waits for replicas.', mutableMs),
+  'conflict-policy': row(
+    policyTable(),
+    '',
+    'What clients read from a key with concurrent versions. The first matching pattern applies; the default is lww, the newest. siblings = an error that points to KV.SIBLINGS. max, min = of numbers. union = of JSON arrays. module = the result of merge(values) in an ES module, which gets strings of one byte per character, newest first, and blocks the node while it runs. Use the same rules and modules on all nodes.',
+    { lines: ' ' },
+  ),
+  'max-siblings': row(
+    integer(2, 1000),
+    '64',
+    'Most concurrent versions of a key. Beyond it, KV.PUT is refused unless it replaces some. Versions that meet after a partition are always kept, counted and logged.',
+    mutable,
+  ),
+  'hint-throttle': row(
+    memory(1024, 64 * GB),
+    '10mb',
+    'Bytes per second for sending missed writes to a node that is back.',
+    mutableBytes,
+  ),
+  'hint-window': row(
+    integer(0, 31_536_000),
+    '10800',
+    'How long missed writes are kept for an absent node. After that, repair catches it up.',
+    { mutable: true, unit: 's' },
+  ),
+  'max-hints-bytes': row(
+    memory(0, 64 * GB),
+    '256mb',
+    'Space for noting the keys that absent nodes miss. Repair handles the rest.',
+    mutableBytes,
+  ),
+  'repair-interval': row(
+    integer(0, 31_536_000),
+    '600',
+    'How often replicas compare and repair their data; 0 = only on KV.REPAIR.',
+    { mutable: true, unit: 's' },
+  ),
+  'repair-throttle': row(memory(1024, 64 * GB), '10mb', 'Repair traffic, per second.', mutableBytes),
+  'gc-grace': row(
+    integer(1, 31_536_000),
+    '259200',
+    'Shortest time that a deleted key is remembered. It is forgotten only when all nodes are up and agree.',
+    { mutable: true, unit: 's' },
+  ),
+  'max-quarantine-bytes': row(
+    memory(0, 64 * GB),
+    '64mb',
+    'Space for keeping damaged records for inspection; the oldest are dropped first.',
+    mutableBytes,
+  ),
+} as const;

@@ -1,0 +1,58 @@
+import { addresses, oneOf, text, userTable, yesNo } from '../kinds.js';
+import { mutable, row, secret } from '../setting-row.js';
+import { BETWEEN } from '../users.js';
+
+/** Passwords, users and TLS. */
+export const SECURITY = {
+  requirepass: row(text(), '', 'Password that clients must give with AUTH or HELLO; empty = none.', {
+    ...mutable,
+    ...secret,
+  }),
+  user: row(
+    userTable(),
+    '',
+    'Extra users, each with its own read and write levels, so that an app can choose levels by its URL.',
+    { ...mutable, ...secret, lines: ` ${BETWEEN} ` },
+  ),
+  'cluster-secret': row(text(), '', 'Shared secret that every node must know to be let in.', secret),
+  'protected-mode': row(
+    yesNo(),
+    'yes',
+    'Refuse to start if the node would listen beyond loopback without a password.',
+  ),
+  'migrate-targets': row(
+    addresses(),
+    '',
+    'Servers that MIGRATE may connect to, spelled as in the command. Empty = none, so that clients cannot use the node to reach other hosts.',
+  ),
+  tls: row(
+    oneOf('no', 'optional', 'yes'),
+    'no',
+    'TLS for clients on `port`; optional = accept both TLS and plain connections.',
+  ),
+  'tls-cluster': row(
+    oneOf('no', 'optional', 'yes'),
+    'no',
+    'TLS between nodes; optional = accept TLS but connect without it, as a step from no to yes.',
+  ),
+  'http-tls': row(yesNo(), 'no', 'Whether the HTTP port speaks TLS, with tls-cert-file and tls-key-file.'),
+  'tls-cert-file': row(
+    text(),
+    '',
+    'Certificate of this node, followed by its chain, PEM. Reloaded when the file changes, and by CONFIG SET.',
+    mutable,
+  ),
+  'tls-key-file': row(text(), '', 'Private key of that certificate, PEM.', mutable),
+  'tls-ca-cert-file': row(
+    text(),
+    '',
+    'Certificates of the authorities trusted for clients and other nodes, PEM.',
+    mutable,
+  ),
+  'tls-auth-clients': row(
+    yesNo(),
+    'yes',
+    'Require TLS clients to show a certificate from one of these authorities.',
+    mutable,
+  ),
+} as const;
