@@ -12,7 +12,7 @@ import { BlockingCommands, Executor, RemoteCommands } from './exec/index.js';
 import { HotKeys, HotReads } from './hot-keys/index.js';
 import { reportOf } from './info/index.js';
 import { type BackPressure, Listener, type ListenerHost, Pause } from './net/index.js';
-import { DATABASES_ROW, Databases, LIBRARIES_ROW, Question, type SavedRows } from './node/index.js';
+import { DATABASES_ROW, Databases, Question, type SavedRows } from './node/index.js';
 import { KeyEvents } from './notifications/index.js';
 import { askReports, Stats } from './observe/index.js';
 import type { ConflictPolicies } from './policies/index.js';
@@ -147,20 +147,11 @@ export class Frontend {
       node.query(peer, Question.Scripts, question, done);
     const libraries = new LibraryStore(saved.libraries, {
       nowMs: clock.now,
-      members,
-      peers,
+      node,
+      store,
       tell: (peer, text, done) => ask(peer, LIBRARIES + text, (answer) => done(answer === YES)),
-      save: (all, done) => {
-        store.putRow(LIBRARIES_ROW, jsonRow(all));
-        store.whenSettled((error) =>
-          done(error === null ? null : `MISCONF Errors writing to disk: ${error.message}`),
-        );
-      },
     });
-    node.addPart({
-      peerUp: (peer) => libraries.peerUp(peer),
-      tick: (_, elapsedMs) => libraries.tick(elapsedMs),
-    });
+    node.addPart(libraries.fact);
     return new Scripts(
       { peers, members, ask, later: (run) => clock.setTimer(LATER_MS, run) },
       clock.elapsed,

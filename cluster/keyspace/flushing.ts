@@ -1,12 +1,12 @@
 import { jsonRow, metaKey, type RecordStore } from '../../storage/records/index.js';
 import type { Clock } from '../environment.js';
+import { Spreader } from '../facts/index.js';
 import type { WritePause } from '../replication/index.js';
 import { majority } from '../ring/index.js';
-import { type CallDone, type Peers, SELF } from '../rpc/index.js';
+import type { CallDone, Peers } from '../rpc/index.js';
 import { type FlushMarks, type HybridClock, hlcFromMs, hlcToMs } from '../versions/index.js';
 import { parse, Query } from './keyspace-questions.js';
 
-const TELL_EVERY_MS = 1000;
 /** So long the writes of a node wait for the mark at most, ms: about what it takes to notice that the flushing node is gone. */
 const PAUSE_MS = 1000;
 /** Nodes whose writes do not wait may write anew what was there, until the flush has come: it may take so long, ms. */
@@ -30,9 +30,8 @@ interface AskedPause {
  * clock until it has the mark, its writes wait.
  */
 export class Flushing {
-  /** The flush marks that each peer is known to have. */
-  private readonly confirmed = new Map<number, string>();
-  private tellNextAt = 0;
+  /** A peer whose clock is behind refuses the marks for a while. */
+  readonly spreader: Spreader;
   /** FLUSHALLs that this node has asked others to wait for. */
   private begun = 0;
 
@@ -49,6 +48,12 @@ export class Flushing {
   ) {
     // What was flushed before a crash may lie ahead of a clock that was set back, or of one slower than the flusher's.
     hlc.startAbove(Math.max(...marks.all));
+    this.spreader = new Spreader(
+      node,
+      () => (marks.all.every((mark) => mark === 0) ? null : JSON.stringify(marks.all)),
+      (peer, done) =>
+        node.query(peer, Query.Flush, JSON.stringify(marks.all), (answer) => done(answer === '1')),
+    );
   }
 
   /** `db` undefined = all databases. */
@@ -124,29 +129,6 @@ export class Flushing {
     this.pause.end(name);
   }
 
-  /** A peer may be asked things again: it may have missed a flush, or have lost its disk. */
-  peerUp(peer: number): void {
-    this.confirmed.delete(peer);
-    this.tellMarks(peer);
-  }
-
-  /** Marks are told until they are confirmed: a question may be lost, or be refused by a clock that is behind. */
-  tick(elapsedMs: number): void {
-    if (elapsedMs < this.tellNextAt) return;
-    this.tellNextAt = elapsedMs + TELL_EVERY_MS;
-    const { alive } = this.node.topology;
-    for (const peer of alive.keys()) if (peer !== SELF && alive[peer] === 1) this.tellMarks(peer);
-  }
-
-  private tellMarks(peer: number): void {
-    if (this.marks.all.every((mark) => mark === 0)) return;
-    const marks = JSON.stringify(this.marks.all);
-    if (this.confirmed.get(peer) === marks) return;
-    this.node.query(peer, Query.Flush, marks, (answer) => {
-      if (answer === '1') this.confirmed.set(peer, marks);
-    });
-  }
-
   /** No lower than any dot of what this node has acknowledged. To ask for it does not take a clock that is wrong along. */
   aboveAll(): number {
     return Math.max(hlcFromMs(this.clock.now()), this.hlc.highest);
@@ -162,7 +144,7 @@ export class Flushing {
       this.store.putRow(FLUSH_ROW, jsonRow(this.marks.all));
       this.flushed(raised);
       // Also those that whoever flushed does not know of yet: slots may come to them next.
-      this.tellNextAt = 0;
+      this.spreader.hurry();
     }
     this.store.whenSettled((error) => {
       done(

@@ -11,7 +11,7 @@ const ASK_AGAIN_MS = 50;
  */
 const LONG_KEYS = 16 * 1024 * 1024;
 
-/** Questions about the whole keyspace, with their numbers on the wire: frozen. 5 is that of `member-loads.ts`. */
+/** Questions about the whole keyspace, with their numbers on the wire: frozen. 5 is that of `member-loads.ts`, 30 that of `facts/`. */
 export const Query = {
   Scan: 1,
   Size: 2,

@@ -372,11 +372,11 @@ export class ClusterKeyspace implements NodePart {
   }
 
   peerUp(peer: number): void {
-    this.flushing.peerUp(peer);
+    this.flushing.spreader.peerUp(peer);
   }
 
   tick(_: number, elapsedMs: number): void {
-    this.flushing.tick(elapsedMs);
+    this.flushing.spreader.tick(elapsedMs);
   }
 
   private firstFrom(

@@ -3,6 +3,7 @@ import { HintStore } from '../../storage/indexes/index.js';
 import type { RecordStore } from '../../storage/records/index.js';
 import { ChangeFeed } from '../change-feed/index.js';
 import { proposerName, Registers, SerialNames, VoteRecovery } from '../consensus/index.js';
+import { USERS_QUERY, type VotedFact } from '../facts/index.js';
 import { FollowTraffic, HANDOVER_QUERY } from '../handover/index.js';
 import {
   AntiEntropy,
@@ -87,6 +88,7 @@ export class Assembly {
   readonly autoSharding: AutoSharding;
   readonly joining: RingJoining;
   readonly driver: RingDriver;
+  readonly users: VotedFact;
   private isOutlived = false;
 
   constructor(private readonly inputs: NodeInputs) {
@@ -115,6 +117,7 @@ export class Assembly {
     this.autoSharding = this.add(ring.autoSharding);
     this.joining = this.add(ring.joining);
     this.driver = this.add(ring.driver);
+    this.users = this.add(ring.users);
     this.gossip = this.add(this.makeGossip());
     this.slowMembers = this.add(this.makeSlowMembers());
     this.add(this.handoff);
@@ -395,6 +398,7 @@ export class Assembly {
       query: (kind, payload, reply, from) => {
         if (answered(kind, payload, reply)) return;
         if (kind === LOAD_QUERY) this.loads.answer(reply);
+        else if (kind === USERS_QUERY) this.users.answer(payload, reply);
         else if (kind === HANDOVER_QUERY) this.followTraffic.answer(from, payload, reply);
         else this.keyspace.answer(kind, payload, reply);
       },

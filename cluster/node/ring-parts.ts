@@ -1,4 +1,5 @@
 import { proposerName } from '../consensus/index.js';
+import { VotedFact } from '../facts/index.js';
 import { type GossipPart, Membership } from '../membership/index.js';
 import type { NodeContext } from '../node-part.js';
 import {
@@ -56,9 +57,11 @@ export class RingParts {
   readonly autoSharding: AutoSharding;
   readonly joining: RingJoining;
   readonly driver: RingDriver;
+  /** Their voters are the ring's members. */
+  readonly users: VotedFact;
 
   constructor(
-    { nodeId, startNumber, saved, settings, replaces }: NodeInputs,
+    { nodeId, startNumber, firstRequest, saved, settings, replaces }: NodeInputs,
     context: NodeContext,
     node: Node,
     membership: Membership,
@@ -113,8 +116,13 @@ export class RingParts {
       memberAt: (peer) => members.strangerAt(peer),
       tell: (peer) => this.register.sawEpoch(peer, 0),
     });
+    // A restored folder repeats start numbers.
+    const proposer = `${nodeId}.${startNumber}.${firstRequest}`;
+    const isConnected = (peer: number): boolean => context.transport.isUp(peer);
+    this.users = new VotedFact({ ...context, node, proposer, isConnected }, saved.users);
     this.driver = new RingDriver({
       ...context,
+      hasCarriedUsers: () => this.users.isCarriedOver(),
       views: () => gossip().views(),
       change: (change, done) => this.register.change(change, done),
       writeQuorum,

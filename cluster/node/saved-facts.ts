@@ -9,6 +9,7 @@ import {
   uncheckedBody,
 } from '../../storage/records/index.js';
 import { readRegisters, type SavedRegisters } from '../consensus/index.js';
+import { CAUGHT_UP_ROW, readVoted, type SavedVoted, USERS_ROW } from '../facts/index.js';
 import { FLUSHING_ROW } from '../healing/index.js';
 import { FLUSH_ROW } from '../keyspace/index.js';
 import { type CrossSlotUse, MEMBERS_ROW, type SavedStarts, STARTS_ROW } from '../membership/index.js';
@@ -51,6 +52,7 @@ export interface SavedFacts {
   readonly registers: SavedRegisters;
   /** None if the row is damaged: the other members tell them again. */
   readonly crossSlot: readonly CrossSlotUse[];
+  readonly users: SavedVoted;
   /** Only after a clean stop. */
   readonly summaries: SavedSummaries | undefined;
 }
@@ -65,6 +67,8 @@ export function readFacts(
   done: (error: Error | null, facts: SavedFacts | undefined) => void,
 ): void {
   const rows = [
+    USERS_ROW,
+    CAUGHT_UP_ROW,
     CLOCK_ROW,
     FLUSH_ROW,
     MEMBERS_ROW,
@@ -79,7 +83,8 @@ export function readFacts(
   ];
   engine.getMany(rows, (error, values) => {
     if (error) return done(error, undefined);
-    const [clock, marks, members, votes, starts, counts, trees, flushing, abandoned, keys, uses] = values;
+    const [users, caughtUp, ...own] = values;
+    const [clock, marks, members, votes, starts, counts, trees, flushing, abandoned, keys, uses] = own;
     readRegisters(engine, (failed, registers) => {
       if (registers === undefined) return done(failed, undefined);
       finish(registers);
@@ -105,6 +110,7 @@ export function readFacts(
           ringVotes: readVotes(votes),
           starts: starts && (parseJsonRow(starts) as SavedStarts | undefined),
           registers,
+          users: readVoted(users, caughtUp),
           crossSlot: (uses && (parseJsonRow(uses) as CrossSlotUse[] | undefined)) ?? [],
           summaries:
             counts === undefined || trees === undefined

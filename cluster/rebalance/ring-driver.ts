@@ -26,6 +26,8 @@ export interface RingDriverWorld {
   /** Everybody by number, as this node sees them. */
   readonly views: () => readonly (MemberView | undefined)[];
   readonly change: (change: RingChange, done: RingChanged) => void;
+  /** Whether a majority of the new members has the users. Asking sets that going. */
+  readonly hasCarriedUsers: () => boolean;
   readonly writeQuorum: () => Level;
   /** ms */
   readonly requestTimeout: () => number;
@@ -120,7 +122,10 @@ export class RingDriver {
       return this.propose(topology.epoch, rolledBack);
     }
     this.freeMs ??= elapsedMs;
-    if (elapsedMs - this.freeMs >= rank * STAGGER_MS) this.propose(topology.epoch, advanced);
+    if (elapsedMs - this.freeMs < rank * STAGGER_MS) return;
+    const { phase, regrouping } = topology.ring;
+    if (phase === 'sealed' && !regrouping && !this.world.hasCarriedUsers()) return;
+    this.propose(topology.epoch, advanced);
   }
 
   private giveUpRegrouping(topology: Topology, holding: readonly number[], rank: number): void {

@@ -12,7 +12,7 @@ export const ROOMS: readonly string[] = [
   ...under(
     'cluster',
     `environment.ts long-work.ts ring/ rpc/ settings.ts node-part.ts
-     membership/ versions/ replication/ healing/ consensus/ keyspace/ change-feed/ pubsub/ rebalance/
+     membership/ versions/ replication/ healing/ consensus/ facts/ keyspace/ change-feed/ pubsub/ rebalance/
      handover/ turn.ts blocking/ node/ transport/ sim/`,
   ),
   ...under(

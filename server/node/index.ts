@@ -4,4 +4,4 @@
 export { Databases } from './databases.js';
 export { answered, Question } from './questions.js';
 export { Redirects } from './redirects.js';
-export { DATABASES_ROW, LIBRARIES_ROW, readRows, type SavedRows } from './saved-rows.js';
+export { DATABASES_ROW, readRows, type SavedRows } from './saved-rows.js';

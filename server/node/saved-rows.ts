@@ -1,13 +1,10 @@
 import { readFacts, type SavedFacts } from '../../cluster/node/index.js';
 import type { StorageEngine } from '../../storage/engine/index.js';
 import { DamagedRow, metaKey, parseJsonRow } from '../../storage/records/index.js';
-import { isLibrary, type StoredLibrary } from '../scripts/index.js';
+import { isLibrary, LIBRARIES_ROW, type StoredLibrary } from '../scripts/index.js';
 
 /** The mapping of SWAPDB. */
 export const DATABASES_ROW = metaKey('databases');
-
-/** Those of functions. */
-export const LIBRARIES_ROW = metaKey('libraries');
 
 export interface SavedRows {
   readonly facts: SavedFacts;

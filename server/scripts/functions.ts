@@ -23,7 +23,7 @@ export class FunctionLibraries {
     private readonly engine: LuaEngine,
     private readonly store: LibraryStore,
   ) {
-    store.onChange = () => {
+    store.fact.onChange = () => {
       this.catalogue = undefined;
       engine.flushLibraries();
     };

@@ -4,7 +4,7 @@ export { effectOf } from './effects.js';
 export type { RestorePolicy } from './functions.js';
 export { JoinedCommands } from './joined-commands.js';
 export { dumpLibraries } from './library-dump.js';
-export { isLibrary, LibraryStore, type StoredLibrary } from './library-store.js';
+export { isLibrary, LIBRARIES_ROW, LibraryStore, type StoredLibrary } from './library-store.js';
 export { type LongScript, UNKILLABLE } from './long-scripts.js';
 export { type ScriptInput, ScriptTimeout } from './lua/engine.js';
 export type { ScriptCalls } from './lua/redis-library.js';

@@ -1,4 +1,6 @@
 import { describe, expect, it } from 'vitest';
+import type { Topology } from '../../cluster/ring/index.js';
+import { parseJsonRow } from '../../storage/records/index.js';
 import { LibraryStore, type StoredLibrary } from './library-store.js';
 
 /** Nodes that keep libraries, and reach each other unless they are cut off. */
@@ -18,13 +20,20 @@ class Nodes {
     const reaches = (peer: number): boolean => !this.cutOff.has(peer) && !this.cutOff.has(self);
     return new LibraryStore(this.disks[self] ?? [], {
       nowMs: () => this.now,
-      members: () => count - 1,
-      peers: () => others.filter(reaches),
+      node: {
+        ready: true,
+        topology: { peers: others } as unknown as Topology,
+        isUp: reaches,
+        query: () => {},
+      },
       tell: (peer, libraries, done) =>
         reaches(peer) ? this.stores[peer].take(libraries, done) : done(false),
-      save: (libraries, done) => {
-        this.disks[self] = libraries;
-        done(null);
+      store: {
+        putSynced: (_, row) => {
+          this.disks[self] = parseJsonRow(row) as StoredLibrary[];
+          return 0;
+        },
+        whenOver: (_, done) => done(null),
       },
     });
   }
@@ -62,9 +71,9 @@ describe('libraries of functions', () => {
     expect(nodes.change(0, 'lib', 'second')).toBeNull();
     expect(nodes.change(2, 'lib', 'lost')).toMatch(/^NOQUORUM 1 of 3 .* nothing was changed/);
     nodes.cutOff.clear();
-    nodes.stores[2].peerUp(0);
+    nodes.stores[2].fact.peerUp(0);
     expect(nodes.codes()).toEqual(['second', 'second', 'first']);
-    nodes.stores[0].tick(5000);
+    nodes.stores[0].fact.tick(0, 5000);
     expect(nodes.codes()).toEqual(['second', 'second', 'second']);
   });
 

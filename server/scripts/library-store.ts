@@ -1,3 +1,8 @@
+import { type FactWorld, SharedFact } from '../../cluster/facts/index.js';
+import { metaKey } from '../../storage/records/index.js';
+
+export const LIBRARIES_ROW = metaKey('libraries');
+
 /** A library as every node keeps it; without code it was deleted. */
 export interface StoredLibrary {
   readonly name: string;
@@ -6,117 +11,63 @@ export interface StoredLibrary {
   readonly stamp: number;
 }
 
-type Failure = string | null;
+type Libraries = readonly StoredLibrary[];
 
-export interface LibraryWorld {
+export interface LibraryWorld extends FactWorld {
   /** Unix ms */
   readonly nowMs: () => number;
-  /** Keeps them on the disk. */
-  readonly save: (libraries: readonly StoredLibrary[], done: (failure: Failure) => void) => void;
-  /** Members beside this one, and those of them that can be asked. */
-  readonly members: () => number;
-  readonly peers: () => readonly number[];
   /** Gives a peer what this node knows. `isKept`: it is on that peer's disk. */
   readonly tell: (peer: number, libraries: string, done: (isKept: boolean) => void) => void;
 }
 
-/** So often who has yet to confirm is told again, ms. */
-const TELL_EVERY_MS = 1000;
-
-/** The libraries of functions: each node has all of them, on its disk. A change needs a majority; who is away is told when it is back. */
+/** The libraries of functions, as a shared fact. A change replaces whole libraries, so it need not read from others first. */
 export class LibraryStore {
-  private readonly known = new Map<string, StoredLibrary>();
-  /** What peers are known to have. */
-  private readonly confirmed = new Map<number, string>();
-  private nextTellMs = 0;
-  /** Something has changed. */
-  onChange: () => void = () => {};
+  readonly fact: SharedFact<Libraries>;
 
   constructor(
-    saved: readonly StoredLibrary[],
+    saved: Libraries,
     private readonly world: LibraryWorld,
   ) {
-    for (const library of saved) this.known.set(library.name, library);
+    this.fact = new SharedFact(
+      world,
+      {
+        row: LIBRARIES_ROW,
+        merge,
+        isWorthTelling: (all) => all.length > 0,
+        tell: (peer, all, done) =>
+          world.tell(peer, Buffer.from(JSON.stringify(all)).toString('latin1'), done),
+      },
+      saved,
+    );
   }
 
   /** By name. */
   get codes(): ReadonlyMap<string, string> {
     const codes = new Map<string, string>();
-    for (const { name, code } of this.known.values()) if (code !== null) codes.set(name, code);
+    for (const { name, code } of this.fact.value) if (code !== null) codes.set(name, code);
     return codes;
   }
 
   /** Sets or deletes (null) libraries; `done` gets an error line, or null when a majority has them on disk. */
-  change(codes: ReadonlyMap<string, string | null>, done: (failure: Failure) => void): void {
-    const { world } = this;
-    const peers = world.peers();
-    const members = world.members() + 1;
-    const needed = Math.floor(members / 2) + 1;
-    if (peers.length + 1 < needed)
-      return done(`NOQUORUM ${peers.length + 1} of ${members} nodes are reachable; nothing was changed`);
-    const last = Math.max(0, ...[...this.known.values()].map(({ stamp }) => stamp));
-    const stamp = Math.max(world.nowMs(), last + 1);
-    this.merge([...codes].map(([name, code]) => ({ name, code, stamp })));
-    let left = peers.length + 1;
-    let kept = 0;
-    const one = (isKept: boolean): void => {
-      if (isKept) kept++;
-      if (--left > 0) return;
-      done(kept >= needed ? null : `NOQUORUM ${kept} of ${members} nodes have confirmed the change`);
-    };
-    this.save((failure) => one(failure === null));
-    for (const peer of peers) this.tell(peer, one);
+  change(codes: ReadonlyMap<string, string | null>, done: (failure: string | null) => void): void {
+    const stamp = Math.max(this.world.nowMs(), ...this.fact.value.map((library) => library.stamp + 1));
+    const changed = [...codes].map(([name, code]) => ({ name, code, stamp }));
+    this.fact.change(changed, done);
   }
 
   /** Another node's libraries; `done` when they are on the disk here. */
   take(libraries: string, done: (isKept: boolean) => void): void {
     const told = parse(libraries);
-    if (told === undefined) return done(false);
-    if (!this.merge(told)) return done(true);
-    this.nextTellMs = 0;
-    this.save((failure) => done(failure === null));
+    if (told === undefined) done(false);
+    else this.fact.take(told, (failure) => done(failure === null));
   }
+}
 
-  peerUp(peer: number): void {
-    this.confirmed.delete(peer);
-    if (this.known.size > 0) this.tell(peer, () => {});
-  }
-
-  tick(elapsedMs: number): void {
-    if (this.known.size === 0 || elapsedMs < this.nextTellMs) return;
-    this.nextTellMs = elapsedMs + TELL_EVERY_MS;
-    const state = this.text();
-    for (const peer of this.world.peers()) if (this.confirmed.get(peer) !== state) this.tell(peer, () => {});
-  }
-
-  private tell(peer: number, done: (isKept: boolean) => void): void {
-    const state = this.text();
-    this.world.tell(peer, state, (isKept) => {
-      if (isKept) this.confirmed.set(peer, state);
-      done(isKept);
-    });
-  }
-
-  /** Whether anything was new. */
-  private merge(libraries: readonly StoredLibrary[]): boolean {
-    let hasChanged = false;
-    for (const library of libraries) {
-      const own = this.known.get(library.name);
-      if (own !== undefined && !isLater(library, own)) continue;
-      this.known.set(library.name, library);
-      hasChanged = true;
-    }
-    if (hasChanged) this.onChange();
-    return hasChanged;
-  }
-
-  private save(done: (failure: Failure) => void): void {
-    this.world.save([...this.known.values()], done);
-  }
-
-  private text(): string {
-    return Buffer.from(JSON.stringify([...this.known.values()])).toString('latin1');
-  }
+function merge(own: Libraries, told: Libraries): Libraries {
+  const byName = new Map(own.map((library) => [library.name, library]));
+  const news = told.filter((one) => !byName.has(one.name) || isLater(one, byName.get(one.name)!));
+  for (const library of news) byName.set(library.name, library);
+  return news.length === 0 ? own : [...byName.values()];
 }
 
 /** Every node decides alike, also about two of one moment. */

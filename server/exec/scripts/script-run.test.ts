@@ -21,7 +21,7 @@ function start(unanswered: number, answer: string): { run(): string; fetch(): vo
       done(asked++ < unanswered ? null : answer),
     later: (run: () => void) => run(),
   };
-  const libraries = { onChange: () => {}, all: new Map() } as unknown as LibraryStore;
+  const libraries = { fact: {} } as unknown as LibraryStore;
   const scripts = new Scripts(
     others,
     () => 0,

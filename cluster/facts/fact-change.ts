@@ -1,0 +1,146 @@
+import { type Ballot, compareBallots } from '../consensus/index.js';
+import type { Clock, Random } from '../environment.js';
+import type { PeerId } from '../rpc/index.js';
+import type { FactVoter } from './fact-voter.js';
+import type { FactWorld } from './shared-fact.js';
+import { isAbove, type Proposal, type VotedState } from './voted-state.js';
+
+/** A change that other changes keep disturbing fails after so many rounds. */
+const MOST_ROUNDS = 30;
+/** The longest wait after a lost round grows by this with each one, ms. */
+const BACKOFF_MS = 20;
+/** A proposal names so many proposers. One that is forgotten while it retries makes its change twice. */
+const MOST_PROPOSERS = 64;
+
+const HAS_LEFT = 'this node has left the cluster';
+const UNCHANGED = 'nothing was changed';
+const IN_DOUBT = 'the change may or may not take effect';
+
+export interface ChangeWorld extends FactWorld {
+  readonly clock: Clock;
+  readonly random: Random;
+  /** Differs for each process of each node. */
+  readonly proposer: string;
+}
+
+/** Makes the next text from the latest one. It may run several times, and the result of one run counts. */
+export type Edit<Result> = (text: string) => { readonly text: string; readonly result: Result };
+
+export type FactOutcome<Result> =
+  | { readonly failure: string }
+  /** `unconfirmed`: the names of the members that may still go by an older value. */
+  | { readonly failure: null; readonly result: Result; readonly unconfirmed: readonly string[] };
+
+/** The nodes that have voted, and whether each is caught up. */
+type Votes = ReadonlyMap<PeerId, boolean>;
+
+/** One change of a voted fact, by CASPaxos: it reads from a majority, edits, and writes to a majority. */
+export class FactChange<Result> {
+  /** The result of each proposal that was sent. */
+  private readonly results = new Map<number, Result>();
+  private rounds = 0;
+
+  constructor(
+    private readonly world: ChangeWorld,
+    private readonly voter: FactVoter,
+    private readonly edit: Edit<Result>,
+    private readonly done: (outcome: FactOutcome<Result>) => void,
+  ) {}
+
+  start(): void {
+    const { node, proposer } = this.world;
+    const { ring, peers, epoch, self, alone } = node.topology;
+    const reachable = [self, ...peers.filter((peer) => node.isUp(peer))];
+    if (!this.voter.isQuorum(ring.current, new Map(reachable.map((member) => [member, true]))))
+      return this.fail(`${reachable.length} of ${peers.length + 1} nodes are reachable`);
+    const { promised, proposal } = this.voter.fact.value;
+    const ballot = { round: promised.round + 1, proposer };
+    if (alone) return this.propose(ballot, epoch);
+    this.poll({ promised: ballot, proposal }, epoch, () => this.propose(ballot, epoch));
+  }
+
+  /** The answers to the prepare are merged in, so this node's own proposal is the highest of them. */
+  private propose(ballot: Ballot, epoch: number): void {
+    const { topology } = this.world.node;
+    const { promised, proposal: base } = this.voter.fact.value;
+    if (isAbove(promised, ballot) || topology.epoch !== epoch) return this.retry();
+    const earlier = this.earlierTry(base);
+    const { text, result } = earlier ?? this.edit(base.text);
+    this.results.set(ballot.round, result);
+    const others = base.includes.filter(({ proposer }) => proposer !== ballot.proposer);
+    const proposal = { ballot, text, includes: [...others, ballot].slice(-MOST_PROPOSERS) };
+    this.poll({ promised: ballot, proposal }, epoch, (holders) => {
+      const { peers, gone, members, self } = topology;
+      const missing = [self, ...peers].filter((member) => !holders.has(member) && !gone.has(member));
+      this.done({ failure: null, result, unconfirmed: missing.map((member) => members[member].name) });
+    });
+  }
+
+  /** Another proposer may have built on a proposal that seemed lost. */
+  private earlierTry({ text, includes }: Proposal): ReturnType<Edit<Result>> | undefined {
+    const own = includes.find(({ proposer }) => proposer === this.world.proposer);
+    if (own === undefined || !this.results.has(own.round)) return undefined;
+    return { text, result: this.results.get(own.round)! };
+  }
+
+  /**
+   * Puts a state to all live nodes and waits for all of them. If a quorum has voted for it in this epoch,
+   * `won` gets the nodes that have its proposal or a later one.
+   */
+  private poll(state: VotedState, epoch: number, won: (holders: ReadonlySet<PeerId>) => void): void {
+    const { voter } = this;
+    const { node } = this.world;
+    const { peers, self, alone } = node.topology;
+    const asked = peers.filter((peer) => node.isUp(peer));
+    const votes = new Map<PeerId, boolean>();
+    const holders = new Set<PeerId>();
+    let left = asked.length + 1;
+    let isDisturbed = false;
+    const count = (): void => {
+      if (--left > 0) return;
+      if (alone) won(holders);
+      else if (!node.ready) this.fail(HAS_LEFT);
+      else if (node.topology.epoch !== epoch) this.retry();
+      else if (this.isWon(votes)) won(holders);
+      else if (isDisturbed) this.retry();
+      else this.fail(`too few of the ${peers.length + 1} nodes could vote`);
+    };
+    voter.fact.take(state, (failure) => {
+      if (failure !== null && alone) return this.done({ failure: `${failure}; a restart may undo it` });
+      if (failure === null) {
+        votes.set(self, voter.isCaughtUp);
+        holders.add(self);
+      }
+      count();
+    });
+    const isAccept = state.proposal.ballot === state.promised;
+    for (const peer of asked)
+      voter.ask(peer, state, isAccept, (answer) => {
+        if (answer === undefined) return count();
+        holders.add(peer);
+        if (answer.epoch === epoch && compareBallots(answer.promised, state.promised) === 0)
+          votes.set(peer, answer.isCaughtUp);
+        else isDisturbed = true;
+        count();
+      });
+  }
+
+  /** The old members decide until the ring is sealed, the new ones after it, and both while it is. */
+  private isWon(votes: Votes): boolean {
+    const { phase, current, other } = this.world.node.topology.ring;
+    const sides = phase === 'sealed' ? [current, other!] : [current];
+    return sides.every((side) => this.voter.isQuorum(side, votes));
+  }
+
+  private retry(): void {
+    if (++this.rounds === MOST_ROUNDS) return this.fail('other changes kept coming between');
+    const { clock, random, node } = this.world;
+    clock.setTimer(random.next() * this.rounds * BACKOFF_MS, () =>
+      node.ready ? this.start() : this.fail(HAS_LEFT),
+    );
+  }
+
+  private fail(why: string): void {
+    this.done({ failure: `NOQUORUM ${why}; ${this.results.size === 0 ? UNCHANGED : IN_DOUBT}` });
+  }
+}
