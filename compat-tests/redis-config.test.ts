@@ -102,7 +102,7 @@ describe('a config file of Redis', () => {
       await app.quit();
       expect(readFileSync(file, 'utf8')).not.toContain('user default');
       const { values } = Settings.load({ flags: { config: file }, env: {} });
-      expect(values).toMatchObject({ requirepass: 'new', user: [{ name: 'app', isHashed: true }] });
+      expect(values).toMatchObject({ requirepass: 'new', user: [{ name: 'app' }, { name: 'gone' }] });
     } finally {
       await node.stop();
     }

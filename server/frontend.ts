@@ -6,6 +6,7 @@ import type { Transport } from '../cluster/rpc/index.js';
 import type { RateLimitedLog } from '../cluster/transport/index.js';
 import type { Turn } from '../cluster/turn.js';
 import { jsonRow } from '../storage/records/index.js';
+import { DenialLog, usersOf } from './acl/index.js';
 import type { ServerContext } from './call/index.js';
 import { commandTable } from './commands/index.js';
 import { BlockingCommands, Executor, RemoteCommands } from './exec/index.js';
@@ -166,9 +167,12 @@ export class Frontend {
     const { node, records } = cluster;
     const clients = () => this.listener.clients;
     const blocking = () => this.blocking;
+    const table = commandTable();
     return {
       settings,
-      table: commandTable(),
+      table,
+      users: usersOf(settings, table),
+      denials: new DenialLog(() => settings.values.acllogMaxLen, clock.now),
       get clients() {
         return clients();
       },

@@ -10,7 +10,9 @@ import {
 import { RateLimitedLog } from '../cluster/transport/index.js';
 import { hlcFromMs } from '../cluster/versions/index.js';
 import { DamagedRow } from '../storage/records/index.js';
+import { configuredUsers } from './acl/index.js';
 import { ServerAssembly } from './assembly.js';
+import { commandTable } from './commands/index.js';
 import { SettingError, type Settings } from './config/index.js';
 import { clientsThatFit } from './net/index.js';
 import { readRows } from './node/index.js';
@@ -44,6 +46,8 @@ export async function startServer(
   const { values } = settings;
   const beganAt = performance.now();
   settings.protect();
+  // A wrong user ends the start before anything is opened.
+  configuredUsers(settings, commandTable());
   const fit = clientsThatFit(values.maxclients);
   if (fit < values.maxclients)
     log.warn(

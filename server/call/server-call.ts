@@ -5,6 +5,7 @@ import type { MemberView } from '../../cluster/membership/index.js';
 import type { RingControl, RingFigures } from '../../cluster/rebalance/index.js';
 import type { Level, Topology } from '../../cluster/ring/index.js';
 import type { CollectionType, KeyRecord, WriterTable } from '../../storage/values/index.js';
+import type { DenialLog, Users } from '../acl/index.js';
 import type { ClientState } from '../client/index.js';
 import type { Settings } from '../config/index.js';
 import type { HotKeys, HotReads } from '../hot-keys/index.js';
@@ -73,6 +74,9 @@ export interface ServerContext {
   readonly table: CommandTable;
   /** Connected clients by id, in order of connecting. */
   readonly clients: ReadonlyMap<number, ClientState>;
+  readonly users: Users;
+  /** ACL LOG. */
+  readonly denials: DenialLog;
   readonly stats: Stats;
   readonly keyspace: Keyspace;
   readonly policies: ConflictPolicies;

@@ -2,6 +2,7 @@ import type { BlockedClient } from '../../cluster/blocking/index.js';
 import { WriteOrder } from '../../cluster/replication/index.js';
 import { DEFAULT, type Level } from '../../cluster/ring/index.js';
 import { Lanes } from '../../cluster/rpc/index.js';
+import { OPEN_DEFAULT, type User } from '../acl/index.js';
 import type { ReplyBytes, RespVersion } from '../resp/index.js';
 import type { ClientSubscriptions } from './client-subscriptions.js';
 import type { ClientTracking } from './client-tracking.js';
@@ -19,7 +20,10 @@ export class ClientState {
   name = '';
   libName = '';
   libVersion = '';
-  user = 'default';
+  /** As it is at this moment: it is replaced when the user is changed. */
+  user: User = OPEN_DEFAULT;
+  /** Its own changes of users that are not answered yet. */
+  userChanges = 0;
   authenticated: boolean;
   db = 0;
   resp: RespVersion = 2;
@@ -75,6 +79,14 @@ export class ClientState {
   ) {
     this.authenticated = !needsPassword;
     this.lastCommandMs = createdMs;
+  }
+
+  /** Makes it a connection of this user, at the user's levels. */
+  become(user: User, authenticated: boolean = user.isOpen): void {
+    this.user = user;
+    this.authenticated = authenticated;
+    this.readLevel = user.login.read;
+    this.writeLevel = user.login.write;
   }
 
   /** It reads messages: in RESP2 these are all it may get, besides the answers to a few commands. */

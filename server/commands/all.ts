@@ -1,4 +1,5 @@
 import { CommandTable } from '../table/index.js';
+import { aclCommand } from './acl/acl.js';
 import { bitmapCommands } from './bitmap/bitmap.js';
 import { clusterCommands } from './cluster/cluster.js';
 import { connectionCommands } from './connection/connection.js';
@@ -42,6 +43,7 @@ export function commandTable(): CommandTable {
     ...connectionCommands,
     ...pubsubCommands,
     ...serverCommands,
+    aclCommand,
     ...transactionCommands,
     ...scriptCommands,
     ...clusterCommands,

@@ -6,6 +6,8 @@ import type { RingControl } from '../../cluster/rebalance/ring-control.js';
 import { RingMeter } from '../../cluster/rebalance/ring-meter.js';
 import type { Topology } from '../../cluster/ring/topology.js';
 import type { Transport } from '../../cluster/rpc/transport.js';
+import { usersOf } from '../acl/configured.js';
+import { DenialLog } from '../acl/denial-log.js';
 import type { Keyspace, ScanItem } from '../call/keyspace.js';
 import type { LinkView, ServerCall, ServerCommandSpec, ServerContext } from '../call/server-call.js';
 import { ClientState } from '../client/client.js';
@@ -60,6 +62,11 @@ export class TestDesk {
       settings: this.settings,
       clients: this.clients,
       table: this.table,
+      users: usersOf(this.settings, this.table),
+      denials: new DenialLog(
+        () => this.settings.values.acllogMaxLen,
+        () => this.now,
+      ),
       formingText: () => 'CLUSTERDOWN The cluster is forming',
       topology: () => this.topology,
       hints: () => this.hints,
@@ -96,6 +103,7 @@ export class TestDesk {
       () => this.clients.delete(id),
       () => ({ output: 0, input: 0 }),
     );
+    client.become(this.server.users.default);
     client.transaction = new Transaction(client, { server: this.server } as Executor);
     this.clients.set(id, client);
     return client;

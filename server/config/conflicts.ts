@@ -1,6 +1,7 @@
 import { isLoopback, listenAddresses } from '../../cluster/transport/listen-address.js';
 import type { SettingValues } from './table.js';
 import { BUS_PORT_OFFSET } from './topics/node.js';
+import { leavesDefaultOpen } from './users.js';
 
 type Rule = readonly [isBroken: boolean, what: string];
 
@@ -25,6 +26,10 @@ export function conflictsIn(values: SettingValues): string[] {
       beyond !== undefined,
       `conflict-policy has a rule for ${beyond?.pattern}, but databases is ${databases}`,
     ],
+    [
+      values.aclfile !== '' && values.user.length > 0,
+      'there are both an aclfile and user lines: keep all users in one of them',
+    ],
     [rebuild && isAlone, 'rebuild is yes, but there are no seeds: nobody could fill an empty database'],
     [
       port > 65535 - BUS_PORT_OFFSET && busPort === -1 && !isAlone,
@@ -37,7 +42,9 @@ export function conflictsIn(values: SettingValues): string[] {
 /** Redis's protected mode: without a password only this machine may come in, unless told otherwise. */
 export function unprotectedHosts(values: SettingValues): string[] {
   const { host, httpHost, httpPort, requirepass, protectedMode } = values;
-  if (!protectedMode || requirepass !== '') return [];
+  // The ACL file is not read here. If it leaves the default user open, connections from elsewhere are refused one by one.
+  if (!protectedMode || requirepass !== '' || values.aclfile !== '' || !leavesDefaultOpen(values.user))
+    return [];
   const hosts = { host, ...(httpPort >= 0 && { 'http-host': httpHost }) };
   return Object.entries(hosts)
     .filter(([, list]) => !listenAddresses(list).every((one) => isLoopback(one.host)))

@@ -13,6 +13,7 @@ export {
 export type { OutputLimit, OutputLimits } from './output-limits.js';
 export { isFor, type PolicyRule } from './policy-rules.js';
 export { REDIS_SETTINGS, WITHOUT_EFFECT } from './redis-settings.js';
+export { replaceFile } from './replace-file.js';
 export { serverMode } from './server-mode.js';
 export { isSecret } from './setting-names.js';
 export type { SettingRow } from './setting-row.js';
@@ -25,5 +26,5 @@ export {
 } from './table.js';
 export { LEAST_MEMORY_BYTES } from './topics/memory.js';
 export { BUS_PORT_OFFSET } from './topics/node.js';
-export type { User } from './users.js';
+export { printUsers, type UserLine } from './users.js';
 export { printWords } from './words.js';

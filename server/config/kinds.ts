@@ -1,6 +1,6 @@
 import { z } from 'zod';
 import { type PolicyRule, parseRules, RULES_ALLOWED } from './policy-rules.js';
-import { parseUsers, printUsers, USERS_ALLOWED, type User } from './users.js';
+import { parseUsers, printUsers, USERS_ALLOWED, type UserLine } from './users.js';
 import { printWords } from './words.js';
 
 /** The kinds of settings: text in (from a flag, a file, the environment or CONFIG SET), a typed value out, text back. */
@@ -143,8 +143,8 @@ export function policyTable(): Kind<readonly PolicyRule[]> {
   );
 }
 
-/** Who else may come in, and at which levels. */
-export function userTable(): Kind<readonly User[]> {
+/** The `user` lines. */
+export function userTable(): Kind<readonly UserLine[]> {
   return table(parseUsers, USERS_ALLOWED, printUsers);
 }
 

@@ -1,6 +1,6 @@
 import { createHash } from 'node:crypto';
 import type { SettingName } from './table.js';
-import { parseUsers, passwordRule } from './users.js';
+import { passwordRule } from './users.js';
 import { wordsOf } from './words.js';
 
 /** What a setting of Redis or Valkey means to RingKV. */
@@ -33,26 +33,16 @@ function refused(instead: string, isHarmless: (...line: Parameters<Read>) => boo
   };
 }
 
+/** CONFIG REWRITE of Redis writes a line for the default user that only repeats `requirepass`. It must not undo one from the environment. */
 const readUser: Read = (value, given) => {
   const [name, ...rules] = wordsOf(value) ?? [];
-  if (name === 'default') return readDefaultUser(rules, given('requirepass') ?? '');
-  // Nobody comes in as a user that is off.
-  if (rules[0] === 'off' && !rules.includes('on')) return undefined;
-  if (parseUsers(value) !== undefined || !rules.some((rule) => /^[~%+-]/.test(rule))) return value;
-  throw new Error(
-    'every user has all rights here, and one password: say user NAME on >PASSWORD ~* +@all, or take the line out',
-  );
-};
-
-/** Is always there, with the password of `requirepass`: CONFIG REWRITE of Redis writes both. */
-function readDefaultUser(rules: readonly string[], password: string): undefined {
+  const password = given('requirepass') ?? '';
   const digest = createHash('sha256').update(password).digest('hex');
   const same = password === '' ? ['nopass'] : [`>${password}`, `#${digest}`];
-  if (same.includes(passwordRule(rules) ?? '')) return undefined;
-  throw new Error(
-    'the default user has all rights here: take the line out, and give its password with requirepass, or one that nobody knows',
-  );
-}
+  const channels = rules.findLast((rule) => /^(&\*|(all|reset)channels)$/i.test(rule));
+  const repeats = same.includes(passwordRule(rules) ?? '') && !/^reset/i.test(channels ?? '');
+  return name === 'default' && repeats ? undefined : value;
+};
 
 const LOG_LEVELS: Readonly<Record<string, string>> = {
   verbose: 'debug',
@@ -96,7 +86,7 @@ export const REDIS_SETTINGS: Readonly<Record<string, RedisSetting>> = {
   'log-format': same('log-format', 'without effect, but for the values of RingKV', (value) =>
     /^(legacy|logfmt)$/i.test(value) ? undefined : value,
   ),
-  user: same('user', '`user`; one that has not all rights is refused', readUser),
+  user: same('user', 'the same', readUser),
   'lua-time-limit': same('busy-reply-threshold'),
   'commandlog-execution-slower-than': same('slowlog-log-slower-than'),
   'commandlog-slow-execution-max-len': same('slowlog-max-len'),
@@ -116,7 +106,6 @@ export const REDIS_SETTINGS: Readonly<Record<string, RedisSetting>> = {
     'commands keep their names here: take the line out, and keep others away with requirepass and bind',
     () => false,
   ),
-  aclfile: refused('put the users of that file into this one', (value) => value === ''),
   'tls-ca-cert-dir': refused(
     'put the certificates of that folder into one file, and name it with tls-ca-cert-file',
     (value) => value === '',
@@ -132,7 +121,7 @@ export const REDIS_SETTINGS: Readonly<Record<string, RedisSetting>> = {
 
 /** Of Redis 7 and 8, Valkey 9, and older ones: how they keep values in memory, write their files and copy to replicas. */
 export const WITHOUT_EFFECT = `
-acl-pubsub-default acllog-max-len active-defrag-cycle-max active-defrag-cycle-min active-defrag-cycle-us
+active-defrag-cycle-max active-defrag-cycle-min active-defrag-cycle-us
 active-defrag-ignore-bytes active-defrag-max-scan-fields active-defrag-threshold-lower
 active-defrag-threshold-upper active-expire-effort activedefrag activerehashing always-show-logo
 aof-disable-auto-gc aof-load-corrupt-tail-max-size aof-load-truncated aof-rewrite-cpulist

@@ -23,7 +23,7 @@ const NOT_BESIDE = new Set(['EACCES', 'EPERM', 'EROFS', 'EBUSY', 'EXDEV']);
  * Gives a config file a new text. `check` is called with the path of a draft before: if it throws, the file stays as it is. Atomic where the folder may be
  * written; who may read the file, may read the new one.
  */
-export function replaceFile(path: string, text: string, check: (path: string) => void): void {
+export function replaceFile(path: string, text: string | Buffer, check: (path: string) => void): void {
   try {
     renameFresh(path, text, check);
   } catch (error) {
@@ -40,7 +40,7 @@ export function replaceFile(path: string, text: string, check: (path: string) =>
   }
 }
 
-function renameFresh(path: string, text: string, check: (path: string) => void): void {
+function renameFresh(path: string, text: string | Buffer, check: (path: string) => void): void {
   const { mode, uid, gid } = statSync(path);
   const fresh = `${path}.new`;
   rmSync(fresh, { force: true });
@@ -58,7 +58,7 @@ function renameFresh(path: string, text: string, check: (path: string) => void):
 }
 
 /** As Redis did up to version 6: in one write, so that the file is whole at any moment. What may be left of a longer text is a comment until it is cut off. */
-function overwrite(path: string, text: string): void {
+function overwrite(path: string, text: string | Buffer): void {
   const old = readFileSync(path);
   const bytes = Buffer.from(text);
   const padding = Buffer.alloc(Math.max(0, old.length - bytes.length), '#');

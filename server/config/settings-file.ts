@@ -66,8 +66,8 @@ function lineOf({ name, value, source }: GivenSetting): ConfigLine {
 }
 
 /** Which setting a line of a config file sets. */
-export function settingOf({ name, words }: ConfigLine): string {
-  return name === 'user' && words[0] === 'default' ? 'requirepass' : (REDIS_SETTINGS[name]?.as ?? name);
+export function settingOf({ name }: ConfigLine): string {
+  return REDIS_SETTINGS[name]?.as ?? name;
 }
 
 /** A setting that takes one value takes all of the line for it, blanks included. */

@@ -64,8 +64,6 @@ describe('a config file', () => {
       'replicaof 10.0.0.1 6379',
       'rename-command FLUSHALL ""',
       'maxmemory-policy allkeys-lru',
-      'user app on >pw ~app:* +@all',
-      'user default off',
       'tls-port 6380',
     ];
     const said = (): string => {
@@ -87,7 +85,7 @@ describe('a config file', () => {
     expect(kept.values).toMatchObject({ requirepass: 'a b\\c', rack: '=a', port: 0, dir: './b' });
     expect(kept.print('user')).toBe('"q r" "s t" read ONE ; u v');
     const changed = load('requirepass "a\\\\b"\nuser u \'v\'\n');
-    expect(changed.values).toMatchObject({ requirepass: 'a\\b', user: [{ password: 'v' }] });
+    expect(changed.values).toMatchObject({ requirepass: 'a\\b', user: [{ words: ['v'] }] });
     expect(changed.notes).toEqual([
       expect.stringMatching(/line 1.*requirepass/),
       expect.stringMatching(/line 2.*user/),

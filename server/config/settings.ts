@@ -1,7 +1,7 @@
 import { isServiceLink } from '../formats/index.js';
 import { beforeNul } from '../resp/index.js';
 import { rewriteConfigFile } from './config-file.js';
-import { printLine } from './config-line.js';
+import { type ConfigLine, printLine } from './config-line.js';
 import { conflictsIn, unprotectedHosts } from './conflicts.js';
 import { defaultsWithin, memoryLimitOf, overBudget } from './memory-budget.js';
 import { camelCase } from './setting-names.js';
@@ -171,9 +171,16 @@ export class Settings {
     const { config } = this.values;
     if (config === '') return 'ERR The server is running without a config file';
     const lines = new Map([...this.changed].map((name) => [name, this.line(name)]));
+    // A line for the default user that was read as a repetition of `requirepass` goes with that.
+    const isRepetition = ({ name, words }: ConfigLine): boolean =>
+      name === 'user' &&
+      words[0] === 'default' &&
+      !lines.has('user') &&
+      !this.values.user.some((user) => user.name === 'default');
+    const ofLine = (line: ConfigLine): string => (isRepetition(line) ? 'requirepass' : settingOf(line));
     let undone: string[] = [];
     try {
-      rewriteConfigFile(config, lines, settingOf, (path) => {
+      rewriteConfigFile(config, lines, ofLine, (path) => {
         const next = Settings.load({ ...this.inputs, flags: { ...this.inputs.flags, config: path } });
         undone = [...this.changed].filter((name) => next.text(name) !== this.text(name));
       });
@@ -182,6 +189,12 @@ export class Settings {
     }
     if (undone.length === 0) return null;
     return `ERR the file is rewritten, but at the next start the environment, the command line or an included file undoes it: ${undone.join(', ')}`;
+  }
+
+  /** A command other than CONFIG SET has changed what the setting stands for. False: it may not have this value. */
+  adopt(name: SettingName, value: string): boolean {
+    this.changed.add(name);
+    return this.put(name, value);
   }
 
   /** Whether nobody has set it. */

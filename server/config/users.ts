@@ -1,39 +1,35 @@
-import { DEFAULT, type Level, levelName, parseLevel } from '../../cluster/ring/levels.js';
+import { DEFAULT, levelName, parseLevel } from '../../cluster/ring/levels.js';
 import { printWords, wordsOf } from './words.js';
 
-/** Somebody besides the default user; the levels are those a connection begins with. */
-export interface User {
+/** One `user` line. Its rules are checked by server/acl, which knows the commands. */
+export interface UserLine {
   readonly name: string;
-  readonly password: string;
-  /** `password` is the SHA-256 of it, in hex. */
-  readonly isHashed?: true;
-  readonly read: Level;
-  readonly write: Level;
+  /** What is printed behind the name. */
+  readonly words: readonly string[];
+  /** What that means, in rules of ACL SETUSER. */
+  readonly rules: readonly string[];
+  /** One password, all keys and all commands. Such a user has all channels too, unless a rule or `acl-pubsub-default` says otherwise. */
+  readonly hasAllRights: boolean;
 }
 
 /** Stands between two users. */
 export const BETWEEN = ';';
 
 export const USERS_ALLOWED =
-  'a name and a password, then if need be read and write, each with a level, such as: reports s3cret read one; or a user of Redis with all rights, such as: reports on >s3cret ~* +@all; a lone ; between two users; default is the user of requirepass';
+  'a name and rules of ACL SETUSER, such as: app on >s3cret ~app:* +@read; or, for all rights, a name and a password, then if need be read and write, each with a level, such as: reports s3cret read one; a lone ; between two users';
 /** What stands behind a name in Redis's `user` lines, whose passwords come later. */
 const REDIS_SWITCHES = new Set(['on', 'off']);
-/** What a user of Redis needs in order to have all rights. */
 const ALL_RIGHTS = [/^on$/i, /^(~\*|allkeys)$/i, /^(\+@all|allcommands)$/i];
-/** Rights to what RingKV does not have. */
-const OTHER_RIGHTS = /^(&\*|(all|reset)channels|alldbs|(skip-)?sanitize-payload)$/i;
+const OTHER_RULES = /^(&\*|(all|reset)channels|(skip-)?sanitize-payload)$/i;
+/** Valkey writes it, and here every user has all databases. */
+const ALL_DATABASES = /^alldbs$/i;
 
 /** undefined when the text is no table of users, or names one twice. */
-export function parseUsers(text: string): readonly User[] | undefined {
+export function parseUsers(text: string): readonly UserLine[] | undefined {
   const words = wordsOf(text);
   if (words === undefined) return undefined;
-  const users: User[] = [];
-  for (const part of partsOf(words)) {
-    const user = parseUser(part) ?? parseRedisUser(part);
-    if (user === undefined || users.some(({ name }) => name === user.name)) return undefined;
-    users.push(user);
-  }
-  return users;
+  const users = partsOf(words).map((part) => shortLine(part) ?? redisLine(part));
+  return new Set(users.map(({ name }) => name)).size === users.length ? users : undefined;
 }
 
 function partsOf(words: readonly string[]): string[][] {
@@ -45,7 +41,8 @@ function partsOf(words: readonly string[]): string[][] {
   return parts.filter((part) => part.length > 0);
 }
 
-function parseUser([name, password, ...rest]: readonly string[]): User | undefined {
+/** `reports s3cret read one`. */
+function shortLine([name, password, ...rest]: readonly string[]): UserLine | undefined {
   if (password === undefined || name === 'default' || REDIS_SWITCHES.has(password)) return undefined;
   const levels = { read: DEFAULT, write: DEFAULT };
   for (let i = 0; i < rest.length; i += 2) {
@@ -54,33 +51,33 @@ function parseUser([name, password, ...rest]: readonly string[]): User | undefin
     if ((side !== 'read' && side !== 'write') || level === undefined) return undefined;
     levels[side] = level;
   }
-  return { name, password, ...levels };
+  const chosen = Object.entries(levels).flatMap(([side, level]) =>
+    level === DEFAULT ? [] : [[side, levelName(level)]],
+  );
+  const rules = ['on', `>${password}`, '~*', '&*', '+@all', ...chosen.map((pair) => pair.join('='))];
+  return { name, words: [password, ...chosen.flat()], rules, hasAllRights: true };
 }
 
-function parseRedisUser([name, ...rules]: readonly string[]): User | undefined {
-  const password = passwordRule(rules);
-  if (name === 'default' || password === undefined) return undefined;
-  const user = { name, password: password.slice(1), read: DEFAULT, write: DEFAULT };
-  if (password.startsWith('>')) return user;
-  return /^#[0-9a-f]{64}$/.test(password) ? { ...user, isHashed: true } : undefined;
+function redisLine([name, ...words]: readonly string[]): UserLine {
+  const rules = words.filter((word) => !ALL_DATABASES.test(word));
+  return { name, words, rules, hasAllRights: passwordRule(rules) !== undefined };
 }
 
-/** The one rule of a Redis user with all rights that is no right. undefined: it has limits, or several passwords. */
+/** The rule that gives its password to a user with all keys and commands. undefined: it has limits, or several passwords. */
 export function passwordRule(rules: readonly string[]): string | undefined {
-  const counted = rules.filter((rule) => !OTHER_RIGHTS.test(rule));
+  const counted = rules.filter((rule) => !OTHER_RULES.test(rule) && !ALL_DATABASES.test(rule));
   const left = counted.filter((rule) => !ALL_RIGHTS.some((right) => right.test(rule)));
   const hasAll = ALL_RIGHTS.every((right) => counted.some((rule) => right.test(rule)));
-  return hasAll && left.length === 1 ? left[0] : undefined;
+  return hasAll && left.length === 1 && /^([>#]|nopass$)/.test(left[0]) ? left[0] : undefined;
 }
 
-export function printUsers(users: readonly User[]): string {
-  const side = (name: string, level: Level): string[] => (level === DEFAULT ? [] : [name, levelName(level)]);
-  const words = users.flatMap(({ name, password, isHashed, read, write }) => [
-    BETWEEN,
-    name,
-    ...(isHashed ? ['on', `#${password}`, '~*', '+@all'] : [password]),
-    ...side('read', read),
-    ...side('write', write),
-  ]);
-  return printWords(words.slice(1));
+/** Whether the `user` lines leave the default user on and without a password of its own. */
+export function leavesDefaultOpen(lines: readonly UserLine[]): boolean {
+  const rules = lines.find(({ name }) => name === 'default')?.rules ?? ['on', 'nopass'];
+  const last = (kind: RegExp): string | undefined => rules.findLast((rule) => kind.test(rule))?.toLowerCase();
+  return last(/^(on|off|reset)$/i) === 'on' && last(/^([>#]|(nopass|resetpass|reset)$)/i) === 'nopass';
+}
+
+export function printUsers(users: readonly UserLine[]): string {
+  return printWords(users.flatMap(({ name, words }) => [BETWEEN, name, ...words]).slice(1));
 }

@@ -1,6 +1,6 @@
-import { categoriesOf, commandTable } from '../commands/index.js';
+import { commandTable } from '../commands/index.js';
 import type { CommandGroup, CommandRow } from '../table/index.js';
-import { ABSENT_COMMANDS } from './absent-commands.js';
+import { ABSENT_COMMANDS, categoriesOf } from '../table/index.js';
 
 const TITLES: Readonly<Record<CommandGroup, string>> = {
   string: 'Strings',

@@ -1,5 +1,7 @@
+import { denialLine } from '../acl/index.js';
 import type { ServerContext } from '../call/index.js';
 import type { ClientState } from '../client/index.js';
+import { denialOf } from '../commands/index.js';
 import { Errors } from '../resp/index.js';
 import type { CommandRow } from '../table/index.js';
 
@@ -12,13 +14,23 @@ export const SUBSCRIBING: ReadonlySet<string> = new Set([
 const ALLOWED_SUBSCRIBED = new Set([...SUBSCRIBING, 'ping', 'quit', 'reset']);
 
 /** The error line for a command that the client may not send in its present state; null: it may. */
-export function objectionTo(row: CommandRow, client: ClientState, server: ServerContext): string | null {
+export function objectionTo(
+  row: CommandRow,
+  argv: readonly string[],
+  client: ClientState,
+  server: ServerContext,
+): string | null {
   if (!client.authenticated && !row.noAuth) return Errors.noAuth;
+  if (row.noMulti && client.transaction.active) return Errors.notInMulti;
+  const { user } = client;
+  const denial = user.rights.isAll ? null : denialOf(user, row, argv, server.table);
+  // SORT's own error waits for EXEC.
+  if (denial !== null && (denial.reason !== 'pattern' || !client.transaction.active))
+    return denialLine(denial, user.name);
   if (client.subscribed && client.resp === 2 && !ALLOWED_SUBSCRIBED.has(row.spec.name))
     return Errors.onlySubscribed(row.spec.name);
   const { long } = server.scripts;
-  if (long.refuses(client) && !row.spec.flags.includes('allow_busy')) return long.busyLine;
-  return row.noMulti && client.transaction.active ? Errors.notInMulti : null;
+  return long.refuses(client) && !row.spec.flags.includes('allow_busy') ? long.busyLine : null;
 }
 
 /** A web page can make a browser send HTTP to any port: what it can smuggle into the body must not run. As Redis does. */

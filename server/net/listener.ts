@@ -5,6 +5,7 @@ import type { ServerContext } from '../call/index.js';
 import { ClientState } from '../client/index.js';
 import { type Executor, Transaction } from '../exec/index.js';
 import { RequestDecoder } from '../resp/index.js';
+import { follow, isKeptOut, PROTECTED } from './changed-users.js';
 import { tellToMove } from './client-migration.js';
 import { Connection, endSoon } from './connection.js';
 import { Draining } from './draining.js';
@@ -43,11 +44,8 @@ export class Listener implements SessionHost {
     this.socketListener = host.socketListener((socket) => this.accept(socket));
     host.turn.addStage('commands', () => this.startCommands());
     host.turn.addStage('clients', () => this.writeReplies());
-    const { settings } = host.server;
-    // As in Redis: once nobody has to have a password, who came without one need not connect again.
-    settings.onChange('requirepass', () => {
-      if (settings.values.requirepass === '')
-        for (const client of this.clients.values()) client.authenticated = true;
+    host.server.users.onChange((changes) => {
+      for (const session of this.connections.keys()) follow(session, changes, host.server);
     });
   }
 
@@ -171,10 +169,11 @@ export class Listener implements SessionHost {
   accept(socket: Socket): void {
     const { server } = this.host;
     const { values } = server.settings;
-    if (this.room <= 0) {
+    const isProtected = isKeptOut(server, socket.remoteAddress);
+    if (isProtected || this.room <= 0) {
       server.stats.rejectedConnections++;
       socket.on('error', () => {});
-      socket.write('-ERR max number of clients reached\r\n');
+      socket.write(`-${isProtected ? PROTECTED : 'ERR max number of clients reached'}\r\n`);
       // What it sends is thrown away: as long as that waited unread, the client's own end would not be seen.
       socket.resume();
       endSoon(socket);
@@ -190,7 +189,7 @@ export class Listener implements SessionHost {
       address,
       local,
       server.nowMs(),
-      values.requirepass !== '',
+      !server.users.default.isOpen,
       () => connection?.destroy(),
       () => ({ output: connection?.unread ?? 0, input: decoder.buffered }),
     );
@@ -201,6 +200,7 @@ export class Listener implements SessionHost {
       authenticated: () => client.authenticated,
       maxQueryBuffer: values.clientQueryBufferLimit,
     });
+    client.become(server.users.default);
     client.transaction = new Transaction(client, this.executor);
     const session = new Session(client, decoder, this);
     connection = new Connection(socket, client, decoder, session, server.stats, {

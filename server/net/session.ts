@@ -1,5 +1,7 @@
 import { slotOf } from '../../cluster/ring/index.js';
+import type { User } from '../acl/index.js';
 import type { ClientState } from '../client/index.js';
+import { refuseByRights } from '../commands/index.js';
 import {
   type CallOwner,
   type CommandCall,
@@ -10,8 +12,9 @@ import {
 } from '../exec/index.js';
 import { ProtocolError, type ReplyBytes, ReplyWriter, type RequestDecoder } from '../resp/index.js';
 import type { CommandRow } from '../table/index.js';
+import { holdOf, isAbout, mayWrite, usesKeys } from './call-traits.js';
 import { isWebBrowser, objectionTo, SUBSCRIBING } from './command-checks.js';
-import { type Hold, PendingSlots } from './pending-slots.js';
+import { PendingSlots } from './pending-slots.js';
 import { RefusalPace } from './refusal-pace.js';
 
 /** What a session needs of its server. */
@@ -41,6 +44,8 @@ export class Session implements CallOwner {
   private head = 0;
   /** Read from the client, but an earlier command has to have its effect first. */
   private waiting: CommandCall | null = null;
+  /** The user that it was checked against. */
+  private checkedAs: User | null = null;
   /** Since when it is this node's disk, not the client's own doing, that it waits for, by `preciseNow`; 0: it is not. */
   private heldAt = 0;
   /** What the client had sent up to this many bytes may have lain unread for so long, ms. */
@@ -83,11 +88,17 @@ export class Session implements CallOwner {
     return this.queue.slice(this.head).some((call) => call !== this.waiting && !call.done && usesKeys(call));
   }
 
+  /** The command under way that may wait for an element. */
+  get blockedCall(): CommandCall | undefined {
+    if (this.client.blocked === null) return undefined;
+    return this.queue.findLast((call) => call !== this.waiting && !call.done);
+  }
+
   /** All that is left is a command that CLIENT PAUSE holds up. */
   get heldByPause(): boolean {
     const { waiting } = this;
     if (waiting === null || this.underWay > 1 || this.hasReplies) return false;
-    return this.host.paused(this.mayWrite(waiting));
+    return this.host.paused(mayWrite(waiting));
   }
 
   /** Has the end of this turn come by. */
@@ -223,6 +234,11 @@ export class Session implements CallOwner {
     const { waiting, client } = this;
     if (waiting !== null) {
       const { server } = this.host.executor;
+      if (client.user !== this.checkedAs && waiting.row !== server.table.none) {
+        this.checkedAs = client.user;
+        waiting.refusal = objectionTo(waiting.row, waiting.argv, client, server);
+        waiting.inStats = waiting.refusal === null;
+      }
       if (!this.mayStart(waiting)) return false;
       this.waiting = null;
       // What it waited for may have been another database or protocol: an EXEC with a SELECT.
@@ -271,7 +287,7 @@ export class Session implements CallOwner {
     call.init(argv, row, client, this, now);
     call.startedAt = server.preciseNow();
     this.queue.push(call);
-    const objection = typeof found === 'string' ? found : objectionTo(row, client, server);
+    const objection = typeof found === 'string' ? found : objectionTo(row, argv, client, server);
     call.refusal = objection;
     call.inStats = objection === null;
     if (objection !== null) {
@@ -291,12 +307,14 @@ export class Session implements CallOwner {
       this.launch(call);
     } else {
       this.waiting = call;
+      this.checkedAs = client.user;
     }
   }
 
   /** In its turn: it ends or spoils a transaction, which an earlier WATCH still looks at. */
   private reject(call: CommandCall, objection: string): void {
     const { client, host } = this;
+    if (objection.startsWith('NOPERM')) refuseByRights(call.server, client, call.row, call.argv);
     client.transaction.spoil();
     call.row.rejectedCalls++;
     const isExec = host.executor.server.table.lookup(call.argv[0])?.spec.name === 'exec';
@@ -369,20 +387,11 @@ export class Session implements CallOwner {
   }
 
   private isHeldUp(call: CommandCall): boolean {
-    const isWrite = this.mayWrite(call);
+    const isWrite = mayWrite(call);
     if (!this.host.holdUp(isWrite) && !(this.host.holdsKeys() && usesKeys(call))) return false;
     // Who asks for a pause wants the commands behind it to run, as in Redis.
     if (this.heldAt === 0 && !this.host.paused(isWrite)) this.heldAt = call.server.preciseNow();
     return true;
-  }
-
-  /** Also when the write is inside of another command. */
-  private mayWrite({ row, argv, client }: CommandCall): boolean {
-    if (row.isWrite || !row.alone) return row.isWrite;
-    if (row.spec.name === 'exec') return client.transaction.writes;
-    if (row.spec.name !== 'kv.at') return false;
-    const inner = this.host.executor.server.table.resolve(argv.slice(2));
-    return typeof inner !== 'string' && inner.isWrite;
   }
 
   private launch(call: CommandCall): void {
@@ -428,22 +437,4 @@ export class Session implements CallOwner {
     this.refusals?.release();
     this.out.raw(reply.take());
   }
-}
-
-function isAbout(call: CommandCall, slots: ReadonlySet<number>): boolean {
-  if (call.row.alone) return true;
-  for (let i = 0; i < call.keys.count; i++) if (slots.has(call.keys.at(i).slot)) return true;
-  return false;
-}
-
-function usesKeys({ row }: CommandCall): boolean {
-  return row.hasKeys || row.isWrite || row.spec.name === 'exec' || row.spec.name === 'kv.at';
-}
-
-function holdOf(call: CommandCall): Hold {
-  if (call.isSlotStep) return 'slot step';
-  // A register has a queue of its own: what comes after must not overtake it, nor it what came before.
-  if (call.serial && !call.isJoint) return 'exclusive';
-  if (!call.isWrite) return 'read';
-  return call.row.oneKey ? 'write' : 'exclusive';
 }

@@ -79,6 +79,11 @@ function redacted(argv: readonly string[]): readonly string[] {
       if (argv[at]?.toLowerCase() === 'auth2') hide(at + 2);
       break;
     }
+    case 'acl':
+      if (/^(setuser|getuser|deluser)$/i.test(argv[1] ?? '')) for (let i = 2; i < argv.length; i++) hide(i);
+      else if (argv[1]?.toLowerCase() === 'dryrun' && argv.length > 3)
+        return [...argv.slice(0, 3), ...redacted(argv.slice(3))];
+      break;
     case 'config':
       if (argv[1]?.toLowerCase() === 'set')
         for (let i = 2; i < argv.length; i += 2) if (isSecret(argv[i])) hide(i + 1);

@@ -1,7 +1,10 @@
 // What the row of a command says, what a handler may do with its keys, and the table that finds a row by
 // name. It holds no command itself.
 
+export { ABSENT_COMMANDS, isAbsent } from './absent-commands.js';
+export { CATEGORIES, categoriesOf } from './categories.js';
 export { countedKeys } from './counted-keys.js';
+export { flagsIn, type KeySpec, keySpecsOf, keysAt } from './key-specs.js';
 export {
   bucketOf,
   type LatencyHistogram,
@@ -11,6 +14,7 @@ export {
   usecOf,
 } from './latency-histogram.js';
 export { isSerial, type Levels, levelOf } from './serial.js';
+export { storeKeyOf } from './sort-store-key.js';
 export {
   type Addition,
   ALL_KEYS,

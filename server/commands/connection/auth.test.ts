@@ -70,10 +70,16 @@ describe('a user of its own', () => {
     expect(desk.settings.get((name) => name === 'user')).toEqual([
       ['user', USERS.replace('READ one', 'read ONE').replace('serial', 'SERIAL').replace('all', 'ALL')],
     ]);
-    const halves = ['alone', 'a b read', 'a b read fast', 'default x', 'a b ; a c', 'a "b', 'a ; b c'];
+    for (const wrong of ['a b ; a c', 'a "b'])
+      expect(desk.settings.set([['user', wrong]])).toMatch(/argument must be a name and rules/);
     // Slips that must not let anybody else in.
-    for (const wrong of [...halves, 'a b raed one', 'a b c d', 'worker on'])
-      expect(desk.settings.set([['user', wrong]])).toMatch(/argument must be a name and a password/);
+    for (const wrong of ['a b read', 'a b read fast', 'default x', 'a b raed one', 'a b c d'])
+      expect(desk.settings.set([['user', wrong]])).toMatch(/user \w+ is wrong: rule 1: Syntax error$/);
+    for (const user of ['alone', 'worker on']) {
+      const { users } = new TestDesk([], { user }).server;
+      for (const password of ['', 'on'])
+        expect(users.all.get(user.split(' ')[0])?.admits(password)).toBe(false);
+    }
     expect(desk.settings.set([['user', 'worker on >pw ~* +@all']])).toBeNull();
   });
 });

@@ -22,7 +22,7 @@ const auth = handshakeRow({
   run(call) {
     const { argv, server, reply } = call;
     if (argv.length > 3) return reply.error(Errors.syntax);
-    if (argv.length === 2 && server.settings.values.requirepass === '') return reply.error(NO_PASSWORD_SET);
+    if (argv.length === 2 && server.users.default.login.takesAnyPassword) return reply.error(NO_PASSWORD_SET);
     const [user, password] = argv.length === 2 ? ['default', argv[1]] : [argv[1], argv[2]];
     if (authenticate(call, user, password)) reply.ok();
     else reply.error(WRONG_PASSWORD);

@@ -4,7 +4,6 @@ import { parseInteger } from '../../formats/index.js';
 import { beforeNul, Errors } from '../../resp/index.js';
 import { type ClientType, parseClientType, presentClients, typeOf } from './client-list.js';
 import { clientAdminRow } from './connection-row.js';
-import { isUser } from './password.js';
 
 interface Filter {
   id?: number;
@@ -24,7 +23,7 @@ function parseFilter({ argv, server }: ServerCall): Filter | string {
     if (i + 1 === argv.length) return Errors.syntax;
     const objection = takeOption(filter, argv[i].toLowerCase(), argv[i + 1]);
     if (objection !== null) return objection;
-    if (filter.user !== undefined && !isUser(server, filter.user))
+    if (filter.user !== undefined && !server.users.all.has(filter.user))
       return `ERR No such user '${beforeNul(filter.user)}'`;
   }
   return filter;
@@ -64,13 +63,8 @@ function matches(filter: Filter, client: ClientState): boolean {
     (address === undefined || client.address === address) &&
     (localAddress === undefined || client.localAddress === localAddress) &&
     (type === undefined || type === typeOf(client)) &&
-    (user === undefined || client.user === user)
+    (user === undefined || client.user.name === user)
   );
-}
-
-/** Ends the connections of users that there are no longer, as ACL DELUSER does. */
-export function killStrangers(call: ServerCall): void {
-  killAll(call, ({ user }) => !isUser(call.server, user));
 }
 
 /** How many were killed. The caller itself gets its reply first. */

@@ -41,7 +41,7 @@ function flagsOf(client: ClientState, { stats }: ServerContext): string {
 }
 
 /** One client as Redis 7.0 shows it, and its library as 7.2 does. What has no meaning here is 0 (or -1 for `fd`). */
-function clientLine(client: ClientState, { now, server }: ServerCall): string {
+export function clientLine(client: ClientState, { now, server }: Pick<ServerCall, 'now' | 'server'>): string {
   const { input, output } = client.buffers();
   const { subscriptions } = client;
   const seconds = (since: number): number => Math.max(0, Math.floor((now - since) / 1000));
@@ -71,7 +71,7 @@ function clientLine(client: ClientState, { now, server }: ServerCall): string {
     ['tot-mem', input + output],
     ['events', output > 0 ? 'rw' : 'r'],
     ['cmd', client.lastCommand],
-    ['user', client.user],
+    ['user', client.user.name],
     ['redir', client.tracking?.options.redirect ?? -1],
     ['resp', client.resp],
     ['lib-name', client.libName],

@@ -1,4 +1,3 @@
-import { DEFAULT } from '../../../cluster/ring/index.js';
 import type { ServerCall, ServerCommandSpec } from '../../call/index.js';
 import { RoutingDetector } from '../../client/index.js';
 import { parseInt64 } from '../../formats/index.js';
@@ -101,14 +100,11 @@ function forgetAll({ client, server }: ServerCall): void {
   client.resp = 2;
   client.replyMode = 'on';
   client.name = '';
-  client.user = 'default';
-  client.authenticated = server.settings.values.requirepass === '';
+  client.become(server.users.default);
   client.noEvict = false;
   client.noTouch = false;
   client.readonlyMode = false;
   client.routing = new RoutingDetector();
-  client.readLevel = DEFAULT;
-  client.writeLevel = DEFAULT;
 }
 
 /** PING, ECHO, QUIT, SELECT, RESET. */

@@ -2,11 +2,10 @@ import { LIST, SET, SORTED_SET, TOMBSTONE } from '../../../storage/values/index.
 import type { ServerCall, ServerCommandSpec } from '../../call/index.js';
 import { parseScore } from '../../formats/index.js';
 import { wrongType } from '../../resp/index.js';
-import { ONE_KEY } from '../../table/index.js';
+import { ONE_KEY, storeKeyOf } from '../../table/index.js';
 import { membersIn } from '../sorted-sets/members.js';
 import type { KeyPattern } from './key-pattern.js';
 import { ELSEWHERE, parseSort, type SortOptions } from './sort-options.js';
-import { storeKeyOf } from './sort-store-key.js';
 
 const NO_NUMBER = "ERR One or more scores can't be converted into double";
 

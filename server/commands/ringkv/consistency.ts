@@ -19,6 +19,7 @@ const consistency: ServerCommandSpec = {
   group: 'ringkv',
   summary: 'Set how many replicas the reads and writes of this connection must reach',
   complexity: 'O(1)',
+  extraCategories: ['@connection'],
   syntax: 'KV.CONSISTENCY [READ level] [WRITE level]',
   run(call) {
     const { argv, client, reply } = call;
@@ -56,6 +57,7 @@ const at: ServerCommandSpec = {
   summary: 'Run one command at a consistency level of its own',
   note: 'A transaction always runs at the level of its connection',
   complexity: 'Depends on the command',
+  extraCategories: ['@connection'],
   syntax: 'KV.AT level command [arg ...]',
   run(call) {
     const level = parseLevel(call.argv[1]);

@@ -18,6 +18,7 @@ const hotKeys: ServerCommandSpec = {
   group: 'ringkv',
   summary: 'Show the keys that are read far above the rest, on all nodes together',
   complexity: 'O(N) where N is the number of members',
+  extraCategories: ['@admin', '@dangerous'],
   syntax: 'KV.HOTKEYS [count]',
   run(call) {
     const { argv, server } = call;

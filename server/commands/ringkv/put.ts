@@ -34,6 +34,7 @@ const put: ServerCommandSpec = {
   group: 'ringkv',
   summary: 'Write a version that supersedes exactly what its context has seen',
   complexity: 'O(N) where N is the number of siblings',
+  extraCategories: ['@string'],
   syntax:
     'KV.PUT key context value [EX seconds | PX milliseconds | EXAT unix-time-seconds | PXAT unix-time-milliseconds | KEEPTTL]',
   run(call) {
@@ -98,6 +99,7 @@ const del: ServerCommandSpec = {
   group: 'ringkv',
   summary: 'Delete exactly those versions of a key that the context has seen',
   complexity: 'O(N) where N is the number of siblings',
+  extraCategories: ['@keyspace'],
   syntax: 'KV.DEL key context',
   run(call) {
     const { argv, reply, now } = call;

@@ -36,6 +36,7 @@ const siblings: ServerCommandSpec = {
   group: 'ringkv',
   summary: 'Show every concurrent version of a key, with its causal context',
   complexity: 'O(N) where N is the number of siblings',
+  extraCategories: ['@keyspace'],
   syntax: 'KV.SIBLINGS key',
   run(call) {
     const { argv, reply, now } = call;
@@ -93,6 +94,7 @@ const get: ServerCommandSpec = {
   group: 'ringkv',
   summary: 'Get the value of a key with its causal context and its version',
   complexity: 'O(1)',
+  extraCategories: ['@string'],
   syntax: 'KV.GET key',
   run: (call) => replyWithContext(call, call.argv[1]),
 };
@@ -107,6 +109,7 @@ const mget: ServerCommandSpec = {
   group: 'ringkv',
   summary: 'Get the values of several keys with their causal contexts and versions',
   complexity: 'O(N) where N is the number of keys',
+  extraCategories: ['@string'],
   syntax: 'KV.MGET key [key ...]',
   run(call) {
     const { argv, reply } = call;

@@ -1,10 +1,16 @@
 import type { ServerCall, ServerCommandSpec } from '../../call/index.js';
 import { globMatch } from '../../formats/index.js';
 import type { ReplyWriter } from '../../resp/index.js';
-import { type CommandRow, NO_KEYS } from '../../table/index.js';
-import { categoriesOf } from '../categories.js';
+import {
+  type CommandRow,
+  categoriesOf,
+  flagsIn,
+  type KeySpec,
+  keySpecsOf,
+  keysAt,
+  NO_KEYS,
+} from '../../table/index.js';
 import { helpRow } from '../container.js';
-import { flagsIn, type KeySpec, keySpecsOf, keysAt } from '../key-specs.js';
 
 const COMMON = {
   flags: ['loading', 'stale'],
@@ -121,7 +127,8 @@ const getkeysandflags: ServerCommandSpec = {
     const specs = keySpecsIn(call);
     if (specs === undefined) return;
     const inner = call.argv.slice(2);
-    const found = specs.map((spec) => ({ flags: flagsIn(spec, inner), keys: keysAt(spec, inner) }));
+    const row = call.server.table.find(inner)!;
+    const found = specs.map((spec) => ({ flags: flagsIn(spec, row, inner), keys: keysAt(spec, inner) }));
     call.reply.array(found.reduce((sum, { keys }) => sum + keys.length, 0));
     for (const { flags, keys } of found) {
       for (const key of keys) {

@@ -1,8 +1,9 @@
+import { showInSettings } from '../../acl/index.js';
 import type { ServerCommandSpec } from '../../call/index.js';
 import { globMatch } from '../../formats/index.js';
 import { Errors, fromWire, toWire } from '../../resp/index.js';
 import { NO_KEYS } from '../../table/index.js';
-import { killStrangers } from '../connection/client-kill.js';
+import { takeUserSettings } from '../acl/change-users.js';
 import { container, helpRow } from '../container.js';
 
 const COMMON = {
@@ -21,6 +22,7 @@ const get: ServerCommandSpec = {
   syntax: 'CONFIG GET parameter [parameter ...]',
   run({ argv, reply, server }) {
     const patterns = argv.slice(2);
+    showInSettings(server.users, server.settings);
     const found = server.settings.get((name) => patterns.some((pattern) => globMatch(pattern, name, true)));
     // A name that is no pattern comes back as the client has spelled it.
     for (const pair of found) pair[0] = patterns.find((one) => one.toLowerCase() === pair[0]) ?? pair[0];
@@ -44,13 +46,20 @@ const set: ServerCommandSpec = {
     if (argv.length % 2 !== 0) return reply.error(Errors.syntax);
     const pairs: [string, string | undefined][] = [];
     for (let i = 2; i < argv.length; i += 2) pairs.push([argv[i], fromWire(argv[i + 1])]);
+    showInSettings(server.users, server.settings);
     const wrong = server.settings.set(pairs);
     if (wrong !== null) return reply.error(wrong);
-    killStrangers(call);
     const late = call.later();
-    reply.ok();
-    // The others have to know which keyspace notifications are wanted.
-    server.subscribers.cluster.whenHeard(() => late.done());
+    takeUserSettings(
+      call,
+      pairs.map(([name]) => name),
+      (error) => {
+        if (error === null) late.reply.ok();
+        else late.reply.error(error);
+        // The others have to know which keyspace notifications are wanted.
+        server.subscribers.cluster.whenHeard(() => late.done());
+      },
+    );
   },
 };
 
@@ -63,6 +72,7 @@ const resetstat: ServerCommandSpec = {
   syntax: 'CONFIG RESETSTAT',
   run({ reply, server }) {
     server.stats.reset();
+    server.denials.resetCounts();
     for (const row of server.table.everyRow()) row.resetStats();
     reply.ok();
   },
@@ -77,6 +87,8 @@ const rewrite: ServerCommandSpec = {
   complexity: 'O(1)',
   syntax: 'CONFIG REWRITE',
   run({ reply, server }) {
+    if (!showInSettings(server.users, server.settings))
+      return reply.error('ERR Rewriting config file: a name or pattern of a user needs an aclfile');
     const wrong = server.settings.rewrite();
     if (wrong === null) reply.ok();
     else reply.error(wrong);

@@ -1,19 +1,27 @@
-import { addresses, oneOf, text, userTable, yesNo } from '../kinds.js';
+import { addresses, integer, oneOf, text, userTable, yesNo } from '../kinds.js';
 import { mutable, row, secret } from '../setting-row.js';
 import { BETWEEN } from '../users.js';
 
 /** Passwords, users and TLS. */
 export const SECURITY = {
-  requirepass: row(text(), '', 'Password that clients must give with AUTH or HELLO; empty = none.', {
+  requirepass: row(text(), '', 'Password of the default user, for AUTH or HELLO; empty = none.', {
     ...mutable,
     ...secret,
   }),
   user: row(
     userTable(),
     '',
-    'Extra users, each with its own read and write levels, so that an app can choose levels by its URL.',
+    '[Users](security.md#users), each with its passwords, rights, and read and write levels.',
     { ...mutable, ...secret, lines: ` ${BETWEEN} ` },
   ),
+  aclfile: row(text(), '', 'File of users, in place of `user` lines; for ACL LOAD and ACL SAVE too.'),
+  'acl-pubsub-default': row(
+    oneOf('allchannels', 'resetchannels'),
+    'resetchannels',
+    'Whether a new user has all channels or none.',
+    mutable,
+  ),
+  'acllog-max-len': row(integer(0, 2 ** 31 - 1), '128', 'Entries that ACL LOG keeps.', mutable),
   'cluster-secret': row(text(), '', 'Shared secret that every node must know to be let in.', secret),
   'protected-mode': row(
     yesNo(),

@@ -6,7 +6,6 @@ import type {
   QueuedCommand,
   WatchedKey,
 } from '../../client/index.js';
-import { parseInt32 } from '../../formats/index.js';
 import { Errors, type ReplyBytes } from '../../resp/index.js';
 import type { CommandRow, KeyRef } from '../../table/index.js';
 import type { RemoteSettings, Stage } from '../call-codec.js';
@@ -17,6 +16,7 @@ import { endOrGoOn } from '../scripts/long-script.js';
 import { CrossSlotExec, type CrossSlotHost, Parts, trySlots } from './cross-slot-exec.js';
 import { ExecRun } from './exec-run.js';
 import { LongExec } from './long-exec.js';
+import { databaseAfter, recheck } from './recheck.js';
 import { type WatchDone, WatchRead } from './watch-read.js';
 
 /** What an argument costs in memory beside its bytes, about. */
@@ -93,11 +93,9 @@ export class Transaction implements ClientTransaction {
     const { clientQueryBufferLimit } = this.executor.server.settings.values;
     // What is queued counts as unread, as in Redis.
     if (this.queuedBytes > clientQueryBufferLimit) return this.client.kill();
-    this.queued.push({ argv, row, db: this.db });
-    this.client.queued = this.queued.length;
-    const { databases } = this.executor.server.settings.values;
-    const db = row.spec.name === 'select' ? parseInt32(argv[1]) : undefined;
-    if (db !== undefined && db >= 0 && db < databases) this.db = db;
+    const command = { argv, row, db: this.db };
+    this.client.queued = this.queued.push(command);
+    this.db = databaseAfter(command, this.executor.server);
   }
 
   /** False inside a transaction already begun. */
@@ -161,11 +159,13 @@ export class Transaction implements ClientTransaction {
 
   /** Runs what was queued; `call` is the EXEC and is answered now or later. */
   exec(call: CommandCall): void {
-    const { queued, spoiled, watches, unguarded } = this;
-    if (queued === null) return call.reply.error('ERR EXEC without MULTI');
+    const { queued: all, spoiled, watches, unguarded } = this;
+    if (all === null) return call.reply.error('ERR EXEC without MULTI');
     this.discard();
     if (unguarded.length > 0) return call.reply.error(UNGUARDED);
     if (spoiled) return call.reply.error('EXECABORT Transaction discarded because of previous errors.');
+    const rechecked = recheck(all, this.client, call.server);
+    const queued = rechecked?.allowed ?? all;
     // They are answered after the scripts have run, which may need them.
     for (const { row, argv } of queued)
       if (row.spec.name === 'script|load') call.server.scripts.take(argv[2]);
@@ -177,6 +177,10 @@ export class Transaction implements ClientTransaction {
         late.reply.error(outcome);
       } else if (outcome === null) {
         late.reply.nullArray();
+      } else if (rechecked !== null) {
+        stats.finishedTogether(queued, call, outcome, 0, outcome.length);
+        late.reply.array(all.length);
+        for (const reply of rechecked.withDenials(outcome)) late.reply.raw(reply);
       } else {
         late.reply.array(outcome.length);
         const add = (reply: ReplyBytes, i: number): void => {

@@ -3,7 +3,6 @@
  * with `*` stands for all that begin so.
  */
 export const ABSENT_COMMANDS: readonly (readonly [names: string, why: string])[] = [
-  ['acl acl|*', 'the setting `user` defines users, and each has all rights'],
   ['bgrewriteaof bgsave lastsave save', 'every acknowledged write is in the log already'],
   ['waitaof', 'with `appendfsync always` every acknowledged write is synced'],
   ['failover psync replconf replicaof slaveof sync', 'a cluster replicates and fails over by itself'],

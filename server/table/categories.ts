@@ -1,4 +1,4 @@
-import type { CommandFlag, CommandGroup, CommandSpec } from '../table/index.js';
+import type { CommandFlag, CommandGroup, CommandSpec } from './spec.js';
 
 const BY_FLAG: Partial<Record<CommandFlag, readonly string[]>> = {
   write: ['@write'],
@@ -25,7 +25,7 @@ const BY_GROUP: Partial<Record<CommandGroup, string>> = {
 };
 
 /** Redis's order of categories (`ACLCommandCategories` in `src/acl.c`). */
-const ORDER = [
+export const CATEGORIES: readonly string[] = [
   '@keyspace',
   '@read',
   '@write',
@@ -34,6 +34,7 @@ const ORDER = [
   '@list',
   '@hash',
   '@string',
+  '@array',
   '@bitmap',
   '@hyperloglog',
   '@geo',
@@ -58,5 +59,5 @@ export function categoriesOf(spec: CommandSpec<never>): string[] {
   const group = BY_GROUP[spec.group];
   if (group !== undefined && !spec.notInGroup) found.add(group);
   found.add(spec.flags.includes('fast') ? '@fast' : '@slow');
-  return [...found].sort((a, b) => ORDER.indexOf(a) - ORDER.indexOf(b));
+  return [...found].sort((a, b) => CATEGORIES.indexOf(a) - CATEGORIES.indexOf(b));
 }

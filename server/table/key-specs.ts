@@ -1,5 +1,6 @@
-import { type CommandRow, countedKeys } from '../table/index.js';
-import { storeKeyOf } from './generic/sort-store-key.js';
+import { countedKeys } from './counted-keys.js';
+import { storeKeyOf } from './sort-store-key.js';
+import type { CommandRow } from './table.js';
 
 /** A run of a command's keys and what it does to them (https://redis.io/docs/latest/develop/reference/key-specs/). */
 export interface KeySpec {
@@ -148,6 +149,8 @@ const FLAGS: Readonly<Record<string, readonly string[]>> = {
   ssubscribe: ['not_key'],
   sunsubscribe: ['not_key'],
   watch: ['RO'],
+  'kv.put': ['RW update'],
+  'kv.del': ['RW delete'],
 };
 
 /** Keys among the options. */
@@ -212,10 +215,13 @@ function ownKeySpecs({ spec, isWrite }: CommandRow): KeySpec[] {
 }
 
 /** What this very command would do to the keys of a run: of some it depends on the arguments. */
-export function flagsIn({ flags }: KeySpec, argv: readonly string[]): readonly string[] {
+export function flagsIn(
+  { flags }: KeySpec,
+  { spec: { name } }: CommandRow,
+  argv: readonly string[],
+): readonly string[] {
   if (!flags.includes('variable_flags')) return flags;
   const words = argv.slice(2).map((word) => word.toLowerCase());
-  const name = argv[0].toLowerCase();
   if (name === 'delex') return words.length > 0 ? ['RW', 'delete'] : ['RM', 'delete'];
   if (name === 'set') {
     if (words.slice(1).includes('get')) return ['RW', 'access', 'update'];

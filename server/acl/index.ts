@@ -1,0 +1,20 @@
+// Users and their rights, as Redis's ACL has them: the rules, the check of a command against them, the
+// users of a node, and the log of what was refused. It knows no connection.
+
+export { writeAclFile } from './acl-file.js';
+export {
+  configuredUsers,
+  replacing,
+  ruleContext,
+  showInSettings,
+  usersOf,
+  usersOfLines,
+  withPassword,
+} from './configured.js';
+export { type Denial, denialLine, denialText } from './denial.js';
+export { DenialLog, type Denied } from './denial-log.js';
+export { channelsText, keysText, type Selector } from './selector.js';
+export { hasBlanks } from './selector-rules.js';
+export { OPEN_DEFAULT, User } from './user.js';
+export { newUser, withRules } from './user-rules.js';
+export type { UserChanges, UserEdit, Users } from './users.js';

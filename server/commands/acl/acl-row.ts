@@ -1,0 +1,15 @@
+import type { ServerCommandSpec } from '../../call/index.js';
+import { NO_KEYS } from '../../table/index.js';
+
+type Own = Pick<ServerCommandSpec, 'name' | 'arity' | 'summary' | 'complexity' | 'syntax' | 'run'> &
+  Partial<Pick<ServerCommandSpec, 'since' | 'note'>>;
+
+/** A subcommand of ACL that tells nothing about other users. */
+export function aclRow(own: Own): ServerCommandSpec {
+  return { flags: ['noscript', 'loading', 'stale'], keys: NO_KEYS, group: 'server', since: '6.0.0', ...own };
+}
+
+export function aclAdminRow(own: Own): ServerCommandSpec {
+  const row = aclRow(own);
+  return { ...row, flags: ['admin', ...row.flags] };
+}

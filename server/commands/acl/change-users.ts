@@ -1,0 +1,144 @@
+import {
+  configuredUsers,
+  hasBlanks,
+  newUser,
+  replacing,
+  ruleContext,
+  User,
+  type UserEdit,
+  usersOfLines,
+  withPassword,
+  withRules,
+  writeAclFile,
+} from '../../acl/index.js';
+import type { ServerCall, ServerCommandSpec } from '../../call/index.js';
+import { SettingError } from '../../config/index.js';
+import { type ReplyWriter, toWire } from '../../resp/index.js';
+import { aclAdminRow } from './acl-row.js';
+
+const NO_FILE =
+  'ERR This Redis instance is not configured to use an ACL file. You may want to specify users via the ACL SETUSER command and then issue a CONFIG REWRITE (assuming you have a Redis configuration file set) in order to store users in the Redis configuration.';
+
+/** If the change ends the caller's own connection, that waits for the reply. */
+function change({ client, server }: ServerCall, edit: UserEdit, done: (error: string | null) => void): void {
+  client.userChanges++;
+  server.users.change(edit, (error) => {
+    client.userChanges--;
+    done(error);
+  });
+}
+
+function changeAndReply(
+  call: ServerCall,
+  edit: UserEdit,
+  answer = (reply: ReplyWriter): void => reply.ok(),
+): void {
+  const late = call.later();
+  change(call, edit, (error) => {
+    if (error === null) answer(late.reply);
+    else late.reply.error(error);
+    late.done();
+  });
+}
+
+/** After a CONFIG SET of the settings with these names: puts `requirepass` and `user` into force. */
+export function takeUserSettings(
+  call: ServerCall,
+  names: readonly string[],
+  done: (error: string | null) => void,
+): void {
+  const { settings, table } = call.server;
+  const [setsPassword, setsUsers] = ['requirepass', 'user'].map((one) =>
+    names.some((name) => name.toLowerCase() === one),
+  );
+  if (!setsPassword && !setsUsers) return done(null);
+  const { requirepass } = settings.values;
+  const listed = setsUsers ? usersOfLines(settings, table) : null;
+  const edit: UserEdit = (users) => {
+    const changes = new Map(listed === null ? [] : replacing(users, listed));
+    if (setsPassword)
+      changes.set('default', withPassword(changes.get('default') ?? users.get('default')!, requirepass));
+    return changes;
+  };
+  change(call, edit, done);
+}
+
+const setuser = aclAdminRow({
+  name: 'acl|setuser',
+  arity: -3,
+  summary: 'Makes or changes a user, by all of the rules or by none',
+  note: '`read=LEVEL` and `write=LEVEL` are further [rules](security.md#users)',
+  complexity: 'O(N) for N rules',
+  syntax: 'ACL SETUSER username [rule [rule ...]]',
+  run(call) {
+    const [, , name, ...rules] = call.argv;
+    if (hasBlanks(name)) return call.reply.error("ERR Usernames can't contain spaces or null characters");
+    const context = ruleContext(call.server.settings, call.server.table);
+    changeAndReply(call, (users) => {
+      const user = withRules(users.get(name) ?? newUser(name, context), rules, context);
+      return user instanceof User ? new Map([[name, user]]) : user.line;
+    });
+  },
+});
+
+const deluser = aclAdminRow({
+  name: 'acl|deluser',
+  arity: -3,
+  summary: 'Deletes users and closes their connections',
+  complexity: 'O(N) for N connections',
+  syntax: 'ACL DELUSER username [username ...]',
+  run(call) {
+    const names = call.argv.slice(2);
+    if (names.includes('default')) return call.reply.error("ERR The 'default' user cannot be removed");
+    let deleted = new Map<string, null>();
+    const edit: UserEdit = (users) => {
+      deleted = new Map(names.filter((name) => users.has(name)).map((name) => [name, null]));
+      return deleted;
+    };
+    changeAndReply(call, edit, (reply) => reply.integer(deleted.size));
+  },
+});
+
+const load = aclAdminRow({
+  name: 'acl|load',
+  arity: 2,
+  summary: "Replaces all users by those in this node's `aclfile`",
+  complexity: 'O(N) for N users',
+  syntax: 'ACL LOAD',
+  run(call) {
+    const { settings, table } = call.server;
+    if (settings.values.aclfile === '') return call.reply.error(NO_FILE);
+    let loaded: readonly User[];
+    try {
+      loaded = configuredUsers(settings, table);
+    } catch (error) {
+      if (!(error instanceof SettingError)) throw error;
+      return call.reply.error(`ERR ${toWire(error.message)}`);
+    }
+    changeAndReply(call, (users) => replacing(users, loaded));
+  },
+});
+
+const save = aclAdminRow({
+  name: 'acl|save',
+  arity: 2,
+  summary: "Writes all users to this node's `aclfile`",
+  complexity: 'O(N) for N users',
+  syntax: 'ACL SAVE',
+  run({ reply, server: { settings, users } }) {
+    if (settings.values.aclfile === '') return reply.error(NO_FILE);
+    const all = users.sorted();
+    if (all.some(({ name }) => hasBlanks(name)))
+      return reply.error('ERR An ACL file cannot hold a user with a space in its name');
+    try {
+      writeAclFile(settings, all);
+    } catch (error) {
+      return reply.error(
+        `ERR There was an error trying to save the ACLs: ${toWire((error as Error).message)}`,
+      );
+    }
+    reply.ok();
+  },
+});
+
+export const changingRows: readonly ServerCommandSpec[] = [setuser, deluser, load, save];

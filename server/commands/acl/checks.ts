@@ -1,0 +1,45 @@
+import { type Denial, type Denied, denialLine, type User } from '../../acl/index.js';
+import type { ServerContext } from '../../call/index.js';
+import type { ClientState } from '../../client/index.js';
+import type { CommandRow, CommandTable } from '../../table/index.js';
+import { clientLine } from '../connection/client-list.js';
+
+/** Why the user may not run the command, or the one inside it if it is KV.AT. */
+export function denialOf(
+  { rights }: User,
+  row: CommandRow,
+  argv: readonly string[],
+  table: CommandTable,
+): Denial | null {
+  const denial = rights.denial(row, argv);
+  if (denial !== null || row.spec.name !== 'kv.at') return denial;
+  const inner = argv.slice(2);
+  const innerRow = table.find(inner);
+  return innerRow?.arityFits(inner.length) ? rights.denial(innerRow, inner) : null;
+}
+
+/** For ACL LOG and INFO. */
+export function logDenial(
+  server: ServerContext,
+  client: ClientState,
+  { reason, object }: Denial | { readonly reason: 'auth'; readonly object: string },
+  context: Denied['context'] = client.queued >= 0 ? 'multi' : 'toplevel',
+  userName: string = client.user.name,
+): void {
+  if (reason === 'pattern') return;
+  const clientInfo = clientLine(client, { now: server.nowMs(), server });
+  server.denials.add({ reason, context, object, userName, clientInfo });
+}
+
+/** Logs why the client may not run the command, and gives the error line; null: it may. */
+export function refuseByRights(
+  server: ServerContext,
+  client: ClientState,
+  row: CommandRow,
+  argv: readonly string[],
+): string | null {
+  const denial = denialOf(client.user, row, argv, server.table);
+  if (denial === null) return null;
+  logDenial(server, client, denial);
+  return denialLine(denial, client.user.name);
+}

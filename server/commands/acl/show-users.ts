@@ -1,0 +1,104 @@
+import { channelsText, denialText, keysText, type Selector } from '../../acl/index.js';
+import type { ServerCommandSpec } from '../../call/index.js';
+import { beforeNul, Errors, type ReplyWriter } from '../../resp/index.js';
+import { aclAdminRow, aclRow } from './acl-row.js';
+import { denialOf } from './checks.js';
+
+export function writeTexts(reply: ReplyWriter, texts: readonly string[]): void {
+  reply.array(texts.length);
+  for (const text of texts) reply.bulk(text);
+}
+
+/** Three pairs of a map. */
+function writeSelector(reply: ReplyWriter, selector: Selector): void {
+  const fields = {
+    commands: selector.commands.join(' '),
+    keys: keysText(selector),
+    channels: channelsText(selector),
+  };
+  for (const text of Object.entries(fields).flat()) reply.bulk(text);
+}
+
+const getuser = aclAdminRow({
+  name: 'acl|getuser',
+  arity: 3,
+  summary: "Tells a user's flags, hashed passwords and rights",
+  complexity: 'O(N) for N rules',
+  syntax: 'ACL GETUSER username',
+  run({ argv, reply, server }) {
+    const user = server.users.all.get(argv[2]);
+    if (user === undefined) return reply.null();
+    const [own, ...others] = user.rights.selectors;
+    const { flags } = user;
+    reply.map(6);
+    reply.bulk('flags');
+    reply.set(flags.length);
+    for (const flag of flags) reply.bulk(flag);
+    reply.bulk('passwords');
+    writeTexts(reply, user.login.passwords);
+    writeSelector(reply, own);
+    reply.bulk('selectors');
+    reply.array(others.length);
+    for (const selector of others) {
+      reply.map(3);
+      writeSelector(reply, selector);
+    }
+  },
+});
+
+const list = aclAdminRow({
+  name: 'acl|list',
+  arity: 2,
+  summary: 'Tells every user as a line of an ACL file',
+  complexity: 'O(N) for N users',
+  syntax: 'ACL LIST',
+  run: ({ reply, server }) =>
+    writeTexts(
+      reply,
+      server.users.sorted().map(({ line }) => line),
+    ),
+});
+
+const users = aclAdminRow({
+  name: 'acl|users',
+  arity: 2,
+  summary: 'Names the users',
+  complexity: 'O(N) for N users',
+  syntax: 'ACL USERS',
+  run: ({ reply, server }) =>
+    writeTexts(
+      reply,
+      server.users.sorted().map(({ name }) => name),
+    ),
+});
+
+const whoami = aclRow({
+  name: 'acl|whoami',
+  arity: 2,
+  summary: 'Names the user of this connection',
+  complexity: 'O(1)',
+  syntax: 'ACL WHOAMI',
+  run: ({ reply, client }) => reply.bulk(client.user.name),
+});
+
+const dryrun = aclAdminRow({
+  name: 'acl|dryrun',
+  arity: -4,
+  since: '7.0.0',
+  summary: 'Tells whether a user may run a command, and runs nothing',
+  complexity: 'O(N) for N arguments',
+  syntax: 'ACL DRYRUN username command [arg [arg ...]]',
+  run({ argv, reply, server }) {
+    const user = server.users.all.get(argv[2]);
+    if (user === undefined) return reply.error(`ERR User '${beforeNul(argv[2])}' not found`);
+    const inner = argv.slice(3);
+    const row = server.table.find(inner);
+    if (row === undefined) return reply.error(`ERR Command '${beforeNul(inner[0])}' not found`);
+    if (!row.arityFits(inner.length)) return reply.error(Errors.arity(row.spec.name));
+    const denial = denialOf(user, row, inner, server.table);
+    if (denial === null || denial.reason === 'pattern') reply.ok();
+    else reply.bulk(denialText(denial, user.name));
+  },
+});
+
+export const showingRows: readonly ServerCommandSpec[] = [getuser, list, users, whoami, dryrun];

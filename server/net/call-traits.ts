@@ -1,0 +1,29 @@
+import type { CommandCall } from '../exec/index.js';
+import type { Hold } from './pending-slots.js';
+
+export function isAbout(call: CommandCall, slots: ReadonlySet<number>): boolean {
+  if (call.row.alone) return true;
+  for (let i = 0; i < call.keys.count; i++) if (slots.has(call.keys.at(i).slot)) return true;
+  return false;
+}
+
+export function usesKeys({ row }: CommandCall): boolean {
+  return row.hasKeys || row.isWrite || row.spec.name === 'exec' || row.spec.name === 'kv.at';
+}
+
+export function holdOf(call: CommandCall): Hold {
+  if (call.isSlotStep) return 'slot step';
+  // A register has a queue of its own: what comes after must not overtake it, nor it what came before.
+  if (call.serial && !call.isJoint) return 'exclusive';
+  if (!call.isWrite) return 'read';
+  return call.row.oneKey ? 'write' : 'exclusive';
+}
+
+/** Also when the write is inside of another command. */
+export function mayWrite({ row, argv, client, server }: CommandCall): boolean {
+  if (row.isWrite || !row.alone) return row.isWrite;
+  if (row.spec.name === 'exec') return client.transaction.writes;
+  if (row.spec.name !== 'kv.at') return false;
+  const inner = server.table.resolve(argv.slice(2));
+  return typeof inner !== 'string' && inner.isWrite;
+}
