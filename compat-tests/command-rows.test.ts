@@ -125,7 +125,7 @@ describe('COMMAND', () => {
   it('COUNT, LIST, INFO and DOCS tell of the same commands', async () => {
     const count = commandTable().rows.length;
     expect(await ours.command('COMMAND', 'COUNT')).toBe(`:${count}\r\n`);
-    expect((await ask(ours, 'COMMAND', 'LIST')).elements).toHaveLength(count);
+    expect((await ask(ours, 'COMMAND', 'LIST')).elements).toHaveLength(everyName.length);
     expect((await ask(ours, 'COMMAND')).elements).toHaveLength(count);
     expect((await ask(ours, 'COMMAND', 'INFO')).elements).toHaveLength(count);
     expect((await ask(ours, 'COMMAND', 'DOCS')).elements).toHaveLength(count * 2);

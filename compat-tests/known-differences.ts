@@ -279,10 +279,9 @@ export const knownDifferences: readonly KnownDifference[] = [
     ringkv: /argument must be between 0 and 31536000 inclusive/,
   },
   {
-    what: 'CONFIG SET maxmemory, save, appendonly and port',
-    reason:
-      'nothing is ever evicted, everything is in the log, and a node does not change its address while it runs',
-    script: 'CONFIG SET maxmemory 0',
+    what: 'CONFIG SET port, bind, tls-port and tls-cluster',
+    reason: 'a node does not change its ports while it runs',
+    script: 'CONFIG SET tls-port 0',
     redis: /^\+OK/,
     ringkv: /can't set immutable config/,
   },

@@ -167,7 +167,7 @@ export class Frontend {
     const { node, records } = cluster;
     const clients = () => this.listener.clients;
     const blocking = () => this.blocking;
-    const table = commandTable();
+    const table = commandTable(settings.values.renameCommand);
     return {
       settings,
       table,

@@ -12,7 +12,7 @@ import { hlcFromMs } from '../cluster/versions/index.js';
 import { DamagedRow } from '../storage/records/index.js';
 import { configuredUsers } from './acl/index.js';
 import { ServerAssembly } from './assembly.js';
-import { commandTable } from './commands/index.js';
+import { commandTable, wrongRenames } from './commands/index.js';
 import { SettingError, type Settings } from './config/index.js';
 import { clientsThatFit } from './net/index.js';
 import { readRows } from './node/index.js';
@@ -48,6 +48,8 @@ export async function startServer(
   settings.protect();
   // A wrong user ends the start before anything is opened.
   configuredUsers(settings, commandTable());
+  const wrong = wrongRenames(values.renameCommand);
+  if (wrong.length > 0) throw new SettingError(wrong.join('; '));
   const fit = clientsThatFit(values.maxclients);
   if (fit < values.maxclients)
     log.warn(

@@ -18,6 +18,7 @@ function ours(): Feed {
   const decoder = new RequestDecoder({
     ...DEFAULT_DECODER_LIMITS,
     maxBulkBytes: () => DEFAULT_DECODER_LIMITS.maxBulkBytes,
+    maxQueryBuffer: () => DEFAULT_DECODER_LIMITS.maxQueryBuffer,
     authenticated: () => true,
   });
   return (chunk) => {

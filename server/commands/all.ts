@@ -1,3 +1,4 @@
+import { type Rename, renamesOnWire } from '../config/index.js';
 import { CommandTable } from '../table/index.js';
 import { aclCommand } from './acl/acl.js';
 import { bitmapCommands } from './bitmap/bitmap.js';
@@ -28,8 +29,8 @@ import { stringCommands } from './strings/strings.js';
 import { transactionCommands } from './transactions/transactions.js';
 
 /** Every command there is. */
-export function commandTable(): CommandTable {
-  return new CommandTable([
+export function commandTable(renames: readonly Rename[] = []): CommandTable {
+  const specs = [
     ...stringCommands,
     ...hashCommands,
     ...listCommands,
@@ -57,5 +58,6 @@ export function commandTable(): CommandTable {
     ...ringCommands,
     ...ringChangeCommands,
     ...hotKeyCommands,
-  ]);
+  ];
+  return new CommandTable(specs, renamesOnWire(renames));
 }

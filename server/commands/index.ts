@@ -4,3 +4,4 @@
 export { denialOf, logDenial, refuseByRights } from './acl/checks.js';
 export { commandTable } from './all.js';
 export { isVersionText } from './ringkv/dots.js';
+export { wrongRenames } from './wrong-renames.js';

@@ -1,6 +1,8 @@
 // The settings: their table, their values in a running node, config files and users.
 
+export { BROKEN_PROMISES } from './broken-promises.js';
 export { type EventClass, parseClasses } from './event-classes.js';
+export { IDLE_SETTINGS, ONLY_IN_FILES } from './idle-settings.js';
 export { YES_NO } from './kinds.js';
 export {
   cacheBytes,
@@ -12,13 +14,14 @@ export {
 } from './memory-budget.js';
 export type { OutputLimit, OutputLimits } from './output-limits.js';
 export { isFor, type PolicyRule } from './policy-rules.js';
-export { REDIS_SETTINGS, WITHOUT_EFFECT } from './redis-settings.js';
+export { REDIS_SETTINGS } from './redis-settings.js';
+export { type Rename, renamesOnWire } from './renames.js';
 export { replaceFile } from './replace-file.js';
 export { serverMode } from './server-mode.js';
 export { isSecret } from './setting-names.js';
 export type { SettingRow } from './setting-row.js';
 export { envName, SettingError, Settings } from './settings.js';
-export { isOnlyOfRedis } from './settings-file.js';
+export { isOnlyOfRedis, REPEATED_FLAGS } from './settings-file.js';
 export {
   SETTINGS,
   type SettingName,

@@ -1,5 +1,6 @@
 import { z } from 'zod';
 import { type PolicyRule, parseRules, RULES_ALLOWED } from './policy-rules.js';
+import { parseRenames, RENAMES_ALLOWED, type Rename } from './renames.js';
 import { parseUsers, printUsers, USERS_ALLOWED, type UserLine } from './users.js';
 import { printWords } from './words.js';
 
@@ -16,7 +17,7 @@ export interface Kind<T> {
 export const MB = 1024 * 1024;
 export const GB = 1024 * MB;
 
-const UNITS: Readonly<Record<string, number>> = {
+export const UNITS: Readonly<Record<string, number>> = {
   '': 1,
   b: 1,
   k: 1000,
@@ -126,6 +127,22 @@ export function text(allowed = 'any text', pattern = /^/): Kind<string> {
   };
 }
 
+/** Numbers from 0 to 100, with blanks between them. */
+export function percentiles(): Kind<readonly number[]> {
+  const allowed = 'numbers from 0 to 100, with blanks between them';
+  const parse = (list: string): number[] =>
+    list === '' ? [] : list.split(' ').map((one) => (/^-?\d*\.?\d+$/.test(one) ? Number(one) : Number.NaN));
+  const schema = z
+    .string()
+    .transform(parse)
+    .refine((all) => all.every((one) => one >= 0 && one <= 100), allowed);
+  const objection = (list: string): string =>
+    parse(list).some(Number.isNaN)
+      ? 'Invalid latency-tracking-info-percentiles parameters'
+      : 'latency-tracking-info-percentiles parameters should sit between [0.0,100.0]';
+  return { schema, allowed, objection, print: (all) => all.join(' ') };
+}
+
 /** A number of replicas or a level's name. */
 export function level(): Kind<string> {
   const allowed = 'one, two, quorum, all or a number of replicas';
@@ -146,6 +163,10 @@ export function policyTable(): Kind<readonly PolicyRule[]> {
 /** The `user` lines. */
 export function userTable(): Kind<readonly UserLine[]> {
   return table(parseUsers, USERS_ALLOWED, printUsers);
+}
+
+export function renameTable(): Kind<readonly Rename[]> {
+  return table(parseRenames, RENAMES_ALLOWED, (renames) => printWords(renames.flat()));
 }
 
 function table<T>(

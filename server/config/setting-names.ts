@@ -5,8 +5,10 @@ export function camelCase(name: string): string {
   return name.replace(/-(.)/g, (_, letter: string) => letter.toUpperCase());
 }
 
+const SECRETS_OF_REDIS = /^((master|primary)(auth|user)|tls-(client-)?key-file-pass)$/i;
+
 /** Whether a setting holds passwords, whatever the case of its name. */
 export function isSecret(name: string): boolean {
   const rows: Readonly<Record<string, SettingRow>> = SETTINGS;
-  return rows[name.toLowerCase()]?.secret === true;
+  return rows[name.toLowerCase()]?.secret === true || SECRETS_OF_REDIS.test(name);
 }

@@ -1,6 +1,7 @@
 import { readConfigFile } from './config-file.js';
 import type { ConfigLine } from './config-line.js';
-import { hasNoEffect, REDIS_SETTINGS } from './redis-settings.js';
+import { hasNoEffect, IDLE_SETTINGS } from './idle-settings.js';
+import { REDIS_SETTINGS } from './redis-settings.js';
 import type { SettingRow } from './setting-row.js';
 import { SETTINGS } from './table.js';
 import { printWords, wordsOf } from './words.js';
@@ -18,20 +19,27 @@ export interface SettingsFile {
   readonly settings: readonly GivenSetting[];
   /** What is wrong with the file, each with its line. */
   readonly wrong: readonly string[];
-  /** Names of Redis's settings in it that mean nothing to RingKV. */
-  readonly idle: readonly string[];
+  /** Redis's settings in it that mean nothing to RingKV. */
+  readonly idle: readonly GivenSetting[];
   /** Lines that may have been meant otherwise than they are read. */
   readonly notes: readonly string[];
 }
 
+/** Flags of redis-server that have several words, and may come several times. */
+export const REPEATED_FLAGS: ReadonlySet<string> = new Set(['include', 'rename-command']);
+
 export function isOnlyOfRedis(name: string): boolean {
+  if (REPEATED_FLAGS.has(name)) return true;
   return !Object.hasOwn(ROWS, name) && (Object.hasOwn(REDIS_SETTINGS, name) || hasNoEffect(name));
 }
 
 /** Reads a config file of RingKV, Redis or Valkey, if there is a path, and as Redis does `flags` as its last lines. */
 export function readSettingsFile(path: string, flags: readonly GivenSetting[]): SettingsFile {
   const wrong: string[] = [];
-  const lines = [...(path === '' ? [] : readConfigFile(path, wrong)), ...flags.map(lineOf)];
+  const lines = [
+    ...(path === '' ? [] : readConfigFile(path, wrong)),
+    ...flags.flatMap((flag) => linesOf(flag, wrong)),
+  ];
   const given = (name: string): string | undefined => {
     const last = lines.findLast((line) => line.name === name);
     return last && textOf(last);
@@ -54,20 +62,23 @@ export function readSettingsFile(path: string, flags: readonly GivenSetting[]): 
   return {
     settings: wholeTables(settings),
     wrong,
-    idle: [...new Set(lines.map(({ name }) => name).filter(hasNoEffect))],
+    idle: lines
+      .filter(({ name }) => ROWS[name] === undefined && hasNoEffect(name))
+      .map((line) => ({ name: line.name, value: textOf(line), source: line.source })),
     notes: lines
       .filter(({ name, wasReadOtherwise }) => wasReadOtherwise && ROWS[name] !== undefined)
       .map(({ name, source }) => `${source}: quotes and backslashes of ${name} are read as Redis reads them`),
   };
 }
 
-function lineOf({ name, value, source }: GivenSetting): ConfigLine {
-  return { name, words: [value], whole: value, wasReadOtherwise: false, source };
+function linesOf({ name, value, source }: GivenSetting, wrong: string[]): ConfigLine[] {
+  if (name === 'include') return (wordsOf(value) ?? [value]).flatMap((path) => readConfigFile(path, wrong));
+  return [{ name, words: [value], whole: value, wasReadOtherwise: false, source }];
 }
 
-/** Which setting a line of a config file sets. */
-export function settingOf({ name }: ConfigLine): string {
-  return REDIS_SETTINGS[name]?.as ?? name;
+/** The one name of a setting that has several. */
+export function ownName(name: string): string {
+  return REDIS_SETTINGS[name]?.as ?? IDLE_SETTINGS.get(name)?.name ?? name;
 }
 
 /** A setting that takes one value takes all of the line for it, blanks included. */

@@ -62,7 +62,7 @@ describe('a config file', () => {
       'requirepass "a',
       'timeout soon',
       'replicaof 10.0.0.1 6379',
-      'rename-command FLUSHALL ""',
+      'rename-command FLUSHALL',
       'maxmemory-policy allkeys-lru',
       'tls-port 6380',
     ];

@@ -3,10 +3,13 @@ import { beforeNul } from '../resp/index.js';
 import { rewriteConfigFile } from './config-file.js';
 import { type ConfigLine, printLine } from './config-line.js';
 import { conflictsIn, unprotectedHosts } from './conflicts.js';
+import { IDLE_SETTINGS } from './idle-settings.js';
+import { IdleValues } from './idle-values.js';
 import { defaultsWithin, memoryLimitOf, overBudget } from './memory-budget.js';
+import { REDIS_SETTINGS } from './redis-settings.js';
 import { camelCase } from './setting-names.js';
 import type { SettingRow } from './setting-row.js';
-import { type GivenSetting, isOnlyOfRedis, readSettingsFile, settingOf } from './settings-file.js';
+import { type GivenSetting, isOnlyOfRedis, ownName, readSettingsFile } from './settings-file.js';
 import { SETTINGS, type SettingName, type SettingValues } from './table.js';
 import { wordsOf } from './words.js';
 
@@ -15,14 +18,21 @@ export class SettingError extends Error {}
 
 /** What Redis's tools ask for, and what it is here; these cannot be set. */
 const FIXED: Readonly<Record<string, string>> = {
-  appendonly: 'yes',
   maxmemory: '0',
   'maxmemory-policy': 'noeviction',
-  save: '',
 };
 
 const FLAG = 'the flag --';
 const ROWS = SETTINGS as Readonly<Record<string, SettingRow>>;
+/** What CONFIG GET and CONFIG SET know. */
+const NAMES: ReadonlySet<string> = new Set(
+  [
+    ...Object.keys(ROWS).filter((name) => name !== 'rename-command'),
+    ...Object.keys(FIXED),
+    ...Object.keys(REDIS_SETTINGS).filter((name) => REDIS_SETTINGS[name].show !== undefined),
+    ...IDLE_SETTINGS.keys(),
+  ].sort(),
+);
 
 export interface SettingInputs {
   /** From the command line, by setting name. */
@@ -34,6 +44,7 @@ export interface SettingInputs {
 export class Settings {
   readonly values: SettingValues;
   private readonly texts = new Map<string, string>();
+  private readonly idle = new IdleValues();
   private readonly given = new Set<string>();
   private readonly changed = new Set<string>();
   private readonly listeners = new Map<string, (() => void)[]>();
@@ -69,8 +80,10 @@ export class Settings {
     if (wrong.length === 0) wrong.push(...conflictsIn(settings.values));
     if (wrong.length > 0) throw new SettingError(wrong.join('\n'));
     settings.notes.push(...file.notes, ...overBudget(settings.values));
+    if (settings.values.minReplicasToWrite > 0 && settings.values.seeds.length === 0)
+      settings.notes.push('min-replicas-to-write is above 0: a single node refuses every write');
     if (file.idle.length > 0) {
-      settings.notes.push(`settings of Redis without effect here: ${file.idle.join(', ')}`);
+      settings.notes.push(...settings.idle.load(file.idle, settings.values));
       if (!all.some(({ name }) => name === 'host'))
         settings.notes.push('there is no bind line: Redis would listen on all addresses, RingKV does on one');
     }
@@ -91,55 +104,73 @@ export class Settings {
     if (wrong !== undefined) throw new SettingError(wrong);
   }
 
-  /** All settings whose name `matches`, as text, in the order of their names. */
-  get(matches: (name: string) => boolean): [name: string, value: string][] {
-    const fixed: typeof FIXED =
-      this.values.clusterRedirects === 'no' ? { ...FIXED, 'cluster-enabled': 'no' } : FIXED;
-    const all = [...Object.keys(ROWS), ...Object.keys(fixed)].sort();
-    return all.filter(matches).map((name) => [name, fixed[name] ?? this.text(name)]);
+  /** All settings whose name `matches`, as text, in the order of their names. A hidden one matches only by its whole name. */
+  get(matches: (name: string, isHidden: boolean) => boolean): [name: string, value: string][] {
+    return [...NAMES]
+      .filter((name) => matches(name, IDLE_SETTINGS.get(name)?.hidden === true))
+      .map((name) => [name, this.shown(name)]);
   }
 
-  /** CONFIG SET: all or none. Returns null or what is wrong, as Redis 7.0 words it. */
+  private shown(name: string): string {
+    if (name === 'cluster-enabled') return this.values.clusterRedirects === 'yes' ? 'yes' : 'no';
+    const text = FIXED[name] ?? this.text(ownName(name));
+    return REDIS_SETTINGS[name]?.show?.(text, this.values) ?? text;
+  }
+
+  /** CONFIG SET: all or none. Returns null or what is wrong, as Redis words it. */
   set(pairs: readonly (readonly [name: string, value: string | undefined])[]): string | null {
-    const seen = new Set<string>();
+    const changes = new Map<string, string>();
     for (const [given, value] of pairs) {
       const name = given.toLowerCase();
-      if (ROWS[name] === undefined && FIXED[name] === undefined)
+      if (!NAMES.has(name))
         return `ERR Unknown option or number of arguments for CONFIG SET - '${beforeNul(given)}'`;
-      if (!ROWS[name]?.mutable) return failed(name, "can't set immutable config");
-      if (seen.has(name)) return failed(name, 'duplicate parameter');
+      if (!(ROWS[ownName(name)] ?? IDLE_SETTINGS.get(name))?.mutable)
+        return failed(given, "can't set immutable config");
+      if (changes.has(name)) return failed(given, 'duplicate parameter');
       if (value === undefined) return failed(name, 'argument must be text in UTF-8');
-      seen.add(name);
+      changes.set(name, value);
     }
-    const before = pairs.map(([name]) => this.texts.get(name.toLowerCase())!);
-    const wrong = this.putAll(pairs, seen);
+    const names = new Set([...changes.keys()].map(ownName));
+    const before = [...names].map((name) => [name, this.texts.get(name) ?? this.idle.get(name)]);
+    const wrong = this.putAll(changes, names);
     if (wrong !== null) {
-      pairs.forEach(([name], i) => {
-        this.put(name.toLowerCase(), before[i]);
-      });
+      for (const [name, text] of before) {
+        if (ROWS[name] === undefined) this.idle.restore(name, text);
+        else this.put(name, text);
+      }
       return wrong;
     }
-    for (const name of seen) {
+    for (const name of names) {
       this.changed.add(name);
       for (const listener of this.listeners.get(name) ?? []) listener();
     }
     return null;
   }
 
+  /** Of CONFIG SET, by any of the setting's names. Throws with what is wrong. */
+  private change(name: string, value: string): void {
+    const own = ownName(name);
+    const redis = REDIS_SETTINGS[name];
+    if (ROWS[own] === undefined) return this.idle.set(own, value, this.values);
+    const text = (redis?.show && redis.read(value, () => undefined)) ?? value;
+    if (!this.put(own, text)) throw new Error(ROWS[own].kind.objection(text));
+  }
+
   /** Null or what is wrong; some may be put by then. */
-  private putAll(
-    pairs: readonly (readonly [name: string, value: string | undefined])[],
-    names: ReadonlySet<string>,
-  ): string | null {
-    for (const [given, value] of pairs) {
-      const name = given.toLowerCase();
-      if (!this.put(name, value!)) return failed(name, ROWS[name].kind.objection(value!));
-      const [conflict] = [
-        ...(this.isProtected ? unprotectedHosts(this.values) : []),
-        ...conflictsIn(this.values),
-      ];
-      if (conflict !== undefined) return failed(name, conflict);
+  private putAll(changes: ReadonlyMap<string, string>, names: ReadonlySet<string>): string | null {
+    for (const [name, value] of changes) {
+      try {
+        this.change(name, value);
+      } catch (error) {
+        return failed(name, (error as Error).message);
+      }
     }
+    const [conflict] = [
+      ...(this.isProtected ? unprotectedHosts(this.values) : []),
+      ...conflictsIn(this.values),
+    ];
+    if (conflict !== undefined)
+      return failed([...names].find((name) => conflict.includes(name)) ?? [...names][0], conflict);
     for (const taker of this.takers) {
       const name = [...names].find((one) => taker.names.has(one));
       try {
@@ -177,7 +208,7 @@ export class Settings {
       words[0] === 'default' &&
       !lines.has('user') &&
       !this.values.user.some((user) => user.name === 'default');
-    const ofLine = (line: ConfigLine): string => (isRepetition(line) ? 'requirepass' : settingOf(line));
+    const ofLine = (line: ConfigLine): string => (isRepetition(line) ? 'requirepass' : ownName(line.name));
     let undone: string[] = [];
     try {
       rewriteConfigFile(config, lines, ofLine, (path) => {
@@ -208,13 +239,14 @@ export class Settings {
   }
 
   private text(name: string): string {
+    if (ROWS[name] === undefined) return this.idle.get(name);
     return ROWS[name].kind.print((this.values as Record<string, unknown>)[camelCase(name)]);
   }
 
   /** The line of a config file that sets it. */
   private line(name: string): string {
     const text = this.text(name);
-    const isTable = ROWS[name].lines !== undefined && text !== '';
+    const isTable = ROWS[name]?.lines !== undefined && text !== '';
     return printLine(name, (isTable ? wordsOf(text) : undefined) ?? [text]);
   }
 

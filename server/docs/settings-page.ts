@@ -1,4 +1,12 @@
-import { envName, REDIS_SETTINGS, SETTINGS, type SettingRow, WITHOUT_EFFECT } from '../config/index.js';
+import {
+  BROKEN_PROMISES,
+  envName,
+  IDLE_SETTINGS,
+  ONLY_IN_FILES,
+  REDIS_SETTINGS,
+  SETTINGS,
+  type SettingRow,
+} from '../config/index.js';
 
 /** The reference page of settings, from their table. */
 export function settingsPage(): string {
@@ -31,19 +39,40 @@ function ofRedis(): string[] {
     '## Settings of Redis',
     '',
     'RingKV also reads a config file of Redis or Valkey ([Coming from Redis](from-redis.md)). Settings in the table above',
-    'keep their meaning, and those below are translated. A *refused* setting stops the start with the message shown, unless',
-    'its value is harmless, as in `cluster-enabled no`.',
+    'keep their meaning, and those below are translated. A *refused* setting stops the start, or fails in `CONFIG SET`,',
+    'with the message shown, unless its value is harmless, as in `cluster-enabled no`.',
     '',
     '| setting of Redis | here |',
     '|---|---|',
     ...Object.entries(REDIS_SETTINGS).map(([name, { doc }]) => tableRow([`\`${name}\``, doc])),
     '',
-    'These have no effect, and the log names them at the start:',
+    'Some values of the next settings promise safety that RingKV does not give. `CONFIG SET` refuses those values. In a file',
+    'they are ignored, and the log says why.',
     '',
-    '```text',
-    WITHOUT_EFFECT.trim(),
-    '```',
+    '| setting of Redis | why |',
+    '|---|---|',
+    ...Object.entries(BROKEN_PROMISES).map(([name, { reason }]) => tableRow([`\`${name}\``, reason])),
+    '',
+    'These have no effect, and the log names them at the start. `CONFIG SET` checks their values as Redis does, `CONFIG GET`',
+    'shows them, and `CONFIG REWRITE` saves them. Writes are logged whatever `appendonly` says, and `save` makes no snapshots.',
+    '',
+    ...block(
+      [...IDLE_SETTINGS.keys()].filter((name) => !(name in REDIS_SETTINGS || name in BROKEN_PROMISES)),
+    ),
+    '',
+    'These are ignored in a file, and unknown to `CONFIG`:',
+    '',
+    ...block([...ONLY_IN_FILES]),
   ];
+}
+
+function block(names: string[]): string[] {
+  const lines =
+    names
+      .sort()
+      .join(' ')
+      .match(/\S.{0,110}(?= |$)/g) ?? [];
+  return ['```text', ...lines, '```'];
 }
 
 function tableRow(cells: readonly string[]): string {

@@ -1,5 +1,6 @@
 import { HTTPException } from 'hono/http-exception';
 import type { ContentfulStatusCode } from 'hono/utils/http-status';
+import { missingCommand } from '../operator/index.js';
 import type { Reply } from './inner-client.js';
 
 type Headers = Readonly<Record<string, string>>;
@@ -47,6 +48,8 @@ const NODES_FAULT = /^ERR (the command was run|the connection|max number of clie
 
 /** The error that a Redis client would get, as JSON. */
 export function errorAnswer(message: string): Response {
+  const missing = missingCommand(message);
+  if (missing !== undefined) return json(501, { error: 'renamed_command', message: missing });
   const [code] = message.split(' ', 1);
   const status = STATUS[code] ?? (NODES_FAULT.test(message) ? 503 : 400);
   const headers: Record<string, string> = {};

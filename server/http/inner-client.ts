@@ -1,6 +1,6 @@
 import { Duplex } from 'node:stream';
 import RedisParser from 'redis-parser';
-import { commandBytes } from '../operator/index.js';
+import { commandBytes, missingCommand } from '../operator/index.js';
 
 /** A reply in the shape of RESP2; an error is a value here, since in a transaction it is one of several. */
 export type Reply = Buffer | number | null | Error | readonly Reply[];
@@ -61,7 +61,11 @@ export class InnerClient {
     [this.socket.other, far.other] = [far, this.socket];
     const parser = new RedisParser({
       returnReply: (reply: Reply) => this.waiting.shift()?.(reply),
-      returnError: (error: Error) => this.waiting.shift()?.(error),
+      returnError: (error: Error) => {
+        this.waiting.shift()?.(error);
+        // It may be left with a watch, or inside of a transaction.
+        if (missingCommand(error.message) !== undefined) this.close();
+      },
       returnBuffers: true,
     });
     this.socket.on('data', (bytes) => parser.execute(bytes));

@@ -141,7 +141,9 @@ async function watch(client: InnerClient, key: Buffer, { oneOf, noneOf }: Condit
 
 /** Runs commands as one transaction, and gives their replies. */
 async function together(client: InnerClient, ...commands: readonly Command[]): Promise<readonly Reply[]> {
-  const all = [['MULTI'], ...commands, ['EXEC']].map((argv) => client.command(...argv));
+  // Without MULTI, which may be renamed, the commands would run unguarded.
+  sound(await client.command('MULTI'));
+  const all = [...commands, ['EXEC']].map((argv) => client.command(...argv));
   return ((await Promise.all(all)).map(sound).at(-1) as readonly Reply[] | null) ?? changed();
 }
 

@@ -192,9 +192,10 @@ function commandStats({ server }: InfoSources): InfoFields {
 
 function latencyStats({ server }: InfoSources): InfoFields {
   const fields: Record<string, string> = {};
+  const { latencyTracking, latencyTrackingInfoPercentiles } = server.settings.values;
   for (const row of server.table.everyRow()) {
-    if (row.calls === 0) continue;
-    const shown = [50, 99, 99.9].map(
+    if (row.calls === 0 || !latencyTracking) continue;
+    const shown = latencyTrackingInfoPercentiles.map(
       (percent) => `p${percent}=${percentile(row.histogram, percent).toFixed(3)}`,
     );
     fields[`latency_percentiles_usec_${row.spec.name}`] = shown.join(',');

@@ -4,6 +4,7 @@ import type { ClientState } from '../client/index.js';
 import { denialOf } from '../commands/index.js';
 import { Errors } from '../resp/index.js';
 import type { CommandRow } from '../table/index.js';
+import { lacksReplicas, NO_REPLICAS } from './min-replicas.js';
 
 /** They answer with messages, which CLIENT REPLY does not turn off. */
 export const SUBSCRIBING: ReadonlySet<string> = new Set([
@@ -29,6 +30,7 @@ export function objectionTo(
     return denialLine(denial, user.name);
   if (client.subscribed && client.resp === 2 && !ALLOWED_SUBSCRIBED.has(row.spec.name))
     return Errors.onlySubscribed(row.spec.name);
+  if (lacksReplicas(row, argv, client, server)) return NO_REPLICAS;
   const { long } = server.scripts;
   return long.refuses(client) && !row.spec.flags.includes('allow_busy') ? long.busyLine : null;
 }

@@ -198,7 +198,7 @@ export class Listener implements SessionHost {
       maxInlineBytes: values.protoInlineMaxBytes,
       maxMultibulk: MAX_MULTIBULK,
       authenticated: () => client.authenticated,
-      maxQueryBuffer: values.clientQueryBufferLimit,
+      maxQueryBuffer: () => values.clientQueryBufferLimit,
     });
     client.become(server.users.default);
     client.transaction = new Transaction(client, this.executor);

@@ -43,10 +43,11 @@ export class SessionBench {
     maxInlineBytes: 1000,
     maxMultibulk: 1000,
     authenticated: () => true,
-    maxQueryBuffer: 1 << 20,
+    maxQueryBuffer: () => 1 << 20,
   });
   readonly server = {
     table: new CommandTable(setCommands),
+    settings: { values: { minReplicasToWrite: 0 } },
     stats: { finished: () => {}, failed: () => {} },
     crossSlot: { command: () => {} },
     physicalDatabases: () => [0],

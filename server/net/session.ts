@@ -275,12 +275,12 @@ export class Session implements CallOwner {
     call.finish(message === '' ? null : message);
   }
 
-  private accept(argv: readonly string[]): void {
+  private accept(argv: string[]): void {
     const { client, host } = this;
     const { server } = host.executor;
     const now = server.nowMs();
     client.lastCommandMs = now;
-    const found = server.table.resolve(argv);
+    const found = server.table.names.resolve(argv);
     const call = this.free.pop() ?? host.executor.newCall();
     if (this.tidied > this.free.length) this.tidied = this.free.length;
     const row = typeof found === 'string' ? server.table.none : found;
@@ -313,11 +313,11 @@ export class Session implements CallOwner {
 
   /** In its turn: it ends or spoils a transaction, which an earlier WATCH still looks at. */
   private reject(call: CommandCall, objection: string): void {
-    const { client, host } = this;
+    const { client } = this;
     if (objection.startsWith('NOPERM')) refuseByRights(call.server, client, call.row, call.argv);
     client.transaction.spoil();
     call.row.rejectedCalls++;
-    const isExec = host.executor.server.table.lookup(call.argv[0])?.spec.name === 'exec';
+    const isExec = call.argv[0].toLowerCase() === 'exec' && !objection.startsWith('ERR unknown command');
     call.finish(isExec ? client.transaction.abort(objection) : objection);
   }
 

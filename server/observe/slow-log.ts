@@ -1,10 +1,6 @@
 import { partOf } from '../../storage/values/index.js';
 import type { ClientState } from '../client/index.js';
-import { isSecret } from '../config/index.js';
-
-/** Arguments kept of a slow command, and characters of each (Redis's `SLOWLOG_ENTRY_MAX_ARGC` and `_STRING`). */
-const MAX_ARGUMENTS = 32;
-const MAX_CHARS = 128;
+import { isSecret, type SettingValues } from '../config/index.js';
 
 export interface SlowEntry {
   readonly id: number;
@@ -23,22 +19,23 @@ export class SlowLog {
   private nextId = 0;
 
   constructor(
-    private readonly maxLength: () => number,
+    private readonly values: SettingValues,
     private readonly nowMs: () => number,
   ) {}
 
   add(argv: readonly string[], usec: number, client: ClientState): void {
     const at = Math.floor(this.nowMs() / 1000);
     const { address, name } = client;
+    const { slowlogMaxLen, slowlogEntryMaxArgc, slowlogEntryMaxStringLen } = this.values;
     this.entries.unshift({
       id: this.nextId++,
       at,
       usec,
-      argv: shownCommand(argv, MAX_ARGUMENTS, MAX_CHARS),
+      argv: shownCommand(argv, slowlogEntryMaxArgc, slowlogEntryMaxStringLen),
       address,
       name,
     });
-    if (this.entries.length > this.maxLength()) this.entries.length = this.maxLength();
+    if (this.entries.length > slowlogMaxLen) this.entries.length = slowlogMaxLen;
   }
 
   reset(): void {
@@ -52,7 +49,7 @@ export function shownCommand(
   maxArguments: number,
   maxChars: number,
 ): readonly string[] {
-  return redacted(shortened(argv, maxArguments, maxChars));
+  return shortened(redacted(argv), maxArguments, maxChars);
 }
 
 function redacted(argv: readonly string[]): readonly string[] {

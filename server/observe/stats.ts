@@ -56,7 +56,7 @@ export class Stats {
     private readonly preciseNow: () => number,
     private readonly nowMs: () => number,
   ) {
-    this.slowLog = new SlowLog(() => values.slowlogMaxLen, nowMs);
+    this.slowLog = new SlowLog(values, nowMs);
     this.latency = new LatencyEvents(nowMs);
   }
 

@@ -3,6 +3,7 @@ import { setTimeout as wait } from 'node:timers/promises';
 import { type Redis, ReplyError } from 'ioredis';
 import { HASH, LIST, SET, SORTED_SET } from '../../storage/values/index.js';
 import { commandBytes } from './command-bytes.js';
+import { missingCommand } from './missing-command.js';
 import type { PlainValue } from './restore-commands.js';
 
 /** What a server says that cannot answer now, and may soon. */
@@ -59,9 +60,11 @@ export async function libraryCommands(
 ): Promise<readonly Buffer[]> {
   const libraries = await replyOrRefusal(() => redis.callBuffer('FUNCTION', 'LIST', 'WITHCODE'));
   if (libraries instanceof Error) {
+    const missing = missingCommand(libraries.message);
     // Redis has functions since 7.0.
-    if (!UNKNOWN_COMMAND.test(libraries.message))
-      lacks(`function libraries are left out: ${libraries.message}`);
+    const isOld = /^redis_version:[1-6]\./m.test(String(await replyOrRefusal(() => redis.info('server'))));
+    if (missing === undefined || !isOld)
+      lacks(`function libraries are left out: ${missing ?? libraries.message}`);
     return [];
   }
   return (libraries as Buffer[][]).map((fields) => {

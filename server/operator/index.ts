@@ -3,6 +3,7 @@
 export { call, type NodePort } from './call.js';
 export { commandBytes } from './command-bytes.js';
 export { addOperatorCommands } from './commands.js';
+export { missingCommand } from './missing-command.js';
 export { NodeLink, type Reply } from './node-link.js';
 export { addPortOptions, type PortGiven, portOf } from './port-options.js';
 export { isFit, type SeenMember } from './readiness.js';

@@ -2,6 +2,7 @@ import { once } from 'node:events';
 import { createWriteStream, fstatSync } from 'node:fs';
 import { commandBytes } from './command-bytes.js';
 import { progressTo, RingWatch } from './follow.js';
+import { missingCommand } from './missing-command.js';
 import { type NodeAddress, NodeLink } from './node-link.js';
 import type { RingView } from './ring-view.js';
 import { shardCheck, shardCheckText } from './shard-check.js';
@@ -122,7 +123,7 @@ export function exportAll(options: OperatorOptions): Promise<void> {
         tell(key, `of type ${type}: a Redis takes its dump, RingKV does not`);
       },
       lacks: (what) => void wrong.push(what),
-    }).catch((error: Error) => void wrong.push(error.message));
+    }).catch((error: Error) => void wrong.push(missingCommand(error.message) ?? error.message));
     const exported = await Promise.race([exporting, closed]);
     if (left > 0) wrong.push(`${left} keys are left out`);
     const lacking = wrong.join('; ');
@@ -212,7 +213,8 @@ async function told(work: () => Promise<void>): Promise<void> {
     await work();
     process.exit(0);
   } catch (error) {
-    process.stderr.write(`ringkv: ${(error as Error).message}\n`);
+    const { message } = error as Error;
+    process.stderr.write(`ringkv: ${missingCommand(message) ?? message}\n`);
     process.exit(1);
   }
 }

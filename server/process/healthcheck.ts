@@ -2,6 +2,7 @@ import {
   call,
   fieldsOf,
   isFit,
+  missingCommand,
   NodeLink,
   type NodePort,
   type Reply,
@@ -16,7 +17,12 @@ const PATIENCE_MS = 2000;
  */
 export async function checkReady(node: NodePort, password: string): Promise<never> {
   setTimeout(() => process.exit(1), PATIENCE_MS);
-  process.exit((await isReady(node, password).catch(() => false)) ? 0 : 1);
+  const isFine = await isReady(node, password).catch(({ message }: Error) => {
+    const missing = missingCommand(message);
+    if (missing !== undefined) process.stderr.write(`ringkv: ${missing}\n`);
+    return false;
+  });
+  process.exit(isFine ? 0 : 1);
 }
 
 /** Rejects when the node cannot be asked, or is not a member yet. It answers by itself: others may be slow. */
@@ -36,7 +42,7 @@ function sightOf(reply: Reply): SeenMember {
   };
 }
 
-/** `ringkv health`: asks a node for PING; one that wants a password, or cannot serve yet, is alive too. Ends the process with 0 or 1. */
+/** `ringkv health`: asks a node for PING; one that wants a password, has renamed PING or cannot serve yet is alive too. Ends the process with 0 or 1. */
 export function checkHealth(node: NodePort): Promise<void> {
   return new Promise(() => {
     // It tells the node nothing, so whoever answers may.
@@ -45,7 +51,7 @@ export function checkHealth(node: NodePort): Promise<void> {
     socket.on('error', () => process.exit(1));
     socket.on('close', () => process.exit(1));
     socket.on('data', (reply) =>
-      process.exit(/^(\+PONG|-NOAUTH|-LOADING)/.test(reply.toString('latin1')) ? 0 : 1),
+      process.exit(/^(\+PONG|-NOAUTH|-LOADING|-ERR unknown command)/.test(reply.toString('latin1')) ? 0 : 1),
     );
   });
 }

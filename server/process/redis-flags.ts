@@ -1,4 +1,11 @@
-import { isOnlyOfRedis, printWords, SETTINGS, type SettingName, YES_NO } from '../config/index.js';
+import {
+  isOnlyOfRedis,
+  printWords,
+  REPEATED_FLAGS,
+  SETTINGS,
+  type SettingName,
+  YES_NO,
+} from '../config/index.js';
 
 /**
  * Takes the flags that only redis-server has out of a command line. As there, each has all words up to the next flag (`--save 60 1`), and a single
@@ -18,7 +25,8 @@ export function takeRedisFlags(args: readonly string[]): { flags: Record<string,
     }
     const words = attached === undefined ? [] : [attached];
     while (i + 1 < args.length && !args[i + 1].startsWith('--')) words.push(args[++i]);
-    flags[name] = words.length === 1 ? words[0] : printWords(words);
+    const text = words.length === 1 && name !== 'include' ? words[0] : printWords(words);
+    flags[name] = REPEATED_FLAGS.has(name) && name in flags ? `${flags[name]} ${text}` : text;
   }
   return { flags, rest };
 }

@@ -15,6 +15,7 @@ function redisLimits(overrides: Overrides = {}): DecoderLimits {
     ...DEFAULT_DECODER_LIMITS,
     maxMultibulk: INT32_MAX,
     maxBulkBytes: () => DEFAULT_DECODER_LIMITS.maxBulkBytes,
+    maxQueryBuffer: () => DEFAULT_DECODER_LIMITS.maxQueryBuffer,
     authenticated: () => true,
     ...overrides,
   };
@@ -242,7 +243,7 @@ describe('against redis-server', { tags: ['redis'] }, () => {
   it('a full query buffer ends the connection without a word', async () => {
     const small = await RedisOracle.start('--client-query-buffer-limit', '1mb');
     const pieces = ['*2\r\n$4\r\nECHO\r\n$2000000\r\n', 'v'.repeat(1_200_000)];
-    expect(decode(pieces, { maxQueryBuffer: 1024 * 1024 })).toEqual({ commands: [], error: '' });
+    expect(decode(pieces, { maxQueryBuffer: () => 1024 * 1024 })).toEqual({ commands: [], error: '' });
     const raw = await small.open();
     for (const piece of pieces) await raw.send(piece);
     await raw.untilClosed();
@@ -392,7 +393,7 @@ describe('limits', () => {
         stream,
         Array.from({ length: Math.floor(stream.length / size) }, (_, i) => i * size),
       );
-      expect(decode(pieces, { maxQueryBuffer: 10_000 })).toEqual({ commands: [], error: '' });
+      expect(decode(pieces, { maxQueryBuffer: () => 10_000 })).toEqual({ commands: [], error: '' });
     }
   });
 
@@ -411,7 +412,9 @@ describe('limits', () => {
     const maxQueryBuffer = 600;
     fc.assert(
       fc.property(noise, (pieces) => {
-        const decoder = new RequestDecoder(redisLimits({ maxQueryBuffer, maxInlineBytes: 200 }));
+        const decoder = new RequestDecoder(
+          redisLimits({ maxQueryBuffer: () => maxQueryBuffer, maxInlineBytes: 200 }),
+        );
         for (const piece of pieces) {
           decoder.push(Buffer.from(piece, 'latin1'));
           let result = decoder.next();

@@ -297,7 +297,7 @@ export class RequestDecoder {
 
   /** Redis closes such a connection without a reply. */
   private checkQueryBuffer(): void {
-    if (this.buffered > this.limits.maxQueryBuffer) this.stop('');
+    if (this.buffered > this.limits.maxQueryBuffer()) this.stop('');
   }
 
   private fail(reason: string): false {

@@ -9,7 +9,7 @@ export interface DecoderLimits {
   /** False while a password is still owed: then the `UNAUTHENTICATED_` limits hold as well. */
   authenticated(): boolean;
   /** Most bytes held for one connection before a command is complete (`client-query-buffer-limit`). */
-  maxQueryBuffer: number;
+  maxQueryBuffer(): number;
 }
 
 export const UNAUTHENTICATED_MAX_ARGUMENTS = 10;

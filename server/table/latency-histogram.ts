@@ -39,7 +39,8 @@ export function percentile(histogram: LatencyHistogram, percent: number): number
   let left = (calls * percent) / 100;
   let bucket = -1;
   // What is left of a sum that should be whole.
-  while (left > 1e-6) left -= histogram[++bucket];
+  do left -= histogram[++bucket];
+  while (left > 1e-6 || histogram[bucket] === 0);
   // The clock knows nothing shorter.
   return Math.max(1, usecOf(bucket));
 }

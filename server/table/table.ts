@@ -1,8 +1,11 @@
-import { beforeNul, Errors } from '../resp/index.js';
+import type { Rename } from '../config/index.js';
+import { Errors } from '../resp/index.js';
 import { CallCounts } from './call-counts.js';
+import { CommandNames } from './command-names.js';
 import { countedKeys } from './counted-keys.js';
 import { latencyHistogram } from './latency-histogram.js';
 import type { CommandSpec, KeyRef } from './spec.js';
+import { unknownCommand, unknownSubcommand } from './unknown-command.js';
 
 /** The table runs no command, so it does not know what a handler needs of its call: `runCommand` does. */
 export type RowSpec = CommandSpec<never>;
@@ -119,16 +122,19 @@ export class CommandTable {
   readonly rows: readonly CommandRow[];
   /** Stands for a command that is not known, so that every call has a row. */
   readonly none: CommandRow;
+  /** What this node's clients call the commands. */
+  readonly names: CommandNames<CommandRow>;
   private readonly byName = new Map<string, CommandRow>();
   private readonly spellings = new Map<string, CommandRow>();
 
-  constructor(specs: readonly RowSpec[]) {
+  constructor(specs: readonly RowSpec[], renames: readonly Rename[] = []) {
     this.rows = specs.map((spec) => new CommandRow(spec, undefined));
     for (const row of this.rows) {
       if (this.byName.has(row.spec.name)) throw new Error(`two rows for ${row.spec.name}`);
       this.byName.set(row.spec.name, row);
     }
     this.none = new CommandRow(NO_COMMAND, undefined);
+    this.names = new CommandNames(this, renames);
   }
 
   /** Commands and subcommands. */
@@ -167,7 +173,7 @@ export class CommandTable {
     const row = this.lookup(argv[0]);
     if (row === undefined) return unknownCommand(argv);
     const target = row.subcommands.length > 0 && argv.length > 1 ? subcommandOf(row, argv[1]) : row;
-    if (target === undefined) return unknownSubcommand(row, argv[1]);
+    if (target === undefined) return unknownSubcommand(row.spec.name, argv[1]);
     if (target.arityFits(argv.length)) return target;
     target.rejectedCalls++;
     return Errors.arity(target.spec.name);
@@ -177,18 +183,6 @@ export class CommandTable {
 function subcommandOf(row: CommandRow, name: string): CommandRow | undefined {
   const wanted = `${row.spec.name}|${name.toLowerCase()}`;
   return row.subcommands.find((sub) => sub.spec.name === wanted);
-}
-
-/** Redis 7.0 `processCommand`: the name and the first arguments, each and all together cut at 128 bytes. */
-function unknownCommand(argv: readonly string[]): string {
-  let shown = '';
-  for (let i = 1; i < argv.length && shown.length < 128; i++)
-    shown += `'${beforeNul(argv[i]).slice(0, 128 - shown.length)}' `;
-  return `ERR unknown command '${beforeNul(argv[0]).slice(0, 128)}', with args beginning with: ${shown}`;
-}
-
-function unknownSubcommand(row: CommandRow, name: string): string {
-  return `ERR unknown subcommand '${beforeNul(name).slice(0, 128)}'. Try ${row.spec.name.toUpperCase()} HELP.`;
 }
 
 const NO_COMMAND: RowSpec = {

@@ -92,7 +92,7 @@ const dryrun = aclAdminRow({
     const user = server.users.all.get(argv[2]);
     if (user === undefined) return reply.error(`ERR User '${beforeNul(argv[2])}' not found`);
     const inner = argv.slice(3);
-    const row = server.table.find(inner);
+    const row = server.table.names.find(inner);
     if (row === undefined) return reply.error(`ERR Command '${beforeNul(inner[0])}' not found`);
     if (!row.arityFits(inner.length)) return reply.error(Errors.arity(row.spec.name));
     const denial = denialOf(user, row, inner, server.table);

@@ -28,7 +28,7 @@ const count: ServerCommandSpec = {
   complexity: 'O(1)',
   syntax: 'COMMAND COUNT',
   run({ reply, server }) {
-    reply.integer(server.table.rows.length);
+    reply.integer(server.table.names.rows.length);
   },
 };
 
@@ -53,8 +53,8 @@ const docs: ServerCommandSpec = {
   complexity: 'O(N) for N commands',
   syntax: 'COMMAND DOCS [command-name [command-name ...]]',
   run({ argv, reply, server }) {
-    const { table } = server;
-    const rows = argv.length > 2 ? argv.slice(2).flatMap((name) => table.named(name) ?? []) : [...table.rows];
+    const { names } = server.table;
+    const rows = argv.length > 2 ? argv.slice(2).flatMap((name) => names.named(name) ?? []) : names.rows;
     reply.map(rows.length);
     for (const row of rows) writeDocs(reply, row);
   },
@@ -71,29 +71,24 @@ const list: ServerCommandSpec = {
   run({ argv, reply, server }) {
     const filter = listFilter(argv.slice(2));
     if (filter === undefined) return reply.error('ERR syntax error');
-    const rows = filter.whole ? server.table.rows : [...server.table.everyRow()];
-    const names = rows.filter(filter.keep).map((row) => row.spec.name);
+    const rows = server.table.names.rows.flatMap((row) => [row, ...row.subcommands]);
+    const names = rows.filter(filter).map((row) => row.spec.name);
     reply.array(names.length);
     for (const name of names) reply.bulk(name);
   },
 };
 
-interface ListFilter {
-  readonly whole: boolean;
-  keep(row: CommandRow): boolean;
-}
-
-function listFilter(options: readonly string[]): ListFilter | undefined {
-  if (options.length === 0) return { whole: true, keep: () => true };
+function listFilter(options: readonly string[]): ((row: CommandRow) => boolean) | undefined {
+  if (options.length === 0) return () => true;
   if (options.length !== 3 || options[0].toLowerCase() !== 'filterby') return undefined;
   const wanted = options[2];
   switch (options[1].toLowerCase()) {
     case 'module':
-      return { whole: false, keep: () => false };
+      return () => false;
     case 'aclcat':
-      return { whole: false, keep: (row) => categoriesOf(row.spec).includes(`@${wanted.toLowerCase()}`) };
+      return (row) => categoriesOf(row.spec).includes(`@${wanted.toLowerCase()}`);
     case 'pattern':
-      return { whole: false, keep: (row) => globMatch(wanted, row.spec.name, true) };
+      return (row) => globMatch(wanted, row.spec.name, true);
     default:
       return undefined;
   }
@@ -149,7 +144,7 @@ function isNamed(specs: readonly KeySpec[]): (key: string) => boolean {
 /** Where the command in the arguments has its keys; undefined after an error reply. */
 function keySpecsIn(call: ServerCall): KeySpec[] | undefined {
   const inner = call.argv.slice(2);
-  const row = call.server.table.find(inner);
+  const row = call.server.table.names.find(inner);
   if (row === undefined) call.reply.error('ERR Invalid command specified');
   else if (!row.hasKeys) call.reply.error('ERR The command has no key arguments');
   else if (!row.arityFits(inner.length))
@@ -202,7 +197,7 @@ export const command: ServerCommandSpec = {
 
 function writeInfos(call: ServerCall, names: readonly string[] | undefined): void {
   const { reply } = call;
-  const { table } = call.server;
+  const table = call.server.table.names;
   const rows = names === undefined ? table.rows : names.map((name) => table.named(name));
   reply.array(rows.length);
   for (const row of rows) {

@@ -23,7 +23,9 @@ const get: ServerCommandSpec = {
   run({ argv, reply, server }) {
     const patterns = argv.slice(2);
     showInSettings(server.users, server.settings);
-    const found = server.settings.get((name) => patterns.some((pattern) => globMatch(pattern, name, true)));
+    const found = server.settings.get((name, isHidden) =>
+      patterns.some((one) => (isHidden ? one.toLowerCase() === name : globMatch(one, name, true))),
+    );
     // A name that is no pattern comes back as the client has spelled it.
     for (const pair of found) pair[0] = patterns.find((one) => one.toLowerCase() === pair[0]) ?? pair[0];
     reply.map(found.length);

@@ -70,9 +70,9 @@ const histogram: ServerCommandSpec = {
   complexity: 'O(N) for N commands',
   syntax: 'LATENCY HISTOGRAM [command [command ...]]',
   run({ argv, reply, server }) {
-    const named = argv.slice(2).flatMap((name) => server.table.lookup(name) ?? []);
+    const named = argv.slice(2).flatMap((name) => server.table.names.find([name]) ?? []);
     const candidates = argv.length > 2 ? named.flatMap(withSubcommands) : [...server.table.everyRow()];
-    const rows = candidates.filter((row) => row.calls > 0);
+    const rows = server.settings.values.latencyTracking ? candidates.filter((row) => row.calls > 0) : [];
     reply.map(rows.length);
     for (const row of rows) {
       reply.bulk(row.spec.name);

@@ -22,6 +22,8 @@ const time: ServerCommandSpec = {
 /** Seconds; longer sleeps are refused, they could only be a mistake. */
 const MAX_SLEEP = 3600;
 
+const ON_LOOPBACK = /^\[?(::ffff:)?(127\.|::1\]?:\d+$)/;
+
 /** DEBUG SLEEP seconds: as in Redis nobody is served meanwhile. Other DEBUG commands look into Redis's own insides. */
 const debug: ServerCommandSpec = {
   name: 'debug',
@@ -34,7 +36,10 @@ const debug: ServerCommandSpec = {
   complexity: 'That of the subcommand',
   syntax: 'DEBUG SLEEP seconds',
   run(call) {
-    const { argv, reply, server } = call;
+    const { argv, client, reply, server } = call;
+    const allowed = server.settings.values.enableDebugCommand;
+    if (allowed === 'no' || (allowed === 'local' && !ON_LOOPBACK.test(client.address)))
+      return reply.error(`ERR DEBUG command not allowed: enable-debug-command is ${allowed}`);
     if (argv[1].toLowerCase() !== 'sleep' || argv.length !== 3)
       return reply.error(
         `ERR unknown subcommand or wrong number of arguments for '${beforeNul(argv[1]).slice(0, 128)}'. Try DEBUG HELP.`,

@@ -18,7 +18,7 @@ export const CLIENTS = {
     mutable: true,
     unit: 's',
   }),
-  'tcp-backlog': row(integer(1, 65535), '511', 'Connections waiting to be accepted.'),
+  'tcp-backlog': row(integer(1, 2 ** 31 - 1), '511', 'Connections waiting to be accepted.'),
   'proto-max-bulk-len': row(
     memory(MB, 512 * MB),
     '512mb',
@@ -30,7 +30,7 @@ export const CLIENTS = {
     memory(MB, 4 * GB),
     '1gb',
     'Most bytes of an incomplete command that a client may have pending.',
-    { unit: 'bytes' },
+    mutableBytes,
   ),
   'client-output-buffer-limit': row(
     outputLimits(),

@@ -1,5 +1,5 @@
 import { eventClasses } from '../event-classes.js';
-import { integer } from '../kinds.js';
+import { integer, percentiles, yesNo } from '../kinds.js';
 import { mutable, mutableMs, row } from '../setting-row.js';
 
 /** What a node records and reports of its work. */
@@ -11,6 +11,30 @@ export const OBSERVING = {
     { mutable: true, unit: 'µs' },
   ),
   'slowlog-max-len': row(integer(0, 1_000_000), '128', 'Entries of the slow log.', mutable),
+  'slowlog-entry-max-argc': row(
+    integer(2, 2 ** 31 - 1),
+    '32',
+    'Arguments that an entry keeps of its command.',
+    mutable,
+  ),
+  'slowlog-entry-max-string-len': row(
+    integer(1, 2 ** 31 - 1),
+    '128',
+    'Bytes that an entry keeps of each argument.',
+    mutable,
+  ),
+  'latency-tracking': row(
+    yesNo(),
+    'yes',
+    'Whether INFO latencystats and LATENCY HISTOGRAM show how long commands take. The metrics always do.',
+    mutable,
+  ),
+  'latency-tracking-info-percentiles': row(
+    percentiles(),
+    '50 99 99.9',
+    'Percentiles in INFO latencystats.',
+    mutable,
+  ),
   'latency-monitor-threshold': row(
     integer(0, 3_600_000),
     '0',

@@ -10,6 +10,18 @@ export const REPLICATION = {
     'W: replicas that must have a write in their log before it is acknowledged.',
     mutable,
   ),
+  'min-replicas-to-write': row(
+    integer(0, 2 ** 31 - 1),
+    '0',
+    "Refuse a write with NOREPLICAS unless this many replicas of its keys are up, beside the first. It applies to this node's clients at every level, and to all scripts but `_RO` ones. Fallbacks do not count.",
+    mutable,
+  ),
+  'min-replicas-max-lag': row(
+    integer(0, 2 ** 31 - 1),
+    '10',
+    '0 turns `min-replicas-to-write` off. With any other value, a replica counts until it is suspected, after about a second of silence.',
+    { mutable: true, unit: 's' },
+  ),
   sloppy: row(
     yesNo(),
     'yes',

@@ -1,4 +1,4 @@
-import { addresses, integer, oneOf, text, userTable, yesNo } from '../kinds.js';
+import { addresses, integer, oneOf, renameTable, text, userTable, yesNo } from '../kinds.js';
 import { mutable, row, secret } from '../setting-row.js';
 import { BETWEEN } from '../users.js';
 
@@ -27,6 +27,18 @@ export const SECURITY = {
     yesNo(),
     'yes',
     'Refuse to start if the node would listen beyond loopback without a password.',
+    mutable,
+  ),
+  'rename-command': row(
+    renameTable(),
+    '',
+    "Gives commands other names, or none, for this node's clients and their scripts. `ringkv status`, `ringkv export` and the HTTP port need the usual names. CONFIG GET does not show it.",
+    { ...secret, lines: ' ' },
+  ),
+  'enable-debug-command': row(
+    oneOf('no', 'yes', 'local'),
+    'yes',
+    'Which clients may send DEBUG; local = those on loopback.',
   ),
   'migrate-targets': row(
     addresses(),

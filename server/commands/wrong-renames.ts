@@ -1,0 +1,23 @@
+import { type Rename, renamesOnWire } from '../config/index.js';
+import { isAbsent } from '../table/index.js';
+import { commandTable } from './all.js';
+
+/**
+ * What Redis would refuse of these `rename-command` lines. A misspelled name must stop the start, since it leaves the command open. Commands that
+ * only Redis has may be named.
+ */
+export function wrongRenames(renames: readonly Rename[]): string[] {
+  if (renames.length === 0) return [];
+  const table = commandTable();
+  const changed = new Map<string, boolean>();
+  const exists = (name: string): boolean =>
+    changed.get(name) ?? (table.lookup(name) !== undefined || isAbsent(name));
+  return renamesOnWire(renames).flatMap(([from, to]) => {
+    if (!exists(from)) return [`rename-command ${from}: there is no such command, or it is renamed twice`];
+    changed.set(from, false);
+    if (to === '') return [];
+    if (exists(to)) return [`rename-command ${from}: another command has the new name already`];
+    changed.set(to, true);
+    return [];
+  });
+}

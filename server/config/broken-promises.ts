@@ -1,0 +1,35 @@
+import type { SettingValues } from './table.js';
+
+interface BrokenPromise {
+  /** Why RingKV does not keep it, and what to do instead. */
+  readonly reason: string;
+  isMade(value: string, values: SettingValues): boolean;
+}
+
+const unless = (harmless: string, reason: string): BrokenPromise => ({
+  reason,
+  isMade: (value) => value !== harmless,
+});
+
+/** Settings without effect of which some values promise safety. CONFIG SET refuses those, and a start warns of them. */
+export const BROKEN_PROMISES: Readonly<Record<string, BrokenPromise>> = {
+  'tls-replication': {
+    reason: 'traffic between nodes is encrypted only with tls-cluster yes',
+    isMade: (value, { tlsCluster, seeds }) => value === 'yes' && tlsCluster !== 'yes' && seeds.length > 0,
+  },
+  'tls-auth-clients-user': unless('off', 'a certificate names no user here: clients have to send AUTH'),
+  'hide-user-data-from-log': unless('no', 'warnings in the log may name keys'),
+  'maxmemory-clients': unless(
+    '0',
+    'clients are bounded one by one: use client-output-buffer-limit and client-query-buffer-limit',
+  ),
+  'bind-source-addr': unless('', 'the system chooses the address that this node connects from'),
+  'stream-idmp-duration': unless('100', 'the default is fixed here: use XCFGSET for each stream'),
+  'stream-idmp-maxsize': unless('100', 'the default is fixed here: use XCFGSET for each stream'),
+};
+
+/** undefined: this value promises nothing that RingKV does not keep. */
+export function brokenPromise(name: string, value: string, values: SettingValues): string | undefined {
+  const promise = BROKEN_PROMISES[name];
+  return promise?.isMade(value, values) ? promise.reason : undefined;
+}

@@ -1,0 +1,91 @@
+import { isIP } from 'node:net';
+import { UNITS } from './kinds.js';
+
+/** Checks the value of a setting as Redis does, and gives it as Redis shows it. Throws with Redis's words. */
+export type Check = (text: string) => string;
+
+export const INT = 2n ** 31n - 1n;
+export const LONG = 2n ** 63n - 1n;
+export const UNSIGNED_LONG = 2n ** 64n - 1n;
+
+const WHOLE_NUMBER = /^(0|-?[1-9]\d{0,18})$/;
+
+function fail(words: string): never {
+  throw new Error(words);
+}
+
+function within(value: bigint, min: number | bigint, max: number | bigint): string {
+  if (value < min || value > max) fail(`argument must be between ${min} and ${max} inclusive`);
+  return String(value);
+}
+
+export function count(min: number | bigint, max: number | bigint): Check {
+  return (text) => {
+    if (!WHOLE_NUMBER.test(text) || BigInt(text) > LONG || BigInt(text) < -LONG - 1n)
+      fail("argument couldn't be parsed into an integer");
+    return within(BigInt(text), min, max);
+  };
+}
+
+export function size(min: number, max: bigint, objection = 'argument must be a memory value'): Check {
+  return (text) => {
+    const [, digits, unit] = /^(\d{0,100})([kmg]?b?)$/.exec(text.toLowerCase()) ?? fail(objection);
+    const bytes = BigInt(digits) * BigInt(UNITS[unit]);
+    return within(bytes < UNSIGNED_LONG ? bytes : UNSIGNED_LONG, min, max);
+  };
+}
+
+export const sizeOrPercent: Check = (text) => {
+  if (!/^(0|[1-9]\d{0,17})%$/.test(text))
+    return size(0, UNSIGNED_LONG, 'argument must be a memory or percent value')(text);
+  if (Number.parseInt(text, 10) > 100) fail('percentage argument must be less or equal to 100');
+  return text === '0%' ? '0' : text;
+};
+
+export const anyText: Check = (text) => text;
+
+export const onOff: Check = (text) =>
+  /^(yes|no)$/i.test(text) ? text.toLowerCase() : fail("argument must be 'yes' or 'no'");
+
+export function choice(...names: readonly string[]): Check {
+  return (text) =>
+    names.find((name) => name.toLowerCase() === text.toLowerCase()) ??
+    fail(`argument(s) must be one of the following: ${names.join(', ')}`);
+}
+
+/** Several of these, with blanks between them. */
+export function choices(...names: readonly string[]): Check {
+  const one = choice(...names);
+  return (text) => text.split(' ').map(one).join(' ');
+}
+
+export const shutdownFlags: Check = (text) => {
+  const flags = choices('default', 'save', 'nosave', 'now', 'force')(text);
+  return /\bsave/.test(flags) && /nosave/.test(flags)
+    ? fail("shutdown options SAVE and NOSAVE can't be used simultaneously")
+    : flags;
+};
+
+/** Pairs of seconds and changes. */
+export const savePoints: Check = (text) =>
+  /^([1-9]\d* \d+( (?=.)|$))*$/.test(text) ? text : fail('Invalid save parameters');
+
+export const oomScores: Check = (text) => {
+  const scores = text.split(' ');
+  if (scores.length !== 3) fail('wrong number of arguments');
+  if (!scores.every((score) => /^-?\d+$/.test(score) && Math.abs(Number(score)) <= 2000))
+    fail('Invalid oom-score-adj-values, elements must be between -2000 and 2000.');
+  return text;
+};
+
+export const hostName: Check = (text) =>
+  /^[a-z\d.-]*$/i.test(text)
+    ? text
+    : fail('Hostnames may only contain alphanumeric characters, hyphens or dots');
+
+export const hostOrAddress: Check = (text) => (isIP(text) === 0 ? hostName(text) : text);
+
+export const nodeName: Check = (text) =>
+  /[ !#$%&()*+,:;<>?@[\]^{|}~]/.test(text)
+    ? fail('Announced human node name contained invalid character')
+    : text;
