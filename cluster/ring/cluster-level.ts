@@ -21,6 +21,8 @@ export const ClusterLevel = {
   SlotSteps: 3,
   /** Users and function libraries travel as shared facts. */
   Facts: 4,
+  /** A forwarded script may tell of its caller, and gets a report back (`server/exec/scripts/script-caller.ts`). */
+  Callers: 4,
 } as const;
 
 /** Whether new versions get stamps. A node that is alone has no siblings to merge, and saves the bytes. */

@@ -5,6 +5,8 @@ export interface QueuedCommand {
   readonly argv: readonly string[];
   readonly row: CommandRow;
   readonly db: number;
+  /** A script calls it, or it repeats what a long script has done. */
+  readonly isOfScript?: true;
 }
 
 export interface WatchedKey extends KeyRef {
@@ -14,7 +16,16 @@ export interface WatchedKey extends KeyRef {
 
 /** An error line, null when a watched key had changed, or a reply per command. */
 export type ExecOutcome = string | null | readonly ReplyBytes[];
-export type ExecDone = (outcome: ExecOutcome) => void;
+/** `reports`: one for each script, if it has run for a caller who needs them. */
+export type ExecDone = (outcome: ExecOutcome, reports?: readonly ScriptReport[]) => void;
+
+/** What the client's node learns of a script beside its reply. */
+export interface ScriptReport {
+  /** Its calls, for MONITOR. */
+  readonly shown: readonly string[];
+  /** The keys that it has read, for CLIENT TRACKING. */
+  readonly reads: readonly string[];
+}
 
 /** MULTI and WATCH of one client. The executor carries them out, and takes only calls that it has made itself. */
 export interface ClientTransaction {

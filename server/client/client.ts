@@ -52,6 +52,8 @@ export class ClientState {
   subscriptions: ClientSubscriptions | null = null;
   /** The command under way that may wait. */
   blocked: BlockedClient | null = null;
+  /** Whether CLIENT PAUSE holds up its next command. */
+  isPaused: () => boolean = () => false;
   /** They keep its writes in their order: those that this node coordinates, and those that it forwards. */
   readonly order = new WriteOrder();
   readonly lanes = new Lanes();
@@ -87,6 +89,11 @@ export class ClientState {
     this.authenticated = authenticated;
     this.readLevel = user.login.read;
     this.writeLevel = user.login.write;
+  }
+
+  /** As INFO and CLIENT LIST count it. */
+  get countsAsBlocked(): boolean {
+    return this.blocked?.isBlocked === true || this.isPaused();
   }
 
   /** It reads messages: in RESP2 these are all it may get, besides the answers to a few commands. */

@@ -8,6 +8,7 @@ export type {
   ExecDone,
   ExecOutcome,
   QueuedCommand,
+  ScriptReport,
   WatchedKey,
 } from './client-transaction.js';
 export { RoutingDetector } from './routing-detector.js';

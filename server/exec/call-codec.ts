@@ -2,9 +2,10 @@ import { constants } from 'node:buffer';
 import type { Visit } from '../../cluster/blocking/index.js';
 import { NO_ROOM, TOO_LONG } from '../../cluster/rpc/index.js';
 import { packStrings, unpackStrings } from '../../storage/values/index.js';
-import type { ExecOutcome, QueuedCommand, WatchedKey } from '../client/index.js';
+import type { ExecOutcome, QueuedCommand, ScriptReport, WatchedKey } from '../client/index.js';
 import type { ReplyBytes, RespVersion } from '../resp/index.js';
 import type { CommandTable } from '../table/index.js';
+import type { ScriptCaller } from './scripts/script-caller.js';
 
 /** What of a client's state goes along with its commands to another node. */
 export interface RemoteSettings {
@@ -31,13 +32,20 @@ export interface RemoteCommand {
 export type RemoteRequest = { readonly settings: RemoteSettings } & (
   | RemoteCommand
   | { readonly kind: 'watch'; readonly keys: string[] }
-  | { readonly kind: 'exec'; readonly watches: WatchedKey[]; readonly queued: QueuedCommand[] }
+  | {
+      readonly kind: 'exec';
+      readonly watches: WatchedKey[];
+      readonly queued: QueuedCommand[];
+      readonly caller?: ScriptCaller;
+    }
 );
 
 export const GARBLED = 'ERR a garbled answer from another node';
 
 const COMMAND = 'c';
 const EXEC = 'x';
+/** An EXEC with its `ScriptCaller` as the last part. */
+const CALLED_EXEC = 's';
 const WATCH = 'w';
 const VISIT = 'b';
 
@@ -59,14 +67,16 @@ export function encodeExec(
   settings: RemoteSettings,
   watches: readonly WatchedKey[],
   queued: readonly QueuedCommand[],
+  caller?: ScriptCaller,
 ): string | undefined {
-  const parts = [EXEC, head(settings), String(watches.length)];
+  const parts = [caller === undefined ? EXEC : CALLED_EXEC, head(settings), String(watches.length)];
   for (const { db, key, state } of watches) parts.push(String(db), key, state);
   for (const { db, argv } of queued) {
     parts.push(String(db), String(argv.length));
     // One by one: hundreds of thousands of arguments to `push` would not fit on the stack.
     for (const argument of argv) parts.push(argument);
   }
+  if (caller !== undefined) parts.push(encodeCaller(caller));
   return packStrings(parts);
 }
 
@@ -82,7 +92,21 @@ export function decodeRequest(payload: string, table: CommandTable): RemoteReque
     return { kind: 'command', settings, argv: parts.slice(3), visit };
   }
   if (parts[0] === WATCH && parts.length > 2) return { kind: 'watch', settings, keys: parts.slice(2) };
-  return parts[0] === EXEC ? decodeExec(settings, parts, table) : undefined;
+  if (parts[0] === EXEC) return decodeExec(settings, parts, table);
+  const caller = parts[0] === CALLED_EXEC ? decodeCaller(parts.pop()!) : undefined;
+  const request = caller && decodeExec(settings, parts, table);
+  return request && { ...request, caller: caller! };
+}
+
+function encodeCaller({ isMonitored, reads }: ScriptCaller): string {
+  return packStrings([(isMonitored ? 'm' : '') + (reads === 'reported' ? 't' : '')])!;
+}
+
+function decodeCaller(text: string): ScriptCaller | undefined {
+  const parts = unpackStrings(text);
+  if (parts?.length !== 1) return undefined;
+  const [flags] = parts;
+  return { isMonitored: flags.includes('m'), reads: flags.includes('t') ? 'reported' : 'ignored' };
 }
 
 /** What could not be done has its error in the place of each reply. */
@@ -91,16 +115,26 @@ export function replyAt(outcome: NonNullable<ExecOutcome>, index: number): Reply
 }
 
 /** Of an EXEC. That of a WATCH has a state for each key in the place of the replies. */
-export function encodeOutcome(outcome: ExecOutcome): string {
-  const parts =
-    outcome === null ? ['aborted'] : typeof outcome === 'string' ? ['error', outcome] : repliesOf(outcome);
+export function encodeOutcome(outcome: ExecOutcome, reports?: readonly ScriptReport[]): string {
+  if (outcome === null) return packStrings(['aborted'])!;
+  const parts = typeof outcome === 'string' ? ['error', outcome] : repliesOf(outcome, reports);
   return (parts && packStrings(parts)) ?? TOO_LONG;
 }
 
-function repliesOf(outcome: readonly ReplyBytes[]): string[] | undefined {
+function repliesOf(outcome: readonly ReplyBytes[], reports?: readonly ScriptReport[]): string[] | undefined {
   const length = outcome.reduce((sum, reply) => sum + lengthOf(reply), 0);
   if (length > constants.MAX_STRING_LENGTH) return undefined;
-  return ['ok', ...outcome.map(encodeReply)];
+  if (reports === undefined) return ['ok', ...outcome.map(encodeReply)];
+  const lists = reports.flatMap(({ shown, reads }) => [shown, reads]).map((list) => packStrings(list));
+  const packed = lists.every((list) => list !== undefined) ? packStrings(lists) : undefined;
+  return packed === undefined ? undefined : ['reported', packed, ...outcome.map(encodeReply)];
+}
+
+function decodeReports(packed: string): ScriptReport[] {
+  const lists = (unpackStrings(packed) ?? []).map((list) => unpackStrings(list) ?? []);
+  const reports: ScriptReport[] = [];
+  for (let at = 0; at + 2 <= lists.length; at += 2) reports.push({ shown: lists[at], reads: lists[at + 1] });
+  return reports;
 }
 
 /** A reply to another node's command, as it travels. */
@@ -113,19 +147,24 @@ function lengthOf(reply: ReplyBytes): number {
   return typeof reply === 'string' ? reply.length : reply.reduce((sum, part) => sum + part.length, 0);
 }
 
-export function decodeOutcome(answer: string): ExecOutcome {
-  if (answer === TOO_LONG || answer === NO_ROOM) return answer.slice(1, -2);
+export function decodeAnswer(answer: string): { outcome: ExecOutcome; reports?: readonly ScriptReport[] } {
+  if (answer === TOO_LONG || answer === NO_ROOM) return { outcome: answer.slice(1, -2) };
   const parts = unpackStrings(answer);
-  if (parts?.[0] === 'ok') return parts.slice(1);
-  if (parts?.[0] === 'aborted') return null;
-  return parts?.[1] ?? GARBLED;
+  if (parts?.[0] === 'ok') return { outcome: parts.slice(1) };
+  if (parts?.[0] === 'reported' && parts.length > 1)
+    return { outcome: parts.slice(2), reports: decodeReports(parts[1]) };
+  return { outcome: parts?.[0] === 'aborted' ? null : (parts?.[1] ?? GARBLED) };
+}
+
+export function decodeOutcome(answer: string): ExecOutcome {
+  return decodeAnswer(answer).outcome;
 }
 
 function decodeExec(
   settings: RemoteSettings,
   parts: string[],
   table: CommandTable,
-): RemoteRequest | undefined {
+): Extract<RemoteRequest, { kind: 'exec' }> | undefined {
   const watches: WatchedKey[] = [];
   let at = 3;
   for (let left = Number(parts[2]); left > 0; left--, at += 3) {

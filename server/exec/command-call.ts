@@ -120,7 +120,7 @@ export class CommandCall extends KeyAccess implements Routable, ServerCall {
     this.physical = this.server.physicalDatabases();
     this.reply.resp = client.resp;
     this.takeLevels(client);
-    this.remembered = client.tracking?.remembers === true && this.row.isRead;
+    this.remembered = client.tracking?.remembers === true && (this.row.isRead || this.row.isScript);
     if (client.watching > 0 && client.transaction.looksAtWatched(this.row, this.argv))
       this.takeLevels({ readLevel: SERIAL, writeLevel: this.writeLevel });
   }

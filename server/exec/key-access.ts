@@ -45,7 +45,7 @@ export interface Whole {
   readonly isTried?: boolean;
   notices: (() => void)[] | null;
   /** Set while it runs as a draft for a client with CLIENT TRACKING. */
-  draftReads?: DraftReads | undefined;
+  draftReads?: Pick<DraftReads, 'add'> | undefined;
   /** Where the keys are among its own; null: it may not touch them. Throws `NotAtHand` where they have to be fetched first. */
   placesOf?(refs: readonly KeyRef[]): readonly number[] | null;
 }

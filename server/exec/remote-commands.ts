@@ -39,10 +39,10 @@ export class RemoteCommands implements CallOwner {
       if (incoming.step !== undefined || isJoint) call.promote(isJoint);
       return node.takeForwarded(call, incoming, () => coordinator.begin(call));
     }
-    const done: ExecDone = (outcome) => reply(encodeOutcome(outcome));
+    const done: ExecDone = (outcome, reports) => reply(encodeOutcome(outcome, reports));
     if (request.kind === 'exec') {
-      const { queued, watches } = request;
-      const input = { client: this.clientOf(incoming.from), settings, queued, watches };
+      const { queued, watches, caller } = request;
+      const input = { client: this.clientOf(incoming.from), settings, queued, watches, caller };
       const run = new ExecRun(this.executor, input, server.nowMs(), done);
       run.serial ||= incoming.step !== undefined;
       if (settings.stage === 'joint') run.makeJoint();

@@ -1,7 +1,7 @@
 import { type Operation, type Request, RequestKeys, type Route } from '../../cluster/replication/index.js';
 import { DEFAULT, type Level, slotOf } from '../../cluster/ring/index.js';
 import { type KeyRecord, visible } from '../../storage/values/index.js';
-import type { ClientState, QueuedCommand, WatchedKey } from '../client/index.js';
+import type { ClientState, QueuedCommand, ScriptReport, WatchedKey } from '../client/index.js';
 import { CommandError } from '../resp/index.js';
 import type { OwnWrite, ScriptNeeds } from '../scripts/index.js';
 import type { KeyRef } from '../table/index.js';
@@ -9,6 +9,8 @@ import type { RemoteSettings } from './call-codec.js';
 import { type CallOwner, type CommandCall, NOBODY_ELSE } from './command-call.js';
 import type { ExecHost } from './exec-host.js';
 import { haveDatabases, type Whole } from './key-access.js';
+import type { ScriptCaller } from './scripts/script-caller.js';
+import { ScriptTrace } from './scripts/script-trace.js';
 import { fingerprint, isChanged } from './transactions/watch-read.js';
 
 export const NOT_LOCAL = 'ERR Script attempted to access a non local key in a cluster node';
@@ -19,6 +21,7 @@ export interface StepInput {
   readonly settings: RemoteSettings;
   readonly queued: readonly QueuedCommand[];
   readonly watches: readonly WatchedKey[];
+  readonly caller?: ScriptCaller | undefined;
 }
 
 /** A PUBLISH of a script, which comes behind so many notices. */
@@ -45,6 +48,8 @@ export abstract class Step implements Request, Whole {
   notices: (() => void)[] | null = null;
   /** What scripts publish: when it is certain that they have run. */
   readonly publishes: Publish[] = [];
+  /** One for each script that this run has begun. */
+  readonly traces: ScriptTrace[] = [];
   protected operation: Operation | null = null;
 
   constructor(
@@ -114,12 +119,34 @@ export abstract class Step implements Request, Whole {
     return call;
   }
 
-  newCall({ argv, row, db }: QueuedCommand, owner: CallOwner = NOBODY_ELSE): CommandCall {
+  newCall({ argv, row, db, isOfScript }: QueuedCommand, owner: CallOwner = NOBODY_ELSE): CommandCall {
     const call = this.executor.newCall();
     call.init(argv, row, this.input.client, owner, this.now);
     call.db = db;
     call.reply.resp = this.input.settings.resp;
+    const reads = this.input.caller?.reads;
+    if (isOfScript) call.remembered = row.isRead && (reads ?? 'remembered') === 'remembered';
+    else if (reads !== undefined) call.remembered = row.isRead && reads !== 'ignored';
     return call;
+  }
+
+  newTrace(): ScriptTrace {
+    const trace = new ScriptTrace(this.input.caller);
+    this.traces.push(trace);
+    return trace;
+  }
+
+  /** Of its scripts; undefined: nobody needs them. */
+  get reports(): readonly ScriptReport[] | undefined {
+    return this.input.caller && this.traces.map(({ report }) => report);
+  }
+
+  /** It is certain that this run has taken place. */
+  countCalls(): void {
+    const { readLevel, writeLevel } = this.input.settings;
+    const serial = this.serial && this.isWrite;
+    for (const { counts } of this.traces)
+      this.executor.server.stats.ranScript(counts, { readLevel, writeLevel, serial });
   }
 
   /** The keys of a database that it has made or deleted so far. `among`: of these alone. */

@@ -122,7 +122,7 @@ function clients({ server }: InfoSources): InfoFields {
     input = Math.max(input, buffers.input);
     output = Math.max(output, buffers.output);
   }
-  const blocked = [...server.clients.values()].filter((client) => client.blocked?.isBlocked).length;
+  const blocked = [...server.clients.values()].filter((client) => client.countsAsBlocked).length;
   return {
     connected_clients: server.clients.size,
     maxclients: server.settings.values.maxclients,

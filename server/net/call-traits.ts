@@ -1,8 +1,9 @@
 import type { CommandCall } from '../exec/index.js';
 import type { Hold } from './pending-slots.js';
 
+/** Whether its reply may hold something of these slots. A script reads keys that it has not declared. */
 export function isAbout(call: CommandCall, slots: ReadonlySet<number>): boolean {
-  if (call.row.alone) return true;
+  if (call.row.alone || call.row.isScript) return true;
   for (let i = 0; i < call.keys.count; i++) if (slots.has(call.keys.at(i).slot)) return true;
   return false;
 }

@@ -209,6 +209,7 @@ export class Listener implements SessionHost {
     });
     client.push = (bytes, slots = null) => session.push(bytes, slots);
     client.whenAnswered = (run, slots) => session.whenAnswered(run, slots);
+    client.isPaused = () => session.isPaused;
     this.connections.set(session, connection);
     this.clients.set(id, client);
     if (values.tcpKeepalive > 0) socket.setKeepAlive(true, values.tcpKeepalive * 1000);

@@ -94,11 +94,13 @@ export class Session implements CallOwner {
     return this.queue.findLast((call) => call !== this.waiting && !call.done);
   }
 
+  get isPaused(): boolean {
+    return this.waiting !== null && this.host.paused(mayWrite(this.waiting));
+  }
+
   /** All that is left is a command that CLIENT PAUSE holds up. */
   get heldByPause(): boolean {
-    const { waiting } = this;
-    if (waiting === null || this.underWay > 1 || this.hasReplies) return false;
-    return this.host.paused(mayWrite(waiting));
+    return this.underWay <= 1 && !this.hasReplies && this.isPaused;
   }
 
   /** Has the end of this turn come by. */

@@ -2,7 +2,9 @@
 
 export { BackoffLog } from './backoff-log.js';
 export { makeLogger } from './logger.js';
+export { scriptLine } from './monitors.js';
 export { askReports, type NodeReport, REPORT, summed } from './node-report.js';
 export { isTimed, KINDS, type Kind, kindOf, percentilesMs } from './recent-load.js';
+export { ScriptCounts } from './script-counts.js';
 export { Stats } from './stats.js';
 export { usedMemory } from './used-memory.js';

@@ -12,6 +12,8 @@ const MAX_CHARS = 8192;
  */
 export class Monitors {
   private readonly clients = new Set<ClientState>();
+  /** By the `argv` of a script's command: its calls, which are shown behind it. */
+  private readonly calls = new WeakMap<readonly string[], readonly string[]>();
 
   /** Whether anybody watches. */
   get on(): boolean {
@@ -30,12 +32,33 @@ export class Monitors {
     this.clients.delete(client);
   }
 
+  /** `lines`: see `scriptLine`. */
+  noteCalls(argv: readonly string[], lines: readonly string[]): void {
+    if (lines.length > 0) this.calls.set(argv, lines);
+  }
+
+  /** The command `inner` has run as a part of `outer`, which is shown in its place. */
+  passOn(inner: readonly string[], outer: readonly string[]): void {
+    if (this.on) this.noteCalls(outer, this.calls.get(inner) ?? []);
+  }
+
   tell({ spec }: CommandRow, argv: readonly string[], db: number, from: ClientState, nowMs: number): void {
     if (spec.flags.includes('admin')) return;
-    const words = shownCommand(argv, MAX_ARGUMENTS, MAX_CHARS).map(quoted);
-    const line = `+${(nowMs / 1000).toFixed(6)} [${db} ${from.address}] ${words.join(' ')}\r\n`;
-    for (const client of this.clients) client.push(line);
+    const time = (nowMs / 1000).toFixed(6);
+    const lines = [lineOf(argv, db, from.address), ...(this.calls.get(argv) ?? [])];
+    this.calls.delete(argv);
+    const text = lines.map((line) => `+${time} ${line}\r\n`).join('');
+    for (const client of this.clients) client.push(text);
   }
+}
+
+/** A call of a script as it is shown, without the time. It holds no password, so it may travel. */
+export function scriptLine(argv: readonly string[], db: number): string {
+  return lineOf(argv, db, 'lua');
+}
+
+function lineOf(argv: readonly string[], db: number, from: string): string {
+  return `[${db} ${from}] ${shownCommand(argv, MAX_ARGUMENTS, MAX_CHARS).map(quoted).join(' ')}`;
 }
 
 const ESCAPES: Readonly<Record<string, string>> = {

@@ -7,6 +7,7 @@ import { LatencyEvents } from './latency-events.js';
 import { Monitors } from './monitors.js';
 import { Rate } from './rate.js';
 import { RecentLoad } from './recent-load.js';
+import { errorName, type ScriptCounts } from './script-counts.js';
 import { SlowLog } from './slow-log.js';
 import { usedMemory } from './used-memory.js';
 
@@ -15,8 +16,6 @@ const LOGGED_TOGETHER = 16;
 
 /** A script can name errors as it likes: more kinds than this count as ERR. */
 const MOST_ERRORS = 128;
-/** Nor is what begins with a longer word the name of an error, for Redis. */
-const MOST_ERROR_CHARS = 31;
 
 /** What the statistics ask of a call. */
 interface TimedCall extends Levels {
@@ -71,11 +70,19 @@ export class Stats {
 
   /** `reply`: as the client gets it, from its minus sign on. */
   failed(reply: string): void {
-    this.errorReplies++;
-    const end = reply.indexOf(' ');
-    const name = end > 0 && end <= MOST_ERROR_CHARS ? reply.slice(1, end) : 'ERR';
-    const kind = this.errors.size < MOST_ERRORS || this.errors.has(name) ? name : 'ERR';
-    this.errors.set(kind, (this.errors.get(kind) ?? 0) + 1);
+    this.countErrors(errorName(reply), 1);
+  }
+
+  /** A script has run on this node, for a client of any node. The time of its calls counts as the script's. */
+  ranScript({ rows, errors }: ScriptCounts, levels: Levels & { readonly serial: boolean }): void {
+    for (const [row, { ok, failed, rejected }] of rows) {
+      row.ran.add(levelOf(row, levels), false, ok);
+      row.ran.add(levelOf(row, levels), true, failed);
+      row.rejectedCalls += rejected;
+      this.totalCommands += ok + failed;
+    }
+    if (errors !== undefined)
+      for (const [name, count] of errors) if (count > 0) this.countErrors(name, count);
   }
 
   /** What an EXEC has run: each took as long as the whole, which is one step. `outcome`: their replies, or why there are none. Of a long one a part at a time. */
@@ -93,7 +100,9 @@ export class Stats {
       const failed = typeof outcome === 'string' || isError(outcome[i]);
       this.count(row, levelOf(row, exec), usec, failed);
       if (failed && typeof outcome !== 'string') this.failed(outcome[i] as string);
-      if (this.monitors.on) this.monitors.tell(row, argv, db, exec.client, this.nowMs());
+      // A SELECT is shown in the database that it has chosen.
+      const shownDb = row.spec.name === 'select' ? (commands[i + 1] ?? exec.client).db : db;
+      if (this.monitors.on) this.monitors.tell(row, argv, shownDb, exec.client, this.nowMs());
     });
     if (from > 0 || !this.mayBeSlow(usec)) return;
     for (const { row, argv } of commands.slice(0, LOGGED_TOGETHER))
@@ -126,6 +135,12 @@ export class Stats {
     this.errorReplies = 0;
     this.errors.clear();
     for (const rate of [this.commandRate, this.inputRate, this.outputRate]) rate.reset();
+  }
+
+  private countErrors(name: string, count: number): void {
+    this.errorReplies += count;
+    const kind = this.errors.size < MOST_ERRORS || this.errors.has(name) ? name : 'ERR';
+    this.errors.set(kind, (this.errors.get(kind) ?? 0) + count);
   }
 
   private usecOf({ startedAt }: Pick<TimedCall, 'startedAt'>): number {

@@ -11,9 +11,9 @@ export class CallCounts {
   private readonly counts = new Float64Array(2 * COUNTED_LEVELS.length);
 
   /** On the hot path. */
-  add(level: Level, failed: boolean): void {
-    this.counts[2 * Math.min(level - SERIAL, COUNTED_LEVELS.length - 1) + (failed ? 1 : 0)]++;
-    this.all++;
+  add(level: Level, failed: boolean, count = 1): void {
+    this.counts[2 * Math.min(level - SERIAL, COUNTED_LEVELS.length - 1) + (failed ? 1 : 0)] += count;
+    this.all += count;
   }
 
   get failed(): number {

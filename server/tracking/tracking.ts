@@ -3,6 +3,7 @@ import { SLOTS, slotOf } from '../../cluster/ring/index.js';
 import { type ClientState, ClientTracking, type TrackingOptions } from '../client/index.js';
 import { brokenRedirect, invalidation } from './invalidation.js';
 import { PrefixTable } from './prefix-table.js';
+import { RecentChanges } from './recent-changes.js';
 import { TrackingTable } from './tracking-table.js';
 
 /** What it needs of its server. */
@@ -33,6 +34,8 @@ export class Tracking implements ChangeListener {
   readonly table = new TrackingTable((id) => this.host.client(id) !== undefined);
   /** Whose command runs, if it tracks: the changes until it has run are its own. */
   private writer: ClientState | null = null;
+  private isInScript = false;
+  private readonly recent = new RecentChanges();
   private readonly prefixes = new PrefixTable();
   private readonly clients = new Set<ClientState>();
   private broadcasting = 0;
@@ -85,6 +88,23 @@ export class Tracking implements ChangeListener {
     this.remember(client, key, slot);
   }
 
+  /**
+   * Before a script runs in a cluster. `slots`: where it can read; null: anywhere. The result must be called once, with the keys that the script has
+   * read, and before the client is answered.
+   */
+  expectScript(client: ClientState, slots: readonly number[] | null): (keys: readonly string[]) => void {
+    if (slots === null) this.host.changes.followAll();
+    else for (const slot of slots) this.host.changes.follow(slot);
+    const since = this.recent.begin();
+    return (keys) => {
+      for (const key of client.tracking === null ? [] : keys) {
+        if (this.recent.hasChanged(key, since)) this.tell(client, [key]);
+        else this.remember(client, key, slotOf(key));
+      }
+      this.recent.end();
+    };
+  }
+
   /** The client has read the key. */
   remember(client: ClientState, key: string, slot: number): void {
     this.table.add(key, slot, client.id);
@@ -105,20 +125,34 @@ export class Tracking implements ChangeListener {
     }
   }
 
+  /** The changes that `work` makes are a script's. As in Redis, NOLOOP does not keep them out of a broadcast. */
+  scripted<Result>(work: () => Result): Result {
+    const before = this.isInScript;
+    this.isInScript = true;
+    try {
+      return work();
+    } finally {
+      this.isInScript = before;
+    }
+  }
+
   changed(key: string, slot: number): void {
+    this.recent.add(key);
     if (this.broadcasting > 0) {
-      this.prefixes.changed(key, this.writer);
+      this.prefixes.changed(key, this.isInScript ? null : this.writer);
       this.host.plan();
     }
     this.invalidate(key, slot);
   }
 
   flushed(): void {
+    this.recent.addAll();
     this.table.clear();
     for (const client of this.clients) this.tell(client, null);
   }
 
   lost(isLost: (slot: number) => boolean): void {
+    this.recent.addAll();
     const slots: number[] = [];
     let keys = 0;
     for (let slot = 0; slot < SLOTS; slot++) {
@@ -133,7 +167,7 @@ export class Tracking implements ChangeListener {
   }
 
   needs(slot: number): boolean {
-    return this.broadcasting > 0 || this.table.has(slot);
+    return this.broadcasting > 0 || this.recent.isNoting || this.table.has(slot);
   }
 
   /** The end of a turn: what was broadcast in it. */

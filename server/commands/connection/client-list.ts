@@ -29,7 +29,7 @@ function flagsOf(client: ClientState, { stats }: ServerContext): string {
     (stats.monitors.has(client) ? 'O' : '') +
     (client.subscribed ? 'P' : '') +
     (client.queued >= 0 ? 'x' : '') +
-    (client.blocked?.isBlocked ? 'b' : '') +
+    (client.countsAsBlocked ? 'b' : '') +
     (client.tracking !== null ? 't' : '') +
     (client.tracking?.brokenRedirect ? 'R' : '') +
     (client.tracking?.options.bcast ? 'B' : '') +

@@ -71,6 +71,7 @@ const at: ServerCommandSpec = {
     const startedAt = server.preciseNow();
     server.execute(call.client, inner, level, (bytes) => {
       if (row?.arityFits(inner.length)) server.stats.finishedWithin(row, level, startedAt, isError(bytes));
+      server.stats.monitors.passOn(inner, call.argv);
       late.reply.raw(bytes);
       late.done();
     });

@@ -2,6 +2,7 @@ import { NotAtHand, Operation } from '../../../cluster/replication/index.js';
 import { slotOf } from '../../../cluster/ring/index.js';
 import type { KeyRecord } from '../../../storage/values/index.js';
 import type { KeyRef } from '../../table/index.js';
+import type { Whole } from '../key-access.js';
 import { Step } from '../step.js';
 import { runScript } from './script-run.js';
 
@@ -20,6 +21,8 @@ class CountingOperation extends Operation {
 /** Runs the commands of a real step on records of its own, which nobody else ever sees. It is never given to the coordinator. */
 export abstract class DryRun extends Step {
   protected override readonly operation: CountingOperation;
+  /** No client sees what it reads. */
+  readonly draftReads: Whole['draftReads'] = { add: () => {} };
 
   constructor(real: Step, now = real.now, physical = real.physical, needs = real.needs) {
     super(real.executor, real.input, now, physical, needs);

@@ -1,4 +1,4 @@
-import type { ClientState, ExecDone, ExecOutcome, QueuedCommand } from '../../client/index.js';
+import type { ClientState, ExecDone, ExecOutcome, QueuedCommand, ScriptReport } from '../../client/index.js';
 import { isError, Refusal, type ReplyBytes } from '../../resp/index.js';
 import {
   type Asked,
@@ -10,7 +10,8 @@ import {
 } from '../../scripts/index.js';
 import { ExecRun } from '../transactions/exec-run.js';
 import { OptimisticRun, RunAborted } from './optimistic-run.js';
-import { ENDED, prepareScript, TOO_LONG, unlessRefused } from './script-run.js';
+import { ENDED, finalReply, prepareScript, TOO_LONG } from './script-run.js';
+import type { ScriptTrace } from './script-trace.js';
 
 /** Tries that others may spoil after the node's own clients have begun to get BUSY. */
 const MOST_TRIES = 3;
@@ -23,9 +24,14 @@ const TURN_MS = 8;
 class BatchFailed extends Error {}
 
 /** Tells `done` how a run for a client of this node has ended, unless it has taken too long: then it goes on as a long script. */
-export function endOrGoOn(run: ExecRun, outcome: ExecOutcome, done: ExecDone): void {
+export function endOrGoOn(
+  run: ExecRun,
+  outcome: ExecOutcome,
+  reports: readonly ScriptReport[] | undefined,
+  done: ExecDone,
+): void {
   if (outcome === TOO_LONG) run.executor.server.scripts.long.add(new LongScriptRun(run, done));
-  else done(outcome);
+  else done(outcome, reports);
 }
 
 /**
@@ -43,6 +49,8 @@ class LongScriptRun implements LongScript {
   private end: string | null = null;
   private isApplying = false;
   private mayBatch = true;
+  /** Of the try that has taken effect. */
+  private reports: readonly ScriptReport[] | undefined;
 
   constructor(
     private readonly first: ExecRun,
@@ -92,7 +100,10 @@ class LongScriptRun implements LongScript {
   private answer(outcome: ExecOutcome): void {
     if (outcome === null || typeof outcome === 'string') return this.done(outcome);
     const { executor, input } = this.first;
-    new ExecRun(executor, { ...input, watches: [] }, executor.server.nowMs(), this.done).startWith(outcome);
+    new ExecRun(executor, { ...input, watches: [] }, executor.server.nowMs(), this.done).startWith(
+      outcome,
+      this.reports,
+    );
   }
 
   private async tryAll(): Promise<ExecOutcome> {
@@ -107,7 +118,11 @@ class LongScriptRun implements LongScript {
       for (const command of first.withKeys) replies.push(await this.runCommand(run, command));
       this.endIfKilled();
       const outcome = run.hasExpiredFields ? null : await this.apply(run);
-      if (outcome !== null) return typeof outcome === 'string' ? outcome : replies;
+      if (outcome === null) continue;
+      if (typeof outcome === 'string') return outcome;
+      run.countCalls();
+      this.reports = run.reports;
+      return replies;
     }
     throw new RunAborted(SPOILED);
   }
@@ -116,7 +131,8 @@ class LongScriptRun implements LongScript {
     const { resp } = run.input.settings;
     if (!command.row.isScript) return run.patiently(() => run.runCommand(command).reply.take());
     const call = run.newCall(command);
-    const prepared = await run.patiently(() => prepareScript(run, call));
+    const trace = run.newTrace();
+    const prepared = await run.patiently(() => prepareScript(run, call, trace));
     if (typeof prepared === 'string') {
       call.reply.error(prepared);
       return call.reply.take();
@@ -128,9 +144,9 @@ class LongScriptRun implements LongScript {
     this.thread ??= call.server.scripts.long.startThread();
     const job = { source: program.source, input, resp, mayBatch: this.mayBatch };
     const end = await this.thread.run(job, (asked) =>
-      'batch' in asked ? this.serveBatch(run, calls, asked.batch) : serve(run, calls, asked),
+      'batch' in asked ? this.serveBatch(run, calls, trace, asked.batch) : serve(run, calls, asked),
     );
-    if ('reply' in end) return unlessRefused(end.reply);
+    if ('reply' in end) return finalReply(end.reply, trace);
     this.end = `${this.end}${end.place}`;
     throw new RunAborted();
   }
@@ -138,11 +154,17 @@ class LongScriptRun implements LongScript {
   private async serveBatch(
     run: OptimisticRun,
     calls: ScriptCalls,
+    trace: ScriptTrace,
     batch: readonly string[][],
   ): Promise<string> {
     const { server, work } = run.executor;
     const joined = new JoinedCommands();
-    const commands = server.keyEvents.isOn ? batch : batch.filter((argv) => !joined.join(argv));
+    const mayJoin = !server.keyEvents.isOn && run.input.caller?.isMonitored !== true;
+    const commands: string[][] = [];
+    for (const argv of batch) {
+      if (mayJoin && joined.join(argv)) trace.counts.ran(server.table.find(argv)!);
+      else commands.push(argv);
+    }
     let turnEnd = server.preciseNow() + TURN_MS;
     for (const argv of commands) {
       // A script that is killed learns of it at its next look at the clock.

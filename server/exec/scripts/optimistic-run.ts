@@ -41,6 +41,9 @@ export class OptimisticRun extends DryRun {
   /** When the first field expires that it has found, Unix ms: a watch does not notice that. */
   private fieldsLastUntil = Number.POSITIVE_INFINITY;
   private bytes = 0;
+  override readonly draftReads = { add: (place: number): void => this.remember(place) };
+  /** By place: the draft that a tracking client has read last. */
+  private readonly draftsRead = new Map<number, KeyRecord | null>();
 
   constructor(real: Step) {
     const { server } = real.executor;
@@ -121,11 +124,21 @@ export class OptimisticRun extends DryRun {
     if (refs.length > 1 && haveDatabases(refs, this.physical)) this.placesOf(refs);
   }
 
+  /** For CLIENT TRACKING. A write takes its key out of the table, so a key that is read after one is read again behind that effect. */
+  private remember(place: number): void {
+    const { db, key, slot, record } = this.operation.places[place];
+    const draft = this.operation.record(place);
+    if (draft === record) return this.executor.server.tracking.remember(this.input.client, key, slot);
+    if (this.draftsRead.get(place) === draft) return;
+    this.draftsRead.set(place, draft);
+    this.addEffect(['exists', key], this.physical.indexOf(db));
+  }
+
   private addEffect(argv: string[], db: number): void {
     const { table, keyEvents } = this.executor.server;
     if (!keyEvents.isOn && this.joined.join(argv, db)) return this.keep(argv.slice(2), ARGUMENT_BYTES);
     this.keep(argv);
-    this.effects.push({ argv, row: table.find(argv)!, db });
+    this.effects.push({ argv, row: table.find(argv)!, db, isOfScript: true });
   }
 
   private read(refs: readonly KeyRef[]): Promise<readonly (KeyRecord | null)[]> {

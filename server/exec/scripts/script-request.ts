@@ -8,6 +8,7 @@ import type { ExecHost } from '../exec-host.js';
 import { route } from '../router.js';
 import { ExecRun } from '../transactions/exec-run.js';
 import { endOrGoOn } from './long-script.js';
+import { callerOf, takingReports } from './script-caller.js';
 import { TOO_LONG } from './script-run.js';
 
 /** Whether keys in any slot may be touched: then nothing of its connection overtakes it. In a sharded cluster they are where the declared ones are. */
@@ -30,36 +31,37 @@ export function slotForSteps({ argv, row, serial, server }: CommandCall): number
  */
 export function startScript(executor: ExecHost, call: CommandCall, lanes?: Lanes): void {
   const { argv, row, db, client, settings, now } = call;
-  const { tracking } = executor.server;
+  const { server } = executor;
   // For the order of a pipeline; the records are the transaction's.
   call.takeKeys(row.keysOf(argv, db));
-  if (client.tracking?.remembers)
+  if (call.remembered && !row.isScript)
     for (let i = 0; i < call.keys.count; i++)
-      tracking.expect(client, call.keys.at(i).key, call.keys.at(i).slot);
+      server.tracking.expect(client, call.keys.at(i).key, call.keys.at(i).slot);
   const reader = row.spec.readsAs?.(argv);
-  const queued = [{ argv, row: reader === undefined ? row : executor.server.table.named(reader)!, db }];
-  const answer: ExecDone = (outcome) => {
+  const queued = [{ argv, row: reader === undefined ? row : server.table.named(reader)!, db }];
+  const caller = callerOf(server, client, queued, call.remembered);
+  const input = { client, settings, queued, watches: [], caller };
+  const answer = takingReports(server, input, (outcome) => {
     if (typeof outcome === 'string') return call.finish(outcome);
     call.reply.raw(outcome![0]);
     call.finish(null);
-  };
-  const done: ExecDone = (outcome) => {
+  });
+  const done: ExecDone = (outcome, reports) => {
     // The steps behind a long script wait for its end.
     const release =
       outcome === TOO_LONG ? lanes?.of(call.isSlotStep ? call.keys.slot : ONLY_GROUP).hold() : undefined;
-    endOrGoOn(run, outcome, (last) => {
-      answer(last);
-      release?.(executor.server.preciseNow());
+    endOrGoOn(run, outcome, reports, (...last) => {
+      answer(...last);
+      release?.(server.preciseNow());
     });
   };
-  const run: ExecRun = new ExecRun(executor, { client, settings, queued, watches: [] }, now, done);
+  const run: ExecRun = new ExecRun(executor, input, now, done);
   run.serial ||= call.serial;
   let latest = run;
   run.hasRun = () => {
     if (!latest.serial) call.markRun();
   };
   run.begin = (next) => {
-    const { server } = executor;
     latest = next;
     if (next.mayBeJoint) next.makeJoint();
     if (server.hotReads.on && next.isWrite) server.hotReads.written(next.keys);

@@ -7,6 +7,7 @@ import { Scripts } from '../../scripts/scripts.js';
 import type { CommandCall } from '../command-call.js';
 import type { Step } from '../step.js';
 import { runScript } from './script-run.js';
+import { ScriptTrace } from './script-trace.js';
 
 const BODY = 'return 7';
 const SHA = '59b6ab2fbe0ee4b25733de0f62e6cda4899ef8e9';
@@ -29,7 +30,7 @@ function start(unanswered: number, answer: string): { run(): string; fetch(): vo
     libraries,
   );
   const needs = new ScriptNeeds();
-  const step = { needs, publishes: [] } as unknown as Step;
+  const step = { needs, publishes: [], newTrace: () => new ScriptTrace(undefined) } as unknown as Step;
   let lacks: NotAtHand | undefined;
   return {
     run() {

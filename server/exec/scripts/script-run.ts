@@ -11,9 +11,10 @@ import {
   ScriptTimeout,
   withOwnWrites,
 } from '../../scripts/index.js';
-import { type CommandRow, countedKeys, levelOf } from '../../table/index.js';
+import { type CommandRow, countedKeys } from '../../table/index.js';
 import { type CommandCall, replyingTo } from '../command-call.js';
 import { NOT_LOCAL, type Step } from '../step.js';
+import type { ScriptTrace } from './script-trace.js';
 
 const NO_SCRIPT = 'NOSCRIPT No matching script. Please use EVAL.';
 const FLUSHES = 'ERR FLUSHALL, FLUSHDB and SWAPDB are not allowed from script';
@@ -32,15 +33,18 @@ const PUBLISHES: ReadonlySet<string> = new Set(['publish', 'spublish']);
 
 /** Runs the script of an EVAL or its like, and writes the one reply. What it throws says that nothing may be left of the run. */
 export function runScript(step: Step, call: CommandCall): void {
-  const prepared = prepareScript(step, call);
+  const trace = step.newTrace();
+  const prepared = prepareScript(step, call, trace);
   if (typeof prepared === 'string') return call.reply.error(prepared);
   call.server.scripts.run(prepared.program, prepared.input, prepared.calls, call.reply);
-  call.reply.raw(unlessRefused(call.reply.take()));
+  call.reply.raw(finalReply(call.reply.take(), trace));
 }
 
 /** A script's reply. Throws a `Refusal` if the script has ended with an error of ours. */
-export function unlessRefused(reply: ReplyBytes): ReplyBytes {
-  if (isError(reply) && CATCHABLE.test(asText(reply))) throw refusalOf(asText(reply));
+export function finalReply(reply: ReplyBytes, trace: ScriptTrace): ReplyBytes {
+  if (!isError(reply)) return reply;
+  if (CATCHABLE.test(asText(reply))) throw refusalOf(asText(reply));
+  trace.counts.endedWith(asText(reply));
   return reply;
 }
 
@@ -55,7 +59,7 @@ interface Prepared {
 }
 
 /** All that a run needs, or an error line. Throws `NotAtHand` for a script that other nodes may know. */
-export function prepareScript(step: Step, call: CommandCall): Prepared | string {
+export function prepareScript(step: Step, call: CommandCall, trace: ScriptTrace): Prepared | string {
   const { argv, server } = call;
   const isFunction = call.row.spec.name.startsWith('fcall');
   const program = isFunction
@@ -73,7 +77,7 @@ export function prepareScript(step: Step, call: CommandCall): Prepared | string 
   if (isReader && flags !== null && !flags.has('no-writes'))
     return 'ERR Can not execute a script with write flag using *_ro command.';
   const keys = countedKeys(2, argv);
-  const calls = new ScriptRun(step, call, isReader || flags?.has('no-writes') === true);
+  const calls = new ScriptRun(step, call, trace, isReader || flags?.has('no-writes') === true);
   return { program, input: { keys, args: argv.slice(3 + keys.length) }, calls };
 }
 
@@ -113,6 +117,7 @@ class ScriptRun implements ScriptCalls {
   constructor(
     private readonly step: Step,
     private readonly whole: CommandCall,
+    private readonly trace: ScriptTrace,
     private readonly isReader: boolean,
   ) {
     this.db = whole.db;
@@ -121,18 +126,22 @@ class ScriptRun implements ScriptCalls {
   command(argv: string[]): string {
     const row = this.whole.server.table.find(argv);
     const objection = this.objection(row, argv);
-    if (objection !== null) return `-${objection}\r\n`;
+    if (objection !== null) {
+      const error = `-${objection}\r\n`;
+      this.trace.counts.rejected(row, error);
+      return error;
+    }
     if (row!.isFlush) throw new Refusal(FLUSHES);
     const reply = this.run(argv, row!);
-    row!.ran.add(levelOf(row!, this.whole), isError(reply));
+    this.trace.ran(row!, argv, this.db, reply);
     return reply;
   }
 
   private run(argv: readonly string[], row: CommandRow): string {
     if (PUBLISHES.has(row.spec.name)) return this.publish(argv, row);
     try {
-      if (row.hasKeys)
-        return asText(this.step.runCommand({ argv, row, db: this.db }, this.resp).reply.take());
+      const command = { argv, row, db: this.db, isOfScript: true } as const;
+      if (row.hasKeys) return asText(this.step.runCommand(command, this.resp).reply.take());
       const { name } = row.spec;
       const reply = name === 'scan' ? this.scan(argv, row) : this.runWithoutKeys(argv, row);
       if (!LOOKS_AT_ALL.has(name)) return reply;

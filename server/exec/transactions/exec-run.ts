@@ -1,19 +1,21 @@
 import { askAgain, NotAtHand, Operation } from '../../../cluster/replication/index.js';
-import { slotOf } from '../../../cluster/ring/index.js';
+import { ClusterLevel, slotOf } from '../../../cluster/ring/index.js';
 import { doubted } from '../../../cluster/rpc/index.js';
 import { hasPeers } from '../../call/index.js';
-import type { ExecDone, ExecOutcome, QueuedCommand } from '../../client/index.js';
+import type { ExecDone, ExecOutcome, QueuedCommand, ScriptReport } from '../../client/index.js';
 import { CommandError, type ReplyBytes } from '../../resp/index.js';
 import { ScriptNeeds, ScriptTimeout } from '../../scripts/index.js';
 import { isSerial, type KeyRef } from '../../table/index.js';
-import { decodeOutcome, encodeExec, encodeOutcome, GARBLED } from '../call-codec.js';
+import { decodeAnswer, encodeExec, encodeOutcome, GARBLED } from '../call-codec.js';
 import { type CommandCall, replyingTo } from '../command-call.js';
 import { DraftReads } from '../draft-reads.js';
 import type { ExecHost } from '../exec-host.js';
 import { isJoint, readsApart } from '../joint.js';
 import type { Routable } from '../routable.js';
 import { KeyGuess } from '../scripts/dry-run.js';
+import { mattersElsewhere } from '../scripts/script-caller.js';
 import { endOfScript, runScript, TOO_LONG } from '../scripts/script-run.js';
+import { guessedReport } from '../scripts/script-trace.js';
 import { Step, type StepInput } from '../step.js';
 import { Trial } from './trial.js';
 
@@ -43,6 +45,8 @@ export class ExecRun extends Step implements Routable {
   /** Of the last run. Its replies are those of the commands with keys. A run that has lacked something has not taken place. */
   private outcome: ExecOutcome | NotAtHand = NO_REPLIES;
   private readonly replies: ReplyBytes[] = [];
+  /** Of scripts that have run elsewhere. */
+  private remoteReports: readonly ScriptReport[] | undefined;
   /** Commands that have yet to answer, and one for the records. */
   private unfinished = 1;
 
@@ -85,21 +89,33 @@ export class ExecRun extends Step implements Routable {
 
   /** The commands without keys run on its client's node. */
   encode(): string | undefined {
-    const { settings, watches } = this.input;
-    return encodeExec(this.isJoint ? { ...settings, stage: 'joint' } : settings, watches, this.withKeys);
+    const { settings, watches, caller } = this.input;
+    const isUnderstood = this.executor.node.topology.clusterLevel >= ClusterLevel.Callers;
+    const sent = caller !== undefined && isUnderstood && mattersElsewhere(caller) ? caller : undefined;
+    return encodeExec(
+      this.isJoint ? { ...settings, stage: 'joint' } : settings,
+      watches,
+      this.withKeys,
+      sent,
+    );
   }
 
   answered(answer: string): void {
-    const outcome = decodeOutcome(answer);
+    const { outcome, reports } = decodeAnswer(answer);
     this.isJoint = false;
     if (typeof outcome === 'string') this.finish(outcome);
     else if (outcome === null || this.isTrial) this.done(outcome);
     else if (outcome.length !== this.withKeys.length) this.done(GARBLED);
-    else this.startWith(outcome);
+    else this.startWith(outcome, reports ?? this.guessReports());
   }
 
   wholeAnswer(): string | null {
-    return this.outcome instanceof NotAtHand ? null : encodeOutcome(this.outcome);
+    return this.outcome instanceof NotAtHand ? null : encodeOutcome(this.outcome, this.reports);
+  }
+
+  private guessReports(): readonly ScriptReport[] | undefined {
+    const { caller, queued } = this.input;
+    return caller && queued.filter(({ row }) => row.isScript).map(guessedReport);
   }
 
   /** See `joint.ts`. */
@@ -126,17 +142,18 @@ export class ExecRun extends Step implements Routable {
   }
 
   /** The commands with keys have run elsewhere with these replies; the others run here, and all replies come together. */
-  startWith(remote: readonly ReplyBytes[]): void {
+  startWith(remote: readonly ReplyBytes[], reports?: readonly ScriptReport[]): void {
     // Of a try on this node that its register handed on.
     this.dropEffects();
     this.outcome = remote;
+    this.remoteReports = reports;
     this.finish(null);
   }
 
   run(operation: Operation): void {
     this.operation = operation;
     this.dropEffects();
-    const outcome = this.hasWatchedChange ? null : this.runWhole();
+    const outcome = this.hasWatchedChange ? null : this.runAttributed();
     this.outcome = outcome;
     if (outcome instanceof NotAtHand) return this.waitInPlace(operation, outcome);
     this.executor.server.crossSlot.step(this);
@@ -146,6 +163,15 @@ export class ExecRun extends Step implements Routable {
   private dropEffects(): void {
     this.notices = null;
     this.publishes.length = 0;
+    this.traces.length = 0;
+  }
+
+  /** CLIENT TRACKING tells the writes of scripts from a client's own. */
+  private runAttributed(): ExecOutcome | NotAtHand {
+    const { client, queued } = this.input;
+    const isScripted =
+      client.tracking !== null && queued.some(({ row, isOfScript }) => row.isScript || isOfScript);
+    return isScripted ? this.executor.server.tracking.scripted(() => this.runWhole()) : this.runWhole();
   }
 
   /** No later command of its connection overtakes it while it gets what it has lacked. */
@@ -166,6 +192,7 @@ export class ExecRun extends Step implements Routable {
     if (outcome === OUT_OF_TIME) return this.done(TOO_LONG);
     if (outcome instanceof NotAtHand) return outcome.obtain(() => this.follow());
     if (outcome === null || typeof outcome === 'string' || this.isTrial) return this.done(outcome);
+    this.countCalls();
     let told = 0;
     for (const command of this.publishes) {
       while (told < command.behind) this.notices![told++]();
@@ -310,7 +337,7 @@ export class ExecRun extends Step implements Routable {
   }
 
   private finishOne(): void {
-    if (--this.unfinished === 0) this.done(this.replies);
+    if (--this.unfinished === 0) this.done(this.replies, this.remoteReports ?? this.reports);
   }
 
   protected reach(refs: readonly KeyRef[]): void {

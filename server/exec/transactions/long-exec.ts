@@ -3,6 +3,7 @@ import type { ReplyBytes } from '../../resp/index.js';
 import { replyAt } from '../call-codec.js';
 import type { ExecHost } from '../exec-host.js';
 import { Pieces } from '../pieces/pieces.js';
+import { takingReports } from '../scripts/script-caller.js';
 import type { StepInput } from '../step.js';
 import { ExecRun } from './exec-run.js';
 import { Trial } from './trial.js';
@@ -40,14 +41,15 @@ export class LongExec extends Pieces {
     // Whoever changes a watched key later on has to wait.
     const watches = at === 0 ? input.watches : [];
     let hasRun = false;
-    const done: ExecDone = (outcome) => {
+    const piece = { ...input, queued, watches };
+    const done = takingReports(executor.server, piece, (outcome) => {
       // Nothing follows on a trial that has failed, nor where the watched keys were not looked at.
       if (typeof outcome === 'string' && (trial !== null || (at === 0 && !hasRun))) this.failure ??= outcome;
       else if (outcome !== null && trial === null)
         for (let i = 0; i < queued.length; i++) this.replies[at + i] = replyAt(outcome, i);
       ended();
-    };
-    const run = new ExecRun(executor, { ...input, queued, watches }, this.hold!.now, done, this.physical);
+    });
+    const run = new ExecRun(executor, piece, this.hold!.now, done, this.physical);
     run.hold = this.hold;
     run.trial = trial;
     run.hasRun = (aborted) => {

@@ -8,11 +8,13 @@ import type {
 } from '../../client/index.js';
 import { Errors, type ReplyBytes } from '../../resp/index.js';
 import type { CommandRow, KeyRef } from '../../table/index.js';
-import type { RemoteSettings, Stage } from '../call-codec.js';
+import type { Stage } from '../call-codec.js';
 import type { CommandCall } from '../command-call.js';
 import type { Executor } from '../executor.js';
 import { becomesStep, inOneGroup, route } from '../router.js';
 import { endOrGoOn } from '../scripts/long-script.js';
+import { callerOf, takingReports } from '../scripts/script-caller.js';
+import type { StepInput } from '../step.js';
 import { CrossSlotExec, type CrossSlotHost, Parts, trySlots } from './cross-slot-exec.js';
 import { ExecRun } from './exec-run.js';
 import { LongExec } from './long-exec.js';
@@ -205,15 +207,32 @@ export class Transaction implements ClientTransaction {
     route(executor, new WatchRead(executor, call.settings, refs, call.now, done));
   }
 
+  /** Whether CLIENT TRACKING applies to any of the commands. */
+  private remembers(queued: readonly QueuedCommand[]): boolean {
+    const { tracking } = this.client;
+    if (tracking === null) return false;
+    if (tracking.remembers) return true;
+    return tracking.options.optin && queued.some(({ row }) => row.spec.name === 'client|caching');
+  }
+
+  private inputOf(
+    { readLevel, writeLevel }: CommandCall,
+    queued: readonly QueuedCommand[],
+    watches: readonly WatchedKey[],
+    stage?: Stage,
+  ): StepInput {
+    const { client, executor } = this;
+    const settings = { db: client.db, resp: client.resp, readLevel, writeLevel, stage };
+    const caller = callerOf(executor.server, client, queued, this.remembers(queued));
+    return { client, settings, queued, watches, caller };
+  }
+
   /** Of the keys it reads: see `Tracking.expect`. */
   private expectChanges(queued: readonly QueuedCommand[]): void {
     const { client, executor } = this;
-    const { tracking } = client;
-    if (tracking === null) return;
-    const optsIn = tracking.options.optin && queued.some(({ row }) => row.spec.name === 'client|caching');
-    if (!tracking.remembers && !optsIn) return;
+    if (!this.remembers(queued)) return;
     for (const { argv, row, db } of queued)
-      if (row.isRead)
+      if (row.isRead && !row.isScript)
         for (const { key } of row.keysOf(argv, db)) executor.server.tracking.expect(client, key, slotOf(key));
   }
 
@@ -231,8 +250,7 @@ export class Transaction implements ClientTransaction {
     if (node.topology.alone) {
       const objection = this.executor.objection(call);
       if (objection !== null) return done(objection);
-      const input = { client: this.client, settings: settingsOf(this.client, call), queued, watches };
-      return new LongExec(this.executor, input, done).start();
+      return new LongExec(this.executor, this.inputOf(call, queued, watches), done).start();
     }
     if (node.topology.unsharded || !this.mayBeCut(call, queued, watches)) return atOnce();
     const parts = new Parts();
@@ -247,20 +265,21 @@ export class Transaction implements ClientTransaction {
     call: CommandCall,
     queued: readonly QueuedCommand[],
     watches: readonly WatchedKey[],
-    done: ExecDone,
+    answer: ExecDone,
     /** Of one slot's part of a transaction over several. */
     part?: { readonly stage: Stage | undefined },
   ): void {
-    const { client, executor } = this;
+    const { executor } = this;
     const { node } = executor;
-    const settings = settingsOf(client, call, part?.stage);
+    const input = this.inputOf(call, queued, watches, part?.stage);
+    const done = takingReports(executor.server, input, answer);
     const { hotReads } = executor.server;
-    const end: ExecDone = (outcome) => {
+    const end: ExecDone = (outcome, reports) => {
       if (hotReads.on) hotReads.written(run.keys);
       if (run.isTrial) done(outcome);
-      else endOrGoOn(run, outcome, done);
+      else endOrGoOn(run, outcome, reports, done);
     };
-    const run = new ExecRun(executor, { client, settings, queued, watches }, call.now, end);
+    const run = new ExecRun(executor, input, call.now, end);
     if (run.keys.count === 0) return this.startWithoutKeys(call, run);
     if (hotReads.on) hotReads.written(run.keys);
     const objection = this.executor.objection(call);
@@ -273,7 +292,7 @@ export class Transaction implements ClientTransaction {
       return parts.canBeCut ? this.runCrossSlot(call, queued, parts, end) : done(Errors.crossSlot);
     }
     this.expectChanges(queued);
-    run.serial ||= becomesStep(executor, { ...settings, isWrite: run.repeatable === 'no' }, true);
+    run.serial ||= becomesStep(executor, { ...input.settings, isWrite: run.repeatable === 'no' }, true);
     // A transaction over several slots is not whole anyway, and would take a round in each.
     if (run.mayBeJoint && part === undefined) run.makeJoint();
     run.begin = (next) => {
@@ -340,12 +359,4 @@ function isFlush({ row }: QueuedCommand): boolean {
 /** A transaction with scripts runs as one draft, and its commands without keys run afterwards. A flush cannot wait for that. */
 function flushesBesideDrafts(queued: readonly QueuedCommand[]): boolean {
   return queued.some(isFlush) && queued.some(({ row }) => row.reaches);
-}
-
-function settingsOf(
-  { db, resp }: ClientState,
-  { readLevel, writeLevel }: CommandCall,
-  stage?: Stage,
-): RemoteSettings {
-  return { db, resp, readLevel, writeLevel, stage };
 }

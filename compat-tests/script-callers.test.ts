@@ -1,0 +1,111 @@
+// @module-tag redis
+import { afterAll, beforeAll, describe, expect, it } from 'vitest';
+import { NEWEST_CLUSTER_LEVEL } from '../cluster/ring/index.js';
+import { counted, LIBRARY, longCalls, monitored, shortCalls } from './callers/calls.js';
+import { onAll, type Place, SPIN, script } from './callers/scene.js';
+import { type Invalidated, invalidated, keysOf, type TrackedCase, trackedCases } from './callers/tracked.js';
+import { LAYOUTS, startAs } from './harness/layouts.js';
+import { RedisServer, type RingCluster } from './harness/servers.js';
+import { becomes } from './harness/waiting.js';
+
+// A script runs on one node of three: so each scene is played through every node.
+describe.runIf(process.env['NEWEST_REDIS']).each(LAYOUTS)('scripts and their callers: %s', (layout) => {
+  let server: RedisServer;
+  let cluster: RingCluster;
+  let redis: Place;
+  let places: Place[];
+  let rounds = 0;
+
+  beforeAll(async () => {
+    [server, cluster] = await Promise.all([
+      RedisServer.startNewest(),
+      startAs(layout, { 'request-timeout': '20000', 'heartbeat-timeout': '20000' }),
+    ]);
+    redis = { entry: server, nodes: [server] };
+    places = cluster.nodes.map((entry) => ({ entry, nodes: cluster.nodes }));
+    for (const { entry } of [redis, places[0]]) await entry.command('FUNCTION', 'LOAD', LIBRARY);
+    for (const { entry } of places) {
+      await becomes(entry, ['FUNCTION', 'LIST'], /callers/);
+      await becomes(entry, ['INFO', 'ring'], new RegExp(`ring_cluster_level:${NEWEST_CLUSTER_LEVEL}`));
+    }
+  });
+  afterAll(() => Promise.all([server?.stop(), cluster?.stop()]));
+
+  async function expectAsRedis(
+    scene: (place: Place, round: number) => Promise<unknown>,
+    through = places,
+  ): Promise<void> {
+    for (const place of through) {
+      const round = ++rounds;
+      expect(await scene(place, round)).toEqual(await scene(redis, round));
+    }
+  }
+
+  /** A long script runs on its client's node, whichever that is. */
+  async function withLongScripts(work: (through: Place[]) => Promise<void>): Promise<void> {
+    await onAll(places[0], 'CONFIG', 'SET', 'busy-reply-threshold', '1');
+    await work(places.slice(-1)).finally(() =>
+      onAll(places[0], 'CONFIG', 'SET', 'busy-reply-threshold', '5000'),
+    );
+  }
+
+  async function expectInvalidations(cases: readonly TrackedCase[], through = places): Promise<void> {
+    for (const place of through)
+      for (const one of cases) {
+        const prefix = `{t}${++rounds}:`;
+        const theirs = await invalidated(redis, one, prefix);
+        const ours = await invalidated(place, one, prefix, keysOf(theirs));
+        // A cluster may tell of a key early, or twice.
+        const compared = layout === 'one node' ? (told: Invalidated) => told : keysOf;
+        expect([one, compared(ours)]).toEqual([one, compared(theirs)]);
+      }
+  }
+
+  it('MONITOR shows each call once, behind its script', () =>
+    expectAsRedis((place, round) => monitored(place, shortCalls(round))));
+
+  it('MONITOR shows the calls of a script inside KV.AT, and no password', async () => {
+    const body = `
+      local password = 'sec' .. 'ret'
+      redis.pcall('auth', password)
+      redis.pcall('config', 'set', 'requirepass', password)
+      redis.pcall('migrate', 'host', 1, '', 'no number', 1, 'AUTH2', 'me', password, 'KEYS')`;
+    for (const place of places)
+      expect((await monitored(place, [['KV.AT', 'QUORUM', ...script(body)]])).slice(2, -1)).toEqual([
+        '[0 lua] "migrate" "host" "1" "" "no number" "1" "AUTH2" "(redacted)" "(redacted)" "KEYS"\r\n',
+      ]);
+  });
+
+  it('commandstats and errorstats count each call once', () =>
+    expectAsRedis((place, round) => counted(place, shortCalls(round))));
+
+  it('CLIENT TRACKING tells of the keys that a script has read', () => expectInvalidations(trackedCases()));
+
+  it('long scripts are shown, counted and tracked as others are', () =>
+    withLongScripts(async (through) => {
+      await expectAsRedis((place, round) => monitored(place, longCalls(round)), through);
+      await expectAsRedis((place, round) => counted(place, longCalls(round)), through);
+      await expectInvalidations(trackedCases(SPIN), through);
+    }));
+
+  it('a client that CLIENT PAUSE holds up counts as blocked', () =>
+    expectAsRedis(
+      async ({ entry }) => {
+        const client = await entry.connect();
+        const id = (await client.command('CLIENT', 'ID')).slice(1, -2);
+        await entry.command('CLIENT', 'PAUSE', '60000', 'WRITE');
+        const written = client.command('SET', '{t}paused', '1');
+        await becomes(entry, ['INFO', 'clients'], /blocked_clients:1\r/);
+        const flags = /flags=\w+/.exec(await entry.command('CLIENT', 'LIST', 'ID', id))![0];
+        const told = [
+          flags,
+          await entry.command('CLIENT', 'UNBLOCK', id),
+          await entry.command('CLIENT', 'UNPAUSE'),
+        ];
+        told.push(await written, `${await client.figure('blocked_clients', 'clients')}`);
+        client.close();
+        return told;
+      },
+      places.slice(0, 1),
+    ));
+});
