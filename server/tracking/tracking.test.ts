@@ -14,7 +14,11 @@ function setUp(): { tracking: Tracking; client: ClientState; told: string[]; fol
     client: () => client,
     maxKeys: () => 0,
     plan: () => {},
-    changes: { listen: () => {}, follow: (slot) => followed.push(slot), followAll: () => followed.push('all') },
+    changes: {
+      listen: () => {},
+      follow: (slot) => followed.push(slot),
+      followAll: () => followed.push('all'),
+    },
   });
   const options = { bcast: false, optin: false, optout: false, noloop: false, redirect: 0, prefixes: [] };
   tracking.enable(client, options);
