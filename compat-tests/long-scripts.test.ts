@@ -29,16 +29,16 @@ const BULK: Readonly<Record<string, string>> = {
   'an error before an endless loop': "redis.call('sadd', set, 1) redis.call('incr', set) while true do end",
 };
 
-/** How often all nodes together have run the command since the last call. A script runs on the node that leads, which is chosen by chance. */
-async function takeCalls({ nodes }: RingCluster, command: string): Promise<number> {
+/** The calls of scripts that all nodes together have run since the last look. A script runs on the node that leads, which is chosen by chance. */
+async function takeCalls({ nodes }: RingCluster): Promise<number> {
   let calls = 0;
   for (const node of nodes) {
     const client = await node.connect();
     const [stats] = await client.pipeline([
-      ['INFO', 'commandstats'],
+      ['INFO', 'stats'],
       ['CONFIG', 'RESETSTAT'],
     ]);
-    calls += Number(new RegExp(`cmdstat_${command}:calls=(\\d+)`).exec(stats)?.[1] ?? 0);
+    calls += Number(/script_calls_run:(\d+)/.exec(stats)![1]);
     client.close();
   }
   return calls;
@@ -160,10 +160,10 @@ describe.each(LAYOUTS)('long scripts on %s', (layout) => {
   it('additions to one collection are joined, unless each has to be notified', async () => {
     const adding = (count: number): string =>
       `${LONG} for i = 1, ${count} do redis.call('sadd', KEYS[1], i) end`;
-    await takeCalls(ring, 'sadd');
+    await takeCalls(ring);
     await caller.command('EVAL', adding(3000), '1', 'joined');
     expect(await far.command('SCARD', 'joined')).toBe(':3000\r\n');
-    expect(await takeCalls(ring, 'sadd')).toSatisfy(upTo(1000));
+    expect(await takeCalls(ring)).toSatisfy(upTo(1000));
 
     const subscriber = await ring.nodes[0].connect();
     await subscriber.command('SUBSCRIBE', '__keyspace@0__:told');
@@ -210,15 +210,15 @@ describe.each(LAYOUTS)('long scripts on %s', (layout) => {
 
   it('a loop over many keys that are not at hand does not run once for each', async () => {
     await caller.command('CONFIG', 'SET', 'busy-reply-threshold', '0');
-    await takeCalls(ring, 'strlen');
+    await takeCalls(ring);
     const script = "for i = 1, 300 do redis.call('strlen', 'cold' .. i) end return 1";
     expect(await caller.command('EVAL_RO', script, '0')).toBe(':1\r\n');
-    expect(await takeCalls(ring, 'strlen')).toSatisfy(upTo(3000));
+    expect(await takeCalls(ring)).toSatisfy(upTo(3000));
   });
 
   it('a walk with SCAN finds each key once, in pages of COUNT, and does not run once for each page', async () => {
     await caller.pipeline(Array.from({ length: 3000 }, (_, i) => ['SET', `page:${i}`, 'v']));
-    await takeCalls(ring, 'scan');
+    await takeCalls(ring);
     const walk = `local at, steps, keys, largest = ARGV[1], tonumber(ARGV[2]), {}, 0
       repeat
         local page = redis.call('scan', at, 'match', 'page:*', 'count', 20)
@@ -236,7 +236,7 @@ describe.each(LAYOUTS)('long scripts on %s', (layout) => {
       at = part.at;
     }
     expect([at, found.length, new Set(found).size]).toEqual(['0', 3000, 3000]);
-    expect(await takeCalls(ring, 'scan')).toSatisfy(upTo(1000));
+    expect(await takeCalls(ring)).toSatisfy(upTo(1000));
   });
 
   it('before the threshold others are served, and one whose key they change begins again', async () => {
@@ -250,7 +250,7 @@ describe.each(LAYOUTS)('long scripts on %s', (layout) => {
     // Only a long script makes the wrong kill say BUSY.
     await expect.poll(() => other.command('FUNCTION', 'KILL'), PATIENCE).toMatch(/^-BUSY /);
     await other.command('CONFIG', 'RESETSTAT');
-    await expect.poll(() => other.command('INFO', 'commandstats'), PATIENCE).toContain('pubsub|numsub');
+    await expect.poll(() => other.figure('script_calls_run', 'stats'), PATIENCE).toBeGreaterThan(1);
     expect(await other.command('INCRBY', '{spoiled}', '10')).toBe(':11\r\n');
     await far.command('SUBSCRIBE', 'go');
     expect(await end).toBe('+OK\r\n');

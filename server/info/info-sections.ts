@@ -155,6 +155,7 @@ function stats({ server, sweeper }: InfoSources): InfoFields {
     tracking_total_items: server.tracking.table.items,
     tracking_total_prefixes: server.tracking.prefixCount,
     total_error_replies: stats.errorReplies,
+    script_calls_run: stats.scriptCallsRun,
     acl_access_denied_auth: server.denials.counts.auth,
     acl_access_denied_cmd: server.denials.counts.command,
     acl_access_denied_key: server.denials.counts.key,

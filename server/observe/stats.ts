@@ -36,6 +36,8 @@ export class Stats {
   netOut = 0;
   hits = 0;
   misses = 0;
+  /** The work of scripts: their calls as they are run, also in runs that are thrown away. Joined calls count as one. */
+  scriptCallsRun = 0;
   errorReplies = 0;
   /** Of these replies, by their first word. */
   readonly errors = new Map<string, number>();
@@ -132,6 +134,7 @@ export class Stats {
     this.netOut = 0;
     this.hits = 0;
     this.misses = 0;
+    this.scriptCallsRun = 0;
     this.errorReplies = 0;
     this.errors.clear();
     for (const rate of [this.commandRate, this.inputRate, this.outputRate]) rate.reset();

@@ -133,6 +133,7 @@ class ScriptRun implements ScriptCalls {
     }
     if (row!.isFlush) throw new Refusal(FLUSHES);
     const reply = this.run(argv, row!);
+    this.whole.server.stats.scriptCallsRun++;
     this.trace.ran(row!, argv, this.db, reply);
     return reply;
   }
