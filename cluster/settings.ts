@@ -66,4 +66,32 @@ export interface ClusterSettings {
   readonly handoverMinWrites: () => number;
   /** of 100 */
   readonly streamShare: () => number;
+  readonly eviction: EvictionSettings;
+}
+
+/** In Redis's order. Their places are their numbers on the wire: frozen. */
+export const EVICTION_POLICIES = [
+  'volatile-lru',
+  'volatile-lfu',
+  'volatile-random',
+  'volatile-ttl',
+  'volatile-lrm',
+  'allkeys-lru',
+  'allkeys-lfu',
+  'allkeys-random',
+  'allkeys-lrm',
+  'noeviction',
+] as const;
+
+export type EvictionPolicy = (typeof EVICTION_POLICIES)[number];
+
+/** Redis's settings of these names. They may change while the node runs. */
+export interface EvictionSettings {
+  /** bytes; 0: no bound */
+  readonly maxmemory: number;
+  readonly maxmemoryPolicy: EvictionPolicy;
+  readonly maxmemorySamples: number;
+  readonly lfuLogFactor: number;
+  /** minutes; 0: never */
+  readonly lfuDecayTime: number;
 }

@@ -248,7 +248,7 @@ export const knownDifferences: readonly KnownDifference[] = [
     ringkv: /^:2147483647/,
   },
   {
-    what: 'OBJECT IDLETIME is always 0, whatever RESTORE is told',
+    what: 'OBJECT IDLETIME without maxmemory is 0, whatever RESTORE is told',
     reason: 'nothing is evicted, so nobody notes when a key was last read',
     script: String.raw`RESTORE k 0 "\x00@\x01v\x06\x00st\xf3}\xdd\xa4\"\xeb" IDLETIME 100
       OBJECT IDLETIME k`,
@@ -258,7 +258,7 @@ export const knownDifferences: readonly KnownDifference[] = [
   {
     what: 'OBJECT FREQ without an LFU policy',
     reason:
-      'nothing is evicted, but reads are counted: so redis-cli --hotkeys shows what the clients of a node read most',
+      'reads are counted anyway: so redis-cli --hotkeys shows what the clients of a node read most',
     script: 'SET k 1\nOBJECT FREQ k',
     redis: /^-ERR An LFU maxmemory policy is not selected/,
     // One read in sixteen is looked at.

@@ -131,8 +131,8 @@ describe('the flags of redis-server', () => {
   });
 
   it('are all named where the data would fare otherwise', () => {
-    expect(() => load('--replicaof primary 6379 --maxmemory 1gb --maxmemory-policy allkeys-lru')).toThrow(
-      /the flag --replicaof cannot be had.*\n.*the flag --maxmemory-policy cannot be had/,
+    expect(() => load('--replicaof primary 6379 --cluster-enabled yes')).toThrow(
+      /the flag --replicaof cannot be had.*\n.*the flag --cluster-enabled cannot be had/,
     );
   });
 });

@@ -107,7 +107,7 @@ describe('every setting of Redis', () => {
         );
         if (theirs !== (await ours.command('CONFIG', 'SET', name, own[name]))) differing.push(name);
       }
-      expect(differing.filter((name) => !/^maxmemory(-policy)?$/.test(name)).sort()).toEqual(ONLY_AT_START);
+      expect(differing.sort()).toEqual(ONLY_AT_START);
     }
   });
 });

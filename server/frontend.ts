@@ -79,6 +79,8 @@ export class Frontend {
     this.remote = new RemoteCommands(this.executor);
     this.listener = this.makeListener();
     node.addPart({ formed: resume });
+    settings.onChange('maxmemory', () => cluster.eviction.look());
+    settings.onChange('maxmemory-policy', () => cluster.eviction.look());
   }
 
   /** To be called ten times a second. */
@@ -185,6 +187,7 @@ export class Frontend {
       tracking: this.tracking,
       subscribers: this.subscribers,
       keyEvents: this.keyEvents,
+      memory: cluster.eviction,
       hotKeys: this.hotKeys,
       hotReads: this.hotReads,
       scripts: this.makeScripts(),
@@ -224,8 +227,9 @@ export class Frontend {
   private makeListener(): Listener {
     const { pause, sleep } = this;
     const { cluster, turn, firstClientId, socketListener, backPressure } = this.host;
-    const { node, regrouping } = cluster;
+    const { node, regrouping, eviction } = cluster;
     const resume = (): void => this.listener.wakeAll();
+    eviction.onRoom = resume;
     regrouping.hasCommands = () => this.listener.touchesKeys;
     return new Listener({
       server: this.server,
@@ -234,7 +238,10 @@ export class Frontend {
       firstClientId,
       socketListener,
       holdUp: (isWrite) =>
-        node.settling || sleep.holds(isWrite) || pause.holds(isWrite) || (isWrite && backPressure.holds()),
+        node.settling ||
+        sleep.holds(isWrite) ||
+        pause.holds(isWrite) ||
+        (isWrite && (backPressure.holds() || eviction.holdsWrites())),
       holdsKeys: () => regrouping.delays(resume),
       paused: (isWrite) => pause.holds(isWrite),
     });

@@ -3,6 +3,7 @@ import { HintStore } from '../../storage/indexes/index.js';
 import type { RecordStore } from '../../storage/records/index.js';
 import { ChangeFeed } from '../change-feed/index.js';
 import { proposerName, Registers, SerialNames, VoteRecovery } from '../consensus/index.js';
+import { EVICT_QUERY, Eviction } from '../eviction/index.js';
 import { USERS_QUERY, type VotedFact } from '../facts/index.js';
 import { FollowTraffic, HANDOVER_QUERY } from '../handover/index.js';
 import {
@@ -82,6 +83,7 @@ export class Assembly {
   readonly migrationTasks: MigrationTasks;
   readonly changes: ChangeFeed;
   readonly followTraffic: FollowTraffic;
+  readonly eviction: Eviction;
   readonly ring: RingRegister;
   readonly control: RingControl;
   readonly crossSlotUses: CrossSlotUses;
@@ -94,7 +96,10 @@ export class Assembly {
   constructor(private readonly inputs: NodeInputs) {
     const { settings, engine, transport, clock, random, log, turn } = inputs;
     this.records = new LocalStore(inputs, {
-      expires: (expireAt) => this.sweeper.expects(expireAt),
+      expires: (expireAt) => {
+        this.sweeper.expects(expireAt);
+        this.eviction.candidates.expects(expireAt);
+      },
       unreadable: (error) => this.filling.unreadable(error),
     });
     const { store, counts } = this.records;
@@ -153,6 +158,8 @@ export class Assembly {
     this.changes = this.add(new ChangeFeed(this.context, planChanges));
     this.keyspace = this.add(this.makeKeyspace());
     this.followTraffic = this.add(new FollowTraffic(this.context, this.node, this.node.traffic, settings));
+    this.eviction = this.add(new Eviction(this.context, this.node, counts, settings));
+    turn.addStage('disk', () => this.eviction.look());
     this.loads = new Loads(this.node, counts, engine, settings.databases);
   }
 
@@ -399,6 +406,7 @@ export class Assembly {
         if (answered(kind, payload, reply)) return;
         if (kind === LOAD_QUERY) this.loads.answer(reply);
         else if (kind === USERS_QUERY) this.users.answer(payload, reply);
+        else if (kind === EVICT_QUERY) this.eviction.deletes.answer(payload, reply);
         else if (kind === HANDOVER_QUERY) this.followTraffic.answer(from, payload, reply);
         else this.keyspace.answer(kind, payload, reply);
       },

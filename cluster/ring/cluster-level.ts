@@ -23,6 +23,8 @@ export const ClusterLevel = {
   Facts: 4,
   /** A forwarded script may tell of its caller, and gets a report back (`server/exec/scripts/script-caller.ts`). */
   Callers: 4,
+  /** Nodes tell each other their bounds and the uses of keys, and ask coordinators to evict (`cluster/eviction`). */
+  Eviction: 4,
 } as const;
 
 /** Whether new versions get stamps. A node that is alone has no siblings to merge, and saves the bytes. */

@@ -27,10 +27,17 @@ export class SiblingWatch implements RecordObserver {
     private readonly log: Log,
   ) {}
 
-  changed(db: number, slot: number, hash: number, before: KeyRecord | null, after: KeyRecord | null): void {
+  changed(
+    db: number,
+    slot: number,
+    hash: number,
+    before: KeyRecord | null,
+    after: KeyRecord | null,
+    keyBytes: number,
+  ): void {
     const isSimple = after === null || after instanceof SingleRecord;
     if (!isSimple && after.siblings.length > 1) this.look(db, slot, before, after);
-    this.next.changed(db, slot, hash, before, after);
+    this.next.changed(db, slot, hash, before, after, keyBytes);
   }
 
   cleared(db: number, isAll: boolean): void {

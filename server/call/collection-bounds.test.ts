@@ -44,6 +44,7 @@ function run(...argv: string[]): unknown {
     topology: () => null,
     physicalDatabases: () => [0],
     keyEvents: { isOn: false },
+    memory: { uses: { isOn: false } },
     policies: new ConflictPolicies(
       [],
       () => {},

@@ -1,4 +1,5 @@
 import type { Blocking } from '../../cluster/blocking/index.js';
+import type { Eviction } from '../../cluster/eviction/index.js';
 import type { HandoffFigures, RepairControl } from '../../cluster/healing/index.js';
 import type { Loads } from '../../cluster/keyspace/index.js';
 import type { MemberView } from '../../cluster/membership/index.js';
@@ -85,6 +86,8 @@ export interface ServerContext {
   readonly subscribers: Subscribers;
   readonly keyEvents: CallWatcher;
   readonly blocking: BlockingCalls;
+  /** `maxmemory`. */
+  readonly memory: Eviction;
   readonly hotKeys: HotKeys;
   readonly hotReads: HotReads;
   readonly scripts: Scripts;

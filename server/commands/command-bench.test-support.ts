@@ -71,6 +71,7 @@ export class TestBench {
         );
       },
       keepUntil: (key, expireAt, db = current) => void dbs[db].set(key, { ...read(key, db)!, expireAt }),
+      restoreUse: () => {},
       exists: (key, db = current) => read(key, db) !== undefined,
       remove: (key, db = current) => {
         const alive = read(key, db) !== undefined;

@@ -86,6 +86,7 @@ export class TestDesk {
       ),
       keyspace: new FakeKeyspace(['a', 'b', 'c']),
       tracking: this.tracking,
+      memory: { uses: { isOn: false }, evictor: { counters: {} } },
       subscribers: new Subscribers(ALONE),
       pause: (untilMs: number, writesOnly: boolean) => this.pauses.push([untilMs, writesOnly]),
       unpause: () => this.pauses.splice(0),

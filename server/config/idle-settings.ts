@@ -52,7 +52,7 @@ const MUTABLE: readonly Group[] = [
   [
     count(0, INT),
     `auto-aof-rewrite-percentage=100 cluster-migration-barrier=1
-     cluster-replica-validity-factor|cluster-slave-validity-factor=10 hz=10 lfu-decay-time=1 lfu-log-factor=10
+     cluster-replica-validity-factor|cluster-slave-validity-factor=10 hz=10
      list-compress-depth=0 repl-diskless-sync-delay=5 repl-diskless-sync-max-replicas=0
      replica-priority|slave-priority=100 tls-session-cache-size=20480 tls-session-cache-timeout=300`,
   ],
@@ -77,7 +77,6 @@ const MUTABLE: readonly Group[] = [
   [count(256, 65536), 'array-slice-size=4096'],
   [count(0, 256), 'array-sparse-kmax=10 array-sparse-kmin=5'],
   [count(0, 100), 'cluster-compatibility-sample-ratio=0 maxmemory-eviction-tenacity=10'],
-  [count(1, 64), 'maxmemory-samples=5'],
   [count(1, 1000), 'max-new-connections-per-cycle=10 max-new-tls-connections-per-cycle=1'],
   [count(1, 86400), 'stream-idmp-duration=100'],
   [count(1, 10000), 'stream-idmp-maxsize=100'],
@@ -165,7 +164,7 @@ export const ONLY_IN_FILES: ReadonlySet<string> = new Set(
    cluster-slot-migration-log-max-len commandlog-large-reply-max-len commandlog-large-request-max-len
    commandlog-reply-larger-than commandlog-request-larger-than dual-channel-replication-enabled
    extended-redis-compatibility gopher-enabled hash-seed import-mode list-max-ziplist-entries
-   list-max-ziplist-value loadmodule log-timestamp-format lua-replicate-commands maxmemory mptcp primaryauth
+   list-max-ziplist-value loadmodule log-timestamp-format lua-replicate-commands mptcp primaryauth
    primaryuser rdb-version-check rdma-bind rdma-completion-vector rdma-port rdma-rx-size repl-mptcp
    slot-migration-max-failover-repl-bytes tcp-keepalive-probes tls-auto-reload-interval unixsocketgroup`.split(
     /\s+/,

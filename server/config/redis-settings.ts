@@ -118,10 +118,6 @@ export const REDIS_SETTINGS: Readonly<Record<string, RedisSetting>> = {
   ),
   'min-slaves-to-write': oldName('min-replicas-to-write'),
   'min-slaves-max-lag': oldName('min-replicas-max-lag'),
-  'maxmemory-policy': refused(
-    'keys are on disk and never dropped to make room: say maxmemory-policy noeviction, and let your programs give keys an expiry',
-    (value, given) => /^noeviction$/i.test(value) || /^0*\D*$/.test(given('maxmemory') ?? ''),
-  ),
   'tls-ca-cert-dir': refused(
     'put the certificates of that folder into one file, and name it with tls-ca-cert-file',
     (value) => value === '',

@@ -63,7 +63,7 @@ describe('a config file', () => {
       'timeout soon',
       'replicaof 10.0.0.1 6379',
       'rename-command FLUSHALL',
-      'maxmemory-policy allkeys-lru',
+      'maxmemory-policy allkeys-mru',
       'tls-port 6380',
     ];
     const said = (): string => {

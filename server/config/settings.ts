@@ -16,19 +16,12 @@ import { wordsOf } from './words.js';
 /** Settings that cannot be taken, each on a line: names the setting, the value, where it came from and what is allowed. */
 export class SettingError extends Error {}
 
-/** What Redis's tools ask for, and what it is here; these cannot be set. */
-const FIXED: Readonly<Record<string, string>> = {
-  maxmemory: '0',
-  'maxmemory-policy': 'noeviction',
-};
-
 const FLAG = 'the flag --';
 const ROWS = SETTINGS as Readonly<Record<string, SettingRow>>;
 /** What CONFIG GET and CONFIG SET know. */
 const NAMES: ReadonlySet<string> = new Set(
   [
     ...Object.keys(ROWS).filter((name) => name !== 'rename-command'),
-    ...Object.keys(FIXED),
     ...Object.keys(REDIS_SETTINGS).filter((name) => REDIS_SETTINGS[name].show !== undefined),
     ...IDLE_SETTINGS.keys(),
   ].sort(),
@@ -79,6 +72,7 @@ export class Settings {
     wrong.push(...file.wrong, ...all.flatMap((one) => settings.take(one)));
     if (wrong.length === 0) wrong.push(...conflictsIn(settings.values));
     if (wrong.length > 0) throw new SettingError(wrong.join('\n'));
+    settings.dropIdleBound();
     settings.notes.push(...file.notes, ...overBudget(settings.values));
     if (settings.values.minReplicasToWrite > 0 && settings.values.seeds.length === 0)
       settings.notes.push('min-replicas-to-write is above 0: a single node refuses every write');
@@ -97,6 +91,25 @@ export class Settings {
       this.put(name, value);
   }
 
+  /** The `maxmemory` of a Redis that never evicted tells the size of its machine, which the data may outgrow here. */
+  private dropIdleBound(): void {
+    const { maxmemory, maxmemoryPolicy, maxmemoryEnforce } = this.values;
+    if (maxmemory === 0 || maxmemoryPolicy !== 'noeviction' || maxmemoryEnforce) return;
+    this.put('maxmemory', '0');
+    this.notes.push(
+      'maxmemory has no effect with noeviction; say maxmemory-enforce yes to refuse writes above it',
+    );
+  }
+
+  /** So that the next start has the bound that holds, whatever `dropIdleBound` made of the file. */
+  private keepBound(): void {
+    if (!this.changed.has('maxmemory') && !this.changed.has('maxmemory-policy')) return;
+    this.changed.add('maxmemory');
+    if (this.values.maxmemory === 0 || this.values.maxmemoryPolicy !== 'noeviction') return;
+    this.put('maxmemory-enforce', 'yes');
+    this.changed.add('maxmemory-enforce');
+  }
+
   /** Without a password only this machine may come in, unless told otherwise (Redis's protected mode): from here on. Throws SettingError. */
   protect(): void {
     this.isProtected = true;
@@ -113,7 +126,7 @@ export class Settings {
 
   private shown(name: string): string {
     if (name === 'cluster-enabled') return this.values.clusterRedirects === 'yes' ? 'yes' : 'no';
-    const text = FIXED[name] ?? this.text(ownName(name));
+    const text = this.text(ownName(name));
     return REDIS_SETTINGS[name]?.show?.(text, this.values) ?? text;
   }
 
@@ -201,6 +214,7 @@ export class Settings {
   rewrite(): string | null {
     const { config } = this.values;
     if (config === '') return 'ERR The server is running without a config file';
+    this.keepBound();
     const lines = new Map([...this.changed].map((name) => [name, this.line(name)]));
     // A line for the default user that was read as a repetition of `requirepass` goes with that.
     const isRepetition = ({ name, words }: ConfigLine): boolean =>

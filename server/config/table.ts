@@ -1,6 +1,7 @@
 import type { SettingRow } from './setting-row.js';
 import { CLIENTS } from './topics/clients.js';
 import { CLUSTER } from './topics/cluster.js';
+import { EVICTION } from './topics/eviction.js';
 import { MEMORY } from './topics/memory.js';
 import { NODE } from './topics/node.js';
 import { OBSERVING } from './topics/observing.js';
@@ -15,6 +16,7 @@ export const SETTINGS = {
   ...SECURITY,
   ...CLIENTS,
   ...MEMORY,
+  ...EVICTION,
   ...OBSERVING,
 } as const;
 

@@ -14,6 +14,8 @@ export interface RemoteSettings {
   readonly readLevel: number;
   readonly writeLevel: number;
   readonly stage?: Stage | undefined;
+  /** CLIENT NO-TOUCH, from cluster level 4 on. */
+  readonly noTouch?: boolean;
 }
 
 /**
@@ -48,6 +50,8 @@ const EXEC = 'x';
 const CALLED_EXEC = 's';
 const WATCH = 'w';
 const VISIT = 'b';
+/** In front of the settings. */
+const NO_TOUCH = 'n';
 
 export function encodeCommand(
   settings: RemoteSettings,
@@ -184,8 +188,8 @@ function decodeExec(
   return { kind: 'exec', settings, watches, queued };
 }
 
-function head({ db, resp, readLevel, writeLevel, stage }: RemoteSettings): string {
-  const levels = `${db} ${resp} ${readLevel} ${writeLevel}`;
+function head({ db, resp, readLevel, writeLevel, stage, noTouch }: RemoteSettings): string {
+  const levels = `${noTouch ? NO_TOUCH : ''}${db} ${resp} ${readLevel} ${writeLevel}`;
   return stage === undefined ? levels : `${levels} ${stage}`;
 }
 
@@ -202,6 +206,10 @@ function parseHead(text = ''): RemoteSettings | undefined {
 }
 
 function settingsIn(text: string): RemoteSettings | undefined {
+  if (text.startsWith(NO_TOUCH)) {
+    const settings = settingsIn(text.slice(NO_TOUCH.length));
+    return settings && { ...settings, noTouch: true };
+  }
   const words = text.split(' ');
   const [db, resp, readLevel, writeLevel] = words.map(Number);
   if (![db, resp, readLevel, writeLevel].every(Number.isInteger) || (resp !== 2 && resp !== 3))

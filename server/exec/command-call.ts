@@ -1,5 +1,5 @@
 import { NotAtHand, type Operation, type Route, type WriteOrder } from '../../cluster/replication/index.js';
-import { DEFAULT, type Level, SERIAL } from '../../cluster/ring/index.js';
+import { ClusterLevel, DEFAULT, type Level, SERIAL, slotOf } from '../../cluster/ring/index.js';
 import { doubted, ofRead } from '../../cluster/rpc/index.js';
 import type { KeyRecord } from '../../storage/values/index.js';
 import { hasPeers, type LateReply, runCommand, type ServerCall } from '../call/index.js';
@@ -60,6 +60,8 @@ export class CommandCall extends KeyAccess implements Routable, ServerCall {
   doubtful = false;
   /** The keys it reads are to be remembered for its client: CLIENT TRACKING. */
   remembered = false;
+  /** Its keys do not count as used: CLIENT NO-TOUCH. */
+  noTouch = false;
   /** A read of a hot key whose answer is kept for others: when it began by `Clock.elapsed` (0: not such a read), and the stamp it had. */
   hotSince = 0;
   hotStamp = 0;
@@ -119,6 +121,7 @@ export class CommandCall extends KeyAccess implements Routable, ServerCall {
     this.db = client.db;
     this.physical = this.server.physicalDatabases();
     this.reply.resp = client.resp;
+    this.noTouch = client.noTouch;
     this.takeLevels(client);
     this.remembered = client.tracking?.remembers === true && (this.row.isRead || this.row.isScript);
     if (client.watching > 0 && client.transaction.looksAtWatched(this.row, this.argv))
@@ -128,13 +131,22 @@ export class CommandCall extends KeyAccess implements Routable, ServerCall {
   /** What goes along with it to another node. */
   get settings(): RemoteSettings {
     const { db, readLevel, writeLevel, reply } = this;
-    return { db, resp: reply.resp, readLevel, writeLevel, stage: this.isJoint ? 'joint' : undefined };
+    const noTouch = this.noTouch && (this.server.topology()?.clusterLevel ?? 0) >= ClusterLevel.Eviction;
+    return {
+      db,
+      resp: reply.resp,
+      readLevel,
+      writeLevel,
+      stage: this.isJoint ? 'joint' : undefined,
+      noTouch,
+    };
   }
 
   /** In the place of its client's own. */
   applySettings(settings: RemoteSettings): void {
     this.db = settings.db;
     this.reply.resp = settings.resp;
+    this.noTouch = settings.noTouch === true;
     this.takeLevels(settings);
   }
 
@@ -157,6 +169,12 @@ export class CommandCall extends KeyAccess implements Routable, ServerCall {
     const { whole } = this;
     whole.notices ??= [];
     whole.notices.push(tell);
+  }
+
+  restoreUse(key: string, idleMs: number | undefined, frequency: number | undefined): void {
+    const { uses } = this.server.memory;
+    const stored = { db: this.physical[this.db], slot: slotOf(key), key };
+    if (uses.isOn) this.whenCertain(() => uses.restore(stored, idleMs, frequency));
   }
 
   later(): LateReply {
@@ -246,7 +264,8 @@ export class CommandCall extends KeyAccess implements Routable, ServerCall {
 
   private runHandler(): void {
     try {
-      const { keyEvents } = this.server;
+      const { keyEvents, memory } = this.server;
+      if (memory.uses.isOn && this.row.usesKeys) this.noteUses();
       if (keyEvents.isOn && this.keys.count > 0) keyEvents.run(this);
       else runCommand(this);
     } catch (error) {
@@ -258,6 +277,12 @@ export class CommandCall extends KeyAccess implements Routable, ServerCall {
       if (told instanceof Refusal && this.operation?.isDraft) throw told;
       this.reply.error(told.message);
     }
+  }
+
+  private noteUses(): void {
+    const { keys, server, now } = this;
+    if (this.noTouch && this.row.spec.name !== 'touch') return;
+    for (let i = 0; i < keys.count; i++) server.memory.uses.touch(keys.at(i), this.record(i), now);
   }
 
   /** Most likely a text became longer than JavaScript allows. */

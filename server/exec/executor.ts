@@ -241,6 +241,9 @@ export class Executor implements ExecHost {
 
   /** A part of a collection that this node has no copy of: all of it would have to come here. */
   private isFarAway({ row, keys, serial }: CommandCall): boolean {
-    return row.readsParts && !serial && keys.inOneSlot && this.node.topology.isReplica[keys.slot] === 0;
+    // Only replicas know how often a key is used.
+    const needsReplica =
+      row.readsParts || (this.server.memory.uses.areCounted && row.spec.name === 'object|freq');
+    return needsReplica && !serial && keys.inOneSlot && this.node.topology.isReplica[keys.slot] === 0;
   }
 }

@@ -123,6 +123,7 @@ export abstract class Step implements Request, Whole {
     const call = this.executor.newCall();
     call.init(argv, row, this.input.client, owner, this.now);
     call.db = db;
+    call.noTouch ||= this.input.settings.noTouch === true;
     call.reply.resp = this.input.settings.resp;
     const reads = this.input.caller?.reads;
     if (isOfScript) call.remembered = row.isRead && (reads ?? 'remembered') === 'remembered';

@@ -26,6 +26,9 @@ const FROM_INFO: readonly Source[] = [
   ['ringkv_network_received_bytes_total', 'counter', 'Stats', 'total_net_input_bytes', 'Bytes from clients.'],
   ['ringkv_network_sent_bytes_total', 'counter', 'Stats', 'total_net_output_bytes', 'Bytes to clients.'],
   ['ringkv_resident_memory_bytes', 'gauge', 'Memory', 'used_memory_rss', 'Memory of the process.'],
+  ['ringkv_live_bytes', 'gauge', 'Memory', 'used_memory_dataset', 'Live keys and values.'],
+  ['ringkv_live_max_bytes', 'gauge', 'Memory', 'maxmemory', 'The setting maxmemory; 0 = none.'],
+  ['ringkv_evicted_keys_total', 'counter', 'Stats', 'evicted_keys', 'Keys evicted for this node.'],
   ['ringkv_record_cache_bytes', 'gauge', 'Memory', 'record_cache_bytes', 'Records in memory.'],
   [
     'ringkv_record_cache_max_bytes',

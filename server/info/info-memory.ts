@@ -11,6 +11,7 @@ export function memory(server: ServerContext, store: RecordStore): InfoFields {
   const used = usedMemory();
   const peak = Math.max(used, server.stats.memoryPeak);
   const rss = process.memoryUsage.rss();
+  const { maxmemory, maxmemoryPolicy } = server.settings.values;
   return {
     used_memory: used,
     used_memory_human: human(used),
@@ -21,9 +22,11 @@ export function memory(server: ServerContext, store: RecordStore): InfoFields {
     used_memory_peak_perc: `${((used * 100) / peak).toFixed(2)}%`,
     total_system_memory: MACHINE_BYTES,
     total_system_memory_human: human(MACHINE_BYTES),
-    maxmemory: 0,
-    maxmemory_human: '0B',
-    maxmemory_policy: 'noeviction',
+    used_memory_dataset: server.memory.liveBytes,
+    maxmemory,
+    maxmemory_human: human(maxmemory),
+    maxmemory_policy: maxmemoryPolicy,
+    key_use_table_bytes: server.memory.uses.bytes,
     mem_fragmentation_ratio: (rss / used).toFixed(2),
     mem_fragmentation_bytes: rss - used,
     memory_limit_bytes: memoryLimitOf(server.settings.values),

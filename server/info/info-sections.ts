@@ -145,7 +145,7 @@ function stats({ server, sweeper }: InfoSources): InfoFields {
     instantaneous_output_kbps: (stats.outputRate.perSecond / 1024).toFixed(2),
     rejected_connections: stats.rejectedConnections,
     expired_keys: sweeper.counters.expired,
-    evicted_keys: 0,
+    evicted_keys: server.memory.evictor.counters.evicted,
     keyspace_hits: stats.hits,
     keyspace_misses: stats.misses,
     pubsub_channels: server.subscribers.count(Kind.Channel),

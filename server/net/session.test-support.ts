@@ -56,6 +56,7 @@ export class SessionBench {
     setTimer: (ms: number, run: () => void) => void setTimeout(run, ms),
     preciseNow: () => this.now,
     scripts: { long: { refuses: () => false } },
+    memory: { uses: { isOn: false } },
   } as unknown as ServerContext;
   readonly session: Session;
 

@@ -67,11 +67,16 @@ export class KeyEvents implements CallWatcher {
     take();
   }
 
-  /** With what expires on this node. */
+  /** With what expires on this node, and what it evicts. */
   static of(
     subscribers: Subscribers,
     settings: Settings,
-    { node, sweeper, fieldSweeper }: Pick<Assembly, 'node' | 'sweeper' | 'fieldSweeper'>,
+    {
+      node,
+      sweeper,
+      fieldSweeper,
+      eviction,
+    }: Pick<Assembly, 'node' | 'sweeper' | 'fieldSweeper' | 'eviction'>,
     keyspace: { numberOf(stored: number): number },
   ): KeyEvents {
     const events = new KeyEvents(subscribers, settings);
@@ -82,6 +87,9 @@ export class KeyEvents implements CallWatcher {
     };
     fieldSweeper.onExpired = ({ db, key }, isGone) =>
       events.fieldsExpired(keyspace.numberOf(db), key, isGone);
+    eviction.deletes.onEvicted = ({ db, key }) => {
+      if (events.isOn) events.tell({ type: 'e', name: 'evicted', db: keyspace.numberOf(db), key });
+    };
     return events;
   }
 

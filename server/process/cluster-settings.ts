@@ -42,6 +42,7 @@ export function clusterSettings(settings: Settings, policies: string | undefined
     streamThrottle: () => values.streamThrottle,
     handoverMinWrites: () => values.handoverMinWrites,
     streamShare: () => values.streamShare,
+    eviction: values,
   };
 }
 

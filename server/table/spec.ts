@@ -131,6 +131,8 @@ export interface Call {
   put(key: string, value: Value, expireAt: number, db?: number): void;
   /** Changes nothing but the expiry of a key that has a value. */
   keepUntil(key: string, expireAt: number, db?: number): void;
+  /** Gives a key that the command has written a past, for eviction. */
+  restoreUse(key: string, idleMs: number | undefined, frequency: number | undefined): void;
   /** Whether `read` would find anything, for who does not need to know what. */
   exists(key: string, db?: number): boolean;
   /** Deletes; false when there was nothing alive. */

@@ -15,6 +15,8 @@ const COLLECTIONS: ReadonlySet<string> = new Set(['hash', 'list', 'set', 'sorted
 const WITH_LIMITS: ReadonlySet<string> = new Set(
   'copy move rename renamenx restore restore-asking migrate hrandfield srandmember zrandmember'.split(' '),
 );
+/** Commands that look at a key without counting as a use of it, as in Redis. */
+const WITHOUT_USE = /^(exists|type|p?ttl|p?expiretime|del|unlink|watch|(object|memory|debug)\|.*)$/;
 /** Commands without keys that look at nothing another command changes: they need not wait for the ones before them. */
 const INDEPENDENT = new Set(['ping', 'echo', 'time']);
 /** Spellings remembered by the hot path (`GET`, `get`, `Get`); further ones are looked up the slow way. */
@@ -29,6 +31,8 @@ export class CommandRow {
   readonly hasKeys: boolean;
   /** Reads keys: a client that tracks is told when they change. */
   readonly isRead: boolean;
+  /** Its keys count as used, for eviction. */
+  readonly usesKeys: boolean;
   /** Its keys' records are there when it runs. */
   readonly fetchesKeys: boolean;
   /** Exactly one key, the first argument. */
@@ -72,6 +76,7 @@ export class CommandRow {
     const isChannel = spec.group === 'pubsub';
     this.hasKeys = !isChannel && (first > 0 || keysOf !== undefined || counted !== undefined);
     this.isRead = this.hasKeys && spec.flags.includes('readonly');
+    this.usesKeys = this.hasKeys && !this.isScript && !WITHOUT_USE.test(spec.name);
     const isFirst = first === 1 && last === 1 && step === 1;
     this.oneKey = isFirst && keysOf === undefined && counted === undefined && spec.reaches === undefined;
     this.fetchesKeys = this.hasKeys && spec.alone !== true;

@@ -1,14 +1,22 @@
-import type { RecordObserver } from '../records/index.js';
+import { DATABASES, INTERNAL_DB, type RecordObserver } from '../records/index.js';
 import { type KeyRecord, standing, TOMBSTONE, type Version, type WriterTable } from '../values/index.js';
+import { liveBytes } from './live-bytes.js';
 
 /** Of a database in what `save` keeps: its number, the keys that have an expiry, and the sum of these. */
 const HEADER_BYTES = 17;
+/** Behind the databases in what `save` keeps: the bytes of each. */
+const TRAILER_BYTES = DATABASES * 8;
 
 /**
- * How many keys are alive per database and slot, kept exact by telling it every change of a record. A key whose time is up
+ * How many keys are alive per database and slot, and how many bytes they take, kept exact by telling it every change of a record. A key whose time is up
  * counts until the expiry sweep has made a tombstone of it, as in Redis it counts until it is deleted.
  */
 export class LiveCounts implements RecordObserver {
+  /** False: the bytes lack those of large collections, or all that were there at the start, until `Recounter` has measured them. */
+  isMeasured = true;
+  /** A key has come to life, or is gone; null as long as nobody asks. */
+  onLife: ((db: number, hash: number, born: Version | undefined) => void) | null = null;
+  private readonly sizes = new Float64Array(DATABASES);
   private readonly totals: number[] = [];
   private readonly expiring: number[] = [];
   /** Of their expiries, in whole seconds: so that sums of millions stay exact. */
@@ -21,12 +29,24 @@ export class LiveCounts implements RecordObserver {
     private readonly writers: WriterTable,
   ) {}
 
-  changed(db: number, slot: number, _hash: number, before: KeyRecord | null, after: KeyRecord | null): void {
+  changed(
+    db: number,
+    slot: number,
+    hash: number,
+    before: KeyRecord | null,
+    after: KeyRecord | null,
+    keyBytes: number,
+  ): void {
     const old = standing(before, this.writers);
     const now = standing(after, this.writers);
     const was = alive(old);
     const is = alive(now);
-    if (was !== is) this.add(db, slot, is ? 1 : -1);
+    if (was) this.sizes[db] -= liveBytes(keyBytes, before!);
+    if (is) this.sizes[db] += liveBytes(keyBytes, after!);
+    if (was !== is) {
+      this.add(db, slot, is ? 1 : -1);
+      this.onLife?.(db, hash, is ? now : undefined);
+    }
     const expired = was ? old!.expireAt : 0;
     const expires = is ? now!.expireAt : 0;
     if (expired === expires) return;
@@ -43,6 +63,17 @@ export class LiveCounts implements RecordObserver {
     this.slots[db] ??= new Int32Array(this.slotCount);
     this.slots[db][slot] += keys;
     this.totals[db] = (this.totals[db] ?? 0) + keys;
+  }
+
+  addBytes(db: number, bytes: number): void {
+    this.sizes[db] += bytes;
+  }
+
+  /** Of the live keys of clients: see `liveBytes`. */
+  get bytes(): number {
+    let bytes = 0;
+    for (let db = 0; db < INTERNAL_DB; db++) bytes += Math.max(0, this.sizes[db]);
+    return bytes;
   }
 
   total(db: number): number {
@@ -74,7 +105,7 @@ export class LiveCounts implements RecordObserver {
   save(): Buffer {
     const dbs = this.slots.flatMap((counts, db) => (counts ? [db] : []));
     const rowBytes = HEADER_BYTES + this.slotCount * 4;
-    const out = Buffer.alloc(dbs.length * rowBytes);
+    const out = Buffer.alloc(dbs.length * rowBytes + (this.isMeasured ? TRAILER_BYTES : 0));
     dbs.forEach((db, i) => {
       const at = i * rowBytes;
       out[at] = db;
@@ -83,14 +114,21 @@ export class LiveCounts implements RecordObserver {
       for (let slot = 0; slot < this.slotCount; slot++)
         out.writeUInt32BE(this.slot(db, slot), at + HEADER_BYTES + slot * 4);
     });
+    if (this.isMeasured)
+      for (let db = 0; db < DATABASES; db++)
+        out.writeDoubleBE(this.sizes[db], dbs.length * rowBytes + db * 8);
     return out;
   }
 
   /** Adds what `save` kept. False when it does not fit, as what earlier versions kept, without sums. */
   restore(saved: Buffer): boolean {
     const rowBytes = HEADER_BYTES + this.slotCount * 4;
-    if (saved.length % rowBytes !== 0) return false;
-    for (let at = 0; at < saved.length; at += rowBytes) {
+    const hasBytes = saved.length >= TRAILER_BYTES && (saved.length - TRAILER_BYTES) % rowBytes === 0;
+    const end = hasBytes ? saved.length - TRAILER_BYTES : saved.length;
+    if (end % rowBytes !== 0) return false;
+    if (hasBytes) for (let db = 0; db < DATABASES; db++) this.sizes[db] += saved.readDoubleBE(end + db * 8);
+    else this.isMeasured = false;
+    for (let at = 0; at < end; at += rowBytes) {
       const db = saved[at];
       this.addExpiring(db, saved.readDoubleBE(at + 1), saved.readDoubleBE(at + 9));
       for (let slot = 0; slot < this.slotCount; slot++) {
@@ -102,6 +140,7 @@ export class LiveCounts implements RecordObserver {
   }
 
   cleared(db: number): void {
+    this.sizes[db] = 0;
     this.totals[db] = 0;
     this.expiring[db] = 0;
     this.expirySums[db] = 0;
@@ -117,6 +156,7 @@ export class LiveCounts implements RecordObserver {
 
   /** Adds everything in `from`, or with -1 takes it out. */
   addAll(from: LiveCounts, times: 1 | -1): void {
+    for (let db = 0; db < DATABASES; db++) this.sizes[db] += times * from.sizes[db];
     from.slots.forEach((counts, db) => {
       for (let slot = 0; slot < this.slotCount; slot++)
         if (counts[slot] !== 0) this.add(db, slot, times * counts[slot]);

@@ -1,6 +1,13 @@
 import { isClosed } from '../engine/index.js';
-import { DATABASES, dataKeyFrom, type RecordStore } from '../records/index.js';
-import { SLOTS } from '../values/index.js';
+import {
+  DATABASES,
+  type DataKey,
+  dataKeyFrom,
+  type RecordEntry,
+  type RecordStore,
+} from '../records/index.js';
+import { headOf, SLOTS } from '../values/index.js';
+import { BodyWalk } from './live-bytes.js';
 import { listRange } from './range-list.js';
 import { walkRows } from './row-walk.js';
 import { leafOf, leafRange } from './slot-trees.js';
@@ -23,6 +30,8 @@ type Ground = 'nothing' | 'flush' | 'rows';
  * A recount is exact although writes go on: at a moment when it is known what the cache is ahead of the disk (`aheadOfDisk`) the
  * summaries are copied and a snapshot of the rows is taken; what the snapshot adds up to is put in, the copy taken out. Every
  * change since is a difference and stays as it is, in whichever order it came.
+ *
+ * The bytes of large collections are measured by a second recount, which reads their elements too and which nobody waits for.
  */
 export class Recounter {
   /** Recounts of everything, and leaves summed again. */
@@ -30,6 +39,8 @@ export class Recounter {
   private counted = false;
   private readonly grounds: Ground[] = Array(DATABASES).fill('nothing');
   private busy = false;
+  /** The last recount was begun only for the bytes. */
+  private isMeasuring = false;
   private retryAt = 0;
   /** When a recount begins that waits; null: none does. */
   private patientUntil: number | null = null;
@@ -75,7 +86,7 @@ export class Recounter {
   /** Nothing is known to be wrong: the summaries may be kept over a clean stop. */
   get exact(): boolean {
     const settled = this.store.aheadOfDisk?.length === 0;
-    return this.known && settled && !this.busy && this.doubts.size === 0;
+    return this.known && settled && (!this.busy || this.isMeasuring) && this.doubts.size === 0;
   }
 
   /** `now`: ms of a clock that only goes on. `calm`: nothing is being deleted that a recount would have to walk over, and leave out. */
@@ -86,6 +97,8 @@ export class Recounter {
       if (calm || now >= this.patientUntil) this.recount(now);
     } else if (this.doubts.size > 0) {
       this.sumNextDoubt(now);
+    } else if (!this.summaries.counts.isMeasured && calm) {
+      this.recount(now, true);
     }
   }
 
@@ -100,6 +113,7 @@ export class Recounter {
   private sumNextDoubt(now: number): void {
     const [name, { db, slot, leaf }] = [...this.doubts].at(0)!;
     this.busy = true;
+    this.isMeasuring = false;
     this.doubts.delete(name);
     listRange(
       this.store,
@@ -115,8 +129,9 @@ export class Recounter {
     );
   }
 
-  private recount(now: number): void {
+  private recount(now: number, withBodies = false): void {
     this.busy = true;
+    this.isMeasuring = withBodies;
     this.patientUntil = null;
     this.store.whenSettled(() => {
       const ahead = this.store.aheadOfDisk;
@@ -125,42 +140,55 @@ export class Recounter {
         this.busy = false;
         return;
       }
-      const { uncached } = this.store;
-      const rectified = [...this.summaries.rectified];
-      for (const { db } of this.doubts.values()) this.grounds[db] = 'nothing';
-      this.doubts.clear();
-      uncached.begin();
-      const before = this.summaries.copy();
-      const found = this.summaries.blank();
-      const newer = new Set<string>();
-      for (const { db, slot, hash, key, record } of ahead) {
-        newer.add(`${db} ${key}`);
-        found.changed(db, slot, hash, null, record ?? null);
-      }
-      walkRows(
-        this.store,
-        { from: dataKeyFrom(0), to: dataKeyFrom(SLOTS) },
-        (row, value) => {
-          uncached.tell(row);
-          // A damaged record still counts as a key, until something takes its place.
-          const record = this.store.readRow(row, value);
-          if (record !== null) uncached.add(row.db, record);
-          const isWanted = record !== null && !newer.has(`${row.db} ${row.key}`);
-          if (isWanted) found.changed(row.db, row.slot, row.hash, null, record);
-          return true;
-        },
-        (error) => {
-          this.busy = false;
-          this.counters.recounts++;
-          if (error !== null) this.retry(error, now);
-          else {
-            uncached.end();
-            this.take(before, found, rectified);
-          }
-          this.ended();
-        },
-      );
+      this.count(ahead, now, withBodies);
     });
+  }
+
+  private count(ahead: readonly RecordEntry[], now: number, withBodies: boolean): void {
+    const { uncached } = this.store;
+    const rectified = [...this.summaries.rectified];
+    for (const { db } of this.doubts.values()) this.grounds[db] = 'nothing';
+    this.doubts.clear();
+    uncached.begin();
+    const before = this.summaries.copy();
+    const found = this.summaries.blank();
+    const newer = new Set<string>();
+    for (const { db, slot, hash, key, record } of ahead) {
+      newer.add(`${db} ${key}`);
+      found.changed(db, slot, hash, null, record ?? null, key.length);
+    }
+    const bodies = withBodies ? new BodyWalk(this.store, (db, n) => found.counts.addBytes(db, n)) : undefined;
+    const visit = (row: DataKey, value: Buffer): boolean => {
+      uncached.tell(row);
+      // A damaged record still counts as a key, until something takes its place.
+      const record = this.store.readRow(row, value);
+      if (record !== null) uncached.add(row.db, record);
+      if (record === null || newer.has(`${row.db} ${row.key}`)) return true;
+      found.changed(row.db, row.slot, row.hash, null, record, row.key.length);
+      const head = headOf(record);
+      if (head !== undefined && bodies === undefined) found.counts.isMeasured = false;
+      else if (head !== undefined) bodies!.add(row, head);
+      return true;
+    };
+    const end = (error: Error | null): void => {
+      this.busy = false;
+      this.counters.recounts++;
+      if (error !== null) this.retry(error, now);
+      else {
+        uncached.end();
+        this.take(before, found, rectified);
+      }
+      this.ended();
+    };
+    const range = { from: dataKeyFrom(0), to: dataKeyFrom(SLOTS) };
+    if (bodies === undefined) return walkRows(this.store, range, visit, end);
+    walkRows(
+      this.store,
+      range,
+      visit,
+      (error) => bodies.close(() => end(error)),
+      (goOn) => bodies.catchUp(goOn),
+    );
   }
 
   /** But for databases that were flushed meanwhile, or put right by somebody else. */
@@ -177,6 +205,7 @@ export class Recounter {
     }
     summaries.addAll(before, -1);
     summaries.addAll(found, 1);
+    summaries.counts.isMeasured = found.counts.isMeasured;
   }
 
   private retry(error: Error, now: number): void {

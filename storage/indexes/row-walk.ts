@@ -9,12 +9,14 @@ const BYTES_AT_ONCE = 256 * 1024;
 /**
  * Reads data rows in their order, some at a time, so that neither memory nor the turn of the event loop is filled by a large
  * range. `visit` returns false when it has seen enough. `done` comes once, after the last row.
+ * `between` runs after each few rows, and the walk waits for it.
  */
 export function walkRows(
   store: RecordStore,
   range: Range,
   visit: (row: DataKey, value: Buffer) => boolean,
   done: (error: Error | null) => void,
+  between: (goOn: (error: Error | null) => void) => void = (goOn) => goOn(null),
 ): void {
   const iterator = store.iterate(range);
   let wanted = FIRST_ROWS;
@@ -27,9 +29,12 @@ export function walkRows(
         enough = !visit(parseDataKey(key), value);
         if (enough) break;
       }
-      if (error !== null || enough || finished) return iterator.close(() => done(error));
-      wanted = Math.max(1, Math.min(MAX_ROWS, Math.floor((BYTES_AT_ONCE * rows.length) / bytes)));
-      step();
+      between((failure) => {
+        if (error !== null || failure !== null || enough || finished)
+          return iterator.close(() => done(error ?? failure));
+        wanted = Math.max(1, Math.min(MAX_ROWS, Math.floor((BYTES_AT_ONCE * rows.length) / bytes)));
+        step();
+      });
     });
   };
   step();

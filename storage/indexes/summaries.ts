@@ -30,8 +30,15 @@ export class Summaries implements RecordObserver {
     readonly trees: SlotTrees,
   ) {}
 
-  changed(db: number, slot: number, hash: number, before: KeyRecord | null, after: KeyRecord | null): void {
-    this.counts.changed(db, slot, hash, before, after);
+  changed(
+    db: number,
+    slot: number,
+    hash: number,
+    before: KeyRecord | null,
+    after: KeyRecord | null,
+    keyBytes: number,
+  ): void {
+    this.counts.changed(db, slot, hash, before, after, keyBytes);
     // What a damaged record was in the trees is not known either: its leaf is summed again.
     this.trees.changed(db, slot, hash, before === UNKNOWN ? null : before, after);
   }
@@ -73,6 +80,7 @@ export class Summaries implements RecordObserver {
     const kept = this.blank();
     if (!kept.counts.restore(saved.counts) || !kept.trees.restore(saved.trees)) return false;
     this.addAll(kept, 1);
+    this.counts.isMeasured = kept.counts.isMeasured;
     return true;
   }
 }

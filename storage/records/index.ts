@@ -4,6 +4,8 @@ export { isLarge, largeOf, largeSiblings } from './bodies.js';
 export { checked, DamagedRow, jsonRow, parseJsonRow, uncheckedBody } from './checked-row.js';
 export type { SyncMode } from './group-commit.js';
 export {
+  allElements,
+  bodyKey,
   DATABASES,
   type DataKey,
   dataKey,
@@ -18,6 +20,7 @@ export {
   metaKey,
   parseDataKey,
   parseDroppedKey,
+  parseElementKey,
   parseExpiryKey,
   parseHintKey,
   parseTombstoneKey,

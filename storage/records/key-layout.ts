@@ -217,6 +217,11 @@ export function elementRange(body: Buffer): KeyRange {
   return { from: body, to: Buffer.concat([body, BEHIND_ALL_PLACES]) };
 }
 
+/** The elements of all bodies. */
+export function allElements(): KeyRange {
+  return { from: Buffer.from([ELEMENT]), to: Buffer.from([ELEMENT + 1]) };
+}
+
 const BEHIND_ALL_PLACES = Buffer.alloc(5, 0xff);
 
 /** The row that says that a body is to be dropped. */

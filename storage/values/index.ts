@@ -8,7 +8,9 @@ export {
   type Collection,
   contextIn,
   type ElementMap,
+  elementBytes,
   encodeCollection,
+  headerBytes,
 } from './collections/collection.js';
 export { swept } from './collections/collection-merge.js';
 export {

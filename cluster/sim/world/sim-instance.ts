@@ -15,6 +15,7 @@ import { type Level, QUORUM, SERIAL } from '../../ring/levels.js';
 import { slotOf } from '../../ring/slot.js';
 import type { IncomingCall } from '../../rpc/incoming-calls.js';
 import { type PeerId, SELF } from '../../rpc/transport.js';
+import type { EvictionSettings } from '../../settings.js';
 import { Turn } from '../../turn.js';
 import { hlcToMs } from '../../versions/hlc.js';
 import type { Checker } from '../checks/checker.js';
@@ -117,6 +118,7 @@ const NOBODY_TAKEN: Outcome = { failure: null, dots: [], sights: [], members: []
 export interface ProcessParts {
   readonly settings: SimSettings;
   readonly setup: Setup;
+  readonly eviction: EvictionSettings;
   readonly incarnation: number;
   readonly startNumber: number;
   readonly outlived: (by: Outlived) => void;
@@ -186,6 +188,7 @@ export class SimInstance {
         streamThrottle: () => settings.streamThrottle,
         handoverMinWrites: () => settings.handoverMinWrites,
         streamShare: () => 20,
+        eviction: parts.eviction,
       },
       turn,
       // At times there is none left for slots that move, at times there is.

@@ -6,6 +6,7 @@ import type { Log } from '../../environment.js';
 import type { Outlived } from '../../membership/process-starts.js';
 import { forgetFacts } from '../../node/saved-facts.js';
 import { ClusterLevel } from '../../ring/index.js';
+import type { EvictionSettings } from '../../settings.js';
 import type { Checker } from '../checks/checker.js';
 import type { RingWatch } from '../checks/ring-watch.js';
 import type { VoteWatch } from '../linearizability/vote-watch.js';
@@ -64,6 +65,14 @@ export class SimNode {
   /** Present from the end of its start to its death. */
   instance: SimInstance | undefined;
   skewMs = 0;
+  /** Its operator may change these while it runs. */
+  readonly eviction: { -readonly [Name in keyof EvictionSettings]: EvictionSettings[Name] } = {
+    maxmemory: 0,
+    maxmemoryPolicy: 'noeviction',
+    maxmemorySamples: 5,
+    lfuLogFactor: 10,
+    lfuDecayTime: 1,
+  };
   /** Its clock was far ahead at some time: versions on its disk, and so its hybrid clock, may be. */
   clockWasOff = false;
   /** The world's time since which its process has run without a stop or a pause; `Infinity` while it does not. */
@@ -129,6 +138,7 @@ export class SimNode {
         {
           settings,
           setup: this.setup,
+          eviction: this.eviction,
           random,
           log,
           checker,

@@ -107,7 +107,7 @@ export const clientNoEvict = clientAdminRow({
   }),
 });
 
-/** Of Redis 7.2. Kept and shown, but without effect: keys have no LRU clock a client could see. */
+/** Of Redis 7.2. */
 export const clientNoTouch = clientRow({
   name: 'client|no-touch',
   arity: 3,

@@ -10,7 +10,7 @@ const ALL_BYTES = String.fromCharCode(...Array.from({ length: 256 }, (_, byte) =
 let bench: TestBench;
 
 beforeEach(() => {
-  // Only FREQ asks for a server: `compat-tests/known-differences.ts`.
+  // Only FREQ and IDLETIME ask for a server: `compat-tests/known-differences.ts`.
   const object = objectCommand as unknown as CommandSpec;
   bench = new TestBench([...dumpCommands, ...ttlCommands, object, stored]);
   bench.run(['stored', 'k', 'v']);
@@ -85,7 +85,7 @@ describe('OBJECT', () => {
   it('answers the rest as Redis does', () => {
     expect(object('refcount', '9999')).toBe(':2147483647\r\n');
     expect(object('REFCOUNT', '10000')).toBe(':1\r\n');
-    expect(object('idletime', 'v')).toBe(':0\r\n');
+    expect(bench.run(['object', 'idletime', 'none'])).toBe('$-1\r\n');
     expect(bench.run(['object', 'freq', 'none'])).toBe('$-1\r\n');
     expect(bench.run(['object', 'help']).startsWith('*15\r\n+OBJECT <subcommand>')).toBe(true);
   });

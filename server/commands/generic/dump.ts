@@ -82,17 +82,21 @@ function restore(call: Call) {
   if (expireAt !== 0 && expireAt <= call.now) call.remove(key);
   else if ('payload' in dump) call.write(key, dump.payload, expireAt);
   else call.replace(key, dump.type, dump.elements, expireAt);
+  if (options.idleMs !== undefined || options.frequency !== undefined)
+    call.restoreUse(key, options.idleMs, options.frequency);
   reply.ok();
 }
 
 interface RestoreOptions {
   replace: boolean;
   absolute: boolean;
+  idleMs?: number;
+  frequency?: number;
 }
 
-/** IDLETIME and FREQ are checked and without effect: nothing is evicted by them. Or an error line. */
+/** Or an error line. */
 function parseRestoreOptions(argv: readonly string[]): RestoreOptions | string {
-  const options = { replace: false, absolute: false };
+  const options: RestoreOptions = { replace: false, absolute: false };
   let usage: string | undefined;
   for (let i = 4; i < argv.length; i++) {
     const option = argv[i].toLowerCase();
@@ -107,6 +111,8 @@ function parseRestoreOptions(argv: readonly string[]): RestoreOptions | string {
       if (n === undefined) return Errors.notInteger;
       if (option === 'idletime' && n < 0) return 'ERR Invalid IDLETIME value, must be >= 0';
       if (option === 'freq' && (n < 0 || n > 255)) return 'ERR Invalid FREQ value, must be >= 0 and <= 255';
+      if (option === 'freq') options.frequency = Number(n);
+      else options.idleMs = Number(n) * 1000;
     } else {
       return Errors.syntax;
     }

@@ -52,7 +52,7 @@ export const existenceCommands: readonly CommandSpec[] = [
     tellsLittle: true,
     since: '3.2.1',
     group: 'generic',
-    summary: 'Counts how many of the named keys exist, as EXISTS does',
+    summary: 'Marks keys as used, for eviction, and counts how many of them exist',
     complexity: 'O(N) for N keys',
     syntax: 'TOUCH key [key ...]',
     run: countKeys,

@@ -1,10 +1,12 @@
 import {
   type CollectionType,
+  fnv1a,
   isCollection,
   LIST,
   SET,
   SORTED_SET,
   STREAM,
+  type Version,
 } from '../../../storage/values/index.js';
 import type { ServerCall, ServerCommandSpec } from '../../call/index.js';
 import { parseInt64 } from '../../formats/index.js';
@@ -28,6 +30,8 @@ const LFU_FIRST = 5;
 const LFU_LAST = 255;
 const LFU_LOG_FACTOR = 10;
 const LFU_SECONDS = 60;
+const IDLE_TIME_NOT_TRACKED =
+  'ERR An LFU maxmemory policy is selected, idle time not tracked. Please note that when switching between policies at runtime LRU and LFU data will take some time to adjust.';
 
 /** OBJECT: answered as Redis would have stored the string; nothing of it says how RingKV stores it. */
 export const objectCommand: ServerCommandSpec = {
@@ -50,10 +54,8 @@ export const objectCommand: ServerCommandSpec = {
         isCollection(value.type) ? encodingOfElements(call, value.type) : encodingOf(value.payload),
       ),
     ),
-    objectRow('freq', '4.0.0', 'Asks how often a key is used', (call) =>
-      call.reply.integer(frequencyOf(call.server.hotKeys.counts.of(call.db, call.argv[2]))),
-    ),
-    objectRow('idletime', '2.2.3', 'Asks how long a key has been idle', (call) => call.reply.integer(0)),
+    objectRow('freq', '4.0.0', 'Asks how often a key is used', frequency),
+    objectRow('idletime', '2.2.3', 'Asks how long a key has been idle', idleTime),
     objectRow('refcount', '2.2.3', 'Asks how many keys share a value', (call, value) =>
       call.reply.integer(!isCollection(value.type) && isShared(value.payload) ? SHARED_REFERENCES : 1),
     ),
@@ -87,7 +89,7 @@ function objectRow(
     arity: 3,
     flags: ['readonly'],
     keys: SECOND_ARGUMENT,
-    // How often a key is read each node counts for itself.
+    // How often a key is read each node counts for itself, unless an LFU policy has its replicas count.
     ...(name !== 'freq' && ({ tellsLittle: true } as const)),
     since,
     group: 'generic',
@@ -100,6 +102,27 @@ function objectRow(
       else answer(call, value);
     },
   };
+}
+
+/** Without an LFU policy Redis has no answer. Here the reads of this node's clients are told. */
+function frequency(call: ServerCall): void {
+  const { memory, hotKeys } = call.server;
+  call.reply.integer(
+    memory.uses.areCounted
+      ? memory.uses.frequency(...useOf(call))
+      : frequencyOf(hotKeys.counts.of(call.db, call.argv[2])),
+  );
+}
+
+function idleTime(call: ServerCall): void {
+  const { uses } = call.server.memory;
+  if (uses.areCounted) call.reply.error(IDLE_TIME_NOT_TRACKED);
+  else call.reply.integer(uses.isOn ? Math.floor(uses.idleMs(...useOf(call)) / 1000) : 0);
+}
+
+function useOf(call: ServerCall): [db: number, hash: number, version: Version, now: number] {
+  const key = call.argv[2];
+  return [call.physical[call.db], fnv1a(key), call.recordOf(key)!.siblings[0], call.now];
 }
 
 /** Redis's counter after a minute at this rate: what `redis-cli --hotkeys` goes by. 0: hardly read on this node. */

@@ -75,6 +75,7 @@ const resetstat: ServerCommandSpec = {
   run({ reply, server }) {
     server.stats.reset();
     server.denials.resetCounts();
+    server.memory.evictor.counters.evicted = 0;
     for (const row of server.table.everyRow()) row.resetStats();
     reply.ok();
   },

@@ -39,6 +39,7 @@ beforeEach(() => {
     stats: { hits: 0, misses: 0 },
     physicalDatabases: () => physical,
     keyEvents: { isOn: false },
+    memory: { uses: { isOn: false } },
     topology: () => core.topology,
     preciseNow: () => performance.now(),
     settings: { values: { maxPipeline: 100 } },

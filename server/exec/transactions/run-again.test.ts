@@ -88,6 +88,7 @@ function start(): {
     physicalDatabases: () => [0],
     preciseNow: () => 0,
     keyEvents: { isOn: false },
+    memory: { uses: { isOn: false } },
     topology: () => ({ members: [1, 2, 3] }),
     nowMs: () => NOW,
   } as unknown as ServerContext;

@@ -216,13 +216,13 @@ export class Transaction implements ClientTransaction {
   }
 
   private inputOf(
-    { readLevel, writeLevel }: CommandCall,
+    { readLevel, writeLevel, settings: { noTouch } }: CommandCall,
     queued: readonly QueuedCommand[],
     watches: readonly WatchedKey[],
     stage?: Stage,
   ): StepInput {
     const { client, executor } = this;
-    const settings = { db: client.db, resp: client.resp, readLevel, writeLevel, stage };
+    const settings = { db: client.db, resp: client.resp, readLevel, writeLevel, stage, noTouch };
     const caller = callerOf(executor.server, client, queued, this.remembers(queued));
     return { client, settings, queued, watches, caller };
   }

@@ -209,7 +209,7 @@ export function elementBytes(name: string, element: Version): number {
 }
 
 /** The bytes before the elements. */
-export function headerBytes({ context }: Collection, doesExpire: boolean): number {
+export function headerBytes({ context }: Pick<Collection, 'context'>, doesExpire: boolean): number {
   return (doesExpire ? HEADER_BYTES : HEADER_BYTES - 8) + (context.length >> 1) * CONTEXT_ENTRY_BYTES;
 }
 

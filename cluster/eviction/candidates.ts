@@ -1,0 +1,231 @@
+import type { Entry, Range } from '../../storage/engine/index.js';
+import { type LiveCounts, liveBytes } from '../../storage/indexes/index.js';
+import {
+  type DataKey,
+  dataKeyFrom,
+  expiryRange,
+  INTERNAL_DB,
+  parseDataKey,
+  parseExpiryKey,
+  type RecordEntry,
+  visitRecords,
+} from '../../storage/records/index.js';
+import { CORRUPT, isHead, type KeyRecord, SLOTS } from '../../storage/values/index.js';
+import type { NodeContext } from '../node-part.js';
+import type { KeyUses } from './key-uses.js';
+import { liveVersion, mayEvict, type Policy } from './policy.js';
+
+/** A key that the policy lets go, as it was found. */
+export interface Candidate extends DataKey {
+  /** Of its version. */
+  readonly hlc: number;
+  /** undefined: it is a large collection, whose size shows when it is loaded. */
+  readonly bytes: number | undefined;
+  /** The coldest go first. */
+  readonly coldness: number;
+}
+
+/** Keys that are compared with each other. Fewer where their rows are longer together, but no fewer than `maxmemory-samples`. */
+const WINDOW_KEYS = 2000;
+const WINDOW_BYTES = 4 << 20;
+/** Where less than this share of the keys has an expiry, they are found through the expiry index. */
+const FEW_EXPIRE = 1 / 4;
+/** A key that is so much less cold than the last victims were is spared: the hand may be amid the hot keys of one hash tag. */
+const SPARED_BELOW = 1 / 4;
+/** What is left of that bar after a window in which all were spared. */
+const BAR_DECAY = 0.85;
+const NEXT = Buffer.from([0]);
+
+type Found = (error: Error | null, candidates: Candidate[]) => void;
+
+/**
+ * Finds keys to evict. A hand goes round this node's rows, a window at a time, and the coldest of each window are chosen. A key that
+ * stays has a whole round until it is looked at again, so far fewer are compared for each victim than random samples would need.
+ */
+export class Candidates {
+  /** How often a hand has come to the end of its rows. */
+  laps = 0;
+  /** The first row that the hand has yet to read; undefined: it begins anywhere, so that those of several nodes are apart. */
+  private hand: Buffer | undefined;
+  private expiryHand: Buffer | undefined;
+  /** The expiry index has no candidate of an earlier time, Unix ms. Before it lie deleted rows, which an iterator would have to wade through. */
+  private firstExpiry = 0;
+  /** How cold the last victims were. */
+  private bar = 0;
+
+  constructor(
+    private readonly context: NodeContext,
+    private readonly counts: LiveCounts,
+    private readonly uses: KeyUses,
+  ) {}
+
+  /** Keys of this node that the policy lets go. */
+  countFor({ order, isVolatile }: Policy): number {
+    if (order === undefined) return 0;
+    let keys = 0;
+    for (let db = 0; db < INTERNAL_DB; db++)
+      keys += isVolatile ? this.counts.withExpiry(db) : this.counts.total(db);
+    return keys;
+  }
+
+  /** A version with this expiry is being written. */
+  expects(expireAt: number): void {
+    if (expireAt < this.firstExpiry) this.firstExpiry = expireAt;
+  }
+
+  /** What was learned of the keys holds no more. */
+  reset(): void {
+    this.firstExpiry = 0;
+    this.bar = 0;
+  }
+
+  /** undefined: the policy does not let the key go, or it is not this node's to choose. */
+  of(
+    policy: Policy,
+    { db, slot, hash, key }: DataKey,
+    record: KeyRecord | null | undefined,
+    now: number,
+  ): Candidate | undefined {
+    const version = liveVersion(record, this.context.store.writers);
+    if (version === undefined || !mayEvict(policy, db, version)) return undefined;
+    // Its delete would not come here.
+    if (this.context.topology().isReplica[slot] === 0) return undefined;
+    const { order } = policy;
+    const coldness =
+      order === 'ttl'
+        ? -version.expireAt
+        : order === 'random'
+          ? 1
+          : this.uses.coldness(db, hash, version, now);
+    const bytes = isHead(version) ? undefined : liveBytes(key.length, record!);
+    return { db, slot, hash, key, hlc: version.hlc, bytes, coldness };
+  }
+
+  /** The chosen keys of the next window, the coldest last. There may be none. */
+  next(policy: Policy, samples: number, done: Found): void {
+    const found: Found = (error, all) => done(error, this.choose(policy, samples, all));
+    const allKeys = this.countFor({ ...policy, isVolatile: false });
+    if (policy.order === 'ttl') this.expiringNext(policy, found);
+    else if (this.countFor(policy) < allKeys * FEW_EXPIRE) this.sweepIndex(policy, found);
+    else this.sweepRows(policy, samples, found);
+  }
+
+  private choose(policy: Policy, samples: number, all: Candidate[]): Candidate[] {
+    if (policy.order === 'random') return this.shuffled(all);
+    all.sort((a, b) => a.coldness - b.coldness);
+    if (policy.order === 'ttl' || all.length === 0) return all;
+    const chosen = all.slice(-Math.ceil((2 * all.length) / samples));
+    const least = all.length < this.countFor(policy) ? this.bar * SPARED_BELOW : 0;
+    const cold = chosen.filter(({ coldness }) => coldness >= least);
+    this.bar = cold.length === 0 ? this.bar * BAR_DECAY : cold[0].coldness;
+    return cold;
+  }
+
+  private shuffled(all: Candidate[]): Candidate[] {
+    for (let i = all.length - 1; i > 0; i--) {
+      const other = Math.floor(this.context.random.next() * (i + 1));
+      [all[i], all[other]] = [all[other], all[i]];
+    }
+    return all;
+  }
+
+  /** The range ends where the window is expected to, so that the engine looks no further. */
+  private sweepRows(policy: Policy, samples: number, done: Found): void {
+    const { store, clock, random } = this.context;
+    const isSmall =
+      this.countFor({ ...policy, isVolatile: false }) <= WINDOW_KEYS && this.counts.bytes <= WINDOW_BYTES;
+    const from = isSmall ? dataKeyFrom(0) : (this.hand ?? dataKeyFrom(Math.floor(random.next() * SLOTS)));
+    let end = parseDataKey(from).slot + 1;
+    for (let keys = 0; end < SLOTS && (keys < WINDOW_KEYS || isSmall); end++) keys += this.counts.inSlot(end);
+    const found: Candidate[] = [];
+    let bytes = 0;
+    const now = clock.now();
+    const visit = ({ key, value }: Entry): boolean => {
+      const row = parseDataKey(key);
+      const record = store.decodeRow(row, value);
+      const candidate = record === CORRUPT ? undefined : this.of(policy, row, record, now);
+      if (candidate === undefined) return true;
+      bytes += value.length;
+      found.push(candidate);
+      return isSmall || (found.length < 2 * WINDOW_KEYS && (bytes < WINDOW_BYTES || found.length < samples));
+    };
+    this.walk({ from, to: dataKeyFrom(end) }, visit, (error, next) => {
+      // After an error too: the rows behind a damaged table can still be read.
+      this.hand = next ?? dataKeyFrom(end % SLOTS);
+      if (next === undefined && end === SLOTS) this.laps++;
+      done(error, found);
+    });
+  }
+
+  private sweepIndex(policy: Policy, done: Found): void {
+    const { from, to } = expiryRange(Number.MAX_VALUE, this.context.clock.now());
+    const isBehind = this.expiryHand === undefined || this.expiryHand.compare(from) < 0;
+    this.readIndex(policy, { from: isBehind ? from : this.expiryHand!, to }, (error, found, next) => {
+      this.expiryHand = next;
+      done(error, found);
+    });
+  }
+
+  private expiringNext(policy: Policy, done: Found): void {
+    const first = this.firstExpiry;
+    this.firstExpiry = Number.MAX_VALUE;
+    const { from, to } = expiryRange(Number.MAX_VALUE, first);
+    const goOn = (start: Buffer): void =>
+      this.readIndex(policy, { from: start, to }, (error, found, next) => {
+        if (found.length === 0 && next !== undefined) return goOn(next);
+        this.expects(error === null && found.length > 0 ? -found[0].coldness : 0);
+        done(error, found);
+      });
+    // What `expects` was told before may not be on the disk yet.
+    this.context.store.whenSettled(() => goOn(from));
+  }
+
+  private readIndex(
+    policy: Policy,
+    range: Range,
+    done: (error: Error | null, found: Candidate[], next: Buffer | undefined) => void,
+  ): void {
+    const { store, clock, topology } = this.context;
+    const rows: Buffer[] = [];
+    const keys: DataKey[] = [];
+    const note = ({ key }: Entry): boolean => {
+      const { data } = parseExpiryKey(key);
+      if (data.db === INTERNAL_DB || topology().isReplica[data.slot] === 0) return true;
+      rows.push(key);
+      return keys.push(data) < WINDOW_KEYS / 2;
+    };
+    this.walk({ ...range, keysOnly: true }, note, (error, next) => {
+      const found: Candidate[] = [];
+      let bytes = 0;
+      const visit = (entry: RecordEntry, i: number): boolean => {
+        const candidate = this.of(policy, entry, entry.record, clock.now());
+        // The index also has the expiries of fields.
+        const isOwn = liveVersion(entry.record, store.writers)?.expireAt === parseExpiryKey(rows[i]).expireAt;
+        if (candidate !== undefined && isOwn) found.push(candidate);
+        bytes += entry.bytes;
+        return bytes < WINDOW_BYTES;
+      };
+      visitRecords(store, keys, visit, (visited) => {
+        const rest = rows[visited] ?? next;
+        if (rest === undefined) this.laps++;
+        done(error, found, rest);
+      });
+    });
+  }
+
+  /** `visit` returns false when it has seen enough. `next`: where to go on then; undefined: the range is done, or cannot be read. */
+  private walk(
+    range: Range,
+    visit: (row: Entry) => boolean,
+    done: (error: Error | null, next: Buffer | undefined) => void,
+  ): void {
+    const iterator = this.context.store.iterate(range);
+    const step = (): void =>
+      iterator.next(WINDOW_KEYS / 2, (error, rows, finished) => {
+        const last = rows.find((row) => !visit(row));
+        if (error === null && last === undefined && !finished) return step();
+        iterator.close(() => done(error, last && Buffer.concat([last.key, NEXT])));
+      });
+    step();
+  }
+}

@@ -1,0 +1,171 @@
+import type { LiveCounts } from '../../storage/indexes/index.js';
+import type { NodeContext, NodePart } from '../node-part.js';
+import { type FrameReader, Message, type PeerId } from '../rpc/index.js';
+import type { ClusterSettings } from '../settings.js';
+import { Candidates } from './candidates.js';
+import { Evictor } from './evictor.js';
+import { KeyUses } from './key-uses.js';
+import { Fill, PeerBounds } from './peer-bounds.js';
+import { type Policy, policyNamed } from './policy.js';
+import { type DeleteHost, VictimDeletes } from './victim-deletes.js';
+
+/** Eviction begins this far below the bound, so that writes seldom wait, and frees as much again. A share of the bound, up to these bytes. */
+const MARGIN = 1 / 64;
+const MAX_MARGIN_BYTES = 4 << 20;
+/** Writes wait no longer for the evictor at a time, ms. Then they may add one margin. */
+const MAX_HOLD_MS = 1000;
+
+/**
+ * Keeps this node's live bytes within `maxmemory`. README.md has the invariants.
+ *
+ * Promise: where no node has a bound, nothing is noted, sent or read.
+ */
+export class Eviction implements NodePart {
+  readonly messages = [Message.Bound, Message.KeysUsed, Message.KeyRestored];
+  readonly uses: KeyUses;
+  readonly candidates: Candidates;
+  readonly deletes: VictimDeletes;
+  readonly evictor: Evictor;
+  /** Writes that have waited may go on. */
+  onRoom: () => void = () => {};
+  private readonly peers: PeerBounds;
+  /** The bound that the last `look` has found; 0: none. */
+  private bound = 0;
+  private policy: Policy = policyNamed('noeviction');
+  /** Above these bytes writes wait. It is the bound, or follows the bytes down to a bound that was set below them. */
+  private ceiling = Number.POSITIVE_INFINITY;
+  /** By `Clock.elapsed`; undefined: it is not above the ceiling. */
+  private behindSinceMs: number | undefined;
+  private hasWaiters = false;
+  private isRunning = false;
+
+  constructor(
+    private readonly context: NodeContext,
+    node: DeleteHost,
+    private readonly counts: LiveCounts,
+    private readonly settings: Pick<ClusterSettings, 'eviction' | 'cacheSize'>,
+  ) {
+    this.uses = new KeyUses(context, settings);
+    this.peers = new PeerBounds(context);
+    this.candidates = new Candidates(context, counts, this.uses);
+    this.deletes = new VictimDeletes(context, node);
+    this.evictor = new Evictor(context, node.coordinator, this.candidates, this.deletes, {
+      wanted: () => this.wanted(),
+      policy: () => this.policy,
+      samples: () => settings.eviction.maxmemorySamples,
+      stepped: () => this.look(),
+    });
+  }
+
+  /** What is compared with `maxmemory`. */
+  get liveBytes(): number {
+    return this.counts.bytes;
+  }
+
+  /** Redis would answer OOM: this node or a live peer is above its bound, and can evict nothing. */
+  get isOverBound(): boolean {
+    return this.peers.isFull || (this.bound > 0 && this.isFull);
+  }
+
+  /** Whether a write must wait for the evictor of this node or a peer; `onRoom` follows. */
+  holdsWrites(): boolean {
+    if (!this.peers.isBehind && !(this.bound > 0 && this.isBehind)) return false;
+    this.hasWaiters = true;
+    return true;
+  }
+
+  /** To be called at the end of each turn, and when a setting has changed. */
+  look(): void {
+    const { maxmemory, maxmemoryPolicy } = this.settings.eviction;
+    if (!this.isRunning || (maxmemory === 0 && !this.uses.isOn && this.peers.policy === undefined)) return;
+    const policy = policyNamed(maxmemoryPolicy);
+    if (maxmemory !== this.bound || policy !== this.policy) this.ceiling = Number.POSITIVE_INFINITY;
+    this.bound = maxmemory;
+    this.policy = policy;
+    this.uses.noteFor(maxmemory > 0 ? policy : this.peers.policy);
+    this.counts.onLife = this.uses.isOn ? this.uses.forget : null;
+    this.evictor.goOn();
+    this.moveCeiling();
+    this.peers.tell(this.fill, policy);
+    if (!this.hasWaiters || this.holdsWrites()) return;
+    this.hasWaiters = false;
+    this.onRoom();
+  }
+
+  formed(): void {
+    this.isRunning = true;
+    this.look();
+  }
+
+  stop(): void {
+    this.isRunning = false;
+    this.bound = 0;
+  }
+
+  ringChanged(): void {
+    this.candidates.reset();
+  }
+
+  peerUp(): void {
+    this.peers.repeat();
+  }
+
+  tick(_: number, elapsedMs: number): void {
+    this.peers.tick(elapsedMs);
+    this.uses.tellAll();
+    this.look();
+    // A batch may outlast the bound.
+    this.evictor.goOn();
+  }
+
+  onMessage(type: number, peer: PeerId, body: FrameReader): boolean {
+    if (type === Message.KeysUsed) return this.uses.onUsed(body);
+    if (type === Message.KeyRestored) return this.uses.onRestored(body);
+    const isSound = this.peers.onBound(peer, body);
+    this.look();
+    return isSound;
+  }
+
+  private get margin(): number {
+    return Math.min(MAX_MARGIN_BYTES, Math.floor(this.bound * MARGIN));
+  }
+
+  private get canEvict(): boolean {
+    return this.candidates.countFor(this.policy) > 0;
+  }
+
+  private get isFull(): boolean {
+    return this.liveBytes > this.bound && !this.canEvict;
+  }
+
+  private get isBehind(): boolean {
+    return this.liveBytes > this.ceiling && !this.evictor.isStalled && this.canEvict;
+  }
+
+  private get fill(): Fill {
+    if (this.bound === 0) return Fill.Unbounded;
+    return this.isFull ? Fill.Full : this.isBehind ? Fill.Behind : Fill.Within;
+  }
+
+  /** The other replicas of a key see the same excess, and each of them frees its share before it sees what the others have freed. */
+  private wanted(): number {
+    const { bound, margin, liveBytes } = this;
+    if (bound === 0 || liveBytes <= bound - margin || !this.canEvict) return 0;
+    const evictors = Math.min(this.context.topology().n, 1 + this.peers.bounded);
+    return (liveBytes - (bound - 2 * margin)) / evictors;
+  }
+
+  private moveCeiling(): void {
+    const { bound, margin, liveBytes } = this;
+    this.ceiling = Math.max(bound, Math.min(this.ceiling, liveBytes + margin));
+    if (liveBytes <= this.ceiling) {
+      this.behindSinceMs = undefined;
+      return;
+    }
+    const now = this.context.clock.elapsed();
+    this.behindSinceMs ??= now;
+    if (now < this.behindSinceMs + MAX_HOLD_MS) return;
+    this.behindSinceMs = undefined;
+    this.ceiling = liveBytes + margin;
+  }
+}

@@ -1,0 +1,100 @@
+import type { NodeContext } from '../node-part.js';
+import { ClusterLevel } from '../ring/index.js';
+import { type FrameReader, Message, type PeerId } from '../rpc/index.js';
+import { POLICIES, type Policy } from './policy.js';
+
+/** How a node stands to its `maxmemory`, with the numbers on the wire: frozen. */
+export const Fill = {
+  Unbounded: 0,
+  Within: 1,
+  /** Writes wait for its evictor. */
+  Behind: 2,
+  /** It is above its bound, and can evict nothing. */
+  Full: 3,
+} as const;
+export type Fill = (typeof Fill)[keyof typeof Fill];
+
+/** A node with a bound repeats its word so often, ms, and with every tick while it is behind. */
+const REPEAT_MS = 500;
+/** A word counts for so long, ms, */
+const HEARD_MS = 5000;
+/** but a node that has stopped holds up no write for longer than this. */
+const BEHIND_MS = 250;
+
+interface Heard {
+  readonly fill: Fill;
+  readonly policy: Policy;
+  readonly atMs: number;
+}
+
+/** What the members tell each other of their bounds: a write that comes in at one node fills the others too. */
+export class PeerBounds {
+  /** Of the live peers: how many have a bound, the policy of one of them, and whether any is behind or full. */
+  bounded = 0;
+  policy: Policy | undefined;
+  isBehind = false;
+  isFull = false;
+  private readonly heard = new Map<PeerId, Heard>();
+  private told: Fill = Fill.Unbounded;
+  private toldPolicy: Policy | undefined;
+  private toldMs = 0;
+
+  constructor(private readonly context: NodeContext) {}
+
+  /** Tells the peers what has changed. */
+  tell(fill: Fill, policy: Policy): void {
+    if (fill === this.told && (policy === this.toldPolicy || fill === Fill.Unbounded)) return;
+    this.told = fill;
+    this.toldPolicy = policy;
+    this.send();
+  }
+
+  /** A member may know nothing yet. */
+  repeat(): void {
+    if (this.told !== Fill.Unbounded) this.send();
+  }
+
+  tick(elapsedMs: number): void {
+    if (this.told === Fill.Behind || elapsedMs >= this.toldMs + REPEAT_MS) this.repeat();
+    if (this.heard.size > 0) this.sum();
+  }
+
+  onBound(peer: PeerId, body: FrameReader): boolean {
+    const [fill, policy] = [body.u8() as Fill, POLICIES[body.u8()]];
+    if (!body.finished || policy === undefined) return false;
+    if (fill === Fill.Unbounded) this.heard.delete(peer);
+    else this.heard.set(peer, { fill, policy, atMs: this.context.clock.elapsed() });
+    this.sum();
+    return true;
+  }
+
+  private send(): void {
+    const { transport, topology, clock } = this.context;
+    this.toldMs = clock.elapsed();
+    if (topology().clusterLevel < ClusterLevel.Eviction) return;
+    for (const peer of topology().peers) {
+      const out = transport.writer(peer, true);
+      if (out === undefined) continue;
+      out.begin();
+      out.u8(Message.Bound);
+      out.u8(this.told);
+      out.u8(this.toldPolicy!.number);
+      out.end();
+    }
+  }
+
+  private sum(): void {
+    const { alive, slow } = this.context.topology();
+    const now = this.context.clock.elapsed();
+    [this.bounded, this.policy, this.isBehind, this.isFull] = [0, undefined, false, false];
+    for (const [peer, { fill, policy, atMs }] of this.heard) {
+      if (now > atMs + HEARD_MS) this.heard.delete(peer);
+      else if (alive[peer] === 1) {
+        this.bounded++;
+        this.isBehind ||= fill === Fill.Behind && slow[peer] === 0 && now < atMs + BEHIND_MS;
+        this.isFull ||= fill === Fill.Full;
+        this.policy = policy;
+      } else this.policy ??= policy;
+    }
+  }
+}

@@ -1,0 +1,161 @@
+import { INTERNAL_DB } from '../../storage/records/index.js';
+import {
+  type KeyRecord,
+  NEVER_WRITTEN,
+  packStrings,
+  TOMBSTONE,
+  unpackStrings,
+} from '../../storage/values/index.js';
+import type { NodeContext } from '../node-part.js';
+import {
+  type Coordinator,
+  type Operation,
+  type Request,
+  RequestKeys,
+  type StoredKey,
+} from '../replication/index.js';
+import { ClusterLevel, DEFAULT, type Level, NOBODY, slotOf } from '../ring/index.js';
+import type { CallDone, PeerId } from '../rpc/index.js';
+import { digestA } from '../versions/index.js';
+import { liveVersion } from './policy.js';
+
+/** The question to a coordinator, with its number on the wire: frozen. It has two strings for each victim, `db digest` and the key. */
+export const EVICT_QUERY = 40;
+/** The answer is the number of deleted keys, and this behind it if some deletes have failed. */
+const FAILED = '!';
+
+/** A key to be deleted if its record is still the one that was chosen. */
+export interface Victim extends StoredKey {
+  readonly digest: number;
+}
+
+export type Deleted = (count: number, hasFailed: boolean) => void;
+
+/** The node, as deletes need it. */
+export interface DeleteHost {
+  readonly coordinator: Coordinator;
+  readonly objection: () => string | null;
+  query(peer: PeerId, kind: number, payload: string, done: CallDone): void;
+}
+
+/** Takes victims to their coordinators, which delete them by ordinary writes. */
+export class VictimDeletes {
+  /** This node has deleted the key, and enough replicas know. */
+  onEvicted: (key: StoredKey) => void = () => {};
+
+  constructor(
+    private readonly context: NodeContext,
+    private readonly node: DeleteHost,
+  ) {}
+
+  /** `done` may be called before this returns. */
+  delete(victims: readonly Victim[], done: Deleted): void {
+    const { firstLive, self, clusterLevel } = this.context.topology();
+    const parts = new Map<PeerId, Victim[]>();
+    for (const victim of victims) {
+      const coordinator = firstLive[victim.slot];
+      if (parts.get(coordinator)?.push(victim) === undefined) parts.set(coordinator, [victim]);
+    }
+    const part = summed(parts.size, done);
+    for (const [peer, some] of parts) {
+      if (peer === self) this.deleteHere(some, part);
+      else if (peer === NOBODY || clusterLevel < ClusterLevel.Eviction) part(0, true);
+      else this.ask(peer, some, part);
+    }
+  }
+
+  answer(payload: string, reply: (answer: string) => void): void {
+    const texts = unpackStrings(payload) ?? [];
+    const victims: Victim[] = [];
+    for (let i = 0; i + 1 < texts.length; i += 2) {
+      const [db, digest] = texts[i].split(' ').map(Number);
+      const key = texts[i + 1];
+      if (Number.isInteger(db) && db >= 0 && db < INTERNAL_DB)
+        victims.push({ db, slot: slotOf(key), key, digest });
+    }
+    this.deleteHere(victims, (count, hasFailed) => reply(`${count}${hasFailed ? FAILED : ''}`));
+  }
+
+  /** Whether nothing was written since the victim was chosen. */
+  isAsChosen({ digest }: Victim, record: KeyRecord | null | undefined): boolean {
+    const { writers } = this.context.store;
+    return liveVersion(record, writers) !== undefined && digestA(record!, writers) === digest;
+  }
+
+  /** Whether a client's DEL would go through the register of an unsharded cluster. */
+  isStep(): boolean {
+    const levels = { isWrite: true, readLevel: DEFAULT, writeLevel: DEFAULT };
+    return this.context.topology().hasSteps && this.node.coordinator.aboveMajority(levels) >= 0;
+  }
+
+  /** The tombstone hides nothing that another side of a partition has written meanwhile: that may have no expiry. */
+  writeTombstone(operation: Operation, index: number): void {
+    this.node.coordinator.write(operation, index, TOMBSTONE, NEVER_WRITTEN, 0);
+  }
+
+  private ask(peer: PeerId, victims: readonly Victim[], done: Deleted): void {
+    const payload = packStrings(victims.flatMap(({ db, digest, key }) => [`${db} ${digest}`, key]));
+    if (payload === undefined) return done(0, true);
+    this.node.query(peer, EVICT_QUERY, payload, (answer) =>
+      done(Number.parseInt(answer ?? '', 10) || 0, answer?.endsWith(FAILED) ?? true),
+    );
+  }
+
+  private deleteHere(victims: readonly Victim[], done: Deleted): void {
+    const topology = this.context.topology();
+    const own =
+      this.node.objection() === null ? victims.filter(({ slot }) => topology.coordinates(slot)) : [];
+    if (own.length === 0) return done(0, true);
+    const serial = this.isStep();
+    // A plain write has one set of replicas.
+    const writes = serial || topology.alone ? [own] : own.map((victim) => [victim]);
+    const part = summed(writes.length, (count, hasFailed) =>
+      done(count, hasFailed || own.length < victims.length),
+    );
+    for (const some of writes)
+      this.node.coordinator.begin(new Delete(this, some, serial, this.context.clock.now(), part));
+  }
+}
+
+/** Takes the outcomes of so many parts. */
+function summed(parts: number, done: Deleted): Deleted {
+  let [left, all, anyFailed] = [parts, 0, false];
+  return (count, hasFailed) => {
+    all += count;
+    anyFailed ||= hasFailed;
+    if (--left === 0) done(all, anyFailed);
+  };
+}
+
+class Delete implements Request {
+  readonly keys = new RequestKeys();
+  readonly isWrite = true;
+  readonly readLevel: Level = DEFAULT;
+  readonly writeLevel: Level = DEFAULT;
+  private deleted: Victim[] = [];
+
+  constructor(
+    private readonly deletes: VictimDeletes,
+    private readonly victims: readonly Victim[],
+    readonly serial: boolean,
+    public now: number,
+    private readonly done: Deleted,
+  ) {
+    for (const { db, slot, key } of victims) this.keys.add(db, slot, key);
+  }
+
+  run(operation: Operation): void {
+    this.deleted = [];
+    for (const [index, victim] of this.victims.entries()) {
+      if (!this.deletes.isAsChosen(victim, operation.record(index))) continue;
+      this.deletes.writeTombstone(operation, index);
+      this.deleted.push(victim);
+    }
+  }
+
+  finish(failure: string | null): void {
+    if (failure !== null) return this.done(0, true);
+    for (const victim of this.deleted) this.deletes.onEvicted(victim);
+    this.done(this.deleted.length, false);
+  }
+}

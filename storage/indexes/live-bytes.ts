@@ -1,0 +1,103 @@
+import type { EngineIterator, Entry } from '../engine/index.js';
+import { allElements, bodyKey, type DataKey, parseElementKey, type RecordStore } from '../records/index.js';
+import {
+  ageOf,
+  bytesOf,
+  decodeElement,
+  decodeHead,
+  elementBytes,
+  headerBytes,
+  isHead,
+  type KeyRecord,
+  SingleRecord,
+  TOMBSTONE,
+  type Version,
+} from '../values/index.js';
+
+/** What a key counts for beside its name and value: about what its row has around them. */
+const KEY_OVERHEAD = 64;
+const ROWS_AT_ONCE = 1000;
+
+/**
+ * What a live key counts for against `maxmemory`. Of concurrent values the newest counts. The head of a large collection
+ * does not tell how long its elements are: `BodyWalk` does.
+ */
+export function liveBytes(keyBytes: number, record: KeyRecord): number {
+  if (record instanceof SingleRecord && !isHead(record))
+    return KEY_OVERHEAD + keyBytes + record.payload.length;
+  const version = record.siblings.find(({ type }) => type !== TOMBSTONE);
+  return KEY_OVERHEAD + keyBytes + (version === undefined || isHead(version) ? 0 : bytesOf(version));
+}
+
+interface Body {
+  readonly db: number;
+  /** What the rows of its elements begin with. */
+  readonly prefix: Buffer;
+  readonly head: Version;
+  bytes: number;
+  expires: boolean;
+}
+
+/** Measures large collections on the disk, beside a walk over the records of the same moment. Both lie in the same order. */
+export class BodyWalk {
+  private readonly iterator: EngineIterator;
+  /** In the order of their rows, the next one last. */
+  private bodies: Body[] = [];
+  private rows: readonly Entry[] = [];
+  private at = 0;
+  private finished = false;
+
+  constructor(
+    private readonly store: RecordStore,
+    private readonly measured: (db: number, bytes: number) => void,
+  ) {
+    this.iterator = store.iterate(allElements());
+  }
+
+  /** The walk over the records has met this head. */
+  add(row: DataKey, head: Version): void {
+    const prefix = bodyKey(row, decodeHead(head, this.store.writers).body);
+    this.bodies.push({ db: row.db, prefix, head, bytes: 0, expires: false });
+  }
+
+  /** Measures what was added, and skips the rows of other bodies before it. */
+  catchUp(done: (error: Error | null) => void): void {
+    this.bodies.sort((a, b) => b.prefix.compare(a.prefix));
+    while (this.bodies.length > 0) {
+      if (this.at === this.rows.length && !this.finished) return this.fetch(done);
+      const body = this.bodies.at(-1)!;
+      const row: Entry | undefined = this.rows[this.at];
+      const order = row === undefined ? -1 : body.prefix.compare(row.key.subarray(0, body.prefix.length));
+      if (order === 0) this.count(body, row);
+      if (order < 0) this.end(this.bodies.pop()!);
+      else this.at++;
+    }
+    done(null);
+  }
+
+  close(done: () => void): void {
+    this.iterator.close(done);
+  }
+
+  private fetch(done: (error: Error | null) => void): void {
+    this.iterator.next(ROWS_AT_ONCE, (error, rows, finished) => {
+      if (error !== null) return done(error);
+      this.rows = rows;
+      this.at = 0;
+      this.finished = finished;
+      this.catchUp(done);
+    });
+  }
+
+  private count(body: Body, { key, value }: Entry): void {
+    const { name, place } = parseElementKey(key);
+    const element = decodeElement(name, place, value, this.store.writers);
+    if (element === undefined || ageOf(element) <= this.store.flushedUpTo(body.db)) return;
+    body.bytes += elementBytes(name, element);
+    body.expires ||= element.expireAt !== 0;
+  }
+
+  private end({ db, head, bytes, expires }: Body): void {
+    this.measured(db, headerBytes(decodeHead(head, this.store.writers), expires) + bytes);
+  }
+}
