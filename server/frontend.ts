@@ -12,8 +12,8 @@ import { commandTable } from './commands/index.js';
 import { BlockingCommands, Executor, RemoteCommands } from './exec/index.js';
 import { HotKeys, HotReads } from './hot-keys/index.js';
 import { reportOf } from './info/index.js';
-import { type BackPressure, Listener, type ListenerHost, Pause } from './net/index.js';
-import { DATABASES_ROW, Databases, Question, type SavedRows } from './node/index.js';
+import { type BackPressure, Listener, type ListenerHost, logOut, Pause } from './net/index.js';
+import { ClusterUsers, DATABASES_ROW, Databases, Question, type SavedRows } from './node/index.js';
 import { KeyEvents } from './notifications/index.js';
 import { askReports, Stats } from './observe/index.js';
 import type { ConflictPolicies } from './policies/index.js';
@@ -38,7 +38,7 @@ export interface FrontendHost
   readonly random: Random;
   readonly log: Log;
   readonly limitedLog: RateLimitedLog;
-  readonly saved: Pick<SavedRows, 'databases' | 'libraries'>;
+  readonly saved: Pick<SavedRows, 'databases' | 'libraries' | 'config'>;
   readonly policies: ConflictPolicies;
   readonly backPressure: Pick<BackPressure, 'holds' | 'pace'>;
 }
@@ -81,6 +81,7 @@ export class Frontend {
     node.addPart({ formed: resume });
     settings.onChange('maxmemory', () => cluster.eviction.look());
     settings.onChange('maxmemory-policy', () => cluster.eviction.look());
+    node.addPart(this.makeUsers());
   }
 
   /** To be called ten times a second. */
@@ -88,6 +89,20 @@ export class Frontend {
     this.server.stats.sample(this.server.table);
     this.hotKeys.tick(this.host.clock.elapsed());
     this.hotReads.tick();
+  }
+
+  private makeUsers(): ClusterUsers {
+    const { cluster, saved, log } = this.host;
+    const { listener } = this;
+    return new ClusterUsers(this.server.users, {
+      fact: cluster.users,
+      store: cluster.store,
+      nodeId: () => cluster.node.id,
+      log,
+      saved: saved.config,
+      resume: () => listener.wakeAll(),
+      outdated: (names) => logOut(this.server, names),
+    });
   }
 
   private makeKeyspace(): Databases {
@@ -239,6 +254,7 @@ export class Frontend {
       socketListener,
       holdUp: (isWrite) =>
         node.settling ||
+        cluster.users.isAwaited ||
         sleep.holds(isWrite) ||
         pause.holds(isWrite) ||
         (isWrite && (backPressure.holds() || eviction.holdsWrites())),

@@ -8,7 +8,7 @@ const actions: Actions = {
   cluster: async (options, flags) =>
     (await import('./process/cluster-launcher.js')).runCluster(options, flags),
   health: async (node) => (await import('./process/healthcheck.js')).checkHealth(node),
-  ready: async (node, password) => (await import('./process/healthcheck.js')).checkReady(node, password),
+  ready: async (...login) => (await import('./process/healthcheck.js')).checkReady(...login),
   check: async (options) => (await import('./process/check-database.js')).runCheck(options),
 };
 await runCommandLine(actions, process.argv.slice(2));

@@ -7,6 +7,10 @@ import type { SavedVoted } from './voted-state.js';
 
 /** A starting node waits so long for connected peers to tell their value, ms. Then it serves with its own. */
 const AWAIT_PEERS_MS = 2000;
+/** A node without a ring waits so long for a member to answer its call, ms, */
+const AWAIT_MEMBER_MS = 500;
+/** and so long to be taken in. */
+const AWAIT_JOIN_MS = 3000;
 /** After a failed attempt to carry the value over to new members the next one waits so long, ms. */
 const CARRY_AGAIN_MS = 500;
 
@@ -15,6 +19,8 @@ const TOO_OLD = `ERR users can be changed once all nodes run RingKV 0.10.0 or la
 
 export interface VotedWorld extends ChangeWorld {
   readonly isConnected: (peer: PeerId) => boolean;
+  /** This node has no ring, and is connected to a member of a cluster. */
+  readonly isJoining: () => boolean;
 }
 
 /** The reader of the text. */
@@ -31,13 +37,15 @@ export interface FactListener {
  * asks nobody. Ballots are counters, so no clock has a say.
  */
 export class VotedFact implements NodePart {
+  readonly beforeRing = true;
   /** The node has started, and its peers have yet to tell their value: clients should wait. */
   isAwaited = false;
   private readonly voter: FactVoter;
   private listener: FactListener | undefined;
   /** Changes take turns; the first is under way. */
   private readonly queue: (() => void)[] = [];
-  private awaitedUntilMs = 0;
+  /** When the node started, or when it got its ring. */
+  private awaitedSinceMs: number | undefined;
   private wasAllowed = false;
   private readonly carried = { epoch: 0, nextMs: 0 };
 
@@ -65,6 +73,7 @@ export class VotedFact implements NodePart {
   /** Before the node starts. A node without a listener has no clients, and asks its peers nothing. */
   listen(listener: FactListener): void {
     this.listener = listener;
+    this.isAwaited = true;
     let known = this.text;
     this.voter.fact.onChange = () => {
       if (this.text === known) return;
@@ -118,10 +127,10 @@ export class VotedFact implements NodePart {
   }
 
   formed(): void {
-    if (this.listener === undefined || !this.voter.isAllowed) return;
-    this.voter.catchUp();
+    if (this.listener === undefined) return;
+    if (this.voter.isAllowed) this.voter.catchUp();
     this.isAwaited = true;
-    this.awaitedUntilMs = this.world.clock.elapsed() + AWAIT_PEERS_MS;
+    this.awaitedSinceMs = this.world.clock.elapsed();
     this.endWaitIfHeard();
   }
 
@@ -131,21 +140,27 @@ export class VotedFact implements NodePart {
 
   tick(nowMs: number, elapsedMs: number): void {
     const { voter } = this;
-    if (this.listener === undefined || !voter.isAllowed) return;
+    if (this.listener === undefined) return;
+    this.endWaitIfHeard();
+    if (!voter.isAllowed) return;
     if (!this.wasAllowed) voter.fact.spreader.hurry();
     this.wasAllowed = true;
     voter.catchUp();
     voter.fact.tick(nowMs, elapsedMs);
-    this.endWaitIfHeard();
   }
 
   private endWaitIfHeard(): void {
-    if (!this.isAwaited) return;
-    const { node, clock, isConnected } = this.world;
-    const isSilent = (peer: PeerId): boolean => isConnected(peer) && !this.voter.heard.has(peer);
-    if (clock.elapsed() < this.awaitedUntilMs && node.topology.peers.some(isSilent) && !this.isCompared)
-      return;
+    if (!this.isAwaited || this.mayHearSoon()) return;
     this.isAwaited = false;
     this.listener?.arrived();
+  }
+
+  private mayHearSoon(): boolean {
+    const { node, clock, isConnected, isJoining } = this.world;
+    this.awaitedSinceMs ??= clock.elapsed();
+    const waitedMs = clock.elapsed() - this.awaitedSinceMs;
+    if (!node.ready) return waitedMs < (isJoining() ? AWAIT_JOIN_MS : AWAIT_MEMBER_MS);
+    if (!this.voter.isAllowed || waitedMs >= AWAIT_PEERS_MS || this.isCompared) return false;
+    return node.topology.peers.some((peer) => isConnected(peer) && !this.voter.heard.has(peer));
   }
 }

@@ -119,7 +119,8 @@ export class RingParts {
     // A restored folder repeats start numbers.
     const proposer = `${nodeId}.${startNumber}.${firstRequest}`;
     const isConnected = (peer: number): boolean => context.transport.isUp(peer);
-    this.users = new VotedFact({ ...context, node, proposer, isConnected }, saved.users);
+    const isJoining = (): boolean => members.hosts.length > 0;
+    this.users = new VotedFact({ ...context, node, proposer, isConnected, isJoining }, saved.users);
     this.driver = new RingDriver({
       ...context,
       hasCarriedUsers: () => this.users.isCarriedOver(),

@@ -10,6 +10,7 @@ import { WalkClient, type WalkHabits } from './clients/walk-client.js';
 import { JobQueue, type QueueHabits } from './clients/worker-client.js';
 import { TourClient } from './commands/command-tour.js';
 import { PipelineClient, type PipelineHabits } from './commands/pipeline-client.js';
+import { type UserHabits, UserWorkload } from './commands/user-clients.js';
 import { type SerialPlan, SerialWorkload } from './linearizability/serial-workload.js';
 import { type StepPlan, StepWorkload } from './unsharded/step-workload.js';
 import { SimChaos, type Troubles } from './world/sim-chaos.js';
@@ -46,6 +47,8 @@ export interface Plan {
   readonly pipelines?: PipelineHabits & { readonly clients: number };
   /** Clients whose steps span slots and databases, beside the others. */
   readonly steps?: StepPlan;
+  /** Clients that change users, beside the others. */
+  readonly users?: UserHabits;
   /** A client sends commands of every family to the server's own code about so often, ms, and to every node after each heal. */
   readonly tourEveryMs?: number;
   /** The ring may have so few and so many members while slots move about, and the machines stand in so many racks. */
@@ -156,6 +159,7 @@ function* play(world: SimWorld, plan: Plan): Generator<number, Report> {
   const pipeliners = makePipeliners(world, plan);
   const tourist = plan.tourEveryMs === undefined ? undefined : new TourClient(world, plan.tourEveryMs);
   const spanning = plan.steps && new StepWorkload(world, plan.steps);
+  const users = plan.users && new UserWorkload(world, plan.users);
   const busy: readonly BusyClient[] = [
     ...clients,
     ...(serial?.clients ?? []),
@@ -165,6 +169,7 @@ function* play(world: SimWorld, plan: Plan): Generator<number, Report> {
     ...pipeliners,
     ...(spanning?.clients ?? []),
     ...(tourist === undefined ? [] : [tourist]),
+    ...(users?.clients ?? []),
   ];
   const chaos = new SimChaos(world, troubles);
   for (let round = 0; round < rounds; round++) {
@@ -183,6 +188,7 @@ function* play(world: SimWorld, plan: Plan): Generator<number, Report> {
     if (world.whole) serial?.readAll();
     if (world.whole) spanning?.readAll();
     if (world.whole) tourist?.checkAll();
+    if (world.whole) users?.check();
     if (world.checker.found.length > 0) break;
   }
   if (world.whole) checkCounters(world, clients);
@@ -210,8 +216,8 @@ function makeWorld(plan: Plan): SimWorld {
   });
 }
 
-function sendsCommands({ pipelines, steps, tourEveryMs }: Plan): boolean {
-  return pipelines !== undefined || steps !== undefined || tourEveryMs !== undefined;
+function sendsCommands({ pipelines, steps, tourEveryMs, users }: Plan): boolean {
+  return pipelines !== undefined || steps !== undefined || tourEveryMs !== undefined || users !== undefined;
 }
 
 function usesRegisters(plan: Plan): boolean {

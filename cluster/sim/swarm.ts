@@ -43,7 +43,7 @@ export interface SwarmOptions {
   readonly waiting?: boolean;
   /** Clients that walk the whole keyspace, of what is promised to them: see `withWalks`. */
   readonly walks?: boolean;
-  /** Clients that send commands of every family, and pipelines, to the server's own code. */
+  /** Clients that send commands of every family, pipelines and changes of users to the server's own code. */
   readonly commands?: boolean;
   /** Nothing but steps over slots and databases, while the ring or the mode changes: see `stepsAlone`. */
   readonly steps?: boolean;
@@ -146,6 +146,7 @@ function withCommands(plan: Plan, random: SimRandom): Plan {
       gapMs: between(random, 2, 600),
       steps,
     },
+    users: { clients: 1 + random.below(3), thinkMs: between(random, 500, 5000) },
   };
 }
 

@@ -16,5 +16,5 @@ export { DenialLog, type Denied } from './denial-log.js';
 export { channelsText, keysText, type Selector } from './selector.js';
 export { hasBlanks } from './selector-rules.js';
 export { OPEN_DEFAULT, User } from './user.js';
-export { newUser, withRules } from './user-rules.js';
-export type { UserChanges, UserEdit, Users } from './users.js';
+export { newUser, userFrom, withRules } from './user-rules.js';
+export type { ChangeDone, ChangeSource, UserChanges, UserEdit, UserStore, Users } from './users.js';

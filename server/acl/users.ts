@@ -6,8 +6,19 @@ export type UserChanges = ReadonlyMap<string, User | null>;
 /** Works out changes from the users as they are, or gives an error line. It changes nothing itself, and may be called again. */
 export type UserEdit = (users: ReadonlyMap<string, User>) => UserChanges | string;
 
-/** Decides on changes and keeps them. It calls `Users.apply` with what is decided, and then `done` with null or an error line. */
-export type UserStore = (edit: UserEdit, done: (error: string | null) => void) => void;
+/** Gets an error line, or null and the nodes that have yet to confirm the change. */
+export type ChangeDone = (error: string | null, unconfirmed: readonly string[]) => void;
+
+/** ACL SETUSER or DELUSER; ACL LOAD; CONFIG SET. */
+export type ChangeSource = 'command' | 'file' | 'setting';
+
+/** Decides on changes and keeps them. */
+export interface UserStore {
+  /** Calls `Users.apply` with what is decided, and then `done`. The last call of `edit` is the one that counts. */
+  change(edit: UserEdit, done: ChangeDone, source: ChangeSource): void;
+  /** The users have been written to this node's config or ACL file. */
+  saved(): void;
+}
 
 /** The users that a node knows. There is always one named `default`. */
 export class Users {
@@ -15,11 +26,14 @@ export class Users {
   private readonly listeners: ((changes: UserChanges) => void)[] = [];
 
   /** Until another is put here, changes stay in this node's memory. */
-  store: UserStore = (edit, done) => {
-    const changes = edit(this.byName);
-    if (typeof changes === 'string') return done(changes);
-    this.apply(changes);
-    done(null);
+  store: UserStore = {
+    change: (edit, done) => {
+      const changes = edit(this.byName);
+      if (typeof changes === 'string') return done(changes, []);
+      this.apply(changes);
+      done(null, []);
+    },
+    saved: () => {},
   };
 
   /** `configured`: those of the settings and of the ACL file. */
@@ -42,8 +56,8 @@ export class Users {
   }
 
   /** The one way for commands to change users. `done` is called now or later. */
-  change(edit: UserEdit, done: (error: string | null) => void): void {
-    this.store(edit, done);
+  change(edit: UserEdit, done: ChangeDone, source: ChangeSource): void {
+    this.store.change(edit, done, source);
   }
 
   /** For the store: puts changes into force, wherever they were made. Listeners hear only of users that differ. */

@@ -5,7 +5,7 @@ import { isLoopback } from '../../cluster/transport/index.js';
 import type { SettingValues } from '../config/index.js';
 import { refuse } from './answer.js';
 
-type Values = Pick<SettingValues, 'requirepass' | 'httpHost' | 'httpAllowedHosts'>;
+type Values = Pick<SettingValues, 'httpHost' | 'httpAllowedHosts'>;
 
 /** Proxies add these. So may a page, but only to requests for its own host and port. */
 const FORWARDING = ['forwarded', 'x-forwarded-for', 'x-forwarded-host', 'x-forwarded-proto', 'x-real-ip'];
@@ -13,10 +13,10 @@ const PRIVATE = /\.(internal|localdomain)$/;
 
 /**
  * Without a password only loopback protects the port, and the user's browser is on loopback too. Refuses what it sends for another site's page: that
- * site is named in `Origin`, or in `Host` if it has pointed its own name at 127.0.0.1 (DNS rebinding).
+ * site is named in `Origin`, or in `Host` if it has pointed its own name at 127.0.0.1 (DNS rebinding). `isOpen`: the default user needs no password.
  */
-export function refuseForeignSites(request: IncomingMessage, values: Values): void {
-  if (values.requirepass !== '' || !isLoopback(values.httpHost)) return;
+export function refuseForeignSites(request: IncomingMessage, values: Values, isOpen: boolean): void {
+  if (!isOpen || !isLoopback(values.httpHost)) return;
   const { headers, httpVersion, socket } = request;
   // No page can make a browser speak HTTP/1.0, as nginx does, or send Via.
   if (httpVersion === '1.0' || headers.via !== undefined) return;

@@ -1,25 +1,34 @@
 import type { IncomingMessage } from 'node:http';
 import type { Socket } from 'node:net';
 import type { Duplex } from 'node:stream';
+import { OPEN_DEFAULT, User } from '../acl/index.js';
 import type { ServerContext } from '../call/index.js';
-import { refuse, sound } from './answer.js';
+import type { ClientState } from '../client/index.js';
+import { denialOf, refuseByRights } from '../commands/index.js';
+import { ErrorReply, refuse, sound } from './answer.js';
 import { InnerClient } from './inner-client.js';
 
 export interface HttpHost {
   readonly server: ServerContext;
   /** Gives a connection a session, as the port for clients does. */
-  letIn(socket: Duplex): void;
+  letIn(socket: Duplex): ClientState | undefined;
   /** Why the node serves nothing, or null. */
   missing(): string | null;
 }
 
-/** A connection's commands run as a client's of their own, one for each level that its requests ask for. */
+/** A command as rights see it. Values need not be in it. */
+export type Deed = readonly (string | Buffer)[];
+
+/**
+ * A connection's commands run as a client's of their own, one for each level that its requests ask for. A request needs
+ * the right to the command that it stands for (`need`). The commands that carry it out, such as MULTI, need none.
+ */
 export class Visitor {
   private static readonly all = new WeakMap<Socket, Visitor>();
   private readonly clients = new Map<string, InnerClient>();
   private credentials: string | undefined;
-  /** After the node has got other passwords, everybody has to say theirs again. */
-  private passwords: readonly unknown[] = [];
+  /** As it was at the login. After any change of it the credentials are checked again. */
+  private user: User | undefined;
   private lastTurn: Promise<unknown> = Promise.resolve();
 
   private constructor(
@@ -43,13 +52,34 @@ export class Visitor {
 
   /** Rejects where the credentials are wrong, or missing. */
   async admit({ headers }: IncomingMessage): Promise<void> {
-    const { requirepass, user } = this.host.server.settings.values;
-    const passwords = [requirepass, user];
-    if (headers.authorization !== this.credentials || passwords.some((one, i) => one !== this.passwords[i]))
+    const { user } = this;
+    if (
+      headers.authorization !== this.credentials ||
+      user !== this.host.server.users.all.get(user?.name ?? '')
+    )
       this.closeClients();
     this.credentials = headers.authorization;
-    this.passwords = passwords;
     await this.clientAt();
+  }
+
+  /** After `admit`. Throws unless the user may run these commands, and notes the refusal in ACL LOG. */
+  need(...deeds: readonly Deed[]): void {
+    const { server } = this.host;
+    const state = this.clients.get('default')?.state;
+    const user = server.users.all.get(this.user?.name ?? '');
+    if (state === undefined || user === undefined) refuse(401, 'unauthorized', 'the user has been deleted');
+    for (const argv of user.rights.isAll ? [] : deeds.map(wordsOf)) {
+      state.user = user;
+      const refusal = refuseByRights(server, state, server.table.find(argv)!, argv);
+      unbind(state);
+      if (refusal !== null) throw new ErrorReply(refusal);
+    }
+  }
+
+  may(deed: Deed): boolean {
+    const { table } = this.host.server;
+    const argv = wordsOf(deed);
+    return this.user !== undefined && denialOf(this.user, table.find(argv)!, argv, table) === null;
   }
 
   async clientAt(level = 'default'): Promise<InnerClient> {
@@ -59,8 +89,13 @@ export class Visitor {
     const client = new InnerClient((socket) => this.host.letIn(socket), remoteAddress, remotePort);
     try {
       if (this.credentials !== undefined) sound(await client.command('AUTH', ...authOf(this.credentials)));
-      // Refused to strangers, whatever the page.
-      sound(await client.command('CLIENT', 'SETINFO', 'LIB-NAME', 'http'));
+      const { state } = client;
+      if (state !== undefined) unbind(state);
+      // Refused to strangers, whatever the page. A starting node may change the user while this waits.
+      const named = await client.command('CLIENT', 'SETINFO', 'LIB-NAME', 'http');
+      if (!(named instanceof Error && named.message.startsWith('NOPERM'))) sound(named);
+      unbind(state!);
+      if (level === 'default') this.user = this.host.server.users.all.get(state!.user.name);
       if (level !== 'default') sound(await client.command('KV.CONSISTENCY', 'READ', level, 'WRITE', level));
     } catch (error) {
       client.close();
@@ -74,6 +109,16 @@ export class Visitor {
     for (const client of this.clients.values()) client.close();
     this.clients.clear();
   }
+}
+
+function wordsOf(deed: Deed): string[] {
+  return deed.map((word) => (typeof word === 'string' ? word : word.latin1Slice()));
+}
+
+/** Gives a client all rights under its user's name, until that user is changed. */
+function unbind(state: ClientState): void {
+  const { name, login, rights } = state.user;
+  if (!rights.isAll) state.user = new User(name, login, OPEN_DEFAULT.rights);
 }
 
 /** What AUTH is to be told. Node.js gives the bytes of a header as latin1. */

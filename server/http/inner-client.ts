@@ -1,5 +1,6 @@
 import { Duplex } from 'node:stream';
 import RedisParser from 'redis-parser';
+import type { ClientState } from '../client/index.js';
 import { commandBytes, missingCommand } from '../operator/index.js';
 
 /** A reply in the shape of RESP2; an error is a value here, since in a transaction it is one of several. */
@@ -49,13 +50,15 @@ class InnerSocket extends Duplex {
   }
 }
 
-/** Where HTTP requests become commands: a client of this node like others, with its order, limits and rights, but without a wire. */
+/** Where HTTP requests become commands: a client of this node like others, with its order and limits, but without a wire. */
 export class InnerClient {
+  /** undefined: the node has turned it away. */
+  readonly state: ClientState | undefined;
   private readonly socket: InnerSocket;
   private readonly waiting: ((reply: Reply) => void)[] = [];
 
   /** `letIn`: gives the other end a session, as if it had come through the port for clients. */
-  constructor(letIn: (socket: Duplex) => void, address?: string, port?: number) {
+  constructor(letIn: (socket: Duplex) => ClientState | undefined, address?: string, port?: number) {
     this.socket = new InnerSocket();
     const far = new InnerSocket(address, port);
     [this.socket.other, far.other] = [far, this.socket];
@@ -74,7 +77,7 @@ export class InnerClient {
     this.socket.on('close', () => {
       for (const tell of this.waiting.splice(0)) tell(new Error('ERR the connection was closed'));
     });
-    letIn(far);
+    this.state = letIn(far);
   }
 
   get isClosed(): boolean {

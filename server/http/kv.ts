@@ -35,6 +35,7 @@ export async function getKey(c: KeyRequest): Promise<Response> {
   const { level, siblings } = getOf(c);
   const oneOf = tagsOf(c, 'if-match')?.map(versionIn);
   if (siblings && oneOf !== undefined) bad('If-Match does not go with siblings=1, whose answer has no ETag');
+  need(c, level, [siblings ? 'KV.SIBLINGS' : 'GET', key]);
   const client = await c.var.visitor.clientAt(level);
   if (siblings) return getSiblings(client, key);
   const [value, , version] = sound(await client.command('KV.GET', key)) as readonly (Buffer | null)[];
@@ -79,10 +80,13 @@ export async function putKey(c: KeyRequest): Promise<Response> {
   const ifVersion = inCommand === undefined ? asked.ifVersion : inCommand;
   // Whether the version is still the same can only be decided by a majority.
   const isConditional = conditions !== undefined || ifVersion !== undefined;
+  const write = writeCommand(key, { ...asked, ifVersion });
+  const isWatched = conditions !== undefined && inCommand === undefined;
+  need(c, asked.level, write.with(write[0] === 'CAS' ? 4 : 2, ''), ...(isWatched ? [['GET', key]] : []));
   const client = await c.var.visitor.clientAt(isConditional ? 'serial' : asked.level);
-  if (conditions !== undefined && inCommand === undefined) await watch(client, key, conditions);
+  if (isWatched) await watch(client, key, conditions);
   // One step, so that the version told is that of this write.
-  const [done, now] = await together(client, writeCommand(key, { ...asked, ifVersion }), ['KV.GET', key]);
+  const [done, now] = await together(client, write, ['KV.GET', key]);
   const outcome = sound(done);
   if (outcome === null || outcome === 0) changed();
   const found = versionOf((sound(now) as readonly (Buffer | null)[])[2]);
@@ -101,6 +105,7 @@ export async function deleteKey(c: KeyRequest): Promise<Response> {
   const key = keyOf(c);
   const conditions = conditionsOf(c);
   const { level } = await deleteOf(c);
+  need(c, level, ['DEL', key], ...(conditions ? [['GET', key]] : []));
   const client = await c.var.visitor.clientAt(conditions ? 'serial' : level);
   if (conditions === undefined) sound(await client.command('DEL', key));
   else {
@@ -108,6 +113,11 @@ export async function deleteKey(c: KeyRequest): Promise<Response> {
     await together(client, ['DEL', key]);
   }
   return c.body(null, 204);
+}
+
+/** A request that names a level needs the right to choose one. */
+function need(c: KeyRequest, level: string | undefined, ...commands: readonly Command[]): void {
+  c.var.visitor.need(...commands, ...((level ?? 'default') === 'default' ? [] : [['KV.CONSISTENCY']]));
 }
 
 function conditionsOf(c: KeyRequest): Conditions | undefined {

@@ -26,7 +26,10 @@ const failure = { error: text, message: text };
 const FAILURES = {
   400: answer('The request makes no sense.', failure),
   401: answer('The password is missing or wrong.', failure),
-  403: answer('Host or Origin names another site, and there is no password.', failure),
+  403: answer(
+    'The user lacks the right. Or Host or Origin names another site, and there is no password.',
+    failure,
+  ),
   503: answer(
     'Too few replicas answered, or the node cannot serve; the message says whether a write may have been applied.',
     failure,

@@ -6,14 +6,14 @@ import { answer, ErrorReply, errorAnswer, json, plain } from './answer.js';
 import { ClusterOverview } from './cluster-overview.js';
 import { EXPOSITION_TYPE, exposition } from './exposition.js';
 import { refuseForeignSites } from './foreign-sites.js';
-import { type HttpHost, Visitor } from './http-clients.js';
+import { type Deed, type HttpHost, Visitor } from './http-clients.js';
 import { deleteKey, getKey, putKey } from './kv.js';
 import { type HttpEnv, limitedBody } from './kv-request.js';
 import type { Metrics } from './metrics.js';
 import { openApi } from './openapi.js';
 import { PAGE_HEADERS, pageFiles } from './page-files.js';
 
-/** What is at which path. Load balancers ask `/health` and `/ready` without a password; all the rest is for those who know it. */
+/** What is at which path. Load balancers ask `/health` and `/ready` without a password; all the rest is for users who may run the command that it stands for. */
 export function routes(host: HttpHost, metrics: Metrics): Hono<HttpEnv> {
   const { server } = host;
   const overview = new ClusterOverview(server);
@@ -26,19 +26,30 @@ export function routes(host: HttpHost, metrics: Metrics): Hono<HttpEnv> {
   };
   /** For all that tells of keys. Probes and scrapers may call the node by any name. */
   const ours: MiddlewareHandler<HttpEnv> = (c, next) => {
-    refuseForeignSites(c.env.incoming, server.settings.values);
+    refuseForeignSites(c.env.incoming, server.settings.values, server.users.default.isOpen);
     return next();
   };
+  const as =
+    (...deed: Deed): MiddlewareHandler<HttpEnv> =>
+    (c, next) => {
+      c.var.visitor.need(deed);
+      return next();
+    };
   const limit = limitedBody(() => server.settings.values.protoMaxBulkLen);
 
   const app = new Hono<HttpEnv>()
     // The process is alive, whatever it can do.
     .get('/health', () => plain(200, 'ok'))
     .get('/ready', () => readiness(host))
-    .get('/metrics', known, async () => answer(200, EXPOSITION_TYPE, await exposition(metrics.collect())))
-    .get('/cluster', ours, known, async (c) => json(200, await overview.look(await c.var.visitor.clientAt())))
+    .get('/metrics', known, as('INFO'), async () =>
+      answer(200, EXPOSITION_TYPE, await exposition(metrics.collect())),
+    )
+    .get('/cluster', ours, known, as('KV.RING'), async ({ var: { visitor } }) => {
+      const view = await overview.look(await visitor.clientAt());
+      return json(200, visitor.may(['KV.HOTKEYS']) ? view : { ...view, hotKeys: [] });
+    })
     .get('/openapi.json', known, () => json(200, openApi))
-    .on('GET', ['/', '/page/*'], known, etag(), (c) => {
+    .on('GET', ['/', '/page/*'], known, as('KV.RING'), etag(), (c) => {
       files ??= pageFiles();
       const file = files.get(c.req.path);
       return file === undefined ? c.notFound() : answer(200, file.type, file.text, PAGE_HEADERS);

@@ -36,6 +36,16 @@ export function follow(session: Session, changes: UserChanges, server: ServerCon
   if (error) client.blocked?.end({ error });
 }
 
+/** The connections of these users have to log in again. Those that get data without asking are closed. */
+export function logOut({ clients, stats }: ServerContext, names: ReadonlySet<string>): void {
+  for (const client of clients.values()) {
+    if (!names.has(client.user.name)) continue;
+    client.authenticated = false;
+    const isFed = client.subscribed || client.blocked !== null || client.tracking !== null;
+    if (isFed || stats.monitors.has(client)) client.kill();
+  }
+}
+
 function hostOf({ address }: ClientState): string {
   return address.replace(/^\[|\]?:\d+$/g, '');
 }

@@ -1,6 +1,7 @@
 // Clients' connections: bytes in, replies out in order, and what holds clients back or sends them elsewhere.
 
 export { BackPressure } from './back-pressure.js';
+export { logOut } from './changed-users.js';
 export { otherNode } from './client-migration.js';
 export { clientsThatFit } from './file-limit.js';
 export { firstClientId, Listener, type ListenerHost } from './listener.js';

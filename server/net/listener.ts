@@ -165,8 +165,8 @@ export class Listener implements SessionHost {
     }
   }
 
-  /** Gives a connection a session, wherever it comes from. */
-  accept(socket: Socket): void {
+  /** Gives a connection a session, wherever it comes from. undefined: it is turned away. */
+  accept(socket: Socket): ClientState | undefined {
     const { server } = this.host;
     const { values } = server.settings;
     const isProtected = isKeptOut(server, socket.remoteAddress);
@@ -177,7 +177,7 @@ export class Listener implements SessionHost {
       // What it sends is thrown away: as long as that waited unread, the client's own end would not be seen.
       socket.resume();
       endSoon(socket);
-      return;
+      return undefined;
     }
     server.stats.totalConnections++;
     const id = this.nextId++;
@@ -225,6 +225,7 @@ export class Listener implements SessionHost {
       server.stats.monitors.delete(client);
       server.subscribers.forget(client);
     });
+    return client;
   }
 }
 

@@ -2,6 +2,7 @@ import { readFacts, type SavedFacts } from '../../cluster/node/index.js';
 import type { StorageEngine } from '../../storage/engine/index.js';
 import { DamagedRow, metaKey, parseJsonRow } from '../../storage/records/index.js';
 import { isLibrary, LIBRARIES_ROW, type StoredLibrary } from '../scripts/index.js';
+import { KNOWN_CONFIG_ROW, type SavedConfig } from './known-config.js';
 
 /** The mapping of SWAPDB. */
 export const DATABASES_ROW = metaKey('databases');
@@ -10,21 +11,28 @@ export interface SavedRows {
   readonly facts: SavedFacts;
   readonly databases: readonly number[] | undefined;
   readonly libraries: readonly StoredLibrary[];
+  /** undefined too if the row is damaged: the config then counts as unchanged. */
+  readonly config: SavedConfig | undefined;
 }
 
 /** What this node kept about itself: what its cluster part needs, and the server's own. `latestMark`: see `readFacts`. */
 export function readRows(engine: StorageEngine, latestMark: number): Promise<SavedRows> {
   return new Promise((resolve, reject) => {
-    engine.getMany([DATABASES_ROW, LIBRARIES_ROW], (error, [databases, libraries]) => {
-      if (error) return reject(error);
-      readFacts(engine, latestMark, (failure, facts) => {
-        if (facts === undefined) return reject(failure);
-        const mapping = databases && parseJsonRow(databases);
-        const kept = libraries === undefined ? [] : parseJsonRow(libraries);
-        if (databases !== undefined && !Array.isArray(mapping)) reject(new DamagedRow('SWAPDB'));
-        else if (!Array.isArray(kept) || !kept.every(isLibrary)) reject(new DamagedRow('FUNCTION LOAD'));
-        else resolve({ facts, databases: mapping as readonly number[] | undefined, libraries: kept });
-      });
-    });
+    engine.getMany(
+      [DATABASES_ROW, LIBRARIES_ROW, KNOWN_CONFIG_ROW],
+      (error, [databases, libraries, known]) => {
+        if (error) return reject(error);
+        readFacts(engine, latestMark, (failure, facts) => {
+          if (facts === undefined) return reject(failure);
+          const mapping = databases && parseJsonRow(databases);
+          const kept = libraries === undefined ? [] : parseJsonRow(libraries);
+          const config = known && (parseJsonRow(known) as SavedConfig | undefined);
+          if (databases !== undefined && !Array.isArray(mapping)) reject(new DamagedRow('SWAPDB'));
+          else if (!Array.isArray(kept) || !kept.every(isLibrary)) reject(new DamagedRow('FUNCTION LOAD'));
+          else
+            resolve({ facts, databases: mapping as readonly number[] | undefined, libraries: kept, config });
+        });
+      },
+    );
   });
 }

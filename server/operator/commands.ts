@@ -16,10 +16,12 @@ import { addPortOptions, type PortGiven, portOf } from './port-options.js';
 /** The operator's commands: each asks a running node. */
 export function addOperatorCommands(program: Command, port: (text: string) => number): void {
   const asking = (usage: string, description: string): Command =>
-    addPortOptions(program.command(usage).description(description), port).option(
-      '--password <password>',
-      'its requirepass; better in the environment, as RINGKV_REQUIREPASS or REDISCLI_AUTH',
-    );
+    addPortOptions(program.command(usage).description(description), port)
+      .option('--user <name>', 'the user to log in as; without it the default user')
+      .option(
+        '--password <password>',
+        'its password; better in the environment, as REDISCLI_AUTH, or RINGKV_REQUIREPASS for the default user',
+      );
   const command = (usage: string, description: string): Command =>
     asking(usage, description).option('--json', 'JSON, one object per line', false);
   const change = (usage: string, description: string): Command =>
@@ -57,17 +59,23 @@ export function addOperatorCommands(program: Command, port: (text: string) => nu
   );
   asking(
     'export',
-    'write all keys and function libraries to standard output, as commands that bring them back: for `redis-cli --pipe`',
-  ).action((options) => exportAll(optionsOf(options)));
+    'write all keys, function libraries and users to standard output, as commands that bring them back: for `redis-cli --pipe`',
+  )
+    .option('--users', 'also the users of a Redis')
+    .option('--no-users', 'without users')
+    .action((options) => exportAll(optionsOf(options), options.users));
 }
 
 interface Given extends PortGiven {
+  readonly user?: string;
   readonly password?: string;
   readonly json?: boolean;
   readonly wait?: boolean;
 }
 
-function optionsOf({ password, json, wait, ...given }: Given): OperatorOptions {
-  const known = process.env['RINGKV_REQUIREPASS'] ?? process.env['REDISCLI_AUTH'];
-  return { ...portOf(given), password: password ?? known ?? '', json: json === true, wait: wait !== false };
+function optionsOf({ user, password, json, wait, ...given }: Given): OperatorOptions {
+  const { RINGKV_REQUIREPASS: ofDefault, REDISCLI_AUTH: ofAnybody } = process.env;
+  const known = (user ?? 'default') === 'default' ? (ofDefault ?? ofAnybody) : ofAnybody;
+  const login = { user, password: password ?? known ?? '' };
+  return { ...portOf(given), ...login, json: json === true, wait: wait !== false };
 }

@@ -12,6 +12,8 @@ const PATIENCE_MS = 60_000;
 const TRY_AGAIN_AFTER_MS = 500;
 const UNKNOWN_COMMAND = /^ERR unknown command/;
 const SLOTS = 16_384;
+/** A default user that `requirepass` alone describes. The target of an import keeps its own. */
+const PLAIN_DEFAULT = /^user default on (nopass )?(sanitize-payload )?(#\w+ )?~\* &\* (alldbs )?\+@all$/;
 
 /** Tries again what cannot be answered now. */
 export async function patiently<T>(work: () => Promise<T>): Promise<T> {
@@ -71,6 +73,38 @@ export async function libraryCommands(
     const code = fields[fields.findIndex((field, i) => i % 2 === 0 && String(field) === 'library_code') + 1];
     return commandBytes(['FUNCTION', 'LOAD', 'REPLACE', code]);
   });
+}
+
+/**
+ * The commands that make the server's users, with hashed passwords. `isWanted` undefined: only those of a RingKV, since a Redis may have its
+ * provider's users. `lacks` is told if they cannot be read.
+ */
+export async function userCommands(
+  redis: Redis,
+  isWanted: boolean | undefined,
+  lacks: (what: string) => void,
+): Promise<readonly Buffer[]> {
+  // INFO may be forbidden, but an unknown command is reported before a missing right.
+  const isRingKv = async (): Promise<boolean> => {
+    const reply = await replyOrRefusal(() => redis.call('KV.CONSISTENCY'));
+    return !(reply instanceof Error) || reply.message.startsWith('NOPERM');
+  };
+  if (!(isWanted ?? (await isRingKv()))) return [];
+  const lines = await replyOrRefusal(() => redis.callBuffer('ACL', 'LIST'));
+  if (lines instanceof Error) {
+    if (!/^ERR unknown/i.test(lines.message))
+      lacks(`users are left out (--no-users accepts that): ${lines.message}`);
+    return [];
+  }
+  const isDefault = (line: string): number => Number(line.startsWith('user default '));
+  return (lines as Buffer[])
+    .map((line) => line.latin1Slice())
+    .filter((line) => !PLAIN_DEFAULT.test(line))
+    .sort((a, b) => isDefault(a) - isDefault(b))
+    .map((line) => {
+      const [, name, ...rules] = line.split(' ').map((word) => Buffer.from(word, 'latin1'));
+      return commandBytes(['ACL', 'SETUSER', name, 'reset', ...rules]);
+    });
 }
 
 /**

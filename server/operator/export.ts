@@ -2,7 +2,14 @@ import { once } from 'node:events';
 import { Redis, ReplyError } from 'ioredis';
 import { tlsOptions } from './call.js';
 import { commandBytes } from './command-bytes.js';
-import { libraryCommands, PASSES, patiently, readPlainly, whatIsMissing } from './export-source.js';
+import {
+  libraryCommands,
+  PASSES,
+  patiently,
+  readPlainly,
+  userCommands,
+  whatIsMissing,
+} from './export-source.js';
 import type { NodeAddress } from './node-link.js';
 import { plainCommands, restoreCommand, restoreCommands, shownKey } from './restore-commands.js';
 
@@ -31,19 +38,21 @@ export interface ExportNotes {
 export interface Exported {
   readonly keys: number;
   readonly libraries: number;
+  readonly users: number;
 }
 
 /**
- * `ringkv export`: writes function libraries and the keys of all databases to `out`, as the commands that bring them back (in RESP), for
+ * `ringkv export`: writes function libraries, the keys of all databases and users to `out`, as the commands that bring them back (in RESP), for
  * `redis-cli --pipe`. It is what a client sees while it walks: keys that are written meanwhile are in it as they were before or as they are after.
  * Reads any server that speaks the protocol. Rejects when it cannot go on.
  */
 export async function exportKeys(
   address: NodeAddress,
+  withUsers: boolean | undefined,
   out: NodeJS.WritableStream,
   notes: ExportNotes,
 ): Promise<Exported> {
-  const { host, port, tls, password } = address;
+  const { host, port, tls, user, password } = address;
   const redis = new Redis({
     host,
     port,
@@ -51,6 +60,7 @@ export async function exportKeys(
     // What is missing in the middle must not look like a whole copy.
     retryStrategy: () => null,
     ...(password === '' ? {} : { password }),
+    ...(user === undefined ? {} : { username: user }),
     ...(tls === undefined ? {} : { tls: tlsOptions(tls, true) }),
   });
   let lost: Error | undefined;
@@ -64,7 +74,10 @@ export async function exportKeys(
     const libraries = await libraryCommands(redis, notes.lacks);
     for (const command of libraries) out.write(command);
     for (let db = 0; await selects(redis, db); db++) await exporter.database(db);
-    return { keys: exporter.keys, libraries: libraries.length };
+    // Last, because they may take rights from the importing user.
+    const users = await userCommands(redis, withUsers, notes.lacks);
+    for (const command of users) out.write(command);
+    return { keys: exporter.keys, libraries: libraries.length, users: users.length };
   } catch (error) {
     throw lost ?? error;
   } finally {

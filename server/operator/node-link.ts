@@ -10,6 +10,8 @@ const CONNECT_PATIENCE_MS = 3000;
 
 /** Where a node is, and how to be let in. */
 export interface NodeAddress extends NodePort {
+  /** undefined: the default user. */
+  readonly user?: string | undefined;
   /** Empty: none. */
   readonly password: string;
 }
@@ -49,7 +51,9 @@ export class NodeLink {
   /** Rejects with `Unreachable`, or with what the node says to the password. */
   static async open(address: NodeAddress): Promise<NodeLink> {
     const link = new NodeLink(await reach(address));
-    if (address.password !== '') await link.command('AUTH', address.password);
+    const { user, password } = address;
+    if (user !== undefined) await link.command('AUTH', user, password);
+    else if (password !== '') await link.command('AUTH', password);
     return link;
   }
 

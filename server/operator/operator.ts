@@ -99,8 +99,8 @@ export function checkSharding(options: OperatorOptions): Promise<void> {
   });
 }
 
-/** `ringkv export`. */
-export function exportAll(options: OperatorOptions): Promise<void> {
+/** `ringkv export`. `withUsers`: see `userCommands`. */
+export function exportAll(options: OperatorOptions, withUsers: boolean | undefined): Promise<void> {
   return told(async () => {
     if (process.stdout.isTTY) throw new Error('this is for a file or a pipe: ringkv export > backup.resp');
     // `process.stdout` takes no notice when only a part fits on the disk.
@@ -113,7 +113,7 @@ export function exportAll(options: OperatorOptions): Promise<void> {
     let foreign = 0;
     const tell = (key: string, what: string): void =>
       void process.stderr.write(`ringkv: ${key} is ${what}\n`);
-    const exporting = exportKeys(options, out, {
+    const exporting = exportKeys(options, withUsers, out, {
       leftOut(key, why) {
         left++;
         tell(key, `left out: ${why}`);
@@ -132,7 +132,8 @@ export function exportAll(options: OperatorOptions): Promise<void> {
     await Promise.race([new Promise<void>((done) => out.write(last, (error) => error || done())), closed]);
     if (exported !== undefined) {
       const libraries = exported.libraries > 0 ? ` and ${exported.libraries} function libraries` : '';
-      process.stderr.write(`${exported.keys} keys${libraries} exported\n`);
+      const users = exported.users > 0 ? ` and ${exported.users} users` : '';
+      process.stderr.write(`${exported.keys} keys${libraries}${users} exported\n`);
     }
     if (foreign > 0) wrong.push(`${foreign} keys are of types or encodings that RingKV does not have`);
     if (wrong.length > 0) throw new Error(wrong.join('; '));

@@ -9,5 +9,5 @@ export interface Actions {
   ): Promise<void>;
   check(options: { dir: string }): Promise<void>;
   health(node: NodePort): Promise<void>;
-  ready(node: NodePort, password: string): Promise<void>;
+  ready(node: NodePort, password: string, user?: string): Promise<void>;
 }

@@ -32,13 +32,13 @@ async function commandLine(actions: Actions, asked: string | undefined): Promise
       .option(
         '--ready',
         'only when it serves: it is a member of a cluster that has formed and has met the others, or alone',
-      ),
+      )
+      .option('--user <name>', 'with --ready: the user to log in as, with the password in REDISCLI_AUTH'),
     wholeNumber,
-  ).action(({ ready, ...given }: PortGiven & { ready?: true }) =>
-    ready
-      ? actions.ready(portOf(given), process.env['RINGKV_REQUIREPASS'] ?? '')
-      : actions.health(portOf(given)),
-  );
+  ).action(({ ready, user, ...given }: PortGiven & { ready?: true; user?: string }) => {
+    const password = process.env[user === undefined ? 'RINGKV_REQUIREPASS' : 'REDISCLI_AUTH'] ?? '';
+    return ready ? actions.ready(portOf(given), password, user) : actions.health(portOf(given));
+  });
   addOperatorCommands(program, wholeNumber);
   if (!QUICK.has(asked)) (await import('../plan/command.js')).addPlanCommand(program, EXIT_SETTINGS);
   return program;

@@ -15,9 +15,9 @@ const PATIENCE_MS = 2000;
  * `ringkv health --ready`: whether clients may be sent to the node, and the next one be restarted: it is alone, or a member of a cluster that has
  * formed, and `isFit`. Ends the process with 0 or 1.
  */
-export async function checkReady(node: NodePort, password: string): Promise<never> {
+export async function checkReady(node: NodePort, password: string, user?: string): Promise<never> {
   setTimeout(() => process.exit(1), PATIENCE_MS);
-  const isFine = await isReady(node, password).catch(({ message }: Error) => {
+  const isFine = await isReady(node, password, user).catch(({ message }: Error) => {
     const missing = missingCommand(message);
     if (missing !== undefined) process.stderr.write(`ringkv: ${missing}\n`);
     return false;
@@ -26,8 +26,8 @@ export async function checkReady(node: NodePort, password: string): Promise<neve
 }
 
 /** Rejects when the node cannot be asked, or is not a member yet. It answers by itself: others may be slow. */
-async function isReady(node: NodePort, password: string): Promise<boolean> {
-  const link = await NodeLink.open({ ...node, password });
+async function isReady(node: NodePort, password: string, user?: string): Promise<boolean> {
+  const link = await NodeLink.open({ ...node, user, password });
   const members = (await link.command('KV.NODES')) as readonly Reply[];
   const uptime = /uptime_in_seconds:(\d+)/.exec(String(await link.command('INFO', 'server')));
   return isFit(members.map(sightOf), Number(uptime?.[1]));

@@ -39,7 +39,7 @@ export class SimServer {
       runId,
       settings: Settings.load({ flags, env: {} }),
       limitedLog: new RateLimitedLog(parts.log, clock),
-      saved: { databases: undefined, libraries: [] },
+      saved: { databases: undefined, libraries: [], config: undefined },
       policies: new ConflictPolicies([], () => {}, clock.elapsed),
       backPressure: { holds: () => false, pace: (piece) => piece() },
       infoSections: () => ({}),
@@ -58,6 +58,11 @@ export class SimServer {
     const { listener } = this.frontend;
     listener.accept(socket as unknown as Parameters<typeof listener.accept>[0]);
     return socket;
+  }
+
+  /** As ACL LIST shows them. */
+  get users(): readonly string[] {
+    return this.frontend.server.users.sorted().map(({ line }) => line);
   }
 
   get runsLongScript(): boolean {

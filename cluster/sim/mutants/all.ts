@@ -14,6 +14,7 @@ import { ringMutants } from './ring-mutants.js';
 import { scriptMutants } from './script-mutants.js';
 import { sicknessMutants } from './sickness-mutants.js';
 import { streamMutants } from './stream-mutants.js';
+import { userMutants } from './user-mutants.js';
 import { versionMutants } from './version-mutants.js';
 
 /** Every deliberate mistake, by its name. */
@@ -35,6 +36,7 @@ export const MUTANTS: ReadonlyMap<string, Mutant> = new Map(
     logMutants,
     commandMutants,
     groupMutants,
+    userMutants,
   ]
     .flat()
     .map((mutant) => [mutant.name, mutant]),

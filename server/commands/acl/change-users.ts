@@ -1,4 +1,6 @@
 import {
+  type ChangeDone,
+  type ChangeSource,
   configuredUsers,
   hasBlanks,
   newUser,
@@ -20,22 +22,30 @@ const NO_FILE =
   'ERR This Redis instance is not configured to use an ACL file. You may want to specify users via the ACL SETUSER command and then issue a CONFIG REWRITE (assuming you have a Redis configuration file set) in order to store users in the Redis configuration.';
 
 /** If the change ends the caller's own connection, that waits for the reply. */
-function change({ client, server }: ServerCall, edit: UserEdit, done: (error: string | null) => void): void {
+function change(
+  { client, server }: ServerCall,
+  edit: UserEdit,
+  source: ChangeSource,
+  done: ChangeDone,
+): void {
   client.userChanges++;
-  server.users.change(edit, (error) => {
+  const end: ChangeDone = (error, unconfirmed) => {
     client.userChanges--;
-    done(error);
-  });
+    done(error, unconfirmed);
+  };
+  server.users.change(edit, end, source);
 }
 
-function changeAndReply(
-  call: ServerCall,
-  edit: UserEdit,
-  answer = (reply: ReplyWriter): void => reply.ok(),
-): void {
+/** A status, because the change is made: client libraries would throw an error. */
+function confirm(reply: ReplyWriter, unconfirmed: readonly string[]): void {
+  if (unconfirmed.length === 0) reply.ok();
+  else reply.simple(toWire(`OK but not yet confirmed by ${unconfirmed.join(' ')}`));
+}
+
+function changeAndReply(call: ServerCall, edit: UserEdit, source: ChangeSource, answer = confirm): void {
   const late = call.later();
-  change(call, edit, (error) => {
-    if (error === null) answer(late.reply);
+  change(call, edit, source, (error, unconfirmed) => {
+    if (error === null) answer(late.reply, unconfirmed);
     else late.reply.error(error);
     late.done();
   });
@@ -60,7 +70,9 @@ export function takeUserSettings(
       changes.set('default', withPassword(changes.get('default') ?? users.get('default')!, requirepass));
     return changes;
   };
-  change(call, edit, done);
+  const rest =
+    names.length > Number(setsPassword) + Number(setsUsers) ? ', except for the other settings' : '';
+  change(call, edit, 'setting', (error) => done(error && error + rest));
 }
 
 const setuser = aclAdminRow({
@@ -74,10 +86,11 @@ const setuser = aclAdminRow({
     const [, , name, ...rules] = call.argv;
     if (hasBlanks(name)) return call.reply.error("ERR Usernames can't contain spaces or null characters");
     const context = ruleContext(call.server.settings, call.server.table);
-    changeAndReply(call, (users) => {
+    const edit: UserEdit = (users) => {
       const user = withRules(users.get(name) ?? newUser(name, context), rules, context);
       return user instanceof User ? new Map([[name, user]]) : user.line;
-    });
+    };
+    changeAndReply(call, edit, 'command');
   },
 });
 
@@ -95,7 +108,8 @@ const deluser = aclAdminRow({
       deleted = new Map(names.filter((name) => users.has(name)).map((name) => [name, null]));
       return deleted;
     };
-    changeAndReply(call, edit, (reply) => reply.integer(deleted.size));
+    // Libraries take nothing but a number here, so only the log names the nodes that have not confirmed it.
+    changeAndReply(call, edit, 'command', (reply) => reply.integer(deleted.size));
   },
 });
 
@@ -115,7 +129,7 @@ const load = aclAdminRow({
       if (!(error instanceof SettingError)) throw error;
       return call.reply.error(`ERR ${toWire(error.message)}`);
     }
-    changeAndReply(call, (users) => replacing(users, loaded));
+    changeAndReply(call, (users) => replacing(users, loaded), 'file');
   },
 });
 
@@ -137,6 +151,7 @@ const save = aclAdminRow({
         `ERR There was an error trying to save the ACLs: ${toWire((error as Error).message)}`,
       );
     }
+    users.store.saved();
     reply.ok();
   },
 });

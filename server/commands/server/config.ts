@@ -93,6 +93,8 @@ const rewrite: ServerCommandSpec = {
     if (!showInSettings(server.users, server.settings))
       return reply.error('ERR Rewriting config file: a name or pattern of a user needs an aclfile');
     const wrong = server.settings.rewrite();
+    const isWritten = wrong === null || wrong.startsWith('ERR the file is rewritten');
+    if (isWritten && server.settings.values.aclfile === '') server.users.store.saved();
     if (wrong === null) reply.ok();
     else reply.error(wrong);
   },
