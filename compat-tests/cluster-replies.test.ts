@@ -217,7 +217,6 @@ describe('as redis-server with cluster-enabled yes, with cluster-redirects yes',
     REPLICAS
     LINKS x
     SLOTS x
-    MYSHARDID
     NOSUCH
     KEYSLOT
     KEYSLOT {user}:1
@@ -230,6 +229,14 @@ describe('as redis-server with cluster-enabled yes, with cluster-redirects yes',
     const argv = `CLUSTER ${line}`.split(' ');
     const [expected, found] = await Promise.all([redis, ring].map((side) => askOnce(side, argv)));
     expect(found).toBe(expected);
+  });
+
+  it('CLUSTER SLOT-STATS has the slots that CLUSTER SLOTS gives the node', async () => {
+    const stats = parseReply(await askOnce(ring, ['CLUSTER', 'SLOT-STATS', 'SLOTSRANGE', '0', '99']));
+    const own = ring.masters
+      .slice(0, 100)
+      .flatMap((port, slot) => (port === ring.port ? [String(slot)] : []));
+    expect(stats.elements.map(({ elements }) => elements[0].text)).toEqual(own);
   });
 
   it.each(['2', '3'])(

@@ -182,13 +182,20 @@ export const knownDifferences: readonly KnownDifference[] = [
     redis: UNKNOWN_SUBCOMMAND,
     ringkv: /^\+OK/,
   },
+  {
+    what: 'WAITAOF, CLUSTER MYSHARDID and CLUSTER SLOT-STATS',
+    reason: 'as in Redis 7.2 and 8.2; WAITAOF answers after one round of syncs, also with fewer copies',
+    script: 'SET k 1\nWAITAOF 1 5 0',
+    redis: UNKNOWN,
+    ringkv: /^\*2\r\n:1/,
+  },
   // --- what RingKV has no use for ---
   {
     what: 'modules',
     reason: 'they are made of the memory of a redis-server',
-    script: 'MODULE LIST',
-    redis: /^\*0/,
-    ringkv: UNKNOWN,
+    script: 'MODULE UNLOAD nosuch',
+    redis: /^-ERR MODULE command not allowed/,
+    ringkv: UNKNOWN_SUBCOMMAND,
   },
   {
     what: 'SAVE, BGSAVE, BGREWRITEAOF, REPLICAOF',
@@ -257,8 +264,7 @@ export const knownDifferences: readonly KnownDifference[] = [
   },
   {
     what: 'OBJECT FREQ without an LFU policy',
-    reason:
-      'reads are counted anyway: so redis-cli --hotkeys shows what the clients of a node read most',
+    reason: 'reads are counted anyway: so redis-cli --hotkeys shows what the clients of a node read most',
     script: 'SET k 1\nOBJECT FREQ k',
     redis: /^-ERR An LFU maxmemory policy is not selected/,
     // One read in sixteen is looked at.

@@ -4,12 +4,14 @@ import { readFileSync, writeFileSync } from 'node:fs';
 import { join, resolve } from 'node:path';
 import { Redis } from 'ioredis';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
+import { wrongRenames } from '../server/commands/wrong-renames.js';
 import { parseLine, printLine } from '../server/config/config-line.js';
 import { Settings } from '../server/config/settings.js';
 import { takeRedisFlags } from '../server/process/redis-flags.js';
+import { RespConnection } from './harness/connection.js';
 import { freePorts } from './harness/ports.js';
 import { TestProcess } from './harness/process.js';
-import { temporaryFolder } from './harness/servers.js';
+import { MAIN, temporaryFolder } from './harness/servers.js';
 
 /** As they may stand in a config file, for settings that Redis keeps without looking into them. */
 const QUOTED: Readonly<Record<string, string>> = {
@@ -133,6 +135,65 @@ describe('the flags of redis-server', () => {
   it('are all named where the data would fare otherwise', () => {
     expect(() => load('--replicaof primary 6379 --cluster-enabled yes')).toThrow(
       /the flag --replicaof cannot be had.*\n.*the flag --cluster-enabled cannot be had/,
+    );
+  });
+});
+
+/** In the manner of Debian's package, of Helm charts, and of guides to hardening and tuning. */
+const USUAL_FILES: Readonly<Record<string, string>> = {
+  'a package': `bind 127.0.0.1 -::1; protected-mode yes; daemonize yes; supervised systemd; pidfile /run/r.pid;
+    loglevel notice; logfile /var/log/r.log; databases 16; dbfilename dump.rdb; appendonly no; acllog-max-len 128;
+    oom-score-adj-values 0 200 800; notify-keyspace-events ""; hash-max-listpack-entries 512; hz 10`,
+  'a chart': `appendonly yes; save ""; loadmodule /modules/json.so; rename-command FLUSHDB ""; rename-command FLUSHALL ""`,
+  'a chart with failover': `maxmemory 0; maxmemory-policy volatile-lru; min-replicas-max-lag 5; min-replicas-to-write 1;
+    rdbchecksum yes; repl-diskless-sync yes; save 900 1; masterauth pw; replica-announce-ip r-0.r`,
+  'a hardening guide': `requirepass pw; rename-command CONFIG c_81f; rename-command DEBUG ""; rename-command SLAVEOF "";
+    rename-command BGREWRITEAOF ""; rename-command SAVE ""; rename-command MODULE ""; rename-command SYNC "";
+    enable-debug-command no; unixsocket /run/r.sock; unixsocketperm 770; user app on >pw ~app:* +@read -@dangerous`,
+  'a tuning guide': `maxmemory 2gb; maxmemory-policy allkeys-lru; maxmemory-samples 10; tcp-backlog 65536; io-threads 4;
+    lazyfree-lazy-eviction yes; activedefrag yes; hash-max-ziplist-entries 1000; lua-time-limit 2000; maxclients 65000;
+    slave-read-only yes; client-output-buffer-limit slave 512mb 128mb 120; latency-tracking no`,
+};
+
+describe('the usual config files', () => {
+  const folder = temporaryFolder();
+  afterAll(() => folder.remove());
+  const write = (name: string): string => {
+    const path = join(folder.path, `${name}.conf`);
+    writeFileSync(path, USUAL_FILES[name].replace(/;\s*/g, '\n'));
+    return path;
+  };
+
+  it.each(Object.keys(USUAL_FILES))('are read: %s', (name) => {
+    const { values, notes } = Settings.load({ flags: { config: write(name) }, env: {} });
+    expect(wrongRenames(values.renameCommand)).toEqual([]);
+    expect(notes.filter((note) => note.includes('is ignored'))).toEqual([]);
+  });
+
+  it('start a node, with the flags that charts and images add', async () => {
+    const [port] = await freePorts(1);
+    const includes = Object.keys(USUAL_FILES).flatMap((name) => ['--include', write(name)]);
+    const own = ['--port', String(port), '--dir', join(folder.path, 'data'), '--protected-mode', 'no'];
+    const renames = ['--rename-command', 'KEYS', '', '--rename-command', 'TIME', ''];
+    const node = new TestProcess(process.execPath, [MAIN, 'server', ...own, ...includes, ...renames]);
+    try {
+      await node.says(/listening on/);
+      const client = await RespConnection.open(port);
+      const lines = 'AUTH pw; SET k 1; c_81f SET min-replicas-to-write 0; SET k 1; FLUSHALL; KEYS *; TIME';
+      const replies = await client.pipeline(lines.split('; ').map((line) => line.split(' ')));
+      client.close();
+      expect(replies.map((reply) => reply.split(/\s/)[0]).join(' ')).toBe(
+        '+OK -NOREPLICAS +OK +OK -ERR -ERR -ERR',
+      );
+    } finally {
+      await node.stop('SIGKILL');
+    }
+  });
+
+  it('have the log name each value that is wrong, or promises what is not kept', () => {
+    const flags = { seeds: 'a:1', 'cluster-secret': 's', 'tls-replication': 'yes', hz: 'often' };
+    expect(Settings.load({ flags, env: {} }).notes.join('\n')).toMatch(
+      /tls-replication .* only with tls-cluster yes\nhz .* is ignored/,
     );
   });
 });

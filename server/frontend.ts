@@ -7,7 +7,7 @@ import type { RateLimitedLog } from '../cluster/transport/index.js';
 import type { Turn } from '../cluster/turn.js';
 import { jsonRow } from '../storage/records/index.js';
 import { DenialLog, usersOf } from './acl/index.js';
-import type { ServerContext } from './call/index.js';
+import { type ServerContext, SyncedCopies } from './call/index.js';
 import { commandTable } from './commands/index.js';
 import { BlockingCommands, Executor, RemoteCommands } from './exec/index.js';
 import { HotKeys, HotReads } from './hot-keys/index.js';
@@ -235,6 +235,8 @@ export class Frontend {
       memberViews: () => cluster.gossip.views(),
       links: host.links,
       writeReplicas: (client) => this.executor.writeReplicas(client),
+      syncedCopies: new SyncedCopies(node, cluster.store, settings.values, clock.elapsed),
+      keysHere: (db, slot) => records.counts.slot(keyspace.physical[db], slot),
       shutdown: host.shutdown,
     };
   }

@@ -180,10 +180,12 @@ it('comes back to flushed records that could not be removed', () => {
   bench.settle();
   forget();
   flushed = true;
-  sweeper.flushed([0]);
+  sweeper.flushed([0], 3);
+  expect(sweeper.flushedLeft).toBe(3);
   bench.writeFailure = new Error('the disk is full');
   sweep();
   expect(rows()).toBe(3);
+  expect(sweeper.flushedLeft).toBeGreaterThan(0);
   bench.writeFailure = null;
   bench.store.putRow(Buffer.from('mx'), null);
   bench.settle();

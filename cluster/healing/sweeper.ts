@@ -57,6 +57,7 @@ export class Sweeper {
   private flushFrom: Buffer | null = null;
   /** Something was void in this walk: only one that finds nothing is the last, since what was cleared may not have been written. */
   private foundFlushed = false;
+  private unswept = 0;
   /** Whose marks were raised since the last walk that found nothing. */
   private readonly flushedDbs = new Set<number>();
   private timer: unknown;
@@ -107,8 +108,14 @@ export class Sweeper {
     return !this.flushing && this.flushFrom === null;
   }
 
+  /** About how many flushed keys are still on the disk; 0 only when none is. */
+  get flushedLeft(): number {
+    return this.calm ? 0 : Math.max(1, this.unswept);
+  }
+
   /** The flush marks of these databases were raised: everything on disk is looked at once. */
-  flushed(dbs: readonly number[]): void {
+  flushed(dbs: readonly number[], keys = 0): void {
+    this.unswept += keys;
     for (const db of dbs) this.flushedDbs.add(db);
     this.store.putRow(FLUSHING_ROW, jsonRow([...this.flushedDbs]));
     this.walkAgain();
@@ -223,6 +230,7 @@ export class Sweeper {
 
   private allFlushed(): void {
     this.flushedDbs.clear();
+    this.unswept = 0;
     this.store.putRow(FLUSHING_ROW, null);
   }
 
@@ -240,6 +248,7 @@ export class Sweeper {
     this.whenLoaded(row, (entry) => {
       if (entry.record !== null) return;
       this.counters.flushed++;
+      this.unswept--;
       for (const one of expiries) this.store.dropIndexRow(one);
       this.store.put(entry, null);
     });

@@ -376,7 +376,7 @@ export class Assembly {
     const { settings, shownByPolicy } = this.inputs;
     const listener = {
       flushed: (dbs: readonly number[]) => {
-        this.sweeper.flushed(dbs);
+        this.sweeper.flushed(dbs, this.records.counts.takeCleared());
         this.changes.flushed();
       },
       unreadable: (error: Error) => this.filling.unreadable(error),

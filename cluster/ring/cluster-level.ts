@@ -25,6 +25,8 @@ export const ClusterLevel = {
   Callers: 4,
   /** Nodes tell each other their bounds and the uses of keys, and ask coordinators to evict (`cluster/eviction`). */
   Eviction: 4,
+  /** A member syncs its log when it is asked to (`server/call/synced-copies.ts`). */
+  LogSyncs: 4,
 } as const;
 
 /** Whether new versions get stamps. A node that is alone has no siblings to merge, and saves the bytes. */

@@ -103,12 +103,13 @@ export class RingCluster {
     private readonly folder: { readonly path: string; remove(): void },
   ) {}
 
-  /** `seedHost`: how the seeds spell this machine. */
+  /** `seedHost`: how the seeds spell this machine. `ofEach`: settings of single nodes. */
   static async start(
     count: number,
     settings: Record<string, string> = {},
     seedHost = HOST,
     main = MAIN,
+    ofEach: readonly Record<string, string>[] = [],
   ): Promise<RingCluster> {
     const ports = await freePorts(count * 2);
     const folder = temporaryFolder();
@@ -124,7 +125,7 @@ export class RingCluster {
         new RingNode(
           ports[i],
           join(folder.path, `node-${i + 1}`),
-          { ...shared, 'bus-port': String(bus) },
+          { ...shared, ...ofEach[i], 'bus-port': String(bus) },
           main,
         ),
     );

@@ -20,3 +20,4 @@ export {
   type ServerCommandSpec,
   type ServerContext,
 } from './server-call.js';
+export { SYNC_LOG, SyncedCopies } from './synced-copies.js';

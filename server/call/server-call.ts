@@ -19,6 +19,7 @@ import type { CrossSlotWatch } from '../sharding/index.js';
 import type { Call, CommandRow, CommandSpec, CommandTable } from '../table/index.js';
 import type { Tracking } from '../tracking/index.js';
 import type { Keyspace } from './keyspace.js';
+import type { SyncedCopies } from './synced-copies.js';
 
 /** A reply that comes later. It holds the command's place in the reply order; the connection's next commands wait. */
 export interface LateReply {
@@ -31,6 +32,8 @@ export interface LateReply {
 export interface ServerCall extends Call {
   /** It runs in the register of an unsharded cluster. */
   readonly isInStep: boolean;
+  /** A transaction or a script runs it. */
+  readonly isInner: boolean;
   readonly client: ClientState;
   readonly server: ServerContext;
   readonly row: CommandRow;
@@ -146,6 +149,9 @@ export interface ServerContext {
   readonly writers: WriterTable;
   /** Replicas that must have a write of this client before it is acknowledged. */
   writeReplicas(client: ClientState): number;
+  readonly syncedCopies: SyncedCopies;
+  /** The live keys of a slot on this node's disk. */
+  keysHere(db: number, slot: number): number;
   /** Drains and exits; the process ends soon after. */
   shutdown(): void;
 }

@@ -32,6 +32,9 @@ export interface ClientTransaction {
   readonly active: boolean;
   /** Whether a queued command is a write. */
   readonly writes: boolean;
+  /** About what the queued commands take in memory. */
+  readonly bytes: number;
+  readonly watched: readonly KeyRef[];
   /** Of all queued commands. */
   readonly keys: readonly KeyRef[];
   /** False inside a transaction already begun. */

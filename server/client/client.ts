@@ -7,6 +7,7 @@ import type { ReplyBytes, RespVersion } from '../resp/index.js';
 import type { ClientSubscriptions } from './client-subscriptions.js';
 import type { ClientTracking } from './client-tracking.js';
 import type { ClientTransaction } from './client-transaction.js';
+import { ClientWrites } from './client-writes.js';
 import { RoutingDetector } from './routing-detector.js';
 
 /** CLIENT REPLY modes; `skip-next` becomes `skip` for exactly one command. */
@@ -40,6 +41,8 @@ export class ClientState {
   lastCommand = 'NULL';
   bytesIn = 0;
   bytesOut = 0;
+  commandsRun = 0;
+  readonly writes = new ClientWrites();
   /** Commands queued by MULTI, -1 outside a transaction (as CLIENT LIST prints it). */
   queued = -1;
   watching = 0;

@@ -26,6 +26,7 @@ export function replyingTo(done: (reply: ReplyBytes) => void): CallOwner {
   return { ran: NOBODY_ELSE.ran, finished: (call) => done(call.reply.take()) };
 }
 
+const ONE: Level = 1;
 const NOTHING: readonly string[] = [];
 
 /** One command under way: what its handler sees of the world (`ServerCall`) and what the coordinator is asked for. */
@@ -165,6 +166,10 @@ export class CommandCall extends KeyAccess implements Routable, ServerCall {
     this.serial = true;
   }
 
+  get isInner(): boolean {
+    return this.whole !== this;
+  }
+
   whenCertain(tell: () => void): void {
     const { whole } = this;
     whole.notices ??= [];
@@ -249,11 +254,18 @@ export class CommandCall extends KeyAccess implements Routable, ServerCall {
       this.reply.error(this.isWrite ? (this.doubtful ? doubted(failure) : failure) : ofRead(failure));
     }
     if (this.endsHotReads) this.server.hotReads.written(this.keys);
+    if (this.isWrite && failure === null && this.inStats && !this.isInner) this.noteWrite();
     const notices = failure === null ? this.notices : null;
     this.markRun();
     this.done = true;
     this.owner.finished(this);
     if (notices !== null) for (const tell of notices) tell();
+  }
+
+  /** Levels do not apply to a write without keys. */
+  private noteWrite(): void {
+    const level = !this.row.hasKeys ? ONE : this.serial ? SERIAL : this.writeLevel;
+    this.server.syncedCopies.wrote(this.client, level, this.startedAt);
   }
 
   /** Runs a command without keys; it finishes now, or later if its handler said so. */

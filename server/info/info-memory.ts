@@ -1,15 +1,16 @@
 import { totalmem } from 'node:os';
+import type { Sweeper } from '../../cluster/healing/index.js';
 import type { RecordStore } from '../../storage/records/index.js';
 import type { ServerContext } from '../call/index.js';
+import type { ClientState } from '../client/index.js';
 import { cacheBytes, memoryLimitOf, rowCacheBytes } from '../config/index.js';
-import { usedMemory } from '../observe/index.js';
 import type { InfoFields } from './info-fields.js';
 
 const MACHINE_BYTES = totalmem();
 
-export function memory(server: ServerContext, store: RecordStore): InfoFields {
-  const used = usedMemory();
-  const peak = Math.max(used, server.stats.memoryPeak);
+export function memory(server: ServerContext, store: RecordStore, sweeper: Sweeper): InfoFields {
+  const used = server.stats.sampleMemory();
+  const { memoryPeak: peak, memoryPeakMs, memoryAtStart } = server.stats;
   const rss = process.memoryUsage.rss();
   const { maxmemory, maxmemoryPolicy } = server.settings.values;
   return {
@@ -19,16 +20,24 @@ export function memory(server: ServerContext, store: RecordStore): InfoFields {
     used_memory_rss_human: human(rss),
     used_memory_peak: peak,
     used_memory_peak_human: human(peak),
+    used_memory_peak_time: Math.floor(memoryPeakMs / 1000),
     used_memory_peak_perc: `${((used * 100) / peak).toFixed(2)}%`,
+    used_memory_startup: memoryAtStart,
     total_system_memory: MACHINE_BYTES,
     total_system_memory_human: human(MACHINE_BYTES),
     used_memory_dataset: server.memory.liveBytes,
+    ...scripts(server),
     maxmemory,
     maxmemory_human: human(maxmemory),
     maxmemory_policy: maxmemoryPolicy,
     key_use_table_bytes: server.memory.uses.bytes,
     mem_fragmentation_ratio: (rss / used).toFixed(2),
     mem_fragmentation_bytes: rss - used,
+    mem_clients_normal: sum([...server.clients.values()].map(bytesOf)),
+    mem_cluster_links: sum(server.links().map((link) => link.queuedBytes)),
+    mem_aof_buffer: store.gatheringBytes,
+    lazyfree_pending_objects: sweeper.flushedLeft,
+    lazyfreed_objects: sweeper.counters.flushed,
     memory_limit_bytes: memoryLimitOf(server.settings.values),
     record_cache_bytes: store.cachedBytes,
     record_cache_records: store.cachedRecords,
@@ -37,6 +46,25 @@ export function memory(server: ServerContext, store: RecordStore): InfoFields {
     row_cache_max_bytes: rowCacheBytes(server.settings.values),
     row_cache_hits: store.rows.hits,
   };
+}
+
+function scripts({ scripts: { cached, functions } }: ServerContext): InfoFields {
+  const libraries = [...functions.all.values()];
+  return {
+    used_memory_scripts_eval: sum(cached.map(({ body }) => body.length)),
+    number_of_cached_scripts: cached.length,
+    number_of_functions: sum(libraries.map((library) => library.functions.size)),
+    number_of_libraries: libraries.length,
+  };
+}
+
+function bytesOf({ buffers, transaction }: ClientState): number {
+  const { input, output } = buffers();
+  return input + output + transaction.bytes;
+}
+
+function sum(figures: readonly number[]): number {
+  return figures.reduce((all, one) => all + one, 0);
 }
 
 /** As INFO writes sizes: `1.11M`. */

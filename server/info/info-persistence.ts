@@ -5,12 +5,12 @@ import type { InfoFields } from './info-fields.js';
 
 /** Of a Redis with `save ""`, whose last save is its start: there are no snapshots, and nothing waits for one. */
 const NO_SNAPSHOTS = {
-  rdb_changes_since_last_save: 0,
   rdb_bgsave_in_progress: 0,
   rdb_last_bgsave_status: 'ok',
   rdb_last_bgsave_time_sec: -1,
   rdb_current_bgsave_time_sec: -1,
   rdb_saves: 0,
+  rdb_saves_consecutive_failures: 0,
   rdb_last_cow_size: 0,
   rdb_last_load_keys_expired: 0,
   rdb_last_load_keys_loaded: 0,
@@ -34,12 +34,15 @@ export function persistence(server: ServerContext, engine: StorageEngine, store:
   const { diskBytes, details } = engine.stats();
   return {
     loading: 0,
+    async_loading: 0,
+    rdb_changes_since_last_save: store.counters.committedRecords,
     ...NO_SNAPSHOTS,
     rdb_last_save_time: Math.floor(server.startedMs / 1000),
     aof_enabled: 1,
     ...NO_REWRITES,
     aof_last_write_status: store.writeError === null ? 'ok' : 'err',
     aof_current_size: diskBytes,
+    aof_buffer_length: store.gatheringBytes,
     appendfsync: server.settings.values.appendfsync,
     disk_bytes: diskBytes,
     ...Object.fromEntries(

@@ -57,12 +57,13 @@ export function infoSections(sources: InfoSources): InfoSections {
   return workedOutWhenRead({
     Server: () => serverSection(sources),
     Clients: () => clients(sources),
-    Memory: () => memory(sources.server, sources.store),
+    Memory: () => memory(sources.server, sources.store, sources.sweeper),
     Persistence: () => persistence(sources.server, sources.engine, sources.store),
     Stats: () => stats(sources),
     Replication: () => replication(sources),
     CPU: cpu,
     ...(sources.tls && { TLS: () => sources.tls! }),
+    Modules: () => ({}),
     Commandstats: () => commandStats(sources),
     Latencystats: () => latencyStats(sources),
     Errorstats: () => errorStats(sources),
@@ -122,18 +123,25 @@ function clients({ server }: InfoSources): InfoFields {
     input = Math.max(input, buffers.input);
     output = Math.max(output, buffers.output);
   }
-  const blocked = [...server.clients.values()].filter((client) => client.countsAsBlocked).length;
+  const all = [...server.clients.values()];
+  const blocked = all.filter((client) => client.countsAsBlocked).length;
   return {
     connected_clients: server.clients.size,
+    cluster_connections: server.links().length,
     maxclients: server.settings.values.maxclients,
     client_recent_max_input_buffer: input,
     client_recent_max_output_buffer: output,
     blocked_clients: blocked,
     tracking_clients: server.tracking.clientCount,
+    pubsub_clients: all.filter((client) => client.subscribed).length,
+    watching_clients: all.filter((client) => client.watching > 0).length,
+    total_watched_keys: new Set(
+      all.flatMap(({ transaction }) => transaction.watched.map(({ db, key }) => `${db} ${key}`)),
+    ).size,
   };
 }
 
-function stats({ server, sweeper }: InfoSources): InfoFields {
+function stats({ server, sweeper, transport }: InfoSources): InfoFields {
   const { stats } = server;
   return {
     total_connections_received: stats.totalConnections,
@@ -141,11 +149,14 @@ function stats({ server, sweeper }: InfoSources): InfoFields {
     instantaneous_ops_per_sec: Math.round(stats.commandRate.perSecond),
     total_net_input_bytes: stats.netIn,
     total_net_output_bytes: stats.netOut,
+    total_net_repl_input_bytes: transport.bytesIn,
+    total_net_repl_output_bytes: transport.bytesOut,
     instantaneous_input_kbps: (stats.inputRate.perSecond / 1024).toFixed(2),
     instantaneous_output_kbps: (stats.outputRate.perSecond / 1024).toFixed(2),
     rejected_connections: stats.rejectedConnections,
     expired_keys: sweeper.counters.expired,
     evicted_keys: server.memory.evictor.counters.evicted,
+    evicted_scripts: server.scripts.evicted,
     keyspace_hits: stats.hits,
     keyspace_misses: stats.misses,
     pubsub_channels: server.subscribers.count(Kind.Channel),
@@ -156,6 +167,13 @@ function stats({ server, sweeper }: InfoSources): InfoFields {
     tracking_total_prefixes: server.tracking.prefixCount,
     total_error_replies: stats.errorReplies,
     script_calls_run: stats.scriptCallsRun,
+    total_reads_processed: stats.socketReads,
+    total_writes_processed: stats.socketWrites,
+    client_query_buffer_limit_disconnections: stats.inputLimitCloses,
+    client_output_buffer_limit_disconnections: stats.outputLimitCloses,
+    slowlog_commands_count: stats.slow.count,
+    slowlog_commands_time_ms_max: (stats.slow.mostUsec / 1000).toFixed(2),
+    slowlog_commands_time_ms_sum: (stats.slow.usec / 1000).toFixed(2),
     acl_access_denied_auth: server.denials.counts.auth,
     acl_access_denied_cmd: server.denials.counts.command,
     acl_access_denied_key: server.denials.counts.key,

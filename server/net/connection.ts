@@ -64,6 +64,7 @@ export class Connection {
     this.watcher?.heard();
     this.client.bytesIn += chunk.length;
     this.stats.netIn += chunk.length;
+    this.stats.socketReads++;
     this.decoder.push(chunk);
     this.session.pump();
     this.answer();
@@ -174,10 +175,13 @@ export class Connection {
     }
     client.bytesOut += written;
     this.stats.netOut += written;
+    this.stats.socketWrites++;
     const { output, elapsedMs } = this.limits;
     const own = client.subscribed ? output().pubsub : output().normal;
     const limit = client.authenticated ? own : OF_STRANGERS;
-    if (this.output.exceeds(limit, unread, written, elapsedMs())) this.destroy();
+    if (!this.output.exceeds(limit, unread, written, elapsedMs())) return;
+    if (!socket.destroyed) this.stats.outputLimitCloses++;
+    this.destroy();
   }
 }
 

@@ -48,6 +48,7 @@ export class SessionBench {
   readonly server = {
     table: new CommandTable(setCommands),
     settings: { values: { minReplicasToWrite: 0 } },
+    syncedCopies: { wrote: () => {} },
     stats: { finished: () => {}, failed: () => {} },
     crossSlot: { command: () => {} },
     physicalDatabases: () => [0],

@@ -274,6 +274,7 @@ export class Session implements CallOwner {
     call.startedAt = server.preciseNow();
     this.queue.push(call);
     client.closeAfterReply = true;
+    if (message === '') server.stats.inputLimitCloses++;
     call.finish(message === '' ? null : message);
   }
 

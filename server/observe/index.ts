@@ -7,4 +7,4 @@ export { askReports, type NodeReport, REPORT, summed } from './node-report.js';
 export { isTimed, KINDS, type Kind, kindOf, percentilesMs } from './recent-load.js';
 export { ScriptCounts } from './script-counts.js';
 export { Stats } from './stats.js';
-export { usedMemory } from './used-memory.js';
+export { heapSpaces } from './used-memory.js';

@@ -34,6 +34,13 @@ export class Stats {
   totalCommands = 0;
   netIn = 0;
   netOut = 0;
+  socketReads = 0;
+  socketWrites = 0;
+  /** Connections closed for `client-query-buffer-limit`, and for `client-output-buffer-limit`. */
+  inputLimitCloses = 0;
+  outputLimitCloses = 0;
+  /** Of the commands that went into the slow log. */
+  slow = { count: 0, usec: 0, mostUsec: 0 };
   hits = 0;
   misses = 0;
   /** The work of scripts: their calls as they are run, also in runs that are thrown away. Joined calls count as one. */
@@ -51,6 +58,9 @@ export class Stats {
   readonly outputRate = new Rate();
   /** The most that was used at any sample, bytes. */
   memoryPeak = 0;
+  /** When that was, Unix ms. */
+  memoryPeakMs = 0;
+  readonly memoryAtStart = usedMemory();
 
   constructor(
     private readonly values: SettingValues,
@@ -65,6 +75,7 @@ export class Stats {
   finished(call: TimedCall, failed: boolean): void {
     const usec = this.usecOf(call);
     this.totalCommands++;
+    call.client.commandsRun++;
     this.count(call.row, levelOf(call.row, call), usec, failed);
     if (this.mayBeSlow(usec)) this.finishedSlowly(call.row, call.argv, call.client, usec);
     if (this.monitors.on) this.monitors.tell(call.row, call.argv, call.client.db, call.client, this.nowMs());
@@ -99,6 +110,7 @@ export class Stats {
     commands.slice(from, from + count).forEach(({ row, argv, db }, at) => {
       const i = from + at;
       this.totalCommands++;
+      exec.client.commandsRun++;
       const failed = typeof outcome === 'string' || isError(outcome[i]);
       this.count(row, levelOf(row, exec), usec, failed);
       if (failed && typeof outcome !== 'string') this.failed(outcome[i] as string);
@@ -123,7 +135,14 @@ export class Stats {
     this.commandRate.sample(this.totalCommands, now);
     this.inputRate.sample(this.netIn, now);
     this.outputRate.sample(this.netOut, now);
-    this.memoryPeak = Math.max(this.memoryPeak, usedMemory());
+    this.sampleMemory();
+  }
+
+  /** What is used, bytes. */
+  sampleMemory(): number {
+    const used = usedMemory();
+    if (used > this.memoryPeak) [this.memoryPeak, this.memoryPeakMs] = [used, this.nowMs()];
+    return used;
   }
 
   reset(): void {
@@ -132,6 +151,11 @@ export class Stats {
     this.totalCommands = 0;
     this.netIn = 0;
     this.netOut = 0;
+    this.socketReads = 0;
+    this.socketWrites = 0;
+    this.inputLimitCloses = 0;
+    this.outputLimitCloses = 0;
+    this.slow = { count: 0, usec: 0, mostUsec: 0 };
     this.hits = 0;
     this.misses = 0;
     this.scriptCallsRun = 0;
@@ -167,8 +191,11 @@ export class Stats {
     usec: number,
   ): void {
     const { slowlogLogSlowerThan, latencyMonitorThreshold } = this.values;
-    if (slowlogLogSlowerThan >= 0 && usec >= slowlogLogSlowerThan && !spec.flags.includes('skip_slowlog'))
+    if (slowlogLogSlowerThan >= 0 && usec >= slowlogLogSlowerThan && !spec.flags.includes('skip_slowlog')) {
       this.slowLog.add(argv, usec, client);
+      const { slow } = this;
+      this.slow = { count: slow.count + 1, usec: slow.usec + usec, mostUsec: Math.max(slow.mostUsec, usec) };
+    }
     if (latencyMonitorThreshold > 0 && usec >= latencyMonitorThreshold * 1000) {
       const event = spec.flags.includes('fast') ? 'fast-command' : 'command';
       this.latency.add(event, Math.round(usec / 1000));

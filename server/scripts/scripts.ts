@@ -50,6 +50,8 @@ export class Scripts {
   private readonly engine: LuaEngine;
   readonly functions: FunctionLibraries;
   readonly long: LongScripts;
+  /** Scripts that were forgotten to make room. */
+  evicted = 0;
 
   constructor(
     private readonly others: ScriptPeers,
@@ -70,8 +72,14 @@ export class Scripts {
     const script = this.check(body);
     if (typeof script === 'string') return script;
     this.passing.set(script.sha, script);
-    if (this.passing.size > MAX_PASSING) this.passing.delete(this.passing.keys().next().value!);
+    if (this.passing.size <= MAX_PASSING) return script;
+    this.passing.delete(this.passing.keys().next().value!);
+    this.evicted++;
     return script;
+  }
+
+  get cached(): readonly Script[] {
+    return [...this.loaded.values(), ...this.passing.values()];
   }
 
   find(name: string): Script | undefined {

@@ -4,14 +4,12 @@
  */
 export const ABSENT_COMMANDS: readonly (readonly [names: string, why: string])[] = [
   ['bgrewriteaof bgsave lastsave save', 'every acknowledged write is in the log already'],
-  ['waitaof', 'with `appendfsync always` every acknowledged write is synced'],
   ['failover psync replconf replicaof slaveof sync', 'a cluster replicates and fails over by itself'],
   ['cluster|migration cluster|syncslots trimslots', 'slots move by themselves when nodes come and go'],
-  ['cluster|myshardid cluster|slot-stats', 'not yet'],
   ['hotkeys hotkeys|*', '`KV.HOTKEYS` tells which keys are read most'],
-  ['latency|doctor latency|graph memory|doctor', 'the [metrics](monitoring.md) tell more'],
-  ['memory|malloc-stats memory|purge memory|stats', 'they are about the allocator of Redis'],
-  ['module module|*', 'there are no modules'],
+  ['latency|graph', 'the [metrics](monitoring.md) tell more'],
+  ['memory|purge', 'it is about the allocator of Redis'],
+  ['module|load module|loadex module|unload', 'there are no modules'],
   ['lolwut', 'it draws a picture of the version of Redis'],
   [
     'arcount ardel ardelrange arget argetrange argrep arinfo arinsert arlastitems arlen armget armset arnext arop arring arscan arseek arset',

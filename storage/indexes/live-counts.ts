@@ -18,6 +18,7 @@ export class LiveCounts implements RecordObserver {
   onLife: ((db: number, hash: number, born: Version | undefined) => void) | null = null;
   private readonly sizes = new Float64Array(DATABASES);
   private readonly totals: number[] = [];
+  private clearedKeys = 0;
   private readonly expiring: number[] = [];
   /** Of their expiries, in whole seconds: so that sums of millions stay exact. */
   private readonly expirySums: number[] = [];
@@ -78,6 +79,13 @@ export class LiveCounts implements RecordObserver {
 
   total(db: number): number {
     return Math.max(0, this.totals[db] ?? 0);
+  }
+
+  /** The keys that flushes have taken since the last call. */
+  takeCleared(): number {
+    const keys = this.clearedKeys;
+    this.clearedKeys = 0;
+    return keys;
   }
 
   /** Keys with an expiry. */
@@ -141,6 +149,7 @@ export class LiveCounts implements RecordObserver {
 
   cleared(db: number): void {
     this.sizes[db] = 0;
+    this.clearedKeys += this.total(db);
     this.totals[db] = 0;
     this.expiring[db] = 0;
     this.expirySums[db] = 0;

@@ -55,3 +55,15 @@ export const clusterFailureReports = nodeRow(
   },
   ({ reply }, { views }, node) => reply.integer(views[node].state === 'down' ? 1 : 0),
 );
+
+export const clusterMyShardId = topologyRow(
+  {
+    name: 'cluster|myshardid',
+    flags: ['loading', 'stale'],
+    since: '7.2.0',
+    summary: 'Names the shard of this node',
+    note: 'Every node is a shard of its own, with the id of the node',
+    complexity: 'O(1)',
+  },
+  ({ reply }, { topology, nodes }) => reply.bulk(nodes[topology.self].id),
+);

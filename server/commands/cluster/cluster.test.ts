@@ -51,7 +51,7 @@ describe('CLUSTER', () => {
   it('knows slots without a cluster, and nothing else', () => {
     expect(run('keyslot', '{a}b')).toBe(':15495\r\n');
     expect(run('keyslot')).toBe("-ERR wrong number of arguments for 'cluster|keyslot' command\r\n");
-    expect(run('help')).toMatch(/^\*28\r\n\+CLUSTER <subcommand> /);
+    expect(run('help')).toMatch(/^\*32\r\n\+CLUSTER <subcommand> /);
     for (const name of ['info', 'myid', 'nodes', 'slots', 'shards']) {
       expect(run(name)).toBe('-CLUSTERDOWN The cluster is forming\r\n');
     }

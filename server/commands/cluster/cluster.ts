@@ -7,11 +7,13 @@ import { clusterLinks } from './cluster-links.js';
 import {
   clusterFailureReports,
   clusterMyId,
+  clusterMyShardId,
   clusterNodes,
   clusterReplicas,
   clusterSlaves,
 } from './cluster-nodes.js';
 import { ofClusters } from './cluster-row.js';
+import { clusterSlotStats } from './cluster-slot-stats.js';
 import { clusterShards, clusterSlots } from './cluster-slots.js';
 import { readonlyCommands } from './readonly.js';
 
@@ -29,6 +31,8 @@ const HELP: readonly string[] = [
   '    Return the hash slot for <key>.',
   'MYID',
   '    Return the node id.',
+  'MYSHARDID',
+  '    Name the shard of this node.',
   'NODES',
   '    Return cluster configuration seen by node. Output format:',
   '    <id> <ip:port> <flags> <master> <pings> <pongs> <epoch> <link> <slot> ...',
@@ -37,6 +41,8 @@ const HELP: readonly string[] = [
   'SLOTS',
   '    Return information about slots range mappings. Each range is made of:',
   '    start, end, master and replicas IP addresses, ports and ids',
+  'SLOT-STATS',
+  '    Count the keys in the slots of this node.',
   'SHARDS',
   '    Return information about slot range mappings and the nodes associated with them.',
   'LINKS',
@@ -48,6 +54,8 @@ const cluster: ServerCommandSpec = {
   ...container('cluster', 'Describes the ring in the terms of Redis Cluster', '3.0.0', [
     clusterInfo,
     clusterMyId,
+    clusterMyShardId,
+    clusterSlotStats,
     clusterKeySlot,
     clusterCountKeys,
     clusterGetKeys,

@@ -40,10 +40,10 @@ function flagsOf(client: ClientState, { stats }: ServerContext): string {
   return flags === '' ? 'N' : flags;
 }
 
-/** One client as Redis 7.0 shows it, and its library as 7.2 does. What has no meaning here is 0 (or -1 for `fd`). */
+/** One client as Redis 8 shows it. A field of Redis 7.0 that has no meaning here is 0 (or -1 for `fd`). */
 export function clientLine(client: ClientState, { now, server }: Pick<ServerCall, 'now' | 'server'>): string {
   const { input, output } = client.buffers();
-  const { subscriptions } = client;
+  const { subscriptions, transaction } = client;
   const seconds = (since: number): number => Math.max(0, Math.floor((now - since) / 1000));
   const fields: readonly (readonly [string, string | number])[] = [
     ['id', client.id],
@@ -59,16 +59,17 @@ export function clientLine(client: ClientState, { now, server }: Pick<ServerCall
     ['psub', subscriptions?.of(Kind.Pattern).size ?? 0],
     ['ssub', subscriptions?.of(Kind.ShardChannel).size ?? 0],
     ['multi', client.queued],
+    ['watch', client.watching],
     ['qbuf', input],
     ['qbuf-free', 0],
     ['argv-mem', 0],
-    ['multi-mem', 0],
+    ['multi-mem', transaction.bytes],
     ['rbs', 0],
     ['rbp', 0],
     ['obl', 0],
     ['oll', output > 0 ? 1 : 0],
     ['omem', output],
-    ['tot-mem', input + output],
+    ['tot-mem', input + output + transaction.bytes],
     ['events', output > 0 ? 'rw' : 'r'],
     ['cmd', client.lastCommand],
     ['user', client.user.name],
@@ -76,6 +77,9 @@ export function clientLine(client: ClientState, { now, server }: Pick<ServerCall
     ['resp', client.resp],
     ['lib-name', client.libName],
     ['lib-ver', client.libVersion],
+    ['tot-net-in', client.bytesIn],
+    ['tot-net-out', client.bytesOut],
+    ['tot-cmds', client.commandsRun],
   ];
   return fields.map(([name, value]) => `${name}=${value}`).join(' ');
 }

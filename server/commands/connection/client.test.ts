@@ -17,15 +17,15 @@ describe('CLIENT', () => {
   });
   const run = (...argv: string[]): string => desk.run(me, 'CLIENT', ...argv);
 
-  it('shows a client in the order of Redis 7.0, and its library as 7.2', () => {
+  it('shows a client in the order of Redis', () => {
     run('setname', 'bob');
     run('setinfo', 'LIB-NAME', 'lib');
     run('setinfo', 'lib-ver', '1.2');
     desk.now += 2500;
     expect(run('info').split('\r\n')[1]).toBe(
       'id=1 addr=127.0.0.1:50001 laddr=127.0.0.1:6379 fd=-1 name=bob age=2 idle=2 flags=N db=0 sub=0 psub=0 ssub=0 ' +
-        'multi=-1 qbuf=0 qbuf-free=0 argv-mem=0 multi-mem=0 rbs=0 rbp=0 obl=0 oll=0 omem=0 tot-mem=0 events=r ' +
-        'cmd=client|info user=default redir=-1 resp=2 lib-name=lib lib-ver=1.2\n',
+        'multi=-1 watch=0 qbuf=0 qbuf-free=0 argv-mem=0 multi-mem=0 rbs=0 rbp=0 obl=0 oll=0 omem=0 tot-mem=0 events=r ' +
+        'cmd=client|info user=default redir=-1 resp=2 lib-name=lib lib-ver=1.2 tot-net-in=0 tot-net-out=0 tot-cmds=0\n',
     );
     desk.run(me, 'hello', '3');
     expect(run('info')).toMatch(/^=\d+\r\ntxt:id=1 /);

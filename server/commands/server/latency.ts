@@ -48,6 +48,25 @@ const latest: ServerCommandSpec = {
   },
 };
 
+const doctor: ServerCommandSpec = {
+  ...COMMON,
+  name: 'latency|doctor',
+  arity: 2,
+  summary: 'Sums up the recorded delays in words',
+  complexity: 'O(1)',
+  syntax: 'LATENCY DOCTOR',
+  run({ reply, server }) {
+    const lines = [...server.stats.latency.events].map(([name, { samples, max }]) => {
+      const mean = Math.round(samples.reduce((sum, { ms }) => sum + ms, 0) / samples.length);
+      return `${name}: samples ${samples.length}, mean ${mean} ms, worst ${max} ms.`;
+    });
+    if (lines.length > 0) lines.push('Times include the wait for replicas. SLOWLOG GET names the commands.');
+    else if (server.settings.values.latencyMonitorThreshold > 0) lines.push('No delay has been recorded.');
+    else lines.push('Delays are not recorded: set latency-monitor-threshold.');
+    reply.verbatim('txt', `${lines.join('\n')}\n`);
+  },
+};
+
 const reset: ServerCommandSpec = {
   ...COMMON,
   name: 'latency|reset',
@@ -95,6 +114,8 @@ function withSubcommands(row: CommandRow): CommandRow[] {
 }
 
 const help = helpRow('latency', '2.8.13', [
+  'DOCTOR',
+  '    Sum up the recorded delays.',
   'HISTORY <event>',
   '    Return time-latency samples for the <event> class.',
   'LATEST',
@@ -108,6 +129,7 @@ const help = helpRow('latency', '2.8.13', [
 ]);
 
 export const latency = container('latency', 'Reports delays', '2.8.13', [
+  doctor,
   history,
   latest,
   reset,

@@ -3,6 +3,7 @@ import type { ServerCommandSpec } from '../../call/index.js';
 import { parseInteger } from '../../formats/index.js';
 import { Errors } from '../../resp/index.js';
 import { container, helpRow } from '../container.js';
+import { memoryReports } from './memory-reports.js';
 
 /** About what a cached record costs beside its key and value, in bytes: the entry, its context and its version. */
 const RECORD_OVERHEAD = 200;
@@ -33,9 +34,19 @@ const usage: ServerCommandSpec = {
 };
 
 const help = helpRow('memory', '4.0.0', [
+  'DOCTOR',
+  '    Tell whether this node fits into its memory.',
+  'MALLOC-STATS',
+  '    Show the spaces of the JavaScript heap.',
+  'STATS',
+  '    Tell what the memory is used for.',
   'USAGE <key> [SAMPLES <count>]',
   '    Return memory in bytes used by <key> and its value. Nested values are',
   '    sampled up to <count> times (default: 5, 0 means sample all).',
 ]);
 
-export const memory = container('memory', 'Reports the use of memory', '4.0.0', [usage, help]);
+export const memory = container('memory', 'Reports the use of memory', '4.0.0', [
+  ...memoryReports,
+  usage,
+  help,
+]);

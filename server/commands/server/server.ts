@@ -4,10 +4,12 @@ import { config } from './config.js';
 import { infoCommand } from './info.js';
 import { latency } from './latency.js';
 import { memory } from './memory.js';
+import { moduleCommand } from './module.js';
 import { monitorCommand } from './monitor.js';
 import { processCommands } from './process.js';
 import { roleCommand } from './role.js';
 import { slowlog } from './slowlog.js';
+import { waitaof } from './waitaof.js';
 
 /** Commands about the server itself. */
 export const serverCommands: readonly ServerCommandSpec[] = [
@@ -16,8 +18,10 @@ export const serverCommands: readonly ServerCommandSpec[] = [
   infoCommand,
   latency,
   memory,
+  moduleCommand,
   monitorCommand,
   roleCommand,
   slowlog,
+  waitaof,
   ...processCommands,
 ];

@@ -38,6 +38,7 @@ beforeEach(() => {
     hotKeys: { counts: { read: () => {} } },
     stats: { hits: 0, misses: 0 },
     physicalDatabases: () => physical,
+    syncedCopies: { wrote: () => {} },
     keyEvents: { isOn: false },
     memory: { uses: { isOn: false } },
     topology: () => core.topology,

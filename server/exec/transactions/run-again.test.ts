@@ -87,6 +87,7 @@ function start(): {
     stats: { hits: 0, misses: 0 },
     physicalDatabases: () => [0],
     preciseNow: () => 0,
+    syncedCopies: { wrote: () => {} },
     keyEvents: { isOn: false },
     memory: { uses: { isOn: false } },
     topology: () => ({ members: [1, 2, 3] }),

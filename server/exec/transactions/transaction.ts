@@ -68,6 +68,14 @@ export class Transaction implements ClientTransaction {
     return this.queued?.some(({ row }) => row.isWrite) ?? false;
   }
 
+  get bytes(): number {
+    return this.queued === null ? 0 : this.queuedBytes;
+  }
+
+  get watched(): readonly KeyRef[] {
+    return this.watches;
+  }
+
   /** Of all queued commands. */
   get keys(): KeyRef[] {
     return this.queued?.flatMap(({ row, argv, db }) => (row.hasKeys ? row.keysOf(argv, db) : [])) ?? [];
@@ -94,7 +102,10 @@ export class Transaction implements ClientTransaction {
     for (const { length } of argv) this.queuedBytes += length + ARGUMENT_BYTES;
     const { clientQueryBufferLimit } = this.executor.server.settings.values;
     // What is queued counts as unread, as in Redis.
-    if (this.queuedBytes > clientQueryBufferLimit) return this.client.kill();
+    if (this.queuedBytes > clientQueryBufferLimit) {
+      this.executor.server.stats.inputLimitCloses++;
+      return this.client.kill();
+    }
     const command = { argv, row, db: this.db };
     this.client.queued = this.queued.push(command);
     this.db = databaseAfter(command, this.executor.server);
@@ -250,6 +261,7 @@ export class Transaction implements ClientTransaction {
     if (node.topology.alone) {
       const objection = this.executor.objection(call);
       if (objection !== null) return done(objection);
+      this.executor.server.syncedCopies.wrote(this.client, call.writeLevel, call.startedAt);
       return new LongExec(this.executor, this.inputOf(call, queued, watches), done).start();
     }
     if (node.topology.unsharded || !this.mayBeCut(call, queued, watches)) return atOnce();
@@ -273,9 +285,11 @@ export class Transaction implements ClientTransaction {
     const { node } = executor;
     const input = this.inputOf(call, queued, watches, part?.stage);
     const done = takingReports(executor.server, input, answer);
-    const { hotReads } = executor.server;
+    const { hotReads, syncedCopies } = executor.server;
     const end: ExecDone = (outcome, reports) => {
       if (hotReads.on) hotReads.written(run.keys);
+      if (run.repeatable === 'no')
+        syncedCopies.wrote(this.client, run.serial ? SERIAL : run.writeLevel, call.startedAt);
       if (run.isTrial) done(outcome);
       else endOrGoOn(run, outcome, reports, done);
     };
