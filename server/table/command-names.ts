@@ -1,5 +1,5 @@
 import type { Rename } from '../config/index.js';
-import { unknownCommand } from './unknown-command.js';
+import { unknownCommand, unknownSubcommand } from './unknown-command.js';
 
 /** The commands by their own names: see `CommandTable`. */
 interface Commands<Row> {
@@ -44,7 +44,9 @@ export class CommandNames<Row extends { readonly spec: { readonly name: string }
   /** As `CommandTable.resolve`. It puts own names into `argv`, also for the command inside of KV.AT. */
   resolve(argv: string[]): Row | string {
     if (this.changed.size === 0) return this.table.resolve(argv);
+    const [typed] = argv;
     if (!this.translate(argv, 0)) return unknownCommand(argv);
+    if (this.table.find(argv) === undefined) return unknownSubcommand(typed, argv[1]);
     const row = this.table.resolve(argv);
     if (typeof row === 'string' || row.spec.name !== 'kv.at' || this.translate(argv, 2)) return row;
     return unknownCommand(argv.slice(2));
