@@ -1,5 +1,5 @@
 import type { Entry, Range } from '../../storage/engine/index.js';
-import { type LiveCounts, liveBytes } from '../../storage/indexes/index.js';
+import type { LiveCounts } from '../../storage/indexes/index.js';
 import {
   type DataKey,
   dataKeyFrom,
@@ -10,17 +10,14 @@ import {
   type RecordEntry,
   visitRecords,
 } from '../../storage/records/index.js';
-import { CORRUPT, isHead, type KeyRecord, SLOTS } from '../../storage/values/index.js';
+import { CORRUPT, type KeyRecord, SLOTS } from '../../storage/values/index.js';
 import type { NodeContext } from '../node-part.js';
+import { KeyList, type ListedKey } from './key-list.js';
 import type { KeyUses } from './key-uses.js';
 import { liveVersion, mayEvict, type Policy } from './policy.js';
 
 /** A key that the policy lets go, as it was found. */
-export interface Candidate extends DataKey {
-  /** Of its version. */
-  readonly hlc: number;
-  /** undefined: it is a large collection, whose size shows when it is loaded. */
-  readonly bytes: number | undefined;
+export interface Candidate extends ListedKey {
   /** The coldest go first. */
   readonly coldness: number;
 }
@@ -34,6 +31,10 @@ const FEW_EXPIRE = 1 / 4;
 const SPARED_BELOW = 1 / 4;
 /** What is left of that bar after a window in which all were spared. */
 const BAR_DECAY = 0.85;
+/** The list of keys may take this share of `cache-size`, beside it. */
+const LIST_SHARE = 1 / 2;
+/** The list serves while it has at least this share of the live keys, and the policy lets as many go. */
+const MOST = 0.9;
 const NEXT = Buffer.from([0]);
 
 type Found = (error: Error | null, candidates: Candidate[]) => void;
@@ -41,9 +42,12 @@ type Found = (error: Error | null, candidates: Candidate[]) => void;
 /**
  * Finds keys to evict. A hand goes round this node's rows, a window at a time, and the coldest of each window are chosen. A key that
  * stays has a whole round until it is looked at again, so far fewer are compared for each victim than random samples would need.
+ *
+ * The rows of a busy cache are mostly tombstones. So if the names of all keys fit into memory, the hand lists them in one lap and then
+ * goes round that list. The list may also have keys that are gone, or a key twice: the evictor looks at each record before it goes.
  */
 export class Candidates {
-  /** How often a hand has come to the end of its rows. */
+  /** How often the hand has gone round. */
   laps = 0;
   /** The first row that the hand has yet to read; undefined: it begins anywhere, so that those of several nodes are apart. */
   private hand: Buffer | undefined;
@@ -52,19 +56,56 @@ export class Candidates {
   private firstExpiry = 0;
   /** How cold the last victims were. */
   private bar = 0;
+  /** Every key that is taken from it and stays is given back through `keep`. */
+  private list: KeyList | undefined;
+  /** Slots that the hand has to pass before the list has all keys. */
+  private unlisted = 0;
+  /** The mean of the last list's entries. */
+  private entryBytes = 0;
 
   constructor(
     private readonly context: NodeContext,
     private readonly counts: LiveCounts,
     private readonly uses: KeyUses,
+    private readonly cacheSize: () => number,
   ) {}
+
+  get listBytes(): number {
+    return this.list?.bytes ?? 0;
+  }
+
+  /** So many keys take these bytes, on average. */
+  keysIn(bytes: number): number {
+    return Math.ceil((bytes * this.liveKeys) / Math.max(1, this.counts.bytes));
+  }
+
+  private get liveKeys(): number {
+    let keys = 0;
+    for (let db = 0; db < INTERNAL_DB; db++) keys += this.counts.total(db);
+    return keys;
+  }
+
+  /** The key is new, or was looked at and stays. */
+  keep(key: DataKey, hlc: number): void {
+    const { list } = this;
+    if (list === undefined || key.db === INTERNAL_DB) return;
+    list.push(key, hlc);
+    if (list.bytes <= this.cacheSize() * LIST_SHARE) return;
+    this.entryBytes = list.bytes / list.length;
+    this.list = undefined;
+  }
+
+  keepIfLive(key: DataKey, record: KeyRecord | null | undefined): void {
+    const version = liveVersion(record, this.context.store.writers);
+    if (version !== undefined) this.keep(key, version.hlc);
+  }
 
   /** Keys of this node that the policy lets go. */
   countFor({ order, isVolatile }: Policy): number {
     if (order === undefined) return 0;
+    if (!isVolatile) return this.liveKeys;
     let keys = 0;
-    for (let db = 0; db < INTERNAL_DB; db++)
-      keys += isVolatile ? this.counts.withExpiry(db) : this.counts.total(db);
+    for (let db = 0; db < INTERNAL_DB; db++) keys += this.counts.withExpiry(db);
     return keys;
   }
 
@@ -77,6 +118,7 @@ export class Candidates {
   reset(): void {
     this.firstExpiry = 0;
     this.bar = 0;
+    this.list = undefined;
   }
 
   /** undefined: the policy does not let the key go, or it is not this node's to choose. */
@@ -90,50 +132,81 @@ export class Candidates {
     if (version === undefined || !mayEvict(policy, db, version)) return undefined;
     // Its delete would not come here.
     if (this.context.topology().isReplica[slot] === 0) return undefined;
-    const { order } = policy;
-    const coldness =
-      order === 'ttl'
-        ? -version.expireAt
-        : order === 'random'
-          ? 1
-          : this.uses.coldness(db, hash, version, now);
-    const bytes = isHead(version) ? undefined : liveBytes(key.length, record!);
-    return { db, slot, hash, key, hlc: version.hlc, bytes, coldness };
+    const { hlc, expireAt } = version;
+    const listed = { db, slot, hash, key, hlc };
+    return this.judged(listed, policy.order === 'ttl' ? -expireAt : this.coldness(policy, listed, now));
   }
 
-  /** The chosen keys of the next window, the coldest last. There may be none. */
+  /** The chosen keys of the next window, the coldest last. There may be none. `done` comes later. */
   next(policy: Policy, samples: number, done: Found): void {
+    const { liveKeys, list } = this;
+    const evictable = this.countFor(policy);
     const found: Found = (error, all) => done(error, this.choose(policy, samples, all));
-    const allKeys = this.countFor({ ...policy, isVolatile: false });
-    if (policy.order === 'ttl') this.expiringNext(policy, found);
-    else if (this.countFor(policy) < allKeys * FEW_EXPIRE) this.sweepIndex(policy, found);
-    else this.sweepRows(policy, samples, found);
+    const mayList = policy.order !== 'ttl' && evictable >= liveKeys * MOST;
+    const isListed = list !== undefined && this.unlisted <= 0;
+    const isOff = isListed && (list.length < liveKeys * MOST || list.length > 2 * liveKeys + WINDOW_KEYS);
+    if (!mayList || isOff) this.list = undefined;
+    if (policy.order === 'ttl') return this.expiringNext(policy, found);
+    if (evictable < liveKeys * FEW_EXPIRE) return this.sweepIndex(policy, found);
+    if (this.list !== undefined && isListed) return this.sweepList(policy, this.list, found);
+    // With room for the keys that the first lap lists twice.
+    if (
+      mayList &&
+      this.list === undefined &&
+      1.5 * liveKeys * this.entryBytes <= this.cacheSize() * LIST_SHARE
+    ) {
+      this.list = new KeyList();
+      this.unlisted = SLOTS;
+      return this.context.store.whenSettled(() => this.sweepRows(policy, samples, found));
+    }
+    this.sweepRows(policy, samples, found);
+  }
+
+  private coldness({ order }: Policy, listed: ListedKey, now: number): number {
+    return order === 'random' ? 1 : this.uses.coldness(listed.db, listed.hash, listed, now);
+  }
+
+  private judged({ db, slot, hash, key, hlc }: ListedKey, coldness: number): Candidate {
+    return { db, slot, hash, key, hlc, coldness };
   }
 
   private choose(policy: Policy, samples: number, all: Candidate[]): Candidate[] {
-    if (policy.order === 'random') return this.shuffled(all);
-    all.sort((a, b) => a.coldness - b.coldness);
+    if (policy.order === 'random') this.shuffle(all);
+    else all.sort((a, b) => a.coldness - b.coldness);
     if (policy.order === 'ttl' || all.length === 0) return all;
-    const chosen = all.slice(-Math.ceil((2 * all.length) / samples));
     const least = all.length < this.countFor(policy) ? this.bar * SPARED_BELOW : 0;
-    const cold = chosen.filter(({ coldness }) => coldness >= least);
-    this.bar = cold.length === 0 ? this.bar * BAR_DECAY : cold[0].coldness;
-    return cold;
+    let first = Math.max(0, all.length - Math.ceil((2 * all.length) / samples));
+    while (first < all.length && all[first].coldness < least) first++;
+    const chosen = all.splice(first);
+    for (const one of all) this.keep(one, one.hlc);
+    this.bar = chosen.length === 0 ? this.bar * BAR_DECAY : chosen[0].coldness;
+    return chosen;
   }
 
-  private shuffled(all: Candidate[]): Candidate[] {
+  private sweepList(policy: Policy, list: KeyList, done: Found): void {
+    const { clock } = this.context;
+    const now = clock.now();
+    const count = Math.min(WINDOW_KEYS, list.length);
+    this.laps += count / Math.max(1, list.length);
+    const found: Candidate[] = [];
+    while (found.length < count) {
+      const listed = list.shift();
+      found.push(this.judged(listed, this.coldness(policy, listed, now)));
+    }
+    clock.defer(() => done(null, found));
+  }
+
+  private shuffle(all: Candidate[]): void {
     for (let i = all.length - 1; i > 0; i--) {
       const other = Math.floor(this.context.random.next() * (i + 1));
       [all[i], all[other]] = [all[other], all[i]];
     }
-    return all;
   }
 
   /** The range ends where the window is expected to, so that the engine looks no further. */
   private sweepRows(policy: Policy, samples: number, done: Found): void {
     const { store, clock, random } = this.context;
-    const isSmall =
-      this.countFor({ ...policy, isVolatile: false }) <= WINDOW_KEYS && this.counts.bytes <= WINDOW_BYTES;
+    const isSmall = this.liveKeys <= WINDOW_KEYS && this.counts.bytes <= WINDOW_BYTES;
     const from = isSmall ? dataKeyFrom(0) : (this.hand ?? dataKeyFrom(Math.floor(random.next() * SLOTS)));
     let end = parseDataKey(from).slot + 1;
     for (let keys = 0; end < SLOTS && (keys < WINDOW_KEYS || isSmall); end++) keys += this.counts.inSlot(end);
@@ -143,8 +216,12 @@ export class Candidates {
     const visit = ({ key, value }: Entry): boolean => {
       const row = parseDataKey(key);
       const record = store.decodeRow(row, value);
-      const candidate = record === CORRUPT ? undefined : this.of(policy, row, record, now);
-      if (candidate === undefined) return true;
+      if (record === CORRUPT) return true;
+      const candidate = this.of(policy, row, record, now);
+      if (candidate === undefined) {
+        this.keepIfLive(row, record);
+        return true;
+      }
       bytes += value.length;
       found.push(candidate);
       return isSmall || (found.length < 2 * WINDOW_KEYS && (bytes < WINDOW_BYTES || found.length < samples));
@@ -152,7 +229,9 @@ export class Candidates {
     this.walk({ from, to: dataKeyFrom(end) }, visit, (error, next) => {
       // After an error too: the rows behind a damaged table can still be read.
       this.hand = next ?? dataKeyFrom(end % SLOTS);
-      if (next === undefined && end === SLOTS) this.laps++;
+      const slots = (next === undefined ? end : parseDataKey(next).slot) - parseDataKey(from).slot;
+      this.laps += slots / SLOTS;
+      this.unlisted -= slots;
       done(error, found);
     });
   }

@@ -1,4 +1,6 @@
 import type { LiveCounts } from '../../storage/indexes/index.js';
+import type { DataKey } from '../../storage/records/index.js';
+import type { Version } from '../../storage/values/index.js';
 import type { NodeContext, NodePart } from '../node-part.js';
 import { type FrameReader, Message, type PeerId } from '../rpc/index.js';
 import type { ClusterSettings } from '../settings.js';
@@ -47,7 +49,7 @@ export class Eviction implements NodePart {
   ) {
     this.uses = new KeyUses(context, settings);
     this.peers = new PeerBounds(context);
-    this.candidates = new Candidates(context, counts, this.uses);
+    this.candidates = new Candidates(context, counts, this.uses, settings.cacheSize);
     this.deletes = new VictimDeletes(context, node);
     this.evictor = new Evictor(context, node.coordinator, this.candidates, this.deletes, {
       wanted: () => this.wanted(),
@@ -83,7 +85,8 @@ export class Eviction implements NodePart {
     this.bound = maxmemory;
     this.policy = policy;
     this.uses.noteFor(maxmemory > 0 ? policy : this.peers.policy);
-    this.counts.onLife = this.uses.isOn ? this.uses.forget : null;
+    this.counts.onLife = this.uses.isOn ? this.onLife : null;
+    if (maxmemory === 0) this.candidates.reset();
     this.evictor.goOn();
     this.moveCeiling();
     this.peers.tell(this.fill, policy);
@@ -125,6 +128,11 @@ export class Eviction implements NodePart {
     this.look();
     return isSound;
   }
+
+  private readonly onLife = (key: DataKey, born: Version | undefined): void => {
+    this.uses.forget(key, born);
+    if (born !== undefined) this.candidates.keep(key, born.hlc);
+  };
 
   private get margin(): number {
     return Math.min(MAX_MARGIN_BYTES, Math.floor(this.bound * MARGIN));

@@ -1,4 +1,5 @@
-import { loadAll, type RecordEntry } from '../../storage/records/index.js';
+import { liveBytes } from '../../storage/indexes/index.js';
+import { type RecordEntry, visitRecords } from '../../storage/records/index.js';
 import type { NodeContext } from '../node-part.js';
 import { type Coordinator, RequestKeys } from '../replication/index.js';
 import { QUORUM } from '../ring/index.js';
@@ -7,12 +8,13 @@ import type { Candidate, Candidates } from './candidates.js';
 import type { Policy } from './policy.js';
 import type { Victim, VictimDeletes } from './victim-deletes.js';
 
-/** A batch ends with so many keys, bytes or large collections: its records are in memory together. */
+/** A batch ends with so many keys or bytes: its records are in memory together. */
 const BATCH_KEYS = 1000;
 const BATCH_BYTES = 4 << 20;
-const BATCH_COLLECTIONS = 8;
 /** Chosen keys that are not needed within this time are chosen anew, ms. */
 const CHOICE_MS = 1000;
+/** A chosen key goes if this much is left of its coldness. */
+const STILL_COLD = 3 / 4;
 /** How long the deletes of a batch may take to reach this node's own copies, ms. */
 const ARRIVAL_MS = 250;
 /** The pause after a failure, ms, */
@@ -76,9 +78,10 @@ export class Evictor {
     if (now < this.restUntilMs) return;
     const policy = this.host.policy();
     if (policy !== this.chosenFor) this.candidates.reset();
-    if (policy !== this.chosenFor || now > this.chosenMs + CHOICE_MS) this.chosen = [];
+    if (policy !== this.chosenFor || now > this.chosenMs + CHOICE_MS)
+      for (const one of this.chosen.splice(0)) this.candidates.keep(one, one.hlc);
     this.chosenFor = policy;
-    if (this.chosen.length > 0) this.load(policy, this.take(wanted));
+    if (this.chosen.length > 0) this.evict(policy, Math.min(wanted, BATCH_BYTES));
     else if (!this.isChoosing) this.choose(policy);
   }
 
@@ -96,53 +99,35 @@ export class Evictor {
     });
   }
 
-  private take(wanted: number): Candidate[] {
-    const taken: Candidate[] = [];
-    let [bytes, collections] = [0, 0];
-    while (this.chosen.length > 0 && taken.length < BATCH_KEYS) {
-      const candidate = this.chosen.pop()!;
-      taken.push(candidate);
-      bytes += candidate.bytes ?? 0;
-      if (candidate.bytes === undefined) collections++;
-      if (bytes >= Math.min(wanted, BATCH_BYTES) || collections === BATCH_COLLECTIONS) break;
-    }
-    return taken;
-  }
-
-  private load(policy: Policy, taken: readonly Candidate[]): void {
-    const { store } = this.context;
+  /** Leaves out the chosen keys that were used meanwhile, and those that are not needed. */
+  private evict(policy: Policy, wanted: number): void {
+    const { store, clock } = this.context;
     this.isDeleting = true;
-    const entries = taken.map(({ db, slot, key }) => store.pin(db, slot, key));
-    loadAll(store, entries, () => {
-      const batch = this.confirm(policy, taken, entries);
-      if (batch.victims.length === 0) return this.context.clock.defer(() => this.end(batch));
+    const taken = this.chosen
+      .splice(-Math.min(BATCH_KEYS, Math.max(1, this.candidates.keysIn(wanted))))
+      .reverse();
+    const batch: Batch = { victims: [], entries: [] };
+    const now = clock.now();
+    let bytes = 0;
+    const visit = (entry: RecordEntry, i: number): boolean => {
+      const { db, slot, key, record } = entry;
+      const { coldness } = taken[i];
+      const fresh = this.candidates.of(policy, entry, record, now);
+      if (fresh === undefined || fresh.coldness < Math.min(coldness, coldness * STILL_COLD)) {
+        this.candidates.keepIfLive(entry, record);
+        return true;
+      }
+      bytes += liveBytes(key.length, record!);
+      batch.victims.push({ db, slot, key, digest: digestA(record!, store.writers) });
+      batch.entries.push(store.pin(db, slot, key));
+      return bytes < wanted;
+    };
+    visitRecords(store, taken, visit, (visited) => {
+      this.chosen.push(...taken.slice(visited).reverse());
+      const isWanted = batch.victims.length > 0 && policy === this.host.policy() && this.host.wanted() > 0;
+      if (!isWanted) return clock.defer(() => this.end(batch));
       this.deletes.delete(batch.victims, (count, hasFailed) => this.deleted(batch, count, hasFailed));
     });
-  }
-
-  /** Leaves out the keys that were written or used since they were chosen, and those that are not needed. */
-  private confirm(policy: Policy, taken: readonly Candidate[], entries: readonly RecordEntry[]): Batch {
-    const { store, clock } = this.context;
-    const batch: Batch = { victims: [], entries: [] };
-    const spare: Candidate[] = [];
-    let wanted = policy === this.host.policy() ? this.host.wanted() : 0;
-    const now = clock.now();
-    for (const [i, entry] of entries.entries()) {
-      const { db, slot, key, record } = entry;
-      const fresh = this.candidates.of(policy, entry, record, now);
-      const isCold =
-        fresh?.hlc === taken[i].hlc && fresh.coldness >= taken[i].coldness - Math.abs(taken[i].coldness) / 4;
-      if (isCold && wanted > 0) {
-        wanted -= fresh.bytes!;
-        batch.victims.push({ db, slot, key, digest: digestA(record!, store.writers) });
-        batch.entries.push(entry);
-        continue;
-      }
-      if (isCold) spare.push(fresh);
-      store.unpin(entry);
-    }
-    this.chosen.push(...spare.reverse());
-    return batch;
   }
 
   private deleted(batch: Batch, count: number, hasFailed: boolean): void {
@@ -197,6 +182,8 @@ export class Evictor {
   private release({ entries }: Batch): void {
     this.isDeleting = false;
     for (const entry of entries) {
+      // One that has changed may be gone and back, and is then listed twice.
+      this.candidates.keepIfLive(entry, entry.record);
       // It is not to take the place of what clients ask for.
       entry.passing = true;
       this.context.store.unpin(entry);

@@ -1,3 +1,4 @@
+import type { DataKey } from '../../storage/records/index.js';
 import { fnv1a, hlcToMs, type KeyRecord, type Version } from '../../storage/values/index.js';
 import type { NodeContext } from '../node-part.js';
 import type { StoredKey } from '../replication/index.js';
@@ -6,6 +7,8 @@ import { type FrameReader, Message, type PeerId } from '../rpc/index.js';
 import type { ClusterSettings } from '../settings.js';
 import { liveVersion, type Policy } from './policy.js';
 import { UseTable, useId } from './use-table.js';
+
+type Written = Pick<Version, 'hlc'>;
 
 /** Of `cache-size`, beside it. */
 const TABLE_SHARE = 1 / 4;
@@ -60,7 +63,8 @@ export class KeyUses {
   }
 
   /** A command is about to use the key, which has this record. */
-  touch({ db, slot, key }: StoredKey, record: KeyRecord | null, now: number): void {
+  touch({ db, slot, key }: StoredKey, record: KeyRecord | null, isWrite: boolean, now: number): void {
+    if (!isWrite && this.policy!.order === 'lrm') return;
     if (liveVersion(record, this.context.store.writers) === undefined) return;
     const id = useId(db, fnv1a(key));
     const { self, clusterLevel, alone } = this.context.topology();
@@ -95,7 +99,7 @@ export class KeyUses {
   }
 
   /** The key has come to life by the version `born`, or is gone: the uses of an earlier life do not count. */
-  readonly forget = (db: number, hash: number, born: Version | undefined): void => {
+  forget({ db, hash }: DataKey, born: Version | undefined): void {
     const place = this.table!.find(useId(db, hash));
     if (place < 0) return;
     const now = this.context.clock.now();
@@ -104,21 +108,21 @@ export class KeyUses {
       born === undefined ||
       (!this.isRestored(place) && this.idleAt(place, now) > idleSince(born, now) + 2 * TIME_MS);
     if (isEarlier) this.table!.remove(place);
-  };
+  }
 
-  idleMs(db: number, hash: number, version: Version, now: number): number {
-    const place = this.policy?.order === 'lrm' ? -1 : this.placeOf(db, hash);
+  idleMs(db: number, hash: number, version: Written, now: number): number {
+    const place = this.placeOf(db, hash);
     return place < 0 ? idleSince(version, now) : this.idleAt(place, now, hlcToMs(version.hlc));
   }
 
   /** Redis's logarithmic counter. */
-  frequency(db: number, hash: number, version: Version, now: number): number {
+  frequency(db: number, hash: number, version: Written, now: number): number {
     const place = this.placeOf(db, hash);
     return place < 0 ? this.decayed(LFU_FIRST, idleSince(version, now), now) : this.countAt(place, now);
   }
 
   /** Above 0, and the higher the sooner the key goes. Twice as cold is twice as long idle, or one step less of the counter. */
-  coldness(db: number, hash: number, version: Version, now: number): number {
+  coldness(db: number, hash: number, version: Written, now: number): number {
     const idleMs = this.idleMs(db, hash, version, now);
     return this.areCounted ? rarity(this.frequency(db, hash, version, now), idleMs) : 1 + idleMs;
   }
@@ -207,7 +211,7 @@ function timeOf(unixMs: number): number {
   return Math.floor(unixMs / TIME_MS) << 1;
 }
 
-function idleSince({ hlc }: Version, now: number): number {
+function idleSince({ hlc }: Written, now: number): number {
   return Math.max(0, now - hlcToMs(hlc));
 }
 

@@ -19,6 +19,7 @@ const KINDS = [
   'waiting',
   'handovers',
   'walks',
+  'cache',
   'commands',
   'steps',
 ] as const;
@@ -39,6 +40,7 @@ interface Options {
   readonly waiting?: true;
   readonly handovers?: true;
   readonly walks?: true;
+  readonly cache?: true;
   readonly commands?: true;
   readonly steps?: true;
   readonly plain?: true;
@@ -72,6 +74,7 @@ const options = new Command('simulate')
   .option('--waiting', 'clients that wait for jobs, and get each that was added')
   .option('--elastic', 'nodes join, leave, are replaced and removed, at the worst moments')
   .option('--handovers', 'nodes take slots over from their coordinators, and give them back')
+  .option('--cache', 'nothing but clients that write more than maxmemory')
   .option('--walks', 'clients that walk the whole keyspace, and miss nothing that was there all the time')
   .option('--commands', "clients that send pipelines, and commands of every family, to the server's own code")
   .option('--steps', 'only steps over slots and databases, while the ring or the mode changes: cheap seeds')

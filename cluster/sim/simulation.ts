@@ -11,6 +11,7 @@ import { JobQueue, type QueueHabits } from './clients/worker-client.js';
 import { TourClient } from './commands/command-tour.js';
 import { PipelineClient, type PipelineHabits } from './commands/pipeline-client.js';
 import { type UserHabits, UserWorkload } from './commands/user-clients.js';
+import { type CachePlan, CacheWorkload } from './eviction/cache-workload.js';
 import { type SerialPlan, SerialWorkload } from './linearizability/serial-workload.js';
 import { type StepPlan, StepWorkload } from './unsharded/step-workload.js';
 import { SimChaos, type Troubles } from './world/sim-chaos.js';
@@ -49,6 +50,8 @@ export interface Plan {
   readonly steps?: StepPlan;
   /** Clients that change users, beside the others. */
   readonly users?: UserHabits;
+  /** Clients that write more than `maxmemory`. There can be no others beside them. */
+  readonly cache?: CachePlan;
   /** A client sends commands of every family to the server's own code about so often, ms, and to every node after each heal. */
   readonly tourEveryMs?: number;
   /** The ring may have so few and so many members while slots move about, and the machines stand in so many racks. */
@@ -160,6 +163,7 @@ function* play(world: SimWorld, plan: Plan): Generator<number, Report> {
   const tourist = plan.tourEveryMs === undefined ? undefined : new TourClient(world, plan.tourEveryMs);
   const spanning = plan.steps && new StepWorkload(world, plan.steps);
   const users = plan.users && new UserWorkload(world, plan.users);
+  const cache = plan.cache && new CacheWorkload(world, plan.cache);
   const busy: readonly BusyClient[] = [
     ...clients,
     ...(serial?.clients ?? []),
@@ -167,6 +171,7 @@ function* play(world: SimWorld, plan: Plan): Generator<number, Report> {
     ...(collections?.flatMap((one) => one.clients) ?? []),
     ...(queue?.clients ?? []),
     ...pipeliners,
+    ...(cache?.clients ?? []),
     ...(spanning?.clients ?? []),
     ...(tourist === undefined ? [] : [tourist]),
     ...(users?.clients ?? []),
@@ -188,6 +193,7 @@ function* play(world: SimWorld, plan: Plan): Generator<number, Report> {
     if (world.whole) serial?.readAll();
     if (world.whole) spanning?.readAll();
     if (world.whole) tourist?.checkAll();
+    if (world.whole) cache?.check();
     if (world.whole) users?.check();
     if (world.checker.found.length > 0) break;
   }
@@ -216,8 +222,14 @@ function makeWorld(plan: Plan): SimWorld {
   });
 }
 
-function sendsCommands({ pipelines, steps, tourEveryMs, users }: Plan): boolean {
-  return pipelines !== undefined || steps !== undefined || tourEveryMs !== undefined || users !== undefined;
+function sendsCommands({ cache, pipelines, steps, tourEveryMs, users }: Plan): boolean {
+  return (
+    cache !== undefined ||
+    pipelines !== undefined ||
+    steps !== undefined ||
+    tourEveryMs !== undefined ||
+    users !== undefined
+  );
 }
 
 function usesRegisters(plan: Plan): boolean {
@@ -225,8 +237,8 @@ function usesRegisters(plan: Plan): boolean {
 }
 
 /** Whether somebody relies on writes that go through no register. A single node has none. */
-function writesPlainly({ clients, pipelines, nodes }: Plan): boolean {
-  return clients !== 0 || pipelines !== undefined || nodes === 1;
+function writesPlainly({ cache, clients, pipelines, nodes }: Plan): boolean {
+  return cache !== undefined || clients !== 0 || pipelines !== undefined || nodes === 1;
 }
 
 function makePipeliners(world: SimWorld, { pipelines }: Plan): PipelineClient[] {

@@ -1,6 +1,7 @@
 import { ALL, DEFAULT, type Level, QUORUM, SERIAL } from '../ring/levels.js';
 import { type Mix, USUAL_MIX } from './clients/sim-client.js';
 import { STEP_KINDS, type StepName } from './commands/pipeline-steps.js';
+import { cacheAlone } from './eviction/cache-plan.js';
 import {
   COORDINATOR_FAULTS,
   FAULTS,
@@ -47,6 +48,8 @@ export interface SwarmOptions {
   readonly commands?: boolean;
   /** Nothing but steps over slots and databases, while the ring or the mode changes: see `stepsAlone`. */
   readonly steps?: boolean;
+  /** Nothing but clients of a cache that evicts. Undefined: the seed decides, if it has its own mix. */
+  readonly cache?: boolean | undefined;
   /** The seed decides which of all these there are. */
   readonly mixed?: boolean;
 }
@@ -54,6 +57,7 @@ export interface SwarmOptions {
 const FAULT_CHANCE = 0.4;
 const CHANGE_CHANCE = 0.6;
 const UNSHARDED_CHANCE = 0.3;
+const CACHE_CHANCE = 0.08;
 const LEAST_VOTERS = 3;
 const PLAIN_STEPS: readonly StepName[] = ['push', 'push', 'push', 'set', 'set'];
 const OTHER_STEPS = (Object.keys(STEP_KINDS) as StepName[]).filter((name) => !PLAIN_STEPS.includes(name));
@@ -73,10 +77,13 @@ const UNWALKED = new Set([
  * what is left out brings out what it would have hidden). The choices do not depend on the options, as far as they can.
  */
 export function swarmPlan(given: SwarmOptions): Plan {
+  const ofCache = new SimRandom(`cache ${given.seed}`);
+  const isCache = ofCache.chance(CACHE_CHANCE) && given.mixed === true && given.steps !== true;
+  if (given.cache ?? isCache) return cacheAlone(swarmPlan({ ...given, cache: false }), ofCache);
   if (given.steps === true) {
     const random = new SimRandom(`steps ${given.seed}`);
     return stepsAlone(
-      swarmPlan({ ...given, steps: false, unsharded: true, elastic: random.chance(0.5) }),
+      swarmPlan({ ...given, steps: false, cache: false, unsharded: true, elastic: random.chance(0.5) }),
       random,
     );
   }

@@ -40,7 +40,7 @@ function of(versions: number): KeyRecord | null {
 }
 
 function change(before: number, after: number): void {
-  watch.changed(1, 2, 3, of(before), of(after), 1);
+  watch.changed(1, 2, 3, of(before), of(after), 'k');
 }
 
 describe('the watch over siblings', () => {

@@ -33,11 +33,11 @@ export class SiblingWatch implements RecordObserver {
     hash: number,
     before: KeyRecord | null,
     after: KeyRecord | null,
-    keyBytes: number,
+    key: string,
   ): void {
     const isSimple = after === null || after instanceof SingleRecord;
     if (!isSimple && after.siblings.length > 1) this.look(db, slot, before, after);
-    this.next.changed(db, slot, hash, before, after, keyBytes);
+    this.next.changed(db, slot, hash, before, after, key);
   }
 
   cleared(db: number, isAll: boolean): void {

@@ -294,7 +294,8 @@ export class CommandCall extends KeyAccess implements Routable, ServerCall {
   private noteUses(): void {
     const { keys, server, now } = this;
     if (this.noTouch && this.row.spec.name !== 'touch') return;
-    for (let i = 0; i < keys.count; i++) server.memory.uses.touch(keys.at(i), this.record(i), now);
+    for (let i = 0; i < keys.count; i++)
+      server.memory.uses.touch(keys.at(i), this.record(i), this.isWrite, now);
   }
 
   /** Most likely a text became longer than JavaScript allows. */

@@ -30,7 +30,7 @@ export function memory(server: ServerContext, store: RecordStore, sweeper: Sweep
     maxmemory,
     maxmemory_human: human(maxmemory),
     maxmemory_policy: maxmemoryPolicy,
-    key_use_table_bytes: server.memory.uses.bytes,
+    eviction_tables_bytes: server.memory.uses.bytes + server.memory.candidates.listBytes,
     mem_fragmentation_ratio: (rss / used).toFixed(2),
     mem_fragmentation_bytes: rss - used,
     mem_clients_normal: sum([...server.clients.values()].map(bytesOf)),

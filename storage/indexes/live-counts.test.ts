@@ -10,14 +10,14 @@ const RECORD: KeyRecord = {
 
 it('is exact when a key is removed before the background count has come to it', () => {
   const counts = new LiveCounts(4, new WriterTable());
-  counts.changed(0, 2, 0, RECORD, null, 1);
-  counts.changed(0, 2, 0, null, RECORD, 1);
+  counts.changed(0, 2, 0, RECORD, null, 'k');
+  counts.changed(0, 2, 0, null, RECORD, 'k');
   expect([counts.total(0), counts.slot(0, 2)]).toEqual([0, 0]);
 });
 
 it('never says less than nothing', () => {
   const counts = new LiveCounts(4, new WriterTable());
-  counts.changed(0, 2, 0, RECORD, null, 1);
+  counts.changed(0, 2, 0, RECORD, null, 'k');
   expect([counts.total(0), counts.slot(0, 2)]).toEqual([0, 0]);
   const kept = new LiveCounts(4, new WriterTable());
   expect(kept.restore(counts.save())).toBe(true);
@@ -31,13 +31,23 @@ it('knows when keys expire on average, also after a clean stop', () => {
     siblings: [{ ...RECORD.siblings[0], expireAt }],
   });
   const counts = new LiveCounts(4, new WriterTable());
-  counts.changed(0, 0, 0, null, RECORD, 1);
-  counts.changed(0, 1, 0, null, until(now + 10_000), 1);
-  counts.changed(0, 2, 0, null, until(now + 50_000), 1);
-  counts.changed(0, 2, 0, until(now + 50_000), until(now + 90_000), 1);
+  counts.changed(0, 0, 0, null, RECORD, 'k');
+  counts.changed(0, 1, 0, null, until(now + 10_000), 'k');
+  counts.changed(0, 2, 0, null, until(now + 50_000), 'k');
+  counts.changed(0, 2, 0, until(now + 50_000), until(now + 90_000), 'k');
   const kept = new LiveCounts(4, new WriterTable());
   kept.restore(counts.save());
   for (const one of [counts, kept]) expect([one.withExpiry(0), one.meanExpiry(0)]).toEqual([2, now + 50_000]);
-  kept.changed(0, 1, 0, until(now + 10_000), null, 1);
+  kept.changed(0, 1, 0, until(now + 10_000), null, 'k');
   expect(kept.meanExpiry(0)).toBe(now + 90_000);
+});
+
+it('takes what a build without live bytes has kept, and knows that they are to be measured', () => {
+  const counts = new LiveCounts(4, new WriterTable());
+  counts.changed(0, 2, 0, null, RECORD, 'key');
+  const saved = counts.save();
+  const [kept, old] = [counts.blank(), counts.blank()];
+  expect([kept.restore(saved), old.restore(saved.subarray(0, 17 + 4 * 4))]).toEqual([true, true]);
+  expect([kept.bytes, kept.isMeasured]).toEqual([64 + 3 + RECORD.siblings[0].payload.length, true]);
+  expect([old.total(0), old.isMeasured]).toEqual([1, false]);
 });

@@ -1,4 +1,4 @@
-import { DATABASES, INTERNAL_DB, type RecordObserver } from '../records/index.js';
+import { DATABASES, type DataKey, INTERNAL_DB, type RecordObserver } from '../records/index.js';
 import { type KeyRecord, standing, TOMBSTONE, type Version, type WriterTable } from '../values/index.js';
 import { liveBytes } from './live-bytes.js';
 
@@ -15,7 +15,7 @@ export class LiveCounts implements RecordObserver {
   /** False: the bytes lack those of large collections, or all that were there at the start, until `Recounter` has measured them. */
   isMeasured = true;
   /** A key has come to life, or is gone; null as long as nobody asks. */
-  onLife: ((db: number, hash: number, born: Version | undefined) => void) | null = null;
+  onLife: ((key: DataKey, born: Version | undefined) => void) | null = null;
   private readonly sizes = new Float64Array(DATABASES);
   private readonly totals: number[] = [];
   private clearedKeys = 0;
@@ -36,17 +36,17 @@ export class LiveCounts implements RecordObserver {
     hash: number,
     before: KeyRecord | null,
     after: KeyRecord | null,
-    keyBytes: number,
+    key: string,
   ): void {
     const old = standing(before, this.writers);
     const now = standing(after, this.writers);
     const was = alive(old);
     const is = alive(now);
-    if (was) this.sizes[db] -= liveBytes(keyBytes, before!);
-    if (is) this.sizes[db] += liveBytes(keyBytes, after!);
+    if (was) this.sizes[db] -= liveBytes(key.length, before!);
+    if (is) this.sizes[db] += liveBytes(key.length, after!);
     if (was !== is) {
       this.add(db, slot, is ? 1 : -1);
-      this.onLife?.(db, hash, is ? now : undefined);
+      this.onLife?.({ db, slot, hash, key }, is ? now : undefined);
     }
     const expired = was ? old!.expireAt : 0;
     const expires = is ? now!.expireAt : 0;

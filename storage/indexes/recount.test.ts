@@ -21,7 +21,7 @@ class Bench extends StoreBench {
     const found = new Summaries(this.counts.blank(), this.trees.blank());
     for (const key of KEYS) {
       const entry = this.pinLoaded(key);
-      found.changed(0, 0, entry.hash, null, entry.record ?? null, key.length);
+      found.changed(0, 0, entry.hash, null, entry.record ?? null, key);
       this.store.unpin(entry);
     }
     return said(found);

@@ -155,7 +155,7 @@ export class Recounter {
     const newer = new Set<string>();
     for (const { db, slot, hash, key, record } of ahead) {
       newer.add(`${db} ${key}`);
-      found.changed(db, slot, hash, null, record ?? null, key.length);
+      found.changed(db, slot, hash, null, record ?? null, key);
     }
     const bodies = withBodies ? new BodyWalk(this.store, (db, n) => found.counts.addBytes(db, n)) : undefined;
     const visit = (row: DataKey, value: Buffer): boolean => {
@@ -164,7 +164,7 @@ export class Recounter {
       const record = this.store.readRow(row, value);
       if (record !== null) uncached.add(row.db, record);
       if (record === null || newer.has(`${row.db} ${row.key}`)) return true;
-      found.changed(row.db, row.slot, row.hash, null, record, row.key.length);
+      found.changed(row.db, row.slot, row.hash, null, record, row.key);
       const head = headOf(record);
       if (head !== undefined && bodies === undefined) found.counts.isMeasured = false;
       else if (head !== undefined) bodies!.add(row, head);

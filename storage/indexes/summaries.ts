@@ -36,9 +36,9 @@ export class Summaries implements RecordObserver {
     hash: number,
     before: KeyRecord | null,
     after: KeyRecord | null,
-    keyBytes: number,
+    key: string,
   ): void {
-    this.counts.changed(db, slot, hash, before, after, keyBytes);
+    this.counts.changed(db, slot, hash, before, after, key);
     // What a damaged record was in the trees is not known either: its leaf is summed again.
     this.trees.changed(db, slot, hash, before === UNKNOWN ? null : before, after);
   }

@@ -229,7 +229,7 @@ export class RecordStore implements CommitHost {
     const record = next === null ? null : inMemory(next, this.writers);
     const before = entry.corrupt ? UNKNOWN : (entry.record ?? null);
     this.commits.beforePut(entry);
-    this.observer.changed(entry.db, entry.slot, entry.hash, before, record, entry.key.length);
+    this.observer.changed(entry.db, entry.slot, entry.hash, before, record, entry.key);
     this.cache.replace(entry, record);
     if (this.onChanged !== null) this.onChanged(entry, before, record);
     if (entry.corrupt) this.heal(entry);
@@ -341,7 +341,7 @@ export class RecordStore implements CommitHost {
       const left = this.options.admit(db, entry.record);
       this.cache.replace(entry, left);
       // Newer than the mark: written while the flush was on its way. It is so new that it is cached.
-      if (left !== null) this.observer.changed(db, entry.slot, entry.hash, null, left, entry.key.length);
+      if (left !== null) this.observer.changed(db, entry.slot, entry.hash, null, left, entry.key);
     });
   }
 
@@ -440,7 +440,7 @@ export class RecordStore implements CommitHost {
     const loaded = (): void => {
       this.askedAgain--;
       const found = entry.dirtySeq === seq ? (entry.record ?? null) : null;
-      this.observer.changed(entry.db, entry.slot, entry.hash, lost, found, entry.key.length);
+      this.observer.changed(entry.db, entry.slot, entry.hash, lost, found, entry.key);
       this.onChanged?.(entry, lost, found);
       if (entry.loadError !== null) this.doubt(entry);
     };

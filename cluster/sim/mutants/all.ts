@@ -2,6 +2,7 @@ import { blockingMutants } from './blocking-mutants.js';
 import { collectionMutants } from './collection-mutants.js';
 import { commandMutants } from './command-mutants.js';
 import { contextMutants } from './context-mutants.js';
+import { evictionMutants } from './eviction-mutants.js';
 import { groupMutants } from './group-mutants.js';
 import { handoverMutants } from './handover-mutants.js';
 import { healingMutants } from './healing-mutants.js';
@@ -36,6 +37,7 @@ export const MUTANTS: ReadonlyMap<string, Mutant> = new Map(
     logMutants,
     commandMutants,
     groupMutants,
+    evictionMutants,
     userMutants,
   ]
     .flat()

@@ -1,0 +1,31 @@
+import { describe, expect, it } from 'vitest';
+import { UseTable, useId } from './use-table.js';
+
+const IDS = Array.from({ length: 20_000 }, (_, i) => useId(0, i + 1));
+
+/** Each id is used after the one before. */
+function filled(maxBytes: number): UseTable {
+  const table: UseTable = new UseTable(
+    () => maxBytes,
+    (place) => -table.times[place],
+  );
+  for (const [time, id] of IDS.entries()) {
+    const place = table.add(id);
+    table.times[place] = time;
+  }
+  return table;
+}
+
+describe('the table of uses', () => {
+  it('keeps its entries while it grows', () => {
+    const table = filled(1 << 30);
+    expect(IDS.filter((id, time) => table.times[table.find(id)] !== time)).toEqual([]);
+    expect(table.bytes).toBeLessThan(40 * IDS.length);
+  });
+
+  it('gives up the coldest at its bound', () => {
+    const table = filled(50_000);
+    expect(table.bytes).toBeLessThanOrEqual(50_000);
+    expect(IDS.slice(-4000).filter((id) => table.find(id) < 0)).toEqual([]);
+  });
+});

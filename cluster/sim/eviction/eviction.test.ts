@@ -1,0 +1,32 @@
+import { describe, expect, it } from 'vitest';
+import { evictionMutants } from '../mutants/eviction-mutants.js';
+import { hunt } from '../mutants/hunt.js';
+import { simulate } from '../simulation.js';
+import { swarmPlan } from '../swarm.js';
+import { boundOnOneReplica, readElsewhere } from './eviction-scenes.js';
+
+describe('eviction', () => {
+  it.each(evictionMutants.map(({ name }) => name))('the scene passes, and finds "%s"', (name) => {
+    expect(hunt(name, 1)).toMatchObject({ seed: 1, without: '' });
+  });
+
+  it('keeps the bound of one node in a sharded cluster', () => {
+    expect(boundOnOneReplica(1, 'yes')).toEqual([]);
+  });
+
+  it('counts the reads of other nodes under LFU', () => {
+    expect(readElsewhere(1, 'allkeys-lfu')).toEqual([]);
+  });
+
+  it.each([
+    { seed: 1, unsharded: false, elastic: true },
+    { seed: 2, unsharded: true, elastic: true },
+  ])('keeps its promises under faults: %o', (options) => {
+    const plan = swarmPlan({ ...options, cache: true, nodes: 4, minutes: 0.4 });
+    const cache = { ...plan.cache!, policy: 'volatile-lru', boundBytes: 5000, isOnAll: true } as const;
+    const { violations, world } = simulate({ ...plan, cache });
+    expect(violations).toEqual([]);
+    const evicted = world.nodes.map(({ instance }) => instance!.assembly.eviction.evictor.counters.evicted);
+    expect(Math.max(...evicted)).toBeGreaterThan(0);
+  });
+});
