@@ -180,11 +180,14 @@ export const promiserLosesDisk: Scene = (seed) => {
   scene.ask(first, 'SET other 1');
   second.crash(true);
   second.loseDisk();
-  second.start();
-  third.start();
-  world.runUntil(() => world.whole);
   // It stays empty, as a node does for long that has much to copy.
   world.network.cutBoth(second.address, third.address);
+  second.start();
+  third.start();
+  const { topology } = first.instance!.node;
+  world.runUntil(
+    () => topology.peers.every((peer) => topology.alive[peer] === 1) && second.instance?.node.ready === true,
+  );
   scene.ask(first, 'SET other 2');
   world.runFor(NOTICED_MS);
   scene.expect('keys that were written without it', scene.ask(first, 'MGET a b'), '[1 1]');
