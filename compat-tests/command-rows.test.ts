@@ -57,7 +57,8 @@ function facts({ elements }: Reply): unknown {
     arity: arity.text,
     flags: plain(flags, true),
     positions: [first.text, last.text, step.text],
-    categories: plain(categories, true),
+    // WAIT is in @blocking since Redis 7.2: acl.test.ts compares the categories with the newest.
+    categories: (plain(categories, true) as string[]).filter((one) => name.text !== 'wait' || one !== '+@blocking'),
     keySpecs: keySpecs.elements.map(({ elements: pairs }) => withoutNotes(pairs)),
   };
 }

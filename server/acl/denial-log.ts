@@ -27,6 +27,7 @@ export interface DenialEntry extends Denied {
 export class DenialLog {
   /** Newest first. */
   entries: DenialEntry[] = [];
+  /** As in Redis, CONFIG RESETSTAT leaves them. */
   readonly counts: Record<Denied['reason'], number> = { auth: 0, command: 0, key: 0, channel: 0 };
   private nextId = 0;
 
@@ -53,9 +54,5 @@ export class DenialLog {
     const old = at < 0 ? { id: this.nextId++, count: 0, createdMs: updatedMs } : entries.splice(at, 1)[0];
     entries.unshift({ ...old, ...denied, object, userName, updatedMs, count: old.count + 1 });
     entries.length = Math.min(entries.length, this.maxLength());
-  }
-
-  resetCounts(): void {
-    Object.assign(this.counts, { auth: 0, command: 0, key: 0, channel: 0 });
   }
 }

@@ -227,8 +227,10 @@ export function flagsIn(
     if (words.slice(1).includes('get')) return ['RW', 'access', 'update'];
     return words.slice(1).some((word) => /^ifd?(eq|ne)$/.test(word)) ? ['RW', 'update'] : ['OW', 'update'];
   }
-  const changes = words.some((word, i) => (word === 'set' || word === 'incrby') && i + 3 < words.length);
-  return changes ? ['RW', 'access', 'update'] : ['RO', 'access'];
+  // BITFIELD reads if all of it is GET and OVERFLOW.
+  let at = 0;
+  while (words[at] === 'get' || words[at] === 'overflow') at += words[at] === 'get' ? 3 : 2;
+  return at === words.length ? ['RO', 'access'] : ['RW', 'access', 'update'];
 }
 
 /** The keys at the run's positions. */

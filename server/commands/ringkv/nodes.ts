@@ -87,7 +87,7 @@ const wait: ServerCommandSpec = {
   note: "It answers at once, with the replicas that the connection's write level guarantees",
   complexity: 'O(1)',
   syntax: 'WAIT numreplicas timeout',
-  extraCategories: ['@connection'],
+  extraCategories: ['@blocking', '@connection'],
   notInGroup: true,
   run(call) {
     if (!/^-?(0|[1-9]\d{0,17})$/.test(call.argv[1]))

@@ -75,7 +75,6 @@ const resetstat: ServerCommandSpec = {
   run({ reply, server }) {
     server.stats.reset();
     server.scripts.evicted = 0;
-    server.denials.resetCounts();
     server.memory.evictor.counters.evicted = 0;
     for (const row of server.table.everyRow()) row.resetStats();
     reply.ok();
