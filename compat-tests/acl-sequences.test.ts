@@ -1,7 +1,7 @@
 // @module-tag redis
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
-import { categoriesOf } from '../server/table/index.js';
 import { commandTable } from '../server/commands/all.js';
+import { categoriesOf } from '../server/table/index.js';
 import { aclStep, CONNECTIONS, USERS } from './differential/acl-steps.js';
 import { Random } from './differential/random.js';
 import { parseReply } from './differential/reply-tree.js';
@@ -28,9 +28,15 @@ class Side {
     const connection = this.connections[number] ?? (await this.open(number));
     this.connections[number] = connection;
     // Redis does not answer a wrong AUTH while it has earlier replies to send.
-    const auth = Math.max(0, commands.findIndex(([name]) => name === 'AUTH'));
+    const auth = Math.max(
+      0,
+      commands.findIndex(([name]) => name === 'AUTH'),
+    );
     try {
-      return [...(await connection.pipeline(commands.slice(0, auth))), ...(await connection.pipeline(commands.slice(auth)))];
+      return [
+        ...(await connection.pipeline(commands.slice(0, auth))),
+        ...(await connection.pipeline(commands.slice(auth))),
+      ];
     } catch {
       this.connections[number] = undefined;
       return [CLOSED];
@@ -50,7 +56,9 @@ class Side {
 
 /** ACL LOG without times, ids and the line of the client. */
 function withoutCircumstances(log: string): string[] {
-  return parseReply(log).elements.map(({ elements }) => elements.map(({ text }, i) => (i < 10 || i % 2 === 0 ? text : '')).join(' '));
+  return parseReply(log).elements.map(({ elements }) =>
+    elements.map(({ text }, i) => (i < 10 || i % 2 === 0 ? text : '')).join(' '),
+  );
 }
 
 describe.runIf(process.env['NEWEST_REDIS'])('users are what they are in the newest Redis', () => {
@@ -90,32 +98,48 @@ describe.runIf(process.env['NEWEST_REDIS'])('users are what they are in the newe
     return seen;
   }
 
-  describe.each([
-    { nodes: 1, seeds: IS_LONG ? 200 : 8 },
-  ])('on $nodes of our nodes', ({ nodes, seeds }) => {
+  describe.each([{ nodes: 1, seeds: IS_LONG ? 200 : 8 }])('on $nodes of our nodes', ({ nodes, seeds }) => {
     let cluster: RingCluster;
     beforeAll(async () => {
       cluster = await RingCluster.start(nodes, { sharding: 'auto' });
     });
     afterAll(() => cluster.stop());
 
-    it(`under random rules and commands, from ${CONNECTIONS} connections`, async () => {
-      let seen = '';
-      for (let seed = 1; seed <= seeds; seed++) seen += (await play(cluster, seed, 400)).join('');
-      for (const reply of [CLOSED, 'WRONGPASS', 'to run the', 'access a key', 'access a channel', 'option of SORT', 'rules changed'])
-        expect(seen).toContain(reply);
-    }, IS_LONG ? 600_000 : 60_000);
+    it(
+      `under random rules and commands, from ${CONNECTIONS} connections`,
+      async () => {
+        let seen = '';
+        for (let seed = 1; seed <= seeds; seed++) seen += (await play(cluster, seed, 400)).join('');
+        for (const reply of [
+          CLOSED,
+          'WRONGPASS',
+          'to run the',
+          'access a key',
+          'access a channel',
+          'option of SORT',
+          'rules changed',
+        ])
+          expect(seen).toContain(reply);
+      },
+      IS_LONG ? 600_000 : 60_000,
+    );
   });
 
   it('with the same commands in each category', async () => {
     const rows = [...commandTable().everyRow()];
-    const names = async (...argv: string[]): Promise<string[]> => parseReply(await redis.command(...argv)).elements.map(({ text }) => text);
+    const names = async (...argv: string[]): Promise<string[]> =>
+      parseReply(await redis.command(...argv)).elements.map(({ text }) => text);
     const inRedis = new Set(await names('COMMAND', 'LIST'));
     const shared = rows.filter(({ spec }) => inRedis.has(spec.name));
     for (const category of await names('ACL', 'CAT')) {
       const theirs = new Set(await names('ACL', 'CAT', category));
-      const differing = shared.filter(({ spec }) => categoriesOf(spec).includes(`@${category}`) !== theirs.has(spec.name));
-      expect(differing.map(({ spec }) => spec.name), category).toEqual([]);
+      const differing = shared.filter(
+        ({ spec }) => categoriesOf(spec).includes(`@${category}`) !== theirs.has(spec.name),
+      );
+      expect(
+        differing.map(({ spec }) => spec.name),
+        category,
+      ).toEqual([]);
     }
   });
 });

@@ -58,7 +58,9 @@ function facts({ elements }: Reply): unknown {
     flags: plain(flags, true),
     positions: [first.text, last.text, step.text],
     // WAIT is in @blocking since Redis 7.2: acl.test.ts compares the categories with the newest.
-    categories: (plain(categories, true) as string[]).filter((one) => name.text !== 'wait' || one !== '+@blocking'),
+    categories: (plain(categories, true) as string[]).filter(
+      (one) => name.text !== 'wait' || one !== '+@blocking',
+    ),
     keySpecs: keySpecs.elements.map(({ elements: pairs }) => withoutNotes(pairs)),
   };
 }

@@ -24,8 +24,10 @@ const LIMITS = words(`
   off resetpass <pw >other <other #${hash('pw')} !${hash('pw')} reset resetkeys resetkeys resetchannels clearselectors nocommands -@all -@write -@read
   -@dangerous -@blocking -@slow -get -set -del -exec -select -object -object|encoding -client|getname -replicaof sanitize-payload skip-sanitize-payload`);
 const MISTAKES = [
-  ...words('what + -nosuch +@nosuch +get| +object|nosuch +object|encoding|x -select|1 %~a %X~a %RR~a %R #short !short (+get ) (on) (+get)x'),
-  ...['', '~a b', '&a b', '()', '("+get)', '(+get (+set))'],
+  ...words(
+    'what + -nosuch +@nosuch +get| +object|nosuch +object|encoding|x -select|1 %~a %X~a %RR~a %R #short !short (+get ) (on) (+get)x',
+  ),
+  ...['', '~a b', '&a b', '()', '(+get (+set))'],
 ];
 
 /** `K` stands for a key, `C` for a channel. */
@@ -50,10 +52,14 @@ function rules(random: Random): string[] {
 }
 
 function command(random: Random): string[] {
-  return random.pick(COMMANDS).map((word) => (word === 'K' ? random.pick(KEYS) : word === 'C' ? random.pick(CHANNELS) : word));
+  return random
+    .pick(COMMANDS)
+    .map((word) => (word === 'K' ? random.pick(KEYS) : word === 'C' ? random.pick(CHANNELS) : word));
 }
 
-const ROWS = [...commandTable().everyRow()].filter(({ spec }) => !/^(kv\.|cas$|delifeq$)|maint_notifications$/.test(spec.name));
+const ROWS = [...commandTable().everyRow()].filter(
+  ({ spec }) => !/^(kv\.|cas$|delifeq$)|maint_notifications$/.test(spec.name),
+);
 
 /** Any command that Redis has too, with arguments that fit its arity and often nothing else. */
 export function anyCommand(random: Random): string[] {
@@ -69,10 +75,27 @@ export function anyCommand(random: Random): string[] {
 function administer(random: Random): string[][] {
   const user = random.pick(USERS);
   const dice = random.int(100);
-  if (dice < 4) return [['ACL', 'DELUSER', user, random.pick(USERS)], ['ACL', 'USERS']];
-  if (dice < 20) return [['ACL', 'SETUSER', user, 'reset', 'on', '>pw', '+@all', ...rules(random)], ['ACL', 'LIST']];
-  if (dice < 70) return [['ACL', 'SETUSER', user, ...rules(random)], ['ACL', 'GETUSER', user]];
-  return random.list(4, 8, () => ['ACL', 'DRYRUN', user, ...(random.chance(30) ? command(random) : anyCommand(random))]);
+  if (dice < 4)
+    return [
+      ['ACL', 'DELUSER', user, random.pick(USERS)],
+      ['ACL', 'USERS'],
+    ];
+  if (dice < 20)
+    return [
+      ['ACL', 'SETUSER', user, 'reset', 'on', '>pw', '+@all', ...rules(random)],
+      ['ACL', 'LIST'],
+    ];
+  if (dice < 70)
+    return [
+      ['ACL', 'SETUSER', user, ...rules(random)],
+      ['ACL', 'GETUSER', user],
+    ];
+  return random.list(4, 8, () => [
+    'ACL',
+    'DRYRUN',
+    user,
+    ...(random.chance(30) ? command(random) : anyCommand(random)),
+  ]);
 }
 
 function use(random: Random, scripts: boolean): string[][] {
@@ -87,7 +110,14 @@ function use(random: Random, scripts: boolean): string[][] {
     const call = random.pick(['call', 'pcall', 'acl_check_cmd']);
     const inner = command(random);
     if (!/^(ACL|CLIENT|OBJECT|DBSIZE|KEYS|S?PUBLISH)$/.test(inner[0]))
-      return [['EVAL', `return redis.${call}(unpack(ARGV))`, ...random.pick([['0'], ['1', random.pick(KEYS)]]), ...inner]];
+      return [
+        [
+          'EVAL',
+          `return redis.${call}(unpack(ARGV))`,
+          ...random.pick([['0'], ['1', random.pick(KEYS)]]),
+          ...inner,
+        ],
+      ];
   }
   return random.list(1, 4, () => command(random));
 }

@@ -42,7 +42,7 @@ function sightOf(reply: Reply): SeenMember {
   };
 }
 
-/** `ringkv health`: asks a node for PING; one that wants a password, has renamed PING or cannot serve yet is alive too. Ends the process with 0 or 1. */
+/** `ringkv health`: asks a node for PING; one that wants a password, forbids or has renamed PING or cannot serve yet is alive too. Ends the process with 0 or 1. */
 export function checkHealth(node: NodePort): Promise<void> {
   return new Promise(() => {
     // It tells the node nothing, so whoever answers may.
@@ -51,7 +51,9 @@ export function checkHealth(node: NodePort): Promise<void> {
     socket.on('error', () => process.exit(1));
     socket.on('close', () => process.exit(1));
     socket.on('data', (reply) =>
-      process.exit(/^(\+PONG|-NOAUTH|-LOADING|-ERR unknown command)/.test(reply.toString('latin1')) ? 0 : 1),
+      process.exit(
+        /^(\+PONG|-NOAUTH|-NOPERM|-LOADING|-ERR unknown command)/.test(reply.toString('latin1')) ? 0 : 1,
+      ),
     );
   });
 }
