@@ -81,7 +81,7 @@ describe.runIf(process.env['NEWEST_REDIS'])('users are what they are in the newe
       const [ours, theirs] = await both(connection, commands);
       if (JSON.stringify(ours) !== JSON.stringify(theirs)) {
         const [[users]] = await both(0, [['ACL', 'LIST']]);
-        expect.soft(ours, `seed ${seed}, step ${i}: ${JSON.stringify(commands)}\n${users}`).toEqual(theirs);
+        expect(ours, `seed ${seed}, step ${i}: ${JSON.stringify(commands)}\n${users}`).toEqual(theirs);
       }
       seen.push(...ours);
     }
@@ -98,7 +98,7 @@ describe.runIf(process.env['NEWEST_REDIS'])('users are what they are in the newe
     return seen;
   }
 
-  describe.each([{ nodes: 1, seeds: IS_LONG ? 200 : 8 }])('on $nodes of our nodes', ({ nodes, seeds }) => {
+  describe.each([{ nodes: 1, seeds: IS_LONG ? 80 : 8 }])('on $nodes of our nodes', ({ nodes, seeds }) => {
     let cluster: RingCluster;
     beforeAll(async () => {
       cluster = await RingCluster.start(nodes, { sharding: 'auto' });

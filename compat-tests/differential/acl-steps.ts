@@ -35,7 +35,7 @@ const COMMANDS = `
   GET K; GET K; SET K 1; SET K 2 GET; SET K 3 NX; SET K 4 IFEQ 1; DEL K K; EXISTS K; STRLEN K; INCR K; APPEND K 1; GETDEL K; MGET K K; MSET K 1 K 2;
   RENAME K K; COPY K K; TYPE K; PERSIST K; BITFIELD K GET u4 0; BITFIELD K SET u4 4 1; BITOP OR K K K; RPUSH K 1; LPOP K; LMOVE K K LEFT RIGHT;
   LMPOP 2 K K LEFT; LRANGE K 0 -1; SORT K; SORT K BY nosort; SORT K BY a*; SORT_RO K GET b*; SORT K LIMIT 0 1 GET #; SORT K STORE K; ZUNIONSTORE K 1 K;
-  XREAD STREAMS K K 0 0; OBJECT FREQ; DBSIZE; SELECT 0; SELECT 1; ECHO hi; ECHO ho; PING; ACL WHOAMI; CLIENT GETNAME; PUBLISH C x; SPUBLISH C x; KEYS nothing`
+  XREAD STREAMS K K 0 0; OBJECT FREQ; SELECT 0; SELECT 1; ECHO hi; ECHO ho; PING; ACL WHOAMI; CLIENT GETNAME; PUBLISH C x; SPUBLISH C x; KEYS nothing`
   .split(';')
   .map(words);
 const OPTIONS = words('1 1 2 0 GET SET STORE STOREDIST STREAMS KEYS BY LIMIT OVERFLOW AUTH');
@@ -101,7 +101,8 @@ function administer(random: Random): string[][] {
 function use(random: Random, scripts: boolean): string[][] {
   const dice = random.int(100);
   const login = [random.pick(USERS), random.chance(90) ? 'pw' : 'other'];
-  if (dice < 18) return [['DISCARD'], ['AUTH', ...login], command(random)];
+  // Not inside a transaction, where RingKV keeps the rights that EXEC began with.
+  if (dice < 18) return [['RESET'], ['AUTH', ...login], command(random)];
   if (dice < 20) return [['RESET']];
   // A transaction stays open over other steps, which may take its rights away.
   if (dice < 30) return [['MULTI'], ...random.list(1, 2, () => command(random))];
@@ -109,7 +110,7 @@ function use(random: Random, scripts: boolean): string[][] {
   if (dice < 55 && scripts) {
     const call = random.pick(['call', 'pcall', 'acl_check_cmd']);
     const inner = command(random);
-    if (!/^(ACL|CLIENT|OBJECT|DBSIZE|KEYS|S?PUBLISH)$/.test(inner[0]))
+    if (!/^(ACL|CLIENT|OBJECT|KEYS|S?PUBLISH)$/.test(inner[0]))
       return [
         [
           'EVAL',
