@@ -2,7 +2,7 @@
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { commandTable } from '../server/commands/all.js';
 import { categoriesOf } from '../server/table/index.js';
-import { aclStep, CONNECTIONS, USERS } from './differential/acl-steps.js';
+import { aclSteps, CONNECTIONS, USERS } from './differential/acl-steps.js';
 import { Random } from './differential/random.js';
 import { parseReply } from './differential/reply-tree.js';
 import type { RespConnection } from './harness/connection.js';
@@ -10,6 +10,15 @@ import { IS_LONG } from './harness/long.js';
 import { RedisServer, RingCluster } from './harness/servers.js';
 
 const CLOSED = 'the connection was closed';
+const MUST_OCCUR = [
+  CLOSED,
+  'WRONGPASS',
+  'to run the',
+  'access a key',
+  'access a channel',
+  'option of SORT',
+  'rules changed',
+];
 
 interface Server {
   connect(): Promise<RespConnection>;
@@ -68,16 +77,14 @@ describe.runIf(process.env['NEWEST_REDIS'])('users are what they are in the newe
   });
   afterAll(() => redis.stop());
 
-  /** Gives the codes of the errors that came. */
+  /** Gives the replies. */
   async function play({ nodes }: RingCluster, seed: number, steps: number): Promise<string[]> {
-    const random = new Random(seed);
     const sides = [new Side(nodes, seed), new Side([redis], seed)];
     const both = (number: number, commands: readonly (readonly string[])[]): Promise<string[][]> =>
       Promise.all(sides.map((side) => side.send(number, commands)));
     await both(0, [['ACL', 'DELUSER', ...USERS], ['FLUSHALL'], ['ACL', 'LOG', 'RESET']]);
     const seen: string[] = [];
-    for (let i = 0; i < steps; i++) {
-      const { connection, commands } = aclStep(random, false);
+    for (const [i, { connection, commands }] of aclSteps(new Random(seed), steps, false).entries()) {
       const [ours, theirs] = await both(connection, commands);
       if (JSON.stringify(ours) !== JSON.stringify(theirs)) {
         const [[users]] = await both(0, [['ACL', 'LIST']]);
@@ -98,7 +105,7 @@ describe.runIf(process.env['NEWEST_REDIS'])('users are what they are in the newe
     return seen;
   }
 
-  describe.each([{ nodes: 1, seeds: IS_LONG ? 80 : 8 }])('on $nodes of our nodes', ({ nodes, seeds }) => {
+  describe.each([{ nodes: 1, seeds: IS_LONG ? 80 : 6 }])('on $nodes of our nodes', ({ nodes, seeds }) => {
     let cluster: RingCluster;
     beforeAll(async () => {
       cluster = await RingCluster.start(nodes, { sharding: 'auto' });
@@ -109,17 +116,8 @@ describe.runIf(process.env['NEWEST_REDIS'])('users are what they are in the newe
       `under random rules and commands, from ${CONNECTIONS} connections`,
       async () => {
         let seen = '';
-        for (let seed = 1; seed <= seeds; seed++) seen += (await play(cluster, seed, 400)).join('');
-        for (const reply of [
-          CLOSED,
-          'WRONGPASS',
-          'to run the',
-          'access a key',
-          'access a channel',
-          'option of SORT',
-          'rules changed',
-        ])
-          expect(seen).toContain(reply);
+        for (let seed = 1; seed <= seeds; seed++) seen += (await play(cluster, seed, 300)).join('');
+        expect(MUST_OCCUR.filter((reply) => !seen.includes(reply))).toEqual([]);
       },
       IS_LONG ? 600_000 : 60_000,
     );

@@ -123,7 +123,31 @@ function use(random: Random, scripts: boolean): string[][] {
   return random.list(1, 4, () => command(random));
 }
 
-export function aclStep(random: Random, scripts: boolean): AclStep {
-  if (random.chance(35)) return { connection: 0, commands: administer(random) };
-  return { connection: random.between(1, CONNECTIONS - 1), commands: use(random, scripts) };
+/** A user logs in and queues commands, and is changed before EXEC. */
+function overtakenTransaction(random: Random, connection: number): AclStep[] {
+  const user = random.pick(USERS);
+  const change = (...all: string[]): AclStep => ({
+    connection: 0,
+    commands: [['ACL', 'SETUSER', user, ...all]],
+  });
+  return [
+    change('on', '>pw', '+@all', 'allkeys', 'allchannels'),
+    {
+      connection,
+      commands: [['RESET'], ['AUTH', user, 'pw'], ['MULTI'], ...random.list(1, 5, () => command(random))],
+    },
+    change(...random.some(60, ['resetkeys', 'resetchannels', '-@write']), ...rules(random)),
+    { connection, commands: [['EXEC']] },
+  ];
+}
+
+export function aclSteps(random: Random, count: number, scripts: boolean): AclStep[] {
+  const some = (): AclStep[] => {
+    if (random.chance(35)) return [{ connection: 0, commands: administer(random) }];
+    const connection = random.between(1, CONNECTIONS - 1);
+    return random.chance(6)
+      ? overtakenTransaction(random, connection)
+      : [{ connection, commands: use(random, scripts) }];
+  };
+  return random.list(count, count, some).flat();
 }

@@ -2,6 +2,7 @@ import type { Blocking, BlockingCommand, Ending, Visit, VisitDone } from '../../
 import { slotOf } from '../../../cluster/ring/index.js';
 import { SELF } from '../../../cluster/rpc/index.js';
 import type { Awaited, BlockingCalls, LateReply, Reading, ServerCall } from '../../call/index.js';
+import { refuseByRights } from '../../commands/index.js';
 import { Errors, type ReplyBytes } from '../../resp/index.js';
 import { type CommandCall, replyingTo } from '../command-call.js';
 import type { Executor } from '../executor.js';
@@ -48,7 +49,9 @@ export class BlockingCommands implements BlockingCalls {
     const { node } = this.executor;
     const isFar =
       node.ready && target !== undefined && !inOneGroup(node.topology, slotOf(target), slotOf(keys[0]));
-    return isFar ? Errors.crossSlot : this.executor.objection(call);
+    if (isFar) return Errors.crossSlot;
+    // Its user may have been changed while XREAD was reading.
+    return refuseByRights(call.server, call.client, call.row, call.argv) ?? this.executor.objection(call);
   }
 }
 
