@@ -36,16 +36,8 @@ class Side {
   async send(number: number, commands: readonly (readonly string[])[]): Promise<string[]> {
     const connection = this.connections[number] ?? (await this.open(number));
     this.connections[number] = connection;
-    // Redis does not answer a wrong AUTH while it has earlier replies to send.
-    const auth = Math.max(
-      0,
-      commands.findIndex(([name]) => name === 'AUTH'),
-    );
     try {
-      return [
-        ...(await connection.pipeline(commands.slice(0, auth))),
-        ...(await connection.pipeline(commands.slice(auth))),
-      ];
+      return await connection.pipeline(commands);
     } catch {
       this.connections[number] = undefined;
       return [CLOSED];
@@ -105,7 +97,7 @@ describe.runIf(process.env['NEWEST_REDIS'])('users are what they are in the newe
     return seen;
   }
 
-  describe.each([{ nodes: 1, seeds: IS_LONG ? 80 : 6 }])('on $nodes of our nodes', ({ nodes, seeds }) => {
+  describe.each([{ nodes: 1, seeds: IS_LONG ? 80 : 5 }, { nodes: 3, seeds: IS_LONG ? 20 : 3 }])('on $nodes of our nodes', ({ nodes, seeds }) => {
     let cluster: RingCluster;
     beforeAll(async () => {
       cluster = await RingCluster.start(nodes, { sharding: 'auto' });

@@ -221,6 +221,14 @@ describe('when a user is changed', () => {
     expect(await admin.command('GET', 'k')).toBe('$4\r\nhere\r\n');
   });
 
+  it('a transaction does not touch a key that was taken away before EXEC', async () => {
+    const user = await userWith('~* +@all');
+    await user.pipeline([['DEL', 'k'], ['MULTI'], ['SET', 'k', '1'], ['SET', 'mine', '1']]);
+    await send(admin, 'ACL SETUSER u resetkeys ~mine');
+    expect(texts(await user.command('EXEC'))).toEqual([expect.stringMatching(/touch the specified keys$/), 'OK']);
+    expect(await admin.command('EXISTS', 'k')).toBe(':0\r\n');
+  });
+
   it('subscribers that have lost a channel are closed, and no others, as in Redis', async () => {
     const subscriptions = [
       'SUBSCRIBE news.a',

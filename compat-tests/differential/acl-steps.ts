@@ -101,12 +101,10 @@ function administer(random: Random): string[][] {
 function use(random: Random, scripts: boolean): string[][] {
   const dice = random.int(100);
   const login = [random.pick(USERS), random.chance(90) ? 'pw' : 'other'];
-  // Not inside a transaction, where RingKV keeps the rights that EXEC began with.
-  if (dice < 18) return [['RESET'], ['AUTH', ...login], command(random)];
+  // It comes first: Redis does not answer a wrong AUTH while it has earlier replies to send.
+  if (dice < 18) return [['AUTH', ...login], command(random)];
   if (dice < 20) return [['RESET']];
-  // A transaction stays open over other steps, which may take its rights away.
-  if (dice < 30) return [['MULTI'], ...random.list(1, 2, () => command(random))];
-  if (dice < 45) return [['EXEC']];
+  if (dice < 35) return [['MULTI'], ...random.list(1, 3, () => command(random)), ['EXEC']];
   if (dice < 55 && scripts) {
     const call = random.pick(['call', 'pcall', 'acl_check_cmd']);
     const inner = command(random);
@@ -123,7 +121,7 @@ function use(random: Random, scripts: boolean): string[][] {
   return random.list(1, 4, () => command(random));
 }
 
-/** A user logs in and queues commands, and is changed before EXEC. */
+/** A user logs in and queues commands, and is changed before EXEC. It keeps its keys: Redis 8.8 does not check those again. */
 function overtakenTransaction(random: Random, connection: number): AclStep[] {
   const user = random.pick(USERS);
   const change = (...all: string[]): AclStep => ({
@@ -131,12 +129,12 @@ function overtakenTransaction(random: Random, connection: number): AclStep[] {
     commands: [['ACL', 'SETUSER', user, ...all]],
   });
   return [
-    change('on', '>pw', '+@all', 'allkeys', 'allchannels'),
+    change('reset', 'on', '>pw', '+@all', 'allkeys', 'allchannels'),
     {
       connection,
       commands: [['RESET'], ['AUTH', user, 'pw'], ['MULTI'], ...random.list(1, 5, () => command(random))],
     },
-    change(...random.some(60, ['resetkeys', 'resetchannels', '-@write']), ...rules(random)),
+    change(...random.some(40, words('resetchannels -@write -@string -select -sort off'))),
     { connection, commands: [['EXEC']] },
   ];
 }
