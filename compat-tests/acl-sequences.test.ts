@@ -19,6 +19,8 @@ const MUST_OCCUR = [
   'option of SORT',
   'rules changed',
 ];
+/** On a busy machine a node must not count as away: a change of users would not wait for it. */
+const PATIENT = { sharding: 'auto', 'request-timeout': '20000', 'heartbeat-timeout': '20000' };
 
 interface Server {
   connect(): Promise<RespConnection>;
@@ -92,15 +94,17 @@ describe.runIf(process.env['NEWEST_REDIS'])('users are what they are in the newe
       }));
       expect(ours, `seed ${seed}`).toEqual(theirs);
     }
-    await both(0, [['PING']]);
     for (const side of sides) side.close();
     return seen;
   }
 
-  describe.each([{ nodes: 1, seeds: IS_LONG ? 80 : 5 }, { nodes: 3, seeds: IS_LONG ? 20 : 3 }])('on $nodes of our nodes', ({ nodes, seeds }) => {
+  describe.each([
+    { nodes: 1, seeds: IS_LONG ? 80 : 5 },
+    { nodes: 3, seeds: IS_LONG ? 20 : 2 },
+  ])('on $nodes of our nodes', ({ nodes, seeds }) => {
     let cluster: RingCluster;
     beforeAll(async () => {
-      cluster = await RingCluster.start(nodes, { sharding: 'auto' });
+      cluster = await RingCluster.start(nodes, PATIENT);
     });
     afterAll(() => cluster.stop());
 

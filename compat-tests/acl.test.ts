@@ -225,7 +225,10 @@ describe('when a user is changed', () => {
     const user = await userWith('~* +@all');
     await user.pipeline([['DEL', 'k'], ['MULTI'], ['SET', 'k', '1'], ['SET', 'mine', '1']]);
     await send(admin, 'ACL SETUSER u resetkeys ~mine');
-    expect(texts(await user.command('EXEC'))).toEqual([expect.stringMatching(/touch the specified keys$/), 'OK']);
+    expect(texts(await user.command('EXEC'))).toEqual([
+      expect.stringMatching(/touch the specified keys$/),
+      'OK',
+    ]);
     expect(await admin.command('EXISTS', 'k')).toBe(':0\r\n');
   });
 

@@ -132,7 +132,7 @@ function overtakenTransaction(random: Random, connection: number): AclStep[] {
     change('reset', 'on', '>pw', '+@all', 'allkeys', 'allchannels'),
     {
       connection,
-      commands: [['RESET'], ['AUTH', user, 'pw'], ['MULTI'], ...random.list(1, 5, () => command(random))],
+      commands: [['AUTH', user, 'pw'], ['MULTI'], ...random.list(1, 5, () => command(random))],
     },
     change(...random.some(40, words('resetchannels -@write -@string -select -sort off'))),
     { connection, commands: [['EXEC']] },

@@ -40,14 +40,24 @@ export function allowedCalls({ commands }: Selector, { spec, parent }: CommandRo
 
 export type Matcher = (name: string) => boolean;
 
-/** Most patterns are a prefix and a star, which needs no glob. */
+/** Most patterns are a prefix and a star, which needs no glob. Most others fail at their plain beginning. */
 export function matcherOf(globs: readonly string[]): Matcher {
-  const matchers = globs.map((glob): Matcher => {
-    if (!/^[^*?[\\]*\*$/.test(glob)) return (name) => globMatch(glob, name);
-    const prefix = glob.slice(0, -1);
-    return (name) => name.startsWith(prefix);
+  const patterns = globs.map((glob) => {
+    const [prefix] = glob.split(/[*?[\\]/, 1);
+    return { glob, prefix, isPrefix: glob === `${prefix}*` };
   });
-  return matchers.length === 1 ? matchers[0] : (name) => matchers.some((matches) => matches(name));
+  return (name) => {
+    for (const { glob, prefix, isPrefix } of patterns)
+      if (beginsWith(name, prefix) && (isPrefix || globMatch(glob, name))) return true;
+    return false;
+  };
+}
+
+/** V8 inlines this, whereas `startsWith` with a prefix that is no constant is a call. */
+function beginsWith(name: string, prefix: string): boolean {
+  if (name.length < prefix.length) return false;
+  for (let i = 0; i < prefix.length; i++) if (name.charCodeAt(i) !== prefix.charCodeAt(i)) return false;
+  return true;
 }
 
 export function keysText({ keys }: Selector): string {
