@@ -1,5 +1,5 @@
 // @module-tag redis
-import { afterAll, beforeAll, describe, expect, it } from 'vitest';
+import { afterAll, beforeAll, describe, expect, it, vi } from 'vitest';
 import { commandTable } from '../server/commands/all.js';
 import { categoriesOf } from '../server/table/index.js';
 import { aclSteps, CONNECTIONS, USERS } from './differential/acl-steps.js';
@@ -20,7 +20,12 @@ const MUST_OCCUR = [
   'rules changed',
 ];
 /** On a busy machine a node must not count as away: a change of users would not wait for it. */
-const PATIENT = { sharding: 'auto', 'request-timeout': '20000', 'heartbeat-timeout': '20000' };
+const PATIENT = {
+  sharding: 'auto',
+  'request-timeout': '20000',
+  'heartbeat-interval': '2000',
+  'heartbeat-timeout': '20000',
+};
 
 interface Server {
   connect(): Promise<RespConnection>;
@@ -105,6 +110,12 @@ describe.runIf(process.env['NEWEST_REDIS'])('users are what they are in the newe
     let cluster: RingCluster;
     beforeAll(async () => {
       cluster = await RingCluster.start(nodes, PATIENT);
+      // Until each node hears all others.
+      for (const node of cluster.nodes)
+        await vi.waitUntil(
+          async () => (await node.command('ACL', 'SETUSER', USERS[0], 'reset')) === '+OK\r\n',
+          30_000,
+        );
     });
     afterAll(() => cluster.stop());
 
