@@ -19,7 +19,7 @@ const CHANNELS = words('news news.a chat');
 const GRANTS = words(`
   on on >pw >pw nopass +@all +@all allcommands +@read +@write +@string +@Keyspace +@transaction +@scripting +@connection +@pubsub +@list +@fast +@slow
   +get +SET +multi +exec +eval +sort +select|1 +echo|Hi +object +object|encoding +acl|whoami +client +client|getname +lolwut +module|list +@array
-  ~a* ~a* ~b? ~c ~[ab]1 ~\xe4 %R~b* %W~b* %R~* %W~* %rw~c %W~a1 ~* allkeys &news &news* &chat &* allchannels`);
+  ~a* ~a* ~b? ~c ~[ab]1 ~\xe4 %R~b* %W~b* %R~* %W~?* %rw~c %W~a1 ~* allkeys &news &news* &chat &* allchannels`);
 const LIMITS = words(`
   off resetpass <pw >other <other #${hash('pw')} !${hash('pw')} reset resetkeys resetkeys resetchannels clearselectors nocommands -@all -@write -@read
   -@dangerous -@blocking -@slow -get -set -del -exec -select -object -object|encoding -client|getname -replicaof sanitize-payload skip-sanitize-payload`);
@@ -34,7 +34,7 @@ const MISTAKES = [
 const COMMANDS = `
   GET K; GET K; SET K 1; SET K 2 GET; SET K 3 NX; SET K 4 IFEQ 1; DEL K K; EXISTS K; STRLEN K; INCR K; APPEND K 1; GETDEL K; MGET K K; MSET K 1 K 2;
   RENAME K K; COPY K K; TYPE K; PERSIST K; BITFIELD K GET u4 0; BITFIELD K SET u4 4 1; BITOP OR K K K; RPUSH K 1; LPOP K; LMOVE K K LEFT RIGHT;
-  LMPOP 2 K K LEFT; LRANGE K 0 -1; SORT K; SORT K BY nosort; SORT K BY a*; SORT_RO K GET b*; SORT K LIMIT 0 1 GET #; SORT K STORE K; ZUNIONSTORE K 1 K;
+  LMPOP 2 K K LEFT; LRANGE K 0 -1; SORT K; SORT K BY nosort; SORT K BY a*; SORT K GET a*; SORT K ALPHA BY b* GET #; SORT_RO K GET b*; SORT K LIMIT 0 1 GET #; SORT K STORE K; ZUNIONSTORE K 1 K;
   XREAD STREAMS K K 0 0; OBJECT FREQ; SELECT 0; SELECT 1; ECHO hi; ECHO ho; PING; ACL WHOAMI; CLIENT GETNAME; PUBLISH C x; SPUBLISH C x; KEYS nothing`
   .split(';')
   .map(words);

@@ -54,8 +54,7 @@ export function withRule(selector: Selector, rule: string, { table }: RuleContex
   switch (rule[0]) {
     case '~':
     case '%':
-      // `%R~* %W~* ~a` is printed as `~* ~a`, and has to be read back.
-      return selector.keys === 'all' && table === null ? selector : withKeys(selector, rule);
+      return withKeys(selector, rule);
     case '&':
       return withChannel(selector, rule.slice(1));
     case '+':
@@ -75,8 +74,11 @@ function withKeys(selector: Selector, rule: string): Selector {
   const [, letters = 'rw', glob = ''] = parts;
   const access = (/r/i.test(letters) ? READ : 0) | (/w/i.test(letters) ? WRITE : 0);
   const at = keys.findIndex((pattern) => pattern.glob === glob);
-  if (at < 0) return { ...selector, keys: [...keys, { glob, access }] };
-  return { ...selector, keys: keys.with(at, { glob, access: access | keys[at].access }) };
+  const merged =
+    at < 0 ? [...keys, { glob, access }] : keys.with(at, { glob, access: access | keys[at].access });
+  // `%R~* %W~*` is printed as `~*`, behind which no pattern could be read back.
+  const every = merged.find((pattern) => pattern.glob === '*' && pattern.access === (READ | WRITE));
+  return { ...selector, keys: every === undefined ? merged : [every] };
 }
 
 function withChannel(selector: Selector, glob: string): Selector {

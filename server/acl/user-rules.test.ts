@@ -39,7 +39,7 @@ it('the text of a user gives a user with the same login and rights, whatever the
     const copy = userFrom('u', user.text);
     expect(copy.login).toEqual(user.login);
     expect(denials(copy)).toEqual(denials(user));
-    expect(userFrom('u', copy.text).text).toBe(copy.text);
+    expect(copy.text).toBe(user.text);
   };
   fc.assert(fc.property(fc.array(fc.constantFrom(...RULES), { maxLength: 12 }), readsBack), { numRuns: 500 });
 });
