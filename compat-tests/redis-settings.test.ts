@@ -6,7 +6,6 @@ import { BROKEN_PROMISES } from '../server/config/broken-promises.js';
 import { IDLE_SETTINGS } from '../server/config/idle-settings.js';
 import { REDIS_SETTINGS } from '../server/config/redis-settings.js';
 import { Settings } from '../server/config/settings.js';
-import { SETTINGS } from '../server/config/table.js';
 import { parseReply } from './differential/reply-tree.js';
 import type { RespConnection } from './harness/connection.js';
 import { RedisServer, RingCluster, temporaryFolder } from './harness/servers.js';
@@ -113,9 +112,9 @@ describe('every setting of Redis', () => {
 });
 
 describe.runIf(NEWEST)('a setting without effect', () => {
-  const idle = [...IDLE_SETTINGS].filter(([name]) => !(name in SETTINGS));
+  const idle = [...IDLE_SETTINGS];
 
-  it('has the default that it has in Redis, but for the log and snapshots', async () => {
+  it('has the default that it has in Redis, but for appendonly', async () => {
     const theirs = { ...(await get(older, '*')), ...(await get(newest, ...IDLE_SETTINGS.keys())) };
     const differing = idle.filter(([name, { byDefault }]) => theirs[name] !== byDefault);
     expect(differing.map(([name]) => name)).toEqual(['appendonly']);

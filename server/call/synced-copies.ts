@@ -43,21 +43,20 @@ export class SyncedCopies {
   sync({ writes, writeLevel }: ClientState, progress: (copies: number, isFinal: boolean) => void): void {
     const { node } = this;
     const { peers, epoch, clusterLevel } = node.topology;
-    const { synced, logged, sinceMs } = writes;
+    const { period, sinceMs } = writes;
+    if (period === 0) return progress(this.copiesAt(writeLevel), true);
     writes.reported();
-    if (logged === Number.POSITIVE_INFINITY)
-      return progress(
-        Number.isFinite(synced) ? Math.min(synced, this.copiesAt(SERIAL)) : this.copiesAt(writeLevel),
-        true,
-      );
     // A change of the ring keeps every acknowledged write, but maybe not each of its copies.
-    const copies = epoch === writes.epoch ? logged : 1;
+    const most = epoch === writes.epoch ? Number.POSITIVE_INFINITY : 1;
+    const synced = Math.min(writes.synced, most);
+    if (writes.logged === Number.POSITIVE_INFINITY) return progress(synced, true);
+    const copies = Math.min(writes.logged, most);
     let unconfirmed = peers.length + 1;
     let unanswered = unconfirmed;
     const tell = (): void => progress(Math.max(0, Math.min(synced, copies - unconfirmed)), unanswered === 0);
     const take = (isSynced: boolean): void => {
       unanswered--;
-      if (isSynced) unconfirmed--;
+      if (isSynced && --unconfirmed === 0) writes.confirmed(period);
       tell();
     };
     tell();

@@ -106,6 +106,15 @@ describe('WAITAOF', () => {
     expect(scene.world.queue.now - before).toBeLessThan(250);
   });
 
+  it('remembers what all have confirmed, until the next write', () => {
+    const scene = new Scene(3);
+    expect(scene.ask(SET, WAIT)).toEqual([1, 1]);
+    scene.replicas[1].crash();
+    scene.world.runFor(NOTICED_MS);
+    expect(scene.ask(WAIT)).toEqual([1, 1]);
+    expect(scene.ask(SET, WAIT)).toEqual([1, 0]);
+  });
+
   it('counts the majority of an unsharded cluster while a node is down', () => {
     const scene = new Scene(3, { sharding: 'auto' });
     scene.replicas[0].crash();

@@ -16,7 +16,7 @@ export const waitaof: ServerCommandSpec = {
   since: '7.2.0',
   group: 'generic',
   summary: 'Syncs the writes of this connection to disk, and tells how many copies are safe',
-  note: 'It covers the writes since the previous `WAITAOF`. All members sync once, whatever `appendfsync` says, and then it answers, also with fewer copies than asked for: check the reply. It counts the copies that the write level guarantees, less one for each member that does not confirm; the first copy counts as local. In a transaction or script it counts none',
+  note: 'It covers the writes since the previous `WAITAOF`. All members sync once, whatever `appendfsync` says, and then it answers, also with fewer copies than asked for: check the reply. It counts the copies that the write level guarantees, less one for each member that does not confirm, and one at most if the ring has changed since. The first copy counts as local. In a transaction or script it counts none',
   complexity: 'O(N) for N members',
   syntax: 'WAITAOF numlocal numreplicas timeout',
   extraCategories: ['@connection'],
