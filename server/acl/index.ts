@@ -13,6 +13,7 @@ export {
 } from './configured.js';
 export { type Denial, denialLine, denialText } from './denial.js';
 export { DenialLog, type Denied } from './denial-log.js';
+export { ALL_RIGHTS, type Rights, rightsFrom } from './rights.js';
 export { channelsText, keysText, type Selector } from './selector.js';
 export { hasBlanks } from './selector-rules.js';
 export { OPEN_DEFAULT, User } from './user.js';

@@ -1,3 +1,4 @@
+import type { Denial } from '../acl/index.js';
 import type { ReplyBytes } from '../resp/index.js';
 import type { Call, CommandRow, KeyRef } from '../table/index.js';
 
@@ -25,6 +26,8 @@ export interface ScriptReport {
   readonly shown: readonly string[];
   /** The keys that it has read, for CLIENT TRACKING. */
   readonly reads: readonly string[];
+  /** The calls that its user had no right to, for ACL LOG. */
+  readonly denials: readonly Denial[];
 }
 
 /** MULTI and WATCH of one client. The executor carries them out, and takes only calls that it has made itself. */

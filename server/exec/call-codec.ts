@@ -2,6 +2,7 @@ import { constants } from 'node:buffer';
 import type { Visit } from '../../cluster/blocking/index.js';
 import { NO_ROOM, TOO_LONG } from '../../cluster/rpc/index.js';
 import { packStrings, unpackStrings } from '../../storage/values/index.js';
+import { ALL_RIGHTS, type Denial, type Rights, rightsFrom } from '../acl/index.js';
 import type { ExecOutcome, QueuedCommand, ScriptReport, WatchedKey } from '../client/index.js';
 import type { ReplyBytes, RespVersion } from '../resp/index.js';
 import type { CommandTable } from '../table/index.js';
@@ -102,15 +103,27 @@ export function decodeRequest(payload: string, table: CommandTable): RemoteReque
   return request && { ...request, caller: caller! };
 }
 
-function encodeCaller({ isMonitored, reads }: ScriptCaller): string {
-  return packStrings([(isMonitored ? 'm' : '') + (reads === 'reported' ? 't' : '')])!;
+function encodeCaller({ userName, rights, isMonitored, reads }: ScriptCaller): string {
+  const flags = (isMonitored ? 'm' : '') + (reads === 'reported' ? 't' : '');
+  return packStrings([flags, userName, rights.isAll ? '' : rights.text])!;
 }
 
 function decodeCaller(text: string): ScriptCaller | undefined {
   const parts = unpackStrings(text);
-  if (parts?.length !== 1) return undefined;
-  const [flags] = parts;
-  return { isMonitored: flags.includes('m'), reads: flags.includes('t') ? 'reported' : 'ignored' };
+  if (parts?.length !== 3) return undefined;
+  const [flags, userName] = parts;
+  const rights = decodeRights(parts[2]);
+  const reads = flags.includes('t') ? 'reported' : 'ignored';
+  return rights && { userName, rights, isMonitored: flags.includes('m'), reads };
+}
+
+function decodeRights(text: string): Rights | undefined {
+  try {
+    return text === '' ? ALL_RIGHTS : rightsFrom(text);
+  } catch {
+    // Rules that this node cannot read: the request is not run.
+    return undefined;
+  }
 }
 
 /** What could not be done has its error in the place of each reply. */
@@ -129,7 +142,9 @@ function repliesOf(outcome: readonly ReplyBytes[], reports?: readonly ScriptRepo
   const length = outcome.reduce((sum, reply) => sum + lengthOf(reply), 0);
   if (length > constants.MAX_STRING_LENGTH) return undefined;
   if (reports === undefined) return ['ok', ...outcome.map(encodeReply)];
-  const lists = reports.flatMap(({ shown, reads }) => [shown, reads]).map((list) => packStrings(list));
+  const lists = reports
+    .flatMap(({ shown, reads, denials }) => [shown, reads, denials.map(encodeDenial)])
+    .map((list) => packStrings(list));
   const packed = lists.every((list) => list !== undefined) ? packStrings(lists) : undefined;
   return packed === undefined ? undefined : ['reported', packed, ...outcome.map(encodeReply)];
 }
@@ -137,8 +152,18 @@ function repliesOf(outcome: readonly ReplyBytes[], reports?: readonly ScriptRepo
 function decodeReports(packed: string): ScriptReport[] {
   const lists = (unpackStrings(packed) ?? []).map((list) => unpackStrings(list) ?? []);
   const reports: ScriptReport[] = [];
-  for (let at = 0; at + 2 <= lists.length; at += 2) reports.push({ shown: lists[at], reads: lists[at + 1] });
+  for (let at = 0; at + 3 <= lists.length; at += 3)
+    reports.push({ shown: lists[at], reads: lists[at + 1], denials: lists[at + 2].map(decodeDenial) });
   return reports;
+}
+
+function encodeDenial({ reason, object }: Denial): string {
+  return `${reason} ${object}`;
+}
+
+function decodeDenial(text: string): Denial {
+  const end = text.indexOf(' ');
+  return { reason: text.slice(0, end) as Denial['reason'], object: text.slice(end + 1) };
 }
 
 /** A reply to another node's command, as it travels. */

@@ -1,6 +1,7 @@
 import { type Operation, type Request, RequestKeys, type Route } from '../../cluster/replication/index.js';
 import { DEFAULT, type Level, slotOf } from '../../cluster/ring/index.js';
 import { type KeyRecord, visible } from '../../storage/values/index.js';
+import { ALL_RIGHTS, type Rights } from '../acl/index.js';
 import type { ClientState, QueuedCommand, ScriptReport, WatchedKey } from '../client/index.js';
 import { CommandError } from '../resp/index.js';
 import type { OwnWrite, ScriptNeeds } from '../scripts/index.js';
@@ -129,6 +130,11 @@ export abstract class Step implements Request, Whole {
     if (isOfScript) call.remembered = row.isRead && (reads ?? 'remembered') === 'remembered';
     else if (reads !== undefined) call.remembered = row.isRead && reads !== 'ignored';
     return call;
+  }
+
+  /** Those of its scripts. */
+  get rights(): Rights {
+    return this.input.caller?.rights ?? ALL_RIGHTS;
   }
 
   newTrace(): ScriptTrace {

@@ -1,8 +1,9 @@
 import { librariesOf } from './library-dump.js';
 import type { LibraryStore } from './library-store.js';
 import { libraryName } from './library-text.js';
-import type { LuaEngine, Functions as Registered } from './lua/engine.js';
+import type { Functions as Registered } from './lua/engine.js';
 import type { LuaFunction } from './lua/register-function.js';
+import type { LuaEngines } from './lua-engines.js';
 
 /** A library as FUNCTION LIST shows it. */
 export interface Library {
@@ -20,12 +21,12 @@ export class FunctionLibraries {
   private catalogue: ReadonlyMap<string, Library> | undefined;
 
   constructor(
-    private readonly engine: LuaEngine,
+    private readonly engines: LuaEngines,
     private readonly store: LibraryStore,
   ) {
     store.fact.onChange = () => {
       this.catalogue = undefined;
-      engine.flushLibraries();
+      for (const engine of engines.all) engine.flushLibraries();
     };
   }
 
@@ -34,7 +35,7 @@ export class FunctionLibraries {
     if (this.catalogue !== undefined) return this.catalogue;
     const all = new Map<string, Library>();
     for (const [name, code] of this.store.codes) {
-      const functions = this.engine.library(code);
+      const functions = this.engines.forCatalogue.library(code);
       // It was loaded on another node: here it would be at fault only if that runs another version.
       if (typeof functions !== 'string') all.set(name, { name, code, functions });
     }
@@ -96,7 +97,7 @@ export class FunctionLibraries {
     if (typeof named === 'string') return named;
     const { name } = named;
     if (others.has(name) && !mayReplace) return `ERR Library '${name}' already exists`;
-    const functions = this.engine.library(code);
+    const functions = this.engines.forCatalogue.library(code);
     if (typeof functions === 'string') return functions;
     if (functions.size === 0) return 'ERR No functions registered';
     const taken = new Set<string>();

@@ -27,7 +27,7 @@ export type JobEnd = { readonly reply: ReplyBytes } | { readonly place: string }
 export type Asked =
   | { readonly argv: string[]; readonly resp: 2 | 3 }
   | { readonly batch: readonly string[][] }
-  | { readonly isCommand: string[] }
+  | { readonly check: string[] }
   | { readonly level: number; readonly text: string };
 
 /** What runs a long script. */

@@ -51,7 +51,7 @@ function run({ source, input, resp, mayBatch }: Job): JobEnd {
     resp: 2,
     command: (argv) => ask({ argv, resp: calls.resp }),
     send: mayBatch ? addToBatch : undefined,
-    isCommand: (argv) => ask({ isCommand: argv }) !== '',
+    check: (argv) => ask({ check: argv }),
     log: (level, text) => void ask({ level, text }),
   };
   try {

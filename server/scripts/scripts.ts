@@ -1,9 +1,11 @@
+import type { Rights } from '../acl/index.js';
 import type { ReplyWriter } from '../resp/index.js';
 import { FunctionLibraries } from './functions.js';
 import type { LibraryStore } from './library-store.js';
 import { LongScripts, NOT_BUSY } from './long-scripts.js';
 import { LuaEngine, type ScriptInput, type Source } from './lua/engine.js';
 import type { ScriptCalls } from './lua/redis-library.js';
+import { LuaEngines } from './lua-engines.js';
 import { readScript, type Script, sha1hex } from './script-text.js';
 
 /** Scripts known only because EVAL has run them: beyond it the one not used for the longest time is forgotten, as in Redis since 7.4. */
@@ -47,7 +49,7 @@ export const YES = '1';
 export class Scripts {
   private readonly loaded = new Map<string, Script>();
   private readonly passing = new Map<string, Script>();
-  private readonly engine: LuaEngine;
+  private readonly engines: LuaEngines;
   readonly functions: FunctionLibraries;
   readonly long: LongScripts;
   /** Scripts that were forgotten to make room. */
@@ -61,20 +63,16 @@ export class Scripts {
     private readonly libraries: LibraryStore,
   ) {
     this.long = new LongScripts(elapsed, thresholdMs);
-    this.engine = new LuaEngine(elapsed, () => this.long.turnMs);
-    this.functions = new FunctionLibraries(this.engine, libraries);
+    this.engines = new LuaEngines(() => new LuaEngine(elapsed, () => this.long.turnMs));
+    this.functions = new FunctionLibraries(this.engines, libraries);
   }
 
   /** The script of EVAL, or an error line. It is known from here on. */
-  take(body: string): Script | string {
+  take(body: string, rights: Rights): Script | string {
     const known = this.find(sha1hex(body));
     if (known !== undefined) return known;
-    const script = this.check(body);
-    if (typeof script === 'string') return script;
-    this.passing.set(script.sha, script);
-    if (this.passing.size <= MAX_PASSING) return script;
-    this.passing.delete(this.passing.keys().next().value!);
-    this.evicted++;
+    const script = this.check(body, rights);
+    if (typeof script !== 'string') this.keepPassing(script);
     return script;
   }
 
@@ -105,8 +103,8 @@ export class Scripts {
   }
 
   /** In this thread. What `calls` throws comes through, and so does `ScriptTimeout`. */
-  run({ source }: Program, input: ScriptInput, calls: ScriptCalls, reply: ReplyWriter): void {
-    this.engine.runSource(source, input, calls, reply);
+  run({ source }: Program, input: ScriptInput, calls: ScriptCalls, reply: ReplyWriter, rights: Rights): void {
+    this.engines.of(rights).runSource(source, input, calls, reply);
   }
 
   /** Ends the long script of this node, or else those of the others: a load balancer may have sent its client anywhere. `done` gets an error line, or null. */
@@ -122,7 +120,8 @@ export class Scripts {
   fetch(name: string, done: () => void, tries = 1): void {
     this.askAll(GET + name.toLowerCase(), (answers) => {
       const found = answers.find((answer) => answer?.startsWith(YES));
-      if (found !== undefined) this.take(found!.slice(1));
+      const script = found === undefined ? '' : readScript(found!.slice(1));
+      if (typeof script !== 'string' && this.find(script.sha) === undefined) this.keepPassing(script);
       const nobodyAnswered = answers.every((answer) => answer === null);
       if (nobodyAnswered && this.others.members() > 0 && tries < MOST_TRIES)
         this.others.later(() => this.fetch(name, done, tries + 1));
@@ -142,8 +141,8 @@ export class Scripts {
   }
 
   /** SCRIPT LOAD: `done` gets its name when every node that can be reached knows it, or an error line. */
-  load(body: string, done: (error: string | null, sha: string) => void): void {
-    const script = this.check(body);
+  load(body: string, rights: Rights, done: (error: string | null, sha: string) => void): void {
+    const script = this.check(body, rights);
     if (typeof script === 'string') return done(script, '');
     this.keep(script);
     this.askAll(LOAD + body, () => done(null, script.sha));
@@ -175,9 +174,16 @@ export class Scripts {
     return YES;
   }
 
-  private check(body: string): Script | string {
+  private check(body: string, rights: Rights): Script | string {
     const script = readScript(body);
-    return typeof script === 'string' ? script : (this.engine.objection(script) ?? script);
+    return typeof script === 'string' ? script : (this.engines.of(rights).objection(script) ?? script);
+  }
+
+  private keepPassing(script: Script): void {
+    this.passing.set(script.sha, script);
+    if (this.passing.size <= MAX_PASSING) return;
+    this.passing.delete(this.passing.keys().next().value!);
+    this.evicted++;
   }
 
   private keep(script: Script): void {
@@ -188,7 +194,7 @@ export class Scripts {
   private forget(): void {
     this.loaded.clear();
     this.passing.clear();
-    this.engine.flush();
+    for (const engine of this.engines.all) engine.flush();
   }
 
   private askAll(question: string, done: (answers: readonly (string | null)[]) => void): void {

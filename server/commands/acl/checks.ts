@@ -6,7 +6,7 @@ import { clientLine } from '../connection/client-list.js';
 
 /** Why the user may not run the command, or the one inside it if it is KV.AT. */
 export function denialOf(
-  { rights }: User,
+  { rights }: Pick<User, 'rights'>,
   row: CommandRow,
   argv: readonly string[],
   table: CommandTable,

@@ -136,7 +136,7 @@ const SUBCOMMANDS: readonly ServerCommandSpec[] = [
     syntax: 'SCRIPT LOAD script',
     run(call) {
       const late = call.later();
-      call.server.scripts.load(call.argv[2], (error, sha) => {
+      call.server.scripts.load(call.argv[2], call.client.user.rights, (error, sha) => {
         if (error === null) late.reply.bulk(sha);
         else late.reply.error(error);
         late.done();

@@ -201,7 +201,7 @@ async function serve(
   calls: ScriptCalls,
   asked: Exclude<Asked, { batch: unknown }>,
 ): Promise<string> {
-  if ('isCommand' in asked) return calls.isCommand(asked.isCommand) ? 'yes' : '';
+  if ('check' in asked) return calls.check(asked.check);
   if ('text' in asked) {
     calls.log(asked.level, asked.text);
     return '';

@@ -1,16 +1,29 @@
 import { slotOf } from '../../../cluster/ring/index.js';
+import type { Rights } from '../../acl/index.js';
 import { hasPeers, type ServerContext } from '../../call/index.js';
 import type { ClientState, ExecDone, QueuedCommand } from '../../client/index.js';
+import { logDenial } from '../../commands/index.js';
+
+const UNCHECKED =
+  "ERR the script has to run on another node, and until all nodes are upgraded that cannot check a user's rights";
 
 /** What the scripts of a request have to know of their client, wherever they run. It is fixed when the request begins. */
 export interface ScriptCaller {
+  readonly userName: string;
+  readonly rights: Rights;
   /** Somebody runs MONITOR on the client's node. */
   readonly isMonitored: boolean;
   /** CLIENT TRACKING: a node alone remembers the keys as they are read. In a cluster they come back in the report. */
   readonly reads: 'ignored' | 'remembered' | 'reported';
 }
 
-/** Undefined: the request has no script, or nobody has to be told anything. `remembers`: CLIENT TRACKING applies to the request. */
+interface CalledRequest {
+  readonly client: ClientState;
+  readonly queued: readonly QueuedCommand[];
+  readonly caller?: ScriptCaller | undefined;
+}
+
+/** Undefined: the request has no script, or its user has all rights and nobody has to be told anything. `remembers`: CLIENT TRACKING applies to the request. */
 export function callerOf(
   server: ServerContext,
   client: ClientState,
@@ -18,24 +31,28 @@ export function callerOf(
   remembers: boolean,
 ): ScriptCaller | undefined {
   const isMonitored = server.stats.monitors.on;
-  if (!isMonitored && client.tracking === null) return undefined;
+  const { name, rights } = client.user;
+  if (rights.isAll && !isMonitored && client.tracking === null) return undefined;
   if (!queued.some(({ row }) => row.reaches)) return undefined;
-  return { isMonitored, reads: !remembers ? 'ignored' : hasPeers(server) ? 'reported' : 'remembered' };
+  const reads = !remembers ? 'ignored' : hasPeers(server) ? 'reported' : 'remembered';
+  return { userName: name, rights, isMonitored, reads };
 }
 
-/** Whether another node would run the request differently for this caller. */
-export function mattersElsewhere({ isMonitored, reads }: ScriptCaller): boolean {
-  return isMonitored || reads === 'reported';
+/** What goes to another node with the request; undefined: it would make no difference there. SORT's rights are checked on the client's node. */
+export function travelling({ caller, queued }: CalledRequest): ScriptCaller | undefined {
+  if (caller === undefined || !queued.some(({ row }) => row.isScript)) return undefined;
+  return !caller.rights.isAll || caller.isMonitored || caller.reads === 'reported' ? caller : undefined;
+}
+
+/** Why a node below `ClusterLevel.Callers` must not run the script; null: only the report would be missing. */
+export function objectionToOlder({ rights }: ScriptCaller): string | null {
+  return rights.isAll ? null : UNCHECKED;
 }
 
 /** On the client's node, before the request starts. The result passes on the scripts' reports, and then calls `done`. */
 export function takingReports(
   server: ServerContext,
-  {
-    client,
-    queued,
-    caller,
-  }: { client: ClientState; queued: readonly QueuedCommand[]; caller?: ScriptCaller | undefined },
+  { client, queued, caller }: CalledRequest,
   done: ExecDone,
 ): ExecDone {
   const scripts = caller === undefined ? [] : queued.filter(({ row }) => row.isScript);
@@ -43,7 +60,10 @@ export function takingReports(
   const remember =
     caller!.reads === 'reported' ? server.tracking.expectScript(client, slotsOf(server, queued)) : undefined;
   return (outcome, reports = []) => {
-    for (const [i, { shown }] of reports.entries()) server.stats.monitors.noteCalls(scripts[i].argv, shown);
+    for (const [i, { shown, denials }] of reports.entries()) {
+      server.stats.monitors.noteCalls(scripts[i].argv, shown);
+      for (const denial of denials) logDenial(server, client, denial, 'lua', caller!.userName);
+    }
     remember?.(reports.flatMap(({ reads }) => [...reads]));
     done(outcome);
   };

@@ -1,9 +1,12 @@
 import { NotAtHand } from '../../../cluster/replication/index.js';
+import { type Denial, denialLine } from '../../acl/index.js';
 import { hasPeers } from '../../call/index.js';
 import { Kind } from '../../client/index.js';
+import { denialOf } from '../../commands/index.js';
 import { globMatch, parseInt64 } from '../../formats/index.js';
 import { CommandError, Errors, isError, Refusal, type ReplyBytes } from '../../resp/index.js';
 import {
+  ALLOWED,
   LOOKS_AT_ALL,
   type Program,
   type ScriptCalls,
@@ -36,7 +39,7 @@ export function runScript(step: Step, call: CommandCall): void {
   const trace = step.newTrace();
   const prepared = prepareScript(step, call, trace);
   if (typeof prepared === 'string') return call.reply.error(prepared);
-  call.server.scripts.run(prepared.program, prepared.input, prepared.calls, call.reply);
+  call.server.scripts.run(prepared.program, prepared.input, prepared.calls, call.reply, step.rights);
   call.reply.raw(finalReply(call.reply.take(), trace));
 }
 
@@ -88,10 +91,10 @@ export function endOfScript(thrown: unknown): string {
   return `ERR the script ended with ${(thrown as Error).message}; ${ENDED}`;
 }
 
-function programOf({ needs }: Step, { argv, row, server }: CommandCall): Program | string {
+function programOf({ needs, rights }: Step, { argv, row, server }: CommandCall): Program | string {
   const { scripts } = server;
   if (!row.spec.name.startsWith('evalsha')) {
-    const script = scripts.take(argv[1]);
+    const script = scripts.take(argv[1], rights);
     return typeof script === 'string' ? script : scripts.program(script);
   }
   const name = argv[1];
@@ -125,14 +128,16 @@ class ScriptRun implements ScriptCalls {
 
   command(argv: string[]): string {
     const row = this.whole.server.table.find(argv);
-    const objection = this.objection(row, argv);
+    const denial = row?.arityFits(argv.length) ? this.step.rights.denial(row, argv) : null;
+    const objection = this.objection(row, argv, denial);
     if (objection !== null) {
       const error = `-${objection}\r\n`;
       this.trace.counts.rejected(row, error);
       return error;
     }
     if (row!.isFlush) throw new Refusal(FLUSHES);
-    const reply = this.run(argv, row!);
+    // SORT refuses its patterns itself, as a command that has run.
+    const reply = denial === null ? this.run(argv, row!) : `-${denialLine(denial, '')}\r\n`;
     this.whole.server.stats.scriptCallsRun++;
     this.trace.ran(row!, argv, this.db, reply);
     return reply;
@@ -154,8 +159,13 @@ class ScriptRun implements ScriptCalls {
     }
   }
 
-  isCommand(argv: string[]): boolean {
-    return this.whole.server.table.find(argv) !== undefined;
+  check(argv: string[]): string {
+    const { table } = this.whole.server;
+    const row = table.find(argv);
+    if (row === undefined) return 'Invalid command passed to redis.acl_check_cmd()';
+    if (!row.arityFits(argv.length)) return 'Wrong number of args for redis.acl_check_cmd()';
+    const denial = denialOf(this.step, row, argv, table);
+    return denial === null || denial.reason === 'pattern' ? ALLOWED : '';
   }
 
   log(level: number, text: string): void {
@@ -163,13 +173,24 @@ class ScriptRun implements ScriptCalls {
     if (level >= NOTICE) this.whole.server.logOfScript(text, level > NOTICE);
   }
 
-  private objection(row: CommandRow | undefined, argv: readonly string[]): string | null {
+  private objection(
+    row: CommandRow | undefined,
+    argv: readonly string[],
+    denial: Denial | null,
+  ): string | null {
     if (row === undefined) return 'ERR Unknown Redis command called from script';
     if (!row.arityFits(argv.length)) return 'ERR Wrong number of args calling Redis command from script';
     const { flags } = row.spec;
     // The flags are those of Redis 7.0. In later ones a blocking command takes what is there, as in a transaction.
     if (flags.includes('noscript') && !flags.includes('blocking'))
       return 'ERR This Redis command is not allowed from script';
+    if (denial !== null && denial.reason !== 'pattern') {
+      this.trace.denied(denial);
+      return denialLine(denial, this.step.input.caller!.userName).replace(
+        'NOPERM',
+        'ERR ACL failure in script:',
+      );
+    }
     if (!row.isWrite && !PUBLISHES.has(row.spec.name)) return null;
     return this.isReader ? 'ERR Write commands are not allowed from read-only scripts.' : null;
   }

@@ -1,3 +1,4 @@
+import type { Denial } from '../../acl/index.js';
 import type { QueuedCommand, ScriptReport } from '../../client/index.js';
 import { ScriptCounts, scriptLine } from '../../observe/index.js';
 import { isError } from '../../resp/index.js';
@@ -6,6 +7,9 @@ import type { ScriptCaller } from './script-caller.js';
 
 /** Bytes that MONITOR is shown of the calls of one script. Of further calls it gets the number. */
 const MAX_SHOWN_BYTES = 4 << 20;
+/** Denials of one script that reach ACL LOG, and characters of each key or channel. */
+const MAX_DENIALS = 256;
+const MAX_OBJECT_CHARS = 4096;
 
 /** What one run of a script has called. The node that ran it keeps the counts, and the client's node gets the report. */
 export class ScriptTrace {
@@ -14,6 +18,7 @@ export class ScriptTrace {
   private shownBytes = 0;
   private notShown = 0;
   private reads: Set<string> | undefined;
+  private readonly denials: Denial[] = [];
 
   constructor(private readonly caller: ScriptCaller | undefined) {}
 
@@ -22,6 +27,7 @@ export class ScriptTrace {
     return {
       shown: notShown === 0 ? shown : [...shown, scriptLine([`... (${notShown} more calls)`], 0)],
       reads: [...(this.reads ?? [])],
+      denials: this.denials,
     };
   }
 
@@ -36,6 +42,11 @@ export class ScriptTrace {
     for (const { key } of row.keysOf(argv, db)) this.reads.add(key);
   }
 
+  denied({ reason, object }: Denial): void {
+    if (this.denials.length < MAX_DENIALS)
+      this.denials.push({ reason, object: object.slice(0, MAX_OBJECT_CHARS) });
+  }
+
   private show(argv: readonly string[], db: number): void {
     if (this.shownBytes >= MAX_SHOWN_BYTES) return void this.notShown++;
     const line = scriptLine(argv, db);
@@ -46,5 +57,5 @@ export class ScriptTrace {
 
 /** For a script whose node is too old to report: it may have read the keys that it declares. */
 export function guessedReport({ row, argv, db }: QueuedCommand): ScriptReport {
-  return { shown: [], reads: row.keysOf(argv, db).map(({ key }) => key) };
+  return { shown: [], reads: row.keysOf(argv, db).map(({ key }) => key), denials: [] };
 }

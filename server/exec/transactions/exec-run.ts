@@ -13,7 +13,7 @@ import type { ExecHost } from '../exec-host.js';
 import { isJoint, readsApart } from '../joint.js';
 import type { Routable } from '../routable.js';
 import { KeyGuess } from '../scripts/dry-run.js';
-import { mattersElsewhere } from '../scripts/script-caller.js';
+import { objectionToOlder, travelling } from '../scripts/script-caller.js';
 import { endOfScript, runScript, TOO_LONG } from '../scripts/script-run.js';
 import { guessedReport } from '../scripts/script-trace.js';
 import { Step, type StepInput } from '../step.js';
@@ -45,6 +45,8 @@ export class ExecRun extends Step implements Routable {
   /** Of the last run. Its replies are those of the commands with keys. A run that has lacked something has not taken place. */
   private outcome: ExecOutcome | NotAtHand = NO_REPLIES;
   private readonly replies: ReplyBytes[] = [];
+  /** Why `encode` has kept it back: the reason that takes the place of the forwarder's. */
+  private unsent: string | null = null;
   /** Of scripts that have run elsewhere. */
   private remoteReports: readonly ScriptReport[] | undefined;
   /** Commands that have yet to answer, and one for the records. */
@@ -89,15 +91,13 @@ export class ExecRun extends Step implements Routable {
 
   /** The commands without keys run on its client's node. */
   encode(): string | undefined {
-    const { settings, watches, caller } = this.input;
-    const isUnderstood = this.executor.node.topology.clusterLevel >= ClusterLevel.Callers;
-    const sent = caller !== undefined && isUnderstood && mattersElsewhere(caller) ? caller : undefined;
-    return encodeExec(
-      this.isJoint ? { ...settings, stage: 'joint' } : settings,
-      watches,
-      this.withKeys,
-      sent,
-    );
+    const { settings, watches } = this.input;
+    const caller = travelling(this.input);
+    const isOlder = caller !== undefined && this.executor.node.topology.clusterLevel < ClusterLevel.Callers;
+    this.unsent = isOlder ? objectionToOlder(caller) : null;
+    if (this.unsent !== null) return undefined;
+    const sent = this.isJoint ? { ...settings, stage: 'joint' as const } : settings;
+    return encodeExec(sent, watches, this.withKeys, isOlder ? undefined : caller);
   }
 
   answered(answer: string): void {
@@ -152,6 +152,7 @@ export class ExecRun extends Step implements Routable {
 
   run(operation: Operation): void {
     this.operation = operation;
+    this.unsent = null;
     this.dropEffects();
     const outcome = this.hasWatchedChange ? null : this.runAttributed();
     this.outcome = outcome;
@@ -186,8 +187,10 @@ export class ExecRun extends Step implements Routable {
 
   finish(failure: string | null): void {
     if (failure !== null && readsApart(this.executor.coordinator, this, failure)) return;
-    if (failure !== null)
-      return this.done(this.doubtful && failure !== TOO_LONG ? doubted(failure) : failure);
+    if (failure !== null) {
+      const line = this.unsent === null ? failure : failure.replace(/^[^;]*/, this.unsent);
+      return this.done(this.doubtful && line !== TOO_LONG ? doubted(line) : line);
+    }
     const { outcome } = this;
     if (outcome === OUT_OF_TIME) return this.done(TOO_LONG);
     if (outcome instanceof NotAtHand) return outcome.obtain(() => this.follow());

@@ -181,7 +181,7 @@ export class Transaction implements ClientTransaction {
     const queued = rechecked?.allowed ?? all;
     // They are answered after the scripts have run, which may need them.
     for (const { row, argv } of queued)
-      if (row.spec.name === 'script|load') call.server.scripts.take(argv[2]);
+      if (row.spec.name === 'script|load') call.server.scripts.take(argv[2], this.client.user.rights);
     const late = call.later();
     this.place(call, queued, watches, (outcome) => {
       const { stats } = this.executor.server;

@@ -7,7 +7,7 @@ import type { ScriptCalls } from './redis-library.js';
 
 // What scripts are answered is compared with redis-server in `compat-tests/cases/scripts.ts`.
 
-const NO_CALLS: ScriptCalls = { resp: 2, command: () => '+OK\r\n', isCommand: () => true, log: () => {} };
+const NO_CALLS: ScriptCalls = { resp: 2, command: () => '+OK\r\n', check: () => '', log: () => {} };
 
 /** A table with 65,536 leaves, made by few instructions. */
 const NESTED = 'local t = 1 for i = 1, 16 do t = {t, t} end';

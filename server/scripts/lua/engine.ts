@@ -70,6 +70,11 @@ export class LuaEngine {
     private readonly maxMs: () => number,
   ) {}
 
+  /** What it holds of the process's memory. */
+  get bytes(): number {
+    return this.loaded?.state.bytes ?? 0;
+  }
+
   /** Why it is no Lua: an error line; or null. */
   objection(script: Script): string | null {
     const place = this.scriptIn(this.load(), script);
@@ -106,6 +111,9 @@ export class LuaEngine {
     // It may be another Lua by now.
     const functions = this.library(code);
     if (typeof functions === 'string') return reply.error(functions);
+    const entry = functions.get(name);
+    // A library may register other names each time it is loaded.
+    if (entry === undefined) return reply.error('ERR Function not found');
     const loaded = this.load();
     this.calls = calls;
     this.within(loaded, (L) => {
@@ -113,7 +121,7 @@ export class LuaEngine {
         loaded.state.api.lua_pushnil(L);
         loaded.sandbox.setGlobal(L, global);
       }
-      this.call(loaded, L, functions.get(name)!.place, [keys, args], name, reply);
+      this.call(loaded, L, entry.place, [keys, args], name, reply);
     });
   }
 

@@ -14,7 +14,7 @@ function luaOf(maxMs: number): (body: string, ...args: string[]) => string {
   );
   return (body, ...args) => {
     const reply = new ReplyWriter();
-    const calls = { resp: 2, command: () => '', isCommand: () => true, log: () => {} } as const;
+    const calls = { resp: 2, command: () => '', check: () => '', log: () => {} } as const;
     engine.run(readScript(body) as Script, { keys: [], args }, calls, reply);
     return [reply.take()].flat().join('');
   };

@@ -13,10 +13,13 @@ export interface ScriptCalls {
   command(argv: string[]): string;
   /** Takes a `redis.call` whose result the script does not look at. It may run later, but before the next `command`. */
   send?(argv: string[]): void;
-  isCommand(argv: string[]): boolean;
+  /** `redis.acl_check_cmd`: `ALLOWED`, '' if it is not, or why the question is wrong. */
+  check(argv: string[]): string;
   /** `redis.log` */
   log(level: number, text: string): void;
 }
+
+export const ALLOWED = '+';
 
 const DEBUG = 0;
 const WARNING = 3;
@@ -86,12 +89,11 @@ export function redisLibrary(state: LuaState, running: () => ScriptCalls): Libra
       running().log(level, texts.filter((text) => text !== undefined).join(' '));
       return 0;
     },
-    // The one user may do everything.
     acl_check_cmd: (L) => {
       const argv = argumentsOf(state, L);
       if (typeof argv === 'string') return fail(L, argv.slice('ERR '.length));
-      if (!running().isCommand(argv)) return fail(L, 'Invalid command passed to redis.acl_check_cmd()');
-      return constant(true)(L);
+      const answer = running().check(argv);
+      return answer === ALLOWED || answer === '' ? constant(answer === ALLOWED)(L) : fail(L, answer);
     },
     breakpoint: constant(false),
     debug: () => 0,
