@@ -2,7 +2,9 @@
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { NEWEST_CLUSTER_LEVEL } from '../cluster/ring/index.js';
 import { counted, LIBRARY, longCalls, monitored, shortCalls } from './callers/calls.js';
-import { onAll, type Place, SPIN, script } from './callers/scene.js';
+import { becomeFull, FULL_COMMANDS, fullAtExec, fullScripts, refusedWhenFull } from './callers/memory.js';
+import { denied, deniedCalls, LIMITED } from './callers/rights.js';
+import { onAll, type Place, play, SPIN, script } from './callers/scene.js';
 import { type Invalidated, invalidated, keysOf, type TrackedCase, trackedCases } from './callers/tracked.js';
 import { LAYOUTS, startAs } from './harness/layouts.js';
 import { RedisServer, type RingCluster } from './harness/servers.js';
@@ -24,6 +26,7 @@ describe.runIf(process.env['NEWEST_REDIS']).each(LAYOUTS)('scripts and their cal
     redis = { entry: server, nodes: [server] };
     places = cluster.nodes.map((entry) => ({ entry, nodes: cluster.nodes }));
     for (const { entry } of [redis, places[0]]) await entry.command('FUNCTION', 'LOAD', LIBRARY);
+    for (const { entry } of [redis, ...places]) await entry.command('ACL', 'SETUSER', ...LIMITED);
     for (const { entry } of places) {
       await becomes(entry, ['FUNCTION', 'LIST'], /callers/);
       await becomes(entry, ['INFO', 'ring'], new RegExp(`ring_cluster_level:${NEWEST_CLUSTER_LEVEL}`));
@@ -81,11 +84,55 @@ describe.runIf(process.env['NEWEST_REDIS']).each(LAYOUTS)('scripts and their cal
 
   it('CLIENT TRACKING tells of the keys that a script has read', () => expectInvalidations(trackedCases()));
 
-  it('long scripts are shown, counted and tracked as others are', () =>
+  it("each call needs its rights, and ACL LOG of the client's node has each denial once", () =>
+    expectAsRedis((place, round) => denied(place, deniedCalls(round))));
+
+  it('the script inside KV.AT has the rights of its user', async () => {
+    for (const place of places) {
+      const { replies } = await denied(place, [['KV.AT', 'ALL', ...script("redis.call('get', 'secret')")]]);
+      expect(replies[1]).toContain('-ERR ACL failure in script: No permissions to access a key');
+    }
+  });
+
+  it('users with different rights share no Lua', async () => {
+    const client = await places[0].entry.connect();
+    const count = ['FCALL_RO', 'count', '0'];
+    const replies = await client.pipeline([count, count, ['AUTH', 'limited', 'password'], count]);
+    expect(replies).toEqual([':1\r\n', ':2\r\n', '+OK\r\n', ':1\r\n']);
+    client.close();
+  });
+
+  it('OOM refuses the commands, transactions and scripts that Redis refuses', () =>
+    expectAsRedis((place) => refusedWhenFull(place, [...FULL_COMMANDS, ...fullScripts()])));
+
+  it('EXEC is refused if memory has run out since its commands were queued', () => expectAsRedis(fullAtExec));
+
+  it('one full node refuses through every node, the commands of RingKV too, and nothing is written', async () => {
+    const [place] = places;
+    await becomeFull(place, true, [place.nodes[1] ?? place.entry]);
+    const refused = [
+      ['MSET', 'one slot', '1', 'another slot', '1'],
+      ['KV.AT', 'ONE', 'SET', 'one slot', '1'],
+      ['KV.AT', 'ONE', ...script("redis.call('set', '{t}never', 1)")],
+      ['KV.PUT', 'one slot', '', '1'],
+      ['CAS', 'one slot', '1', '2'],
+    ];
+    for (const { entry } of places) {
+      const client = await entry.connect();
+      for (const told of await play(client, refused)) expect(told).toContain('-> -OOM command not allowed');
+      expect(await client.command('EXISTS', 'one slot', 'another slot', '{t}never')).toBe(':0\r\n');
+      client.close();
+    }
+    await becomeFull(place, false);
+  });
+
+  it('long scripts are shown, counted, tracked and checked as others are', () =>
     withLongScripts(async (through) => {
       await expectAsRedis((place, round) => monitored(place, longCalls(round)), through);
       await expectAsRedis((place, round) => counted(place, longCalls(round)), through);
       await expectInvalidations(trackedCases(SPIN), through);
+      await expectAsRedis((place, round) => denied(place, deniedCalls(round, SPIN).slice(0, 1)), through);
+      await expectAsRedis((place) => refusedWhenFull(place, fullScripts(SPIN).slice(0, 2)), through);
     }));
 
   it('a client that CLIENT PAUSE holds up counts as blocked', () =>

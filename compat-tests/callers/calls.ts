@@ -5,6 +5,11 @@ redis.register_function('put', function(keys, args) return redis.call('set', arg
 redis.register_function{
   function_name = 'get', flags = { 'no-writes' },
   callback = function(keys, args) return redis.call('get', args[1]) end
+}
+local count = 0
+redis.register_function{
+  function_name = 'count', flags = { 'no-writes' },
+  callback = function() count = count + 1 return count end
 }`;
 
 /** Each undeclared key that is not at hand costs a run, which must leave no trace. */

@@ -33,6 +33,8 @@ export interface ScriptReport {
 /** MULTI and WATCH of one client. The executor carries them out, and takes only calls that it has made itself. */
 export interface ClientTransaction {
   readonly active: boolean;
+  /** Those that are queued. */
+  readonly commands: readonly QueuedCommand[];
   /** Whether a queued command is a write. */
   readonly writes: boolean;
   /** About what the queued commands take in memory. */

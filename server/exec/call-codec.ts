@@ -103,8 +103,8 @@ export function decodeRequest(payload: string, table: CommandTable): RemoteReque
   return request && { ...request, caller: caller! };
 }
 
-function encodeCaller({ userName, rights, isMonitored, reads }: ScriptCaller): string {
-  const flags = (isMonitored ? 'm' : '') + (reads === 'reported' ? 't' : '');
+function encodeCaller({ userName, rights, isOutOfMemory, isMonitored, reads }: ScriptCaller): string {
+  const flags = (isOutOfMemory ? 'o' : '') + (isMonitored ? 'm' : '') + (reads === 'reported' ? 't' : '');
   return packStrings([flags, userName, rights.isAll ? '' : rights.text])!;
 }
 
@@ -114,7 +114,15 @@ function decodeCaller(text: string): ScriptCaller | undefined {
   const [flags, userName] = parts;
   const rights = decodeRights(parts[2]);
   const reads = flags.includes('t') ? 'reported' : 'ignored';
-  return rights && { userName, rights, isMonitored: flags.includes('m'), reads };
+  return (
+    rights && {
+      userName,
+      rights,
+      isOutOfMemory: flags.includes('o'),
+      isMonitored: flags.includes('m'),
+      reads,
+    }
+  );
 }
 
 function decodeRights(text: string): Rights | undefined {

@@ -5,6 +5,7 @@ import { denialOf } from '../commands/index.js';
 import { Errors } from '../resp/index.js';
 import type { CommandRow } from '../table/index.js';
 import { lacksReplicas, NO_REPLICAS } from './min-replicas.js';
+import { isOutOfMemory } from './out-of-memory.js';
 
 /** They answer with messages, which CLIENT REPLY does not turn off. */
 export const SUBSCRIBING: ReadonlySet<string> = new Set([
@@ -28,6 +29,9 @@ export function objectionTo(
   // SORT's own error waits for EXEC.
   if (denial !== null && (denial.reason !== 'pattern' || !client.transaction.active))
     return denialLine(denial, user.name);
+  // A command that is not queued is judged in its turn.
+  if (client.transaction.takes(row) && isOutOfMemory({ row, argv }, client, server))
+    return Errors.outOfMemory;
   if (client.subscribed && client.resp === 2 && !ALLOWED_SUBSCRIBED.has(row.spec.name))
     return Errors.onlySubscribed(row.spec.name);
   if (lacksReplicas(row, argv, client, server)) return NO_REPLICAS;

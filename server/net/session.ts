@@ -10,10 +10,11 @@ import {
   mayTouchAnything,
   slotForSteps,
 } from '../exec/index.js';
-import { ProtocolError, type ReplyBytes, ReplyWriter, type RequestDecoder } from '../resp/index.js';
+import { Errors, ProtocolError, type ReplyBytes, ReplyWriter, type RequestDecoder } from '../resp/index.js';
 import type { CommandRow } from '../table/index.js';
 import { holdOf, isAbout, mayWrite, usesKeys } from './call-traits.js';
 import { isWebBrowser, objectionTo, SUBSCRIBING } from './command-checks.js';
+import { isOutOfMemory } from './out-of-memory.js';
 import { PendingSlots } from './pending-slots.js';
 import { RefusalPace } from './refusal-pace.js';
 
@@ -239,7 +240,6 @@ export class Session implements CallOwner {
       if (client.user !== this.checkedAs && waiting.row !== server.table.none) {
         this.checkedAs = client.user;
         waiting.refusal = objectionTo(waiting.row, waiting.argv, client, server);
-        waiting.inStats = waiting.refusal === null;
       }
       if (!this.mayStart(waiting)) return false;
       this.waiting = null;
@@ -292,7 +292,6 @@ export class Session implements CallOwner {
     this.queue.push(call);
     const objection = typeof found === 'string' ? found : objectionTo(row, argv, client, server);
     call.refusal = objection;
-    call.inStats = objection === null;
     if (objection !== null) {
       if (isWebBrowser(argv[0])) return client.kill();
     } else {
@@ -320,6 +319,7 @@ export class Session implements CallOwner {
     if (objection.startsWith('NOPERM')) refuseByRights(call.server, client, call.row, call.argv);
     client.transaction.spoil();
     call.row.rejectedCalls++;
+    call.inStats = false;
     const isExec = call.argv[0].toLowerCase() === 'exec' && !objection.startsWith('ERR unknown command');
     call.finish(isExec ? client.transaction.abort(objection) : objection);
   }
@@ -365,8 +365,9 @@ export class Session implements CallOwner {
     if (this.isOvertaken() && row.hasKeys) return false;
     if (call.refusal !== null) return this.alone === null && this.underWay === 1;
     if (this.alone !== null || this.isHeldUp(call)) return false;
-    // The queue's last is the call itself.
-    if (row.alone || isLong(call)) return this.underWay === 1;
+    // The queue's last is the call itself. The commands before it may free memory.
+    if (row.alone || isLong(call) || isOutOfMemory(call, this.client, call.server))
+      return this.underWay === 1;
     if (this.underWay > 1 && this.mayBeDiverted(call)) return false;
     call.isPipelined = this.underWay > 1 || this.decoder.buffered > 0;
     if (this.isStep(call)) return this.slots.size === 0;
@@ -399,6 +400,7 @@ export class Session implements CallOwner {
 
   private launch(call: CommandCall): void {
     if (call.refusal !== null) return this.reject(call, call.refusal);
+    if (isOutOfMemory(call, this.client, call.server)) return this.reject(call, Errors.outOfMemory);
     if (call.row.alone || isLong(call)) this.alone = call;
     else this.endCaching(call);
     const { executor } = this.host;

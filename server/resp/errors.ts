@@ -16,6 +16,7 @@ export const Errors = {
   crossSlot: "CROSSSLOT Keys in request don't hash to the same slot",
   notCluster: 'ERR This instance has cluster support disabled',
   noAuth: 'NOAUTH Authentication required.',
+  outOfMemory: "OOM command not allowed when used memory > 'maxmemory'.",
   notInMulti: 'ERR Command not allowed inside a transaction',
   onlySubscribed: (command: string) =>
     `ERR Can't execute '${command}': only (P|S)SUBSCRIBE / (P|S)UNSUBSCRIBE / PING / QUIT / RESET are allowed in this context`,

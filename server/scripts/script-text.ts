@@ -21,6 +21,11 @@ export interface Script {
   readonly code: string;
 }
 
+/** Whether a script with these flags may not begin above `maxmemory`. One without flags may, and its calls are judged one by one. */
+export function needsMemory(flags: ReadonlySet<string> | null): boolean {
+  return flags !== null && !flags.has('allow-oom') && !flags.has('no-writes');
+}
+
 export function sha1hex(bytes: string): string {
   return createHash('sha1').update(bytes, 'latin1').digest('hex');
 }

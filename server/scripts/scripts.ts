@@ -102,6 +102,13 @@ export class Scripts {
     return { flags: entry.flags, source: { code: library.code, name: entry.name } };
   }
 
+  /** Of what EVAL, EVALSHA, FCALL or their like is to run. Null: it has none, or is not known here. */
+  flagsOf(command: string, first: string): ReadonlySet<string> | null {
+    if (command.startsWith('fcall')) return this.functionProgram(first)?.flags ?? null;
+    const script = command.startsWith('evalsha') ? this.find(first) : readScript(first);
+    return typeof script === 'object' ? script.flags : null;
+  }
+
   /** In this thread. What `calls` throws comes through, and so does `ScriptTimeout`. */
   run({ source }: Program, input: ScriptInput, calls: ScriptCalls, reply: ReplyWriter, rights: Rights): void {
     this.engines.of(rights).runSource(source, input, calls, reply);

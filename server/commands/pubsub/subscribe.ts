@@ -49,7 +49,14 @@ function listenRow({ kind, prefix, since, keys, one, listen }: Family): ServerCo
   const name = `${prefix}subscribe`;
   const [summary, complexity] = listen;
   return {
-    ...{ name, arity: -2, flags: ['pubsub', 'noscript', 'loading', 'stale'], keys, since, group: 'pubsub' },
+    ...{
+      name,
+      arity: -2,
+      flags: ['denyoom', 'pubsub', 'noscript', 'loading', 'stale'],
+      keys,
+      since,
+      group: 'pubsub',
+    },
     ...{ summary, complexity, syntax: `${name.toUpperCase()} ${one} [${one} ...]` },
     run(call) {
       const { argv, client, server } = call;

@@ -3,6 +3,7 @@ import type { Rights } from '../../acl/index.js';
 import { hasPeers, type ServerContext } from '../../call/index.js';
 import type { ClientState, ExecDone, QueuedCommand } from '../../client/index.js';
 import { logDenial } from '../../commands/index.js';
+import { Errors } from '../../resp/index.js';
 
 const UNCHECKED =
   "ERR the script has to run on another node, and until all nodes are upgraded that cannot check a user's rights";
@@ -11,6 +12,8 @@ const UNCHECKED =
 export interface ScriptCaller {
   readonly userName: string;
   readonly rights: Rights;
+  /** It may write, and has begun above `maxmemory` with nothing to evict. */
+  readonly isOutOfMemory: boolean;
   /** Somebody runs MONITOR on the client's node. */
   readonly isMonitored: boolean;
   /** CLIENT TRACKING: a node alone remembers the keys as they are read. In a cluster they come back in the report. */
@@ -23,7 +26,7 @@ interface CalledRequest {
   readonly caller?: ScriptCaller | undefined;
 }
 
-/** Undefined: the request has no script, or its user has all rights and nobody has to be told anything. `remembers`: CLIENT TRACKING applies to the request. */
+/** Undefined: the request has no script, or nothing limits it and nobody has to be told anything. `remembers`: CLIENT TRACKING applies to the request. */
 export function callerOf(
   server: ServerContext,
   client: ClientState,
@@ -32,21 +35,26 @@ export function callerOf(
 ): ScriptCaller | undefined {
   const isMonitored = server.stats.monitors.on;
   const { name, rights } = client.user;
-  if (rights.isAll && !isMonitored && client.tracking === null) return undefined;
+  const { isOverBound } = server.memory;
+  if (rights.isAll && !isOverBound && !isMonitored && client.tracking === null) return undefined;
   if (!queued.some(({ row }) => row.reaches)) return undefined;
   const reads = !remembers ? 'ignored' : hasPeers(server) ? 'reported' : 'remembered';
-  return { userName: name, rights, isMonitored, reads };
+  const isOutOfMemory = isOverBound && queued.some(({ row }) => row.isScript && row.isWrite);
+  return { userName: name, rights, isOutOfMemory, isMonitored, reads };
 }
 
 /** What goes to another node with the request; undefined: it would make no difference there. SORT's rights are checked on the client's node. */
 export function travelling({ caller, queued }: CalledRequest): ScriptCaller | undefined {
   if (caller === undefined || !queued.some(({ row }) => row.isScript)) return undefined;
-  return !caller.rights.isAll || caller.isMonitored || caller.reads === 'reported' ? caller : undefined;
+  return objectionToOlder(caller) !== null || caller.isMonitored || caller.reads === 'reported'
+    ? caller
+    : undefined;
 }
 
 /** Why a node below `ClusterLevel.Callers` must not run the script; null: only the report would be missing. */
-export function objectionToOlder({ rights }: ScriptCaller): string | null {
-  return rights.isAll ? null : UNCHECKED;
+export function objectionToOlder({ rights, isOutOfMemory }: ScriptCaller): string | null {
+  if (!rights.isAll) return UNCHECKED;
+  return isOutOfMemory ? Errors.outOfMemory : null;
 }
 
 /** On the client's node, before the request starts. The result passes on the scripts' reports, and then calls `done`. */

@@ -1,5 +1,6 @@
 import { expect, it } from 'vitest';
 import { NotAtHand } from '../../../cluster/replication/operation.js';
+import { ALL_RIGHTS } from '../../acl/index.js';
 import { ReplyWriter } from '../../resp/reply.js';
 import type { LibraryStore } from '../../scripts/library-store.js';
 import { ScriptNeeds } from '../../scripts/script-needs.js';
@@ -30,7 +31,13 @@ function start(unanswered: number, answer: string): { run(): string; fetch(): vo
     libraries,
   );
   const needs = new ScriptNeeds();
-  const step = { needs, publishes: [], newTrace: () => new ScriptTrace(undefined) } as unknown as Step;
+  const step = {
+    needs,
+    input: {},
+    rights: ALL_RIGHTS,
+    publishes: [],
+    newTrace: () => new ScriptTrace(undefined),
+  } as unknown as Step;
   let lacks: NotAtHand | undefined;
   return {
     run() {

@@ -8,6 +8,7 @@ import { CommandError, Errors, isError, Refusal, type ReplyBytes } from '../../r
 import {
   ALLOWED,
   LOOKS_AT_ALL,
+  needsMemory,
   type Program,
   type ScriptCalls,
   type ScriptInput,
@@ -79,8 +80,17 @@ export function prepareScript(step: Step, call: CommandCall, trace: ScriptTrace)
     return "ERR Can not run script on cluster, 'no-cluster' flag is set.";
   if (isReader && flags !== null && !flags.has('no-writes'))
     return 'ERR Can not execute a script with write flag using *_ro command.';
+  const isFull = step.input.caller?.isOutOfMemory === true;
+  // The client's node has refused it already, unless it did not know the script.
+  if (isFull && needsMemory(flags)) return Errors.outOfMemory;
   const keys = countedKeys(2, argv);
-  const calls = new ScriptRun(step, call, trace, isReader || flags?.has('no-writes') === true);
+  const calls = new ScriptRun(
+    step,
+    call,
+    trace,
+    isReader || flags?.has('no-writes') === true,
+    isFull && flags === null,
+  );
   return { program, input: { keys, args: argv.slice(3 + keys.length) }, calls };
 }
 
@@ -122,6 +132,8 @@ class ScriptRun implements ScriptCalls {
     private readonly whole: CommandCall,
     private readonly trace: ScriptTrace,
     private readonly isReader: boolean,
+    /** Until its first write: from there on it may not be stopped half-way. */
+    private lacksMemory: boolean,
   ) {
     this.db = whole.db;
   }
@@ -138,6 +150,7 @@ class ScriptRun implements ScriptCalls {
     if (row!.isFlush) throw new Refusal(FLUSHES);
     // SORT refuses its patterns itself, as a command that has run.
     const reply = denial === null ? this.run(argv, row!) : `-${denialLine(denial, '')}\r\n`;
+    if (row!.isWrite) this.lacksMemory = false;
     this.whole.server.stats.scriptCallsRun++;
     this.trace.ran(row!, argv, this.db, reply);
     return reply;
@@ -192,7 +205,8 @@ class ScriptRun implements ScriptCalls {
       );
     }
     if (!row.isWrite && !PUBLISHES.has(row.spec.name)) return null;
-    return this.isReader ? 'ERR Write commands are not allowed from read-only scripts.' : null;
+    if (this.isReader) return 'ERR Write commands are not allowed from read-only scripts.';
+    return this.lacksMemory && flags.includes('denyoom') ? Errors.outOfMemory : null;
   }
 
   /** Once, however often the script has to run: afterwards. How many will get it is known now. */

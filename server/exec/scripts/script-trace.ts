@@ -1,3 +1,4 @@
+import { partOf } from '../../../storage/values/index.js';
 import type { Denial } from '../../acl/index.js';
 import type { QueuedCommand, ScriptReport } from '../../client/index.js';
 import { ScriptCounts, scriptLine } from '../../observe/index.js';
@@ -44,7 +45,7 @@ export class ScriptTrace {
 
   denied({ reason, object }: Denial): void {
     if (this.denials.length < MAX_DENIALS)
-      this.denials.push({ reason, object: object.slice(0, MAX_OBJECT_CHARS) });
+      this.denials.push({ reason, object: partOf(object, 0, MAX_OBJECT_CHARS) });
   }
 
   private show(argv: readonly string[], db: number): void {

@@ -186,9 +186,11 @@ export class ExecRun extends Step implements Routable {
   }
 
   finish(failure: string | null): void {
+    const { unsent } = this;
+    this.unsent = null;
     if (failure !== null && readsApart(this.executor.coordinator, this, failure)) return;
     if (failure !== null) {
-      const line = this.unsent === null ? failure : failure.replace(/^[^;]*/, this.unsent);
+      const line = unsent === null ? failure : failure.replace(/^[^;]*/, unsent);
       return this.done(this.doubtful && line !== TOO_LONG ? doubted(line) : line);
     }
     const { outcome } = this;

@@ -63,6 +63,10 @@ export class Transaction implements ClientTransaction {
     return this.queued !== null;
   }
 
+  get commands(): readonly QueuedCommand[] {
+    return this.queued ?? [];
+  }
+
   /** Whether a queued command is a write. */
   get writes(): boolean {
     return this.queued?.some(({ row }) => row.isWrite) ?? false;
