@@ -10,6 +10,11 @@ import { LAYOUTS, startAs } from './harness/layouts.js';
 import { RedisServer, type RingCluster } from './harness/servers.js';
 import { becomes } from './harness/waiting.js';
 
+const RENAMES = [
+  ['GETDEL', ''],
+  ['APPEND', 'EXTEND'],
+];
+
 // A script runs on one node of three: so each scene is played through every node.
 describe.runIf(process.env['NEWEST_REDIS']).each(LAYOUTS)('scripts and their callers: %s', (layout) => {
   let server: RedisServer;
@@ -20,8 +25,12 @@ describe.runIf(process.env['NEWEST_REDIS']).each(LAYOUTS)('scripts and their cal
 
   beforeAll(async () => {
     [server, cluster] = await Promise.all([
-      RedisServer.startNewest(),
-      startAs(layout, { 'request-timeout': '20000', 'heartbeat-timeout': '20000' }),
+      RedisServer.startNewest(...RENAMES.flatMap((pair) => ['--rename-command', ...pair])),
+      startAs(layout, {
+        'rename-command': RENAMES.map(([from, to]) => `${from} "${to}"`).join(' '),
+        'request-timeout': '20000',
+        'heartbeat-timeout': '20000',
+      }),
     ]);
     redis = { entry: server, nodes: [server] };
     places = cluster.nodes.map((entry) => ({ entry, nodes: cluster.nodes }));
@@ -93,6 +102,18 @@ describe.runIf(process.env['NEWEST_REDIS']).each(LAYOUTS)('scripts and their cal
       expect(replies[1]).toContain('-ERR ACL failure in script: No permissions to access a key');
     }
   });
+
+  it('a script calls commands by the names of rename-command', () =>
+    expectAsRedis(async ({ entry }, round) => {
+      const calls = ["'getdel', ARGV[1]", "'append', ARGV[1], 1", "'extend', ARGV[1], 1"];
+      const client = await entry.connect();
+      const told = await play(
+        client,
+        calls.map((words) => [...script(`return redis.call(${words})`), `{t}renamed${round}`]),
+      );
+      client.close();
+      return told;
+    }));
 
   it('users with different rights share no Lua', async () => {
     const client = await places[0].entry.connect();

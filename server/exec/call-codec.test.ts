@@ -2,6 +2,7 @@ import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { NO_ROOM, TOO_LONG } from '../../cluster/rpc/calls.js';
 import { packStrings } from '../../storage/values/string-list.js';
+import { rightsFrom } from '../acl/index.js';
 import { stringCommands } from '../commands/strings/strings.js';
 import { CommandTable } from '../table/table.js';
 import {
@@ -13,6 +14,7 @@ import {
   encodeWatch,
   type RemoteSettings,
 } from './call-codec.js';
+import type { ScriptCaller } from './scripts/script-caller.js';
 
 const table = new CommandTable(stringCommands);
 const settings: RemoteSettings = { db: 9, resp: 3, readLevel: -1, writeLevel: 2 };
@@ -71,6 +73,25 @@ describe('an EXEC', () => {
         expect(request.queued.every(({ row }, i) => row === queued[i].row)).toBe(true);
       }),
     );
+  });
+
+  it('brings the caller of its scripts along, and is refused if the rights cannot be read', () => {
+    const queued = [{ db: 0, argv: ['eval', 'return 1', '0'], row: table.lookup('eval')! }];
+    const rights = rightsFrom('~own:* resetchannels +@all');
+    const caller: ScriptCaller = {
+      userName: 'app',
+      rights,
+      renames: [
+        ['del', ''],
+        ['get', 'fetch'],
+      ],
+      isOutOfMemory: true,
+      isMonitored: true,
+      reads: 'reported',
+    };
+    const payload = encodeExec(settings, [], queued, caller)!;
+    expect(decodeRequest(payload, table)).toEqual({ kind: 'exec', settings, watches: [], queued, caller });
+    expect(decodeRequest(payload.replace('+@all', '!@all'), table)).toBeUndefined();
   });
 
   it('with a command this node does not have, or cannot call so, is refused', () => {

@@ -103,21 +103,30 @@ export function decodeRequest(payload: string, table: CommandTable): RemoteReque
   return request && { ...request, caller: caller! };
 }
 
-function encodeCaller({ userName, rights, isOutOfMemory, isMonitored, reads }: ScriptCaller): string {
+function encodeCaller({
+  userName,
+  rights,
+  renames,
+  isOutOfMemory,
+  isMonitored,
+  reads,
+}: ScriptCaller): string {
   const flags = (isOutOfMemory ? 'o' : '') + (isMonitored ? 'm' : '') + (reads === 'reported' ? 't' : '');
-  return packStrings([flags, userName, rights.isAll ? '' : rights.text])!;
+  return packStrings([flags, userName, rights.isAll ? '' : rights.text, ...renames.flat()])!;
 }
 
 function decodeCaller(text: string): ScriptCaller | undefined {
   const parts = unpackStrings(text);
-  if (parts?.length !== 3) return undefined;
-  const [flags, userName] = parts;
-  const rights = decodeRights(parts[2]);
+  if (parts === undefined || parts.length < 3 || parts.length % 2 === 0) return undefined;
+  const [flags, userName, rules, ...names] = parts;
+  const rights = decodeRights(rules);
+  const renames = names.flatMap((from, i) => (i % 2 === 0 ? [[from, names[i + 1]] as const] : []));
   const reads = flags.includes('t') ? 'reported' : 'ignored';
   return (
     rights && {
       userName,
       rights,
+      renames,
       isOutOfMemory: flags.includes('o'),
       isMonitored: flags.includes('m'),
       reads,

@@ -142,6 +142,11 @@ export class CommandTable {
     this.names = new CommandNames(this, renames);
   }
 
+  /** The names that the clients of a node with these renames use. */
+  namesWith(renames: readonly Rename[]): CommandNames<CommandRow> {
+    return renames === this.names.renames ? this.names : new CommandNames(this, renames);
+  }
+
   /** Commands and subcommands. */
   *everyRow(): Generator<CommandRow> {
     for (const row of this.rows) {

@@ -17,13 +17,15 @@ export class ThreeNodes {
   readonly second: SimNode;
   readonly third: SimNode;
 
-  constructor(seed: number, settings: Partial<SimSettings> = {}) {
+  /** `supportedLevel`: they all run an older build. */
+  constructor(seed: number, settings: Partial<SimSettings> = {}, supportedLevel?: number) {
     // Anti-entropy would make up for what a scene lets a node miss.
     const usual = { sharding: 'auto', servesCommands: true, repairIntervalSeconds: 0 } as const;
     const world = new SimWorld(seed, 3, { ...usual, ...settings });
     this.world = world;
     world.network.delay = () => WIRE_MS;
     for (const { disk } of world.nodes) disk.delay = () => DISK_MS;
+    for (const node of world.nodes) node.setup = { ...node.setup, supportedLevel };
     world.form();
     const { topology } = world.nodes[0].instance!.node;
     [this.first, this.second, this.third] = [...topology.replicas(ONLY_GROUP)].map(

@@ -159,7 +159,8 @@ class LongScriptRun implements LongScript {
   ): Promise<string> {
     const { server, work } = run.executor;
     const joined = new JoinedCommands();
-    const mayJoin = !server.keyEvents.isOn && run.input.caller?.isMonitored !== true;
+    const { caller } = run.input;
+    const mayJoin = !server.keyEvents.isOn && !caller?.isMonitored && !caller?.renames.length;
     const commands: string[][] = [];
     for (const argv of batch) {
       if (mayJoin && joined.join(argv)) trace.counts.ran(server.table.find(argv)!);
@@ -208,7 +209,8 @@ async function serve(
   }
   calls.resp = asked.resp;
   const { length } = run.publishes;
-  const reply = await run.patiently(() => calls.command(asked.argv));
+  // A copy for each try: a renamed command gets its own name in it.
+  const reply = await run.patiently(() => calls.command([...asked.argv]));
   if (run.publishes.length > length) run.keep(asked.argv);
   // It never runs again with these answers.
   run.needs.answers.clear();

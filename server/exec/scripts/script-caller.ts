@@ -3,6 +3,7 @@ import type { Rights } from '../../acl/index.js';
 import { hasPeers, type ServerContext } from '../../call/index.js';
 import type { ClientState, ExecDone, QueuedCommand } from '../../client/index.js';
 import { logDenial } from '../../commands/index.js';
+import type { Rename } from '../../config/index.js';
 import { Errors } from '../../resp/index.js';
 
 const UNCHECKED =
@@ -12,6 +13,8 @@ const UNCHECKED =
 export interface ScriptCaller {
   readonly userName: string;
   readonly rights: Rights;
+  /** `rename-command` of the client's node. */
+  readonly renames: readonly Rename[];
   /** It may write, and has begun above `maxmemory` with nothing to evict. */
   readonly isOutOfMemory: boolean;
   /** Somebody runs MONITOR on the client's node. */
@@ -36,22 +39,23 @@ export function callerOf(
   const isMonitored = server.stats.monitors.on;
   const { name, rights } = client.user;
   const { isOverBound } = server.memory;
-  if (rights.isAll && !isOverBound && !isMonitored && client.tracking === null) return undefined;
+  const { renames } = server.table.names;
+  const isFree = rights.isAll && renames.length === 0 && !isOverBound;
+  if (isFree && !isMonitored && client.tracking === null) return undefined;
   if (!queued.some(({ row }) => row.reaches)) return undefined;
   const reads = !remembers ? 'ignored' : hasPeers(server) ? 'reported' : 'remembered';
   const isOutOfMemory = isOverBound && queued.some(({ row }) => row.isScript && row.isWrite);
-  return { userName: name, rights, isOutOfMemory, isMonitored, reads };
+  return { userName: name, rights, renames, isOutOfMemory, isMonitored, reads };
 }
 
 /** What goes to another node with the request; undefined: it would make no difference there. SORT's rights are checked on the client's node. */
 export function travelling({ caller, queued }: CalledRequest): ScriptCaller | undefined {
   if (caller === undefined || !queued.some(({ row }) => row.isScript)) return undefined;
-  return objectionToOlder(caller) !== null || caller.isMonitored || caller.reads === 'reported'
-    ? caller
-    : undefined;
+  const isLimited = objectionToOlder(caller) !== null || caller.renames.length > 0;
+  return isLimited || caller.isMonitored || caller.reads === 'reported' ? caller : undefined;
 }
 
-/** Why a node below `ClusterLevel.Callers` must not run the script; null: only the report would be missing. */
+/** Why a node below `ClusterLevel.Callers` must not run the script; null: it may, though it knows no renames and sends no report. */
 export function objectionToOlder({ rights, isOutOfMemory }: ScriptCaller): string | null {
   if (!rights.isAll) return UNCHECKED;
   return isOutOfMemory ? Errors.outOfMemory : null;

@@ -126,6 +126,7 @@ function programOf({ needs, rights }: Step, { argv, row, server }: CommandCall):
 class ScriptRun implements ScriptCalls {
   resp: 2 | 3 = 2;
   private db: number;
+  private readonly names: { find(argv: string[]): CommandRow | undefined };
 
   constructor(
     private readonly step: Step,
@@ -136,10 +137,12 @@ class ScriptRun implements ScriptCalls {
     private lacksMemory: boolean,
   ) {
     this.db = whole.db;
+    const renames = step.input.caller?.renames ?? [];
+    this.names = renames.length === 0 ? whole.server.table : whole.server.table.namesWith(renames);
   }
 
   command(argv: string[]): string {
-    const row = this.whole.server.table.find(argv);
+    const row = this.names.find(argv);
     const denial = row?.arityFits(argv.length) ? this.step.rights.denial(row, argv) : null;
     const objection = this.objection(row, argv, denial);
     if (objection !== null) {
@@ -173,11 +176,10 @@ class ScriptRun implements ScriptCalls {
   }
 
   check(argv: string[]): string {
-    const { table } = this.whole.server;
-    const row = table.find(argv);
+    const row = this.names.find(argv);
     if (row === undefined) return 'Invalid command passed to redis.acl_check_cmd()';
     if (!row.arityFits(argv.length)) return 'Wrong number of args for redis.acl_check_cmd()';
-    const denial = denialOf(this.step, row, argv, table);
+    const denial = denialOf(this.step, row, argv, this.whole.server.table);
     return denial === null || denial.reason === 'pattern' ? ALLOWED : '';
   }
 
