@@ -76,7 +76,7 @@ describe('an EXEC', () => {
   });
 
   it('brings the caller of its scripts along, and is refused if the rights cannot be read', () => {
-    const queued = [{ db: 0, argv: ['eval', 'return 1', '0'], row: table.lookup('eval')! }];
+    const queued = [{ db: 0, argv: ['get', 'k'], row: table.lookup('get')! }];
     const rights = rightsFrom('~own:* resetchannels +@all');
     const caller: ScriptCaller = {
       userName: 'app',

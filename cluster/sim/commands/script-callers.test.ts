@@ -1,8 +1,8 @@
 import { describe, expect, it } from 'vitest';
+import { OPEN_DEFAULT, rightsFrom, User } from '../../../server/acl/index.js';
 import { ClusterLevel } from '../../ring/index.js';
 import { ThreeNodes } from '../unsharded/three-nodes.js';
 
-const USER = 'ACL SETUSER app on nopass ~own +@all';
 const LOGIN = 'AUTH app any';
 /** Counts, and tells whether it was kept from a key. */
 const PEEK = "EVAL return{redis.call('incr',KEYS[1]),redis.pcall('get','secret')} 1 own";
@@ -13,7 +13,7 @@ const ROUND_MS = 50;
 it('a script whose coordinator dies before it answers has run once, with its rights, and is logged once', () => {
   const scene = new ThreeNodes(1);
   const { world, first, third } = scene;
-  scene.ask(third, USER);
+  scene.ask(third, 'ACL SETUSER app on nopass ~own +@all');
   world.network.cut(first.address, third.address);
   const replies = scene.send(third, LOGIN, PEEK);
   world.runFor(ROUND_MS);
@@ -32,7 +32,8 @@ describe('while a member is too old to know the caller of a script', () => {
   it('the script of a limited user runs on its own node, or not at all', () => {
     const scene = mixed();
     const { first, third } = scene;
-    for (const node of [first, third]) expect(scene.ask(node, USER)).toBe('OK');
+    const app = new User('app', OPEN_DEFAULT.login, rightsFrom('~own resetchannels +@all'));
+    for (const { instance } of [first, third]) instance!.server!.configure(app);
     expect(scene.ask(third, LOGIN, PEEK)).toMatch(/^OK ERR .* until all nodes are upgraded .* not applied$/);
     expect(scene.ask(first, LOGIN, PEEK)).toBe(`OK [1 ${DENIED}]`);
     expect(scene.ask(third, LOGIN, 'SORT own STORE own')).toMatch(/^OK WRONGTYPE/);
@@ -41,7 +42,8 @@ describe('while a member is too old to know the caller of a script', () => {
 
   it('a full node sends no script that may write', () => {
     const scene = mixed();
-    expect(scene.ask(scene.third, 'CONFIG SET maxmemory 1')).toBe('OK');
+    scene.third.eviction.maxmemory = 1;
+    scene.world.runFor(1000);
     expect(scene.ask(scene.third, PEEK, 'GET own')).toMatch(/^OOM .* not applied nil$/);
   });
 });

@@ -1,3 +1,4 @@
+import type { User } from '../../../server/acl/index.js';
 import { Settings } from '../../../server/config/settings.js';
 import { Frontend, type FrontendHost } from '../../../server/frontend.js';
 import { answered } from '../../../server/node/questions.js';
@@ -63,6 +64,11 @@ export class SimServer {
   /** As ACL LIST shows them. */
   get users(): readonly string[] {
     return this.frontend.server.users.sorted().map(({ line }) => line);
+  }
+
+  /** As a `user` line of this node's config file would. */
+  configure(user: User): void {
+    this.frontend.server.users.apply(new Map([[user.name, user]]));
   }
 
   get runsLongScript(): boolean {
