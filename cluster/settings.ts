@@ -45,8 +45,10 @@ export interface ClusterSettings {
   readonly maxPendingWriteBytes: () => number;
   /** bytes */
   readonly turnWriteBytes: () => number;
-  /** ms */
-  readonly gcGrace: () => number;
+  /** ms; see `healing/grace.ts`. */
+  readonly gcGrace: () => number | 'auto';
+  /** New tombstones a second from which they go as soon as may be; the simulator has few. */
+  readonly hurryAt?: number;
   /** bytes a second */
   readonly hintThrottle: () => number;
   /** s */

@@ -13,13 +13,17 @@ import {
   testContext,
   topologyIn,
 } from '../kit.test-support.js';
+import { FolderMarks } from '../membership/folder-marks.js';
 import { applyRecord } from '../replication/apply.js';
+import { ClusterLevel } from '../ring/cluster-level.js';
 import type { Topology } from '../ring/topology.js';
 import type { FrameReader } from '../rpc/frame-reader.js';
 import { Message } from '../rpc/messages.js';
 import { hlcFromMs } from '../versions/hlc.js';
 import { digestA, digestB, merge, sameRecord } from '../versions/version.js';
-import { TombstoneCollector, tombstoneSince } from './tombstone-collector.js';
+import { tombstoneSince } from './grace.js';
+import { TombstoneCollector } from './tombstone-collector.js';
+import { DROP, MARKED } from './tombstone-vote.js';
 
 const HOUR = 3_600_000;
 const GRACE = 72 * HOUR;
@@ -47,6 +51,9 @@ class CollectorBench {
   readonly frames = new Frames();
   now = START;
   isClockRight = true;
+  level: number = ClusterLevel.FolderMarks - 1;
+  readonly grace = { ms: GRACE, longMs: GRACE, isShort: false, isHurried: false };
+  readonly inUse = new Set<string>();
   private readonly other = this.disk.writers.index(writerId('b'.repeat(32), 0));
 
   constructor(members = 5) {
@@ -58,9 +65,12 @@ class CollectorBench {
     this.foreign = this.topology.isReplica.indexOf(0);
     const { transport } = this.frames;
     this.disk.now = tombstoneSince(START, GRACE);
-    const context = testContext({ store: this.store, topology: () => this.topology, transport });
+    const topology = (): Topology => Object.assign(this.topology, { clusterLevel: this.level });
+    const context = testContext({ store: this.store, topology, transport });
     this.tombstoneCollector = new TombstoneCollector(context, {
-      graceMs: () => GRACE,
+      grace: this.grace,
+      marks: new FolderMarks('a'.repeat(32), this.store, context.clock, undefined),
+      keysInUse: () => (key) => this.inUse.has(key),
       requestTimeout: () => 2 * SECOND,
       isClockRight: () => this.isClockRight,
     });
@@ -106,13 +116,18 @@ class CollectorBench {
     const all: Heard[] = [];
     for (const [peer, body] of this.messages(Message.TombstoneAsk)) {
       const request = body.u32();
-      const drop = body.u8() === 1;
+      const how = body.u8();
+      const drop = (how & DROP) !== 0;
       const keys: string[] = [];
       for (let left = body.u16(); left > 0; left--) {
         body.u8();
         body.u16();
         keys.push(body.latin1());
         body.bytes(8);
+      }
+      if (how === (MARKED | DROP)) {
+        body.bytes(8 * body.u32());
+        body.latin1();
       }
       expect(body.finished).toBe(true);
       all.push({ peer, request, drop, keys });
@@ -141,7 +156,7 @@ class CollectorBench {
   askedAll(keys: readonly string[], slot: number, about: KeyRecord, drop = false): boolean[] {
     const body = bodyOf((message) => {
       message.u32(77);
-      message.u8(drop ? 1 : 0);
+      message.u8(drop ? DROP : this.level >= ClusterLevel.FolderMarks ? MARKED : 0);
       message.u16(keys.length);
       for (const key of keys) {
         message.u8(0);
@@ -573,5 +588,49 @@ describe('a replica that is asked', () => {
     expect(bench.indexed()).toEqual(['k']);
     bench.pass(DUE);
     expect([bench.heard(), bench.indexed()]).toEqual([[], []]);
+  });
+});
+
+describe('where folders have marks, and the grace is short', () => {
+  beforeEach(() => {
+    bench.level = ClusterLevel.FolderMarks;
+    Object.assign(bench.grace, { ms: 3 * SECOND, isShort: true, isHurried: true });
+  });
+
+  it('thousands go in one round, of which every member is told', () => {
+    for (let i = 0; i < 2000; i++) bench.put(`k${i}`, bench.record(null, 10));
+    bench.pass(HOUR);
+    bench.answer(bench.heard());
+    const told = bench.heard();
+    expect(told.map(({ peer, keys }) => [peer, keys.length])).toEqual(
+      everybody.map((peer) => [peer, otherReplicas().includes(peer) ? 2000 : 0]),
+    );
+    bench.answer(told);
+    expect([bench.rows(), bench.indexed()]).toEqual([0, []]);
+  });
+
+  it('none goes for ten seconds after a member has come back', () => {
+    bench.put('k', bench.record(null, 10));
+    bench.tombstoneCollector.peerUp();
+    bench.pass(9 * SECOND);
+    expect(bench.heard()).toEqual([]);
+    bench.pass(2 * SECOND);
+    expect(peers(bench.heard())).toEqual(everybody);
+  });
+
+  it('a member says no while a client reads the key, or an operation has it in hand', () => {
+    const tombstone = bench.record(null, 10);
+    for (const key of ['read', 'pinned', 'free']) bench.put(key, tombstone, bench.second);
+    bench.inUse.add('read');
+    bench.store.pin(0, bench.second, 'pinned');
+    expect(bench.askedAll(['read', 'pinned', 'free'], bench.second, tombstone)).toEqual([false, false, true]);
+  });
+
+  it('a long context waits for the long grace', () => {
+    bench.put('k', bench.long(hlcFromMs(START), 5));
+    bench.pass(HOUR);
+    expect([bench.heard(), bench.indexed()]).toEqual([[], ['k']]);
+    bench.pass(DUE + HOUR);
+    expect(peers(bench.heard())).toEqual(everybody);
   });
 });

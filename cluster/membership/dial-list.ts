@@ -1,5 +1,5 @@
 import type { DialOutcome, NodeIdHex, Transport } from '../rpc/index.js';
-import type { Membership } from './membership.js';
+import type { Greeting, Membership } from './membership.js';
 
 /** Which addresses are dialled: those of the ring's members, and, while some have not been met, all where these may have moved to. */
 export class DialList {
@@ -19,6 +19,12 @@ export class DialList {
     if (own === undefined || membership.missing.length === 0) return;
     // What was this node's address may be another's today.
     for (const address of [own, ...membership.strays]) this.transport.connect(address);
+  }
+
+  /** A node was let in. If this one is a copy from before it had peers, it dials nobody; but only a dialler hears why it is refused. */
+  greeted({ epoch, busAddress }: Greeting): void {
+    const { ring, known } = this.membership;
+    if (ring !== undefined && known.length === 1 && epoch > ring.epoch) this.transport.connect(busAddress);
   }
 
   /** Dialling an address has ended. Where nobody is who is looked for it is not tried again: another cluster may be there one day. */

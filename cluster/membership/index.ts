@@ -1,6 +1,14 @@
 // Who belongs to the cluster, and who of them is up, slow or down: forming, gossip and the failure detector.
 
 export { ClockGuard } from './clock-guard.js';
+export {
+  FolderMarks,
+  type Forgotten,
+  MARKS_ROW,
+  parseForgotten,
+  type SavedMarks,
+  type Shortfall,
+} from './folder-marks.js';
 export { GossipPart } from './gossip-part.js';
 export type { CrossSlotUse, MemberFacts, MemberView, NodeLoad, RingProgress, State } from './member-view.js';
 export { MEMBERS_ROW, Members, type SavedStarts, STARTS_ROW } from './members.js';

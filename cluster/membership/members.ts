@@ -1,6 +1,13 @@
 import { jsonRow, metaKey } from '../../storage/records/index.js';
 import type { NodeContext } from '../node-part.js';
-import { type Member, namesOf, type RingHost, type RingState, Topology } from '../ring/index.js';
+import {
+  ClusterLevel,
+  type Member,
+  namesOf,
+  type RingHost,
+  type RingState,
+  Topology,
+} from '../ring/index.js';
 import {
   type DialOutcome,
   type FrameReader,
@@ -13,6 +20,7 @@ import {
 import type { ClusterSettings } from '../settings.js';
 import type { ClockGuard } from './clock-guard.js';
 import { DialList } from './dial-list.js';
+import type { FolderMarks } from './folder-marks.js';
 import type { MemberEvents } from './member-events.js';
 import {
   type Greeting,
@@ -36,6 +44,8 @@ const ALONE_MS = 3000;
 const FAREWELL_MS = 10_000;
 /** What nodes ask for their clients. */
 const OF_CLIENTS: ReadonlySet<number> = new Set([Message.Forward, Message.Query, Message.Read]);
+/** Records that name no ring. A removed node that returns may hold some that were deleted and forgotten since. */
+const OF_MEMBERS: ReadonlySet<number> = new Set([Message.Hint, Message.HintOffer, Message.Repair]);
 /** The row in which the ring is kept, and who is in it. */
 export const MEMBERS_ROW = metaKey('members');
 /** The row with the latest process starts of all nodes met. */
@@ -69,10 +79,13 @@ export class Members implements RingHost {
     private readonly options: Pick<ClusterSettings, 'replicas' | 'vnodes' | 'sloppy'> & {
       readonly savedStarts: SavedStarts | undefined;
       readonly clocks: ClockGuard;
+      readonly marks: FolderMarks;
     },
     private readonly events: MemberEvents,
   ) {
-    this.starts = new ProcessStarts(options.savedStarts);
+    this.starts = new ProcessStarts(options.savedStarts, (nodeId) => {
+      if (membership.clusterLevel >= ClusterLevel.FolderMarks) options.marks.displace(nodeId);
+    });
     this.dialList = new DialList(membership, context.transport);
   }
 
@@ -143,7 +156,8 @@ export class Members implements RingHost {
    * in which it may be, and asks what any client might.
    */
   mayAsk(peer: PeerId, type: number): boolean {
-    if (this.isMember(peer) || this.farewells.has(peer)) return true;
+    if (this.isMember(peer)) return true;
+    if (this.farewells.has(peer)) return !OF_MEMBERS.has(type);
     return OF_CLIENTS.has(type) && this.greetings[peer]!.epoch > this.ring!.epoch;
   }
 
@@ -255,7 +269,7 @@ export class Members implements RingHost {
 
   /** It will serve in a moment, whatever happens. */
   get settling(): boolean {
-    return this.awaited !== undefined;
+    return this.awaited !== undefined && !this.options.marks.holdsNode;
   }
 
   /** To be called some times a second. */
@@ -278,9 +292,10 @@ export class Members implements RingHost {
       return { accept: false, reason: 'a garbled greeting' };
     if (!this.membership.knowsItself || greeting.busAddress === UNKNOWN_ADDRESS)
       return { accept: false, reason: NOT_YET };
+    const isOld = [this.options.marks.objection(greeting), this.starts.objection(greeting)];
     const reason =
       this.membership.objection(greeting) ??
-      this.starts.objection(greeting) ??
+      (isOld.filter((one) => one !== null).join('; ') || null) ??
       this.options.clocks.greeted(greeting.busAddress, greeting.clock);
     if (reason !== null) return { accept: false, reason };
     if (this.numbers.areUsedUp) return { accept: false, reason: 'too many addresses were met' };
@@ -293,6 +308,7 @@ export class Members implements RingHost {
     if (this.starts.met(greeting, this.membership.members))
       this.context.store.putSynced(STARTS_ROW, jsonRow(this.starts.all));
     this.membership.letIn(greeting);
+    this.dialList.greeted(greeting);
     this.greetings[peer] = greeting;
     return { accept: true, peer };
   }
@@ -317,7 +333,7 @@ export class Members implements RingHost {
     const greeting = parseGreeting(body.latin1());
     if (!body.finished || greeting === undefined) return false;
     this.greetings[peer] = greeting;
-    const objection = this.membership.levelObjection(greeting);
+    const objection = this.membership.levelObjection(greeting) ?? this.options.marks.objection(greeting);
     if (objection === null) this.heard(peer, greeting);
     else this.context.transport.drop(peer, objection);
     return true;
@@ -360,6 +376,9 @@ export class Members implements RingHost {
   private onDial(address: string, outcome: DialOutcome): void {
     const knowsItselfNow = this.membership.tried(address);
     this.dialList.ended(address, outcome);
+    const by = outcome.kind === 'refused' ? outlivedBy(outcome.reason) : undefined;
+    // First: a node with an old folder must not begin to serve.
+    if (by !== undefined) this.events.outlived(by);
     if (outcome.kind !== 'up') this.tried(address);
     if (outcome.kind === 'self') {
       this.membership.learnOwnAddress(address);
@@ -367,8 +386,6 @@ export class Members implements RingHost {
       this.tellAll();
     } else if (outcome.kind === 'refused' && outcome.reason !== NOT_YET) {
       this.options.clocks.refusedBy(address, outcome.reason);
-      const by = outlivedBy(outcome.reason);
-      if (by !== undefined) this.events.outlived(by);
       this.context.log.error({ address, reason: outcome.reason }, 'a node refuses to work with us');
     }
     if (knowsItselfNow || outcome.kind === 'self') this.reconsider();
@@ -379,8 +396,9 @@ export class Members implements RingHost {
     if (this.awaited?.delete(address)) this.settleIfComplete();
   }
 
-  private settleIfComplete(): void {
-    if (this.awaited?.size !== 0) return;
+  /** Begins to serve, unless it still waits for members, or its folder is old. */
+  settleIfComplete(): void {
+    if (this.awaited?.size !== 0 || this.options.marks.holdsNode) return;
     this.awaited = undefined;
     this.membership.settled();
     this.tellAll();
@@ -391,7 +409,10 @@ export class Members implements RingHost {
   private reconsider(): void {
     const { membership } = this;
     // Otherwise it was alone, and has got its name.
-    if (membership.tryToForm(this.mayBeAlone) || (membership.inRing && !this.ready && !this.settling)) {
+    if (
+      membership.tryToForm(this.mayBeAlone) ||
+      (membership.inRing && !this.ready && this.awaited === undefined)
+    ) {
       this.keepRing(membership.ring!);
       this.tellAll();
       this.formed();

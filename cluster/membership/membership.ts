@@ -28,6 +28,9 @@ export interface Greeting {
   /** Which start of its data folder this is, and a number by chance for it: see `process-starts.ts`. */
   readonly life: number;
   readonly boot: number;
+  /** The mark of its data folder, and whether it is old and being cleaned: see `folder-marks.ts`. */
+  readonly mark?: number | undefined;
+  readonly cleaning?: boolean | undefined;
   /** The sender's clock when it wrote this, Unix ms. */
   readonly clock: number;
   readonly busAddress: string;

@@ -1,4 +1,5 @@
 import type { Member } from '../ring/index.js';
+import { type Shortfall, shortfallIn } from './folder-marks.js';
 import type { Greeting } from './membership.js';
 
 /** One run of a node's process, as others remember it. */
@@ -16,6 +17,8 @@ export interface ProcessStart {
 export interface Outlived {
   readonly life: number;
   readonly incarnation: number;
+  /** Its folder is older than a forgotten tombstone too. */
+  readonly shortfall?: Shortfall | undefined;
 }
 
 /** Identities remembered: a cluster of a thousand nodes that all lose their disks three times. The longest known that is no member's goes first. */
@@ -35,7 +38,10 @@ const NO_BOOT = -1;
 export class ProcessStarts {
   private readonly starts: Map<string, ProcessStart>;
 
-  constructor(saved: Readonly<Record<string, ProcessStart>> = {}) {
+  constructor(
+    saved: Readonly<Record<string, ProcessStart>> = {},
+    private readonly displaced: (nodeId: string) => void = () => {},
+  ) {
     this.starts = new Map(Object.entries(saved));
   }
 
@@ -62,9 +68,11 @@ export class ProcessStarts {
 
   /** Whoever was at this address until now is not let in again with the memory it has. */
   private outlive(address: string): void {
-    for (const [nodeId, one] of this.starts)
-      if (one.address === address)
-        this.starts.set(nodeId, { ...one, life: one.life + UNSEEN_STARTS, boot: NO_BOOT, address: '' });
+    for (const [nodeId, one] of this.starts) {
+      if (one.address !== address) continue;
+      this.starts.set(nodeId, { ...one, life: one.life + UNSEEN_STARTS, boot: NO_BOOT, address: '' });
+      this.displaced(nodeId);
+    }
   }
 
   private forgetOne(members: readonly Pick<Member, 'nodeId'>[]): void {
@@ -82,5 +90,7 @@ export class ProcessStarts {
 /** What the refused node reads in an `objection`; undefined when it was refused for another reason. */
 export function outlivedBy(reason: string): Outlived | undefined {
   const match = /older than what was seen of it: life (\d{1,15}), incarnation (\d{1,5})$/.exec(reason);
-  return match === null ? undefined : { life: Number(match[1]), incarnation: Number(match[2]) };
+  const shortfall = shortfallIn(reason);
+  if (match === null && shortfall === undefined) return undefined;
+  return { life: Number(match?.[1] ?? 0), incarnation: Number(match?.[2] ?? 0), shortfall };
 }

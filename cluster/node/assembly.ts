@@ -18,14 +18,13 @@ import {
   Sweeper,
   SweepWrites,
   servedBy,
-  TombstoneCollector,
+  type TombstoneCollector,
 } from '../healing/index.js';
 import { ClusterKeyspace, LOAD_QUERY, Loads } from '../keyspace/index.js';
 import {
   ClockGuard,
   GossipPart,
   type Membership,
-  type Outlived,
   PeerLoads,
   randomId,
   SlowMembers,
@@ -34,7 +33,6 @@ import type { NodeContext, NodePart } from '../node-part.js';
 import {
   type AutoSharding,
   type CrossSlotUses,
-  forgetMemory,
   MigrationTasks,
   Regrouping,
   type RingControl,
@@ -45,6 +43,7 @@ import {
 import { Unwritten, WholeRecords } from '../replication/index.js';
 import { type CallHandlers, RequestNumbers } from '../rpc/index.js';
 import { OwnClock, serialWriterId } from '../versions/index.js';
+import { ForgettingParts } from './forgetting-parts.js';
 import { LocalStore } from './local-store.js';
 import { Node } from './node.js';
 import type { NodeInputs } from './node-inputs.js';
@@ -91,7 +90,7 @@ export class Assembly {
   readonly joining: RingJoining;
   readonly driver: RingDriver;
   readonly users: VotedFact;
-  private isOutlived = false;
+  private readonly forgetting: ForgettingParts;
 
   constructor(private readonly inputs: NodeInputs) {
     const { settings, engine, transport, clock, random, log, turn } = inputs;
@@ -101,6 +100,9 @@ export class Assembly {
         this.eviction.candidates.expects(expireAt);
       },
       unreadable: (error) => this.filling.unreadable(error),
+      isWatched: (key) => this.node.watched.has(key),
+      clusterLevel: () => (this.node.ready ? this.node.topology.clusterLevel : 0),
+      isAlone: () => this.node.ready && this.node.topology.alone && this.registers.held.size === 0,
     });
     const { store, counts } = this.records;
     this.store = store;
@@ -111,7 +113,7 @@ export class Assembly {
     this.damaged = this.makeDamaged();
     this.hints = new HintStore(store, settings.maxHintsBytes);
     this.handoff = this.makeHandoff();
-    const membership = ownMembership(inputs);
+    const membership = ownMembership(inputs, this.records.folderMarks);
     this.node = this.makeNode(membership);
 
     this.add(new WholeRecords(this.context));
@@ -144,7 +146,8 @@ export class Assembly {
       this.fieldSweeper.sweep,
       (entry) => renews(this.context, sweepWrites, entry),
     );
-    this.tombstoneCollector = this.add(this.makeTombstoneCollector());
+    this.forgetting = this.makeForgetting();
+    this.tombstoneCollector = this.forgetting.collector;
     this.add(this.damaged);
     this.add({
       tick: () => this.records.recounter.tick(clock.elapsed(), this.sweeper.calm),
@@ -194,7 +197,9 @@ export class Assembly {
       ...settings,
       savedStarts: saved.starts,
       clocks: this.clocks,
-      outlived: (by) => this.outlived(by),
+      marks: this.records.folderMarks,
+      forgottenUpTo: this.records.forgottenUpTo,
+      outlived: (by) => this.forgetting.outlived(by),
       removed,
       sawEpoch: (peer, epoch) => this.ring.sawEpoch(peer, epoch),
     });
@@ -300,11 +305,11 @@ export class Assembly {
     });
   }
 
-  private makeTombstoneCollector(): TombstoneCollector {
-    return new TombstoneCollector(this.context, {
-      graceMs: this.records.graceMs,
-      requestTimeout: this.inputs.settings.requestTimeout,
+  private makeForgetting(): ForgettingParts {
+    return new ForgettingParts(this.inputs, this.context, {
+      ...{ node: this.node, records: this.records },
       isClockRight: () => this.ownClock.isRight,
+      isFilling: () => this.filling.isFilling,
     });
   }
 
@@ -412,16 +417,6 @@ export class Assembly {
       },
     });
     this.sweeper.start(this.inputs.saved.flushing);
-  }
-
-  private outlived(by: Outlived): void {
-    if (this.isOutlived) return;
-    this.isOutlived = true;
-    forgetMemory(this.inputs.engine, (error) => {
-      if (error === null) return this.inputs.outlived(by);
-      this.isOutlived = false;
-      this.inputs.log.error({ err: error }, 'it could not be noted that this disk is an old one');
-    });
   }
 
   /** Before `stop`, when there is time: see `Node.retire`. */

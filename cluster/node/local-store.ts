@@ -6,19 +6,24 @@ import {
   SlotTrees,
   Summaries,
 } from '../../storage/indexes/index.js';
-import { RecordStore } from '../../storage/records/index.js';
+import { type RecordEntry, RecordStore } from '../../storage/records/index.js';
 import { SLOTS, WriterTable, writerId } from '../../storage/values/index.js';
-import { tombstoneSince } from '../healing/index.js';
-import { randomId } from '../membership/index.js';
+import { Grace } from '../healing/index.js';
+import { FolderMarks, randomId } from '../membership/index.js';
 import { digestA, digestB, FlushMarks, HybridClock, OwnWriters, SiblingWatch } from '../versions/index.js';
 import type { NodeInputs } from './node-inputs.js';
 
-/** Events of the store that other parts of the node handle. */
+/** What the store tells and asks other parts of the node. */
 interface StoreEvents {
   /** A record will expire at this time. */
   readonly expires: (expireAt: number) => void;
   /** The scan that counts the records has failed. */
   readonly unreadable: (error: Error) => void;
+  /** The cluster level; 0 until the node serves. */
+  readonly clusterLevel: () => number;
+  /** The node has no peers, and no proposals that a former cluster has left. */
+  readonly isAlone: () => boolean;
+  readonly isWatched: (key: string) => boolean;
 }
 
 /** This node's record store with its counts and Merkle trees, and the clock and writer names for new versions. */
@@ -37,10 +42,12 @@ export class LocalStore {
   readonly store: RecordStore;
   readonly quarantine: Quarantine;
   readonly recounter: Recounter;
+  readonly grace: Grace;
+  readonly folderMarks: FolderMarks;
 
   constructor(
     private readonly inputs: NodeInputs,
-    events: StoreEvents,
+    private readonly events: StoreEvents,
   ) {
     const { settings, clock, random, log, turn, nodeId, incarnation, saved } = inputs;
     const writer = this.writers.index(writerId(nodeId, incarnation));
@@ -48,6 +55,7 @@ export class LocalStore {
     this.marks = new FlushMarks(settings.databases, saved.marks);
     this.hlc = new HybridClock(saved.clock, settings.maxClockDrift, saved.abandoned);
     this.siblings = new SiblingWatch(this.summaries, settings.maxSiblings, clock, log);
+    this.grace = new Grace(settings, clock, events.clusterLevel);
     this.store = new RecordStore(inputs.engine, this.writers, this.siblings, {
       cacheBytes: settings.cacheSize,
       rowCacheBytes: settings.rowCacheSize,
@@ -57,9 +65,11 @@ export class LocalStore {
       newBody: () => Math.floor(random.next() * 2 ** 48),
       admit: (db, record) => this.marks.admit(db, record),
       flushedUpTo: (db) => this.marks.all[db] ?? 0,
-      tombstoneSince: () => tombstoneSince(clock.now(), this.graceMs()),
+      tombstoneSince: () => this.grace.index(),
+      forgetsAtOnce: (entry) => this.forgetsAtOnce(entry),
       expires: events.expires,
     });
+    this.folderMarks = new FolderMarks(nodeId, this.store, clock, saved.folderMarks);
     this.quarantine = new Quarantine(this.store, settings.maxQuarantineBytes);
     this.quarantine.start();
     this.recounter = new Recounter(this.store, this.summaries, (error) => {
@@ -71,14 +81,16 @@ export class LocalStore {
     turn.addStage('disk', () => this.store.flush());
   }
 
-  /**
-   * A tombstone is kept until every clock in the cluster has passed it, so that any later write is newer on all
-   * nodes.
-   */
-  readonly graceMs = (): number => {
-    const { gcGrace, maxClockDrift } = this.inputs.settings;
-    return Math.max(gcGrace(), 2 * maxClockDrift());
-  };
+  /** Tombstones up to this reading may have been forgotten, also by the clock that is furthest ahead of ours. */
+  readonly forgottenUpTo = (): number =>
+    Math.max(this.folderMarks.upTo, this.hlc.furthest(this.inputs.clock.now() - this.grace.longMs));
+
+  /** On a node that is alone a tombstone has nothing to hold down. */
+  private forgetsAtOnce({ key }: RecordEntry): boolean {
+    if (!this.events.isAlone() || !this.grace.isShort || this.events.isWatched(key)) return false;
+    this.folderMarks.forgetsAlone();
+    return true;
+  }
 
   /** The disk has lost versions that this node made. */
   readonly lostSome = (): void => {

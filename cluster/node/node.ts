@@ -1,6 +1,8 @@
 import { Traffic } from '../handover/index.js';
+import { WatchedKeys } from '../healing/index.js';
 import {
   type ClockGuard,
+  type FolderMarks,
   type Greeting,
   Members,
   type Membership,
@@ -41,6 +43,7 @@ type OwnSettings = 'replicas' | 'vnodes' | 'sloppy' | 'maxRequests' | 'maxLag' |
 interface NodeOptions extends CoordinatorOptions, Pick<ClusterSettings, OwnSettings> {
   readonly savedStarts: SavedStarts | undefined;
   readonly clocks: ClockGuard;
+  readonly marks: FolderMarks;
   /** See `MemberEvents`. */
   readonly outlived: (by: Outlived) => void;
   readonly removed: (left: boolean) => void;
@@ -74,6 +77,7 @@ export class Node {
   readonly members: Members;
   readonly calls: Calls;
   readonly traffic = new Traffic();
+  readonly watched = new WatchedKeys();
   private readonly readAnswers: AnswerDispatch;
   private topologyNow: Topology | undefined;
   private readonly reader = new FrameReader();

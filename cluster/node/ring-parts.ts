@@ -1,6 +1,6 @@
 import { proposerName } from '../consensus/index.js';
 import { VotedFact } from '../facts/index.js';
-import { type GossipPart, Membership } from '../membership/index.js';
+import { type FolderMarks, type GossipPart, Membership } from '../membership/index.js';
 import type { NodeContext } from '../node-part.js';
 import {
   AutoSharding,
@@ -15,7 +15,7 @@ import type { Node } from './node.js';
 import type { NodeInputs } from './node-inputs.js';
 
 /** The identity with which this node greets others, and the seeds and ring that it starts from. */
-export function ownMembership(inputs: NodeInputs): Membership {
+export function ownMembership(inputs: NodeInputs, marks: FolderMarks): Membership {
   const { settings, nodeId, incarnation, startNumber, clock, clientAddress, random, saved } = inputs;
   const { replicas, vnodes, databases, slotPrefixes, rack, weight, sloppy } = settings;
   // Without prefixes the field is left out.
@@ -32,6 +32,7 @@ export function ownMembership(inputs: NodeInputs): Membership {
         incarnation,
         life: startNumber,
         boot,
+        ...marks.told,
         clock: clock.now(),
         clientAddress: clientAddress(),
         rack,

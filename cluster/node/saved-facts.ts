@@ -8,11 +8,19 @@ import {
   parseJsonRow,
   uncheckedBody,
 } from '../../storage/records/index.js';
-import { readRegisters, type SavedRegisters } from '../consensus/index.js';
+import { proposalRow, readRegisters, type SavedRegisters } from '../consensus/index.js';
 import { CAUGHT_UP_ROW, readVoted, type SavedVoted, USERS_ROW } from '../facts/index.js';
 import { FLUSHING_ROW } from '../healing/index.js';
 import { FLUSH_ROW } from '../keyspace/index.js';
-import { type CrossSlotUse, MEMBERS_ROW, type SavedStarts, STARTS_ROW } from '../membership/index.js';
+import {
+  type CrossSlotUse,
+  FolderMarks,
+  MARKS_ROW,
+  MEMBERS_ROW,
+  type SavedMarks,
+  type SavedStarts,
+  STARTS_ROW,
+} from '../membership/index.js';
 import { CROSS_SLOT_ROW, forgetMemory, RING_VOTES_ROW, readVotes, type Votes } from '../rebalance/index.js';
 import { parseSavedRing, type SavedRing } from '../ring/index.js';
 import type { HybridClock } from '../versions/index.js';
@@ -49,6 +57,8 @@ export interface SavedFacts {
   readonly ringVotes: Votes | undefined;
   /** undefined: none were met, or the row is damaged: they are learned anew. */
   readonly starts: SavedStarts | undefined;
+  /** undefined: there are none, or the row is damaged: then peers take the folder for an old one. */
+  readonly folderMarks: SavedMarks | undefined;
   readonly registers: SavedRegisters;
   /** None if the row is damaged: the other members tell them again. */
   readonly crossSlot: readonly CrossSlotUse[];
@@ -67,6 +77,7 @@ export function readFacts(
   done: (error: Error | null, facts: SavedFacts | undefined) => void,
 ): void {
   const rows = [
+    MARKS_ROW,
     USERS_ROW,
     CAUGHT_UP_ROW,
     CLOCK_ROW,
@@ -83,8 +94,9 @@ export function readFacts(
   ];
   engine.getMany(rows, (error, values) => {
     if (error) return done(error, undefined);
-    const [users, caughtUp, ...own] = values;
+    const [marksRow, users, caughtUp, ...own] = values;
     const [clock, marks, members, votes, starts, counts, trees, flushing, abandoned, keys, uses] = own;
+    const folderMarks = marksRow && (parseJsonRow(marksRow) as SavedMarks | undefined);
     readRegisters(engine, (failed, registers) => {
       if (registers === undefined) return done(failed, undefined);
       finish(registers);
@@ -99,6 +111,8 @@ export function readFacts(
         batch.del(CLOCK_ROW);
         return batch.write(true, (failure) => done(failure ?? new LostClock(), undefined));
       }
+      const isOld = FolderMarks.voidsProposals(folderMarks);
+      if (isOld) for (const proposal of registers.proposals) batch.del(proposalRow(proposal));
       let facts: SavedFacts;
       try {
         facts = {
@@ -109,7 +123,8 @@ export function readFacts(
           ring: members && readRing(members),
           ringVotes: readVotes(votes),
           starts: starts && (parseJsonRow(starts) as SavedStarts | undefined),
-          registers,
+          folderMarks,
+          registers: isOld ? { ...registers, proposals: [] } : registers,
           users: readVoted(users, caughtUp),
           crossSlot: (uses && (parseJsonRow(uses) as CrossSlotUse[] | undefined)) ?? [],
           summaries:

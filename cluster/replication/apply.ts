@@ -13,7 +13,7 @@ export function applyRecord(
   encoded?: Buffer,
 ): boolean {
   const admitted = store.admit(entry.db, incoming);
-  if (admitted === null) return false;
+  if (admitted === null || store.forgotten.coversAll(entry, admitted)) return false;
   const own = entry.record ?? null;
   const merged = own === null ? admitted : merge(own, admitted, store.writers);
   if (own !== null && sameRecord(own, merged)) return false;

@@ -8,6 +8,6 @@ export interface CoordinatorOptions {
   readonly writeQuorum: () => Level;
   /** How long a request waits for replicas, ms. */
   readonly requestTimeout: () => number;
-  /** Deleted keys are remembered for so long, ms. */
-  readonly gcGrace: () => number;
+  /** Tombstones up to this reading of the hybrid clock may have been forgotten. */
+  readonly forgottenUpTo: () => number;
 }

@@ -142,7 +142,7 @@ export class CoreBench {
       readQuorum: () => -1,
       writeQuorum: () => -1,
       requestTimeout: () => 1000,
-      gcGrace: () => 1000,
+      forgottenUpTo: () => 0,
     };
     const own = new OwnWriters(disk.writer, () => disk.writers.index(writerId('c'.repeat(32), this.names++)));
     const lostSome = (): void => void (own.lostSome() && this.lostSome++);

@@ -102,8 +102,7 @@ export abstract class Versioning {
   /** What counts of a context that a client has given back, for a key that holds `record`; null: it is too far ahead. */
   admitContext(context: readonly number[], record: KeyRecord | null): readonly number[] | null {
     const now = this.clock.now();
-    // By the clock that is furthest ahead of ours.
-    const forgottenUpTo = this.hlc.furthest(now - this.options.gcGrace());
+    const forgottenUpTo = this.options.forgottenUpTo();
     return admitContext(context, record, this.hlc, now, this.topology().alone, this.writers, forgottenUpTo);
   }
 }

@@ -27,6 +27,8 @@ export const ClusterLevel = {
   Eviction: 4,
   /** A member syncs its log when it is asked to (`server/call/synced-copies.ts`). */
   LogSyncs: 4,
+  /** Members note the marks of each other's folders, so tombstones may go soon (`membership/folder-marks.ts`). */
+  FolderMarks: 4,
 } as const;
 
 /** Whether new versions get stamps. A node that is alone has no siblings to merge, and saves the bytes. */

@@ -73,10 +73,11 @@ export const Message = {
   RepairEnd: 29,
   /**
    * request:u32 drop:u8 count:u16, then of each key db:u8 slot:u16 key a:u32 b:u32 -- tombstones with these digests may be forgotten as far as
-   * their coordinator knows: does the receiver agree; with `drop`, it forgets them.
+   * their coordinator knows: does the receiver agree; with `drop` 1, it forgets them. From level 4 on `drop` is 2 or 3 instead. With 3
+   * follow count:u32 and so many f64 for `ForgottenDots`, and the json of `Forgotten`.
    */
   TombstoneAsk: 30,
-  /** request:u32 count:u16, then of each key yes:u8 */
+  /** request:u32 count:u16, then of each key yes:u8; from level 4 on the answer to a question ends with nodeId mark:f64 */
   TombstoneAnswer: 31,
   /**
    * request:u32 epoch:u32 slot:u16 ballot count:u32, then of each key db:u8 key a:u32 b:u32 -- promise that ballot (round:f64 proposer) for the slot's
@@ -186,4 +187,10 @@ export const Message = {
   KeysUsed: 76,
   /** id:u32 idleMs:f64 count:u8 -- RESTORE has given this key a past. */
   KeyRestored: 77,
+  /** json -- `Forgotten`: the marks of folders, as far as the sender knows them. */
+  FolderMarks: 79,
+  /** request:u32 epoch:u32 count:u16, then of each key db:u8 slot:u16 key length:u32 record -- my folder is old: may it keep records with these dots? */
+  OldFolderAsk: 80,
+  /** request:u32 nodeId mark:f64 json count:u16, then of each key verdict:u8 */
+  OldFolderAnswer: 81,
 } as const;

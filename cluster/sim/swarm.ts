@@ -18,7 +18,7 @@ import type { Plan } from './simulation.js';
 import { promptPlan } from './unsharded/prompt-plan.js';
 import { KINDS } from './unsharded/shared-keys.js';
 import { stepsAlone } from './unsharded/steps-alone.js';
-import type { SimSettings } from './world/sim-instance.js';
+import { AUTO_GRACE, type SimSettings } from './world/sim-instance.js';
 import { SimRandom } from './world/sim-random.js';
 
 /** What is asked for on the command line; the seed decides the rest. */
@@ -383,7 +383,7 @@ function chooseSettings(random: SimRandom): { settings: Partial<SimSettings>; le
       requestTimeoutMs: random.pick([500, 2000, 5000]),
       cacheBytes,
       rowCacheBytes: cacheBytes === 10_000 ? 1 << 20 : 0,
-      gcGraceMs: random.pick([10_000, 60_000, 72 * HOUR_MS]),
+      gcGraceMs: random.pick([10_000, AUTO_GRACE, 72 * HOUR_MS]),
       hintThrottle: random.pick([5000, 100_000, 10 << 20]),
       hintWindowSeconds: random.pick([5, 60, 3 * 3600]),
       maxHintsBytes: random.pick([0, 5000, 1 << 20, 1 << 20]),

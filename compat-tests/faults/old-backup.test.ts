@@ -1,6 +1,8 @@
-import { cpSync, rmSync } from 'node:fs';
+import { cpSync, renameSync, rmSync } from 'node:fs';
+import { join } from 'node:path';
 import { afterEach, describe, expect, it } from 'vitest';
 import { RingCluster } from '../harness/servers.js';
+import { until } from '../harness/waiting.js';
 
 const KEYS = Array.from({ length: 200 }, (_, i) => `key ${i}`);
 let cluster: RingCluster | undefined;
@@ -35,5 +37,37 @@ describe('a node whose data folder was set back to an old backup', () => {
     await appender.pipeline(KEYS.map((key) => ['APPEND', key, '!']));
     const siblings = await appender.pipeline(KEYS.map((key) => ['KV.AT', 'ALL', 'KV.SIBLINGS', key]));
     expect(siblings.filter((reply) => !reply.includes('new'))).toEqual([]);
+  });
+
+  it('brings no key back whose tombstone is forgotten, though the copy is of its last run', async () => {
+    cluster = await RingCluster.start(3, { 'gc-grace': '1' });
+    const [first, second] = cluster.nodes;
+    const [deleted, kept] = [KEYS.slice(0, 100), KEYS.slice(100)];
+    const client = await second.connect();
+    await client.pipeline(KEYS.map((key) => ['KV.AT', 'ALL', 'SET', key, 'old']));
+    // The files of the last run, under the start number of the next: as a snapshot of that one has them.
+    await first.process.stop('SIGKILL');
+    const backup = `${first.dir}-backup`;
+    cpSync(first.dir, backup, { recursive: true });
+    await first.start();
+    await first.serves();
+    cpSync(join(first.dir, 'ringkv.json'), join(backup, 'ringkv.json'));
+    await client.pipeline(deleted.map((key) => ['DEL', key]));
+    const observers = await Promise.all(cluster.nodes.map((node) => node.connect()));
+    await until(async () => {
+      const counts = await Promise.all(observers.map((one) => one.figure('tombstones_reaped', 'everything')));
+      return counts.reduce((sum, count) => sum + count) >= deleted.length;
+    });
+    await first.process.stop('SIGKILL');
+    rmSync(first.dir, { recursive: true });
+    renameSync(backup, first.dir);
+    await first.start();
+    await first.process.says(/rid of keys that were deleted since/);
+    await first.serves();
+    const reader = await first.connect();
+    const reads = KEYS.map((key) => ['KV.AT', 'ALL', 'GET', key]);
+    const wanted = [...deleted.map(() => '$-1\r\n'), ...kept.map(() => '$3\r\nold\r\n')];
+    await until(async () => (await reader.pipeline(reads)).every((reply) => !reply.startsWith('-')));
+    expect(await reader.pipeline(reads)).toEqual(wanted);
   });
 });

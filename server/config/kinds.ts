@@ -76,7 +76,10 @@ export function memory(min: number, max: number): Kind<number> {
 
 /** The same, or left to the node. */
 export function memoryOrAuto(min: number, max: number): Kind<number | 'auto'> {
-  const { schema, allowed, objection } = memory(min, max);
+  return orAuto(memory(min, max));
+}
+
+export function orAuto({ schema, allowed, objection }: Kind<number>): Kind<number | 'auto'> {
   const auto = z
     .string()
     .regex(/^auto$/i)

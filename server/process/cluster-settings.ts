@@ -29,7 +29,7 @@ export function clusterSettings(settings: Settings, policies: string | undefined
     cacheSize: () => cacheBytes(values),
     rowCacheSize: () => rowCacheBytes(values),
     appendfsync: () => values.appendfsync,
-    gcGrace: () => values.gcGrace * 1000,
+    gcGrace: () => (values.gcGrace === 'auto' ? 'auto' : values.gcGrace * 1000),
     hintThrottle: () => values.hintThrottle,
     hintWindow: () => values.hintWindow,
     maxQuarantineBytes: () => values.maxQuarantineBytes,

@@ -4,6 +4,7 @@ import {
   expiriesOf,
   firstVersion,
   isCollectable,
+  isGone,
   type KeyRecord,
   newestOf,
   RecordScratch,
@@ -23,6 +24,8 @@ export interface GroupCommitOptions {
   readonly turnBytes: () => number;
   /** Since when what can be collected as of now could be, Unix ms: its place in the tombstone index. See `tombstone-collector.ts`. */
   readonly tombstoneSince: () => number;
+  /** Whether the entry's tombstone is of no use once the value is off the disk. Then neither it nor a row of the index is written. */
+  readonly forgetsAtOnce?: (entry: RecordEntry) => boolean;
   /** A row of this time (Unix ms) is put in the expiry index. */
   readonly expires: (expireAt: number) => void;
 }
@@ -35,6 +38,8 @@ export interface CommitHost {
   /** See `CommitVisitor`. */
   onCommitRecord(entry: RecordEntry, bytes: Buffer, base: KeyRecord | null): void;
   onCommitSent(seq: number): void;
+  /** See `forgetsAtOnce`; before `committed`. */
+  vanished(entry: RecordEntry): void;
   /** In the log, or failed; `committedSeq` is `seq` already, and nothing is being written. */
   committed(seq: number, entries: readonly RecordEntry[], error: Error | null): void;
 }
@@ -48,6 +53,8 @@ interface Group {
   next: number;
   bytes: number;
   readonly rows: Row[];
+  /** Entries whose tombstones are not written. */
+  readonly vanishing: RecordEntry[];
   /** The log is synced with it, whatever `syncMode` says. */
   synced: boolean;
 }
@@ -274,6 +281,7 @@ export class GroupCommit {
       next: 0,
       bytes: this.gatheringBytes,
       rows: this.gatheringRows,
+      vanishing: [],
       synced: this.gatheringSynced,
     };
     this.leaving = group;
@@ -290,6 +298,8 @@ export class GroupCommit {
   /** Returns how many bytes that was. */
   private handOver(group: Group, entry: RecordEntry): number {
     const { record } = entry;
+    if (record != null && isGone(record) && !entry.inBatch && this.options.forgetsAtOnce?.(entry) === true)
+      return this.handOverAbsence(group, entry);
     if (entry.body !== null || largeSiblings(record ?? null) !== undefined)
       return this.handOverLarge(group, entry);
     if (record == null) {
@@ -304,6 +314,14 @@ export class GroupCommit {
     const bytes = this.putRecord(group.batch, entry, record, record);
     this.host.onCommitRecord(entry, bytes, null);
     return bytes.length;
+  }
+
+  private handOverAbsence(group: Group, entry: RecordEntry): number {
+    group.bytes = Math.max(0, group.bytes - sizeOf(entry));
+    if (entry.body !== null) entry.body = this.bodies.write(group.batch, entry, entry.body, null).body;
+    group.batch.del(this.keyOf(entry));
+    group.vanishing.push(entry);
+    return 0;
   }
 
   /** A large collection has rows of its own beside the record, or has had. */
@@ -352,7 +370,7 @@ export class GroupCommit {
     return this.keys.write(slot, db, hash, key);
   }
 
-  private write({ seq, batch, entries, rows, synced }: Group): void {
+  private write({ seq, batch, entries, rows, vanishing, synced }: Group): void {
     this.host.onCommitSent(seq);
     this.leaving = null;
     this.writing = true;
@@ -365,6 +383,8 @@ export class GroupCommit {
     batch.write(sync, (error) => {
       // Not before: a sync asked for while this group is being written may reach the log first.
       if (!sync) this.unsynced = true;
+      if (error === null)
+        for (const entry of vanishing) if (entry.dirtySeq === seq) this.host.vanished(entry);
       this.end(seq, entries, error);
     });
   }

@@ -26,6 +26,8 @@ export {
   parseTombstoneKey,
   quarantineKey,
   quarantineRange,
+  sinceOf,
+  tombstoneKey,
   tombstoneRange,
 } from './key-layout.js';
 export { loadAll } from './load-all.js';

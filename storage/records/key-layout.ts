@@ -122,9 +122,14 @@ export function parseTombstoneKey(bytes: Buffer): DataKey {
   return parseDataKey(bytes, 9);
 }
 
-/** All rows of the tombstone index up to that time (Unix ms). */
-export function tombstoneRange(until: number): KeyRange {
-  return timedRange(TOMBSTONES, until);
+/** The time of a row of the tombstone index. */
+export function sinceOf(tombstoneRow: Buffer): number {
+  return tombstoneRow.readDoubleBE(1);
+}
+
+/** All rows of the tombstone index up to that time (Unix ms), but for those of times before `from`. */
+export function tombstoneRange(until: number, from = 0): KeyRange {
+  return { from: timedKey(TOMBSTONES, from, NO_KEY), to: timedRange(TOMBSTONES, until).to };
 }
 
 const NO_KEY = Buffer.alloc(0);

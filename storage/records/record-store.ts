@@ -9,6 +9,7 @@ import {
   type WriterTable,
 } from '../values/index.js';
 import { Bodies, inMemory } from './bodies.js';
+import { ForgottenDots } from './forgotten-dots.js';
 import { type CommitHost, GroupCommit } from './group-commit.js';
 import type { DataKey } from './key-layout.js';
 import { type LoadWaiter, RecordCache, type RecordEntry } from './record-cache.js';
@@ -68,6 +69,7 @@ export class RecordStore implements CommitHost {
 
   readonly uncached: Uncached;
   readonly rows: RowCache;
+  readonly forgotten: ForgottenDots;
   private readonly cache: RecordCache;
   private readonly commits: GroupCommit;
   readonly bodies: Bodies;
@@ -86,6 +88,7 @@ export class RecordStore implements CommitHost {
     private readonly options: RecordStoreOptions,
   ) {
     this.uncached = new Uncached(options.cacheBytes);
+    this.forgotten = new ForgottenDots(writers);
     this.rows = new RowCache(options.rowCacheBytes);
     this.cache = new RecordCache(options.cacheBytes, this.uncached, this.rows, options.admit);
     this.bodies = new Bodies(engine, writers, options.newBody);
@@ -416,6 +419,12 @@ export class RecordStore implements CommitHost {
     // The row may have been misread only, and summed since then, as it is, beside what was now put.
     this.doubt(entry);
     this.onHealed(entry);
+  }
+
+  /** The disk has no row in the place of the entry's tombstone. */
+  vanished(entry: RecordEntry): void {
+    this.observer.changed(entry.db, entry.slot, entry.hash, entry.record ?? null, null);
+    this.cache.replace(entry, null);
   }
 
   /** The group commit's word on a group that is over. */

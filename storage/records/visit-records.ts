@@ -20,6 +20,7 @@ export function visitRecords(
   visit: (entry: RecordEntry, index: number) => boolean,
   done: (visited: number) => void,
   whole = false,
+  mostLoads = MAX_LOADS,
 ): void {
   let visited = 0;
   let room = FIRST_LOADS;
@@ -34,7 +35,7 @@ export function visitRecords(
     }
     const loaded = (): void => {
       const bytes = missing.reduce((sum, entry) => sum + entry.bytes, 1);
-      room = Math.max(1, Math.min(MAX_LOADS, 2 * room, Math.floor((BYTES_AT_ONCE * missing.length) / bytes)));
+      room = Math.max(1, Math.min(mostLoads, 2 * room, Math.floor((BYTES_AT_ONCE * missing.length) / bytes)));
       let enough = false;
       for (const entry of entries) {
         if (!enough) enough = !visit(entry, visited++);

@@ -289,7 +289,7 @@ export class PendingProposals {
     for (let i = 0; i < entries.length; i++) {
       const { writer, hlc, record, db } = keys[i];
       const context = entries[i].record?.context ?? NO_CONTEXT;
-      if (hlcIn(context, writer) >= hlc) return 'chosen';
+      if (hlcIn(context, writer) >= hlc || store.forgotten.covers(entries[i], writer, hlc)) return 'chosen';
       if (knowsMoreSerial(context, record.context, store.writers, store.flushedUpTo(db))) isOrphan = true;
       if (store.admit(db, record) !== null) isVoid = false;
     }

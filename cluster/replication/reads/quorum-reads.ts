@@ -300,6 +300,11 @@ export class QuorumReads implements ReadEffects<KeyRead> {
     for (const one of [...this.asked]) if (one.peer === peer && one.read.mayDouble(peer)) this.speculate(one);
   }
 
+  /** The keys of the reads under way. */
+  keysRead(): Set<string> {
+    return new Set([...this.asked, ...this.soon].map(({ read }) => read.key));
+  }
+
   /** How long the oldest question to the peer has waited for its answer, ms; 0: there is none. */
   waitsFor(peer: number): number {
     const oldest = this.asked.oldestOf(peer);

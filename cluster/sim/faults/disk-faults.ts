@@ -1,6 +1,9 @@
+import { AUTO_GRACE } from '../world/sim-instance.js';
 import type { SimNode } from '../world/sim-node.js';
 import type { SimWorld } from '../world/sim-world.js';
 import { type Fault, later, runningNode } from './fault.js';
+
+const OLD_BACKUP_MS = 15_000;
 
 /** What disks do, and who looks after them. */
 export const diskFaults: readonly Fault[] = [
@@ -68,6 +71,9 @@ export const diskFaults: readonly Fault[] = [
     strike(world) {
       const node = runningNode(world);
       if (node === undefined) return false;
+      // A copy from before the last heal is older than tombstones that were forgotten meanwhile.
+      if (world.settings.gcGraceMs === AUTO_GRACE && node.backupAgeMs > OLD_BACKUP_MS) restore(world, node);
+      if (!node.running) return true;
       world.tell(`the data folder of ${node.address} is copied`);
       node.takeBackup();
       later(world, 1000, 60_000, () => restore(world, node));
@@ -99,11 +105,13 @@ function loser(world: SimWorld): SimNode | undefined {
 
 /**
  * Not in the process in which it was copied, where votes matter: a node that does not know that it has forgotten some must be started with
- * an empty folder. Not when it is older than the grace of deletions: then it may hold what was deleted and forgotten since, as in every store that
- * ever forgets deletions; the node has to be rebuilt from the others instead.
+ * an empty folder. Not when it is older than a grace that the operator has chosen: then the node does not wait long for the replicas that know
+ * what was deleted since.
  */
 function restore(world: SimWorld, node: SimNode): void {
-  if (node.backupAgeMs >= world.settings.gcGraceMs || (world.votesMatter && node.backupOfThisProcess)) return;
+  const { gcGraceMs } = world.settings;
+  if (gcGraceMs !== AUTO_GRACE && node.backupAgeMs >= gcGraceMs) return;
+  if (world.votesMatter && node.backupOfThisProcess) return;
   if (world.calm || !node.running || !world.mayForget(node, 'disk')) return;
   node.crash(true);
   world.tell(`the data folder of ${node.address} is put back to what it was when it was copied`);

@@ -3,6 +3,7 @@ import { collectionMutants } from './collection-mutants.js';
 import { commandMutants } from './command-mutants.js';
 import { contextMutants } from './context-mutants.js';
 import { evictionMutants } from './eviction-mutants.js';
+import { forgettingMutants } from './forgetting-mutants.js';
 import { groupMutants } from './group-mutants.js';
 import { handoverMutants } from './handover-mutants.js';
 import { healingMutants } from './healing-mutants.js';
@@ -28,6 +29,7 @@ export const MUTANTS: ReadonlyMap<string, Mutant> = new Map(
     streamMutants,
     blockingMutants,
     largeMutants,
+    forgettingMutants,
     healingMutants,
     registerMutants,
     ringMutants,

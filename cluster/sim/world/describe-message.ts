@@ -136,7 +136,7 @@ export class Describer {
         return { text: `${id} ${pushed}: ${text}`, keys };
       }
       case Message.TombstoneAsk: {
-        const drop = body.u8() === 1;
+        const drop = (body.u8() & 1) === 1;
         const keys = this.tombstones(body);
         this.keysOf.set(asked, keys);
         return { text: `${id} ${drop ? 'forget' : 'forget?'} ${keys}`, keys };

@@ -63,7 +63,10 @@ export interface SimSettings {
   readonly cacheBytes: number;
   readonly rowCacheBytes: number;
   readonly turnWriteBytes: number;
+  /** `AUTO_GRACE` leaves it to the nodes. */
   readonly gcGraceMs: number;
+  /** See `ClusterSettings`. */
+  readonly hurryAt?: number;
   readonly hintThrottle: number;
   readonly hintWindowSeconds: number;
   readonly maxHintsBytes: number;
@@ -81,6 +84,8 @@ export interface SimSettings {
   /** Nodes run the server's sessions and commands too: see `commands/`. */
   readonly servesCommands: boolean;
 }
+
+export const AUTO_GRACE = 0;
 
 export const USUAL: SimSettings = {
   replicas: 3,
@@ -177,7 +182,8 @@ export class SimInstance {
         appendfsync: () => settings.syncMode,
         maxPendingWriteBytes: () => PENDING_BYTES,
         turnWriteBytes: () => settings.turnWriteBytes,
-        gcGrace: () => settings.gcGraceMs,
+        gcGrace: () => (settings.gcGraceMs === AUTO_GRACE ? 'auto' : settings.gcGraceMs),
+        hurryAt: settings.hurryAt ?? 3,
         hintThrottle: () => settings.hintThrottle,
         hintWindow: () => settings.hintWindowSeconds,
         maxQuarantineBytes: () => QUARANTINE_BYTES,

@@ -302,9 +302,9 @@ export class SimNode {
     this.backup = { takenAt: this.world.queue.now, disk: disk.copy(), nodeId, folder };
   }
 
-  /** How long ago the data folder was copied. */
+  /** How long ago the data folder was copied; 0: never. */
   get backupAgeMs(): number {
-    return this.world.queue.now - this.backup!.takenAt;
+    return this.backup === undefined ? 0 : this.world.queue.now - this.backup.takenAt;
   }
 
   /** The folder was copied in the very process that goes on: put back, it looks as after any crash, and nobody can tell. */

@@ -1,4 +1,4 @@
-import { GB, integer, level, memory, oneOf, policyTable, yesNo } from '../kinds.js';
+import { GB, integer, level, memory, oneOf, orAuto, policyTable, yesNo } from '../kinds.js';
 import { mutable, mutableBytes, mutableMs, row } from '../setting-row.js';
 
 /** When a write counts as done, and how replicas come to agree. */
@@ -73,9 +73,9 @@ export const REPLICATION = {
   ),
   'repair-throttle': row(memory(1024, 64 * GB), '10mb', 'Repair traffic, per second.', mutableBytes),
   'gc-grace': row(
-    integer(1, 31_536_000),
-    '259200',
-    'Shortest time that a deleted key is remembered. It is forgotten only when all nodes are up and agree.',
+    orAuto(integer(1, 31_536_000)),
+    'auto',
+    'Shortest time that a deleted key is remembered. It is forgotten only when all nodes are up and agree. auto is a minute, seconds under many deletes, and no time on a single node.',
     { mutable: true, unit: 's' },
   ),
   'max-quarantine-bytes': row(

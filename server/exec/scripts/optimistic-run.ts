@@ -13,7 +13,7 @@ import type { KeyRef } from '../../table/index.js';
 import type { CallOwner, CommandCall } from '../command-call.js';
 import { haveDatabases } from '../key-access.js';
 import type { Step } from '../step.js';
-import { fingerprint, type WatchDone, WatchRead } from '../transactions/watch-read.js';
+import { fingerprint, isChanged, type WatchDone, WatchRead } from '../transactions/watch-read.js';
 import { DryRun } from './dry-run.js';
 import { asText } from './script-run.js';
 
@@ -87,7 +87,9 @@ export class OptimisticRun extends DryRun {
     const { server, coordinator } = this.executor;
     const records = await this.read(this.reads);
     const now = server.nowMs();
-    return this.reads.every(({ state }, i) => state === fingerprint(records[i], now, coordinator.writers));
+    return this.reads.every(
+      ({ state }, i) => !isChanged(state, fingerprint(records[i], now, coordinator.writers)),
+    );
   }
 
   override runCommand(command: QueuedCommand, resp?: 2 | 3, owner?: CallOwner): CommandCall {

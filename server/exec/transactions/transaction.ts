@@ -53,6 +53,8 @@ export class Transaction implements ClientTransaction {
   private watches: WatchedKey[] = [];
   /** Keys whose WATCH has failed since: an EXEC that relies on them must not run. */
   private unguarded: KeyRef[] = [];
+  /** Keys whose tombstones stay for its sake, from before its WATCH reads them until its EXEC has run. */
+  private readonly kept: string[][] = [];
 
   constructor(
     private readonly client: ClientState,
@@ -136,13 +138,21 @@ export class Transaction implements ClientTransaction {
   unwatch(): void {
     this.watches = [];
     this.unguarded = [];
+    this.letGo(this.kept.splice(0));
     this.client.watching = 0;
+  }
+
+  private letGo(kept: readonly string[][]): void {
+    for (const keys of kept) this.executor.node.watched.remove(keys);
   }
 
   /** `call` is the WATCH and is answered now or later. A key watched before keeps its first state. */
   watch(call: CommandCall): void {
     const keys = call.argv.slice(1);
     const late = call.later();
+    const added = keys.filter((key) => !this.isWatched(call.db, key));
+    if (added.length > 0) this.kept.push(added);
+    this.executor.node.watched.add(added);
     this.lookAt(call, keys, (outcome) => {
       const isOfThis = ({ db, key }: KeyRef): boolean => db === call.db && keys.includes(key);
       this.unguarded = this.unguarded.filter((ref) => !isOfThis(ref));
@@ -178,6 +188,7 @@ export class Transaction implements ClientTransaction {
   exec(call: CommandCall): void {
     const { queued: all, spoiled, watches, unguarded } = this;
     if (all === null) return call.reply.error('ERR EXEC without MULTI');
+    const kept = unguarded.length > 0 || spoiled ? [] : this.kept.splice(0);
     this.discard();
     if (unguarded.length > 0) return call.reply.error(UNGUARDED);
     if (spoiled) return call.reply.error('EXECABORT Transaction discarded because of previous errors.');
@@ -188,6 +199,7 @@ export class Transaction implements ClientTransaction {
       if (row.spec.name === 'script|load') call.server.scripts.take(argv[2], this.client.user.rights);
     const late = call.later();
     this.place(call, queued, watches, (outcome) => {
+      this.letGo(kept.splice(0));
       const { stats } = this.executor.server;
       if (typeof outcome === 'string') {
         stats.finishedTogether(queued, call, outcome);

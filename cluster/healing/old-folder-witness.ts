@@ -1,0 +1,149 @@
+import { type RecordEntry, visitRecords } from '../../storage/records/index.js';
+import { CORRUPT, decodeRecord, fnv1a, type KeyRecord, SLOTS } from '../../storage/values/index.js';
+import { type FolderMarks, parseForgotten, type Shortfall } from '../membership/index.js';
+import type { NodeContext } from '../node-part.js';
+import { ClusterLevel } from '../ring/index.js';
+import { type FrameReader, Message, type PeerId } from '../rpc/index.js';
+import { covers } from '../versions/index.js';
+
+/** Keys of one `OldFolderAsk`, at most. */
+export const KEYS_PER_CHECK = 1024;
+
+/** What a member says of a record in an old folder. The numbers are frozen. */
+export const Verdict = {
+  /** It is no replica of the key, or has itself lost data. */
+  NoSay: 0,
+  /** Its record shows that the key was not forgotten since. */
+  Keep: 1,
+  /** The key was deleted, or has newer versions that the old folder will get by repair. */
+  Drop: 2,
+  Later: 3,
+} as const;
+
+export interface WitnessWorld extends NodeContext {
+  readonly marks: FolderMarks;
+  readonly isReady: () => boolean;
+  readonly isFilling: () => boolean;
+  /** A reading above all that this node has deleted. */
+  readonly latestReading: () => number;
+  /** This node's own folder is old. */
+  readonly fellShort: (by: Shortfall) => void;
+}
+
+interface Asked {
+  readonly db: number;
+  readonly slot: number;
+  readonly key: string;
+  /** Only context and dots; null: it is damaged. */
+  readonly record: KeyRecord | null;
+}
+
+/** Spreads the marks of folders to members that have missed them, and tells a node with an old folder what it may keep (`old-folder.ts`). */
+export class OldFolderWitness {
+  readonly messages = [Message.FolderMarks, Message.OldFolderAsk];
+  readonly beforeRing = true;
+
+  constructor(private readonly world: WitnessWorld) {}
+
+  formed(): void {
+    const { topology, marks, latestReading } = this.world;
+    if (topology().alone) return;
+    marks.endAlone(latestReading(), () => this.tellAll());
+  }
+
+  private tellAll(): void {
+    for (const peer of this.world.topology().peers) this.linkUp(peer);
+  }
+
+  ringChanged(): void {
+    this.formed();
+  }
+
+  linkUp(peer: PeerId): void {
+    const { marks, transport, topology } = this.world;
+    const { known } = marks;
+    if (Object.keys(known.marks).length === 0 || topology().clusterLevel < ClusterLevel.FolderMarks) return;
+    const out = transport.writer(peer, true);
+    if (out === undefined) return;
+    out.begin();
+    out.u8(Message.FolderMarks);
+    out.latin1(JSON.stringify(known));
+    out.end();
+  }
+
+  tick(_: number, elapsedMs: number): void {
+    this.world.marks.tick();
+    this.world.store.forgotten.tick(elapsedMs);
+  }
+
+  onMessage(type: number, peer: PeerId, body: FrameReader): boolean {
+    if (type === Message.OldFolderAsk) return this.onAsk(peer, body);
+    const forgotten = parseForgotten(body.latin1());
+    if (!body.finished || forgotten === undefined) return false;
+    const { marks, fellShort, isReady } = this.world;
+    const shortfall = marks.shortfallBy(forgotten);
+    if (shortfall !== undefined) fellShort(shortfall);
+    // This node may have let in an old folder, for want of knowing better.
+    else if (marks.learn(forgotten) && isReady()) this.tellAll();
+    return true;
+  }
+
+  private onAsk(peer: PeerId, body: FrameReader): boolean {
+    const { store, marks, isReady, topology, isFilling } = this.world;
+    const request = body.u32();
+    const epoch = body.u32();
+    const count = body.u16();
+    if (count > KEYS_PER_CHECK) return false;
+    const asked: Asked[] = [];
+    for (let i = 0; i < count; i++) {
+      const [db, slot, key] = [body.u8(), body.u16(), body.latin1()];
+      const bytes = body.bytes(body.u32());
+      if (!body.ok || slot >= SLOTS) return false;
+      const record =
+        bytes.length === 0 ? null : decodeRecord(fnv1a(key), store.writers, bytes, 0, bytes.length);
+      if (record === CORRUPT) return false;
+      asked.push({ db, slot, key, record });
+    }
+    if (!body.finished) return false;
+    const verdicts: number[] = asked.map(() => Verdict.NoSay);
+    const answer = (): void => this.answer(peer, request, verdicts);
+    const visit = (entry: RecordEntry, i: number): boolean => {
+      verdicts[i] = this.judge(entry, asked[i].record);
+      return true;
+    };
+    const isAtRing = isReady() && topology().epoch === epoch;
+    if (!isAtRing && !marks.holdsNode) verdicts.fill(Verdict.Later);
+    if (isAtRing && !marks.holdsNode && !isFilling()) visitRecords(store, asked, visit, answer);
+    else answer();
+    return true;
+  }
+
+  private judge({ record: own, corrupt }: RecordEntry, old: KeyRecord | null): number {
+    if (own === undefined) return corrupt ? Verdict.NoSay : Verdict.Later;
+    return own !== null && old !== null && isSameLife(own, old) ? Verdict.Keep : Verdict.Drop;
+  }
+
+  private answer(peer: PeerId, request: number, verdicts: readonly number[]): void {
+    const { transport, marks } = this.world;
+    const out = transport.writer(peer);
+    if (out === undefined) return;
+    out.begin();
+    out.u8(Message.OldFolderAnswer);
+    out.u32(request);
+    out.latin1(marks.nodeId);
+    out.f64(marks.mark);
+    out.latin1(JSON.stringify(marks.known));
+    out.u16(verdicts.length);
+    for (const verdict of verdicts) out.u8(verdict);
+    out.end();
+  }
+}
+
+/** Whether `own` still holds a version of `old` and has seen the others, or holds only versions that `old` has replaced. */
+function isSameLife(own: KeyRecord, old: KeyRecord): boolean {
+  const sharesOne = own.siblings.some((a) =>
+    old.siblings.some((b) => a.writer === b.writer && a.hlc === b.hlc),
+  );
+  const [newer, older] = sharesOne ? [own, old] : [old, own];
+  return older.siblings.length > 0 && older.siblings.every((version) => covers(newer.context, version));
+}

@@ -1,0 +1,280 @@
+import { walkRows } from '../../storage/indexes/index.js';
+import {
+  type DataKey,
+  dataKey,
+  dataKeyFrom,
+  type RecordEntry,
+  visitRecords,
+} from '../../storage/records/index.js';
+import {
+  CORRUPT,
+  type KeyRecord,
+  makeRecord,
+  RecordScratch,
+  SLOTS,
+  TOMBSTONE,
+} from '../../storage/values/index.js';
+import { type FolderMarks, type Members, parseForgotten } from '../membership/index.js';
+import type { NodeContext } from '../node-part.js';
+import { everybody, Topology } from '../ring/index.js';
+import { type FrameReader, Message, type PeerCall, PeerCalls, type PeerId } from '../rpc/index.js';
+import type { ClusterSettings } from '../settings.js';
+import { highestHlc } from '../versions/index.js';
+import { KEYS_PER_CHECK, Verdict } from './old-folder-witness.js';
+
+/** About so many bytes of keys are asked about at once. */
+const BYTES_PER_CHECK = 1 << 20;
+/** After a check that has left keys undecided, ms. */
+const AGAIN_MS = 250;
+const ANSWER_WITHIN_MS = 10_000;
+/** So long absent replicas are waited for, where most replicas have lost data and the promise is void anyway, ms. */
+const PATIENCE_MS = 60_000;
+
+export interface OldFolderWorld extends Omit<NodeContext, 'topology'> {
+  readonly marks: FolderMarks;
+  readonly members: Pick<Members, 'ring' | 'ownName' | 'peerOf' | 'settleIfComplete'>;
+  readonly settings: Pick<ClusterSettings, 'replicas' | 'vnodes' | 'sloppy' | 'gcGrace'>;
+}
+
+/** A record that a forgotten tombstone may have deleted. */
+interface Suspect extends DataKey {
+  /** Its context and dots; null: it is damaged. */
+  readonly record: KeyRecord | null;
+  readonly verdicts: number[];
+}
+
+interface Check {
+  readonly suspects: readonly Suspect[];
+  /** Where the next one begins; null: this is the last. */
+  readonly next: Buffer | null;
+  readonly topology: Topology;
+  readonly answers: Answer[];
+}
+
+interface Answer {
+  readonly nodeId: string;
+  readonly mark: number;
+  readonly suspects: readonly Suspect[];
+  readonly verdicts: readonly number[];
+}
+
+interface Asked extends PeerCall {
+  readonly suspects: readonly Suspect[];
+}
+
+/**
+ * Cleans a data folder that is older than a forgotten tombstone (`membership/folder-marks.ts`), before its node serves or sends any record.
+ *
+ * A record that is newer than all forgotten tombstones stays. For each other one the replicas of its key are asked, and those count that
+ * have lost no data themselves. It stays if one of them vouches for it, and goes if none does. If all replicas are restored it stays.
+ *
+ * Promise: the node forgets no more than a lost disk would, and keeps no deleted value of a key that has a sound replica.
+ */
+export class OldFolder {
+  readonly messages = [Message.OldFolderAnswer];
+  readonly beforeRing = true;
+  private readonly calls: PeerCalls<Asked>;
+  private readonly scratch: RecordScratch;
+  private planned: Topology | undefined;
+  private check: Check | null = null;
+  private isBusy = false;
+  private stopped = false;
+  private cursor = dataKeyFrom(0);
+  /** What was known when the walk began. If more turns out to be forgotten, it begins anew. */
+  private goal = { mark: 0, upTo: 0 };
+  private goOnAt = 0;
+  private readonly startedAt: number;
+  private dropped = 0;
+
+  constructor(private readonly world: OldFolderWorld) {
+    this.calls = new PeerCalls(world.requests, () => this.answered());
+    this.scratch = new RecordScratch(world.store.writers);
+    this.startedAt = world.clock.elapsed();
+  }
+
+  tick(_: number, elapsedMs: number): void {
+    if (!this.world.marks.isCleaning) return;
+    this.calls.expire(elapsedMs);
+    if (!this.isBusy && elapsedMs >= this.goOnAt) this.walk();
+  }
+
+  stop(): void {
+    this.stopped = true;
+  }
+
+  onMessage(_: number, peer: PeerId, body: FrameReader): boolean {
+    const [id, nodeId, mark] = [body.u32(), body.latin1(), body.f64()];
+    const forgotten = parseForgotten(body.latin1());
+    const verdicts = [...body.bytes(body.u16())];
+    if (!body.finished || forgotten === undefined) return false;
+    const suspects = this.calls.get(peer, id)?.suspects;
+    if (suspects === undefined) return true;
+    if (suspects.length !== verdicts.length) return false;
+    this.calls.take(peer, id);
+    this.world.marks.learn(forgotten);
+    this.check!.answers.push({ nodeId, mark, suspects, verdicts });
+    this.answered();
+    return true;
+  }
+
+  /** True if more was forgotten than the walk knew of. */
+  private beginsAnew(): boolean {
+    const { marks } = this.world;
+    const goal = { mark: marks.markOf(marks.nodeId), upTo: marks.upTo };
+    if (goal.mark === this.goal.mark && goal.upTo === this.goal.upTo) return false;
+    this.goal = goal;
+    this.cursor = dataKeyFrom(0);
+    return true;
+  }
+
+  private walk(): void {
+    const { store, members } = this.world;
+    if (this.stopped || members.ring === undefined) return this.pause();
+    this.isBusy = true;
+    this.beginsAnew();
+    const suspects: Suspect[] = [];
+    let bytes = 0;
+    let next: Buffer | null = null;
+    const visit = (row: DataKey, value: Buffer): boolean => {
+      if (suspects.length === KEYS_PER_CHECK || bytes > BYTES_PER_CHECK) {
+        next = dataKey(row.slot, row.db, row.hash, row.key);
+        return false;
+      }
+      const record = store.decodeRow(row, value);
+      if (record === null || (record !== CORRUPT && highestHlc(record) > this.goal.upTo)) return true;
+      suspects.push({ ...row, record: record === CORRUPT ? null : withoutValues(record), verdicts: [] });
+      bytes += row.key.length;
+      return true;
+    };
+    walkRows(store, { from: this.cursor, to: dataKeyFrom(SLOTS) }, visit, (error) => {
+      if (error !== null || this.stopped) this.pause(error);
+      else this.ask({ suspects, next, topology: this.topology(), answers: [] });
+    });
+  }
+
+  /** The node has none of its own yet. Members are numbered by their place in the ring here. */
+  private topology(): Topology {
+    const { members, settings } = this.world;
+    const ring = members.ring!;
+    if (this.planned?.ring === ring) return this.planned;
+    const all = everybody(ring);
+    const self = all.findIndex(({ name }) => name === members.ownName);
+    this.planned = new Topology(all, self, settings.replicas, settings.vnodes, settings.sloppy, ring);
+    return this.planned;
+  }
+
+  /** Members that are no replicas are asked too, for their marks: these may show that a replica's folder is old as well. */
+  private ask(check: Check): void {
+    const { members, clock } = this.world;
+    const { topology } = check;
+    this.check = check;
+    for (const member of topology.peers) {
+      const peer = members.peerOf(topology.members[member].name);
+      if (peer === undefined) continue;
+      const suspects = check.suspects.filter(({ slot }) => topology.replicas(slot).includes(member));
+      const id = this.calls.add({ peer, suspects, deadline: clock.elapsed() + ANSWER_WITHIN_MS });
+      if (!this.send(peer, id, topology.epoch, suspects)) this.calls.take(peer, id);
+    }
+    this.answered();
+  }
+
+  private send(peer: PeerId, id: number, epoch: number, suspects: readonly Suspect[]): boolean {
+    const out = this.world.transport.writer(peer);
+    if (out === undefined) return false;
+    out.begin();
+    out.u8(Message.OldFolderAsk);
+    out.u32(id);
+    out.u32(epoch);
+    out.u16(suspects.length);
+    for (const { db, slot, key, hash, record } of suspects) {
+      const bytes = record === null ? Buffer.alloc(0) : this.scratch.encode(record, hash);
+      out.u8(db);
+      out.u16(slot);
+      out.latin1(key);
+      out.u32(bytes.length);
+      out.bytes(bytes);
+    }
+    return out.end();
+  }
+
+  private answered(): void {
+    const { check } = this;
+    if (check === null || this.calls.size > 0) return;
+    this.check = null;
+    if (this.stopped || this.beginsAnew()) return this.pause();
+    for (const { nodeId, mark, suspects, verdicts } of check.answers) {
+      const isOld = mark < this.world.marks.markOf(nodeId);
+      suspects.forEach((suspect, i) => void suspect.verdicts.push(isOld ? Verdict.NoSay : verdicts[i]));
+    }
+    const fates = check.suspects.map((suspect) => this.fateOf(suspect, check.topology));
+    const isDecided = !fates.includes(Verdict.Later);
+    const going = check.suspects.filter((_, i) => fates[i] === Verdict.Drop);
+    if (isDecided) this.drop(going, check.next);
+    else this.pause(null, true);
+  }
+
+  private fateOf({ slot, verdicts }: Suspect, topology: Topology): number {
+    if (verdicts.includes(Verdict.Keep)) return Verdict.Keep;
+    if (verdicts.includes(Verdict.Later)) return Verdict.Later;
+    if (verdicts.includes(Verdict.Drop)) return Verdict.Drop;
+    // A node that is alone in its ring has yet to hear of the ring in which it was refused.
+    const heard = topology.alone ? 0 : verdicts.length + topology.isReplica[slot];
+    if (heard === topology.replicas(slot).length) return Verdict.Keep;
+    const { clock, settings } = this.world;
+    const mayGiveUp = heard >= topology.majorityOf(slot) || settings.gcGrace() !== 'auto';
+    return mayGiveUp && clock.elapsed() - this.startedAt > PATIENCE_MS ? Verdict.Keep : Verdict.Later;
+  }
+
+  private drop(going: readonly Suspect[], next: Buffer | null): void {
+    const { store } = this.world;
+    let failure: Error | null = null;
+    const before = store.failedSeq;
+    const visit = (entry: RecordEntry): boolean => {
+      failure ??= entry.loadError;
+      if (entry.record === undefined && !entry.corrupt) return true;
+      store.put(entry, null);
+      entry.passing = true;
+      return true;
+    };
+    visitRecords(store, going, visit, () =>
+      store.whenSettled((error) => {
+        if (failure !== null || error !== null || store.failedSeq !== before)
+          return this.pause(failure ?? error);
+        this.dropped += going.length;
+        if (next === null) return this.finish();
+        this.cursor = next;
+        this.walk();
+      }),
+    );
+  }
+
+  private finish(): void {
+    const { marks, members, log } = this.world;
+    if (this.stopped || this.beginsAnew()) return this.pause();
+    marks.cleaned(this.goal.mark, (error) => {
+      this.pause(error);
+      if (marks.isCleaning || this.stopped) return;
+      log.info({ dropped: this.dropped }, 'the old data folder is rid of keys that were deleted since');
+      members.settleIfComplete();
+    });
+  }
+
+  private pause(error: Error | null = null, waitsForReplicas = false): void {
+    const { clock, log } = this.world;
+    this.isBusy = false;
+    this.goOnAt = clock.elapsed() + AGAIN_MS;
+    if (error !== null) log.error({ err: error }, 'the old data folder could not be cleaned; trying again');
+    if (waitsForReplicas)
+      log.warn(
+        {},
+        'the data folder is old, and waits for other replicas to tell which keys were deleted since',
+      );
+  }
+}
+
+function withoutValues({ context, siblings }: KeyRecord): KeyRecord {
+  return makeRecord(
+    context,
+    siblings.map(({ writer, hlc }) => ({ writer, hlc, type: TOMBSTONE, expireAt: 0, payload: '' })),
+  );
+}

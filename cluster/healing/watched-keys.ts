@@ -1,0 +1,24 @@
+/**
+ * The keys that clients of this node watch, in any database. Their tombstones stay: `EXEC` could not tell otherwise that a missing key was
+ * set and deleted again.
+ */
+export class WatchedKeys {
+  private readonly counts = new Map<string, number>();
+
+  has(key: string): boolean {
+    return this.counts.size > 0 && this.counts.has(key);
+  }
+
+  add(keys: readonly string[]): void {
+    for (const key of keys) this.counts.set(key, (this.counts.get(key) ?? 0) + 1);
+  }
+
+  /** Each was added before. */
+  remove(keys: readonly string[]): void {
+    for (const key of keys) {
+      const left = this.counts.get(key)! - 1;
+      if (left === 0) this.counts.delete(key);
+      else this.counts.set(key, left);
+    }
+  }
+}

@@ -1,0 +1,68 @@
+import { hlcFromMs } from '../../storage/values/index.js';
+import { OldFolder, OldFolderWitness, TombstoneCollector } from '../healing/index.js';
+import type { Outlived } from '../membership/index.js';
+import type { NodeContext } from '../node-part.js';
+import { forgetMemory } from '../rebalance/index.js';
+import type { LocalStore } from './local-store.js';
+import type { Node } from './node.js';
+import type { NodeInputs } from './node-inputs.js';
+
+interface OtherParts {
+  readonly node: Node;
+  readonly records: LocalStore;
+  readonly isClockRight: () => boolean;
+  readonly isFilling: () => boolean;
+}
+
+/** The parts that forget tombstones, and that deal with data folders which are older than what others have seen. */
+export class ForgettingParts {
+  readonly collector: TombstoneCollector;
+  private isOutlived = false;
+
+  constructor(
+    private readonly inputs: NodeInputs,
+    context: NodeContext,
+    private readonly others: OtherParts,
+  ) {
+    const { settings, clock } = inputs;
+    const { node, records, isClockRight, isFilling } = others;
+    const { grace, folderMarks: marks, hlc } = records;
+    this.collector = new TombstoneCollector(context, {
+      ...{ grace, marks, isClockRight },
+      requestTimeout: settings.requestTimeout,
+      keysInUse: () => {
+        const read = node.coordinator.reads.keysRead();
+        return (key) => node.watched.has(key) || read.has(key);
+      },
+    });
+    node.addPart(this.collector);
+    node.addPart(new OldFolder({ ...context, marks, settings, members: node.members }));
+    node.addPart(
+      new OldFolderWitness({
+        ...{ ...context, marks, isFilling },
+        isReady: () => node.ready,
+        latestReading: () => Math.max(hlc.highest, hlcFromMs(clock.now())),
+        fellShort: (shortfall) => this.outlived({ life: 0, incarnation: 0, shortfall }),
+      }),
+    );
+  }
+
+  /** Notes on the disk that it is an old one, and has the process start again. */
+  outlived(by: Outlived): void {
+    const { engine, log, outlived } = this.inputs;
+    const { folderMarks } = this.others.records;
+    const { shortfall } = by;
+    if (shortfall !== undefined) folderMarks.isRefused = true;
+    if (this.isOutlived) return;
+    this.isOutlived = true;
+    const noted = (error: Error | null): void => {
+      if (error === null) return outlived(by);
+      this.isOutlived = false;
+      log.error({ err: error }, 'it could not be noted that this disk is an old one');
+    };
+    forgetMemory(engine, (error) => {
+      if (error === null && shortfall !== undefined) folderMarks.fallShort(shortfall, noted);
+      else noted(error);
+    });
+  }
+}
