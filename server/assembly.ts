@@ -19,6 +19,7 @@ import {
   type Bus,
   busyMeter,
   clusterSettings,
+  compactorOf,
   EXIT_REMOVED,
   type OpenDatabase,
   systemClock,
@@ -228,6 +229,7 @@ export class ServerAssembly {
     const { ringMeter } = this.frontend;
     const { node, gossip } = cluster;
     const { engine, health, folder } = opened.database;
+    const compactor = compactorOf(cluster, engine);
     let hasTidied = false;
     const everySecond = (): void => {
       if (!hasTidied && node.ready && !cluster.filling.isFilling) {
@@ -238,6 +240,7 @@ export class ServerAssembly {
       this.frontend.listener.closeIdle();
       this.markFormat().catch((error) => opened.log.error({ err: error }, 'the format could not be noted'));
       health.check(engine.health());
+      compactor.look();
       opened.policyWatch.look(gossip.views());
       if (node.ready) ringMeter.sample(systemClock.elapsed(), node.topology, gossip.views());
     };

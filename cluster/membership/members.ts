@@ -31,6 +31,7 @@ import {
   parseGreeting,
   UNKNOWN_ADDRESS,
 } from './membership.js';
+import { OF_CLIENTS, OF_MEMBERS } from './outsiders.js';
 import { PeerNumbers } from './peer-numbers.js';
 import { outlivedBy, type ProcessStart, ProcessStarts } from './process-starts.js';
 
@@ -42,10 +43,6 @@ const SETTLE_MS = 1000;
 const ALONE_MS = 3000;
 /** Who has left the ring is told so, finishes what its clients have asked, and is cut off after so long, if it has not gone before, ms. */
 const FAREWELL_MS = 10_000;
-/** What nodes ask for their clients. */
-const OF_CLIENTS: ReadonlySet<number> = new Set([Message.Forward, Message.Query, Message.Read]);
-/** Records that name no ring. A removed node that returns may hold some that were deleted and forgotten since. */
-const OF_MEMBERS: ReadonlySet<number> = new Set([Message.Hint, Message.HintOffer, Message.Repair]);
 /** The row in which the ring is kept, and who is in it. */
 export const MEMBERS_ROW = metaKey('members');
 /** The row with the latest process starts of all nodes met. */
@@ -292,10 +289,9 @@ export class Members implements RingHost {
       return { accept: false, reason: 'a garbled greeting' };
     if (!this.membership.knowsItself || greeting.busAddress === UNKNOWN_ADDRESS)
       return { accept: false, reason: NOT_YET };
-    const isOld = [this.options.marks.objection(greeting), this.starts.objection(greeting)];
     const reason =
       this.membership.objection(greeting) ??
-      (isOld.filter((one) => one !== null).join('; ') || null) ??
+      this.starts.objection(greeting, this.options.marks.objection(greeting)) ??
       this.options.clocks.greeted(greeting.busAddress, greeting.clock);
     if (reason !== null) return { accept: false, reason };
     if (this.numbers.areUsedUp) return { accept: false, reason: 'too many addresses were met' };

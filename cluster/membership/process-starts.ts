@@ -45,11 +45,12 @@ export class ProcessStarts {
     this.starts = new Map(Object.entries(saved));
   }
 
-  /** Why this node cannot be let in; null when it can. */
-  objection({ nodeId, life, boot }: Greeting): string | null {
+  /** Why this node cannot be let in; null when it can. `byMark`: the objection of `FolderMarks`, which is told with this one to spare a restart. */
+  objection({ nodeId, life, boot }: Greeting, byMark: string | null = null): string | null {
     const known = this.starts.get(nodeId);
-    if (known === undefined || life > known.life || (life === known.life && boot === known.boot)) return null;
-    return `its data folder is older than what was seen of it: life ${known.life}, incarnation ${known.incarnation}`;
+    if (known === undefined || life > known.life || (life === known.life && boot === known.boot))
+      return byMark;
+    return `${byMark === null ? '' : `${byMark}; `}its data folder is older than what was seen of it: life ${known.life}, incarnation ${known.incarnation}`;
   }
 
   /** Takes note of a node that was let in, besides those that are members now. True when it is a start not met before. */

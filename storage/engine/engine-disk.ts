@@ -1,12 +1,19 @@
+import { setTimeout } from 'node:timers/promises';
+import { LOGGED_ROW } from './backlog.js';
 import { CommitLog } from './commit-log.js';
 import { openLogFiles } from './commit-log-files.js';
 import type { DroppedLog } from './dropped-log.js';
 import { LoggedEngine } from './engine-logged.js';
 import { type EngineHealth, type EngineWatch, RocksEngine, type RocksOptions } from './engine-rocksdb.js';
 
+/** A close waits so long for a merge before its own time begins to count, ms. */
+const MERGES_WITHIN_MS = 20_000;
+
 /** What a node keeps on its disk: RocksDB, with a log in front of it. */
 export class DiskEngine extends LoggedEngine {
   private readonly rocks: RocksEngine;
+  private merging: Promise<void> = Promise.resolve();
+  private isClosing = false;
 
   constructor(
     location: string,
@@ -30,8 +37,23 @@ export class DiskEngine extends LoggedEngine {
     this.rocks.forgetDropped();
   }
 
+  get tableBytes(): number {
+    return this.rocks.tableBytes;
+  }
+
+  /** Merges all tables, in the parts that these keys divide: old and new tables of one part are on the disk at once, and `close` waits for it. */
+  async compact(borders: readonly Buffer[]): Promise<void> {
+    const ends = [Buffer.alloc(1), ...borders, LOGGED_ROW];
+    for (let i = 1; i < ends.length && !this.isClosing; i++) {
+      this.merging = this.rocks.compact({ from: ends[i - 1], to: ends[i] });
+      await this.merging;
+    }
+  }
+
   /** RocksDB may never be done with what it is given last. */
   override async close(): Promise<void> {
+    this.isClosing = true;
+    await Promise.race([this.merging, setTimeout(MERGES_WITHIN_MS, undefined, { ref: false })]);
     const closed = this.watch?.closing();
     await super.close().finally(closed);
   }

@@ -196,6 +196,22 @@ export class RocksEngine implements StorageEngine {
     };
   }
 
+  get tableBytes(): number {
+    return folderBytes(this.location, '.sst') ?? 0;
+  }
+
+  /** Merges the tables of this range, unless the disk lacks the room. It cannot be interrupted. */
+  compact({ from, to }: Range): Promise<void> {
+    return new Promise((resolve) => {
+      const hasRoom = this.health().roomBytes > this.tableBytes + ROOM_TO_OPEN_BYTES;
+      if (!hasRoom || !this.enter(() => {})) return resolve();
+      this.rocks.db_compact_range(this.db, from, to, () => {
+        this.leave();
+        resolve();
+      });
+    });
+  }
+
   /** Runs at once, or when the database is open again. */
   private whenOpen(run: () => void): void {
     if (this.held === null) run();

@@ -19,6 +19,7 @@ export interface RocksBinding {
     done: (error: Error | null, values: (Buffer | undefined | null)[]) => void,
   ): void;
   db_get_property(db: unknown, name: string): string;
+  db_compact_range(db: unknown, from: Buffer, to: Buffer, done: (error: Error | null) => void): void;
   batch_init(db: unknown): unknown;
   batch_put(batch: unknown, key: Buffer, value: Buffer): void;
   batch_del(batch: unknown, key: Buffer): void;

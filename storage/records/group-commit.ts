@@ -30,6 +30,12 @@ export interface GroupCommitOptions {
   readonly expires: (expireAt: number) => void;
 }
 
+/**
+ * Sees each record of a group commit with its encoded bytes, valid only during the call. None are given for a record that came encoded
+ * and that nobody else is to be sent (`entry.replicate` is null), and for a large collection. `base`: that one's record as it was handed over before.
+ */
+export type CommitVisitor = (entry: RecordEntry, bytes: Buffer, base: KeyRecord | null) => void;
+
 /** Sees the course of each group. */
 export interface CommitHost {
   /** `flush` has to be called at the end of this turn. */
@@ -123,7 +129,10 @@ export class GroupCommit {
     writers: WriterTable,
     private readonly host: CommitHost,
     private readonly options: GroupCommitOptions,
-    private readonly counters: { commits: number; committedRecords: number; failedCommits: number },
+    private readonly counters: Record<
+      'commits' | 'committedRecords' | 'removedRecords' | 'failedCommits',
+      number
+    >,
   ) {
     this.scratch = new RecordScratch(writers);
   }
@@ -303,7 +312,7 @@ export class GroupCommit {
     if (entry.body !== null || largeSiblings(record ?? null) !== undefined)
       return this.handOverLarge(group, entry);
     if (record == null) {
-      group.batch.del(this.keyOf(entry));
+      this.remove(group, entry);
       return 0;
     }
     group.bytes = Math.max(0, group.bytes - sizeOf(entry));
@@ -316,10 +325,15 @@ export class GroupCommit {
     return bytes.length;
   }
 
+  private remove({ batch }: Group, entry: RecordEntry): void {
+    this.counters.removedRecords++;
+    batch.del(this.keyOf(entry));
+  }
+
   private handOverAbsence(group: Group, entry: RecordEntry): number {
     group.bytes = Math.max(0, group.bytes - sizeOf(entry));
     if (entry.body !== null) entry.body = this.bodies.write(group.batch, entry, entry.body, null).body;
-    group.batch.del(this.keyOf(entry));
+    this.remove(group, entry);
     group.vanishing.push(entry);
     return 0;
   }
@@ -332,7 +346,7 @@ export class GroupCommit {
     const { body, stored, bytes } = this.bodies.write(group.batch, entry, before, record);
     entry.body = body;
     if (stored === null) {
-      group.batch.del(this.keyOf(entry));
+      this.remove(group, entry);
       return bytes;
     }
     const row = this.putRecord(group.batch, entry, record!, stored);

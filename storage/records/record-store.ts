@@ -10,7 +10,7 @@ import {
 } from '../values/index.js';
 import { Bodies, inMemory } from './bodies.js';
 import { ForgottenDots } from './forgotten-dots.js';
-import { type CommitHost, GroupCommit } from './group-commit.js';
+import { type CommitHost, type CommitVisitor, GroupCommit } from './group-commit.js';
 import type { DataKey } from './key-layout.js';
 import { type LoadWaiter, RecordCache, type RecordEntry } from './record-cache.js';
 import { RecordLoads } from './record-loads.js';
@@ -18,12 +18,6 @@ import type { RecordObserver } from './record-observer.js';
 import type { RecordStoreOptions } from './record-store-options.js';
 import { RowCache } from './row-cache.js';
 import { Uncached } from './uncached.js';
-
-/**
- * Sees each record of a group commit with its encoded bytes, valid only during the call. None are given for a record that came encoded
- * and that nobody else is to be sent (`entry.replicate` is null), and for a large collection. `base`: that one's record as it was handed over before.
- */
-export type CommitVisitor = (entry: RecordEntry, bytes: Buffer, base: KeyRecord | null) => void;
 
 /**
  * The records of this node: a bounded cache of decoded records over an engine, with group commit (`group-commit.ts`).
@@ -41,6 +35,7 @@ export class RecordStore implements CommitHost {
     loadBatches: 0,
     commits: 0,
     committedRecords: 0,
+    removedRecords: 0,
     corrupt: 0,
     failedCommits: 0,
   };
@@ -423,7 +418,7 @@ export class RecordStore implements CommitHost {
 
   /** The disk has no row in the place of the entry's tombstone. */
   vanished(entry: RecordEntry): void {
-    this.observer.changed(entry.db, entry.slot, entry.hash, entry.record ?? null, null);
+    this.observer.changed(entry.db, entry.slot, entry.hash, entry.record ?? null, null, entry.key.length);
     this.cache.replace(entry, null);
   }
 
