@@ -89,6 +89,7 @@ export function swarmPlan(given: SwarmOptions): Plan {
   }
   const options = given.mixed === true ? { ...kindsOf(given.seed), ...given } : given;
   let plan = withVersions(plainPlan(options), new SimRandom(`versions ${options.seed}`));
+  if (given.mixed === true) plan = withAutoGrace(plan, new SimRandom(`grace ${options.seed}`));
   plan = withCollections(plan, new SimRandom(`collections ${options.seed}`));
   plan = withSickness(plan, new SimRandom(`sickness ${options.seed}`));
   plan = withLog(plan, new SimRandom(`log ${options.seed}`), options.logged);
@@ -108,6 +109,14 @@ export function swarmPlan(given: SwarmOptions): Plan {
 
 function withVersions(plan: Plan, random: SimRandom): Plan {
   return { ...plan, settings: { ...plan.settings, mixedVersions: random.chance(0.15) } };
+}
+
+/** Tombstones go within seconds, and folders of any age are restored. Later rounds meet the copies of earlier ones. */
+function withAutoGrace(plan: Plan, random: SimRandom): Plan {
+  if (!random.chance(0.4)) return plan;
+  const { faults, everyMs } = plan.troubles!;
+  const troubles = { faults: [...new Set([...faults, 'backup restored'])], everyMs };
+  return { ...plan, troubles, settings: { ...plan.settings, gcGraceMs: AUTO_GRACE } };
 }
 
 /** Half of the seeds do without: there every write waits for the disk, and one that is refused may be on it all the same. */
@@ -383,7 +392,7 @@ function chooseSettings(random: SimRandom): { settings: Partial<SimSettings>; le
       requestTimeoutMs: random.pick([500, 2000, 5000]),
       cacheBytes,
       rowCacheBytes: cacheBytes === 10_000 ? 1 << 20 : 0,
-      gcGraceMs: random.pick([10_000, AUTO_GRACE, 72 * HOUR_MS]),
+      gcGraceMs: random.pick([10_000, 60_000, 72 * HOUR_MS]),
       hintThrottle: random.pick([5000, 100_000, 10 << 20]),
       hintWindowSeconds: random.pick([5, 60, 3 * 3600]),
       maxHintsBytes: random.pick([0, 5000, 1 << 20, 1 << 20]),
