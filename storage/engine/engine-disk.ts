@@ -1,10 +1,10 @@
-import { setTimeout } from 'node:timers/promises';
 import { LOGGED_ROW } from './backlog.js';
 import { CommitLog } from './commit-log.js';
 import { openLogFiles } from './commit-log-files.js';
 import type { DroppedLog } from './dropped-log.js';
 import { LoggedEngine } from './engine-logged.js';
 import { type EngineHealth, type EngineWatch, RocksEngine, type RocksOptions } from './engine-rocksdb.js';
+import { SYSTEM_CLOCK } from './log-clock.js';
 
 /** A close waits so long for a merge before its own time begins to count, ms. */
 const MERGES_WITHIN_MS = 20_000;
@@ -12,7 +12,7 @@ const MERGES_WITHIN_MS = 20_000;
 /** What a node keeps on its disk: RocksDB, with a log in front of it. */
 export class DiskEngine extends LoggedEngine {
   private readonly rocks: RocksEngine;
-  private merging: Promise<void> = Promise.resolve();
+  private merging: Promise<void> | null = null;
   private isClosing = false;
 
   constructor(
@@ -47,15 +47,23 @@ export class DiskEngine extends LoggedEngine {
     for (let i = 1; i < ends.length && !this.isClosing; i++) {
       this.merging = this.rocks.compact({ from: ends[i - 1], to: ends[i] });
       await this.merging;
+      this.merging = null;
     }
   }
 
   /** RocksDB may never be done with what it is given last. */
   override async close(): Promise<void> {
     this.isClosing = true;
-    await Promise.race([this.merging, setTimeout(MERGES_WITHIN_MS, undefined, { ref: false })]);
+    if (this.merging !== null) await this.merged(this.merging);
     const closed = this.watch?.closing();
     await super.close().finally(closed);
+  }
+
+  private merged(merging: Promise<void>): Promise<void> {
+    return new Promise((resolve) => {
+      const timer = SYSTEM_CLOCK.setTimer(MERGES_WITHIN_MS, resolve);
+      void merging.then(resolve).then(() => SYSTEM_CLOCK.clearTimer(timer));
+    });
   }
 
   health(): EngineHealth {
