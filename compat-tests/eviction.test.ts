@@ -195,6 +195,7 @@ describe('three nodes', () => {
     await bound(nodes[0], BOUND, 'allkeys-lfu');
     await write(nodes[0], ['used', 'unused']);
     for (const node of nodes) await becomes(node, ['OBJECT', 'IDLETIME', 'used'], /^-ERR An LFU/);
+    for (const node of nodes) await bound(node, BOUND, 'allkeys-lfu');
     for (const node of nodes) {
       const client = await connect(node);
       await client.command('CLIENT', 'NO-TOUCH', 'ON');
@@ -231,7 +232,7 @@ describe('three nodes', () => {
     let event = await subscriber.next();
     while (event.endsWith('probe\r\n')) event = await subscriber.next();
     expect(parseReply(event)).toEqual(['pmessage', '__keyevent@0__:*', '__keyevent@0__:evicted', 'key']);
-    expect(await tracker.next()).toMatch(/^>2\r\n\$10\r\ninvalidate/);
+    await until(async () => (await tracker.next()).startsWith('>2\r\n$10\r\ninvalidate'));
   });
 
   it('evict the same keys, and no more than one node would', async () => {

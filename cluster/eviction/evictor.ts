@@ -119,7 +119,8 @@ export class Evictor {
       }
       bytes += liveBytes(key.length, record!);
       batch.victims.push({ db, slot, key, digest: digestA(record!, store.writers) });
-      batch.entries.push(store.pin(db, slot, key));
+      entry.pins++;
+      batch.entries.push(entry);
       return bytes < wanted;
     };
     visitRecords(store, taken, visit, (visited) => {
