@@ -2,6 +2,7 @@ import type { LiveCounts } from '../../storage/indexes/index.js';
 import type { DataKey } from '../../storage/records/index.js';
 import type { Version } from '../../storage/values/index.js';
 import type { NodeContext, NodePart } from '../node-part.js';
+import { ONLY_GROUP } from '../ring/index.js';
 import { type FrameReader, Message, type PeerId } from '../rpc/index.js';
 import type { ClusterSettings } from '../settings.js';
 import { Candidates } from './candidates.js';
@@ -16,6 +17,8 @@ const MARGIN = 1 / 64;
 const MAX_MARGIN_BYTES = 4 << 20;
 /** Writes wait no longer for the evictor at a time, ms. Then they may add one margin. */
 const MAX_HOLD_MS = 1000;
+/** A node that leaves eviction to another joins in when it has been above its bound for so long, ms. */
+const JOIN_IN_MS = 500;
 
 /**
  * Keeps this node's live bytes within `maxmemory`. README.md has the invariants.
@@ -38,6 +41,8 @@ export class Eviction implements NodePart {
   private ceiling = Number.POSITIVE_INFINITY;
   /** By `Clock.elapsed`; undefined: it is not above the ceiling. */
   private behindSinceMs: number | undefined;
+  /** The same for the bound. */
+  private overSinceMs: number | undefined;
   private hasWaiters = false;
   private isRunning = false;
 
@@ -81,15 +86,20 @@ export class Eviction implements NodePart {
     const { maxmemory, maxmemoryPolicy } = this.settings.eviction;
     if (!this.isRunning || (maxmemory === 0 && !this.uses.isOn && this.peers.policy === undefined)) return;
     const policy = policyNamed(maxmemoryPolicy);
-    if (maxmemory !== this.bound || policy !== this.policy) this.ceiling = Number.POSITIVE_INFINITY;
+    if (maxmemory !== this.bound || policy !== this.policy) {
+      this.ceiling = Number.POSITIVE_INFINITY;
+      this.overSinceMs = undefined;
+    }
     this.bound = maxmemory;
     this.policy = policy;
     this.uses.noteFor(maxmemory > 0 ? policy : this.peers.policy);
     this.counts.onLife = this.uses.isOn ? this.onLife : null;
     if (maxmemory === 0) this.candidates.reset();
+    if (this.liveBytes <= maxmemory) this.overSinceMs = undefined;
+    else this.overSinceMs ??= this.context.clock.elapsed();
     this.evictor.goOn();
     this.moveCeiling();
-    this.peers.tell(this.fill, policy);
+    this.peers.tell(this.fill, policy, maxmemory);
     if (!this.hasWaiters || this.holdsWrites()) return;
     this.hasWaiters = false;
     this.onRoom();
@@ -159,8 +169,14 @@ export class Eviction implements NodePart {
   private wanted(): number {
     const { bound, margin, liveBytes } = this;
     if (bound === 0 || liveBytes <= bound - margin || !this.canEvict) return 0;
-    const evictors = Math.min(this.context.topology().n, 1 + this.peers.bounded);
-    return (liveBytes - (bound - 2 * margin)) / evictors;
+    const { topology, clock } = this.context;
+    const excess = liveBytes - (bound - 2 * margin);
+    // Nodes that are alike would all choose the same victims, so one of them evicts.
+    if (this.peers.areAlike(bound, this.policy)) {
+      if (topology().coordinates(ONLY_GROUP)) return excess;
+      if (this.overSinceMs === undefined || clock.elapsed() < this.overSinceMs + JOIN_IN_MS) return 0;
+    }
+    return excess / Math.min(topology().n, 1 + this.peers.bounded);
   }
 
   private moveCeiling(): void {

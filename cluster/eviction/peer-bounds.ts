@@ -24,6 +24,7 @@ const BEHIND_MS = 250;
 interface Heard {
   readonly fill: Fill;
   readonly policy: Policy;
+  readonly bound: number;
   readonly atMs: number;
 }
 
@@ -37,16 +38,33 @@ export class PeerBounds {
   private readonly heard = new Map<PeerId, Heard>();
   private told: Fill = Fill.Unbounded;
   private toldPolicy: Policy | undefined;
+  private toldBound = 0;
   private toldMs = 0;
 
   constructor(private readonly context: NodeContext) {}
 
   /** Tells the peers what has changed. */
-  tell(fill: Fill, policy: Policy): void {
-    if (fill === this.told && (policy === this.toldPolicy || fill === Fill.Unbounded)) return;
+  tell(fill: Fill, policy: Policy, bound: number): void {
+    if (
+      fill === this.told &&
+      bound === this.toldBound &&
+      (policy === this.toldPolicy || fill === Fill.Unbounded)
+    )
+      return;
     this.told = fill;
     this.toldPolicy = policy;
+    this.toldBound = bound;
     this.send();
+  }
+
+  /** Whether every live member holds all keys, under this bound and policy. */
+  areAlike(bound: number, policy: Policy): boolean {
+    const { peers, alive, n, ring } = this.context.topology();
+    if (n <= peers.length || ring.phase !== 'stable') return false;
+    return peers.every((peer) => {
+      const heard = this.heard.get(peer);
+      return alive[peer] === 0 || (heard?.bound === bound && heard.policy === policy);
+    });
   }
 
   /** A member may know nothing yet. */
@@ -60,10 +78,10 @@ export class PeerBounds {
   }
 
   onBound(peer: PeerId, body: FrameReader): boolean {
-    const [fill, policy] = [body.u8() as Fill, POLICIES[body.u8()]];
+    const [fill, policy, bound] = [body.u8() as Fill, POLICIES[body.u8()], body.f64()];
     if (!body.finished || policy === undefined) return false;
     if (fill === Fill.Unbounded) this.heard.delete(peer);
-    else this.heard.set(peer, { fill, policy, atMs: this.context.clock.elapsed() });
+    else this.heard.set(peer, { fill, policy, bound, atMs: this.context.clock.elapsed() });
     this.sum();
     return true;
   }
@@ -79,6 +97,7 @@ export class PeerBounds {
       out.u8(Message.Bound);
       out.u8(this.told);
       out.u8(this.toldPolicy!.number);
+      out.f64(this.toldBound);
       out.end();
     }
   }

@@ -181,7 +181,7 @@ export const Message = {
   WriteAnswer: 69,
   /** as WholeParts -- of one of several concurrent versions; the last of them comes as `WholeParts`. */
   SideParts: 70,
-  /** fill:u8 policy:u8 -- how the sender stands to its `maxmemory` (`cluster/eviction`). */
+  /** fill:u8 policy:u8 bound:f64 -- how the sender stands to its `maxmemory` (`cluster/eviction`). */
   Bound: 75,
   /** id:u32... -- the sender's commands have used these keys. */
   KeysUsed: 76,
