@@ -18,6 +18,7 @@ const MUST_OCCUR = [
   'access a channel',
   'option of SORT',
   'rules changed',
+  'ACL failure in script',
 ];
 /** On a busy machine a node must not count as away: a change of users would not wait for it. */
 const PATIENT = {
@@ -83,7 +84,7 @@ describe.runIf(process.env['NEWEST_REDIS'])('users are what they are in the newe
       Promise.all(sides.map((side) => side.send(number, commands)));
     await both(0, [['ACL', 'DELUSER', ...USERS], ['FLUSHALL'], ['ACL', 'LOG', 'RESET']]);
     const seen: string[] = [];
-    for (const [i, { connection, commands }] of aclSteps(new Random(seed), steps, false).entries()) {
+    for (const [i, { connection, commands }] of aclSteps(new Random(seed), steps).entries()) {
       const [ours, theirs] = await both(connection, commands);
       if (JSON.stringify(ours) !== JSON.stringify(theirs)) {
         const [[users]] = await both(0, [['ACL', 'LIST']]);

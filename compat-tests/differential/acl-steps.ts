@@ -1,6 +1,6 @@
 import { createHash } from 'node:crypto';
 import { commandTable } from '../../server/commands/all.js';
-import type { Random } from './random.js';
+import { Random } from './random.js';
 
 /** Commands in a row on one connection. Number 0 is the administrator's, whose user is never changed. */
 export interface AclStep {
@@ -62,7 +62,9 @@ const ROWS = [...commandTable().everyRow()].filter(
 );
 
 /** Any command that Redis has too, with arguments that fit its arity and often nothing else. */
-export function anyCommand(random: Random): string[] {
+function anyCommand(seed: number): string[] {
+  // Dice of its own, so that a new command changes no other step.
+  const random = new Random(seed);
   const { name, arity, counted } = random.pick(ROWS).spec;
   const argv = name.split('|');
   const length = arity > 0 ? arity : random.int(5) - arity;
@@ -94,18 +96,18 @@ function administer(random: Random): string[][] {
     'ACL',
     'DRYRUN',
     user,
-    ...(random.chance(30) ? command(random) : anyCommand(random)),
+    ...(random.chance(30) ? command(random) : anyCommand(random.int(2 ** 30))),
   ]);
 }
 
-function use(random: Random, scripts: boolean): string[][] {
+function use(random: Random): string[][] {
   const dice = random.int(100);
   const login = [random.pick(USERS), random.chance(90) ? 'pw' : 'other'];
   // It comes first: Redis does not answer a wrong AUTH while it has earlier replies to send.
   if (dice < 18) return [['AUTH', ...login], command(random)];
   if (dice < 20) return [['RESET']];
   if (dice < 35) return [['MULTI'], ...random.list(1, 3, () => command(random)), ['EXEC']];
-  if (dice < 55 && scripts) {
+  if (dice < 50) {
     const call = random.pick(['call', 'pcall', 'acl_check_cmd']);
     const inner = command(random);
     if (!/^(ACL|CLIENT|OBJECT|KEYS|S?PUBLISH)$/.test(inner[0]))
@@ -139,13 +141,21 @@ function overtakenTransaction(random: Random, connection: number): AclStep[] {
   ];
 }
 
-export function aclSteps(random: Random, count: number, scripts: boolean): AclStep[] {
+export function aclSteps(random: Random, count: number): AclStep[] {
   const some = (): AclStep[] => {
     if (random.chance(35)) return [{ connection: 0, commands: administer(random) }];
     const connection = random.between(1, CONNECTIONS - 1);
     return random.chance(6)
       ? overtakenTransaction(random, connection)
-      : [{ connection, commands: use(random, scripts) }];
+      : [{ connection, commands: use(random) }];
   };
-  return random.list(count, count, some).flat();
+  // Chance seldom brings a user that may sort a key and not read all others.
+  const sorter: AclStep[] = [
+    { connection: 0, commands: [words('ACL SETUSER ann on >pw ~a* +@all')] },
+    {
+      connection: 1,
+      commands: ['AUTH ann pw', 'SORT a1 GET b*', 'MULTI', 'SORT a1 BY b*', 'EXEC'].map(words),
+    },
+  ];
+  return [...sorter, ...random.list(count, count, some).flat()];
 }
