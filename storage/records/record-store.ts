@@ -418,7 +418,7 @@ export class RecordStore implements CommitHost {
 
   /** The disk has no row in the place of the entry's tombstone. */
   vanished(entry: RecordEntry): void {
-    this.observer.changed(entry.db, entry.slot, entry.hash, entry.record ?? null, null, entry.key.length);
+    this.observer.changed(entry.db, entry.slot, entry.hash, entry.record ?? null, null, entry.key);
     this.cache.replace(entry, null);
   }
 
