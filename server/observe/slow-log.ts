@@ -64,18 +64,20 @@ function redacted(argv: readonly string[]): readonly string[] {
       hide(1);
       hide(2);
       break;
-    case 'hello': {
-      let at = 2;
-      while (argv[at]?.toLowerCase() === 'setname') at += 2;
-      if (argv[at]?.toLowerCase() === 'auth' && at + 2 < argv.length) [at + 1, at + 2].forEach(hide);
+    case 'hello':
+      for (let i = 2; i < argv.length; i++) {
+        const option = argv[i].toLowerCase();
+        if (option === 'setname') i++;
+        else if (option === 'auth') [++i, ++i].forEach(hide);
+      }
       break;
-    }
-    case 'migrate': {
-      const at = argv.findIndex((word, i) => i >= 6 && /^auth2?$/i.test(word));
-      if (at >= 0) hide(at + 1);
-      if (argv[at]?.toLowerCase() === 'auth2') hide(at + 2);
+    case 'migrate':
+      for (let i = 6; i < argv.length && argv[i].toLowerCase() !== 'keys'; i++) {
+        const option = argv[i].toLowerCase();
+        if (option === 'auth') hide(++i);
+        else if (option === 'auth2') [++i, ++i].forEach(hide);
+      }
       break;
-    }
     case 'acl':
       if (/^(setuser|getuser|deluser)$/i.test(argv[1] ?? '')) for (let i = 2; i < argv.length; i++) hide(i);
       else if (argv[1]?.toLowerCase() === 'dryrun' && argv.length > 3)
