@@ -48,6 +48,14 @@ it.each([
   expect([user.admits('pw'), user.admits('other')]).toEqual([true, false]);
 });
 
+it.each(['nopass', 'reset', 'resetpass', 'OFF', '+@all', '-@all', '~*', 'allkeys', 'nocommands'])(
+  'the lone rule %s is no password: the user is off, as in Redis',
+  (rule) => {
+    const user = userOf('app', `user app ${rule}`)!;
+    expect([user.login.isOn, user.admits(rule)]).toEqual([false, false]);
+  },
+);
+
 it('a node may listen beyond loopback only while the default user is not open', () => {
   const protect = (line: string) => () => settingsOf(`bind 0.0.0.0\n${line}`).protect();
   for (const line of ['user default off', 'user default on >pw +@all', 'user default on nopass resetpass'])

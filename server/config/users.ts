@@ -19,6 +19,9 @@ export const USERS_ALLOWED =
   'a name and rules of ACL SETUSER, such as: app on >s3cret ~app:* +@read; or, for all rights, a name and a password, then if need be read and write, each with a level, such as: reports s3cret read one; a lone ; between two users';
 /** What stands behind a name in Redis's `user` lines, whose passwords come later. */
 const REDIS_SWITCHES = new Set(['on', 'off']);
+/** A line with only one of these leaves a user of Redis without access. As a password it would let anybody in, with all rights. */
+const LONE_RULE =
+  /^(on|off|nopass|reset(pass|keys|channels)?|all(keys|channels)|(all|no)commands|[+-]@all|[~&]\*)$/i;
 const ALL_RIGHTS = [/^on$/i, /^(~\*|allkeys)$/i, /^(\+@all|allcommands)$/i];
 const OTHER_RULES = /^(&\*|(all|reset)channels|(skip-)?sanitize-payload)$/i;
 /** Valkey writes it, and here every user has all databases. */
@@ -44,6 +47,7 @@ function partsOf(words: readonly string[]): string[][] {
 /** `reports s3cret read one`. */
 function shortLine([name, password, ...rest]: readonly string[]): UserLine | undefined {
   if (password === undefined || name === 'default' || REDIS_SWITCHES.has(password)) return undefined;
+  if (rest.length === 0 && LONE_RULE.test(password)) return undefined;
   const levels = { read: DEFAULT, write: DEFAULT };
   for (let i = 0; i < rest.length; i += 2) {
     const side = rest[i].toLowerCase();
