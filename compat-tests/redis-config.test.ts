@@ -123,6 +123,11 @@ describe('the flags of redis-server', () => {
     });
   });
 
+  it('may be a list of percentiles', () => {
+    const { values } = load('--latency-tracking-info-percentiles 50 90 --save 60 1');
+    expect(values.latencyTrackingInfoPercentiles).toEqual([50, 90]);
+  });
+
   it('mean what the lines of a file mean, and count more than the environment', () => {
     const line = '--bind 127.0.0.1 -::1 --loglevel warning --appendonly yes --save 60 1';
     const { values, notes } = load(line, {}, { RINGKV_HOST: '127.0.0.2' });

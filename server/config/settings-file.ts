@@ -29,7 +29,8 @@ export interface SettingsFile {
 export const REPEATED_FLAGS: ReadonlySet<string> = new Set(['include', 'rename-command']);
 
 export function isOnlyOfRedis(name: string): boolean {
-  if (REPEATED_FLAGS.has(name)) return true;
+  // The percentiles have several words too.
+  if (REPEATED_FLAGS.has(name) || name === 'latency-tracking-info-percentiles') return true;
   return !Object.hasOwn(ROWS, name) && (Object.hasOwn(REDIS_SETTINGS, name) || hasNoEffect(name));
 }
 
