@@ -328,8 +328,10 @@ export class Members implements RingHost {
   onNews(peer: PeerId, body: FrameReader): boolean {
     const greeting = parseGreeting(body.latin1());
     if (!body.finished || greeting === undefined) return false;
+    // Other marks were judged with the greeting, and may have risen since this news was sent.
+    const byMark = this.greetings[peer]?.cleaning === true ? this.options.marks.objection(greeting) : null;
     this.greetings[peer] = greeting;
-    const objection = this.membership.levelObjection(greeting) ?? this.options.marks.objection(greeting);
+    const objection = this.membership.levelObjection(greeting) ?? byMark;
     if (objection === null) this.heard(peer, greeting);
     else this.context.transport.drop(peer, objection);
     return true;
@@ -372,7 +374,7 @@ export class Members implements RingHost {
   private onDial(address: string, outcome: DialOutcome): void {
     const knowsItselfNow = this.membership.tried(address);
     this.dialList.ended(address, outcome);
-    const by = outcome.kind === 'refused' ? outlivedBy(outcome.reason) : undefined;
+    const by = outcome.kind === 'refused' ? outlivedBy(outcome.reason, this.options.marks.mark) : undefined;
     // First: a node with an old folder must not begin to serve.
     if (by !== undefined) this.events.outlived(by);
     if (outcome.kind !== 'up') this.tried(address);

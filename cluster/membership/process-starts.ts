@@ -88,10 +88,14 @@ export class ProcessStarts {
   }
 }
 
-/** What the refused node reads in an `objection`; undefined when it was refused for another reason. */
-export function outlivedBy(reason: string): Outlived | undefined {
+/**
+ * What the refused node reads in an `objection`; undefined when it was refused for another reason. `mark`: that of its folder, which may have
+ * risen while its greeting was on the way.
+ */
+export function outlivedBy(reason: string, mark = 0): Outlived | undefined {
   const match = /older than what was seen of it: life (\d{1,15}), incarnation (\d{1,5})$/.exec(reason);
-  const shortfall = shortfallIn(reason);
+  const asked = shortfallIn(reason);
+  const shortfall = asked !== undefined && asked.mark > mark ? asked : undefined;
   if (match === null && shortfall === undefined) return undefined;
   return { life: Number(match?.[1] ?? 0), incarnation: Number(match?.[2] ?? 0), shortfall };
 }

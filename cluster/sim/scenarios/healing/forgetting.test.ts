@@ -70,6 +70,38 @@ describe('with gc-grace auto', () => {
     expect(oldCopyReturns(1, 'no')).toEqual([]);
   });
 
+  it('a folder is not taken for old because its mark has risen while its greeting was on the way', () => {
+    const scene = new Forgetting(1, 3, { sharding: 'no' });
+    const { network, queue, nodes } = scene.world;
+    const [coordinator, second, third] = scene.world.replicasOf('key');
+    const dial = network.dial.bind(network);
+    network.dial = (...attempt) => void queue.after(1500, () => dial(...attempt));
+    scene.world.runFor(10_000);
+    for (let i = 0; i < 40; i++) {
+      if (i === 20) network.reset(second.address, third.address);
+      scene.send(coordinator, `SET key${i} value`, `DEL key${i}`);
+      scene.world.runFor(400);
+    }
+    expect(nodes.map(({ folder }) => folder.life)).toEqual([0, 0, 0]);
+    scene.until('all nodes serve', () => scene.world.whole);
+    expect(scene.wrong).toEqual([]);
+  });
+
+  it('a connection stays although a mark has risen while news was on the way', () => {
+    const scene = new Forgetting(1, 3, { sharding: 'no' });
+    const [coordinator, second, third] = scene.world.replicasOf('key');
+    const { members } = third.instance!.node;
+    const peer = members.peerOf(second.address)!;
+    scene.world.network.lag(second.address, third.address, 1500);
+    for (let i = 0; i < 40; i++) {
+      second.instance!.node.members.tellAll();
+      scene.send(coordinator, `SET key${i} value`, `DEL key${i}`);
+      scene.world.runFor(400);
+      expect(third.instance!.node.topology.alive[peer]).toBe(1);
+    }
+    expect(coordinator.instance!.assembly.tombstoneCollector.counters.reaped).toBeGreaterThan(0);
+  });
+
   it('a node that is out of the ring may hand over no records', () => {
     const { world } = new Forgetting(1, 4);
     const [first, , , removed] = world.nodes;
