@@ -166,3 +166,23 @@ describe('on a single node', () => {
     ).toBe('NOAUTH WRONGPASS OK OK RESET PONG');
   });
 });
+
+it('a file that one node has saved for all gives back no right that was taken since', async () => {
+  const folder = temporaryFolder();
+  const aclfile = join(folder.path, 'users.acl');
+  writeFileSync(aclfile, 'user filed on >pw ~* +get\n');
+  const cluster = await RingCluster.start(2, { aclfile });
+  const [one, two] = cluster.nodes;
+  try {
+    await expect.poll(() => one.command('ACL', 'SETUSER', 'filed', '+set')).toBe(OK);
+    // Changes of one node take turns, so the second comes behind what the save has told the cluster.
+    expect(await said(one, 'ACL SAVE', 'ACL SETUSER other')).toBe('OK OK');
+    expect(await two.command('ACL', 'SETUSER', 'filed', '-set')).toBe(OK);
+    await restart(two);
+    await expect.poll(() => two.command('ACL', 'SETUSER', 'other')).toBe(OK);
+    for (const node of [one, two]) expect(await said(node, 'AUTH filed pw', 'SET k v')).toBe('OK NOPERM');
+  } finally {
+    await cluster.stop();
+    folder.remove();
+  }
+});

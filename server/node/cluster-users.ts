@@ -56,8 +56,22 @@ export class ClusterUsers implements UserStore {
     else this.vote(edit, done, source === 'file');
   }
 
+  /** Other nodes may read the same file. They must not take what was saved for an edit, which would undo later changes. */
   saved(): void {
+    const { fact, log } = this.world;
     this.known.holds(this.users.all.values());
+    const saved = [...this.stored.byName.values()];
+    if (saved.length === 0) return;
+    fact.change(
+      (text) => {
+        const stored = new StoredUsers(text);
+        for (const { name, rules } of saved) stored.noteFile(name, this.world.nodeId(), rules);
+        return { text: stored.text, result: undefined };
+      },
+      ({ failure }) => {
+        if (failure !== null) log.warn({ failure }, 'other nodes may take the saved users for an edit');
+      },
+    );
   }
 
   /** A part of the node. */
@@ -120,7 +134,7 @@ export class ClusterUsers implements UserStore {
       const changes = edit(result);
       if (edited.length > 0) this.known.settle(edited);
       if (typeof changes === 'string') return done(changes, []);
-      if (isOfFile) this.saved();
+      if (isOfFile) this.known.holds(this.users.all.values());
       if (unconfirmed.length > 0)
         log.warn({ nodes: unconfirmed }, 'a change of users has not reached all nodes yet');
       done(null, unconfirmed);

@@ -38,6 +38,14 @@ export class StoredUsers {
     return JSON.stringify({ changes: this.changes, users: users.filter((user) => !forgotten.has(user)) });
   }
 
+  /** A node's file has come to say this of the user. */
+  noteFile(name: string, nodeId: string, rules: string | null): void {
+    const user = this.byName.get(name);
+    if (user === undefined) return;
+    const files = [...user.files.filter(([id]) => id !== nodeId), [nodeId, rules] as const];
+    this.byName.set(name, { ...user, files: files.slice(-MOST_FILES) });
+  }
+
   /** `isNew`: no user has the name. */
   put(name: string, user: User | null, isNew: boolean, files: StoredUser['files']): void {
     this.changes++;
