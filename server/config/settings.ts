@@ -69,7 +69,10 @@ export class Settings {
     const inFile = file.settings.filter((one) => !isFlag(one));
     const all = [...inFile, ...environment, ...file.settings.filter(isFlag), ...own];
     settings.fitDefaults(all.findLast(({ name }) => name === 'memory-limit')?.value ?? 'auto');
-    wrong.push(...file.wrong, ...all.flatMap((one) => settings.take(one)));
+    const objections = all.map((one) => settings.take(one));
+    wrong.push(...file.wrong);
+    for (const [i, { name }] of all.entries())
+      (settings.isWithoutEffect(name) ? settings.notes : wrong).push(...objections[i]);
     if (wrong.length === 0) wrong.push(...conflictsIn(settings.values));
     if (wrong.length > 0) throw new SettingError(wrong.join('\n'));
     settings.dropIdleBound();
@@ -89,6 +92,14 @@ export class Settings {
     this.put('memory-limit', limit);
     for (const [name, value] of Object.entries(defaultsWithin(memoryLimitOf(this.values))))
       this.put(name, value);
+  }
+
+  /** A wrong value of such a setting does not stop the start. */
+  private isWithoutEffect(name: string): boolean {
+    const { maxmemoryPolicy, maxmemoryEnforce } = this.values;
+    return (
+      maxmemoryPolicy === 'noeviction' && !maxmemoryEnforce && /^(maxmemory(-samples)?|lfu-.*)$/.test(name)
+    );
   }
 
   /** The `maxmemory` of a Redis that never evicted tells the size of its machine, which the data may outgrow here. */

@@ -20,6 +20,11 @@ describe('maxmemory in a file', () => {
     expect(notes).toEqual([expect.stringContaining('maxmemory-enforce yes')]);
   });
 
+  it.each(['maxmemory 0.5gb', 'maxmemory-samples 100'])('%s stops the start only where it counts', (line) => {
+    expect(load(line).notes).toEqual([expect.stringContaining('allowed:')]);
+    expect(() => load(`${line}\nmaxmemory-policy allkeys-lru`)).toThrow('allowed:');
+  });
+
   it.each(['maxmemory-enforce yes', 'maxmemory-policy volatile-ttl'])('counts with %s', (line) => {
     expect(load(`maxmemory 1gb\n${line}`)).toMatchObject({ values: { maxmemory: 2 ** 30 }, notes: [] });
   });
