@@ -102,7 +102,8 @@ describe('versions of a node alone', () => {
     expect(none).toEqual([null, '', null, 0]);
     await ask('DEL', 'm1');
     const [value, context, version, versions] = (await ask('KV.GET', 'm1')) as Reply[];
-    expect([value, version, versions]).toEqual([null, null, 1]);
+    // A node alone keeps no tombstone.
+    expect([value, version, versions]).toEqual([null, null, 0]);
     expect(await ask('KV.PUT', 'm1', context as string, 'back')).toMatch(/:\d+$/);
     expect((await siblings(ask, 'm1')).values).toEqual(['back']);
   });

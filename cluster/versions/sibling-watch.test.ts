@@ -67,7 +67,7 @@ describe('the watch over siblings', () => {
     watch.cleared(4, true);
     watch.doubted(5, 6, 7);
     expect(passedOn).toEqual([
-      ['changed', 1, 2, 3, of(0), of(9)],
+      ['changed', 1, 2, 3, of(0), of(9), 'k'],
       ['cleared', 4, true],
       ['doubted', 5, 6, 7],
     ]);
