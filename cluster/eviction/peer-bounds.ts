@@ -103,15 +103,17 @@ export class PeerBounds {
   }
 
   private sum(): void {
-    const { alive, slow } = this.context.topology();
+    const { alive, slow, n, peers } = this.context.topology();
     const now = this.context.clock.elapsed();
     [this.bounded, this.policy, this.isBehind, this.isFull] = [0, undefined, false, false];
-    for (const [peer, { fill, policy, atMs }] of this.heard) {
+    for (const [peer, { fill, policy, bound, atMs }] of this.heard) {
       if (now > atMs + HEARD_MS) this.heard.delete(peer);
       else if (alive[peer] === 1) {
         this.bounded++;
         this.isBehind ||= fill === Fill.Behind && slow[peer] === 0 && now < atMs + BEHIND_MS;
-        this.isFull ||= fill === Fill.Full;
+        // A peer with the same keys and bound is fuller than this node only while it lacks deletes.
+        const isAlike = n > peers.length && bound === this.toldBound && policy === this.toldPolicy;
+        this.isFull ||= fill === Fill.Full && !isAlike;
         this.policy = policy;
       } else this.policy ??= policy;
     }
