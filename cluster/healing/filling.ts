@@ -31,6 +31,8 @@ export interface FillingWorld {
  * by one that has not heard yet, says so itself (`keyspace.ts`).
  */
 export class Filling {
+  /** Filling has ended for want of a source: all replicas of a slot were new. */
+  onAllLost: () => void = () => {};
   private filling: boolean;
   /** Tables of the database are damaged, and do not mend while this process runs: walks over them end there. */
   private damaged = false;
@@ -93,6 +95,7 @@ export class Filling {
 
   private look(): void {
     if (!this.filling || !(this.world.isWhole() || this.hasAll())) return;
+    if (this.lacksSource()) this.onAllLost();
     this.filling = false;
     this.tellOfSelf();
     this.world.log.info({}, 'this node has what the other replicas have');
@@ -101,6 +104,17 @@ export class Filling {
   private tellOfSelf(): void {
     const topology = this.world.topology();
     topology.setFilling(topology.self, this.isFilling);
+  }
+
+  private lacksSource(): boolean {
+    const topology = this.world.topology();
+    const { self, alive, filling, isReplica, alone } = topology;
+    const isNew = (replica: PeerId): boolean =>
+      replica === self ||
+      (alive[replica] === 1 && filling[replica] === 1 && this.sources.get(replica) !== true);
+    for (let slot = 0; slot < SLOTS && !alone; slot++)
+      if (isReplica[slot] === 1 && topology.replicas(slot).every(isNew)) return true;
+    return false;
   }
 
   private hasAll(): boolean {

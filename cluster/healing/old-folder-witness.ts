@@ -51,6 +51,14 @@ export class OldFolderWitness {
     marks.endAlone(latestReading(), () => this.tellAll());
   }
 
+  /** No replica of some slot has its data. A cluster that has forgotten no tombstone, such as a new one, knows no folder as old. */
+  allLost(): void {
+    const { marks, clock } = this.world;
+    const { known } = marks;
+    if (Object.keys(known.marks).length > 0 && marks.learn({ ...known, lostAt: Math.floor(clock.now()) }))
+      this.tellAll();
+  }
+
   private tellAll(): void {
     for (const peer of this.world.topology().peers) this.linkUp(peer);
   }

@@ -66,7 +66,8 @@ interface Asked extends PeerCall {
  * Cleans a data folder that is older than a forgotten tombstone (`membership/folder-marks.ts`), before its node serves or sends any record.
  *
  * A record that is newer than all forgotten tombstones stays. For each other one the replicas of its key are asked, and those count that
- * have lost no data themselves. It stays if one of them vouches for it, and goes if none does. If all replicas are restored it stays.
+ * have lost no data themselves. It stays if one of them vouches for it, and goes if none does. If all replicas are restored,
+ * or have lost their data since, it stays.
  *
  * Promise: the node forgets no more than a lost disk would, and keeps no deleted value of a key that has a sound replica.
  */
@@ -214,7 +215,7 @@ export class OldFolder {
   }
 
   private fateOf({ slot, verdicts }: Suspect, topology: Topology): number {
-    if (verdicts.includes(Verdict.Keep)) return Verdict.Keep;
+    if (verdicts.includes(Verdict.Keep) || this.world.marks.predatesLoss) return Verdict.Keep;
     if (verdicts.includes(Verdict.Later)) return Verdict.Later;
     if (verdicts.includes(Verdict.Drop)) return Verdict.Drop;
     // A node that is alone in its ring has yet to hear of the ring in which it was refused.

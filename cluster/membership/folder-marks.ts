@@ -14,6 +14,8 @@ export interface Forgotten {
   readonly upTo: number;
   /** By node id: a folder with a lower mark may hold a value that one of them had deleted. */
   readonly marks: Readonly<Record<string, number>>;
+  /** When all replicas of a slot last lost their data, Unix ms. That they lack a key of an earlier folder proves no delete. */
+  readonly lostAt?: number;
 }
 
 export interface SavedMarks extends Forgotten {
@@ -45,6 +47,7 @@ export class FolderMarks {
   isRefused = false;
   mark: number;
   upTo: number;
+  private lostAt: number;
   private readonly marks: Map<string, number>;
   private wasAlone: boolean;
   private isUnsaved = false;
@@ -57,6 +60,7 @@ export class FolderMarks {
   ) {
     this.mark = saved?.mark ?? 0;
     this.upTo = saved?.upTo ?? 0;
+    this.lostAt = saved?.lostAt ?? 0;
     this.marks = new Map(Object.entries(saved?.marks ?? {}));
     this.wasAlone = saved?.wasAlone === true;
     this.isCleaning = isOldFolder(saved);
@@ -73,7 +77,12 @@ export class FolderMarks {
   }
 
   get known(): Forgotten {
-    return { upTo: this.upTo, marks: Object.fromEntries(this.marks) };
+    return { upTo: this.upTo, marks: Object.fromEntries(this.marks), lostAt: this.lostAt };
+  }
+
+  /** This folder may hold the only copies of keys. */
+  get predatesLoss(): boolean {
+    return this.mark < this.lostAt;
   }
 
   /** For this node's greeting. */
@@ -107,13 +116,15 @@ export class FolderMarks {
   }
 
   /** Takes note, ahead of all that is put later. True if any of it was news. */
-  learn({ upTo, marks }: Forgotten): boolean {
+  learn({ upTo, marks, lostAt = 0 }: Forgotten): boolean {
     const news = Object.entries(marks).filter(([nodeId, mark]) => mark > this.markOf(nodeId));
-    if (news.length === 0 && upTo <= this.upTo && !this.isUnsaved) return false;
+    const isNews = news.length > 0 || lostAt > this.lostAt;
+    if (!isNews && upTo <= this.upTo && !this.isUnsaved) return false;
+    this.lostAt = Math.max(this.lostAt, lostAt);
     this.upTo = Math.max(this.upTo, upTo);
     for (const [nodeId, mark] of news) this.note(nodeId, mark);
     this.save(false);
-    return news.length > 0;
+    return isNews;
   }
 
   /** Another disk has taken this one's place, so tombstones are forgotten without it from here on. */
@@ -195,8 +206,10 @@ export function shortfallIn(reason: string): Shortfall | undefined {
 /** What a peer has sent as JSON; undefined when it is garbled. */
 export function parseForgotten(text: string): Forgotten | undefined {
   try {
-    const { upTo, marks } = JSON.parse(text) as Forgotten;
-    return [upTo, ...Object.values(marks)].every(Number.isSafeInteger) ? { upTo, marks } : undefined;
+    const { upTo, marks, lostAt = 0 } = JSON.parse(text) as Forgotten;
+    return [upTo, lostAt, ...Object.values(marks)].every(Number.isSafeInteger)
+      ? { upTo, marks, lostAt }
+      : undefined;
   } catch {
     return undefined;
   }

@@ -309,7 +309,7 @@ export class Assembly {
     return new ForgettingParts(this.inputs, this.context, {
       ...{ node: this.node, records: this.records },
       isClockRight: () => this.ownClock.isRight,
-      isFilling: () => this.filling.isFilling,
+      filling: this.filling,
     });
   }
 

@@ -1,5 +1,5 @@
 import { hlcFromMs } from '../../storage/values/index.js';
-import { OldFolder, OldFolderWitness, TombstoneCollector } from '../healing/index.js';
+import { type Filling, OldFolder, OldFolderWitness, TombstoneCollector } from '../healing/index.js';
 import type { Outlived } from '../membership/index.js';
 import type { NodeContext } from '../node-part.js';
 import { forgetMemory } from '../rebalance/index.js';
@@ -11,7 +11,7 @@ interface OtherParts {
   readonly node: Node;
   readonly records: LocalStore;
   readonly isClockRight: () => boolean;
-  readonly isFilling: () => boolean;
+  readonly filling: Filling;
 }
 
 /** The parts that forget tombstones, and that deal with data folders which are older than what others have seen. */
@@ -25,7 +25,7 @@ export class ForgettingParts {
     private readonly others: OtherParts,
   ) {
     const { settings, clock } = inputs;
-    const { node, records, isClockRight, isFilling } = others;
+    const { node, records, isClockRight, filling } = others;
     const { grace, folderMarks: marks, hlc } = records;
     this.collector = new TombstoneCollector(context, {
       ...{ grace, marks, isClockRight },
@@ -37,14 +37,15 @@ export class ForgettingParts {
     });
     node.addPart(this.collector);
     node.addPart(new OldFolder({ ...context, marks, settings, members: node.members }));
-    node.addPart(
-      new OldFolderWitness({
-        ...{ ...context, marks, isFilling },
-        isReady: () => node.ready,
-        latestReading: () => Math.max(hlc.highest, hlcFromMs(clock.now())),
-        fellShort: (shortfall) => this.outlived({ life: 0, incarnation: 0, shortfall }),
-      }),
-    );
+    const witness = new OldFolderWitness({
+      ...{ ...context, marks },
+      isFilling: () => filling.isFilling,
+      isReady: () => node.ready,
+      latestReading: () => Math.max(hlc.highest, hlcFromMs(clock.now())),
+      fellShort: (shortfall) => this.outlived({ life: 0, incarnation: 0, shortfall }),
+    });
+    node.addPart(witness);
+    filling.onAllLost = () => witness.allLost();
   }
 
   /** Notes on the disk that it is an old one, and has the process start again. */

@@ -102,6 +102,26 @@ describe('with gc-grace auto', () => {
     expect(coordinator.instance!.assembly.tombstoneCollector.counters.reaped).toBeGreaterThan(0);
   });
 
+  it('folders that return one by one keep their keys after all nodes have run on empty ones', () => {
+    const scene = new Forgetting(1, 3);
+    const { world } = scene;
+    scene.fill(world.nodes[0]);
+    scene.forget(world.nodes[0]);
+    for (const node of world.nodes) {
+      node.crash();
+      node.takeBackup();
+      node.loseDisk();
+      node.start();
+      scene.until('it serves', () => node.instance?.node.ready === true);
+      world.runFor(5);
+    }
+    for (const node of world.nodes) {
+      world.runFor(20_000);
+      scene.restore(node);
+    }
+    expect(scene.end()).toEqual([]);
+  });
+
   it('a node that is out of the ring may hand over no records', () => {
     const { world } = new Forgetting(1, 4);
     const [first, , , removed] = world.nodes;
