@@ -36,6 +36,7 @@ const NOT_CARRIED_OUT: Readonly<Record<string, readonly string[]>> = {
   ],
   'export.test.ts and export-whole.test.ts have its cases': ['What an export holds'],
   'passwords.test.ts has its cases': ['Passwords'],
+  'acl.test.ts and cluster-users.test.ts have their cases': ['Users', 'Users in a cluster'],
 };
 
 const carriedOut: string[] = [];
