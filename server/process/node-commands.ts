@@ -26,7 +26,7 @@ export function addNodeCommands(
     replaces,
   ).action((node: string, options) => actions.server({ ...flagsOf(options), replace: node }));
 
-  const own = new Set(['port', 'dir', 'seeds', 'bus-port', 'node-id', 'config', 'replace']);
+  const own = new Set(['port', 'dir', 'seeds', 'bus-port', 'node-id', 'replace']);
   const cluster = program
     .command('cluster')
     .description('run a whole cluster on this machine, for trying out: one process per node')
