@@ -160,6 +160,15 @@ describe('a start that cannot be', () => {
     expect(cluster.output).not.toMatch(/\n\s+at /);
   });
 
+  it('gives the nodes of a cluster its config file, and says what is wrong with that', async () => {
+    const config = join(folder.path, 'redis.conf');
+    writeFileSync(config, 'maxmemory-policy oldest');
+    const flags = ['--nodes', '1', '--port', String(port), '--dir', dir, '--config', config];
+    const cluster = new TestProcess(process.execPath, [MAIN, 'cluster', ...flags]);
+    expect(await cluster.ended()).toBe(1);
+    await expect.poll(() => cluster.output).toContain("node 1: ringkv: maxmemory-policy is 'oldest'");
+  });
+
   it('says how to move in when its folder holds the data of a Redis', async () => {
     writeFileSync(join(folder.path, 'dump.rdb'), '');
     expect((await startWith({ dir: folder.path })).said).toMatch(/does not load \S*dump\.rdb.*ringkv export/);
