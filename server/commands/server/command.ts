@@ -1,6 +1,6 @@
 import type { ServerCall, ServerCommandSpec } from '../../call/index.js';
 import { globMatch } from '../../formats/index.js';
-import type { ReplyWriter } from '../../resp/index.js';
+import { type ReplyBytes, ReplyWriter } from '../../resp/index.js';
 import {
   type CommandRow,
   categoriesOf,
@@ -195,10 +195,28 @@ export const command: ServerCommandSpec = {
   ],
 };
 
+/** The reply for all commands, by RESP version. Many clients ask for it with each connection, and it takes milliseconds to write. */
+const wholeTables = new WeakMap<object, ReplyBytes[]>();
+
 function writeInfos(call: ServerCall, names: readonly string[] | undefined): void {
   const { reply } = call;
   const table = call.server.table.names;
-  const rows = names === undefined ? table.rows : names.map((name) => table.named(name));
+  if (names !== undefined)
+    return writeRows(
+      reply,
+      names.map((name) => table.named(name)),
+    );
+  const replies = wholeTables.get(table) ?? [];
+  wholeTables.set(table, replies);
+  if (replies[reply.resp] === undefined) {
+    const writer = new ReplyWriter(reply.resp);
+    writeRows(writer, table.rows);
+    replies[reply.resp] = writer.take();
+  }
+  reply.raw(replies[reply.resp]);
+}
+
+function writeRows(reply: ReplyWriter, rows: readonly (CommandRow | undefined)[]): void {
   reply.array(rows.length);
   for (const row of rows) {
     if (row === undefined) reply.null();
