@@ -28,7 +28,6 @@ it('do not stand in the log of slow commands, as in Redis', async () => {
     ['AUTH', 'pw'],
     ['auth', 'somebody', 'pw'],
     ['HELLO', '2', 'SETNAME', 'me', 'AUTH', 'default', 'pw'],
-    ['HELLO', '2', 'auth', 'default'],
     ['CONFIG', 'SET', 'timeout', '0', 'RequirePass', 'pw'],
     ['CONFIG', 'SET', 'requirepass', ''],
     ['CONFIG', 'GET', 'requirepass'],
@@ -37,6 +36,9 @@ it('do not stand in the log of slow commands, as in Redis', async () => {
     [ring.nodes[0], redisServer].map(({ port }) => logged(port, commands)),
   );
   expect(ours).toEqual(theirs);
+  // Redis logs the word of a HELLO that lacks the user's name, though it is likely the password.
+  const [hello] = await logged(ring.nodes[0].port, [['HELLO', '2', 'auth', 'pw']]);
+  expect(hello).toEqual(['HELLO', '2', 'auth', '(redacted)']);
 });
 
 it('are taken back: who came in as somebody that is no more is cut off, and nobody else', async () => {
