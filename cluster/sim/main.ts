@@ -41,6 +41,7 @@ interface Options {
   readonly handovers?: true;
   readonly walks?: true;
   readonly cache?: true;
+  readonly forgetting?: true;
   readonly commands?: true;
   readonly steps?: true;
   readonly plain?: true;
@@ -69,6 +70,7 @@ const options = new Command('simulate')
   .option('--unlogged', 'they never do')
   .option('--unsharded', 'clusters are unsharded, and clients take steps over slots and databases')
   .option('--sharded', 'they never are')
+  .option('--forgetting', 'tombstones always go within seconds, and old folders return')
   .option('--serial', 'clients that compare and swap, and count and pay at SERIAL: judged to be linearizable')
   .option('--contexts', 'clients that put and delete with the context of what they have read')
   .option('--waiting', 'clients that wait for jobs, and get each that was added')

@@ -50,6 +50,8 @@ export interface SwarmOptions {
   readonly steps?: boolean;
   /** Nothing but clients of a cache that evicts. Undefined: the seed decides, if it has its own mix. */
   readonly cache?: boolean | undefined;
+  /** Tombstones go within seconds, and old folders return. Otherwise the seed decides, if it has its own mix. */
+  readonly forgetting?: boolean | undefined;
   /** The seed decides which of all these there are. */
   readonly mixed?: boolean;
 }
@@ -89,7 +91,8 @@ export function swarmPlan(given: SwarmOptions): Plan {
   }
   const options = given.mixed === true ? { ...kindsOf(given.seed), ...given } : given;
   let plan = withVersions(plainPlan(options), new SimRandom(`versions ${options.seed}`));
-  if (given.mixed === true) plan = withAutoGrace(plan, new SimRandom(`grace ${options.seed}`));
+  const forgetsBySeed = given.mixed === true && new SimRandom(`grace ${options.seed}`).chance(0.4);
+  if (options.forgetting ?? forgetsBySeed) plan = withAutoGrace(plan);
   plan = withCollections(plan, new SimRandom(`collections ${options.seed}`));
   plan = withSickness(plan, new SimRandom(`sickness ${options.seed}`));
   plan = withLog(plan, new SimRandom(`log ${options.seed}`), options.logged);
@@ -112,8 +115,7 @@ function withVersions(plan: Plan, random: SimRandom): Plan {
 }
 
 /** Tombstones go within seconds, and folders of any age are restored. Later rounds meet the copies of earlier ones. */
-function withAutoGrace(plan: Plan, random: SimRandom): Plan {
-  if (!random.chance(0.4)) return plan;
+function withAutoGrace(plan: Plan): Plan {
   const { faults, everyMs } = plan.troubles!;
   const troubles = { faults: [...new Set([...faults, 'backup restored'])], everyMs };
   return { ...plan, troubles, settings: { ...plan.settings, gcGraceMs: AUTO_GRACE } };
