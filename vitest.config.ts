@@ -71,16 +71,20 @@ const inProcess = [
   { ...simulated, name: 'simulator', include: ['cluster/sim/**/*.test.ts'], exclude: SEEDS },
 ];
 
+/** These wait most of the time, and their nodes are patient with a busy machine. */
+const PATIENT_FAULTS = ['compat-tests/faults/operating.test.ts'];
+
 /** Real servers that answer questions: two files share the machine. */
 const sideBySide = [
   { name: 'main-job', include: MAIN_JOB },
-  { name: 'servers', include: ['compat-tests/*.test.ts'], exclude: MAIN_JOB },
+  { name: 'servers', include: ['compat-tests/*.test.ts', ...PATIENT_FAULTS], exclude: MAIN_JOB },
 ];
 
 /** Real servers under load, killed or cut off in the middle: one file at a time, so that they have the machine. */
 const faults = {
   name: 'faults',
   include: ['compat-tests/faults/*.test.ts'],
+  exclude: PATIENT_FAULTS,
   fileParallelism: false,
   maxWorkers: 1,
 };

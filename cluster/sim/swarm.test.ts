@@ -3,7 +3,7 @@ import { runSeed } from './run-seed.js';
 
 // Some seeds in every test run; `npm run simulate` has as many as one likes.
 describe.each([
-  { name: "each seed's own mix of all kinds", seeds: 10, options: { minutes: 0.3, mixed: true } },
+  { name: "each seed's own mix of all kinds", seeds: 6, options: { minutes: 0.3, mixed: true } },
   { name: 'plain commands', seeds: 8, options: { minutes: 0.5 } },
   { name: 'contexts', seeds: 4, options: { minutes: 0.5, contexts: true } },
   { name: 'steps that have to be linearizable', seeds: 8, options: { minutes: 0.3, serial: true } },

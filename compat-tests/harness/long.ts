@@ -1,2 +1,2 @@
-/** `LONG_TESTS=yes` gives the tests with real servers more sequences, more rounds and more load. */
+/** `LONG_TESTS=yes` gives tests more seeds, sequences, rounds and load. */
 export const IS_LONG = process.env['LONG_TESTS'] === 'yes';

@@ -1,4 +1,5 @@
 import { describe, expect, it } from 'vitest';
+import { IS_LONG } from '../../../compat-tests/harness/long.js';
 import { MUTANTS } from './all.js';
 import { commandMutants } from './command-mutants.js';
 import { groupMutants } from './group-mutants.js';
@@ -7,6 +8,19 @@ import { logMutants } from './log-mutants.js';
 import { userMutants } from './user-mutants.js';
 
 const FOUND = { seed: expect.any(Number), without: '' };
+/** These take many seeds to find. */
+const SLOW = [
+  'read of one',
+  'fallback in strict mode',
+  'hint dropped early',
+  'fallback with a vote',
+  'value in flight left alone',
+  'ring goes on by itself',
+  'removal without context',
+  'base in the place of ours',
+  'group set back by a merge',
+  'delivery without a trace',
+];
 
 describe('a deliberate mistake in the protocol is found (all of them: npm run simulate -- --mutants)', () => {
   it('there are enough of them', () => {
@@ -18,23 +32,13 @@ describe('a deliberate mistake in the protocol is found (all of them: npm run si
   });
 
   it.each([
-    'read of one',
-    'fallback in strict mode',
     'newest wins',
-    'hint dropped early',
     'expired too early',
-    'fallback with a vote',
-    'value in flight left alone',
     'promises forgotten at restart',
-    'ring goes on by itself',
     'sealed in name only',
-    'removal without context',
     'positions that meet',
-    'base in the place of ours',
     'traces of a first try',
     'reached as it was',
-    'group set back by a merge',
-    'delivery without a trace',
     'handover without waiting',
     'log cut too early',
     'log not replayed',
@@ -43,13 +47,14 @@ describe('a deliberate mistake in the protocol is found (all of them: npm run si
     'twice is yes',
     'reads of the leader alone',
     'looked at and not touched',
+    ...(IS_LONG ? SLOW : []),
     ...[...commandMutants, ...groupMutants, ...userMutants].map(({ name }) => name),
     ...logMutants.filter(({ scenario }) => scenario !== undefined).map(({ name }) => name),
   ])('%s', (name) => {
     expect(hunt(name, 30, SHORT_RUN_SECONDS)).toMatchObject(FOUND);
   });
 
-  it('new replicas not written to, which takes longer runs', () => {
+  it.runIf(IS_LONG)('new replicas not written to, which takes longer runs', () => {
     expect(hunt('new replicas not written to', 5)).toMatchObject(FOUND);
   });
 });

@@ -1,4 +1,5 @@
 import { describe, expect, it } from 'vitest';
+import { IS_LONG } from '../../../../compat-tests/harness/long.js';
 import { ALL } from '../../../ring/levels.js';
 import { hunt, SHORT_RUN_SECONDS } from '../../mutants/hunt.js';
 import { type Plan, simulate } from '../../simulation.js';
@@ -13,7 +14,7 @@ const PLAN = {
 } as const satisfies Partial<Plan>;
 
 describe('walks of the keyspace', () => {
-  it.each([2, 3])('seed %i: miss nothing while slots move', (seed) => {
+  it.each(IS_LONG ? [2, 3] : [3])('seed %i: miss nothing while slots move', (seed) => {
     const report = simulate({
       ...PLAN,
       seed,

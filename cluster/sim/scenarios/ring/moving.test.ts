@@ -1,4 +1,5 @@
 import { describe, expect, it } from 'vitest';
+import { IS_LONG } from '../../../../compat-tests/harness/long.js';
 import { SERIAL } from '../../../ring/levels.js';
 import type { Phase, RingState } from '../../../ring/ring-state.js';
 import { replicasDiffer } from '../../checks/replicas.js';
@@ -81,108 +82,111 @@ function expectInPlace(world: SimWorld): void {
   expect(world.checker.violations).toEqual([]);
 }
 
-describe.each([1, 2])('no state is left behind when replicas change (scylladb#5251), seed %i', (seed) => {
-  it('a node joins: it has all of its slots, and the others have let go of them', () => {
-    const world = formed(seed, 3);
-    write(world, 'before');
-    world.addNode().start();
-    changes(world, 4);
-    expectInPlace(world);
-    readable(world, 'before');
-    write(world, 'after');
-    expectInPlace(world);
-  });
-
-  it('a node leaves: nothing is lost, and it stops', () => {
-    const world = formed(seed, 4);
-    write(world, 'before');
-    const [leaver, other] = world.nodes;
-    other.instance!.assembly.control.leave(leaver.address, (failure) => expect(failure).toBe(null));
-    changes(world, 3);
-    expectInPlace(world);
-    readable(world, 'before');
-    expect(leaver.running).toBe(false);
-  });
-
-  it('a node leaves while it leads rounds: no linearizable write fails', () => {
-    const world = formed(seed, 4);
-    const [leaver, other] = world.nodes;
-    const failures: string[] = [];
-    const write = (key: string): void =>
-      leaver.ask(
-        {
-          kind: 'step',
-          keys: [key],
-          step: { do: 'set', value: `${world.queue.now}` },
-          value: '',
-          level: SERIAL,
-        },
-        ({ failure }) => {
-          if (failure !== null) failures.push(failure);
-          if (ringOf(leaver)?.phase === 'sealed') world.queue.after(0, () => write(key));
-        },
-      );
-    const keys = Array.from({ length: 40 }, (_, i) => `register${i}`);
-    const its = keys.filter((one) => world.replicasOf(one)[0] === leaver).slice(0, 3);
-    other.instance!.assembly.control.leave(leaver.address, (failure) => expect(failure).toBe(null));
-    expect(world.runUntil(() => ringOf(leaver)?.phase === 'sealed', CHANGED_WITHIN_MS)).toBe(true);
-    for (const key of its) write(key);
-    changes(world, 3);
-    expect(failures).toEqual([]);
-  });
-
-  it.each<Phase>(['copying', 'joint', 'sealed', 'clearing'])(
-    'a replica dies in %s, and comes back',
-    (phase) => {
+describe.each(IS_LONG ? [1, 2] : [1])(
+  'no state is left behind when replicas change (scylladb#5251), seed %i',
+  (seed) => {
+    it('a node joins: it has all of its slots, and the others have let go of them', () => {
       const world = formed(seed, 3);
       write(world, 'before');
       world.addNode().start();
-      expect(world.runUntil(() => ringOf(world.nodes[0])?.phase === phase, CHANGED_WITHIN_MS)).toBe(true);
-      world.nodes[1].crash();
-      write(world, 'meanwhile', false);
-      world.nodes[1].start();
       changes(world, 4);
-      expect(
-        world.runUntil(
-          () => world.nodes.every(({ instance }) => instance!.assembly.hints.count === 0),
-          60_000,
-        ),
-      ).toBe(true);
       expectInPlace(world);
-    },
-  );
+      readable(world, 'before');
+      write(world, 'after');
+      expectInPlace(world);
+    });
 
-  it.each<Phase>(['copying', 'joint', 'sealed', 'clearing'])(
-    'who joins dies in %s, and comes back',
-    (phase) => {
+    it('a node leaves: nothing is lost, and it stops', () => {
+      const world = formed(seed, 4);
+      write(world, 'before');
+      const [leaver, other] = world.nodes;
+      other.instance!.assembly.control.leave(leaver.address, (failure) => expect(failure).toBe(null));
+      changes(world, 3);
+      expectInPlace(world);
+      readable(world, 'before');
+      expect(leaver.running).toBe(false);
+    });
+
+    it('a node leaves while it leads rounds: no linearizable write fails', () => {
+      const world = formed(seed, 4);
+      const [leaver, other] = world.nodes;
+      const failures: string[] = [];
+      const write = (key: string): void =>
+        leaver.ask(
+          {
+            kind: 'step',
+            keys: [key],
+            step: { do: 'set', value: `${world.queue.now}` },
+            value: '',
+            level: SERIAL,
+          },
+          ({ failure }) => {
+            if (failure !== null) failures.push(failure);
+            if (ringOf(leaver)?.phase === 'sealed') world.queue.after(0, () => write(key));
+          },
+        );
+      const keys = Array.from({ length: 40 }, (_, i) => `register${i}`);
+      const its = keys.filter((one) => world.replicasOf(one)[0] === leaver).slice(0, 3);
+      other.instance!.assembly.control.leave(leaver.address, (failure) => expect(failure).toBe(null));
+      expect(world.runUntil(() => ringOf(leaver)?.phase === 'sealed', CHANGED_WITHIN_MS)).toBe(true);
+      for (const key of its) write(key);
+      changes(world, 3);
+      expect(failures).toEqual([]);
+    });
+
+    it.each<Phase>(['copying', 'joint', 'sealed', 'clearing'])(
+      'a replica dies in %s, and comes back',
+      (phase) => {
+        const world = formed(seed, 3);
+        write(world, 'before');
+        world.addNode().start();
+        expect(world.runUntil(() => ringOf(world.nodes[0])?.phase === phase, CHANGED_WITHIN_MS)).toBe(true);
+        world.nodes[1].crash();
+        write(world, 'meanwhile', false);
+        world.nodes[1].start();
+        changes(world, 4);
+        expect(
+          world.runUntil(
+            () => world.nodes.every(({ instance }) => instance!.assembly.hints.count === 0),
+            60_000,
+          ),
+        ).toBe(true);
+        expectInPlace(world);
+      },
+    );
+
+    it.each<Phase>(['copying', 'joint', 'sealed', 'clearing'])(
+      'who joins dies in %s, and comes back',
+      (phase) => {
+        const world = formed(seed, 3);
+        write(world, 'before');
+        const joiner = world.addNode();
+        joiner.start();
+        expect(world.runUntil(() => ringOf(joiner)?.phase === phase, CHANGED_WITHIN_MS)).toBe(true);
+        joiner.crash(true);
+        write(world, 'meanwhile', false);
+        joiner.start();
+        changes(world, 4);
+        expect(
+          world.runUntil(
+            () => world.nodes.every(({ instance }) => instance!.assembly.hints.count === 0),
+            60_000,
+          ),
+        ).toBe(true);
+        expectInPlace(world);
+      },
+    );
+
+    it('a change that is taken back leaves nothing with who was to join', () => {
       const world = formed(seed, 3);
       write(world, 'before');
       const joiner = world.addNode();
       joiner.start();
-      expect(world.runUntil(() => ringOf(joiner)?.phase === phase, CHANGED_WITHIN_MS)).toBe(true);
-      joiner.crash(true);
-      write(world, 'meanwhile', false);
-      joiner.start();
-      changes(world, 4);
-      expect(
-        world.runUntil(
-          () => world.nodes.every(({ instance }) => instance!.assembly.hints.count === 0),
-          60_000,
-        ),
-      ).toBe(true);
+      expect(world.runUntil(() => ringOf(world.nodes[0])?.phase === 'joint', CHANGED_WITHIN_MS)).toBe(true);
+      world.nodes[0].instance!.assembly.control.rollback((failure) => expect(failure).toBe(null));
+      changes(world, 3);
       expectInPlace(world);
-    },
-  );
-
-  it('a change that is taken back leaves nothing with who was to join', () => {
-    const world = formed(seed, 3);
-    write(world, 'before');
-    const joiner = world.addNode();
-    joiner.start();
-    expect(world.runUntil(() => ringOf(world.nodes[0])?.phase === 'joint', CHANGED_WITHIN_MS)).toBe(true);
-    world.nodes[0].instance!.assembly.control.rollback((failure) => expect(failure).toBe(null));
-    changes(world, 3);
-    expectInPlace(world);
-    expect(joiner.running).toBe(false);
-  });
-});
+      expect(joiner.running).toBe(false);
+    });
+  },
+);
