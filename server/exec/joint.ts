@@ -8,6 +8,10 @@ import type { Routable } from './routable.js';
 /**
  * Whether a sharded cluster takes a plain request of so many keys of one slot to the slot's register. Otherwise replicas apply a write record by
  * record, and a quorum read asks for each key by itself.
+ *
+ * A joint request runs as a plain one if no majority votes, if the slot's coordinator cannot lead a write (another leader would race with its
+ * plain writes), if it has more than 20,000 keys or would propose more than 4 MB, or if a script that reads goes on to another slot. Only the
+ * sender makes a write plain, because only the sender knows that no other try is under way.
  */
 export function isJoint(node: Node, request: Request, slot: number, count: number): boolean {
   const { topology } = node;

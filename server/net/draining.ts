@@ -48,7 +48,8 @@ export interface DrainingHost {
 /**
  * Ends the connections of a stopping node. A command that crosses the end of its connection on the wire gets no
  * reply. So each connection ends early in a pause between two of its client's commands, right after the node has read
- * all input.
+ * all input, or behind a reply if the client never pauses. That matters to node-redis and GLIDE, which fail such a command.
+ * Clients that sent `CLIENT MAINT_NOTIFICATIONS` are told to leave first.
  */
 export class Draining {
   /** After this many ms only connections with slow commands take more commands. */

@@ -10,7 +10,9 @@ const NEWS_MS = 1000;
 /**
  * Whether a command is for another node. With `cluster-redirects yes` each key has its node for every client, as in a Redis Cluster
  * (`getNodeByQuery`, https://redis.io/docs/latest/operate/oss_and_stack/reference/cluster-spec/#moved-redirection). With `auto` only
- * clients whose keys show that they route by slot are told of it: what a connection has asked does not say what it can follow.
+ * clients whose keys show that they route by slot are told of it: what a connection has asked does not say what it can follow. Plain clients ask
+ * for `CLUSTER NODES` too, and cluster libraries ask on other connections than they use for commands. Forwarding alone is not enough, since
+ * ioredis and node-redis refresh their slots only after a MOVED or a broken connection.
  *
  * A MOVED leads to a live node that is nearer to the head of the slot's preference list than this one, as this one sees it. Each
  * node takes itself for alive, so following MOVED goes up the list and ends, also while nodes differ about who lives. Only from a slow node it

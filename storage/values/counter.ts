@@ -17,6 +17,7 @@ import { WRITER_BYTES } from './writers.js';
  * nothing. Who sets, deletes or lets expire makes a new one. Shares of different bases are not added: the newest base holds,
  * so of a SET and increments that did not know of it the SET is taken to be the later. Only what was counted from nothing although that
  * base was there already is added to it (`isUnaware`): whoever did so had never heard of the key, or its tombstone had been forgotten.
+ * Such a writer notes the time, because a newer base may have seen its increments and wins alone. Values that expire at the same moment are one base.
  */
 export interface Counter {
   /** The base's value and all shares: exact, and perhaps no longer 64 bits wide. */

@@ -9,7 +9,8 @@ import type { PendingProposals } from './pending-proposals.js';
 
 /**
  * Of a large collection a proposal holds only what has changed, on the wire and in its row on the disk. What it builds on is in the data rows, or in
- * another proposal that this node holds.
+ * another proposal that this node holds. A replica that is behind first fetches the differences from the leader. Only a replica with a version
+ * that the leader has not seen is sent the whole proposal.
  *
  * Promise: a row that holds only changes can be read at the next start. Its base is on the disk before it, in a data row or in the row of a
  * chosen proposal, and it is written anew, whole, with whatever takes

@@ -22,6 +22,9 @@ interface Told {
  *
  * Where some replica is away, fails or is late, the records go to all of them as an ordinary write group, which keeps hints for those that do
  * not confirm it.
+ *
+ * Nobody waits for the replicas' data rows, because the proposal's own row stays until they are written. They go with the next commit that
+ * somebody waits for, or with the next tick, so a swap costs each node one commit.
  */
 export class CommitNotifier {
   private readonly rounds = new Map<number, Told>();

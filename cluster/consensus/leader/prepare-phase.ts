@@ -42,7 +42,8 @@ export interface Question {
  * A leader's question to the replicas of its slot, one at a time: do you promise this ballot, and what do you hold of these keys?
  *
  * Of a collection a replica tells only its dots. Its answer counts if this node's record has all of them. Otherwise the differences are fetched,
- * and the replica is asked again: what was fetched may be newer than its promise.
+ * and the replica is asked again: what was fetched may be newer than its promise. Of a pending proposal it tells only the changes, and it
+ * leaves out what this leader has proposed under its lease.
  */
 export class PreparePhase implements Question {
   readonly rebuild: Rebuild = (key, change) => this.world.acceptor.bases.rebuild(key, change);

@@ -23,6 +23,9 @@ const AWAY_MS = 2000;
 /**
  * How long a question or a proposal has been under way, and to whom it is sent again.
  *
+ * A round without answers begins again, but not while something long is travelling to or from a replica whose vote is missing: a proposal of
+ * hundreds of megabytes would travel again and again in vain. For the same reason a replica leaves such a decision to the leader for longer.
+ *
  * That time stands still while something long is on its way between this node and a replica that has yet to vote: what is given up and begun anew
  * has to travel once more, and takes as long. Votes may then be older than ROUND_LIFE_MS. They count as long as this node was there, and has heard
  * all who gave one: so none of them has come back without its memory.

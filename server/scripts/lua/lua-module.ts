@@ -27,7 +27,10 @@ const HASH_EVERY_BYTE: Patch = {
   code: [0x41, 31], // i32.const 31, in the place of 5
 };
 
-/** `lua_tointeger` gives the lower 32 bits of a 64-bit integer, as `luaL_checkint` does on a 64-bit machine. */
+/**
+ * `lua_tointeger` gives the lower 32 bits of a 64-bit integer, as `luaL_checkint` does on a 64-bit machine. In the binary `long` and `ptrdiff_t`
+ * have 32 bits, so `integer-arguments.ts` and `string-format.ts` also convert as on x86-64.
+ */
 const LOWER_BITS: Patch = {
   start: 0x2487,
   end: 0x249f,
