@@ -1,15 +1,13 @@
 import { type CollectionType, HASH, LIST, SET, SORTED_SET } from '../../storage/values/index.js';
 import { storedScore, strtod } from '../formats/index.js';
 import { Refusal } from '../resp/index.js';
-import type { Elements } from '../table/index.js';
 import { intset, listpack, type Unpack, ziplist } from './packed.js';
 import { Damage, DUMP_TOO_LARGE, type DumpedCollection, type Reader, readValue } from './reader.js';
 import { readStream, STREAM_TYPES } from './stream.js';
-import { packedLength, packedString, packedTime } from './string.js';
 
 type Parts = 'names' | 'values' | 'both' | 'scores' | 'binary scores' | 'expiry and both' | 'both and expiry';
 
-/** Of each element by itself: the first of its type is what RingKV writes, which every Redis reads. */
+/** Of each element by itself. */
 const ONE_BY_ONE: Readonly<Record<number, { readonly type: CollectionType; readonly parts: Parts }>> = {
   1: { type: LIST, parts: 'values' },
   2: { type: SET, parts: 'names' },
@@ -132,42 +130,4 @@ function scoreIn(text: string): string {
   const score = strtod(text);
   if (score === undefined) throw new Damage();
   return storedScore(score);
-}
-
-/** A hash with fields that expire, as an RDB file has it: see `EXPIRING`; undefined: none does. */
-export function packedExpiring(elements: Elements): readonly Buffer[] | undefined {
-  const expiries = Array.from(elements.names(), (name) => elements.expiryOf(name)).filter((one) => one !== 0);
-  if (expiries.length === 0) return undefined;
-  const first = expiries.reduce((least, one) => Math.min(least, one));
-  const out = [Buffer.from([EXPIRING]), packedTime(first), packedLength(elements.size)];
-  for (const [name, value] of elements) {
-    const expireAt = elements.expiryOf(name);
-    out.push(packedLength(expireAt && expireAt - first + 1), ...packedString(name), ...packedString(value));
-  }
-  return out;
-}
-
-/** A hash with fields that expire: see `VALKEY_EXPIRING`. */
-export function packedForValkey({ elements }: DumpedCollection): readonly Buffer[] {
-  const out = [Buffer.from([VALKEY_EXPIRING]), packedLength(elements.length)];
-  for (const [name, value, expireAt] of elements)
-    out.push(...packedString(name), ...packedString(value), packedTime(expireAt || -1));
-  return out;
-}
-
-/** As an RDB file has it, with its type in front. */
-export function packedCollection(type: CollectionType, elements: Elements): readonly Buffer[] {
-  const [rdbType, { parts }] = Object.entries(ONE_BY_ONE).find(([, one]) => one.type === type)!;
-  const out = [Buffer.from([Number(rdbType)]), packedLength(elements.size)];
-  for (const [name, value] of elements) {
-    if (parts !== 'values') out.push(...packedString(name));
-    if (parts === 'scores') out.push(packedScore(value));
-    else if (parts !== 'names') out.push(...packedString(value));
-  }
-  return out;
-}
-
-function packedScore(text: string): Buffer {
-  if (text === 'inf' || text === '-inf') return Buffer.from([text === 'inf' ? 254 : 255]);
-  return Buffer.from(String.fromCharCode(text.length) + text, 'latin1');
 }

@@ -1,28 +1,22 @@
 import { constants } from 'node:buffer';
 import zlib from 'node:zlib';
-import { type CollectionType, STREAM } from '../../storage/values/index.js';
+import type { CollectionType } from '../../storage/values/index.js';
 import type { Elements } from '../table/index.js';
-import {
-  collectionOf,
-  hasFieldExpiry,
-  packedCollection,
-  packedExpiring,
-  packedForValkey,
-} from './collections.js';
+import { collectionOf, hasFieldExpiry } from './collections.js';
 import { crc64 } from './crc64.js';
 import { CHECKSUM_BYTES, FOOTER_BYTES, framed } from './frame.js';
+import { Output, packed } from './output.js';
 import { type DumpedCollection, readValue } from './reader.js';
-import { packedStream, tellsOfProducers, withoutProducers } from './stream.js';
-import { packedString, stringAt } from './string.js';
+import { tellsOfProducers, withoutProducers } from './stream.js';
+import { stringAt } from './string.js';
+import {
+  FIRST_VERSION,
+  RDB_STRING,
+  writeCollection,
+  writeString,
+  writeValkeyHash,
+} from './value-encoders.js';
 
-/** What values are in an RDB file. */
-const RDB_STRING = 0;
-/** Of the RDB format: every Redis since 2.6 takes it. Strings are written the same way in all versions. */
-const VERSION = 6;
-/** The first that has fields of hashes that expire. */
-const VERSION_WITH_FIELD_EXPIRY = 12;
-/** Valkey's first that has them. */
-const VALKEY_VERSION = 80;
 /** Type, length and footer, at most. */
 const MAX_FRAME_BYTES = 1 + 5 + FOOTER_BYTES;
 /** Whether a value of this length leaves room for the rest of a dump in V8's longest string. */
@@ -31,15 +25,13 @@ export function canDump(length: number): boolean {
 }
 
 export function encodeDump(payload: string): string {
-  return framed([Buffer.from([RDB_STRING]), ...packedString(payload)], VERSION);
+  const out = new Output();
+  writeString(out, undefined, payload);
+  return framed([...out.take()], FIRST_VERSION);
 }
 
 export function encodeCollectionDump(type: CollectionType, elements: Elements): string {
-  if (type === STREAM) return framed(...packedStream(elements));
-  const expiring = packedExpiring(elements);
-  return expiring === undefined
-    ? framed(packedCollection(type, elements), VERSION)
-    : framed(expiring, VERSION_WITH_FIELD_EXPIRY);
+  return framed(...packed((out) => writeCollection(out, undefined, type, elements, 'oldest')));
 }
 
 /**
@@ -53,7 +45,7 @@ export function otherDump(dump: string): string | undefined {
     return stream === 'other' ? undefined : framed(...stream);
   }
   const hash = hasFieldExpiry(value[0]) ? collectionOf(value, constants.MAX_LENGTH) : 'other';
-  return hash === 'other' ? undefined : framed(packedForValkey(hash), VALKEY_VERSION);
+  return hash === 'other' ? undefined : framed(...packed((out) => writeValkeyHash(out, hash)));
 }
 
 /** What a dump holds. */

@@ -1,3 +1,5 @@
+import { Output } from './output.js';
+
 /** LZF makes no more than so many bytes of one. */
 const MAX_GROWTH = 264;
 
@@ -67,24 +69,13 @@ function unpack(from: Buffer, length: number): string | undefined {
 }
 
 export function packedString(text: string): readonly Buffer[] {
-  return [packedLength(text.length), Buffer.from(text, 'latin1')];
+  const out = new Output();
+  out.string(text);
+  return [...out.take()];
 }
 
 export function packedLength(length: number): Buffer {
-  if (length < 1 << 14) return Buffer.from([0x40 | (length >> 8), length & 0xff]);
-  if (length > 0xffffffff) {
-    const long = Buffer.alloc(9, 0x81);
-    long.writeBigUInt64BE(BigInt(length), 1);
-    return long;
-  }
-  const out = Buffer.alloc(5, 0x80);
-  out.writeUInt32BE(length, 1);
-  return out;
-}
-
-/** Unix ms. */
-export function packedTime(ms: number): Buffer {
-  const out = Buffer.alloc(8);
-  out.writeBigInt64LE(BigInt(ms));
-  return out;
+  const out = new Output();
+  out.length(length);
+  return Buffer.concat([...out.take()]);
 }
