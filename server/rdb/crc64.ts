@@ -23,10 +23,10 @@ for (let at = 256; at < STEP * 256; at++) {
   HIGH[at] = (high >>> 8) ^ HIGH[low & 0xff];
 }
 
-/** 8 bytes, little endian. */
-export function crc64(bytes: Uint8Array): Buffer {
-  let low = 0;
-  let high = 0;
+/** 8 bytes, little endian. `before`: the sum of the bytes that these follow. */
+export function crc64(bytes: Uint8Array, before?: Buffer): Buffer {
+  let low = before?.readInt32LE(0) ?? 0;
+  let high = before?.readInt32LE(4) ?? 0;
   let i = 0;
   for (; i + STEP <= bytes.length; i += STEP) {
     low ^= bytes[i] | (bytes[i + 1] << 8) | (bytes[i + 2] << 16) | (bytes[i + 3] << 24);

@@ -2,13 +2,13 @@ import { constants } from 'node:buffer';
 import zlib from 'node:zlib';
 import type { CollectionType } from '../../storage/values/index.js';
 import type { Elements } from '../table/index.js';
-import { collectionOf, hasFieldExpiry } from './collections.js';
+import { collectionOf, hasFieldExpiry } from './collection-decoder.js';
 import { crc64 } from './crc64.js';
 import { CHECKSUM_BYTES, FOOTER_BYTES, framed } from './frame.js';
 import { Output, packed } from './output.js';
-import { type DumpedCollection, readValue } from './reader.js';
-import { tellsOfProducers, withoutProducers } from './stream.js';
-import { stringAt } from './string.js';
+import { type DumpedCollection, readValue, stringAt } from './reader.js';
+import { withoutProducers } from './stream.js';
+import { tellsOfProducers } from './stream-decoder.js';
 import {
   FIRST_VERSION,
   RDB_STRING,

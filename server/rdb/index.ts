@@ -1,10 +1,17 @@
-// Redis's RDB format, as far as DUMP, RESTORE, MIGRATE, FUNCTION DUMP and `ringkv export` need it.
+// Redis's formats: the dumps of values, RDB files and AOFs.
 
-export { collectionOf, hasFieldExpiry } from './collections.js';
+export { type AofItem, readAof } from './aof/read-aof.js';
+export { type LoggedCommand, readCommands } from './aof/read-commands.js';
+export { collectionOf, hasFieldExpiry } from './collection-decoder.js';
 export { crc64 } from './crc64.js';
 export { canDump, decodeDump, encodeCollectionDump, encodeDump, otherDump } from './dump-format.js';
+export type { RdbItem, RdbKey, Unsupported } from './file/items.js';
+export { ReadError } from './file/read-error.js';
+export { readRdb } from './file/read-rdb.js';
 export { FOOTER_BYTES, framed } from './frame.js';
 export { commandsOfOwnField, decodeOwnField, encodeOwnField, type OwnField } from './own-fields.js';
-export { type DumpedCollection, Reader, readValue } from './reader.js';
-export { STREAM_TYPES, splitStream, withoutProducers } from './stream.js';
-export { packedString, stringAt } from './string.js';
+export { type DumpedCollection, Reader, readValue, stringAt } from './reader.js';
+export { openSaved, type SavedData, type SavedItem } from './saved/open-saved.js';
+export { splitStream, withoutProducers } from './stream.js';
+export { STREAM_TYPES } from './stream-decoder.js';
+export { packedString } from './string.js';

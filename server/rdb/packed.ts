@@ -1,13 +1,20 @@
-/** How Redis writes small collections in an RDB file: as one string, in which the elements follow each other. undefined: it is damaged. */
-export type Unpack = (bytes: Buffer) => readonly string[] | undefined;
+import { Damage } from './reader.js';
+
+/**
+ * How Redis writes small collections in an RDB file: as one string, in which the elements follow each other. They are unpacked one by one, since two
+ * bytes can stand for an element that takes fifty in memory.
+ */
+export type Unpack = (bytes: Buffer) => Generator<string, void>;
+
+const malformed = (what: string): Damage => new Damage(`${what} is malformed`);
 
 /** Redis `intset.h`: u32 bytes of each, u32 count, integers; all little-endian. */
-export function intset(bytes: Buffer): string[] | undefined {
-  if (bytes.length < 8) return undefined;
+export function* intset(bytes: Buffer): Generator<string, void> {
+  if (bytes.length < 8) throw malformed('an intset');
   const size = bytes.readUInt32LE(0);
   const count = bytes.readUInt32LE(4);
-  if (![2, 4, 8].includes(size) || bytes.length !== 8 + size * count) return undefined;
-  return Array.from({ length: count }, (_, i) => integerAt(bytes, 8 + i * size, size));
+  if (![2, 4, 8].includes(size) || bytes.length !== 8 + size * count) throw malformed('an intset');
+  for (let i = 0; i < count; i++) yield integerAt(bytes, 8 + i * size, size);
 }
 
 function integerAt(bytes: Buffer, at: number, size: number): string {
@@ -19,8 +26,7 @@ const LISTPACK_INTEGERS = [2, 3, 4, 8];
 const END = 0xff;
 
 /** Redis `listpack.c`: u32 bytes, u16 count, per entry its kind, what it holds and its length once more, 0xff. */
-export function listpack(bytes: Buffer): string[] | undefined {
-  const texts: string[] = [];
+export function* listpack(bytes: Buffer): Generator<string, void> {
   let at = 6;
   while (at < bytes.length && bytes[at] !== END) {
     const first = bytes[at];
@@ -41,17 +47,17 @@ export function listpack(bytes: Buffer): string[] | undefined {
       length = bytes.readUInt32LE(at + 1);
     } else {
       const size = LISTPACK_INTEGERS[first - 0xf1];
-      if (size === undefined || at + 1 + size > bytes.length) return undefined;
+      if (size === undefined || at + 1 + size > bytes.length) throw malformed('a listpack');
       text = integerAt(bytes, at + 1, size);
       head = 1 + size;
     }
     at += head + length;
-    if (at > bytes.length) return undefined;
-    texts.push(text ?? bytes.latin1Slice(start + head, at));
+    if (at > bytes.length) throw malformed('a listpack');
+    yield text ?? bytes.latin1Slice(start + head, at);
     // Redis 7.0 puts a zero in front of some lengths: see `isDisputed`.
     at += lengthBytes(at - start) + (isDisputed(at - start) && bytes[at] === 0 ? 1 : 0);
   }
-  return at === bytes.length - 1 ? texts : undefined;
+  if (at !== bytes.length - 1) throw malformed('a listpack');
 }
 
 /** An entry's length once more takes so many bytes, 7 bits in each. */
@@ -70,28 +76,46 @@ export function isDisputed(length: number): boolean {
 const ZIPLIST_INTEGERS: Readonly<Record<number, number>> = { 192: 2, 208: 4, 224: 8, 240: 3, 254: 1 };
 
 /** Redis `ziplist.c`, until 7.0: u32 bytes, u32 place of the last entry, u16 count, entries behind the length of the one before, 0xff. */
-export function ziplist(bytes: Buffer): string[] | undefined {
-  const texts: string[] = [];
+export function* ziplist(bytes: Buffer): Generator<string, void> {
   let at = 10;
   while (at < bytes.length && bytes[at] !== END) {
     at += bytes[at] < 0xfe ? 1 : 5;
-    if (at + 5 > bytes.length + 4) return undefined;
+    if (at + 5 > bytes.length + 4) throw malformed('a ziplist');
     const kind = bytes[at];
     if (kind >= 0xc0) {
       const size = ZIPLIST_INTEGERS[kind] ?? 0;
-      if (at + 1 + size > bytes.length || (size === 0 && (kind < 0xf1 || kind > 0xfd))) return undefined;
+      if (at + 1 + size > bytes.length || (size === 0 && (kind < 0xf1 || kind > 0xfd)))
+        throw malformed('a ziplist');
       // The smallest stand in their kind: 0xf1 is 0.
-      texts.push(size === 0 ? String((kind & 0x0f) - 1) : integerAt(bytes, at + 1, size));
+      yield size === 0 ? String((kind & 0x0f) - 1) : integerAt(bytes, at + 1, size);
       at += 1 + size;
       continue;
     }
     const head = kind < 0x40 ? 1 : kind < 0x80 ? 2 : 5;
-    if (at + head > bytes.length) return undefined;
+    if (at + head > bytes.length) throw malformed('a ziplist');
     const length =
       head === 1 ? kind : head === 2 ? ((kind & 0x3f) << 8) | bytes[at + 1] : bytes.readUInt32BE(at + 1);
     at += head + length;
-    if (at > bytes.length) return undefined;
-    texts.push(bytes.latin1Slice(at - length, at));
+    if (at > bytes.length) throw malformed('a ziplist');
+    yield bytes.latin1Slice(at - length, at);
   }
-  return at === bytes.length - 1 ? texts : undefined;
+  if (at !== bytes.length - 1) throw malformed('a ziplist');
+}
+
+/** In a zipmap: a length in 32 bits follows. */
+const LONG = 0xfe;
+
+/** Redis `zipmap.c`, until 2.4: a count, per field its length and name, the value's length, a count of unused bytes, the value and those, 0xff. */
+export function* zipmap(bytes: Buffer): Generator<string, void> {
+  let at = 1;
+  for (let isValue = false; isValue || bytes[at] !== END; isValue = !isValue) {
+    const head = (bytes[at] === LONG ? 5 : 1) + (isValue ? 1 : 0);
+    if (at + head >= bytes.length || bytes[at] === END) throw malformed('a zipmap');
+    const start = at + head;
+    const end = start + (bytes[at] === LONG ? bytes.readUInt32LE(at + 1) : bytes[at]);
+    at = end + (isValue ? bytes[start - 1] : 0);
+    if (at >= bytes.length) throw malformed('a zipmap');
+    yield bytes.latin1Slice(start, end);
+  }
+  if (at !== bytes.length - 1) throw malformed('a zipmap');
 }

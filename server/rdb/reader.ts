@@ -1,99 +1,233 @@
 import type { CollectionType } from '../../storage/values/index.js';
 import { Refusal } from '../resp/index.js';
-import { lengthAt, stringAt } from './string.js';
+import { MAX_LZF_GROWTH, unpackLzf } from './string.js';
 
-const LONG_LENGTH = 0x81;
+/** First bytes of lengths in 32 and 64 bits, and of strings that are no plain bytes. */
+const LENGTH_32 = 0x80;
+const LENGTH_64 = 0x81;
+const INTEGER_8 = 0xc0;
+const INTEGER_32 = 0xc2;
+const LZF = 0xc3;
 /** The most that a dump may hold once it is unpacked, because it is read in one go. */
 const MOST_DUMPED_BYTES = 16 << 20;
 export const DUMP_TOO_LARGE = 'ERR a dump of a hash, list or set takes 16 MB at most';
 
-/** A collection out of a dump. Of a set the values say nothing, of a list the names. */
+const NOTHING = Buffer.alloc(0);
+
+/** Of a set the value says nothing, of a list the name. Those of a stream are as in `stream-layout.ts`. */
+export type DumpedElement = readonly [name: string, value: string, expireAt?: number];
+
+/** A collection out of a dump. */
 export interface DumpedCollection {
   readonly type: CollectionType;
-  readonly elements: readonly (readonly [name: string, value: string, expireAt?: number])[];
+  readonly elements: readonly DumpedElement[];
 }
 
-/** Reads one thing after the other. */
+/**
+ * A decoder at work. It yields what it finds on the way, and `undefined` when it waits for the reader to be fed. So one decoder serves a dump, which
+ * is there whole, and a file, which comes in chunks.
+ */
+export type Reading<Result, Found = never> = Generator<Found | undefined, Result, void>;
+
+/** The bytes are not what their format says. */
+export class Damage extends Error {}
+
+/** Reads one thing after the other. Nothing is allocated for bytes that were only announced. */
 export class Reader {
-  private at = 1;
+  /** Set when a string of more than `mostBytes` was passed over, and given as empty. */
+  isTooLarge = false;
+  /** Bytes that were read and let go, before `bytes`. */
+  private dropped = 0;
+  /** The decoder goes on when so many bytes are unread. */
+  private wanted = 0;
+  private waiting: Buffer[] = [];
+  private waitingBytes = 0;
 
   constructor(
-    readonly bytes: Buffer,
-    /** That it may come to when it is unpacked. */
+    public bytes: Buffer = NOTHING,
+    /** That a string may come to when it is unpacked. */
     readonly mostBytes = MOST_DUMPED_BYTES,
+    /** By default behind the type that a dump begins with. */
+    private at = 1,
   ) {}
 
   /** How many bytes it has read. */
   get position(): number {
-    return this.at;
+    return this.dropped + this.at;
   }
 
-  length(): number {
-    const found = lengthAt(this.bytes, this.at);
-    if (found === undefined) throw new Damage();
-    this.at = found.end;
-    return found.value;
+  /** How many bytes it was given. */
+  get received(): number {
+    return this.dropped + this.bytes.length + this.waitingBytes;
+  }
+
+  get isUsedUp(): boolean {
+    return this.at === this.bytes.length;
+  }
+
+  /** Whether the decoder can go on. If so, `bytes` up to the position are let go. */
+  feed(chunk: Buffer): boolean {
+    this.waiting.push(chunk);
+    this.waitingBytes += chunk.length;
+    if (this.received - this.position < this.wanted) return false;
+    this.bytes = this.unread();
+    this.dropped += this.at;
+    this.at = 0;
+    this.waiting = [];
+    this.waitingBytes = 0;
+    return true;
+  }
+
+  /** What the next `feed` may let go. */
+  alreadyRead(): Buffer {
+    return this.bytes.subarray(0, this.at);
+  }
+
+  unread(): Buffer {
+    if (this.isUsedUp && this.waiting.length === 1) return this.waiting[0];
+    return Buffer.concat([this.bytes.subarray(this.at), ...this.waiting]);
+  }
+
+  /** The next byte, which stays unread. */
+  *peek(): Reading<number> {
+    if (this.lacks(1)) yield;
+    return this.bytes[this.at];
+  }
+
+  *byte(): Reading<number> {
+    if (this.lacks(1)) yield;
+    return this.bytes[this.at++];
+  }
+
+  *take(length: number): Reading<Buffer> {
+    if (this.lacks(length)) yield;
+    this.at += length;
+    return this.bytes.subarray(this.at - length, this.at);
+  }
+
+  *raw(length: number): Reading<string> {
+    if (this.lacks(length)) yield;
+    this.at += length;
+    return this.bytes.latin1Slice(this.at - length, this.at);
+  }
+
+  *skip(length: number): Reading<void> {
+    for (let left = length; left > 0; ) {
+      if (this.lacks(1)) yield;
+      const some = Math.min(left, this.bytes.length - this.at);
+      this.at += some;
+      left -= some;
+    }
+  }
+
+  /** The bytes before the next line feed, which is read too. */
+  *line(mostBytes: number): Reading<string> {
+    for (let length = 0; length <= mostBytes; length++) {
+      if (this.lacks(length + 1)) yield;
+      if (this.bytes[this.at + length] !== 0x0a) continue;
+      this.at += length + 1;
+      return this.bytes.latin1Slice(this.at - length - 1, this.at - 1);
+    }
+    throw new Damage('a line does not end');
+  }
+
+  /** Redis `rdbLoadLen`: in 6, 14, 32 or 64 bits. */
+  *length(): Reading<number> {
+    if (this.lacks(1)) yield;
+    const first = this.bytes[this.at++];
+    if (first < 0x40) return first;
+    if (first < LENGTH_32) {
+      if (this.lacks(1)) yield;
+      return ((first & 0x3f) << 8) | this.bytes[this.at++];
+    }
+    if (first === LENGTH_32) return (yield* this.take(4)).readUInt32BE();
+    if (first === LENGTH_64) return Number((yield* this.take(8)).readBigUInt64BE());
+    throw new Damage(`no length begins with the byte ${first}`);
   }
 
   /** A length with all its 64 bits. */
-  unsigned(): number | bigint {
-    if (this.bytes[this.at] !== LONG_LENGTH) return this.length();
-    return this.take(9).readBigUInt64BE(1);
+  *unsigned(): Reading<number | bigint> {
+    if ((yield* this.peek()) !== LENGTH_64) return yield* this.length();
+    return (yield* this.take(9)).readBigUInt64BE(1);
   }
 
-  /** Bytes behind all that we know of a value would be lost without a word. */
-  end(): void {
-    if (this.at !== this.bytes.length) throw new Damage();
-  }
-
-  raw(length: number): string {
-    return this.take(length).latin1Slice();
-  }
-
-  string(): string {
-    const found = stringAt(this.bytes, this.at, this.mostBytes);
-    if (found === undefined) throw new Damage();
-    if (found === 'too long') throw new Refusal(DUMP_TOO_LARGE);
-    this.at = found.end;
-    return found.text;
-  }
-
-  /** Redis `rdbLoadDoubleValue`: its length and its digits, or a number above them. */
-  score(): string {
-    const length = this.take(1)[0];
-    if (length === 254) return 'inf';
-    if (length === 255) return '-inf';
-    return this.take(length).latin1Slice();
+  /** Redis `rdbGenericLoadStringObject`: bytes, an integer in 1, 2 or 4, or LZF. */
+  *string(): Reading<string> {
+    if (this.lacks(1)) yield;
+    const first = this.bytes[this.at];
+    if (first >= INTEGER_8 && first <= INTEGER_32) {
+      const size = 1 << (first - INTEGER_8);
+      return String((yield* this.take(1 + size)).readIntLE(1, size));
+    }
+    if (first === LZF) this.at++;
+    const stored = yield* this.length();
+    const length = first === LZF ? yield* this.length() : stored;
+    // LZF adds one byte to 32 at worst.
+    if (length > stored * MAX_LZF_GROWTH || stored > 2 * length)
+      throw new Damage('a compressed string cannot have the length that it tells');
+    if (length > this.mostBytes) {
+      yield* this.skip(stored);
+      this.isTooLarge = true;
+      return '';
+    }
+    if (first !== LZF) return yield* this.raw(length);
+    const text = unpackLzf(yield* this.take(stored), length);
+    if (text === undefined) throw new Damage('a compressed string cannot be unpacked');
+    return text;
   }
 
   /** Unix ms. */
-  time(): number {
-    return Number(this.take(8).readBigInt64LE());
+  *time(): Reading<number> {
+    const bytes = yield* this.take(8);
+    return bytes.readInt32LE(4) * 2 ** 32 + bytes.readUInt32LE(0);
   }
 
-  binaryScore(): string {
-    return String(this.take(8).readDoubleLE());
-  }
-
-  private take(length: number): Buffer {
-    this.at += length;
-    if (this.at > this.bytes.length) throw new Damage();
-    return this.bytes.subarray(this.at - length, this.at);
+  /** If so, the decoder has to yield. */
+  private lacks(length: number): boolean {
+    this.wanted = length;
+    return this.at + length > this.bytes.length;
   }
 }
 
-/** Thrown by who reads, and caught by who has asked: the value is not what its type says. */
-export class Damage extends Error {}
+/** Runs a decoder over bytes that are all there, and hands over what it finds. */
+export function readAll<Result, Found>(
+  reading: Reading<Result, Found>,
+  onFound?: (found: Found) => void,
+): Result {
+  for (;;) {
+    const step = reading.next();
+    if (step.done) return step.value;
+    if (step.value === undefined) throw new Damage('the value ends too early');
+    onFound?.(step.value);
+  }
+}
 
-/** What `read` makes of a value; 'other': of a type there is not here, or damaged. */
+/** What `read` makes of a value with its type in front; 'other': of a type there is not here, or damaged. */
 export function readValue<T>(value: Buffer, read: (reader: Reader) => T, mostBytes?: number): T | 'other' {
+  const reader = new Reader(value, mostBytes);
+  let found: T | 'other' = 'other';
   try {
-    const reader = new Reader(value, mostBytes);
-    const found = read(reader);
-    reader.end();
-    return found;
+    found = read(reader);
   } catch (error) {
-    if (error instanceof Damage) return 'other';
+    if (!(error instanceof Damage)) throw error;
+  }
+  if (reader.isTooLarge) throw new Refusal(DUMP_TOO_LARGE);
+  // Bytes behind all that we know of a value would be lost without a word.
+  return reader.isUsedUp ? found : 'other';
+}
+
+/** A string of an RDB file, and where it ends; undefined: it is no string. */
+export function stringAt(
+  bytes: Buffer,
+  start: number,
+  maxBytes: number,
+): { readonly text: string; readonly end: number } | 'too long' | undefined {
+  const reader = new Reader(bytes, maxBytes, start);
+  try {
+    const text = readAll(reader.string());
+    return reader.isTooLarge ? 'too long' : { text, end: reader.position };
+  } catch (error) {
+    if (error instanceof Damage) return undefined;
     throw error;
   }
 }

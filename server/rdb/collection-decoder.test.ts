@@ -1,7 +1,7 @@
 import fc from 'fast-check';
 import { expect, it } from 'vitest';
 import { CommandError } from '../resp/command-error.js';
-import { collectionOf } from './collections.js';
+import { collectionOf } from './collection-decoder.js';
 import { packedLength, packedString } from './string.js';
 
 const LIST = 1;

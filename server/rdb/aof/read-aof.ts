@@ -1,0 +1,66 @@
+import { batchesOf, peeked, prepended, type ReadOptions } from '../file/batches.js';
+import type { RdbItem } from '../file/items.js';
+import { ReadError } from '../file/read-error.js';
+import { HEADER, HEADER_BYTES, RdbParser } from '../file/read-rdb.js';
+import { type LoggedCommand, MOST_HELD_BYTES, readCommands, sizeOfCommand } from './read-commands.js';
+
+export type AofItem = RdbItem | LoggedCommand;
+
+/**
+ * Yields one file of an AOF in batches: the items of its RDB preamble, if it has one, and then its commands. So it reads a plain RDB file too. The
+ * first command is a SELECT, and a transaction comes whole, in one batch, or not at all. An unfinished end throws a `ReadError` of the kind `cut tail`.
+ */
+export async function* readAof(
+  source: AsyncIterable<Buffer>,
+  options: ReadOptions = {},
+): AsyncGenerator<AofItem[], void> {
+  const [head, whole] = await peeked(source, HEADER_BYTES);
+  if (!HEADER.test(head.latin1Slice(0, Math.min(head.length, HEADER_BYTES))))
+    return yield* wholeTransactions(readCommands(whole, options));
+  const preamble = new RdbParser(options);
+  const rest = yield* batchesOf(preamble, whole);
+  const offset = preamble.reader.position;
+  yield* wholeTransactions(readCommands(prepended(rest, whole), { ...options, offset }));
+}
+
+const isNamed = ({ argv: [name] }: LoggedCommand, expected: string): boolean =>
+  name.length === expected.length && name.toLowerCase() === expected;
+
+async function* wholeTransactions(
+  batches: AsyncIterable<LoggedCommand[]>,
+): AsyncGenerator<LoggedCommand[], void> {
+  /** From MULTI on. */
+  let open: LoggedCommand[] = [];
+  let openBytes = 0;
+  let isFirst = true;
+  let cut: ReadError | undefined;
+  try {
+    for await (const batch of batches) {
+      const ready: LoggedCommand[] = [];
+      // Redis begins each file in database 0.
+      if (isFirst && !isNamed(batch[0], 'select'))
+        ready.push({ ...batch[0], end: batch[0].offset, argv: ['SELECT', '0'] });
+      isFirst = false;
+      for (const command of batch) {
+        // Redis answers a second MULTI, and an EXEC without one, with an error and goes on.
+        if (isNamed(command, open.length === 0 ? 'exec' : 'multi')) continue;
+        if (open.length === 0 && !isNamed(command, 'multi')) ready.push(command);
+        else {
+          open.push(command);
+          openBytes += sizeOfCommand(command);
+          if (!isNamed(command, 'exec')) continue;
+          for (const one of open) ready.push(one);
+          [open, openBytes] = [[], 0];
+        }
+      }
+      if (ready.length > 0) yield ready;
+      if (openBytes > MOST_HELD_BYTES)
+        throw new ReadError('damaged', open[0].offset, 'the transaction there does not end within 1 GB');
+    }
+  } catch (error) {
+    if (!(error instanceof ReadError) || error.fault !== 'cut' || error.offset === undefined) throw error;
+    cut = error;
+  }
+  if (open.length > 0) throw new ReadError('cut tail', open[0].offset, 'the transaction there has no EXEC');
+  if (cut !== undefined) throw new ReadError('cut tail', cut.offset, cut.reason);
+}

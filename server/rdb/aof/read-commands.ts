@@ -1,0 +1,103 @@
+import { batchesOf, maxStringBytesOf, type Parser, type ReadOptions } from '../file/batches.js';
+import { ReadError } from '../file/read-error.js';
+import { Damage, Reader, type Reading } from '../reader.js';
+
+/** A command of an AOF, or of a replication stream. */
+export interface LoggedCommand {
+  readonly kind: 'command';
+  /** Of its first byte, and of the one behind its last. */
+  readonly offset: number;
+  readonly end: number;
+  /** Bytes (latin1); never empty. */
+  readonly argv: string[];
+}
+
+/** A command or transaction that takes more in memory is an error. Redis lets a client send no more either. */
+export const MOST_HELD_BYTES = 1 << 30;
+/** About what an argument takes in memory beside its bytes. */
+const OVERHEAD_BYTES = 32;
+/** Of a line that tells a length, and of an annotation such as `#TS:1700000000`. */
+const LENGTH_LINE_BYTES = 16;
+const ANNOTATION_BYTES = 1024;
+/** So much of an unfinished argument is searched for whole commands. */
+const SEARCHED_BYTES = 1 << 20;
+const NEXT_COMMAND = /\r\n\*\d+\r\n\$\d+\r\n[A-Za-z]+\r\n/;
+
+/**
+ * Yields commands in RESP in batches, each as soon as it is whole, or throws a `ReadError`. Offsets count from `offset`. Annotations are passed over.
+ * The source is left open. Unlike `RequestDecoder`, which forgives what Redis forgives a client, this takes nothing but well-formed arrays.
+ */
+export async function* readCommands(
+  source: AsyncIterable<Buffer>,
+  options: ReadOptions & { readonly offset?: number } = {},
+): AsyncGenerator<LoggedCommand[], void> {
+  yield* batchesOf(new CommandParser(maxStringBytesOf(options), options.offset ?? 0), source);
+}
+
+export function sizeOfCommand({ offset, end, argv }: LoggedCommand): number {
+  return end - offset + OVERHEAD_BYTES * argv.length;
+}
+
+class CommandParser implements Parser<LoggedCommand> {
+  readonly reader: Reader;
+  readonly sizeOf = sizeOfCommand;
+  /** Of the command being read. */
+  private offset: number;
+
+  constructor(
+    mostBytes: number,
+    private readonly start: number,
+  ) {
+    this.reader = new Reader(undefined, mostBytes, 0);
+    this.offset = start;
+  }
+
+  feed(chunk: Buffer): boolean {
+    return this.reader.feed(chunk);
+  }
+
+  cut(): ReadError | undefined {
+    if (this.start + this.reader.received === this.offset) return undefined;
+    // Taken for a cut, a wrong length would cost all the commands behind it.
+    if (NEXT_COMMAND.test(this.reader.unread().subarray(0, SEARCHED_BYTES).latin1Slice()))
+      return this.damaged('an argument of the command there reaches past the end, over other commands');
+    return new ReadError('cut', this.offset, 'the command there is incomplete');
+  }
+
+  damaged(reason: string): ReadError {
+    return new ReadError('damaged', this.offset, reason);
+  }
+
+  *items(): Reading<void, LoggedCommand> {
+    const { reader } = this;
+    for (; ; this.offset = this.start + reader.position) {
+      const first = yield* reader.byte();
+      if (first === 0x23) {
+        yield* reader.line(ANNOTATION_BYTES);
+        continue;
+      }
+      if (first !== 0x2a) throw new Damage(`no command begins with the byte ${first}`);
+      const count = lengthIn(yield* reader.line(LENGTH_LINE_BYTES));
+      if (count === 0) throw new Damage('the command there has no name');
+      const argv: string[] = [];
+      for (let held = 0; argv.length < count; ) {
+        if ((yield* reader.byte()) !== 0x24)
+          throw new Damage('an argument of the command there has no length');
+        const length = lengthIn(yield* reader.line(LENGTH_LINE_BYTES));
+        held += OVERHEAD_BYTES + length;
+        if (length > reader.mostBytes || held > MOST_HELD_BYTES)
+          throw new Damage(`the command there is too large, with an argument of ${length} bytes`);
+        argv.push(yield* reader.raw(length));
+        if ((yield* reader.byte()) !== 0x0d || (yield* reader.byte()) !== 0x0a)
+          throw new Damage('an argument of the command there does not end where its length says');
+      }
+      yield { kind: 'command', offset: this.offset, end: this.start + reader.position, argv };
+    }
+  }
+}
+
+/** Digits and a carriage return. */
+function lengthIn(line: string): number {
+  if (!/^\d+\r$/.test(line)) throw new Damage('a length in the command there is no number');
+  return Number.parseInt(line, 10);
+}

@@ -1,0 +1,114 @@
+import { createReadStream } from 'node:fs';
+import { readdir, readFile, stat } from 'node:fs/promises';
+import { dirname, join } from 'node:path';
+import { filesOfManifest, MOST_MANIFEST_BYTES } from '../aof/manifest.js';
+import { ReadError } from '../file/read-error.js';
+import { readRdb } from '../file/read-rdb.js';
+
+/** Redis's settings `dbfilename`, `appenddirname` and `appendfilename`. */
+export interface FileNames {
+  readonly rdb: string;
+  readonly aofFolder: string;
+  readonly aof: string;
+}
+
+const USUAL: FileNames = { rdb: 'dump.rdb', aofFolder: 'appendonlydir', aof: 'appendonly.aof' };
+/** Redis writes its RDB file a moment after the last write to its AOF when it stops, and then both hold the same. */
+const SAME_MOMENT_MS = 2000;
+
+/** Paths of what Redis would find in its `dir`. The AOF is a manifest, or a single file. */
+export async function savedIn(
+  folder: string,
+  names: FileNames,
+): Promise<{ readonly rdb: string | undefined; readonly aof: string | undefined }> {
+  const manifest = join(folder, names.aofFolder, `${names.aof}.manifest`);
+  return {
+    rdb: await ifFile(join(folder, names.rdb)),
+    aof: (await ifFile(manifest)) ?? (await ifFile(join(folder, names.aof))),
+  };
+}
+
+async function ifFile(path: string): Promise<string | undefined> {
+  try {
+    return (await stat(path)).isFile() ? path : undefined;
+  } catch (error) {
+    if (['ENOENT', 'ENOTDIR'].includes((error as NodeJS.ErrnoException).code ?? '')) return undefined;
+    throw error;
+  }
+}
+
+/** Paths in the order of loading. */
+export async function filesOf(manifest: string): Promise<string[]> {
+  try {
+    if ((await stat(manifest)).size > MOST_MANIFEST_BYTES)
+      throw new ReadError('foreign', undefined, 'it is too long for the manifest of an AOF');
+    const paths = filesOfManifest(await readFile(manifest)).map((name) => join(dirname(manifest), name));
+    for (const path of paths)
+      if ((await ifFile(path)) === undefined)
+        throw new ReadError('foreign', undefined, `it names ${path}, which is missing`);
+    return paths;
+  } catch (error) {
+    throw error instanceof ReadError ? error.in(manifest) : error;
+  }
+}
+
+/**
+ * The file to read in a `dir` or an `appendonlydir` whose settings are unknown, and why if there was a choice. An AOF has the writes since the last
+ * save, unless it was switched off: then the RDB file is younger.
+ */
+export async function chooseIn(folder: string): Promise<{ readonly path: string; readonly why?: string }> {
+  const usual = await savedIn(folder, USUAL);
+  const aof =
+    usual.aof ??
+    (await onlyIn(folder, '.manifest')) ??
+    (await onlyIn(join(folder, USUAL.aofFolder), '.manifest')) ??
+    (await onlyIn(folder, '.aof'));
+  // Those of an AOF's base, and Redis's unfinished ones, are no copies of the whole.
+  const rdb = usual.rdb ?? (await onlyIn(folder, '.rdb', /\.base\.rdb$|^temp-/));
+  if (aof === undefined || rdb === undefined) {
+    const path = aof ?? rdb;
+    if (path !== undefined) return { path };
+    throw new ReadError(
+      'foreign',
+      undefined,
+      'it holds no RDB file and no AOF, or several: name the file',
+      folder,
+    );
+  }
+  const parts = aof.endsWith('.manifest') ? await filesOf(aof) : [aof];
+  const writtenAt = (await stat(parts.at(-1)!)).mtimeMs;
+  return (await savedAt(rdb)) > writtenAt + SAME_MOMENT_MS
+    ? { path: rdb, why: `it was saved after the last write to ${aof}` }
+    : { path: aof, why: `${rdb} is no younger` };
+}
+
+/** The path of the one file with this ending. A part of an AOF never counts: without its manifest it is no whole. */
+async function onlyIn(
+  folder: string,
+  ending: string,
+  but = /\.(base|incr)\.aof$|^temp-/,
+): Promise<string | undefined> {
+  const names = await readdir(folder).catch((error: NodeJS.ErrnoException) => {
+    if (error.code === 'ENOENT' || error.code === 'ENOTDIR') return [];
+    throw error;
+  });
+  const found = names.filter((name) => name.endsWith(ending) && !but.test(name));
+  return found.length === 1 ? ifFile(join(folder, found[0])) : undefined;
+}
+
+/** Unix ms. A copy of the file has a later time on the disk, so the time inside it counts, where it has one. */
+async function savedAt(rdb: string): Promise<number> {
+  const file = createReadStream(rdb);
+  try {
+    for await (const batch of readRdb(file)) {
+      for (const item of batch)
+        if (item.kind === 'aux' && item.name === 'ctime') return Number(item.value) * 1000;
+      break;
+    }
+  } catch (error) {
+    if (!(error instanceof ReadError)) throw error;
+  } finally {
+    file.destroy();
+  }
+  return (await stat(rdb)).mtimeMs;
+}
