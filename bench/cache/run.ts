@@ -89,11 +89,9 @@ async function rate(nodes: number): Promise<string> {
 
 async function folder(nodes: number): Promise<string> {
   const bound = options.bound * MB;
-  const { last, most } = await churn(
-    await started(ringkv(nodes, cache(bound, LRU))),
-    20 * bound,
-    options.value,
-  );
+  // The size is measured, not the speed: a busy machine must not end the run.
+  const settings = { ...cache(bound, LRU), 'request-timeout': '30000' };
+  const { last, most } = await churn(await started(ringkv(nodes, settings)), 20 * bound, options.value);
   return [last, most].map((bytes) => (bytes / bound).toFixed(1)).join(', ');
 }
 
