@@ -67,7 +67,7 @@ const MAY_IMPORT: readonly (readonly [room: RegExp, allowed: RegExp])[] = [
   // It takes dumps apart.
   [
     /^server\/operator\/restore-commands\.ts$/,
-    /^(server\/operator\/|server\/rdb\/|storage\/values\/version-type\.ts$|node:buffer$)/,
+    /^(server\/(operator|formats|rdb)\/|node:buffer$)/,
   ],
   // It knows the types by their names.
   [

@@ -32,6 +32,8 @@ export class ClientState {
   noEvict = false;
   noTouch = false;
   readonlyMode = false;
+  /** KV.IMPORT: it is never redirected, and its transactions may span slots. */
+  isImporting = false;
   /** Whether it sends its keys to the nodes that coordinate them: then it can follow a MOVED. */
   routing = new RoutingDetector();
   readLevel: Level = DEFAULT;

@@ -14,6 +14,7 @@ import { casCommand } from './ringkv/cas.js';
 import { consistencyCommands } from './ringkv/consistency.js';
 import { hintCommands } from './ringkv/hints.js';
 import { hotKeyCommands } from './ringkv/hot-keys.js';
+import { importCommand } from './ringkv/import.js';
 import { nodeCommands } from './ringkv/nodes.js';
 import { putCommands } from './ringkv/put.js';
 import { repairCommands } from './ringkv/repair.js';
@@ -52,6 +53,7 @@ export function commandTable(renames: readonly Rename[] = []): CommandTable {
     ...putCommands,
     casCommand,
     ...consistencyCommands,
+    importCommand,
     ...nodeCommands,
     ...repairCommands,
     ...hintCommands,

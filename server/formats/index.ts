@@ -12,4 +12,5 @@ export {
 } from './numbers.js';
 export { byScore, parseScore, type Scored, scoreText, storedScore, strtod } from './score.js';
 export { isServiceLink } from './service-links.js';
+export { shownKey } from './shown-key.js';
 export { size, time } from './units.js';

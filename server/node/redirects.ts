@@ -35,7 +35,7 @@ export class Redirects {
    */
   objection(client: ClientState, row: CommandRow, argv: readonly string[], isLone: boolean): string | null {
     const { clusterRedirects } = this.server.settings.values;
-    if (clusterRedirects === 'no') return null;
+    if (clusterRedirects === 'no' || client.isImporting) return null;
     const isForAll = clusterRedirects === 'yes';
     if (!isForAll && client.routing.judged && !client.routing.bySlot) return null;
     const topology = this.server.topology();

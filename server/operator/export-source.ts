@@ -1,31 +1,15 @@
 // What `ringkv export` asks of a server beside dumps.
-import { setTimeout as wait } from 'node:timers/promises';
 import { type Redis, ReplyError } from 'ioredis';
 import { HASH, LIST, SET, SORTED_SET } from '../../storage/values/index.js';
 import { commandBytes } from './command-bytes.js';
 import { missingCommand } from './missing-command.js';
+import { patiently } from './patience.js';
 import type { PlainValue } from './restore-commands.js';
 
-/** What a server says that cannot answer now, and may soon. */
-export const PASSES = /^(OVERLOADED|NOQUORUM|TRYAGAIN|CLUSTERDOWN|LOADING|BUSY) /;
-const PATIENCE_MS = 60_000;
-const TRY_AGAIN_AFTER_MS = 500;
 const UNKNOWN_COMMAND = /^ERR unknown command/;
 const SLOTS = 16_384;
 /** A default user that `requirepass` alone describes. The target of an import keeps its own. */
 const PLAIN_DEFAULT = /^user default on (nopass )?(sanitize-payload )?(#\w+ )?~\* &\* (alldbs )?\+@all$/;
-
-/** Tries again what cannot be answered now. */
-export async function patiently<T>(work: () => Promise<T>): Promise<T> {
-  for (let waited = 0; ; waited += TRY_AGAIN_AFTER_MS) {
-    try {
-      return await work();
-    } catch (error) {
-      if (waited >= PATIENCE_MS || !PASSES.test((error as Error).message)) throw error;
-      await wait(TRY_AGAIN_AFTER_MS);
-    }
-  }
-}
 
 /** The reply, or the error with which the server refuses the command. */
 async function replyOrRefusal<T>(ask: () => Promise<T>): Promise<T | Error> {

@@ -1,17 +1,12 @@
 import { once } from 'node:events';
 import { Redis, ReplyError } from 'ioredis';
+import { shownKey } from '../formats/index.js';
 import { tlsOptions } from './call.js';
 import { commandBytes } from './command-bytes.js';
-import {
-  libraryCommands,
-  PASSES,
-  patiently,
-  readPlainly,
-  userCommands,
-  whatIsMissing,
-} from './export-source.js';
+import { libraryCommands, readPlainly, userCommands, whatIsMissing } from './export-source.js';
 import type { NodeAddress } from './node-link.js';
-import { plainCommands, restoreCommand, restoreCommands, shownKey } from './restore-commands.js';
+import { isPassing, patiently } from './patience.js';
+import { plainCommands, restoreCommand, restoreCommands } from './restore-commands.js';
 
 const KEYS_AT_ONCE = 200;
 /** Of values under way, if they are as long as those before. */
@@ -179,7 +174,7 @@ class Exporter {
         throw new Error(
           'this node sends its clients to others: have it answer for all keys meanwhile, with CONFIG SET cluster-redirects auto',
         );
-      if (PASSES.test(error.message) || !(error instanceof ReplyError)) throw error;
+      if (isPassing(error) || !(error instanceof ReplyError)) throw error;
     }
     return replies;
   }

@@ -1,5 +1,5 @@
 import { setTimeout as pause } from 'node:timers/promises';
-import { type NodeAddress, NodeLink, Unreachable } from './node-link.js';
+import { addressOfMember, type NodeAddress, NodeLink, Unreachable } from './node-link.js';
 import { type RingView, ringView } from './ring-view.js';
 import { progressLine } from './tables.js';
 
@@ -75,11 +75,7 @@ export class RingWatch {
 
   private noted(view: RingView): RingView {
     this.epoch = view.epoch;
-    this.others = view.members.map(({ address }) => {
-      const colon = address.lastIndexOf(':');
-      const host = address.slice(0, colon).replace(/^\[|\]$/g, '');
-      return { ...this.first, host, port: Number(address.slice(colon + 1)) };
-    });
+    this.others = view.members.map(({ address }) => addressOfMember(this.first, address));
     return view;
   }
 }

@@ -4,7 +4,15 @@ export { call, type NodePort } from './call.js';
 export { commandBytes } from './command-bytes.js';
 export { addOperatorCommands } from './commands.js';
 export { missingCommand } from './missing-command.js';
-export { NodeLink, type Reply } from './node-link.js';
+export {
+  type Answer,
+  addressOfMember,
+  type NodeAddress,
+  NodeLink,
+  type Reply,
+  Unreachable,
+} from './node-link.js';
+export { isPassing, patiently } from './patience.js';
 export { addPortOptions, type PortGiven, portOf } from './port-options.js';
 export { isFit, type SeenMember } from './readiness.js';
 export { fieldsOf, type MemberRow, type RingView, ringView } from './ring-view.js';

@@ -1,12 +1,14 @@
 import type { Socket } from 'node:net';
+import type { Duplex } from 'node:stream';
 import { TLSSocket } from 'node:tls';
 import RedisParser from 'redis-parser';
 import { call, type NodePort } from './call.js';
-import { commandBytes } from './command-bytes.js';
+import { commandBytes, pipelineBytes } from './command-bytes.js';
 
 /** A node that does not answer for so long is taken for gone, ms: a change of the ring is decided within 15 s, or it is not. */
 const PATIENCE_MS = 20_000;
 const CONNECT_PATIENCE_MS = 3000;
+const CLOSED = 'the connection was closed';
 
 /** Where a node is, and how to be let in. */
 export interface NodeAddress extends NodePort {
@@ -22,14 +24,28 @@ export type Reply = string | number | null | readonly Reply[];
 /** The node cannot be reached, or went away; an error reply is an ordinary Error. */
 export class Unreachable extends Error {}
 
-/** A connection to one node, for one command at a time. */
-export class NodeLink {
-  private waiting: { resolve(reply: Reply): void; reject(error: Error): void } | undefined;
+/** A reply, the error that the node answered with, or `Unreachable` if the answer never came. */
+export type Answer = Reply | Error;
 
-  private constructor(private readonly socket: Socket) {
+/** Commands that were written together. */
+interface Sent {
+  readonly count: number;
+  readonly encoding: 'utf8' | 'latin1';
+  readonly answers: Answer[];
+  readonly done: (answers: readonly Answer[]) => void;
+}
+
+/** A connection to one node. */
+export class NodeLink {
+  private readonly sent: Sent[] = [];
+
+  /** `socket` leads to a node that asks for no password, or `open` has made it. */
+  constructor(private readonly socket: Duplex) {
     const parser = new RedisParser({
-      returnReply: (reply: Reply) => this.take()?.resolve(reply),
-      returnError: (error: Error) => this.take()?.reject(error),
+      returnBuffers: true,
+      returnReply: (reply: unknown) => this.take(reply),
+      returnError: (error: Error) => this.take(error),
+      returnFatalError: () => socket.destroy(new Error('it does not speak the Redis protocol')),
     });
     // A node that turns somebody away for TLS cannot say so.
     let hint =
@@ -40,40 +56,83 @@ export class NodeLink {
       hint = '';
       parser.execute(bytes);
     });
-    socket.on('timeout', () => socket.destroy(new Error('it does not answer')));
-    let why = 'the connection was closed';
+    socket.on('timeout', () => this.sent.length > 0 && socket.destroy(new Error('it does not answer')));
+    let why = CLOSED;
     socket.on('error', (error: NodeJS.ErrnoException) => {
       why = error.code ?? error.message;
     });
-    socket.on('close', () => this.take()?.reject(new Unreachable(`${why}${hint}`)));
+    socket.on('end', () => socket.destroy());
+    socket.on('close', () => {
+      const lost = new Unreachable(`${why}${hint}`);
+      while (this.sent.length > 0) this.take(lost);
+    });
   }
 
   /** Rejects with `Unreachable`, or with what the node says to the password. */
   static async open(address: NodeAddress): Promise<NodeLink> {
     const link = new NodeLink(await reach(address));
     const { user, password } = address;
-    if (user !== undefined) await link.command('AUTH', user, password);
-    else if (password !== '') await link.command('AUTH', password);
-    return link;
+    try {
+      if (user !== undefined) await link.command('AUTH', user, password);
+      else if (password !== '') await link.command('AUTH', password);
+      return link;
+    } catch (error) {
+      link.close();
+      throw error;
+    }
   }
 
-  command(...argv: string[]): Promise<Reply> {
-    if (this.socket.destroyed) return Promise.reject(new Unreachable('the connection was closed'));
-    return new Promise((resolve, reject) => {
-      this.waiting = { resolve, reject };
-      this.socket.write(commandBytes(argv));
-    });
+  get isClosed(): boolean {
+    return this.socket.destroyed;
+  }
+
+  /** Arguments and replies are text. */
+  async command(...argv: string[]): Promise<Reply> {
+    const [answer] = await this.send([commandBytes(argv)], 1, 'utf8');
+    if (answer instanceof Error) throw answer;
+    return answer;
+  }
+
+  /** Arguments and replies are latin1 strings. It never rejects, and may be called again before it resolves. */
+  pipeline(commands: readonly (readonly string[])[]): Promise<readonly Answer[]> {
+    return this.send(pipelineBytes(commands), commands.length, 'latin1');
   }
 
   close(): void {
     this.socket.destroy();
   }
 
-  private take(): typeof this.waiting {
-    const { waiting } = this;
-    this.waiting = undefined;
-    return waiting;
+  private send(
+    bytes: readonly Buffer[],
+    count: number,
+    encoding: Sent['encoding'],
+  ): Promise<readonly Answer[]> {
+    if (this.isClosed || count === 0) return Promise.resolve(new Array(count).fill(new Unreachable(CLOSED)));
+    return new Promise((done) => {
+      this.sent.push({ count, encoding, answers: [], done });
+      for (const part of bytes) this.socket.write(part);
+    });
   }
+
+  private take(answer: unknown): void {
+    const [first] = this.sent;
+    if (first === undefined) return;
+    if (first.answers.push(decoded(answer, first.encoding)) < first.count) return;
+    this.sent.shift();
+    first.done(first.answers);
+  }
+}
+
+function decoded(answer: unknown, encoding: Sent['encoding']): Answer {
+  if (Buffer.isBuffer(answer)) return answer.toString(encoding);
+  return (Array.isArray(answer) ? answer.map((one) => decoded(one, encoding)) : answer) as Answer;
+}
+
+/** Another member, `host:port`, with the same login. */
+export function addressOfMember(first: NodeAddress, member: string): NodeAddress {
+  const colon = member.lastIndexOf(':');
+  const host = member.slice(0, colon).replace(/^\[|\]$/g, '');
+  return { ...first, host, port: Number(member.slice(colon + 1)) };
 }
 
 /** Rejects with `Unreachable`. */

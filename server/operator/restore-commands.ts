@@ -1,18 +1,20 @@
-import { constants, isUtf8 } from 'node:buffer';
-import { HASH, LIST, SET, SORTED_SET } from '../../storage/values/index.js';
+import { constants } from 'node:buffer';
+import { shownKey } from '../formats/index.js';
 import {
   collectionOf,
   type DumpedCollection,
   FOOTER_BYTES,
+  fieldExpiryCommands,
   framed,
   hasFieldExpiry,
   Reader,
   readValue,
   STREAM_TYPES,
   splitStream,
+  TYPE_COMMANDS,
   withoutProducers,
 } from '../rdb/index.js';
-import { commandBytes } from './command-bytes.js';
+import { commandBytes, pipelineBytes } from './command-bytes.js';
 
 /** What the dump of a string begins with. */
 const STRING = 0;
@@ -20,20 +22,6 @@ const STRING = 0;
 const SHORT_DUMP_BYTES = 32 * 1024;
 /** Few, since `redis-cli --pipe` has a thousand commands under way, and all have to be done within `request-timeout`. */
 const ELEMENTS_AT_ONCE = 8;
-
-interface Commands {
-  readonly add: string;
-  /** What `add` takes for one element. */
-  readonly argumentsOf: (name: string, value: string) => string[];
-  readonly count: string;
-}
-
-const BY_TYPE: Readonly<Record<number, Commands>> = {
-  [HASH]: { add: 'HSET', argumentsOf: (field, value) => [field, value], count: 'HLEN' },
-  [LIST]: { add: 'RPUSH', argumentsOf: (_, value) => [value], count: 'LLEN' },
-  [SET]: { add: 'SADD', argumentsOf: (member) => [member], count: 'SCARD' },
-  [SORTED_SET]: { add: 'ZADD', argumentsOf: (member, score) => [score, member], count: 'ZCARD' },
-};
 
 /**
  * Follows the commands that bring a key back piece by piece, since a pipe goes on after an error: a part must not pass for the whole.
@@ -46,11 +34,6 @@ return redis.error_reply('ERR ' .. ARGV[3] .. ' is not imported: only ' .. count
 
 /** A value that was read without DUMP. */
 export type PlainValue = { readonly text: Buffer } | DumpedCollection;
-
-/** In quotes, on one line. */
-export function shownKey(key: Buffer): string {
-  return JSON.stringify(key.toString(isUtf8(key) ? 'utf8' : 'latin1'));
-}
 
 /**
  * The commands that bring a dumped key back; undefined: RingKV cannot read this dump. A large collection takes many: one RESTORE would hold a node up
@@ -74,24 +57,15 @@ export function restoreCommand(key: Buffer, dump: Buffer, expireAt: number): Buf
 export function plainCommands(key: Buffer, value: PlainValue, expireAt: number): Buffer {
   if ('text' in value)
     return commandBytes(['SET', key, value.text, ...(expireAt === 0 ? [] : ['PXAT', String(expireAt)])]);
-  const { add, argumentsOf, count } = BY_TYPE[value.type];
+  const { add, argumentsOf, count } = TYPE_COMMANDS[value.type];
   const { elements } = value;
   const commands = [commandOn(key, 'DEL', [])];
-  for (let at = 0; at < elements.length; at += ELEMENTS_AT_ONCE) {
-    const some = elements.slice(at, at + ELEMENTS_AT_ONCE);
-    commands.push(
-      commandOn(
-        key,
-        add,
-        some.flatMap(([name, text]) => argumentsOf(name, text)),
-      ),
-    );
-  }
+  for (let at = 0; at < elements.length; at += ELEMENTS_AT_ONCE)
+    commands.push(commandOn(key, add, elements.slice(at, at + ELEMENTS_AT_ONCE).flatMap(argumentsOf)));
   // Before any field can expire.
   if (elements.length > ELEMENTS_AT_ONCE) commands.push(wholeOrNothing(key, count, elements.length));
-  for (const [field, , endsAt = 0] of elements)
-    if (endsAt !== 0) commands.push(commandOn(key, 'HPEXPIREAT', [String(endsAt), 'FIELDS', '1', field]));
-  return Buffer.concat([...commands, ...expiring(key, expireAt)]);
+  const expiries = pipelineBytes(fieldExpiryCommands(key.latin1Slice(), elements));
+  return Buffer.concat([...commands, ...expiries, ...expiring(key, expireAt)]);
 }
 
 /** Only RESTORE brings back all that a stream knows of its groups and producers; the entries of a long one follow one by one. */

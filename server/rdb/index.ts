@@ -4,7 +4,14 @@ export { type AofItem, readAof } from './aof/read-aof.js';
 export { type LoggedCommand, readCommands } from './aof/read-commands.js';
 export { collectionOf, hasFieldExpiry } from './collection-decoder.js';
 export { crc64 } from './crc64.js';
-export { canDump, decodeDump, encodeCollectionDump, encodeDump, otherDump } from './dump-format.js';
+export {
+  canDump,
+  type Dumped,
+  decodeDump,
+  encodeCollectionDump,
+  encodeDump,
+  otherDump,
+} from './dump-format.js';
 export type { RdbItem, RdbKey, Unsupported } from './file/items.js';
 export { ReadError } from './file/read-error.js';
 export { readRdb } from './file/read-rdb.js';
@@ -15,3 +22,4 @@ export { openSaved, type SavedData, type SavedItem } from './saved/open-saved.js
 export { splitStream, withoutProducers } from './stream.js';
 export { STREAM_TYPES } from './stream-decoder.js';
 export { packedString } from './string.js';
+export { dumpOf, fieldExpiryCommands, streamParts, TYPE_COMMANDS } from './value-commands.js';

@@ -104,6 +104,7 @@ function forgetAll({ client, server }: ServerCall): void {
   client.noEvict = false;
   client.noTouch = false;
   client.readonlyMode = false;
+  client.isImporting = false;
   client.routing = new RoutingDetector();
 }
 

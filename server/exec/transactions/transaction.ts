@@ -349,12 +349,13 @@ export class Transaction implements ClientTransaction {
 
   /** Whether its slots may each have a transaction of their own. */
   private mayBeCut(
-    { readLevel, writeLevel }: CommandCall,
+    { readLevel, writeLevel, client }: CommandCall,
     queued: readonly QueuedCommand[],
     watches: readonly WatchedKey[],
   ): boolean {
     const isWhole = watches.length > 0 || readLevel === SERIAL || writeLevel === SERIAL;
-    return !isWhole && this.executor.server.settings.values.multiAcrossSlots && !queued.some(isFlush);
+    const isAllowed = this.executor.server.settings.values.multiAcrossSlots || client.isImporting;
+    return !isWhole && isAllowed && !queued.some(isFlush);
   }
 
   private runCrossSlot(

@@ -1,0 +1,48 @@
+import { DEFAULT, modeName, SERIAL } from '../../../cluster/ring/index.js';
+import { clusterNode, type ServerCommandSpec } from '../../call/index.js';
+import { collectionBytes } from '../../config/index.js';
+import { toWire } from '../../resp/index.js';
+import { NO_KEYS } from '../../table/index.js';
+import { maxValueBytes } from '../strings/limits.js';
+
+/** `KV.IMPORT` -> what an import must know before it writes. It needs no CONFIG, which is often renamed or forbidden. */
+export const importCommand: ServerCommandSpec = {
+  name: 'kv.import',
+  arity: 1,
+  flags: ['noscript', 'no_multi', 'loading', 'stale', 'fast'],
+  keys: NO_KEYS,
+  since: '0.11.0',
+  group: 'ringkv',
+  summary: 'Prepare this connection for an import, and show the limits of the node',
+  note: 'The connection is never redirected, leaves level SERIAL, and its transactions may span slots. `ringkv import` and `ringkv restore` send it',
+  complexity: 'O(N) where N is the number of nodes',
+  extraCategories: ['@connection'],
+  syntax: 'KV.IMPORT',
+  run(call) {
+    const { client, reply, server } = call;
+    const topology = server.topology();
+    if (topology === null) return reply.error(server.formingText());
+    client.isImporting = true;
+    if (client.readLevel === SERIAL) client.readLevel = DEFAULT;
+    if (client.writeLevel === SERIAL) client.writeLevel = DEFAULT;
+    const { databases, slotPrefixes, maxSiblings, maxmemoryPolicy } = server.settings.values;
+    const views = server.memberViews();
+    const nodes = topology.alone ? [] : topology.members.map((member, i) => clusterNode(member, views[i]));
+    const fields = Object.entries({
+      mode: topology.alone ? 'single' : modeName(topology),
+      databases,
+      'max-value-bytes': maxValueBytes(call),
+      'max-collection-bytes': Math.floor(collectionBytes(server.settings)),
+      'max-siblings': maxSiblings,
+      'maxmemory-policy': maxmemoryPolicy,
+      'slot-prefixes': toWire(slotPrefixes),
+      members: nodes.map(({ host, port }) => `${host}:${port}`).join(' '),
+    });
+    reply.map(fields.length);
+    for (const [name, value] of fields) {
+      reply.bulk(name);
+      if (typeof value === 'number') reply.integer(value);
+      else reply.bulk(value);
+    }
+  },
+};

@@ -1,0 +1,70 @@
+import { ReadError, type SavedData } from '../rdb/index.js';
+import { heldExpiry, releaseExpiries } from './expiries.js';
+import { type Loaded, Loader, type LoaderOptions } from './loader.js';
+import { Rehearsal } from './rehearsal.js';
+import type { Argv, Target } from './target.js';
+import { TargetWriter } from './writer.js';
+
+export interface SavedOptions extends Pick<LoaderOptions, 'leftOut'> {
+  /** Told of an AOF whose last command or transaction is unfinished. Without it, that is an error. */
+  readonly cutTail?: ((error: ReadError) => void) | undefined;
+  /** Called after each batch of items. */
+  readonly progress?: ((loaded: Loaded) => void) | undefined;
+}
+
+/** What the data holds. Keys whose time has passed count as keys. */
+export interface Checked extends Loaded {
+  /** See `Loader.users`. */
+  readonly users: readonly Argv[];
+  /** Knows the commands that a load will send. */
+  readonly rehearsal: Rehearsal;
+}
+
+/** Reads all of the data as `loadSaved` does, and writes nothing. */
+export async function checkSaved(
+  data: SavedData,
+  target: Target,
+  options: SavedOptions = {},
+): Promise<Checked> {
+  const rehearsal = new Rehearsal(target.limits);
+  const loader = new Loader(rehearsal, { ...options, expiry: (expireAt) => expireAt });
+  await feed(data, loader, options);
+  const { loaded, users } = loader;
+  if (loaded.commands > 0 && loaded.hasExpiries)
+    rehearsal.note([
+      ['SCAN', '0'],
+      ['PEXPIRETIME', ''],
+      ['PEXPIREAT', '', '1'],
+    ]);
+  return { ...loaded, users, rehearsal };
+}
+
+/** Writes the data, except for users. `hasCommands`: it may be an AOF, whose expiries are held until its end. */
+export async function loadSaved(
+  data: SavedData,
+  target: Target,
+  hasCommands: boolean,
+  options: SavedOptions = {},
+): Promise<Loaded> {
+  const loader = new Loader(new TargetWriter(target), {
+    ...options,
+    expiry: hasCommands ? heldExpiry : undefined,
+  });
+  await feed(data, loader, options);
+  const { loaded } = loader;
+  if (hasCommands && loaded.hasExpiries) await releaseExpiries(target, loaded.hasFieldExpiries);
+  return loaded;
+}
+
+async function feed(data: SavedData, loader: Loader, { cutTail, progress }: SavedOptions): Promise<void> {
+  try {
+    for await (const items of data.read()) {
+      await loader.take(items);
+      progress?.(loader.loaded);
+    }
+  } catch (error) {
+    if (!(error instanceof ReadError) || error.fault !== 'cut tail' || cutTail === undefined) throw error;
+    cutTail(error);
+  }
+  await loader.flush();
+}

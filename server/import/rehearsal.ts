@@ -1,0 +1,70 @@
+import { missingCommand } from '../operator/index.js';
+import { inPieces, isInPieces, replacementOf, type WholeKey } from './key-commands.js';
+import type { Write } from './replay.js';
+import { type Argv, explained, type Limits, passes, type Target } from './target.js';
+import type { Writer } from './writer.js';
+
+/** Of a longer argument a sample keeps so much: the target only has to know the command, and let the user run it. */
+const SAMPLE_BYTES = 256;
+const MOST_ARGUMENTS = 16;
+/** The commands whose rights depend on their first argument. */
+const CONTAINERS = /^(acl|function|script|xgroup)$/i;
+
+/** Writes nothing, and keeps one command of each name that would have been sent. */
+export class Rehearsal implements Writer {
+  private readonly samples = new Map<string, Argv>();
+  private readonly shapes = new Set<number>();
+
+  constructor(readonly limits: Limits) {}
+
+  key(key: WholeKey): undefined {
+    const { value, expireAt, usage } = key;
+    if ('elements' in value && isInPieces(value)) {
+      for (const { commands } of inPieces(key.key, value, expireAt)) this.note(commands);
+      return;
+    }
+    const shape = 'elements' in value || usage.length > 0 ? 0 : expireAt === 0 ? 1 : 2;
+    if (this.shapes.has(shape)) return;
+    this.shapes.add(shape);
+    this.note(shape === 1 ? [['MSET', key.key, '']] : replacementOf(key));
+  }
+
+  async addToKey(_db: number, _key: string, commands: readonly Argv[]): Promise<void> {
+    this.note(commands);
+  }
+
+  async log(writes: readonly Write[]): Promise<void> {
+    for (const { argv } of writes) this.note([argv]);
+  }
+
+  async flush(): Promise<void> {}
+
+  note(commands: readonly Argv[]): void {
+    for (const argv of commands) {
+      const name = (CONTAINERS.test(argv[0]) ? `${argv[0]} ${argv[1]}` : argv[0]).toUpperCase();
+      if (this.samples.has(name) || name === 'MULTI' || name === 'EXEC') continue;
+      const short = argv.length > MOST_ARGUMENTS && !/^(EVAL|FCALL)/.test(name);
+      this.samples.set(
+        name,
+        argv.slice(0, short ? MOST_ARGUMENTS : undefined).map((one) => one.slice(0, SAMPLE_BYTES)),
+      );
+    }
+  }
+
+  /**
+   * Rejects if the target lacks one of the commands, or forbids it. It checks a command when it queues it, and the transaction is
+   * discarded. Nothing is sent behind a MULTI that has failed, and without MULTI nothing is checked.
+   */
+  async tryOn(target: Target): Promise<void> {
+    const samples = [...this.samples.values()];
+    await target.onOwnLink(async (link) => {
+      const [begun] = await link.pipeline([['MULTI']]);
+      if (begun instanceof Error) return;
+      for (const [i, answer] of (await link.pipeline(samples)).entries()) {
+        if (!(answer instanceof Error) || passes(answer)) continue;
+        if (missingCommand(answer.message) || /^(NOPERM|OOM) /.test(answer.message))
+          throw explained(answer, samples[i]);
+      }
+    });
+  }
+}

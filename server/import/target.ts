@@ -1,0 +1,156 @@
+import type { Duplex } from 'node:stream';
+import {
+  type Answer,
+  addressOfMember,
+  fieldsOf,
+  isPassing,
+  missingCommand,
+  type NodeAddress,
+  NodeLink,
+  patiently,
+  type Reply,
+  Unreachable,
+} from '../operator/index.js';
+
+/** A command; its arguments are latin1 strings. */
+export type Argv = readonly string[];
+
+/** A node's port, or what makes a new connection to a node that asks for no password. */
+export type TargetAddress = NodeAddress | (() => Duplex);
+
+/** What a node takes: the reply of KV.IMPORT. */
+export interface Limits {
+  readonly mode: 'single' | 'unsharded' | 'sharded';
+  readonly databases: number;
+  readonly valueBytes: number;
+  readonly collectionBytes: number;
+  readonly siblings: number;
+  /** It evicts keys by their use. */
+  readonly evicts: boolean;
+  readonly slotPrefixes: string;
+}
+
+/** Whether the same command may succeed a little later, perhaps through another node. */
+export function passes(error: Error): boolean {
+  return error instanceof Unreachable || isPassing(error);
+}
+
+/** An error reply to `argv`, with its cause if that is a renamed command. */
+export function explained(error: Error, [name]: Argv): Error {
+  if (error instanceof Unreachable) return new Unreachable(`the node was lost: ${error.message}`);
+  return new Error(missingCommand(error.message) ?? `${name.toUpperCase()} failed: ${error.message}`);
+}
+
+/**
+ * The cluster that is written to, through one of its nodes, and through another if that one is lost. Each database has its
+ * own connection, so that no write follows a SELECT that failed.
+ */
+export class Target {
+  limits!: Limits;
+  private readonly links = new Map<number, Promise<NodeLink>>();
+  private others: readonly NodeAddress[] = [];
+  private isClosed = false;
+
+  private constructor(
+    private readonly address: TargetAddress,
+    private readonly greeting: readonly Argv[],
+  ) {}
+
+  /** Rejects if the node cannot be reached, refuses the login, or is no RingKV that can import. Each connection begins with `greeting`. */
+  static async open(address: TargetAddress, greeting: readonly Argv[] = []): Promise<Target> {
+    const target = new Target(address, greeting);
+    await patiently(() => target.linkTo(0));
+    return target;
+  }
+
+  /** Sends the commands once. It rejects only if nothing was sent. A SELECT among them must be undone among them. */
+  async send(db: number, commands: readonly Argv[]): Promise<readonly Answer[]> {
+    return (await patiently(() => this.linkTo(db), passes)).pipeline(commands);
+  }
+
+  /** The replies to commands that may run twice. They are all sent again while one fails for a reason that passes. */
+  repeat(db: number, commands: readonly Argv[]): Promise<readonly Reply[]> {
+    return patiently(async () => {
+      const answers = await (await this.linkTo(db)).pipeline(commands);
+      const errors = answers.filter((answer) => answer instanceof Error);
+      if (errors.length === 0) return answers as readonly Reply[];
+      throw errors.find(passes) ?? explained(errors[0], commands[answers.indexOf(errors[0])]);
+    }, passes);
+  }
+
+  /** The same for one command. */
+  async ask(db: number, ...argv: string[]): Promise<Reply> {
+    return (await this.repeat(db, [argv]))[0];
+  }
+
+  /** Lends a connection in database 0, which is closed afterwards. */
+  async onOwnLink<T>(work: (link: NodeLink) => Promise<T>): Promise<T> {
+    const link = await this.connect(0);
+    return work(link).finally(() => link.close());
+  }
+
+  close(): void {
+    this.isClosed = true;
+    for (const link of this.links.values()) link.then((open) => open.close()).catch(() => {});
+  }
+
+  private async linkTo(db: number): Promise<NodeLink> {
+    for (;;) {
+      if (this.isClosed) throw new Error('the import has ended');
+      const opening = this.links.get(db) ?? this.connect(db);
+      this.links.set(db, opening);
+      const forget = (): boolean => this.links.get(db) === opening && this.links.delete(db);
+      const link = await opening.catch((error) => {
+        forget();
+        throw error;
+      });
+      if (!link.isClosed) return link;
+      forget();
+    }
+  }
+
+  private async connect(db: number): Promise<NodeLink> {
+    const { address } = this;
+    if (typeof address === 'function') return this.prepared(new NodeLink(address()), db);
+    let failure: unknown;
+    for (const one of [address, ...this.others]) {
+      try {
+        return await this.prepared(await NodeLink.open(one), db);
+      } catch (error) {
+        if (!passes(error as Error)) throw error;
+        failure ??= error;
+      }
+    }
+    throw failure;
+  }
+
+  private async prepared(link: NodeLink, db: number): Promise<NodeLink> {
+    try {
+      this.note(fieldsOf(await link.command('KV.IMPORT')));
+      for (const argv of this.greeting) await link.command(...argv);
+      if (db !== 0) await link.command('SELECT', String(db));
+      return link;
+    } catch (error) {
+      link.close();
+      const { message } = error as Error;
+      const missing = missingCommand(message);
+      if (missing === undefined) throw error;
+      throw new Error(missing.includes('KV.IMPORT') ? `${missing} It came with RingKV 0.11.` : missing);
+    }
+  }
+
+  private note(fields: ReadonlyMap<string, Reply>): void {
+    const { address } = this;
+    this.limits = {
+      mode: fields.get('mode') as Limits['mode'],
+      databases: Number(fields.get('databases')),
+      valueBytes: Number(fields.get('max-value-bytes')),
+      collectionBytes: Number(fields.get('max-collection-bytes')),
+      siblings: Number(fields.get('max-siblings')),
+      evicts: /-l[rf]u$/.test(String(fields.get('maxmemory-policy'))),
+      slotPrefixes: String(fields.get('slot-prefixes')),
+    };
+    const members = String(fields.get('members')).split(' ').filter(Boolean);
+    if (typeof address !== 'function') this.others = members.map((one) => addressOfMember(address, one));
+  }
+}

@@ -1,0 +1,25 @@
+import { setTimeout as wait } from 'node:timers/promises';
+
+/** What a server says that cannot answer now, and may soon. */
+const PASSES = /^(OVERLOADED|NOQUORUM|TRYAGAIN|CLUSTERDOWN|LOADING|BUSY) /;
+const PATIENCE_MS = 60_000;
+const FIRST_PAUSE_MS = 20;
+const LONGEST_PAUSE_MS = 500;
+
+export function isPassing({ message }: Error): boolean {
+  return PASSES.test(message);
+}
+
+/** Tries again, for a minute, what fails for a reason that `passes`. */
+export async function patiently<T>(work: () => Promise<T>, passes = isPassing): Promise<T> {
+  let deadline: number | undefined;
+  for (let pause = FIRST_PAUSE_MS; ; pause = Math.min(2 * pause, LONGEST_PAUSE_MS)) {
+    try {
+      return await work();
+    } catch (error) {
+      deadline ??= performance.now() + PATIENCE_MS;
+      if (performance.now() > deadline || !passes(error as Error)) throw error;
+      await wait(pause);
+    }
+  }
+}
