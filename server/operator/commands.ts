@@ -11,17 +11,12 @@ import {
   showRing,
   showStatus,
 } from './operator.js';
-import { addPortOptions, type PortGiven, portOf } from './port-options.js';
+import { addLoginOptions, addressOf, type LoginGiven } from './port-options.js';
 
 /** The operator's commands: each asks a running node. */
 export function addOperatorCommands(program: Command, port: (text: string) => number): void {
   const asking = (usage: string, description: string): Command =>
-    addPortOptions(program.command(usage).description(description), port)
-      .option('--user <name>', 'the user to log in as; without it the default user')
-      .option(
-        '--password <password>',
-        'its password; better in the environment, as REDISCLI_AUTH, or RINGKV_REQUIREPASS for the default user',
-      );
+    addLoginOptions(program.command(usage).description(description), port);
   const command = (usage: string, description: string): Command =>
     asking(usage, description).option('--json', 'JSON, one object per line', false);
   const change = (usage: string, description: string): Command =>
@@ -66,16 +61,11 @@ export function addOperatorCommands(program: Command, port: (text: string) => nu
     .action((options) => exportAll(optionsOf(options), options.users));
 }
 
-interface Given extends PortGiven {
-  readonly user?: string;
-  readonly password?: string;
+interface Given extends LoginGiven {
   readonly json?: boolean;
   readonly wait?: boolean;
 }
 
-function optionsOf({ user, password, json, wait, ...given }: Given): OperatorOptions {
-  const { RINGKV_REQUIREPASS: ofDefault, REDISCLI_AUTH: ofAnybody } = process.env;
-  const known = (user ?? 'default') === 'default' ? (ofDefault ?? ofAnybody) : ofAnybody;
-  const login = { user, password: password ?? known ?? '' };
-  return { ...portOf(given), ...login, json: json === true, wait: wait !== false };
+function optionsOf({ json, wait, ...given }: Given): OperatorOptions {
+  return { ...addressOf(given), json: json === true, wait: wait !== false };
 }

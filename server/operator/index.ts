@@ -13,6 +13,14 @@ export {
   Unreachable,
 } from './node-link.js';
 export { isPassing, patiently } from './patience.js';
-export { addPortOptions, type PortGiven, portOf } from './port-options.js';
+export {
+  addLoginOptions,
+  addPortOptions,
+  addressOf,
+  type LoginGiven,
+  type PortGiven,
+  portOf,
+} from './port-options.js';
+export { Progress } from './progress.js';
 export { isFit, type SeenMember } from './readiness.js';
 export { fieldsOf, type MemberRow, type RingView, ringView } from './ring-view.js';

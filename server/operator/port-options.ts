@@ -1,6 +1,7 @@
 import type { Command } from 'commander';
 import { isServiceLink } from '../formats/index.js';
 import type { NodePort } from './call.js';
+import type { NodeAddress } from './node-link.js';
 
 const DEFAULT_PORT = 6379;
 
@@ -33,4 +34,25 @@ export function addPortOptions(command: Command, port: (text: string) => number)
 
 export function portOf({ host, port, tls, cacert, cert, key }: PortGiven): NodePort {
   return { host, port, tls: tls ? { cacert, cert, key } : undefined };
+}
+
+export interface LoginGiven extends PortGiven {
+  readonly user?: string;
+  readonly password?: string;
+}
+
+/** The same, and as whom. */
+export function addLoginOptions(command: Command, port: (text: string) => number): Command {
+  return addPortOptions(command, port)
+    .option('--user <name>', 'the user to log in as; without it the default user')
+    .option(
+      '--password <password>',
+      'its password; better in the environment, as REDISCLI_AUTH, or RINGKV_REQUIREPASS for the default user',
+    );
+}
+
+export function addressOf({ user, password, ...given }: LoginGiven): NodeAddress {
+  const { RINGKV_REQUIREPASS: ofDefault, REDISCLI_AUTH: ofAnybody } = process.env;
+  const known = (user ?? 'default') === 'default' ? (ofDefault ?? ofAnybody) : ofAnybody;
+  return { ...portOf(given), user, password: password ?? known ?? '' };
 }

@@ -40,6 +40,7 @@ async function commandLine(actions: Actions, asked: string | undefined): Promise
     return ready ? actions.ready(portOf(given), password, user) : actions.health(portOf(given));
   });
   addOperatorCommands(program, wholeNumber);
+  if (!QUICK.has(asked)) (await import('./import-commands.js')).addImportCommands(program, wholeNumber);
   if (!QUICK.has(asked)) (await import('../plan/command.js')).addPlanCommand(program, EXIT_SETTINGS);
   return program;
 }

@@ -1,0 +1,146 @@
+import { constants } from 'node:os';
+import { size } from '../formats/index.js';
+import { type NodeAddress, Progress } from '../operator/index.js';
+import { openSaved, type SavedData } from '../rdb/index.js';
+import { type Checked, checkSaved, loadSaved, type SavedOptions } from './load-saved.js';
+import type { Loaded } from './loader.js';
+import { type Input, spooled } from './spooled.js';
+import { type Argv, Target } from './target.js';
+
+/** So many things that cannot be taken are named, unless they are left out. */
+const MOST_NAMED = 20;
+const FLUSHES: readonly Argv[] = [['FLUSHALL'], ['FUNCTION', 'FLUSH']];
+
+export interface ImportOptions {
+  /** `restore` also brings users, and by default refuses any target that holds data. */
+  readonly command: 'import' | 'restore';
+  /** A file, a folder, or `-`. */
+  readonly source: string;
+  readonly address: NodeAddress;
+  /** What becomes of the target's data; undefined: the user has not said. */
+  readonly existing: 'replace' | 'merge' | undefined;
+  /** What cannot be taken is left out. */
+  readonly partial: boolean;
+  readonly withUsers: boolean;
+}
+
+/** `ringkv import` and `ringkv restore` of a file or folder. It ends the process: with 0 only if all is written and acknowledged. */
+export async function importSaved(options: ImportOptions): Promise<never> {
+  const run = new SavedImport(options);
+  for (const signal of ['SIGHUP', 'SIGINT', 'SIGTERM'] as const)
+    process.once(signal, () => run.fail(`stopped by ${signal}`, 128 + constants.signals[signal]));
+  await run.run().catch((error: Error) => run.fail(error.message, 1));
+  process.exit(0);
+}
+
+class SavedImport {
+  private readonly progress = new Progress(process.stderr);
+  private input: Input | undefined;
+  /** What the target holds if the import ends here. */
+  private state = 'nothing was written';
+
+  constructor(private readonly options: ImportOptions) {}
+
+  async run(): Promise<void> {
+    const { source, address, existing, withUsers, command } = this.options;
+    const startedAt = performance.now();
+    const target = await Target.open(address);
+    this.input = await spooled(source);
+    const data = await openSaved(this.input.path);
+    this.say(`reading ${data.description} (${size(data.totalBytes ?? -1)})`);
+    const checked = await this.check(data, target);
+    const users = withUsers ? ownLast(checked.users, address.user ?? 'default') : [];
+    checked.rehearsal.note([...(existing === 'replace' ? FLUSHES : []), ...users]);
+    await checked.rehearsal.tryOn(target);
+    if (existing === undefined) await this.refuseData(target, checked);
+
+    const isRepeatable = command === 'import' && checked.commands === 0;
+    const again =
+      existing === 'replace' || isRepeatable ? 'again' : 'again with --replace, which deletes all its keys';
+    this.state = `the target holds a part of the data: run the command ${again}`;
+    if (existing === 'replace') for (const argv of FLUSHES) await target.ask(0, ...argv);
+    const loaded = await loadSaved(data, target, checked.commands > 0, {
+      ...(this.options.partial && { leftOut: () => {}, cutTail: () => {} }),
+      progress: this.progressOf('writing', data),
+    });
+    this.state = 'all keys and libraries are written, but not all users';
+    for (const argv of users) await target.ask(0, ...argv);
+    if (command === 'import' && checked.users.length > 0)
+      this.say(`${checked.users.length} users are not imported: ringkv restore brings them`);
+    this.say(summary(loaded, users.length, command, (performance.now() - startedAt) / 1000));
+  }
+
+  fail(why: string, code: number): never {
+    this.say(`ringkv: ${why}`);
+    this.say(`ringkv: ${this.state}`);
+    process.exit(code);
+  }
+
+  private async check(data: SavedData, target: Target): Promise<Checked> {
+    const { partial } = this.options;
+    let problems = 0;
+    const leftOut = (problem: string): void => {
+      if (++problems <= MOST_NAMED || partial) this.say(`${partial ? 'left out' : 'cannot take'} ${problem}`);
+    };
+    const checked = await checkSaved(data, target, {
+      leftOut,
+      cutTail: ({ message }) => leftOut(`the last write: ${message}`),
+      progress: this.progressOf('checking', data),
+    });
+    if (problems === 0 || partial) return checked;
+    const named = problems > MOST_NAMED ? `, of which ${MOST_NAMED} are named` : '';
+    throw new Error(`${counted(problems, 'item')} cannot be taken${named}; --partial takes the rest`);
+  }
+
+  /** A backup is to bring back one state, and the commands of an AOF build on an empty server. */
+  private async refuseData(target: Target, { commands }: Checked): Promise<void> {
+    const isRestore = this.options.command === 'restore';
+    if (!isRestore && commands === 0) return;
+    let keys = 0;
+    for (let db = 0; db < target.limits.databases; db++) keys += Number(await target.ask(db, 'DBSIZE'));
+    const libraries = isRestore ? ((await target.ask(0, 'FUNCTION', 'LIST')) as unknown[]).length : 0;
+    if (keys + libraries === 0) return;
+    const held = keys > 0 ? counted(keys, 'key') : counted(libraries, 'function library');
+    const merge =
+      commands > 0 ? "runs the AOF's commands on them, flushes too" : 'overwrites those of the same name';
+    throw new Error(`the target holds ${held}: --replace deletes them first, and --merge ${merge}`);
+  }
+
+  private progressOf(verb: string, data: SavedData): SavedOptions['progress'] {
+    return ({ keys, commands }) => {
+      const percent = Math.floor((100 * data.bytesRead) / Math.max(1, data.totalBytes ?? 0));
+      this.progress.show(`${verb}: ${percent}%, ${keys} keys${commands > 0 ? `, ${commands} commands` : ''}`);
+    };
+  }
+
+  private say(line: string): void {
+    const { input } = this;
+    this.progress.clear();
+    process.stderr.write(`${input === undefined ? line : line.replaceAll(input.path, () => input.name)}\n`);
+  }
+}
+
+/** The connection's own user may lose the right to change the others. */
+function ownLast(users: readonly Argv[], own: string): readonly Argv[] {
+  const name = Buffer.from(own).latin1Slice();
+  return users.toSorted((a, b) => Number(a[2] === name) - Number(b[2] === name));
+}
+
+function summary(loaded: Loaded, users: number, command: string, seconds: number): string {
+  const some = (count: number, noun: string): string[] => (count > 0 ? [counted(count, noun)] : []);
+  const written = [
+    counted(loaded.keys, 'key'),
+    ...some(loaded.commands, 'command'),
+    ...some(loaded.libraries, 'function library'),
+    ...some(users, 'user'),
+  ];
+  return [
+    `${written.join(', ')} ${command === 'import' ? 'imported' : 'restored'} in ${seconds.toFixed(1)} s`,
+    ...some(loaded.expired, 'key').map((keys) => `${keys} had expired`),
+    ...some(loaded.leftOut, 'item').map((items) => `${items} left out`),
+  ].join('; ');
+}
+
+function counted(count: number, noun: string): string {
+  return `${count} ${count === 1 ? noun : `${noun.replace(/ry$/, 'rie')}s`}`;
+}

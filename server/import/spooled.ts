@@ -1,0 +1,29 @@
+import { createReadStream, createWriteStream, mkdtempSync, rmSync, statSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { pipeline } from 'node:stream/promises';
+
+/** A path that can be read twice, and what the user calls it. */
+export interface Input {
+  readonly path: string;
+  readonly name: string;
+}
+
+/** Standard input (`-`) and pipes are copied to a temporary folder, which is removed when the process exits. */
+export async function spooled(source: string): Promise<Input> {
+  const isStandardInput = source === '-';
+  const found = isStandardInput ? undefined : statSync(source, { throwIfNoEntry: false });
+  if (!isStandardInput && (found === undefined || found.isFile() || found.isDirectory()))
+    return { path: source, name: source };
+  if (isStandardInput && process.stdin.isTTY) throw new Error('standard input is a terminal: name a file');
+  const name = isStandardInput ? 'standard input' : source;
+  try {
+    const folder = mkdtempSync(join(tmpdir(), 'ringkv-import-'));
+    process.once('exit', () => rmSync(folder, { recursive: true, force: true }));
+    const path = join(folder, 'input');
+    await pipeline(isStandardInput ? process.stdin : createReadStream(source), createWriteStream(path));
+    return { path, name };
+  } catch (error) {
+    throw new Error(`${name} cannot be copied to ${tmpdir()} (TMPDIR): ${(error as Error).message}`);
+  }
+}
