@@ -68,6 +68,7 @@ export class Frontend {
     this.sleep = new Pause(clock, resume);
     this.keyspace = this.makeKeyspace();
     joining.objection = () => this.keyspace.joinObjection;
+    cluster.snapshots.databases = () => this.keyspace.physical;
     this.tracking = this.makeTracking();
     this.subscribers = Subscribers.of(node, host, turn, clock);
     this.keyEvents = KeyEvents.of(this.subscribers, settings, cluster, this.keyspace);
@@ -170,6 +171,7 @@ export class Frontend {
       tell: (peer, text, done) => ask(peer, LIBRARIES + text, (answer) => done(answer === YES)),
     });
     node.addPart(libraries.fact);
+    cluster.snapshots.facts.push(libraries.fact.spreader, cluster.users);
     return new Scripts(
       { peers, members, ask, later: (run) => clock.setTimer(LATER_MS, run) },
       clock.elapsed,

@@ -122,6 +122,11 @@ export class VotedFact implements NodePart {
     return false;
   }
 
+  /** `done(true)`: the peer has this node's value, or a newer one. */
+  tell(peer: PeerId, done: (isKept: boolean) => void): void {
+    this.voter.fact.spreader.tell(peer, done);
+  }
+
   answer(question: string, reply: (answer: string) => void): void {
     this.voter.answer(question, reply);
   }

@@ -68,6 +68,10 @@ const MESSAGE_OVERHEAD = 20;
 export class Handoff implements Hints {
   readonly messages: readonly number[] = [Message.HintAck];
   readonly counters = { sent: 0, sentBytes: 0, failed: 0, damaged: 0 };
+  /** Records that this node has handed over as a fallback, and dropped. */
+  removed = 0;
+  /** A fallback drops no record for the moment: a snapshot could miss it on both nodes. */
+  keepsRecords: () => boolean = () => false;
   private readonly deliveries = new Map<string, HintDelivery>();
   private readonly requests: PeerCalls<Request>;
   /** Since when each member is down, by the clock that cannot be set; 0: it is up. */
@@ -341,7 +345,7 @@ export class Handoff implements Hints {
     // What a fallback has is not its own: it goes too, unless it is newer, or the disk has yet to take something newer,
     if (!same) return;
     // or anybody but this transfer has it in hand: to write it, or to write over it once other keys are there.
-    if (recall(this.context.store, entry) || entry.pins > 1)
+    if (recall(this.context.store, entry) || entry.pins > 1 || this.keepsRecords())
       return delivery.putOff(this.context.clock.elapsed());
     this.forgetDelivered(delivery, hint);
     if (!this.hints.secure(entry)) this.removeData(entry);
@@ -354,6 +358,7 @@ export class Handoff implements Hints {
 
   private removeData(entry: RecordEntry): void {
     if (entry.record != null) this.options.forgot(entry.record);
+    this.removed++;
     this.context.store.put(entry, null);
     entry.verifiedEpoch = 0;
   }

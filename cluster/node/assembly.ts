@@ -42,6 +42,7 @@ import {
 } from '../rebalance/index.js';
 import { Unwritten, WholeRecords } from '../replication/index.js';
 import { type CallHandlers, RequestNumbers } from '../rpc/index.js';
+import { SNAPSHOT_QUERY, Snapshots } from '../snapshot/index.js';
 import { OwnClock, serialWriterId } from '../versions/index.js';
 import { ForgettingParts } from './forgetting-parts.js';
 import { LocalStore } from './local-store.js';
@@ -83,6 +84,7 @@ export class Assembly {
   readonly changes: ChangeFeed;
   readonly followTraffic: FollowTraffic;
   readonly eviction: Eviction;
+  readonly snapshots: Snapshots;
   readonly ring: RingRegister;
   readonly control: RingControl;
   readonly crossSlotUses: CrossSlotUses;
@@ -163,6 +165,7 @@ export class Assembly {
     this.followTraffic = this.add(new FollowTraffic(this.context, this.node, this.node.traffic, settings));
     this.eviction = this.add(new Eviction(this.context, this.node, counts, settings));
     turn.addStage('disk', () => this.eviction.look());
+    this.snapshots = this.add(new Snapshots(this.context, this, settings.streamShare));
     this.loads = new Loads(this.node, counts, engine, settings.databases);
   }
 
@@ -413,6 +416,7 @@ export class Assembly {
         else if (kind === USERS_QUERY) this.users.answer(payload, reply);
         else if (kind === EVICT_QUERY) this.eviction.deletes.answer(payload, reply);
         else if (kind === HANDOVER_QUERY) this.followTraffic.answer(from, payload, reply);
+        else if (kind === SNAPSHOT_QUERY) this.snapshots.answer(from, payload, reply);
         else this.keyspace.answer(kind, payload, reply);
       },
     });

@@ -29,6 +29,8 @@ export const ClusterLevel = {
   LogSyncs: 4,
   /** Members note the marks of each other's folders, so tombstones may go soon (`membership/folder-marks.ts`). */
   FolderMarks: 4,
+  /** Members keep views of their rows for a node that takes a snapshot (`cluster/snapshot`). */
+  Snapshots: 5,
 } as const;
 
 /** Whether new versions get stamps. A node that is alone has no siblings to merge, and saves the bytes. */

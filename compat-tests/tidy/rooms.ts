@@ -13,7 +13,7 @@ export const ROOMS: readonly string[] = [
     'cluster',
     `environment.ts long-work.ts ring/ rpc/ settings.ts node-part.ts
      membership/ versions/ replication/ healing/ consensus/ facts/ keyspace/ change-feed/ pubsub/ rebalance/
-     handover/ eviction/ turn.ts blocking/ node/ transport/ sim/`,
+     handover/ eviction/ snapshot/ turn.ts blocking/ node/ transport/ sim/`,
   ),
   ...under(
     'server',

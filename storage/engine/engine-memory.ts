@@ -108,6 +108,9 @@ export class MemoryEngine implements StorageEngine {
         const slice = entries.slice(from, at);
         this.later((error) => done(error, error ? [] : slice, at === entries.length));
       },
+      seek: (key) => {
+        at = lowerBound(keys, key.latin1Slice());
+      },
       close: (done) => this.schedule(done),
     };
   }

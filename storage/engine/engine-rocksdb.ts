@@ -72,6 +72,7 @@ export class RocksEngine implements StorageEngine {
   dropped: DroppedLog | null = null;
   /** Calls under way and iterators not yet closed: the database is closed when there are none. */
   private inUse = 0;
+  private readonly iterators = new Set<RocksIterator>();
   private whenUnused: (() => void) | null = null;
   /** Reads that wait for the database to be opened again; null when it is open. */
   private held: (() => void)[] | null = null;
@@ -115,6 +116,7 @@ export class RocksEngine implements StorageEngine {
     if (!this.isOpen) return;
     this.isOpen = false;
     const closed = this.watch.closing();
+    for (const iterator of this.iterators) iterator.abandon();
     await this.gate.idle();
     if (this.inUse > 0) await new Promise<void>((resolve) => (this.whenUnused = resolve));
     await new Promise<void>((resolve, reject) => {
@@ -155,7 +157,7 @@ export class RocksEngine implements StorageEngine {
     if (!this.enter(() => {})) return new ClosedIterator();
     const context = this.rocks.iterator_init(this.db, {
       gte: range.from,
-      lt: range.to,
+      ...(range.seeks !== true && { lt: range.to }),
       reverse: range.reverse === true,
       keys: true,
       values: range.keysOnly !== true,
@@ -165,11 +167,16 @@ export class RocksEngine implements StorageEngine {
       fillCache: false,
       highWaterMark: range.aheadBytes ?? ITERATOR_BYTES,
     });
-    return new RocksIterator(this.rocks, context, range.keysOnly === true, {
+    const iterator: RocksIterator = new RocksIterator(this.rocks, context, range, {
       failed: (error) => this.watch.failed(error),
       isClosing: () => !this.isOpen || this.held !== null,
-      leave: () => this.leave(),
+      leave: () => {
+        this.iterators.delete(iterator);
+        this.leave();
+      },
     });
+    this.iterators.add(iterator);
+    return iterator;
   }
 
   stats(): EngineStats {
@@ -314,6 +321,7 @@ export class RocksEngine implements StorageEngine {
         else this.openDatabase(opened);
       });
     };
+    for (const iterator of this.iterators) iterator.abandon();
     if (this.inUse === 0) close();
     else this.whenUnused = close;
   }

@@ -45,6 +45,8 @@ export interface Range {
   readonly keysOnly?: boolean;
   /** About how many bytes to fetch in one trip; left out: what suits a long walk. */
   readonly aheadBytes?: number;
+  /** The walk goes forward, and may `seek`. The engine must hold a row behind the range, as one with a log always does. */
+  readonly seeks?: boolean;
 }
 
 export interface Entry {
@@ -69,6 +71,8 @@ export type Stepped = (error: Error | null, entries: Entry[], finished: boolean)
 export interface EngineIterator {
   /** Further entries: one at least unless it has finished, `max` at most, and none beyond `STEP_BYTES`. */
   next(max: number, done: Stepped): void;
+  /** Goes on at this key of the range, which may lie behind, in the same snapshot. Not during a `next`. See `Range.seeks`. */
+  seek(key: Buffer): void;
   close(done: () => void): void;
 }
 

@@ -9,6 +9,7 @@ export {
   isCorruption,
   isUnreadable,
   type Range,
+  type Stepped,
   type StorageEngine,
   sizeOf,
   type WriteBatch,

@@ -32,6 +32,15 @@ export class MergedIterator implements EngineIterator {
     });
   }
 
+  seek(key: Buffer): void {
+    const name = key.latin1Slice();
+    const at = this.rows.findIndex(([other]) => other >= name);
+    this.at = at < 0 ? this.rows.length : at;
+    this.ready = [];
+    this.finished = false;
+    this.inner.seek(key);
+  }
+
   close(done: () => void): void {
     this.inner.close(done);
   }

@@ -29,6 +29,7 @@ export interface RocksBinding {
     iterator: unknown,
     done: (error: Error | null, reversedPairs: Buffer[] | null, finished: boolean) => void,
   ): void;
+  iterator_seek(iterator: unknown, key: Buffer): void;
   iterator_end(iterator: unknown, done: (error: Error | null) => void): void;
 }
 

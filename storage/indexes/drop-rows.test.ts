@@ -120,6 +120,7 @@ describe('the rows of a slot', () => {
         const rows = iterate.call(store, range);
         return {
           next: (...all) => void held.push(() => rows.next(...all)),
+          seek: (key) => rows.seek(key),
           close: (done) => rows.close(done),
         };
       };

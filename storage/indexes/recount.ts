@@ -83,10 +83,14 @@ export class Recounter {
     return !this.grounds.includes('nothing');
   }
 
-  /** Nothing is known to be wrong: the summaries may be kept over a clean stop. */
+  /** Nothing in the summaries is known to be wrong. */
+  get isRight(): boolean {
+    return this.known && (!this.busy || this.isMeasuring) && this.doubts.size === 0;
+  }
+
+  /** They also tell of the rows on the disk, and may be kept over a clean stop. */
   get exact(): boolean {
-    const settled = this.store.aheadOfDisk?.length === 0;
-    return this.known && settled && (!this.busy || this.isMeasuring) && this.doubts.size === 0;
+    return this.isRight && this.store.aheadOfDisk?.length === 0;
   }
 
   /** `now`: ms of a clock that only goes on. `calm`: nothing is being deleted that a recount would have to walk over, and leave out. */

@@ -1,4 +1,4 @@
-import type { StorageEngine, WriteBatch } from '../engine/index.js';
+import type { EngineIterator, Range, StorageEngine, WriteBatch } from '../engine/index.js';
 import {
   type CollectionType,
   decodeElement,
@@ -38,6 +38,11 @@ export interface StoredBody {
   readonly record: KeyRecord | null;
   /** The rows are those of its elements. */
   readonly isCertain: boolean;
+}
+
+/** Where the rows of a body are read. */
+interface RowSource {
+  iterate(range: Range): Pick<EngineIterator, 'next' | 'close'>;
 }
 
 interface Written {
@@ -125,11 +130,12 @@ export class Bodies {
     record: KeyRecord,
     head: Version,
     done: (error: Error | null, whole: KeyRecord | undefined, id: number) => void,
+    rows: RowSource = this.engine,
   ): void {
     const { writers } = this;
     const { body } = decodeHead(head, writers);
     const found: Element[] = [];
-    const iterator = this.engine.iterate(elementRange(bodyKey(key, body)));
+    const iterator = rows.iterate(elementRange(bodyKey(key, body)));
     let isWhole = true;
     const end = (error: Error | null): void => {
       if (error !== null || !isWhole) return done(error, undefined, body);
@@ -142,8 +148,8 @@ export class Bodies {
       );
     };
     const step = (): void => {
-      iterator.next(ROWS_AT_ONCE, (error, rows, finished) => {
-        for (const row of rows) {
+      iterator.next(ROWS_AT_ONCE, (error, some, finished) => {
+        for (const row of some) {
           const { name, place } = parseElementKey(row.key);
           const element = decodeElement(name, place, row.value, writers);
           if (element === undefined) isWhole = false;

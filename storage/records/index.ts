@@ -34,6 +34,7 @@ export { loadAll } from './load-all.js';
 export { LOST_TEXT, type LoadWaiter, type RecordEntry } from './record-cache.js';
 export type { RecordObserver } from './record-observer.js';
 export { RecordStore } from './record-store.js';
+export { behindRow, type RowReader, RowView, walkOf } from './row-view.js';
 export { StagedBody } from './staged-body.js';
 export { visitRecords } from './visit-records.js';
 export { whenLogged } from './when-logged.js';

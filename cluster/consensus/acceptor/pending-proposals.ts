@@ -56,6 +56,8 @@ interface Reader {
  * Promise: what was chosen is on this node's disk in a data row before its proposal's row is gone.
  */
 export class PendingProposals {
+  /** Proposals that were taken in since the start. */
+  taken = 0;
   private readonly bySlot = new Map<number, Pending[]>();
   private readonly byEntry = new Map<RecordEntry, Pending[]>();
   private readers: Reader[] = [];
@@ -84,6 +86,12 @@ export class PendingProposals {
     let size = this.readers.length;
     for (const held of this.bySlot.values()) size += held.length;
     return size;
+  }
+
+  /** Some proposal is neither in the records nor dropped. */
+  get isAnyOpen(): boolean {
+    for (const list of this.bySlot.values()) if (list.some(({ open }) => open)) return true;
+    return false;
   }
 
   forEach(visit: (held: Pending) => void): void {
@@ -137,6 +145,7 @@ export class PendingProposals {
       spreads: false,
       orphan: false,
     };
+    this.taken++;
     append(this.bySlot, proposal.slot, held);
     for (const entry of entries) {
       append(this.byEntry, entry, held);

@@ -23,6 +23,7 @@ function walksOf(store: RecordStore): number[] {
           walks[walk] += rows.length;
           done(error, rows, finished);
         }),
+      seek: (key) => iterator.seek(key),
       close: (done) => iterator.close(done),
     };
   };

@@ -225,6 +225,7 @@ export class SimDisk {
             finished,
           ),
         ),
+      seek: (key) => iterator.seek(key),
       close: (done) => iterator.close(done),
     };
   }

@@ -1,0 +1,142 @@
+import { RowView } from '../../storage/records/index.js';
+import { SLOTS } from '../../storage/values/index.js';
+import type { NodeContext } from '../node-part.js';
+import type { Hold } from '../replication/index.js';
+import { Summary, UNSUMMED, VOTES, WRITTEN, YES } from './wire.js';
+import type { SnapshotWorld } from './world.js';
+
+/** A member looks so often whether its proposals are settled, ms. */
+const LOOK_MS = 1;
+const UNSETTLED = 'has writes whose outcome it does not know';
+export const NO_VIEW = 'has given up its view';
+
+type Reply = (answer: string) => void;
+
+/**
+ * One member's part in a cut: it pauses its writes, takes a view of its rows, and resumes.
+ *
+ * Promise: if `resume` says yes, the view has every write that this node has run, and all of every chosen proposal that it has accepted, until then.
+ * That is checked, not assumed: the pause ends by itself, and only makes it likely.
+ */
+export class MemberView {
+  rows: RowView | undefined;
+  /** When the asking node was last heard of, by `Clock.elapsed`. */
+  heardMs: number;
+  isCutting = true;
+  private summary: Summary | undefined;
+  private hold: Hold | undefined;
+  private pauseMs = 0;
+  private removed = 0;
+  /** Whether this node has changed nothing since the view was begun. */
+  private isUnchanged: () => boolean = () => false;
+
+  constructor(
+    private readonly name: string,
+    private readonly context: NodeContext,
+    private readonly world: SnapshotWorld,
+  ) {
+    this.heardMs = context.clock.elapsed();
+  }
+
+  pause(ms: number, reply: Reply): void {
+    const { holds, pause } = this.world.node.coordinator;
+    const begin = (): void => {
+      this.pauseMs = ms;
+      this.removed = this.world.handoff.removed;
+      pause.begin(this.name, ms);
+      this.whenCalm(reply, () => this.whenLogged(reply, () => reply(YES)));
+    };
+    if (!this.context.topology().alone && holds.current === null) return begin();
+    // A long command is one step, though its pieces are logged one by one.
+    holds.take(false, (hold) => {
+      this.hold = hold;
+      if (this.isCutting) return begin();
+      this.goOn();
+      reply(NO_VIEW);
+    });
+  }
+
+  /** `isEverybody`: all members take part, so each write that arrives here is in its coordinator's view. */
+  take(isEverybody: boolean, reply: Reply): void {
+    this.whenCalm(reply, () => {
+      const changes = this.changes(isEverybody);
+      this.whenLogged(reply, () => {
+        // The question has come twice.
+        if (this.rows !== undefined) return reply(YES);
+        if (this.world.handoff.removed !== this.removed) return reply(WRITTEN);
+        this.isUnchanged = () => this.changes(isEverybody) === changes;
+        this.rows = new RowView(this.context.store);
+        this.summary = this.summarize();
+        reply(YES);
+      });
+    });
+  }
+
+  /** After all members have their views. */
+  resume(): string {
+    const isUnchanged = this.isUnchanged();
+    this.isUnchanged = () => isUnchanged;
+    this.goOn();
+    return isUnchanged ? YES + this.summary!.text : WRITTEN;
+  }
+
+  close(): void {
+    this.rows?.close();
+    this.isUnchanged = () => false;
+    this.goOn();
+  }
+
+  private goOn(): void {
+    const { holds, pause } = this.world.node.coordinator;
+    const { hold } = this;
+    this.isCutting = false;
+    this.hold = undefined;
+    pause.end(this.name);
+    if (hold !== undefined) holds.release(hold, (run) => run());
+  }
+
+  /** Rises with everything that would make the view one of another moment than the others'. */
+  private changes(isEverybody: boolean): number {
+    const { node, registers } = this.world;
+    const { store, topology } = this.context;
+    const own = node.coordinator.counters.writes + registers.held.taken + store.counters.failedCommits;
+    return own + topology().epoch + (isEverybody ? 0 : node.replica.counters.applied);
+  }
+
+  private get isCalm(): boolean {
+    return !this.world.registers.held.isAnyOpen;
+  }
+
+  /** Runs once every proposal that this node has accepted is in its records, or is an orphan. */
+  private whenCalm(reply: Reply, run: () => void, since = this.context.clock.elapsed()): void {
+    const { clock } = this.context;
+    if (!this.isCutting) reply(NO_VIEW);
+    else if (this.isCalm) run();
+    else if (clock.elapsed() - since > this.pauseMs) reply(UNSETTLED);
+    else clock.setTimer(LOOK_MS, () => this.whenCalm(reply, run, since));
+  }
+
+  private whenLogged(reply: Reply, run: () => void): void {
+    this.context.store.whenSettled((error) => {
+      if (error !== null) reply('cannot write to its disk');
+      else if (this.isCutting) run();
+      else reply(NO_VIEW);
+    });
+  }
+
+  private summarize(): Summary {
+    const { marks, trees, recounter } = this.world.records;
+    const { acceptor } = this.world.registers;
+    const { epoch, alone } = this.context.topology();
+    const ahead = this.context.store.aheadOfDisk;
+    const isSummed = !alone && ahead !== undefined && recounter.isRight;
+    const summary = new Summary(epoch, [...marks.all]);
+    for (let slot = 0; slot < SLOTS; slot++) {
+      if (alone || acceptor.mayVote(slot)) summary.flag(slot, VOTES);
+      if (isSummed) summary.setSum(slot, trees.slotA(slot), trees.slotB(slot));
+      else summary.flag(slot, UNSUMMED);
+    }
+    for (const { slot } of ahead ?? []) summary.flag(slot, UNSUMMED);
+    return summary;
+  }
+}

@@ -1,0 +1,99 @@
+import type { RowReader } from '../../storage/records/index.js';
+import type { NodeContext } from '../node-part.js';
+import type { PeerId } from '../rpc/index.js';
+import { MemberView, NO_VIEW } from './member-view.js';
+import { type Question, rowsText, YES } from './wire.js';
+import type { SnapshotWorld } from './world.js';
+
+/** A view is closed when its node has not been heard of for so long, ms: it keeps RocksDB from deleting old tables. */
+const SILENCE_MS = 30_000;
+/** Further snapshots are refused. Each view holds a few megabytes. */
+const MAX_VIEWS = 32;
+
+/** A value that every node has, and that a backup contains. */
+export interface ToldFact {
+  tell(peer: PeerId, done: (isKept: boolean) => void): void;
+}
+
+/** The views that this node keeps for snapshots, its own and those of other nodes. */
+export class MemberViews {
+  readonly facts: ToldFact[] = [];
+  private readonly views = new Map<string, MemberView>();
+  private isStopped = false;
+
+  constructor(
+    private readonly context: NodeContext,
+    private readonly world: SnapshotWorld,
+  ) {}
+
+  get size(): number {
+    return this.views.size;
+  }
+
+  get isCutting(): boolean {
+    for (const view of this.views.values()) if (view.isCutting) return true;
+    return false;
+  }
+
+  rowsOf(name: string): RowReader | undefined {
+    return this.views.get(name)?.rows;
+  }
+
+  answer(from: PeerId, question: Question, reply: (answer: string) => void): void {
+    if (this.isStopped) return reply('is stopping');
+    if (question.ask === 'facts') return this.tellFacts(from, reply);
+    if (question.ask === 'pause') return this.pause(question.name, question.ms, reply);
+    const view = this.views.get(question.name);
+    if (view === undefined) return reply(NO_VIEW);
+    view.heardMs = this.context.clock.elapsed();
+    if (question.ask === 'view') return view.take(question.isEverybody, reply);
+    if (question.ask === 'resume') return reply(view.resume());
+    if (question.ask === 'read') return read(view.rows, question, reply);
+    if (question.ask === 'close') this.close(question.name);
+    reply(YES);
+  }
+
+  tick(elapsedMs: number): void {
+    for (const [name, { heardMs }] of this.views) if (elapsedMs - heardMs > SILENCE_MS) this.close(name);
+  }
+
+  stop(): void {
+    this.isStopped = true;
+    for (const name of this.views.keys()) this.close(name);
+  }
+
+  private close(name: string): void {
+    const view = this.views.get(name)!;
+    this.views.delete(name);
+    view.close();
+  }
+
+  private pause(name: string, ms: number, reply: (answer: string) => void): void {
+    if (this.views.has(name)) return reply('was asked twice');
+    if (this.views.size >= MAX_VIEWS) return reply(`takes part in ${MAX_VIEWS} snapshots already`);
+    const view = new MemberView(name, this.context, this.world);
+    this.views.set(name, view);
+    view.pause(ms, reply);
+  }
+
+  private tellFacts(to: PeerId, reply: (answer: string) => void, next = 0): void {
+    if (next === this.facts.length || to === this.context.topology().self) return reply(YES);
+    this.facts[next].tell(to, (isKept) => {
+      if (isKept) this.tellFacts(to, reply, next + 1);
+      else reply('could not pass on its users and functions');
+    });
+  }
+}
+
+function read(
+  reader: RowReader | undefined,
+  { from, to }: { readonly from: string; readonly to: string },
+  reply: (answer: string) => void,
+): void {
+  if (reader === undefined) return reply(NO_VIEW);
+  reader.read({ from: Buffer.from(from, 'hex'), to: Buffer.from(to, 'hex') }, (error, rows, finished) => {
+    if (error !== null) return reply(`cannot read its disk (${error.message})`);
+    const text = rowsText(rows, finished);
+    reply(text === undefined ? 'has a value that is too long to be sent' : YES + text);
+  });
+}

@@ -1,0 +1,157 @@
+import { DATABASES, type RowReader } from '../../storage/records/index.js';
+import { servedBy } from '../healing/index.js';
+import { randomId } from '../membership/index.js';
+import type { NodeContext, NodePart } from '../node-part.js';
+import { ClusterLevel } from '../ring/index.js';
+import type { PeerId } from '../rpc/index.js';
+import { FlushMarks } from '../versions/index.js';
+import { type Ask, Cut, type Views } from './cut.js';
+import { KeyReader, type Moment } from './key-reader.js';
+import { NO_VIEW } from './member-view.js';
+import { MemberViews, type ToldFact } from './member-views.js';
+import { Snapshot } from './snapshot.js';
+import { Sources } from './sources.js';
+import { parseQuestion, parseRows, SNAPSHOT_QUERY, YES } from './wire.js';
+import type { SnapshotWorld } from './world.js';
+
+const NOT_FORMED = 'CLUSTERDOWN the cluster has not formed yet; no snapshot was taken';
+const TOO_OLD = `ERR a cluster can be backed up once all nodes run RingKV 0.11.0 or later (cluster level ${ClusterLevel.Snapshots})`;
+const STOPPED = 'ERR the node is stopping';
+const NO_ANSWER = 'does not answer';
+/** A peer that is up and gives no answer is asked for the same rows so often. */
+const READ_TRIES = 3;
+const READ_AGAIN_MS = 100;
+
+/** Takes snapshots for this node's backups, and keeps views for those of other nodes. README.md has the promises. */
+export class Snapshots implements NodePart {
+  /** The stored database for each of the clients' numbers (`SWAPDB`). */
+  databases: () => readonly number[] = () => [];
+  private readonly views: MemberViews;
+  private readonly opened = new Set<Snapshot>();
+  private isStopped = false;
+
+  constructor(
+    private readonly context: NodeContext,
+    private readonly world: SnapshotWorld,
+    /** See `SnapshotHost`. */
+    private readonly share: () => number,
+  ) {
+    this.views = new MemberViews(context, world);
+    world.handoff.keepsRecords = () => this.views.isCutting;
+  }
+
+  /** Values that this node has from all members that take part, by the time a snapshot is open. */
+  get facts(): ToldFact[] {
+    return this.views.facts;
+  }
+
+  /** Views that this node keeps. */
+  get viewsKept(): number {
+    return this.views.size;
+  }
+
+  /** `done` gets the snapshot, or an error line without the `-`; perhaps before this returns. */
+  open(done: (result: Snapshot | string) => void): void {
+    const { topology, clock, random } = this.context;
+    let moment: Omit<Moment, 'marks'>;
+    const host = {
+      ...{ topology, clock, ask: this.ask },
+      newName: () => randomId(random),
+      objection: () => this.objection,
+      atMoment: () => {
+        moment = { now: clock.now(), databases: this.databases() };
+      },
+    };
+    new Cut(host, (views) =>
+      done(typeof views === 'string' ? views : this.snapshotOf(views, moment)),
+    ).attempt();
+  }
+
+  answer(from: PeerId, payload: string, reply: (answer: string) => void): void {
+    const question = parseQuestion(payload);
+    if (question === undefined) reply('does not understand the question');
+    else this.views.answer(from, question, reply);
+  }
+
+  tick(_: number, elapsedMs: number): void {
+    for (const snapshot of this.opened) snapshot.tick(elapsedMs);
+    this.views.tick(elapsedMs);
+  }
+
+  stop(): void {
+    this.isStopped = true;
+    for (const snapshot of this.opened) snapshot.close(STOPPED);
+    this.views.stop();
+  }
+
+  private get objection(): string | null {
+    if (this.isStopped) return STOPPED;
+    if (!this.world.node.ready) return NOT_FORMED;
+    const { alone, clusterLevel } = this.context.topology();
+    return alone || clusterLevel >= ClusterLevel.Snapshots ? null : TOO_OLD;
+  }
+
+  private readonly ask: Ask = (member, question, done) => {
+    if (member === this.context.topology().self) return this.views.answer(member, question, done);
+    this.world.node.query(member, SNAPSHOT_QUERY, JSON.stringify(question), (answer) =>
+      done(answer || NO_ANSWER),
+    );
+  };
+
+  private snapshotOf({ name, topology, summaries }: Views, moment: Omit<Moment, 'marks'>): Snapshot {
+    const { store, clock } = this.context;
+    const { node, registers } = this.world;
+    const { members, self, peers } = topology;
+    const marks = new FlushMarks(DATABASES);
+    for (const summary of summaries.values()) marks.raise(summary.marks);
+    const sources = [...summaries].map(([member, summary]) => {
+      const isOwn = member === self;
+      const rows = isOwn ? this.ownRows(name) : this.rowsOf(member, name);
+      return { name: members[member].name, summary, rows, isOwn };
+    });
+    const host = {
+      clock,
+      share: this.share,
+      served: () =>
+        servedBy(node.coordinator, node.replica) + registers.held.taken + node.forwarder.counters.sent,
+      tell: (ask: 'keep' | 'close'): void => {
+        if (ask === 'close') this.opened.delete(snapshot);
+        for (const member of summaries.keys()) this.ask(member, { ask, name }, () => {});
+      },
+    };
+    const absent = [self, ...peers].filter((one) => !summaries.has(one)).map((one) => members[one].name);
+    const reader = new KeyReader(store, new Sources(sources), { ...moment, marks });
+    const snapshot: Snapshot = new Snapshot(host, reader, moment.now, absent);
+    this.opened.add(snapshot);
+    return snapshot;
+  }
+
+  private ownRows(name: string): RowReader {
+    return {
+      read: (range, done) => {
+        const rows = this.views.rowsOf(name);
+        if (rows === undefined) return done(new Error(NO_VIEW), [], false);
+        rows.read(range, (error, found, finished) =>
+          done(error && new Error(`cannot read its disk (${error.message})`), found, finished),
+        );
+      },
+    };
+  }
+
+  private rowsOf(peer: PeerId, name: string, tries = READ_TRIES): RowReader {
+    return {
+      read: (range, done) => {
+        const [from, to] = [range.from.toString('hex'), range.to.toString('hex')];
+        this.ask(peer, { ask: 'read', name, from, to }, (answer) => {
+          const read = answer.startsWith(YES) ? parseRows(answer.slice(YES.length)) : answer;
+          if (typeof read === 'object') return done(null, read.rows, read.finished);
+          if (read !== NO_ANSWER || tries === 1 || !this.world.node.isUp(peer))
+            return done(new Error(read ?? 'has sent a garbled answer'), [], false);
+          this.context.clock.setTimer(READ_AGAIN_MS, () =>
+            this.rowsOf(peer, name, tries - 1).read(range, done),
+          );
+        });
+      },
+    };
+  }
+}

@@ -1,0 +1,114 @@
+import { constants } from 'node:buffer';
+import { type Entry, sizeOf } from '../../storage/engine/index.js';
+import { SLOTS } from '../../storage/values/index.js';
+
+/** The kind of a `Query` between nodes, from cluster level 5 on: frozen. Its payload is a `Question` as JSON. */
+export const SNAPSHOT_QUERY = 50;
+
+/** `name`: of one attempt at a cut, and of the views that it leaves. Rows' keys are in hex. */
+export type Question =
+  | { readonly ask: 'facts' }
+  | { readonly ask: 'pause'; readonly name: string; readonly ms: number }
+  | { readonly ask: 'view'; readonly name: string; readonly isEverybody: boolean }
+  | { readonly ask: 'resume' | 'keep' | 'close'; readonly name: string }
+  | { readonly ask: 'read'; readonly name: string; readonly from: string; readonly to: string };
+
+/** An answer is this and what was asked for, or a sentence that says why not. */
+export const YES = '+';
+/** The refusal that is nobody's fault: a pause was too short. */
+export const WRITTEN = 'was written to meanwhile';
+
+export function parseQuestion(payload: string): Question | undefined {
+  try {
+    return JSON.parse(payload) ?? undefined;
+  } catch {
+    return undefined;
+  }
+}
+
+/** Bits of a slot in a `Summary`. The node remembers all that it has accepted in the slot. */
+export const VOTES = 1;
+/** The slot's sum may not be that of its rows. */
+export const UNSUMMED = 2;
+/** flags:u8 a:u32 b:u32 */
+const SLOT_BYTES = 9;
+
+/** What a member tells of its view. */
+export class Summary {
+  constructor(
+    readonly epoch: number,
+    readonly marks: readonly number[],
+    private readonly slots: Buffer = Buffer.alloc(SLOTS * SLOT_BYTES),
+  ) {}
+
+  /** undefined: the text is garbled. */
+  static parse(text: string): Summary | undefined {
+    const end = text.indexOf('\n');
+    const [epoch, ...marks] = text.slice(0, end).split(' ').map(Number);
+    const slots = Buffer.from(text.slice(end + 1), 'latin1');
+    const isSound = slots.length === SLOTS * SLOT_BYTES && marks.every(Number.isFinite);
+    return isSound ? new Summary(epoch, marks, slots) : undefined;
+  }
+
+  get text(): string {
+    return `${[this.epoch, ...this.marks].join(' ')}\n${this.slots.latin1Slice()}`;
+  }
+
+  flag(slot: number, bits: number): void {
+    this.slots[slot * SLOT_BYTES] |= bits;
+  }
+
+  has(slot: number, bit: number): boolean {
+    return (this.slots[slot * SLOT_BYTES] & bit) !== 0;
+  }
+
+  setSum(slot: number, a: number, b: number): void {
+    this.slots.writeUInt32BE(b, this.slots.writeUInt32BE(a, slot * SLOT_BYTES + 1));
+  }
+
+  isEmpty(slot: number): boolean {
+    return !this.has(slot, UNSUMMED) && this.half(slot, 1) === 0 && this.half(slot, 5) === 0;
+  }
+
+  /** Whether both views have the same versions in the slot. */
+  equals(other: Summary, slot: number): boolean {
+    if (other === this) return true;
+    if (this.has(slot, UNSUMMED) || other.has(slot, UNSUMMED)) return false;
+    return this.half(slot, 1) === other.half(slot, 1) && this.half(slot, 5) === other.half(slot, 5);
+  }
+
+  private half(slot: number, at: number): number {
+    return this.slots.readInt32BE(slot * SLOT_BYTES + at);
+  }
+}
+
+/** finished:u8, then of each row length:u32 key length:u32 value. undefined: no string is so long. */
+export function rowsText(rows: readonly Entry[], finished: boolean): string | undefined {
+  const bytes = rows.reduce((sum, row) => sum + 8 + sizeOf(row), 1);
+  if (bytes + YES.length > constants.MAX_STRING_LENGTH) return undefined;
+  const out = Buffer.allocUnsafe(bytes);
+  let at = out.writeUInt8(finished ? 1 : 0);
+  for (const { key, value } of rows) {
+    out.set(key, out.writeUInt32BE(key.length, at));
+    at += 4 + key.length;
+    out.set(value, out.writeUInt32BE(value.length, at));
+    at += 4 + value.length;
+  }
+  return out.latin1Slice();
+}
+
+/** undefined: the text is garbled. */
+export function parseRows(text: string): { rows: Entry[]; finished: boolean } | undefined {
+  const bytes = Buffer.from(text, 'latin1');
+  const rows: Entry[] = [];
+  let at = 1;
+  while (at + 8 <= bytes.length) {
+    const keyEnd = at + 4 + bytes.readUInt32BE(at);
+    if (keyEnd + 4 > bytes.length) return undefined;
+    const end = keyEnd + 4 + bytes.readUInt32BE(keyEnd);
+    rows.push({ key: bytes.subarray(at + 4, keyEnd), value: bytes.subarray(keyEnd + 4, end) });
+    at = end;
+  }
+  const finished = bytes[0] === 1;
+  return at === bytes.length && (finished || rows.length > 0) ? { rows, finished } : undefined;
+}

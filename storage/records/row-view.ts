@@ -1,0 +1,125 @@
+import type { EngineIterator, Entry, Range, Stepped } from '../engine/index.js';
+import { SLOTS } from '../values/index.js';
+import { allElements, dataKeyFrom } from './key-layout.js';
+import type { RecordStore } from './record-store.js';
+
+const ROWS_AT_ONCE = 1000;
+const ZERO = Buffer.alloc(1);
+
+/** Rows of one moment, which may be read in any order and again. */
+export interface RowReader {
+  /** The first rows of a range of records, or of elements: one at least, unless `finished` says that there are no more. */
+  read(range: Range, done: Stepped): void;
+}
+
+/** The first possible key behind this one. */
+export function behindRow(key: Buffer): Buffer {
+  return Buffer.concat([key, ZERO]);
+}
+
+/** A walk over a range of a reader's rows. */
+export function walkOf(reader: RowReader, { from, to }: Range): Pick<EngineIterator, 'next' | 'close'> {
+  let at = from;
+  return {
+    next: (_, done) =>
+      reader.read({ from: at, to }, (error, rows, finished) => {
+        if (rows.length > 0) at = behindRow(rows.at(-1)!.key);
+        done(error, rows, finished);
+      }),
+    close: (done) => done(),
+  };
+}
+
+/** The records and elements that are in the log when it is made. It passes by the caches, and must be closed. */
+export class RowView implements RowReader {
+  private readonly records: Cursor;
+  private readonly elements: Cursor;
+
+  constructor(store: RecordStore) {
+    this.records = new Cursor(store, { from: dataKeyFrom(0), to: dataKeyFrom(SLOTS) });
+    this.elements = new Cursor(store, allElements());
+  }
+
+  read(range: Range, done: Stepped): void {
+    (range.from[0] === this.elements.range.from[0] ? this.elements : this.records).read(range, done);
+  }
+
+  close(): void {
+    this.records.close();
+    this.elements.close();
+  }
+}
+
+/** An iterator that seeks only when the rows it has read ahead do not reach the next range. */
+class Cursor {
+  private readonly iterator: EngineIterator;
+  /** `ahead` and then the iterator give all rows from this key on. */
+  private at: Buffer;
+  private ahead: Entry[] = [];
+  private isFinished = false;
+  private isClosed = false;
+  /** Reads that wait for the step under way; null: there is none. */
+  private waiting: (() => void)[] | null = null;
+
+  constructor(
+    store: RecordStore,
+    readonly range: Range,
+  ) {
+    this.iterator = store.iterate({ ...range, seeks: true });
+    this.at = range.from;
+  }
+
+  read(range: Range, done: Stepped): void {
+    if (this.isClosed) return done(new Error('the view is closed'), [], false);
+    if (this.waiting !== null) return void this.waiting.push(() => this.read(range, done));
+    this.moveTo(range.from);
+    if (this.ahead.length > 0 || this.isFinished) return this.give(range.to, done);
+    const waiting: (() => void)[] = [];
+    this.waiting = waiting;
+    this.iterator.next(ROWS_AT_ONCE, (error, rows, finished) => {
+      this.waiting = null;
+      this.ahead = rows;
+      this.isFinished = finished;
+      if (this.isClosed) this.iterator.close(() => {});
+      if (error === null) this.give(range.to, done);
+      else {
+        // Where a failed iterator stands is not known: the next read seeks.
+        this.at = this.range.to;
+        done(error, [], false);
+      }
+      for (const run of waiting) run();
+    });
+  }
+
+  close(): void {
+    if (!this.isClosed && this.waiting === null) this.iterator.close(() => {});
+    this.isClosed = true;
+  }
+
+  private moveTo(from: Buffer): void {
+    const order = from.compare(this.at);
+    this.at = from;
+    if (order === 0) return;
+    this.ahead = order < 0 ? [] : this.ahead.slice(countBefore(this.ahead, from));
+    if (order > 0 && (this.ahead.length > 0 || this.isFinished)) return;
+    this.isFinished = false;
+    this.iterator.seek(from);
+  }
+
+  private give(to: Buffer, done: Stepped): void {
+    const rows = this.ahead.splice(0, countBefore(this.ahead, to));
+    const isAll = this.ahead.length > 0 || this.isFinished;
+    this.at = isAll ? to : behindRow(rows.at(-1)!.key);
+    done(null, rows, isAll);
+  }
+}
+
+function countBefore(rows: readonly Entry[], key: Buffer): number {
+  let low = 0;
+  for (let high = rows.length; low < high; ) {
+    const middle = (low + high) >>> 1;
+    if (rows[middle].key.compare(key) < 0) low = middle + 1;
+    else high = middle;
+  }
+  return low;
+}
