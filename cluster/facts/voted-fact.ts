@@ -122,9 +122,9 @@ export class VotedFact implements NodePart {
     return false;
   }
 
-  /** `done(true)`: the peer has this node's value, or a newer one. */
+  /** `done(true)`: the peer has this node's value or a newer one, or this node has none to vouch for. */
   tell(peer: PeerId, done: (isKept: boolean) => void): void {
-    this.voter.fact.spreader.tell(peer, done);
+    this.voter.fact.spreader.tell(peer, (isKept) => done(isKept || !this.voter.isCaughtUp));
   }
 
   answer(question: string, reply: (answer: string) => void): void {

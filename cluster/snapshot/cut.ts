@@ -55,7 +55,7 @@ export class Cut {
     if (objection !== null) return this.done(objection);
     const topology = host.topology();
     const live = [topology.self, ...topology.peers].filter((member) => topology.alive[member] === 1);
-    const lack = lackOf(topology, (member) => live.includes(member));
+    const lack = this.lackOf(topology, (member) => live.includes(member));
     if (lack !== null) return this.done(`NOQUORUM ${lack} are reachable; no snapshot was taken`);
     const members = this.fittest(topology, live);
     const name = host.newName();
@@ -98,7 +98,7 @@ export class Cut {
       const isSlow = this.attempts >= WITHOUT_SLOW_FROM && topology.slow[member] === 1;
       if (!isSlow && (this.faults.get(member) ?? 0) < MAX_FAULTS) continue;
       const rest = members.filter((other) => other !== member);
-      if (lackOf(topology, (other) => rest.includes(other)) === null) members = rest;
+      if (this.lackOf(topology, (other) => rest.includes(other)) === null) members = rest;
     }
     return members;
   }
@@ -140,19 +140,19 @@ export class Cut {
     }
     const votes = (member: PeerId, slot: number): boolean =>
       summaries.get(member)?.has(topology.groupOf(slot), VOTES) === true;
-    const lack = lackOf(topology, votes);
+    const lack = this.lackOf(topology, votes);
     return lack === null ? summaries : `${lack} are reachable and complete`;
   }
-}
 
-/** Names a slot where too few replicas count; null: there is none. */
-function lackOf(topology: Topology, counts: (member: PeerId, slot: number) => boolean): string | null {
-  for (let slot = 0; slot < (topology.unsharded || topology.alone ? 1 : SLOTS); slot++) {
-    let count = 0;
-    for (const replica of topology.replicas(slot)) if (counts(replica, slot)) count++;
-    const needed = topology.majorityOf(slot);
-    if (count < needed)
-      return `${count} of ${needed} needed replicas${topology.unsharded ? '' : ` of slot ${slot}`}`;
+  /** Names a slot where too few replicas count; null: there is none. */
+  private lackOf(topology: Topology, counts: (member: PeerId, slot: number) => boolean): string | null {
+    for (let slot = 0; slot < (topology.unsharded || topology.alone ? 1 : SLOTS); slot++) {
+      let count = 0;
+      for (const replica of topology.replicas(slot)) if (counts(replica, slot)) count++;
+      const needed = topology.majorityOf(slot);
+      if (count < needed)
+        return `${count} of ${needed} needed replicas${topology.unsharded ? '' : ` of slot ${slot}`}`;
+    }
+    return null;
   }
-  return null;
 }

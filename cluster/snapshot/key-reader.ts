@@ -87,11 +87,11 @@ export class KeyReader {
     if (typeof stretch === 'string')
       return done(`ERR the snapshot cannot be completed: ${stretch}`, [], false);
     this.stretch = stretch;
-    this.fetch(stretch, () => this.mergeSome([], 0, done));
+    this.readRows(stretch, () => this.mergeSome([], 0, done));
   }
 
   /** Fetches rows of all sources, as far as each of them has been read. */
-  private fetch({ sources, end }: Stretch, done: () => void): void {
+  private readRows({ sources, end }: Stretch, done: () => void): void {
     const range = { from: this.from, to: dataKeyFrom(end) };
     let copies: Copy[] = [];
     let reached = range.to;

@@ -46,7 +46,7 @@ export class MemberView {
       pause.begin(this.name, ms);
       this.whenCalm(reply, () => this.whenLogged(reply, () => reply(YES)));
     };
-    if (!this.context.topology().alone && holds.current === null) return begin();
+    if (!this.mayRunLongCommands) return begin();
     // A long command is one step, though its pieces are logged one by one.
     holds.take(false, (hold) => {
       this.hold = hold;
@@ -101,6 +101,10 @@ export class MemberView {
     const { store, topology } = this.context;
     const own = node.coordinator.counters.writes + registers.held.taken + store.counters.failedCommits;
     return own + topology().epoch + (isEverybody ? 0 : node.replica.counters.applied);
+  }
+
+  private get mayRunLongCommands(): boolean {
+    return this.context.topology().alone || this.world.node.coordinator.holds.current !== null;
   }
 
   private get isCalm(): boolean {

@@ -31,7 +31,7 @@ it.runIf(OLDER)(
     }
     const [first] = nodes;
     await workload.through(async () => {
-      await becomes(first, ['INFO', 'ring'], /^ring_cluster_level:4\r\nring_mode:sharded\r$/m);
+      await becomes(first, ['INFO', 'ring'], /^ring_cluster_level:5\r\nring_mode:sharded\r$/m);
       expect(await first.command('KV.UNSHARD')).toBe('+OK\r\n');
       for (const one of nodes)
         await becomes(one, ['INFO', 'ring'], /^ring_phase:stable.*^ring_mode:unsharded/ms);

@@ -109,6 +109,27 @@ describe.each([
     await close(iterator);
   });
 
+  it('seeks forward and back in the same snapshot', async () => {
+    await write(engine, [...five, ['z', 'behind']]);
+    const iterator = engine.iterate({ from: bytes('a'), to: bytes('f'), seeks: true });
+    await write(engine, [['b', 'new']]);
+    iterator.seek(bytes('cc'));
+    expect(await next(iterator, 9)).toEqual(['d=D', 'e=E']);
+    iterator.seek(bytes('b'));
+    expect(await next(iterator, 1)).toEqual(['b=B']);
+    iterator.seek(bytes('ee'));
+    expect(await step(iterator, 1)).toEqual({ entries: [], finished: true });
+    await close(iterator);
+  });
+
+  it('does not keep the engine from closing while it rests', async () => {
+    await write(engine, five);
+    const iterator = engine.iterate({ from: bytes('a'), to: bytes('z') });
+    await engine.close();
+    await expect(step(iterator, 1)).rejects.toThrow('is closed');
+    await close(iterator);
+  });
+
   it('can be closed before the end', async () => {
     await write(engine, five);
     const iterator = engine.iterate({ from: bytes('a'), to: bytes('z') });

@@ -116,11 +116,9 @@ export class HeldIterator implements EngineIterator {
 
   constructor(
     private readonly whenOpen: (run: () => void) => void,
-    make: () => EngineIterator,
+    private readonly make: () => EngineIterator,
   ) {
-    whenOpen(() => {
-      this.real = make();
-    });
+    this.withReal(() => {});
   }
 
   next(max: number, done: Stepped): void {
@@ -136,8 +134,12 @@ export class HeldIterator implements EngineIterator {
   }
 
   private withReal(run: (real: EngineIterator) => void): void {
-    if (this.real === undefined) this.whenOpen(() => run(this.real!));
-    else run(this.real);
+    // Once it walks, it is treated like any other when the database is opened again another time.
+    if (this.real !== undefined) return run(this.real);
+    this.whenOpen(() => {
+      this.real ??= this.make();
+      run(this.real);
+    });
   }
 }
 

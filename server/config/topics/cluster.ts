@@ -69,7 +69,7 @@ export const CLUSTER = {
   'stream-share': row(
     integer(1, 100),
     '20',
-    "Share of a busy node's time that rebalancing may use, in percent, and at least 5000 records a second. Idle time is always used. 100 = clients wait.",
+    "Share of a busy node's time that rebalancing or a backup may use, in percent. Rebalancing also uses idle time, and moves at least 5000 records a second. 100 = clients wait.",
     mutable,
   ),
   'handover-min-writes': row(
