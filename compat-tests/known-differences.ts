@@ -198,10 +198,10 @@ export const knownDifferences: readonly KnownDifference[] = [
     ringkv: UNKNOWN_SUBCOMMAND,
   },
   {
-    what: 'SAVE, BGSAVE, BGREWRITEAOF, REPLICAOF',
-    reason: 'every acknowledged write is in the log already, and all nodes are equal',
-    script: 'LASTSAVE',
-    redis: /^:/,
+    what: 'FAILOVER',
+    reason: 'all nodes are equal',
+    script: 'FAILOVER',
+    redis: /^-ERR FAILOVER requires connected replicas/,
     ringkv: UNKNOWN,
   },
   {

@@ -132,7 +132,10 @@ describe('the flags of redis-server', () => {
     const line = '--bind 127.0.0.1 -::1 --loglevel warning --appendonly yes --save 60 1';
     const { values, notes } = load(line, {}, { RINGKV_HOST: '127.0.0.2' });
     expect(values).toMatchObject({ host: '127.0.0.1 -::1', logLevel: 'warn' });
-    expect(notes).toEqual(['settings of Redis without effect here: appendonly, save']);
+    expect(notes).toEqual([
+      'settings of Redis without effect here: appendonly, save',
+      'save takes no snapshots here: backup-interval schedules backups',
+    ]);
     const own = { port: '0', 'tls-cert-file': 'a.crt', 'tls-key-file': 'a.key', 'tls-auth-clients': 'no' };
     expect(load('--tls-port 6380', own).values).toMatchObject({ port: 6380, tls: 'yes' });
   });

@@ -32,7 +32,7 @@ const NOT_IN_INFO: LeftOut = [
   ],
   [
     'there are no forks',
-    'current_cow_* current_fork_perc current_save_* module_fork_* latest_fork_usec total_forks used_cpu_*_children',
+    'current_cow_* current_save_keys_total module_fork_* latest_fork_usec total_forks used_cpu_*_children',
   ],
   ['the log is not a file of Redis', 'aof_base_size aof_pending_bio_fsync aof_delayed_fsync'],
   [

@@ -103,6 +103,7 @@ export class ServerAssembly {
     const { node, store } = cluster;
     // The others first: what own clients still ask is best done without them turning to this node.
     this.frontend.blocking.stop();
+    const backupsEnded = this.frontend.backups.stop();
     this.frontend.server.scripts.long.stop();
     // A node that was taken out while it started has held its clients until now.
     this.frontend.listener.wakeAll();
@@ -120,6 +121,7 @@ export class ServerAssembly {
     // Not before: until then clients write, and may rely on the sync of every second.
     for (const timer of this.timers) clearInterval(timer);
     cluster.stop();
+    await backupsEnded;
     await opened.bus.transport.close();
     await new Promise<void>((resolve, reject) => {
       cluster.saveFacts((error) => (error ? reject(error) : resolve()));
@@ -241,6 +243,7 @@ export class ServerAssembly {
       this.markFormat().catch((error) => opened.log.error({ err: error }, 'the format could not be noted'));
       health.check(engine.health());
       compactor.look();
+      if (node.ready) void this.frontend.backups.schedule.look();
       opened.policyWatch.look(gossip.views());
       if (node.ready) ringMeter.sample(systemClock.elapsed(), node.topology, gossip.views());
     };

@@ -7,6 +7,7 @@ import type { RateLimitedLog } from '../cluster/transport/index.js';
 import type { Turn } from '../cluster/turn.js';
 import { jsonRow } from '../storage/records/index.js';
 import { DenialLog, usersOf } from './acl/index.js';
+import { Backups } from './backup/index.js';
 import { type ServerContext, SyncedCopies } from './call/index.js';
 import { commandTable } from './commands/index.js';
 import { BlockingCommands, Executor, RemoteCommands } from './exec/index.js';
@@ -54,6 +55,7 @@ export class Frontend {
   private readonly hotReads: HotReads;
   private readonly pause: Pause;
   private readonly sleep: Pause;
+  readonly backups: Backups;
   readonly server: ServerContext;
   readonly executor: Executor;
   readonly blocking: BlockingCommands;
@@ -74,6 +76,10 @@ export class Frontend {
     this.keyEvents = KeyEvents.of(this.subscribers, settings, cluster, this.keyspace);
     this.hotKeys = this.makeHotKeys();
     this.hotReads = this.makeHotReads();
+    this.backups = new Backups(
+      { cluster, clock, log: host.log, settings, server: () => this.server },
+      () => node.id,
+    );
     this.server = this.makeContext();
     this.executor = new Executor(this.server, node, () => joining.waitsFor, host.backPressure, clock.defer);
     this.blocking = new BlockingCommands(this.executor, host.blocking);
@@ -207,6 +213,7 @@ export class Frontend {
       memory: cluster.eviction,
       hotKeys: this.hotKeys,
       hotReads: this.hotReads,
+      backups: this.backups,
       scripts: this.makeScripts(),
       crossSlot: new CrossSlotWatch(cluster.crossSlotUses, settings.values),
       shardingObjection: () => (node.members.applicants.length > 0 ? cluster.autoSharding.objection : null),

@@ -4,6 +4,7 @@ import { join } from 'node:path';
 import { connect as connectTls } from 'node:tls';
 import { afterAll, beforeAll, describe, expect, it, onTestFailed } from 'vitest';
 import { type CertificateFiles, certificates } from '../harness/certificates.js';
+import { keysIn } from '../harness/rdb-keys.js';
 import { settles, until } from '../harness/waiting.js';
 import { type Block, guide, sections, topics } from '../operating/guide.js';
 import { Machines, numbered, type Said } from '../operating/machines.js';
@@ -35,6 +36,7 @@ const NOT_CARRIED_OUT: Readonly<Record<string, readonly string[]>> = {
     'What changes with the version',
   ],
   'export.test.ts and export-whole.test.ts have its cases': ['What an export holds'],
+  'bgsave.test.ts has its cases': ['Scheduled backups'],
   'passwords.test.ts has its cases': ['Passwords'],
   'acl.test.ts and cluster-users.test.ts have their cases': ['Users', 'Users in a cluster'],
 };
@@ -110,6 +112,7 @@ it('every topic of the guide is carried out under the workload, or has a reason 
     'Upgrading',
     'Replacing a dead machine',
     'Shrinking',
+    'Taking a backup',
     'Export and import',
   ]);
 });
@@ -211,6 +214,15 @@ withCluster(
       );
       expect(await machines.ended('10.0.0.4')).toBe(0);
       expect(await machines.members()).toEqual(numbered(1, 5));
+    });
+
+    procedure(['Taking a backup'], 'each of three ways makes a whole file', async () => {
+      await machines.command(FIRST, 'SET', 'before the backup', 'value');
+      const [backup] = await machines.carryOut(blocksOf('Taking a backup'));
+      expect(backup.text).toMatch(/\d+ keys backed up/);
+      await until(async () => /rdb_saves:1/.test(await machines.command(FIRST, 'INFO', 'persistence')));
+      for (const file of ['ringkv.rdb', 'copy.rdb', 'data/dump.rdb'])
+        expect(await keysIn(join(machines.folder.path, FIRST, file))).toContain('before the backup');
     });
 
     procedure(['Export and import'], 'an export brings back what FLUSHALL has deleted', async () => {

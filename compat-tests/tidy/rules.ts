@@ -65,14 +65,13 @@ const MAY_IMPORT: readonly (readonly [room: RegExp, allowed: RegExp])[] = [
     new RegExp(`^(server/|${PROTOCOL}|storage/values/|node:(crypto|buffer|module|zlib)$|@node-rs/xxhash$)`),
   ],
   // It takes dumps apart.
-  [
-    /^server\/operator\/restore-commands\.ts$/,
-    /^(server\/(operator|formats|rdb)\/|node:buffer$)/,
-  ],
+  [/^server\/operator\/restore-commands\.ts$/, /^(server\/(operator|formats|rdb)\/|node:buffer$)/],
+  // It checks a file, and stores it.
+  [/^server\/operator\/backup\.ts$/, /^(server\/(operator|formats|rdb)\/|storage\/folder\/|node:)/],
   // It knows the types by their names.
   [
     /^server\/operator\/export-source\.ts$/,
-    /^(server\/operator\/|storage\/values\/version-type\.ts$|node:|ioredis$)/,
+    /^(server\/(operator|formats)\/|storage\/values\/version-type\.ts$|node:|ioredis$)/,
   ],
   // A client of a running node, and nothing else.
   [/^server\/operator\//, /^(server\/(operator|formats)\/|node:|redis-parser$|ioredis$|commander$)/],

@@ -62,3 +62,16 @@ groups:
         annotations:
           summary: "1 of 100 {{ $labels.kind }}s on {{ $labels.instance }} takes {{ $value | humanizeDuration }}"
           action: "`SLOWLOG GET` and `LATENCY DOCTOR` show where the time goes."
+      - alert: RingKVBackupFails
+        expr: increase(ringkv_backup_failures_total[1h]) > 0
+        labels: { severity: warning }
+        annotations:
+          summary: "a backup at {{ $labels.instance }} has failed"
+          action: Its log says why. The backup before it is untouched.
+      - alert: RingKVBackupTooOld
+        # Silent where no backup was ever taken. A restarted node may have forgotten its last one.
+        expr: time() - max(max_over_time(ringkv_backup_last_success_timestamp_seconds[30d]) > 0) > 26 * 3600
+        labels: { severity: warning }
+        annotations:
+          summary: "the newest backup is {{ $value | humanizeDuration }} old"
+          action: Look at the job or the node that takes them. If backups are not daily, change the 26 hours.

@@ -1,5 +1,6 @@
 // What a call and the server offer to a command. Commands are written against this, and `exec/` provides it.
 
+export type { BackupCalls, BackupPiece } from './backups.js';
 export { awaitedBy, type BlockingSpec, type ParseAwaited } from './blocking-spec.js';
 export { type ClusterNode, clusterNode } from './cluster-node.js';
 export {

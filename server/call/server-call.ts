@@ -18,6 +18,7 @@ import type { Scripts } from '../scripts/index.js';
 import type { CrossSlotWatch } from '../sharding/index.js';
 import type { Call, CommandRow, CommandSpec, CommandTable } from '../table/index.js';
 import type { Tracking } from '../tracking/index.js';
+import type { BackupCalls } from './backups.js';
 import type { Keyspace } from './keyspace.js';
 import type { SyncedCopies } from './synced-copies.js';
 
@@ -95,6 +96,7 @@ export interface ServerContext {
   readonly hotReads: HotReads;
   readonly scripts: Scripts;
   readonly crossSlot: CrossSlotWatch;
+  readonly backups: BackupCalls;
   /** Why a node that wants to join has to wait for an operator; null: none has to. */
   shardingObjection(): string | null;
   /** A line that a script has for the server's log. */

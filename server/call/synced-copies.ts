@@ -72,7 +72,8 @@ export class SyncedCopies {
     this.syncHere((isSynced) => reply(isSynced ? String(this.elapsed() - this.startedAt) : ''));
   }
 
-  private syncHere(done: (isSynced: boolean) => void): void {
+  /** This node's log, with all writes so far. */
+  syncHere(done: (isSynced: boolean) => void): void {
     this.store.whenSettled((failure) => {
       if (failure !== null) done(false);
       else this.store.sync((error) => done(!error));

@@ -13,6 +13,15 @@ import { RoutingDetector } from './routing-detector.js';
 /** CLIENT REPLY modes; `skip-next` becomes `skip` for exactly one command. */
 export type ReplyMode = 'on' | 'off' | 'skip-next' | 'skip';
 
+interface SyncOptions {
+  /** It wants a file, and no writes after it. */
+  rdbOnly: boolean;
+  /** It takes a file whose length is not told beforehand. */
+  takesEndMark: boolean;
+  /** `rdb-filter-only`; null: everything. */
+  only: readonly 'functions'[] | null;
+}
+
 /**
  * What a connection carries between commands: everything CLIENT, HELLO, AUTH, SELECT and KV.CONSISTENCY can see or change.
  * The queue of replies and the parser are the session's own (`server/net/session.ts`).
@@ -64,6 +73,10 @@ export class ClientState {
   readonly lanes = new Lanes();
   /** MULTI and WATCH; set once, when the session is made. */
   transaction!: ClientTransaction;
+  /** REPLCONF: what SYNC is to send. */
+  syncOptions: SyncOptions | null = null;
+  /** Writes a part of an answer that is too long for memory, for a command that runs alone. `done` when the kernel has it, or never will. */
+  transfer: (bytes: Buffer, done: (error?: Error | null) => void) => void = () => {};
   /** Sends bytes that are no reply, `whenAnswered`. */
   push: (bytes: ReplyBytes, slots?: ReadonlySet<number> | null) => void = () => {};
   /**

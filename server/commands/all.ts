@@ -10,6 +10,7 @@ import { hashCommands } from './hashes/hashes.js';
 import { hyperloglogCommands } from './hyperloglog/hyperloglog.js';
 import { listCommands } from './lists/lists.js';
 import { pubsubCommands } from './pubsub/pubsub.js';
+import { backupCommand } from './ringkv/backup.js';
 import { casCommand } from './ringkv/cas.js';
 import { consistencyCommands } from './ringkv/consistency.js';
 import { hintCommands } from './ringkv/hints.js';
@@ -52,6 +53,7 @@ export function commandTable(renames: readonly Rename[] = []): CommandTable {
     ...siblingCommands,
     ...putCommands,
     casCommand,
+    backupCommand,
     ...consistencyCommands,
     importCommand,
     ...nodeCommands,

@@ -121,7 +121,7 @@ const IMMUTABLE: readonly Group[] = [
     anyText,
     `aof-rewrite-cpulist|aof_rewrite_cpulist= appenddirname=appendonlydir appendfilename=appendonly.aof
      bgsave-cpulist|bgsave_cpulist= bio-cpulist|bio_cpulist= cluster-config-file=nodes.conf cluster-port=0
-     dbfilename=dump.rdb enable-module-command=no enable-protected-configs=no io-threads=1 logfile= pidfile=
+     enable-module-command=no enable-protected-configs=no io-threads=1 logfile= pidfile=
      replicaof|slaveof= server-cpulist|server_cpulist= socket-mark-id=0 supervised=no syslog-facility=local0
      syslog-ident=redis unixsocket= unixsocketperm=0`,
   ],

@@ -38,6 +38,8 @@ export class IdleValues {
         notes.push(`${name} in ${source} is ignored: ${(error as Error).message}`);
       }
     }
+    if (this.get('save') !== '')
+      notes.push('save takes no snapshots here: backup-interval schedules backups');
     return notes;
   }
 }

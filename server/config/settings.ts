@@ -1,3 +1,4 @@
+import { resolve } from 'node:path';
 import { isServiceLink } from '../formats/index.js';
 import { beforeNul } from '../resp/index.js';
 import { rewriteConfigFile } from './config-file.js';
@@ -137,6 +138,8 @@ export class Settings {
 
   private shown(name: string): string {
     if (name === 'cluster-enabled') return this.values.clusterRedirects === 'yes' ? 'yes' : 'no';
+    // Backup scripts look for `dbfilename` there.
+    if (name === 'dir') return resolve(this.values.dir);
     const text = this.text(ownName(name));
     return REDIS_SETTINGS[name]?.show?.(text, this.values) ?? text;
   }

@@ -1,4 +1,5 @@
 import type { SettingRow } from './setting-row.js';
+import { BACKUPS } from './topics/backups.js';
 import { CLIENTS } from './topics/clients.js';
 import { CLUSTER } from './topics/cluster.js';
 import { EVICTION } from './topics/eviction.js';
@@ -17,6 +18,7 @@ export const SETTINGS = {
   ...CLIENTS,
   ...MEMORY,
   ...EVICTION,
+  ...BACKUPS,
   ...OBSERVING,
 } as const;
 

@@ -2,6 +2,7 @@
 // transactions, scripts and commands that wait.
 
 export { BlockingCommands } from './blocking/blocking-commands.js';
+export { CollectionView } from './collection-view.js';
 export type { CallOwner, CommandCall } from './command-call.js';
 export { Executor } from './executor.js';
 export { isLong } from './pieces/long-command.js';

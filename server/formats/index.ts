@@ -14,3 +14,4 @@ export { byScore, parseScore, type Scored, scoreText, storedScore, strtod } from
 export { isServiceLink } from './service-links.js';
 export { shownKey } from './shown-key.js';
 export { size, time } from './units.js';
+export { isPlainDefaultUser } from './user-line.js';

@@ -47,6 +47,28 @@ const FROM_INFO: readonly Source[] = [
   ['ringkv_row_cache_hits_total', 'counter', 'Memory', 'row_cache_hits', 'Records that were found there.'],
   ['ringkv_database_bytes', 'gauge', 'Persistence', 'disk_bytes', 'Size of the database on the disk.'],
   [
+    'ringkv_backups_running',
+    'gauge',
+    'Persistence',
+    'backups_in_progress',
+    'Backups under way at this node.',
+  ],
+  ['ringkv_backups_total', 'counter', 'Persistence', 'backups_completed', 'Backups completed at this node.'],
+  [
+    'ringkv_backup_failures_total',
+    'counter',
+    'Persistence',
+    'backups_failed',
+    'Backups that failed or were interrupted.',
+  ],
+  [
+    'ringkv_backup_last_success_timestamp_seconds',
+    'gauge',
+    'Persistence',
+    'backup_last_time',
+    'When the last complete backup at this node began; 0 = none is known.',
+  ],
+  [
     'ringkv_rocksdb_pending_compaction_bytes',
     'gauge',
     'Persistence',

@@ -3,14 +3,8 @@ import type { RecordStore } from '../../storage/records/index.js';
 import type { ServerContext } from '../call/index.js';
 import type { InfoFields } from './info-fields.js';
 
-/** Of a Redis with `save ""`, whose last save is its start: there are no snapshots, and nothing waits for one. */
-const NO_SNAPSHOTS = {
-  rdb_bgsave_in_progress: 0,
-  rdb_last_bgsave_status: 'ok',
-  rdb_last_bgsave_time_sec: -1,
-  rdb_current_bgsave_time_sec: -1,
-  rdb_saves: 0,
-  rdb_saves_consecutive_failures: 0,
+/** A backup forks no process, and a start reads no snapshot. */
+const NO_FORKS = {
   rdb_last_cow_size: 0,
   rdb_last_load_keys_expired: 0,
   rdb_last_load_keys_loaded: 0,
@@ -35,9 +29,8 @@ export function persistence(server: ServerContext, engine: StorageEngine, store:
   return {
     loading: 0,
     async_loading: 0,
-    rdb_changes_since_last_save: store.counters.committedRecords,
-    ...NO_SNAPSHOTS,
-    rdb_last_save_time: Math.floor(server.startedMs / 1000),
+    ...server.backups.figures(),
+    ...NO_FORKS,
     aof_enabled: 1,
     ...NO_REWRITES,
     aof_last_write_status: store.writeError === null ? 'ok' : 'err',

@@ -135,6 +135,15 @@ export class Connection {
     if (hasReplies && !this.ended) this.watcher?.answered();
   }
 
+  /** See `ClientState.transfer`. Its caller waits for each part, so the limit of unread output does not apply. */
+  transfer(bytes: Buffer, done: (error?: Error | null) => void): void {
+    if (this.session.hasReplies) this.write(this.session.takeReplies());
+    this.outbox.flush();
+    this.client.bytesOut += bytes.length;
+    this.stats.netOut += bytes.length;
+    this.socket.write(bytes, done);
+  }
+
   /** Closes once everything written has left. */
   end(): void {
     if (this.ended) return;

@@ -214,6 +214,7 @@ export class Listener implements SessionHost {
     this.clients.set(id, client);
     if (values.tcpKeepalive > 0) socket.setKeepAlive(true, values.tcpKeepalive * 1000);
     const own = connection;
+    client.transfer = (bytes, done) => own.transfer(bytes, done);
     socket.on('data', (chunk) => own.take(chunk));
     socket.on('end', () => own.inputEnded());
     socket.on('error', () => {});
@@ -224,6 +225,7 @@ export class Listener implements SessionHost {
       server.tracking.disable(client);
       server.stats.monitors.delete(client);
       server.subscribers.forget(client);
+      server.backups.forget(client);
     });
     return client;
   }

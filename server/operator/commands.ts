@@ -1,5 +1,6 @@
-import type { Command } from 'commander';
+import { type Command, Option } from 'commander';
 import {
+  backUpTo,
   checkSharding,
   exportAll,
   leave,
@@ -52,6 +53,14 @@ export function addOperatorCommands(program: Command, port: (text: string) => nu
   change('unshard', 'let every command, script and transaction take any keys').action((options) =>
     setMode(optionsOf(options), 'unsharded'),
   );
+  asking('backup <file>', 'write the whole cluster as it is now to an RDB file; - is standard output')
+    .addOption(
+      new Option(
+        '--format <format>',
+        "redis-7 is also for Valkey; without it the node's backup-format",
+      ).choices(['redis-8', 'redis-7']),
+    )
+    .action((file, options) => backUpTo(optionsOf(options), file, options.format));
   asking(
     'export',
     'write all keys, function libraries and users to standard output, as commands that bring them back: for `redis-cli --pipe`',

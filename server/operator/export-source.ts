@@ -1,6 +1,7 @@
 // What `ringkv export` asks of a server beside dumps.
 import { type Redis, ReplyError } from 'ioredis';
 import { HASH, LIST, SET, SORTED_SET } from '../../storage/values/index.js';
+import { isPlainDefaultUser } from '../formats/index.js';
 import { commandBytes } from './command-bytes.js';
 import { missingCommand } from './missing-command.js';
 import { patiently } from './patience.js';
@@ -8,8 +9,6 @@ import type { PlainValue } from './restore-commands.js';
 
 const UNKNOWN_COMMAND = /^ERR unknown command/;
 const SLOTS = 16_384;
-/** A default user that `requirepass` alone describes. The target of an import keeps its own. */
-const PLAIN_DEFAULT = /^user default on (nopass )?(sanitize-payload )?(#\w+ )?~\* &\* (alldbs )?\+@all$/;
 
 /** The reply, or the error with which the server refuses the command. */
 async function replyOrRefusal<T>(ask: () => Promise<T>): Promise<T | Error> {
@@ -83,7 +82,7 @@ export async function userCommands(
   const isDefault = (line: string): number => Number(line.startsWith('user default '));
   return (lines as Buffer[])
     .map((line) => line.latin1Slice())
-    .filter((line) => !PLAIN_DEFAULT.test(line))
+    .filter((line) => !isPlainDefaultUser(line))
     .sort((a, b) => isDefault(a) - isDefault(b))
     .map((line) => {
       const [, name, ...rules] = line.split(' ').map((word) => Buffer.from(word, 'latin1'));

@@ -99,6 +99,11 @@ export function checkSharding(options: OperatorOptions): Promise<void> {
   });
 }
 
+/** `ringkv backup`. */
+export function backUpTo(options: OperatorOptions, path: string, format: string | undefined): Promise<void> {
+  return told(async () => (await import('./backup.js')).backUp(options, path, format));
+}
+
 /** `ringkv export`. `withUsers`: see `userCommands`. */
 export function exportAll(options: OperatorOptions, withUsers: boolean | undefined): Promise<void> {
   return told(async () => {

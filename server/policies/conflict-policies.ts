@@ -81,14 +81,7 @@ export class ConflictPolicies {
 
   /** What is done about the concurrent versions of a record; null when there are none, the newest counts, or somebody has counted. */
   ofRecord(db: number, key: string, record: KeyRecord | null): ConflictPolicy | null {
-    if (
-      record === null ||
-      record instanceof SingleRecord ||
-      written(record.siblings).length < 2 ||
-      record.siblings.some((version) => isCounted(version) || isCollection(version.type) || isSketch(version))
-    )
-      return null;
-    return this.of(db, key);
+    return record !== null && hasRivals(record) ? this.of(db, key) : null;
   }
 
   /** Whether a key of that database may be there although its newest version is gone. */
@@ -112,6 +105,25 @@ export class ConflictPolicies {
     if (payload === null) this.refuse(live.length);
     this.counters.merged++;
     return { type: STRING, payload, expireAt: longestLife(live) };
+  }
+
+  /** For a backup, which has no client to refuse and counts no reads: where no value can be made, the newest that is alive. */
+  resolveOrNewest(
+    policy: ConflictPolicy,
+    versions: readonly Version[],
+    key: string,
+    now: number,
+  ): Value | undefined {
+    const { merged, conflicts } = this.counters;
+    try {
+      return this.resolve(policy, versions, key, now);
+    } catch (error) {
+      if (!(error instanceof ConflictError)) throw error;
+      const newest = versions.find((version) => isLive(version, now))!;
+      return { type: STRING, payload: textOf(newest)!, expireAt: newest.expireAt };
+    } finally {
+      Object.assign(this.counters, { merged, conflicts });
+    }
   }
 
   private call(
@@ -141,6 +153,15 @@ export class ConflictPolicies {
     this.counters.conflicts++;
     throw new ConflictError(versions);
   }
+}
+
+/** Whether it has concurrent versions that their type does not merge. */
+export function hasRivals(record: KeyRecord): boolean {
+  return (
+    !(record instanceof SingleRecord) &&
+    written(record.siblings).length >= 2 &&
+    !record.siblings.some((version) => isCounted(version) || isCollection(version.type) || isSketch(version))
+  );
 }
 
 /** When the last of them expires; 0: never. */

@@ -1,6 +1,6 @@
 // What a plain client sees of concurrent versions.
 
-export { ConflictPolicies, type ConflictPolicy, longestLife } from './conflict-policies.js';
+export { ConflictPolicies, type ConflictPolicy, hasRivals, longestLife } from './conflict-policies.js';
 export { isLive } from './is-live.js';
 export { loadPolicies, readModules } from './load-policies.js';
 export { PolicyWatch } from './policy-watch.js';

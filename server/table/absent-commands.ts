@@ -3,14 +3,10 @@
  * with `*` stands for all that begin so.
  */
 export const ABSENT_COMMANDS: readonly (readonly [names: string, why: string])[] = [
-  ['bgrewriteaof bgsave lastsave save', 'every acknowledged write is in the log already'],
-  ['failover psync replconf replicaof slaveof sync', 'a cluster replicates and fails over by itself'],
+  ['failover replicaof slaveof', 'a cluster replicates and fails over by itself'],
   ['cluster|migration cluster|syncslots trimslots', 'slots move by themselves when nodes come and go'],
   ['hotkeys hotkeys|*', '`KV.HOTKEYS` tells which keys are read most'],
-  ['latency|graph', 'the [metrics](monitoring.md) tell more'],
-  ['memory|purge', 'it is about the allocator of Redis'],
   ['module|load module|loadex module|unload', 'there are no modules'],
-  ['lolwut', 'it draws a picture of the version of Redis'],
   [
     'arcount ardel ardelrange arget argetrange argrep arinfo arinsert arlastitems arlen armget armset arnext arop arring arscan arseek arset',
     'arrays: not yet',

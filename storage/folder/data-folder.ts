@@ -263,6 +263,12 @@ async function makeFolder(dir: string): Promise<void> {
   }
 }
 
+/** Whether a node needs this name in its folder for itself. Some file systems ignore case. */
+export function isOwnName(name: string): boolean {
+  const lower = name.toLowerCase();
+  return lower === DATABASE || lower === IDENTITY_FILE || OF_NOBODY.has(lower) || BROKEN.test(lower);
+}
+
 /** Whether every user of the machine may look into the folder and its database. */
 export async function isOpenToAll(dir: string): Promise<boolean> {
   const modes = await Promise.all([dir, join(dir, DATABASE)].map(async (path) => (await stat(path)).mode));

@@ -1,4 +1,6 @@
 import type { ServerCommandSpec } from '../../call/index.js';
+import { time } from '../../formats/index.js';
+import { beforeNul } from '../../resp/index.js';
 import { type CommandRow, NO_KEYS, redisBuckets } from '../../table/index.js';
 import { container, helpRow } from '../container.js';
 
@@ -67,6 +69,30 @@ const doctor: ServerCommandSpec = {
   },
 };
 
+/** Characters of the longest bar. */
+const BAR_WIDTH = 40;
+
+const graph: ServerCommandSpec = {
+  ...COMMON,
+  name: 'latency|graph',
+  arity: 3,
+  summary: 'Draws the recorded delays of one kind as bars',
+  complexity: 'O(1)',
+  syntax: 'LATENCY GRAPH event',
+  run({ argv, reply, server, now }) {
+    const event = server.stats.latency.events.get(argv[2]);
+    if (event === undefined) return reply.error(`ERR No samples available for event '${beforeNul(argv[2])}'`);
+    const delays = event.samples.map(({ ms }) => ms);
+    const [low, high] = [Math.min(...delays), Math.max(...delays)];
+    const bars = event.samples.map(({ at, ms }) => {
+      const age = time(Math.floor(now / 1000) - at).padStart(8);
+      return `${age} ago ${'#'.repeat(Math.ceil((BAR_WIDTH * ms) / high))} ${ms} ms\n`;
+    });
+    const title = `${argv[2]} - high ${high} ms, low ${low} ms (all time high ${event.max} ms)`;
+    reply.verbatim('txt', `${title}\n${bars.join('')}`);
+  },
+};
+
 const reset: ServerCommandSpec = {
   ...COMMON,
   name: 'latency|reset',
@@ -116,6 +142,8 @@ function withSubcommands(row: CommandRow): CommandRow[] {
 const help = helpRow('latency', '2.8.13', [
   'DOCTOR',
   '    Sum up the recorded delays.',
+  'GRAPH <event>',
+  '    Draw the recorded delays of the <event> class.',
   'HISTORY <event>',
   '    Return time-latency samples for the <event> class.',
   'LATEST',
@@ -130,6 +158,7 @@ const help = helpRow('latency', '2.8.13', [
 
 export const latency = container('latency', 'Reports delays', '2.8.13', [
   doctor,
+  graph,
   history,
   latest,
   reset,

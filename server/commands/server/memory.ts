@@ -2,6 +2,7 @@ import { memoryOf } from '../../../storage/values/index.js';
 import type { ServerCommandSpec } from '../../call/index.js';
 import { parseInteger } from '../../formats/index.js';
 import { Errors } from '../../resp/index.js';
+import { NO_KEYS } from '../../table/index.js';
 import { container, helpRow } from '../container.js';
 import { memoryReports } from './memory-reports.js';
 
@@ -33,11 +34,27 @@ const usage: ServerCommandSpec = {
   },
 };
 
+const purge: ServerCommandSpec = {
+  name: 'memory|purge',
+  arity: 2,
+  flags: [],
+  keys: NO_KEYS,
+  since: '4.0.0',
+  group: 'server',
+  summary: 'Answers OK',
+  note: 'As in a Redis without jemalloc, it frees nothing',
+  complexity: 'O(1)',
+  syntax: 'MEMORY PURGE',
+  run: ({ reply }) => reply.ok(),
+};
+
 const help = helpRow('memory', '4.0.0', [
   'DOCTOR',
   '    Tell whether this node fits into its memory.',
   'MALLOC-STATS',
   '    Show the spaces of the JavaScript heap.',
+  'PURGE',
+  '    Do nothing: the garbage collector frees memory.',
   'STATS',
   '    Tell what the memory is used for.',
   'USAGE <key> [SAMPLES <count>]',
@@ -48,5 +65,6 @@ const help = helpRow('memory', '4.0.0', [
 export const memory = container('memory', 'Reports the use of memory', '4.0.0', [
   ...memoryReports,
   usage,
+  purge,
   help,
 ]);

@@ -1,6 +1,8 @@
 import type { ServerCommandSpec } from '../../call/index.js';
+import { parseInt64 } from '../../formats/index.js';
 import { beforeNul, Errors } from '../../resp/index.js';
 import { NO_KEYS } from '../../table/index.js';
+import { REDIS_VERSION, VERSION } from '../../version.js';
 
 const time: ServerCommandSpec = {
   name: 'time',
@@ -16,6 +18,23 @@ const time: ServerCommandSpec = {
     reply.array(2);
     reply.bulk(String(Math.floor(now / 1000)));
     reply.bulk(String((now % 1000) * 1000));
+  },
+};
+
+const lolwut: ServerCommandSpec = {
+  name: 'lolwut',
+  arity: -1,
+  flags: ['readonly', 'fast'],
+  keys: NO_KEYS,
+  since: '5.0.0',
+  group: 'server',
+  summary: 'Tells the version',
+  note: 'It draws no picture',
+  syntax: 'LOLWUT [VERSION version]',
+  run({ argv, reply }) {
+    if (argv.length >= 3 && argv[1].toLowerCase() === 'version' && parseInt64(argv[2]) === undefined)
+      return reply.error(Errors.notInteger);
+    reply.verbatim('txt', `RingKV ${VERSION}, Redis ver. ${REDIS_VERSION}\n`);
   },
 };
 
@@ -55,7 +74,7 @@ const debug: ServerCommandSpec = {
   },
 };
 
-/** Everything acknowledged is in the log, so SAVE, NOSAVE, NOW and FORCE end the same way: answered, synced, closed. */
+/** Everything acknowledged is in the log, so NOSAVE, NOW and FORCE end the same way, and so does a SAVE that fails: answered, synced, closed. */
 const shutdown: ServerCommandSpec = {
   name: 'shutdown',
   arity: -1,
@@ -64,6 +83,7 @@ const shutdown: ServerCommandSpec = {
   since: '1.0.0',
   group: 'server',
   summary: 'Stops this node cleanly',
+  note: 'SAVE writes `dbfilename` first. If that fails, the node logs why and stops: its data is on disk anyway',
   complexity: 'O(N) for N writes that are not yet on disk',
   syntax: 'SHUTDOWN [NOSAVE | SAVE] [NOW] [FORCE] [ABORT]',
   run(call) {
@@ -75,8 +95,14 @@ const shutdown: ServerCommandSpec = {
     if (!known || both || (abort && options.length > 1)) return reply.error(Errors.syntax);
     if (abort) return reply.error('ERR No shutdown in progress.');
     client.closeAfterReply = true;
-    server.shutdown();
+    if (!options.includes('save')) return server.shutdown();
+    const late = call.later();
+    const stop = (): void => {
+      late.done();
+      server.shutdown();
+    };
+    server.backups.save().then(stop, stop);
   },
 };
 
-export const processCommands: readonly ServerCommandSpec[] = [time, debug, shutdown];
+export const processCommands: readonly ServerCommandSpec[] = [time, lolwut, debug, shutdown];

@@ -1,4 +1,5 @@
 import type { ServerCommandSpec } from '../../call/index.js';
+import { backupCommands } from './backup.js';
 import { command } from './command.js';
 import { config } from './config.js';
 import { infoCommand } from './info.js';
@@ -9,6 +10,7 @@ import { monitorCommand } from './monitor.js';
 import { processCommands } from './process.js';
 import { roleCommand } from './role.js';
 import { slowlog } from './slowlog.js';
+import { syncCommands } from './sync.js';
 import { waitaof } from './waitaof.js';
 
 /** Commands about the server itself. */
@@ -24,4 +26,6 @@ export const serverCommands: readonly ServerCommandSpec[] = [
   slowlog,
   waitaof,
   ...processCommands,
+  ...backupCommands,
+  ...syncCommands,
 ];

@@ -1,0 +1,3 @@
+// Backups: a snapshot of the cluster as an RDB file, for `ringkv backup`, BGSAVE, `redis-cli --rdb` and the schedule.
+
+export { Backups } from './backups.js';

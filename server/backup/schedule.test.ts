@@ -1,0 +1,74 @@
+import { mkdirSync, mkdtempSync, readdirSync, rmSync, writeFileSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { afterEach, beforeEach, expect, it } from 'vitest';
+import { Schedule } from './schedule.js';
+
+let dir: string;
+let now: number;
+let isFull: boolean;
+let tries: number;
+beforeEach(() => {
+  dir = mkdtempSync(join(tmpdir(), 'ringkv-schedule-'));
+  [isFull, tries] = [false, 0];
+});
+afterEach(() => rmSync(dir, { recursive: true }));
+
+function daily(backupInterval = 86_400): Schedule {
+  return new Schedule({
+    values: { dir, backupDir: 'backups', backupInterval, backupKeep: 2 },
+    nodeId: () => '0123abcd99',
+    now: () => now,
+    log: { info() {}, warn() {}, error() {} },
+    async write(path, prepare) {
+      tries++;
+      await prepare();
+      if (isFull) throw new Error('the disk is full');
+      writeFileSync(path, '');
+    },
+  });
+}
+
+async function lookAt(schedule: Schedule, ...times: string[]): Promise<void> {
+  for (const time of times) {
+    now = Date.parse(`2027-01-${time}Z`);
+    await schedule.look();
+  }
+}
+
+const files = (): string[] => readdirSync(join(dir, 'backups')).sort();
+const own = (time: string): string => `ringkv-202701${time}00Z-0123abcd.rdb`;
+
+it('does nothing without an interval', async () => {
+  await lookAt(daily(0), '01T15:00');
+  expect(readdirSync(dir)).toEqual([]);
+});
+
+it('writes one backup in each period, however often the node restarts', async () => {
+  await lookAt(daily(), '01T15:00', '01T15:01');
+  const restarted = daily();
+  await lookAt(restarted, '01T23:59');
+  expect(restarted.newestMs).toBe(Date.parse('2027-01-01T15:00Z'));
+  await lookAt(restarted, '02T00:00', '02T15:00');
+  expect([tries, files()]).toEqual([2, [own('01T1500'), own('02T0000')]]);
+});
+
+it('deletes only its own files, and only once a newer one is whole', async () => {
+  const others = ['dump.rdb', `${own('01T0000')}.kept`, 'ringkv-20270101T000000Z-ffffffff.rdb'];
+  mkdirSync(join(dir, 'backups'));
+  for (const name of others) writeFileSync(join(dir, 'backups', name), '');
+  const schedule = daily();
+  await lookAt(schedule, '02T00:00', '03T00:00');
+  isFull = true;
+  await lookAt(schedule, '04T00:00', '04T00:04');
+  expect([tries, files()]).toEqual([3, [...others, own('02T0000'), own('03T0000')]]);
+  isFull = false;
+  await lookAt(schedule, '04T00:05');
+  expect(files()).toEqual([...others, own('03T0000'), own('04T0005')]);
+});
+
+it('goes on after a clock that was ahead, and keeps what it has just written', async () => {
+  const schedule = daily();
+  await lookAt(schedule, '20T00:00', '21T00:00', '02T00:00');
+  expect(files()).toEqual([own('02T0000'), own('21T0000')]);
+});

@@ -1,0 +1,54 @@
+import type { ServerCall, ServerCommandSpec } from '../../call/index.js';
+import { Errors, toWire } from '../../resp/index.js';
+import { NO_KEYS } from '../../table/index.js';
+import { backupError } from '../server/backup.js';
+
+/**
+ * What `ringkv backup` sends: BEGIN, NEXT until the last piece, and END once the file is stored. Unlike SYNC it can report
+ * progress, and say why a backup fails halfway.
+ *
+ * `KV.BACKUP NEXT` -> [bytes, keys so far, percent, notes]. The notes are null except in the last piece.
+ */
+export const backupCommand: ServerCommandSpec = {
+  name: 'kv.backup',
+  arity: -2,
+  flags: ['admin', 'noscript', 'no_multi'],
+  keys: NO_KEYS,
+  since: '0.11.0',
+  group: 'ringkv',
+  summary: 'Read a backup of the whole cluster piece by piece, as `ringkv backup` does',
+  complexity: 'O(N) for a piece of N bytes',
+  syntax: 'KV.BACKUP BEGIN [REDIS-8 | REDIS-7] | NEXT | END',
+  run(call) {
+    const { argv, client, reply, server } = call;
+    const [step, ...rest] = argv.slice(1).map((word) => word.toLowerCase());
+    const [format = server.settings.values.backupFormat] = rest;
+    if (rest.length > (step === 'begin' ? 1 : 0)) return reply.error(Errors.syntax);
+    if (step === 'next') return next(call);
+    if (step === 'end')
+      return server.backups.end(client) ? reply.ok() : reply.error('ERR no backup was read to its end');
+    if (step !== 'begin' || (format !== 'redis-8' && format !== 'redis-7')) return reply.error(Errors.syntax);
+    if (server.topology() === null) return reply.error(server.formingText());
+    server.backups.begin(client, format);
+    reply.ok();
+  },
+};
+
+function next(call: ServerCall): void {
+  const { reply, done } = call.later();
+  call.server.backups
+    .next(call.client)
+    .then(
+      ({ bytes, keys, percent, notes }) => {
+        reply.array(4);
+        reply.bulk(bytes.latin1Slice());
+        reply.integer(keys);
+        reply.integer(percent);
+        if (notes === null) return reply.null();
+        reply.array(notes.length);
+        for (const note of notes) reply.bulk(toWire(note));
+      },
+      (error: Error) => reply.error(backupError(error)),
+    )
+    .finally(done);
+}

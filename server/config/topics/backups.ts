@@ -1,0 +1,27 @@
+import { integer, oneOf, text } from '../kinds.js';
+import { mutable, row } from '../setting-row.js';
+
+const YEAR_S = 365 * 86_400;
+
+/** Where and when a node writes backups. No client may choose a path, or it could write anywhere. */
+export const BACKUPS = {
+  dbfilename: row(text(), 'dump.rdb', 'Name of the file in `dir` that `BGSAVE` and `SAVE` write.'),
+  'backup-format': row(
+    oneOf('redis-8', 'redis-7'),
+    'redis-8',
+    'Who can load backups besides RingKV: Redis 8, or also Redis 7 and Valkey.',
+    mutable,
+  ),
+  'backup-interval': row(
+    integer(0, YEAR_S),
+    '0',
+    'This node writes a backup of the whole cluster once in every such period, counted from midnight UTC in 1970; 0 = never.',
+    { mutable: true, unit: 's' },
+  ),
+  'backup-keep': row(integer(1, 100_000), '7', 'How many of its scheduled backups this node keeps.', mutable),
+  'backup-dir': row(
+    text('a folder', /./),
+    'backups',
+    'Folder for scheduled backups. A relative path starts at `dir`.',
+  ),
+} as const;
