@@ -1,5 +1,6 @@
 import { Command } from 'commander';
 import { RespConnection } from '../../compat-tests/harness/connection.js';
+import { PATIENT } from '../../compat-tests/workload/workload.js';
 import { fill, filledKey } from '../fill.js';
 import { UNKNOWN_KEYS } from '../loads.js';
 import { inTurn, measure, pairedRatio, VALUE_BYTES } from '../measure.js';
@@ -90,7 +91,7 @@ async function rate(nodes: number): Promise<string> {
 async function folder(nodes: number): Promise<string> {
   const bound = options.bound * MB;
   // The size is measured, not the speed: a busy machine must not end the run.
-  const settings = { ...cache(bound, LRU), 'request-timeout': '30000' };
+  const settings = { ...PATIENT, ...cache(bound, LRU) };
   const { last, most } = await churn(await started(ringkv(nodes, settings)), 20 * bound, options.value);
   return [last, most].map((bytes) => (bytes / bound).toFixed(1)).join(', ');
 }
