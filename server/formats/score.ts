@@ -20,12 +20,12 @@ export function parseScore(text: string): number | undefined {
 
 /** A decimal or hexadecimal number or an infinity; undefined for anything else. */
 export function strtod(text: string): number | undefined {
-  if (/^[-+]?(\d+\.?\d*|\.\d+)(e[-+]?\d+)?$/i.test(text)) return Number(text);
+  if (/^[-+]?(\d+(\.\d*)?|\.\d+)(e[-+]?\d+)?$/i.test(text)) return Number(text);
   const sign = text.startsWith('-') ? -1 : 1;
   if (/^[-+]?inf(inity)?$/i.test(text)) return sign * Number.POSITIVE_INFINITY;
-  const hex = /^[-+]?0x([\da-f]*)\.?([\da-f]*)(?:p([-+]?\d+))?$/i.exec(text);
-  if (hex === null || hex[1] + hex[2] === '') return undefined;
-  const [, whole, fraction, power = '0'] = hex;
+  const hex = /^[-+]?0x([\da-f]*)(?:\.([\da-f]*))?(?:p([-+]?\d+))?$/i.exec(text);
+  if (hex === null || hex[1] + (hex[2] ?? '') === '') return undefined;
+  const [, whole, fraction = '', power = '0'] = hex;
   return sign * Number(`0x${whole}${fraction}`) * 2 ** (Number(power) - 4 * fraction.length);
 }
 

@@ -4,6 +4,9 @@ import { ReadError } from '../file/read-error.js';
 import { HEADER, HEADER_BYTES, RdbParser } from '../file/read-rdb.js';
 import { type LoggedCommand, MOST_HELD_BYTES, readCommands, sizeOfCommand } from './read-commands.js';
 
+/** Hex digits with which a server ends a file that it sends without a length. `redis-cli --rdb -` passes them on. */
+const END_MARK_BYTES = 40;
+
 export type AofItem = RdbItem | LoggedCommand;
 
 /**
@@ -20,7 +23,9 @@ export async function* readAof(
   const preamble = new RdbParser(options);
   const rest = yield* batchesOf(preamble, whole);
   const offset = preamble.reader.position;
-  yield* wholeTransactions(readCommands(prepended(rest, whole), { ...options, offset }));
+  const [behind, commands] = await peeked(prepended(rest, whole), END_MARK_BYTES + 1);
+  if (behind.length === END_MARK_BYTES && /^[\da-f]+$/.test(behind.latin1Slice())) return;
+  yield* wholeTransactions(readCommands(commands, { ...options, offset }));
 }
 
 const isNamed = ({ argv: [name] }: LoggedCommand, expected: string): boolean =>

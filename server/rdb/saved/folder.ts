@@ -12,7 +12,14 @@ export interface FileNames {
   readonly aof: string;
 }
 
+export interface Choice {
+  readonly path: string;
+  /** undefined: there was no other. */
+  readonly why?: string;
+}
+
 const USUAL: FileNames = { rdb: 'dump.rdb', aofFolder: 'appendonlydir', aof: 'appendonly.aof' };
+const AOF_PART = /\.\d+\.(base|incr)\.(aof|rdb)$/;
 /** Redis writes its RDB file a moment after the last write to its AOF when it stops, and then both hold the same. */
 const SAME_MOMENT_MS = 2000;
 
@@ -22,10 +29,21 @@ export async function savedIn(
   names: FileNames,
 ): Promise<{ readonly rdb: string | undefined; readonly aof: string | undefined }> {
   const manifest = join(folder, names.aofFolder, `${names.aof}.manifest`);
-  return {
-    rdb: await ifFile(join(folder, names.rdb)),
-    aof: (await ifFile(manifest)) ?? (await ifFile(join(folder, names.aof))),
-  };
+  const aof = (await ifFile(manifest)) ?? (await ifFile(join(folder, names.aof)));
+  return { rdb: await ifFile(join(folder, names.rdb)), aof };
+}
+
+/** To be called where no AOF was found: its writes must not be left behind without a word. */
+export async function refuseOrphans(aofFolder: string): Promise<void> {
+  if ((await namesIn(aofFolder)).some((name) => AOF_PART.test(name)))
+    throw new ReadError('foreign', undefined, 'it holds parts of an AOF, but not its manifest', aofFolder);
+}
+
+function namesIn(folder: string): Promise<string[]> {
+  return readdir(folder).catch((error: NodeJS.ErrnoException) => {
+    if (error.code === 'ENOENT' || error.code === 'ENOTDIR') return [];
+    throw error;
+  });
 }
 
 async function ifFile(path: string): Promise<string | undefined> {
@@ -56,15 +74,15 @@ export async function filesOf(manifest: string): Promise<string[]> {
  * The file to read in a `dir` or an `appendonlydir` whose settings are unknown, and why if there was a choice. An AOF has the writes since the last
  * save, unless it was switched off: then the RDB file is younger.
  */
-export async function chooseIn(folder: string): Promise<{ readonly path: string; readonly why?: string }> {
+export async function chooseIn(folder: string): Promise<Choice> {
   const usual = await savedIn(folder, USUAL);
   const aof =
     usual.aof ??
     (await onlyIn(folder, '.manifest')) ??
     (await onlyIn(join(folder, USUAL.aofFolder), '.manifest')) ??
     (await onlyIn(folder, '.aof'));
-  // Those of an AOF's base, and Redis's unfinished ones, are no copies of the whole.
-  const rdb = usual.rdb ?? (await onlyIn(folder, '.rdb', /\.base\.rdb$|^temp-/));
+  if (aof === undefined) for (const one of [folder, join(folder, USUAL.aofFolder)]) await refuseOrphans(one);
+  const rdb = usual.rdb ?? (await onlyIn(folder, '.rdb'));
   if (aof === undefined || rdb === undefined) {
     const path = aof ?? rdb;
     if (path !== undefined) return { path };
@@ -75,6 +93,11 @@ export async function chooseIn(folder: string): Promise<{ readonly path: string;
       folder,
     );
   }
+  return younger(rdb, aof);
+}
+
+/** Of an RDB file and an AOF. */
+export async function younger(rdb: string, aof: string): Promise<Choice> {
   const parts = aof.endsWith('.manifest') ? await filesOf(aof) : [aof];
   const writtenAt = (await stat(parts.at(-1)!)).mtimeMs;
   return (await savedAt(rdb)) > writtenAt + SAME_MOMENT_MS
@@ -82,17 +105,10 @@ export async function chooseIn(folder: string): Promise<{ readonly path: string;
     : { path: aof, why: `${rdb} is no younger` };
 }
 
-/** The path of the one file with this ending. A part of an AOF never counts: without its manifest it is no whole. */
-async function onlyIn(
-  folder: string,
-  ending: string,
-  but = /\.(base|incr)\.aof$|^temp-/,
-): Promise<string | undefined> {
-  const names = await readdir(folder).catch((error: NodeJS.ErrnoException) => {
-    if (error.code === 'ENOENT' || error.code === 'ENOTDIR') return [];
-    throw error;
-  });
-  const found = names.filter((name) => name.endsWith(ending) && !but.test(name));
+/** The path of the one file with this ending. Parts of an AOF, and the files that Redis is still writing, do not count. */
+async function onlyIn(folder: string, ending: string): Promise<string | undefined> {
+  const isWhole = (name: string): boolean => !AOF_PART.test(name) && !name.startsWith('temp-');
+  const found = (await namesIn(folder)).filter((name) => name.endsWith(ending) && isWhole(name));
   return found.length === 1 ? ifFile(join(folder, found[0])) : undefined;
 }
 
