@@ -44,6 +44,15 @@ way('A file', async (machine) => {
   return machine.ringPort;
 });
 
+way(
+  'A folder',
+  async (machine) => {
+    await machine.carryOut('A folder');
+    return machine.redisPort;
+  },
+  'appendonly yes',
+);
+
 it('has no other ways with commands', () => {
   expect([...waysFromRedis().keys()]).toEqual(carriedOut);
 });

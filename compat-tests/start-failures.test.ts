@@ -169,22 +169,16 @@ describe('a start that cannot be', () => {
     await expect.poll(() => cluster.output).toContain("node 1: ringkv: maxmemory-policy is 'oldest'");
   });
 
-  it('says how to move in when its folder holds the data of a Redis', async () => {
-    writeFileSync(join(folder.path, 'dump.rdb'), '');
-    expect((await startWith({ dir: folder.path })).said).toMatch(/does not load \S*dump\.rdb.*ringkv export/);
-  });
-
   it.each([
     ['server', 'dump.rdb', []],
-    ['cluster', 'dump.rdb', ['--nodes', '1']],
-    ['cluster', 'redis/appendonlydir', ['--nodes', '1', '--dir', 'redis']],
+    ['cluster', 'appendonlydir', ['--nodes', '1']],
   ])('%s says that it starts empty beside %s', async (command, name, flags) => {
     mkdirSync(join(folder.path, name), { recursive: true });
     const argv = [MAIN, command, '--port', String(port), ...flags];
     const started = new TestProcess(process.execPath, argv, {}, folder.path);
     await started.says(/listening on/).finally(() => started.stop());
     expect(started.output).toMatch(
-      new RegExp(`starts empty: RingKV does not load \\S*${name}.*ringkv export`),
+      new RegExp(`starts empty: \\S*${name} lies outside the data folder.*ringkv import`),
     );
   });
 

@@ -24,6 +24,7 @@ import {
   type OpenDatabase,
   systemClock,
   systemRandom,
+  unloadedNote,
 } from './process/index.js';
 import { LOOK_EVERY_MS, type openCertificates } from './tls/index.js';
 
@@ -56,6 +57,9 @@ export class ServerAssembly {
   private readonly timers: NodeJS.Timeout[] = [];
   private clientPort: number;
   private http: HttpPort | undefined;
+  private firstLoad: { stop(): void } | undefined;
+  /** Resolves when this node has loaded the files of a Redis, or has none to load. */
+  loaded = Promise.resolve();
 
   constructor(private readonly opened: Opened) {
     const { settings, log } = opened;
@@ -63,12 +67,14 @@ export class ServerAssembly {
     this.limitedLog = new RateLimitedLog(log, systemClock);
     this.cluster = this.makeCluster();
     this.frontend = this.makeFrontend();
+    this.frontend.server.origin.isUndecided = opened.database.folder.load !== undefined;
   }
 
   /** Lets clients in, and talks to the others. Resolves with the port for clients. */
   async start(): Promise<number> {
     const { values } = this.opened.settings;
     const { listener, remote, server } = this.frontend;
+    const load = await this.prepareLoad();
     // Before the node talks to others: from then on nothing may fail, or dots would have been issued by a start that failed.
     this.clientPort = await listener.listen(values.host, values.port, values.tcpBacklog);
     this.cluster.start(
@@ -77,7 +83,24 @@ export class ServerAssembly {
     );
     this.startTimers();
     if (values.httpPort >= 0) await this.openHttp();
+    if (load !== undefined) this.loaded = load();
     return this.clientPort;
+  }
+
+  /** What loads the files of a Redis, if this node may have to. Its code is loaded only then. */
+  private async prepareLoad(): Promise<(() => Promise<void>) | undefined> {
+    const { settings, database, log, exit } = this.opened;
+    const { server, listener } = this.frontend;
+    const { folder } = database;
+    if (folder.load === undefined) {
+      const note = server.origin.fact.value.isLoaded ? undefined : await unloadedNote(settings.values);
+      if (note !== undefined) log.warn({}, note);
+      return undefined;
+    }
+    const { FirstLoad } = await import('./process/first-load.js');
+    const firstLoad = new FirstLoad({ server, listener, node: this.cluster.node, folder, log, exit });
+    this.firstLoad = firstLoad;
+    return () => firstLoad.run();
   }
 
   /** Its code is loaded only where it is asked for. */
@@ -101,6 +124,7 @@ export class ServerAssembly {
     const { cluster, opened } = this;
     const { folder, engine } = opened.database;
     const { node, store } = cluster;
+    this.firstLoad?.stop();
     // The others first: what own clients still ask is best done without them turning to this node.
     this.frontend.blocking.stop();
     const backupsEnded = this.frontend.backups.stop();
@@ -158,6 +182,8 @@ export class ServerAssembly {
       replaces: values.replace,
       outlived: (by) => {
         folder.outlive(by);
+        // With a fixed `node-id`, only this tells an emptied member from a founder.
+        if (folder.load === 'due') folder.markLoad(undefined).catch(() => {});
         restart(
           'its data folder is older than what other nodes have seen of it: it goes on under a new incarnation',
         );
@@ -168,6 +194,7 @@ export class ServerAssembly {
       isNamed: values.announceHost !== '',
       clientAddress: () => `${bus.host}:${this.clientPort}`,
       saved: saved.facts,
+      hasFilesToLoad: () => folder.load !== undefined,
       shownByPolicy: {
         concerns: (db) => policies.concerns(this.frontend.keyspace.numberOf(db)),
         isShown: (db, key, record, now) =>

@@ -8,7 +8,7 @@ import type { Turn } from '../cluster/turn.js';
 import { jsonRow } from '../storage/records/index.js';
 import { DenialLog, usersOf } from './acl/index.js';
 import { Backups } from './backup/index.js';
-import { type ServerContext, SyncedCopies } from './call/index.js';
+import { Origin, type ServerContext, SyncedCopies } from './call/index.js';
 import { commandTable } from './commands/index.js';
 import { BlockingCommands, Executor, RemoteCommands } from './exec/index.js';
 import { HotKeys, HotReads } from './hot-keys/index.js';
@@ -39,7 +39,7 @@ export interface FrontendHost
   readonly random: Random;
   readonly log: Log;
   readonly limitedLog: RateLimitedLog;
-  readonly saved: Pick<SavedRows, 'databases' | 'libraries' | 'config'>;
+  readonly saved: Pick<SavedRows, 'databases' | 'libraries' | 'config' | 'origin'>;
   readonly policies: ConflictPolicies;
   readonly backPressure: Pick<BackPressure, 'holds' | 'pace'>;
 }
@@ -163,6 +163,20 @@ export class Frontend {
     return hotReads;
   }
 
+  private makeOrigin(): Origin {
+    const { cluster, settings, saved } = this.host;
+    const { node, store } = cluster;
+    const origin = new Origin(saved.origin, {
+      node,
+      store,
+      settings,
+      loaders: () => node.membership.loaders,
+    });
+    node.addPart(origin);
+    node.addPart(origin.fact);
+    return origin;
+  }
+
   private makeScripts(): Scripts {
     const { cluster, settings, saved, clock } = this.host;
     const { node, store } = cluster;
@@ -215,6 +229,7 @@ export class Frontend {
       hotReads: this.hotReads,
       backups: this.backups,
       scripts: this.makeScripts(),
+      origin: this.makeOrigin(),
       crossSlot: new CrossSlotWatch(cluster.crossSlotUses, settings.values),
       shardingObjection: () => (node.members.applicants.length > 0 ? cluster.autoSharding.objection : null),
       logOfScript: (text, isWarning) => log[isWarning ? 'warn' : 'info']({ from: 'script' }, text),

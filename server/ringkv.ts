@@ -29,6 +29,8 @@ export interface RunningServer {
   readonly node: Node;
   /** How long the start took. */
   readonly seconds: number;
+  /** See `ServerAssembly.loaded`. */
+  readonly loaded: Promise<void>;
   /** Answers what is under way, syncs, closes. */
   stop(): Promise<void>;
 }
@@ -113,6 +115,7 @@ async function assemble(
     busPort: bus.port,
     node: server.cluster.node,
     seconds: (performance.now() - beganAt) / 1000,
+    loaded: server.loaded,
     stop: () => server.stop(),
   };
 }

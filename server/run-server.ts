@@ -22,7 +22,10 @@ export async function runServer(
   const log = makeLogger(values);
   for (const note of settings.notes) log.warn(note);
   // Redis would load what lies in the folder in which it is started.
-  const unloaded = settings.isDefault('dir') && !existsSync(values.dir) ? redisFilesNote(['.']) : undefined;
+  const unloaded =
+    settings.isDefault('dir') && settings.isDefault('load-from') && !existsSync(values.dir)
+      ? redisFilesNote('.')
+      : undefined;
   if (unloaded !== undefined) log.warn(`this node starts empty: ${unloaded}`);
   settings.onSet(['cache-size', 'row-cache-size'], () => {
     for (const note of overBudget(values)) log.warn(note);
@@ -65,7 +68,10 @@ export async function runServer(
   const start = async (): Promise<void> => {
     running = await startServer(settings, log, (code, reason) => stop(reason, code), restart);
     greet(log, settings, running);
-    started(running.port);
+    const { port, loaded } = running;
+    // A member of a cluster cannot load before the others are started.
+    if (values.seeds.length === 0) await loaded;
+    started(port);
   };
   const fail = (error: unknown): void => {
     log.fatal(startFailure(error, settings));

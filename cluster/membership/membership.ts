@@ -49,6 +49,8 @@ export interface Greeting {
   readonly stopping?: boolean;
   /** It coordinates all slots that it is a replica of (`cluster/handover`). */
   readonly preferred?: boolean;
+  /** Its folder is new, and has files of a Redis that are not loaded yet. */
+  readonly loads?: boolean | undefined;
   /** Of the ring it goes by; 0: of none yet. */
   readonly epoch: number;
   /** Which cluster that is: made of the names in its first ring; '' while there is none. */
@@ -263,6 +265,14 @@ export class Membership {
       cluster: this.clusterName,
       levels: { current: this.level, supported: this.supportedLevel },
     };
+  }
+
+  /** Ids of the founders that say they have files to load; none once the ring has changed. A new disk in a founder's place has another id. */
+  get loaders(): readonly string[] {
+    return (this.ring?.epoch === 1 ? this.ring.current : []).flatMap(({ name, nodeId }) => {
+      const greeting = this.greetingOf(name);
+      return greeting?.loads === true && greeting.nodeId === nodeId ? nodeId : [];
+    });
   }
 
   /** The latest of the node of that name. */

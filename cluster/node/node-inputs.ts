@@ -52,5 +52,7 @@ export interface NodeInputs {
    * stop.
    */
   readonly lostSome: () => void;
+  /** See `Greeting.loads`. */
+  readonly hasFilesToLoad?: () => boolean;
   readonly shownByPolicy?: ShownByPolicy;
 }

@@ -95,7 +95,7 @@ export class Node {
 
   constructor(
     private readonly context: NodeContext,
-    private readonly membership: Membership,
+    readonly membership: Membership,
     readonly hlc: HybridClock,
     own: OwnWriters,
     private readonly turn: Turn,

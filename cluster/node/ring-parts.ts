@@ -38,6 +38,7 @@ export function ownMembership(inputs: NodeInputs, marks: FolderMarks): Membershi
         rack,
         weight,
         sharding,
+        loads: inputs.hasFilesToLoad?.() || undefined,
       },
       shared: { replicas, vnodes, databases, sloppy: sloppy ? 'yes' : 'no', format: 2, ...prefixes },
     }),

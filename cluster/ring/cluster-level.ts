@@ -27,6 +27,8 @@ export const ClusterLevel = {
   Eviction: 4,
   /** A member syncs its log when it is asked to (`server/call/synced-copies.ts`). */
   LogSyncs: 4,
+  /** Members share where the first data came from, and whether it is still being loaded (`server/call/origin.ts`). */
+  Origin: 5,
   /** Members note the marks of each other's folders, so tombstones may go soon (`membership/folder-marks.ts`). */
   FolderMarks: 4,
   /** Members keep views of their rows for a node that takes a snapshot (`cluster/snapshot`). */

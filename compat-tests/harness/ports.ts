@@ -5,6 +5,7 @@ import { createServer } from 'node:net';
 /** Below those that the system gives to outgoing connections, and to servers that ask for port 0. */
 const FIRST_PORT = 20_000;
 const END_PORT = 32_768;
+const BUS_PORT_OFFSET = 10_000;
 
 /** Ports of 127.0.0.1 that nobody listens on. They stay free for this process, also while a server on them is down. */
 export async function freePorts(count: number): Promise<number[]> {
@@ -14,6 +15,16 @@ export async function freePorts(count: number): Promise<number[]> {
     if ((await reserve(port)) && (await mayListen(port))) ports.push(port);
   }
   return ports;
+}
+
+/** The first of so many free ports in a row, whose ports for the bus are free too: for `ringkv cluster`. */
+export async function freeClusterPorts(count: number): Promise<number> {
+  const isFree = async (port: number): Promise<boolean> => (await reserve(port)) && (await mayListen(port));
+  for (;;) {
+    const first = randomInt(FIRST_PORT, END_PORT - BUS_PORT_OFFSET - count);
+    const ports = Array.from({ length: count }, (_, i) => [first + i, first + i + BUS_PORT_OFFSET]).flat();
+    if ((await Promise.all(ports.map(isFree))).every(Boolean)) return first;
+  }
 }
 
 /** Holds the UDP port of that number until this process ends, by which other tests know that it is taken. */

@@ -9,6 +9,7 @@ export {
   refuseTooManyAdded,
 } from './collection-bounds.js';
 export type { Keyspace, ScanItem } from './keyspace.js';
+export { isOrigin, LOADING_FILES, ORIGIN, ORIGIN_ROW, Origin, type OriginFacts } from './origin.js';
 export {
   type Awaited,
   type BlockingCalls,

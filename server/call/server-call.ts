@@ -20,6 +20,7 @@ import type { Call, CommandRow, CommandSpec, CommandTable } from '../table/index
 import type { Tracking } from '../tracking/index.js';
 import type { BackupCalls } from './backups.js';
 import type { Keyspace } from './keyspace.js';
+import type { Origin } from './origin.js';
 import type { SyncedCopies } from './synced-copies.js';
 
 /** A reply that comes later. It holds the command's place in the reply order; the connection's next commands wait. */
@@ -97,6 +98,7 @@ export interface ServerContext {
   readonly scripts: Scripts;
   readonly crossSlot: CrossSlotWatch;
   readonly backups: BackupCalls;
+  readonly origin: Origin;
   /** Why a node that wants to join has to wait for an operator; null: none has to. */
   shardingObjection(): string | null;
   /** A line that a script has for the server's log. */

@@ -43,6 +43,8 @@ export class ClientState {
   readonlyMode = false;
   /** KV.IMPORT: it is never redirected, and its transactions may span slots. */
   isImporting = false;
+  /** The node's own connection that loads the files of a Redis at its start. No check for clients applies to it. */
+  isLoader = false;
   /** Whether it sends its keys to the nodes that coordinate them: then it can follow a MOVED. */
   routing = new RoutingDetector();
   readLevel: Level = DEFAULT;

@@ -22,6 +22,7 @@ import { repairCommands } from './ringkv/repair.js';
 import { ringCommands } from './ringkv/ring.js';
 import { ringChangeCommands } from './ringkv/ring-changes.js';
 import { siblingCommands } from './ringkv/siblings.js';
+import { standaloneCommand } from './ringkv/standalone.js';
 import { scriptCommands } from './scripts/scripts.js';
 import { serverCommands } from './server/server.js';
 import { setCommands } from './sets/sets.js';
@@ -59,6 +60,7 @@ export function commandTable(renames: readonly Rename[] = []): CommandTable {
     ...nodeCommands,
     ...repairCommands,
     ...hintCommands,
+    standaloneCommand,
     ...ringCommands,
     ...ringChangeCommands,
     ...hotKeyCommands,

@@ -35,7 +35,7 @@ type Group = readonly [check: Check, settings: string];
 const MUTABLE: readonly Group[] = [
   [
     onOff,
-    `activedefrag=no activerehashing=yes aof-load-truncated=yes aof-rewrite-incremental-fsync=yes
+    `activedefrag=no activerehashing=yes aof-rewrite-incremental-fsync=yes
      aof-timestamp-enabled=no aof-use-rdb-preamble=yes appendonly=yes aof-disable-auto-gc=no
      cluster-allow-pubsubshard-when-down=yes cluster-allow-reads-when-down=no cluster-allow-replica-migration=yes
      cluster-replica-no-failover|cluster-slave-no-failover=no cluster-require-full-coverage=yes
@@ -119,7 +119,7 @@ const IMMUTABLE: readonly Group[] = [
   ],
   [
     anyText,
-    `aof-rewrite-cpulist|aof_rewrite_cpulist= appenddirname=appendonlydir appendfilename=appendonly.aof
+    `aof-rewrite-cpulist|aof_rewrite_cpulist=
      bgsave-cpulist|bgsave_cpulist= bio-cpulist|bio_cpulist= cluster-config-file=nodes.conf cluster-port=0
      enable-module-command=no enable-protected-configs=no io-threads=1 logfile= pidfile=
      replicaof|slaveof= server-cpulist|server_cpulist= socket-mark-id=0 supervised=no syslog-facility=local0

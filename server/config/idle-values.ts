@@ -12,6 +12,10 @@ export class IdleValues {
     return this.texts.get(name) ?? IDLE_SETTINGS.get(name)!.byDefault;
   }
 
+  isSet(name: string): boolean {
+    return this.texts.has(name);
+  }
+
   /** Throws if Redis would refuse the value, or if it promises what RingKV does not do. */
   set(name: string, value: string, values: SettingValues): void {
     const text = IDLE_SETTINGS.get(name)!.check(value);

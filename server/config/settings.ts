@@ -256,6 +256,16 @@ export class Settings {
     return this.put(name, value);
   }
 
+  /** It has this value unless somebody has set it. */
+  changeDefault(name: SettingName, value: string): void {
+    if (this.isDefault(name)) this.put(name, value);
+  }
+
+  /** `appendonly`, which says only which files a new node loads; undefined: nobody has set it. */
+  get appendOnly(): boolean | undefined {
+    return this.idle.isSet('appendonly') ? this.idle.get('appendonly') === 'yes' : undefined;
+  }
+
   /** Whether nobody has set it. */
   isDefault(name: SettingName): boolean {
     return !this.given.has(name) && !this.changed.has(name);

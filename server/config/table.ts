@@ -3,6 +3,7 @@ import { BACKUPS } from './topics/backups.js';
 import { CLIENTS } from './topics/clients.js';
 import { CLUSTER } from './topics/cluster.js';
 import { EVICTION } from './topics/eviction.js';
+import { LOADING } from './topics/loading.js';
 import { MEMORY } from './topics/memory.js';
 import { NODE } from './topics/node.js';
 import { OBSERVING } from './topics/observing.js';
@@ -19,6 +20,7 @@ export const SETTINGS = {
   ...MEMORY,
   ...EVICTION,
   ...BACKUPS,
+  ...LOADING,
   ...OBSERVING,
 } as const;
 

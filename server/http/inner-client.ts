@@ -1,67 +1,23 @@
-import { Duplex } from 'node:stream';
+import type { Duplex } from 'node:stream';
 import RedisParser from 'redis-parser';
 import type { ClientState } from '../client/index.js';
+import { innerSockets } from '../net/index.js';
 import { commandBytes, missingCommand } from '../operator/index.js';
 
 /** A reply in the shape of RESP2; an error is a value here, since in a transaction it is one of several. */
 export type Reply = Buffer | number | null | Error | readonly Reply[];
 
-/** One end of a connection that never leaves the process; like a socket as far as a connection of clients looks. */
-class InnerSocket extends Duplex {
-  other!: InnerSocket;
-  readonly localAddress = undefined;
-  readonly localPort = undefined;
-  private taken: (() => void) | undefined;
-
-  constructor(
-    readonly remoteAddress?: string,
-    readonly remotePort?: number,
-  ) {
-    super();
-  }
-
-  setKeepAlive(): this {
-    return this;
-  }
-
-  setTimeout(): this {
-    return this;
-  }
-
-  override _read(): void {
-    const { taken } = this;
-    this.taken = undefined;
-    taken?.();
-  }
-
-  override _write(chunk: Buffer, _encoding: string, done: () => void): void {
-    this.other.taken = done;
-    this.other.push(chunk);
-  }
-
-  override _final(done: () => void): void {
-    this.other.push(null);
-    done();
-  }
-
-  override _destroy(error: Error | null, done: (error: Error | null) => void): void {
-    if (!this.other.destroyed) this.other.destroy();
-    done(error);
-  }
-}
-
 /** Where HTTP requests become commands: a client of this node like others, with its order and limits, but without a wire. */
 export class InnerClient {
   /** undefined: the node has turned it away. */
   readonly state: ClientState | undefined;
-  private readonly socket: InnerSocket;
+  private readonly socket: Duplex;
   private readonly waiting: ((reply: Reply) => void)[] = [];
 
   /** `letIn`: gives the other end a session, as if it had come through the port for clients. */
   constructor(letIn: (socket: Duplex) => ClientState | undefined, address?: string, port?: number) {
-    this.socket = new InnerSocket();
-    const far = new InnerSocket(address, port);
-    [this.socket.other, far.other] = [far, this.socket];
+    const [near, far] = innerSockets(address, port);
+    this.socket = near;
     const parser = new RedisParser({
       returnReply: (reply: Reply) => this.waiting.shift()?.(reply),
       returnError: (error: Error) => {

@@ -1,6 +1,7 @@
 import { Hono, type MiddlewareHandler } from 'hono';
 import { etag } from 'hono/etag';
 import { HTTPException } from 'hono/http-exception';
+import { LOADING_FILES } from '../call/index.js';
 import { isFit } from '../operator/index.js';
 import { answer, ErrorReply, errorAnswer, json, plain } from './answer.js';
 import { ClusterOverview } from './cluster-overview.js';
@@ -76,6 +77,7 @@ export function routes(host: HttpHost, metrics: Metrics): Hono<HttpEnv> {
 function readiness({ server, missing }: HttpHost): Response {
   const why = missing();
   if (why !== null) return plain(503, why);
+  if (server.origin.isLoading) return plain(503, LOADING_FILES);
   const { self } = server.topology()!;
   const sights = server
     .memberViews()

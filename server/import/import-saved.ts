@@ -5,6 +5,7 @@ import { openSaved, type SavedData } from '../rdb/index.js';
 import { type Checked, checkSaved, loadSaved, type SavedOptions } from './load-saved.js';
 import type { Loaded } from './loader.js';
 import { type Input, spooled } from './spooled.js';
+import { answerAsStandalone, keysIn } from './standalone.js';
 import { type Argv, Target } from './target.js';
 
 /** So many things that cannot be taken are named, unless they are left out. */
@@ -53,6 +54,8 @@ class SavedImport {
     checked.rehearsal.note([...(existing === 'replace' ? FLUSHES : []), ...users]);
     await checked.rehearsal.tryOn(target);
     if (existing === undefined) await this.refuseData(target, checked);
+    const news = checked.isStandalone ? await answerAsStandalone(target) : undefined;
+    if (news !== undefined) this.say(news);
 
     const isRepeatable = command === 'import' && checked.commands === 0;
     const again =
@@ -96,8 +99,7 @@ class SavedImport {
   private async refuseData(target: Target, { commands }: Checked): Promise<void> {
     const isRestore = this.options.command === 'restore';
     if (!isRestore && commands === 0) return;
-    let keys = 0;
-    for (let db = 0; db < target.limits.databases; db++) keys += Number(await target.ask(db, 'DBSIZE'));
+    const keys = await keysIn(target);
     const libraries = isRestore ? ((await target.ask(0, 'FUNCTION', 'LIST')) as unknown[]).length : 0;
     if (keys + libraries === 0) return;
     const held = keys > 0 ? counted(keys, 'key') : counted(libraries, 'function library');

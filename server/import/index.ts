@@ -1,8 +1,9 @@
 // Writes RDB files, AOFs and replication streams to a node, as a client of it: `ringkv import` and `ringkv restore`.
 
 export { withMappedExpiry } from './expiries.js';
-export { checkSaved, loadSaved } from './load-saved.js';
+export { type Checked, checkSaved, loadSaved, type SavedOptions } from './load-saved.js';
 export { type Loaded, Loader } from './loader.js';
 export { LogWrites } from './log-writes.js';
+export { isEmpty } from './standalone.js';
 export { type Argv, explained, passes, Target } from './target.js';
 export { TargetWriter } from './writer.js';

@@ -16,6 +16,8 @@ export interface SavedOptions extends Pick<LoaderOptions, 'leftOut'> {
 export interface Checked extends Loaded {
   /** See `Loader.users`. */
   readonly users: readonly Argv[];
+  /** It has keys or commands, and is of a Redis without cluster support for all that is known. */
+  readonly isStandalone: boolean;
   /** Knows the commands that a load will send. */
   readonly rehearsal: Rehearsal;
 }
@@ -36,7 +38,8 @@ export async function checkSaved(
       ['PEXPIRETIME', ''],
       ['PEXPIREAT', '', '1'],
     ]);
-  return { ...loaded, users, rehearsal };
+  const isStandalone = loaded.keys + loaded.commands > 0 && !loaded.isOfCluster && !data.hasClusterConfig;
+  return { ...loaded, users, isStandalone, rehearsal };
 }
 
 /** Writes the data, except for users. `hasCommands`: it may be an AOF, whose expiries are held until its end. */

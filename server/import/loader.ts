@@ -40,6 +40,8 @@ export interface Loaded {
   /** Whether an expiry went through the map: of a key or a field, and of a field. */
   hasExpiries: boolean;
   hasFieldExpiries: boolean;
+  /** Whether the data says that its server answered CLUSTER commands. The files of Redis before 7.4 never do. */
+  isOfCluster: boolean;
 }
 
 /**
@@ -49,7 +51,7 @@ export interface Loaded {
 export class Loader {
   readonly loaded: Loaded = {
     ...{ keys: 0, expired: 0, commands: 0, libraries: 0, leftOut: 0 },
-    ...{ hasExpiries: false, hasFieldExpiries: false },
+    ...{ hasExpiries: false, hasFieldExpiries: false, isOfCluster: false },
   };
   /** The ACL SETUSER commands of a backup. They are left to the caller, since they may lock out its connection. */
   readonly users: Argv[] = [];
@@ -155,7 +157,12 @@ export class Loader {
     const field = decodeOwnField(name, text);
     if (field === 'unreadable')
       return this.leaveOut(`the field ${name}`, 'it is damaged, or of a later RingKV');
-    if (field === undefined || field.kind === 'version') return undefined;
+    if (name === 'slot-info') this.loaded.isOfCluster = true;
+    if (field === undefined) return undefined;
+    if (field.kind === 'version' || field.kind === 'standalone') {
+      this.loaded.isOfCluster = field.kind === 'version';
+      return undefined;
+    }
     const commands = commandsOfOwnField(field);
     if (field.kind === 'user') return void this.users.push(...commands);
     const { db, key } = field;

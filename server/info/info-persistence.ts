@@ -27,7 +27,7 @@ const NO_REWRITES = {
 export function persistence(server: ServerContext, engine: StorageEngine, store: RecordStore): InfoFields {
   const { diskBytes, details } = engine.stats();
   return {
-    loading: 0,
+    loading: server.origin.isLoading ? 1 : 0,
     async_loading: 0,
     ...server.backups.figures(),
     ...NO_FORKS,

@@ -1,5 +1,5 @@
 import { denialLine } from '../acl/index.js';
-import type { ServerContext } from '../call/index.js';
+import { LOADING_FILES, type ServerContext } from '../call/index.js';
 import type { ClientState } from '../client/index.js';
 import { denialOf } from '../commands/index.js';
 import { Errors } from '../resp/index.js';
@@ -22,6 +22,7 @@ export function objectionTo(
   client: ClientState,
   server: ServerContext,
 ): string | null {
+  if (client.isLoader) return null;
   if (!client.authenticated && !row.noAuth) return Errors.noAuth;
   if (row.noMulti && client.transaction.active) return Errors.notInMulti;
   const { user } = client;
@@ -34,6 +35,7 @@ export function objectionTo(
     return Errors.outOfMemory;
   if (client.subscribed && client.resp === 2 && !ALLOWED_SUBSCRIBED.has(row.spec.name))
     return Errors.onlySubscribed(row.spec.name);
+  if (server.origin.isLoading && !row.spec.flags.includes('loading')) return LOADING_FILES;
   if (lacksReplicas(row, argv, client, server)) return NO_REPLICAS;
   const { long } = server.scripts;
   return long.refuses(client) && !row.spec.flags.includes('allow_busy') ? long.busyLine : null;

@@ -4,6 +4,7 @@ export { BackPressure } from './back-pressure.js';
 export { logOut } from './changed-users.js';
 export { otherNode } from './client-migration.js';
 export { clientsThatFit } from './file-limit.js';
+export { innerSockets } from './inner-socket.js';
 export { firstClientId, Listener, type ListenerHost } from './listener.js';
 export { LOADING, openLoadingPort } from './loading-port.js';
 export { Pause } from './pause.js';

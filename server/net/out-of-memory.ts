@@ -13,7 +13,7 @@ interface Command {
  * is refused half-way. Any full member counts: a script, or a transaction over several slots, may write to each of them.
  */
 export function isOutOfMemory(command: Command, client: ClientState, server: ServerContext): boolean {
-  if (!server.memory.isOverBound) return false;
+  if (!server.memory.isOverBound || client.isLoader) return false;
   const { name } = command.row.spec;
   if (name === 'exec') return client.transaction.commands.some((queued) => mayGrow(queued, server));
   if (name !== 'kv.at') return mayGrow(command, server);

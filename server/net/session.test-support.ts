@@ -52,6 +52,7 @@ export class SessionBench {
     stats: { finished: () => {}, failed: () => {} },
     crossSlot: { command: () => {} },
     physicalDatabases: () => [0],
+    origin: { isLoading: false },
     topology: () => null,
     nowMs: () => this.now,
     setTimer: (ms: number, run: () => void) => void setTimeout(run, ms),

@@ -283,7 +283,7 @@ export class Session implements CallOwner {
     const { server } = host.executor;
     const now = server.nowMs();
     client.lastCommandMs = now;
-    const found = server.table.names.resolve(argv);
+    const found = (client.isLoader ? server.table : server.table.names).resolve(argv);
     const call = this.free.pop() ?? host.executor.newCall();
     if (this.tidied > this.free.length) this.tidied = this.free.length;
     const row = typeof found === 'string' ? server.table.none : found;

@@ -1,9 +1,15 @@
-import { type ServerContext, SYNC_LOG } from '../call/index.js';
+import { ORIGIN, type ServerContext, SYNC_LOG } from '../call/index.js';
 import { reportOf } from '../info/index.js';
 import { REPORT } from '../observe/index.js';
 
 /** Questions between nodes that the server answers, with their numbers on the wire: frozen. Those of the keyspace are below them. */
-export const Question = { HotKeys: 64, Scripts: 65, Report: REPORT, SyncLog: SYNC_LOG } as const;
+export const Question = {
+  HotKeys: 64,
+  Scripts: 65,
+  Report: REPORT,
+  SyncLog: SYNC_LOG,
+  Origin: ORIGIN,
+} as const;
 
 /** False: it is not for the server. */
 export function answered(
@@ -16,6 +22,7 @@ export function answered(
   else if (question === Question.Scripts) server.scripts.answer(payload, reply);
   else if (question === Question.Report) reply(JSON.stringify(reportOf(server)));
   else if (question === Question.SyncLog) server.syncedCopies.answer(reply);
+  else if (question === Question.Origin) server.origin.answer(payload, reply);
   else return false;
   return true;
 }

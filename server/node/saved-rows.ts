@@ -1,6 +1,7 @@
 import { readFacts, type SavedFacts } from '../../cluster/node/index.js';
 import type { StorageEngine } from '../../storage/engine/index.js';
 import { DamagedRow, metaKey, parseJsonRow } from '../../storage/records/index.js';
+import { isOrigin, ORIGIN_ROW, type OriginFacts } from '../call/index.js';
 import { isLibrary, LIBRARIES_ROW, type StoredLibrary } from '../scripts/index.js';
 import { KNOWN_CONFIG_ROW, type SavedConfig } from './known-config.js';
 
@@ -11,6 +12,7 @@ export interface SavedRows {
   readonly facts: SavedFacts;
   readonly databases: readonly number[] | undefined;
   readonly libraries: readonly StoredLibrary[];
+  readonly origin: OriginFacts | undefined;
   /** undefined too if the row is damaged: the config then counts as unchanged. */
   readonly config: SavedConfig | undefined;
 }
@@ -19,18 +21,27 @@ export interface SavedRows {
 export function readRows(engine: StorageEngine, latestMark: number): Promise<SavedRows> {
   return new Promise((resolve, reject) => {
     engine.getMany(
-      [DATABASES_ROW, LIBRARIES_ROW, KNOWN_CONFIG_ROW],
-      (error, [databases, libraries, known]) => {
+      [DATABASES_ROW, LIBRARIES_ROW, KNOWN_CONFIG_ROW, ORIGIN_ROW],
+      (error, [databases, libraries, known, originRow]) => {
         if (error) return reject(error);
         readFacts(engine, latestMark, (failure, facts) => {
           if (facts === undefined) return reject(failure);
           const mapping = databases && parseJsonRow(databases);
           const kept = libraries === undefined ? [] : parseJsonRow(libraries);
           const config = known && (parseJsonRow(known) as SavedConfig | undefined);
+          const origin = originRow && (parseJsonRow(originRow) as OriginFacts | undefined);
           if (databases !== undefined && !Array.isArray(mapping)) reject(new DamagedRow('SWAPDB'));
           else if (!Array.isArray(kept) || !kept.every(isLibrary)) reject(new DamagedRow('FUNCTION LOAD'));
+          else if (originRow !== undefined && !isOrigin(origin))
+            reject(new DamagedRow('the origin of the data'));
           else
-            resolve({ facts, databases: mapping as readonly number[] | undefined, libraries: kept, config });
+            resolve({
+              facts,
+              databases: mapping as readonly number[] | undefined,
+              libraries: kept,
+              config,
+              origin,
+            });
         });
       },
     );

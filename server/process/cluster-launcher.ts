@@ -42,12 +42,15 @@ export async function runCluster(options: ClusterOptions, flags: Record<string, 
   const shared: Record<string, string> = {
     host: hosts,
     'cluster-secret': secret,
+    // All of them know of the files, so none serves before one has loaded them.
+    'load-from': process.env['RINGKV_LOAD_FROM'] ?? dir,
     ...(process.stdout.isTTY ? { 'log-format': 'pretty' } : {}),
     ...flags,
     ...(nodes > 1 ? { seeds: ports.map((one) => `${host}:${one + BUS_PORT_OFFSET}`).join(',') } : {}),
   };
   const settings = settingsOfNodes(options, shared);
-  const note = existsSync(settings[0]['dir']) ? undefined : redisFilesNote([dir, '.']);
+  const isWithoutFiles = !existsSync(settings[0]['dir']) && redisFilesNote(shared['load-from']) === undefined;
+  const note = isWithoutFiles ? redisFilesNote('.') : undefined;
   if (note !== undefined) say(`the cluster starts empty: ${note}`);
   const children = settings.map((one, i) => startNode(`node ${i + 1}`, one));
   say(`${nodes} nodes on ${host}, ports ${ports[0]} to ${ports[nodes - 1]}, data in ${dir}`);
@@ -62,6 +65,8 @@ export async function runCluster(options: ClusterOptions, flags: Record<string, 
   process.on('SIGINT', stop);
   process.on('SIGTERM', stop);
   process.on('SIGHUP', stop);
+  // Starting again mends nothing, and the others would wait for this node for ever.
+  for (const child of children) child.on('exit', (code) => code === EXIT_SETTINGS && stop());
   const codes = await Promise.all(children.map(ended));
   process.exitCode = codes.some((code) => code !== 0) ? 1 : 0;
 }

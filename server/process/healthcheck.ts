@@ -13,7 +13,7 @@ const PATIENCE_MS = 2000;
 
 /**
  * `ringkv health --ready`: whether clients may be sent to the node, and the next one be restarted: it is alone, or a member of a cluster that has
- * formed, and `isFit`. Ends the process with 0 or 1.
+ * formed, loads no files, and `isFit`. Ends the process with 0 or 1.
  */
 export async function checkReady(node: NodePort, password: string, user?: string): Promise<never> {
   setTimeout(() => process.exit(1), PATIENCE_MS);
@@ -29,8 +29,9 @@ export async function checkReady(node: NodePort, password: string, user?: string
 async function isReady(node: NodePort, password: string, user?: string): Promise<boolean> {
   const link = await NodeLink.open({ ...node, user, password });
   const members = (await link.command('KV.NODES')) as readonly Reply[];
-  const uptime = /uptime_in_seconds:(\d+)/.exec(String(await link.command('INFO', 'server')));
-  return isFit(members.map(sightOf), Number(uptime?.[1]));
+  const info = String(await link.command('INFO', 'server', 'persistence'));
+  const uptime = /uptime_in_seconds:(\d+)/.exec(info);
+  return !/^loading:1/m.test(info) && isFit(members.map(sightOf), Number(uptime?.[1]));
 }
 
 function sightOf(reply: Reply): SeenMember {

@@ -10,6 +10,7 @@ import { memoryLimitOf, type SettingValues } from '../config/index.js';
 import { LOADING, openLoadingPort } from '../net/index.js';
 import { troubleOf } from './check-database.js';
 import { DiskHealth, lossIn, Merges, wayBack, wayOut } from './disk-health.js';
+import { loadFolder, redisFilesIn } from './files-to-load.js';
 
 export interface OpenDatabase {
   readonly folder: DataFolder;
@@ -38,6 +39,10 @@ export async function openDatabase(values: SettingValues, log: Logger): Promise<
   const folder = await openDataFolder(values.dir, {
     nodeId: values.nodeId === '' ? undefined : values.nodeId,
     randomId: () => randomBytes(16).toString('hex'),
+    redisFiles: () => ({
+      areHere: redisFilesIn(values.dir, values).length > 0,
+      areDue: redisFilesIn(loadFolder(values), values).length > 0,
+    }),
   });
   const alone = values.seeds.length === 0;
   try {

@@ -19,6 +19,7 @@ export { FOOTER_BYTES, framed } from './frame.js';
 export { commandsOfOwnField, decodeOwnField, type Sibling } from './own-fields.js';
 export { type RdbFormat, RdbWriter } from './rdb-writer.js';
 export { type DumpedCollection, Reader, readValue, stringAt } from './reader.js';
+export { type Choice, isOwnBackup, refuseOrphans, savedIn, younger } from './saved/folder.js';
 export { openSaved, type SavedData, type SavedItem } from './saved/open-saved.js';
 export { splitStream, withoutProducers } from './stream.js';
 export { STREAM_TYPES } from './stream-decoder.js';

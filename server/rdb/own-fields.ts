@@ -20,6 +20,8 @@ interface OfKey {
 export type OwnField =
   /** RingKV of this version wrote the file. */
   | { readonly kind: 'version'; readonly version: string }
+  /** Behind the version: the cluster answered as a Redis without cluster support by default. */
+  | { readonly kind: 'standalone' }
   /** `rules` as in ACL LIST, with hashed passwords. Users come behind all keys, and `default` last. */
   | { readonly kind: 'user'; readonly name: string; readonly rules: readonly string[] }
   /** The oldest first. The file has the key itself only if a plain client sees it. */
@@ -50,6 +52,7 @@ export function encodeOwnField(field: OwnField): readonly [name: string, value: 
 
 function textsOf(field: OwnField): readonly string[] {
   if (field.kind === 'version') return [field.version];
+  if (field.kind === 'standalone') return ['yes'];
   if (field.kind === 'user') return [field.name, ...field.rules];
   const head = [String(field.db), field.key];
   switch (field.kind) {
@@ -79,6 +82,7 @@ export function decodeOwnField(name: string, value: string): OwnField | 'unreada
 
 function fieldOf(kind: string, texts: readonly string[]): OwnField | undefined {
   if (kind === 'version') return { kind, version: texts[0] };
+  if (kind === 'standalone') return { kind };
   if (kind === 'user') return { kind, name: texts[0], rules: texts.slice(1) };
   const [number, key, ...rest] = texts;
   if (!isNumber(number) || rest.length === 0) return undefined;
@@ -116,6 +120,7 @@ function inGroups<Group extends string[]>(texts: readonly string[], size: number
 export function commandsOfOwnField(field: OwnField): readonly (readonly string[])[] {
   switch (field.kind) {
     case 'version':
+    case 'standalone':
       return [];
     case 'user':
       return [['ACL', 'SETUSER', field.name, 'reset', ...field.rules]];

@@ -5,7 +5,6 @@ import { hasCommitLog } from '../engine/commit-log-files.js';
 import { isOpenElsewhere } from '../engine/database-lock.js';
 import { syncFolder } from '../engine/sync-folder.js';
 import { type FolderStart, folderStarts } from './folder-starts.js';
-import { redisFilesNote } from './redis-files.js';
 
 /** Layouts of data folders (CONTRIBUTING.md). A folder has the lowest that fits what it holds: a clean stop leaves no commit log. */
 const FORMAT_WITHOUT_LOG = 1;
@@ -37,7 +36,11 @@ interface Identity extends FolderStart {
   /** This run was no short one. Not its beginning tells that: who starts it again may wait for minutes, and ever longer. */
   readonly lasted?: boolean;
   readonly quickEnds?: number;
+  readonly load?: LoadState | undefined;
 }
+
+/** `due`: a new folder was given files of a Redis. `begun`: some of their keys may be in the database. */
+type LoadState = 'due' | 'begun';
 
 export interface DataFolder {
   /** 128 random bits as 32 hex digits: this disk's identity. */
@@ -74,6 +77,9 @@ export interface DataFolder {
    * how many were deleted.
    */
   dropOldBroken(): Promise<number>;
+  /** undefined: there was nothing to load, or that is over for good. */
+  readonly load: LoadState | undefined;
+  markLoad(state: LoadState | undefined): Promise<void>;
   /** Its records may have stamps, from here on for ever: versions of RingKV that cannot read these do not open it. */
   markStamped(): Promise<void>;
   /** Everything is synced: the next start need not take a new incarnation. */
@@ -86,6 +92,8 @@ export interface DataFolderOptions {
   readonly nodeId?: string | undefined;
   /** A new 128-bit identity, 32 hex digits. */
   readonly randomId: () => string;
+  /** Asked of a folder that no node has used: whether it holds files of a Redis, and may then hold anything else; whether any are to be loaded. */
+  readonly redisFiles?: () => { readonly areHere: boolean; readonly areDue: boolean };
 }
 
 /**
@@ -127,7 +135,7 @@ async function openLocked(
         ...nextStart(dir, found),
         ...quickEndsOf(found),
       }
-    : newIdentity(options.nodeId ?? options.randomId());
+    : await firstIdentity(dir, options);
   await writeIdentity(dir, identity);
   return folderOf(dir, identity, options, unlock, found?.cleanShutdown === true);
 }
@@ -135,6 +143,20 @@ async function openLocked(
 /** The setting stays as it was when the folder is rebuilt. */
 function isOf({ nodeId, formerIds = [] }: Identity, id: string): boolean {
   return nodeId === id || formerIds.includes(id);
+}
+
+async function firstIdentity(dir: string, options: DataFolderOptions): Promise<Identity> {
+  const others = (await readdir(dir)).filter((name) => !OF_NOBODY.has(name));
+  if (others.includes(DATABASE))
+    throw new Error(
+      `the data folder ${dir} holds a database but its ${IDENTITY_FILE} is missing: restore that file, or use an empty folder`,
+    );
+  const files = options.redisFiles?.();
+  if (others.length > 0 && !files?.areHere)
+    throw new Error(
+      `the folder ${dir} is not empty and not a RingKV data folder (it holds ${others[0]}): give an empty one`,
+    );
+  return { ...newIdentity(options.nodeId ?? options.randomId()), load: files?.areDue ? 'due' : undefined };
 }
 
 function newIdentity(nodeId: string): Identity {
@@ -175,6 +197,10 @@ function folderOf(
       if (identity.hadDatabase !== true || (await exists(join(databasePath, 'CURRENT')))) return;
       throw new Error(`the database in ${databasePath} is gone: its file CURRENT is missing`);
     },
+    get load() {
+      return identity.load;
+    },
+    markLoad: (load) => change({ load }),
     forgetQuickEnds: () => change({ quickEnds: 0 }),
     databaseOpened: () => {
       lasting ??= setTimeout(() => change({ lasted: true }).catch(() => {}), SHORT_MS).unref();
@@ -289,14 +315,7 @@ async function readIdentity(dir: string): Promise<Identity | undefined> {
     if ((error as NodeJS.ErrnoException).code !== 'ENOENT') {
       throw new Error(`the data folder ${dir} cannot be read: ${reason(error)}`);
     }
-    const others = (await readdir(dir)).filter((name) => !OF_NOBODY.has(name));
-    if (others.length === 0) return undefined;
-    const note = redisFilesNote([dir]);
-    throw new Error(
-      others.includes(DATABASE)
-        ? `the data folder ${dir} holds a database but its ${IDENTITY_FILE} is missing: restore that file, or use an empty folder`
-        : `the folder ${dir} is not empty and not a RingKV data folder (it holds ${others[0]}): give an empty one${note === undefined ? '' : `. ${note}`}`,
-    );
+    return undefined;
   }
   return parseIdentity(dir, path, text);
 }

@@ -40,7 +40,7 @@ export class SimServer {
       runId,
       settings: Settings.load({ flags, env: {} }),
       limitedLog: new RateLimitedLog(parts.log, clock),
-      saved: { databases: undefined, libraries: [], config: undefined },
+      saved: { databases: undefined, libraries: [], config: undefined, origin: undefined },
       policies: new ConflictPolicies([], () => {}, clock.elapsed),
       backPressure: { holds: () => false, pace: (piece) => piece() },
       infoSections: () => ({}),

@@ -51,7 +51,7 @@ export const CLUSTER = {
   'cluster-redirects': row(
     oneOf('auto', 'yes', 'no'),
     'auto',
-    'Which clients get -MOVED instead of being forwarded. auto = those whose keys show that they route by slot. yes = all, and `redis_mode` is cluster. no = none, and the node answers like a Redis without cluster support.',
+    'Which clients get -MOVED instead of being forwarded. auto = those whose keys show that they route by slot. yes = all, and `redis_mode` is cluster. no = none, and the node answers like a Redis without cluster support. That is the default once it was filled from such a Redis.',
     mutable,
   ),
   'multi-across-slots': row(

@@ -4,6 +4,7 @@ import { dirname, join } from 'node:path';
 import { filesOfManifest, MOST_MANIFEST_BYTES } from '../aof/manifest.js';
 import { ReadError } from '../file/read-error.js';
 import { readRdb } from '../file/read-rdb.js';
+import { decodeOwnField } from '../own-fields.js';
 
 /** Redis's settings `dbfilename`, `appenddirname` and `appendfilename`. */
 export interface FileNames {
@@ -19,6 +20,7 @@ export interface Choice {
 }
 
 const USUAL: FileNames = { rdb: 'dump.rdb', aofFolder: 'appendonlydir', aof: 'appendonly.aof' };
+const FIRST_FIELDS_BYTES = 1024;
 const AOF_PART = /\.\d+\.(base|incr)\.(aof|rdb)$/;
 /** Redis writes its RDB file a moment after the last write to its AOF when it stops, and then both hold the same. */
 const SAME_MOMENT_MS = 2000;
@@ -114,17 +116,26 @@ async function onlyIn(folder: string, ending: string): Promise<string | undefine
 
 /** Unix ms. A copy of the file has a later time on the disk, so the time inside it counts, where it has one. */
 async function savedAt(rdb: string): Promise<number> {
-  const file = createReadStream(rdb);
+  const seconds = Number((await firstFields(rdb)).get('ctime'));
+  return seconds > 0 ? seconds * 1000 : (await stat(rdb)).mtimeMs;
+}
+
+/** Whether RingKV has written this file. */
+export async function isOwnBackup(path: string): Promise<boolean> {
+  return [...(await firstFields(path))].some((field) => typeof decodeOwnField(...field) === 'object');
+}
+
+/** The AUX fields that an RDB file begins with; none of any other file. */
+async function firstFields(path: string): Promise<ReadonlyMap<string, string>> {
+  const fields = new Map<string, string>();
+  const file = createReadStream(path, { end: FIRST_FIELDS_BYTES });
   try {
-    for await (const batch of readRdb(file)) {
-      for (const item of batch)
-        if (item.kind === 'aux' && item.name === 'ctime') return Number(item.value) * 1000;
-      break;
-    }
+    for await (const batch of readRdb(file))
+      for (const item of batch) if (item.kind === 'aux') fields.set(item.name, item.value);
   } catch (error) {
     if (!(error instanceof ReadError)) throw error;
   } finally {
     file.destroy();
   }
-  return (await stat(rdb)).mtimeMs;
+  return fields;
 }

@@ -1,5 +1,6 @@
-import { createReadStream } from 'node:fs';
+import { createReadStream, existsSync } from 'node:fs';
 import { stat } from 'node:fs/promises';
+import { dirname, join } from 'node:path';
 import { type AofItem, readAof } from '../aof/read-aof.js';
 import type { ReadOptions } from '../file/batches.js';
 import { ReadError } from '../file/read-error.js';
@@ -19,6 +20,8 @@ export interface SavedData {
   readonly totalBytes: number | undefined;
   /** Of `totalBytes`, by the latest `read`. */
   readonly bytesRead: number;
+  /** A `nodes.conf` lies in the folder, as in that of a node of a Redis Cluster. */
+  readonly hasClusterConfig: boolean;
   /** The file that the offsets of the latest batch belong to. */
   readonly file: string;
   /** Yields all of it from the beginning, as `readAof` does. A `ReadError` names its file, and only the last file can have a `cut tail`. */
@@ -53,6 +56,7 @@ export async function openSaved(from: string | AsyncIterable<Buffer>): Promise<S
     why === undefined ? what : `${what}, since ${why}`,
     paths,
     sizes.reduce((sum, size) => sum + size),
+    existsSync(join(dirname(path), isManifest ? '..' : '.', 'nodes.conf')),
   );
 }
 
@@ -77,7 +81,7 @@ async function* counted(source: AsyncIterable<Buffer>, data: { bytesRead: number
 }
 
 async function openOnce(source: AsyncIterable<Buffer>, file: string): Promise<SavedData> {
-  const data = { file, totalBytes: undefined, bytesRead: 0 };
+  const data = { file, totalBytes: undefined, bytesRead: 0, hasClusterConfig: false };
   const content = await named(file, contentOf(counted(source, data)));
   if (content.format === 'empty') throw isEmpty(file);
   if (content.format === 'manifest')
@@ -100,6 +104,7 @@ class Files implements SavedData {
     readonly description: string,
     private readonly paths: readonly string[],
     readonly totalBytes: number,
+    readonly hasClusterConfig: boolean,
   ) {
     [this.file] = paths;
   }

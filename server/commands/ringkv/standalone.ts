@@ -1,0 +1,26 @@
+import type { ServerCommandSpec } from '../../call/index.js';
+import { NO_KEYS } from '../../table/index.js';
+
+/** `KV.STANDALONE` -> OK. Some programs, such as JuiceFS, give their keys other names when they find a cluster. */
+export const standaloneCommand: ServerCommandSpec = {
+  name: 'kv.standalone',
+  arity: 1,
+  flags: ['admin', 'noscript', 'stale', 'no_multi'],
+  keys: NO_KEYS,
+  since: '0.11.0',
+  group: 'ringkv',
+  summary: 'Make `no` the default of `cluster-redirects`, for good and on all present and future members',
+  note: '`ringkv import` sends it when it fills an empty target from a Redis without cluster support',
+  complexity: 'O(N) where N is the number of members',
+  syntax: 'KV.STANDALONE',
+  run(call) {
+    const { reply, server } = call;
+    if (server.topology() === null) return reply.error(server.formingText());
+    const late = call.later();
+    server.origin.change({ isStandalone: true }, (failure) => {
+      if (failure === null) late.reply.ok();
+      else late.reply.error(failure);
+      late.done();
+    });
+  },
+};

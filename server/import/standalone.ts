@@ -1,0 +1,26 @@
+import type { Target } from './target.js';
+
+/** Whether no database of the target holds a key. */
+export async function isEmpty(target: Target): Promise<boolean> {
+  return (await keysIn(target)) === 0;
+}
+
+export async function keysIn(target: Target): Promise<number> {
+  let keys = 0;
+  for (let db = 0; db < target.limits.databases; db++) keys += Number(await target.ask(db, 'DBSIZE'));
+  return keys;
+}
+
+/**
+ * Before the data of a Redis without cluster support is written: an empty target will answer as that did. One with keys may have cluster clients,
+ * and stays as it is. Resolves with a line for the user, if there is news.
+ */
+export async function answerAsStandalone(target: Target): Promise<string | undefined> {
+  try {
+    if (!(await isEmpty(target))) return undefined;
+    await target.ask(0, 'KV.STANDALONE');
+    return 'like the source, the target answers as a Redis without cluster support, unless cluster-redirects is set';
+  } catch (error) {
+    return `unlike the source, the target answers CLUSTER commands; set cluster-redirects no (${(error as Error).message})`;
+  }
+}

@@ -1,0 +1,52 @@
+import { Duplex } from 'node:stream';
+
+/** One end of a connection that never leaves the process; like a socket as far as a connection of clients looks. */
+class InnerSocket extends Duplex {
+  other!: InnerSocket;
+  readonly localAddress = undefined;
+  readonly localPort = undefined;
+  private taken: (() => void) | undefined;
+
+  constructor(
+    readonly remoteAddress?: string,
+    readonly remotePort?: number,
+  ) {
+    super();
+  }
+
+  setKeepAlive(): this {
+    return this;
+  }
+
+  setTimeout(): this {
+    return this;
+  }
+
+  override _read(): void {
+    const { taken } = this;
+    this.taken = undefined;
+    taken?.();
+  }
+
+  override _write(chunk: Buffer, _encoding: string, done: () => void): void {
+    this.other.taken = done;
+    this.other.push(chunk);
+  }
+
+  override _final(done: () => void): void {
+    this.other.push(null);
+    done();
+  }
+
+  override _destroy(error: Error | null, done: (error: Error | null) => void): void {
+    if (!this.other.destroyed) this.other.destroy();
+    done(error);
+  }
+}
+
+/** The end of a client in this process, and the one for the listener, to which the client seems to come from this address. */
+export function innerSockets(address?: string, port?: number): readonly [near: Duplex, far: Duplex] {
+  const [near, far] = [new InnerSocket(), new InnerSocket(address, port)];
+  [near.other, far.other] = [far, near];
+  return [near, far];
+}

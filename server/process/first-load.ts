@@ -1,0 +1,230 @@
+import type { Socket } from 'node:net';
+import type { Duplex } from 'node:stream';
+import { setTimeout as pause } from 'node:timers/promises';
+import type { Log } from '../../cluster/environment.js';
+import type { Node } from '../../cluster/node/index.js';
+import type { DataFolder } from '../../storage/folder/index.js';
+import { userFrom } from '../acl/index.js';
+import type { OriginFacts, ServerContext } from '../call/index.js';
+import {
+  type Checked,
+  checkSaved,
+  isEmpty,
+  loadSaved,
+  passes,
+  type SavedOptions,
+  Target,
+} from '../import/index.js';
+import { innerSockets, type Listener } from '../net/index.js';
+import { openSaved, type SavedData } from '../rdb/index.js';
+import { EXIT_FAILED, EXIT_SETTINGS } from './exit-codes.js';
+import { fileToLoad, loadFolder } from './files-to-load.js';
+
+const LOOK_EVERY_MS = 50;
+const PROGRESS_EVERY_MS = 5000;
+/** So many things that cannot be taken are named, unless they are left out. */
+const MOST_NAMED = 20;
+
+export interface FirstLoadHost {
+  readonly server: ServerContext;
+  readonly node: Node;
+  readonly listener: Listener;
+  readonly folder: DataFolder;
+  readonly log: Log;
+  readonly exit: (code: number, reason: string) => void;
+}
+
+/**
+ * Loads the files of a Redis into the cluster that a new node has helped to found, through a connection inside the process. It only reads them.
+ *
+ * Promise: they are loaded whole and once, by one member, before any client is served (`Origin`), and never into a cluster that has been in use.
+ */
+export class FirstLoad {
+  private target: Target | undefined;
+  private isStopped = false;
+
+  constructor(private readonly host: FirstLoadHost) {}
+
+  /** Resolves when the node's own part is over. After a failure it ends the node, and never resolves. */
+  run(): Promise<void> {
+    const { log, exit, server } = this.host;
+    return this.decideAndLoad().catch((error: Error) => {
+      if (!this.isStopped) {
+        const folder = loadFolder(server.settings.values);
+        const wayOut = `The next start begins anew. To start empty, move Redis's files out of ${folder}`;
+        log.error({}, `${error.message}. ${wayOut}`);
+        exit(passes(error) ? EXIT_FAILED : EXIT_SETTINGS, `the files in ${folder} could not be loaded`);
+      }
+      return new Promise(() => {});
+    });
+  }
+
+  stop(): void {
+    this.isStopped = true;
+    this.target?.close();
+  }
+
+  private async decideAndLoad(): Promise<void> {
+    const { server, node, folder, log } = this.host;
+    const { origin, settings } = server;
+    await this.until(() => node.ready);
+    const objection = await this.objection();
+    if (objection === undefined) {
+      this.target = await Target.open(() => this.connect());
+      const isStandalone = await this.load(this.target).finally(() => this.target?.close());
+      // The write is synced, and with it all before it.
+      await this.announce({ isLoaded: true, isStandalone });
+    } else if (settings.isDefault('load-from') || !origin.fact.value.loaders.includes(node.id)) {
+      const files = `the files in ${loadFolder(settings.values)}`;
+      log.warn({}, `${files} are not loaded, since ${objection}; ringkv import can add them`);
+    }
+    await folder.markLoad(undefined);
+    origin.isUndecided = false;
+  }
+
+  /** Why this node does not load; undefined: it does. */
+  private async objection(): Promise<string | undefined> {
+    const { server, node } = this.host;
+    const { origin } = server;
+    // `Origin.formed` has put every founder with files among them.
+    if (!origin.fact.value.loaders.includes(node.id))
+      return 'this node joins a cluster that was there before it';
+    await this.until(() => origin.isShared, 'every member must be up, and run RingKV 0.11 or later');
+    // Then no member serves, and all founders with files are known.
+    for (const peer of node.topology.peers)
+      await this.until(
+        () => new Promise((done) => origin.compareWith(peer, done)),
+        'every member must be up',
+      );
+    const { loaders, isLoaded } = origin.fact.value;
+    if (isLoaded) return 'the cluster has been loaded';
+    return loaders[0] === node.id ? undefined : `node ${loaders[0].slice(0, 8)} loads its own`;
+  }
+
+  /** Resolves with whether it has loaded data of a Redis without cluster support. */
+  private async load(target: Target): Promise<boolean> {
+    const { server, folder, log } = this.host;
+    const beganAt = performance.now();
+    if (folder.load === 'begun') {
+      log.warn({}, 'the last start was interrupted while it loaded: deleting what it has written');
+      await target.ask(0, 'FLUSHALL');
+      await target.ask(0, 'FUNCTION', 'FLUSH');
+    } else if (!(await isEmpty(target))) {
+      log.warn(
+        {},
+        'the files of a Redis are not loaded, since the cluster holds keys; ringkv import can add them',
+      );
+      return false;
+    }
+    const choice = await fileToLoad(server.settings);
+    if (typeof choice === 'string') {
+      log.warn({}, `this node starts empty: ${choice}`);
+      return false;
+    }
+    const data = withOwnNames(await openSaved(choice.path), server);
+    log.info(
+      { bytes: data.totalBytes },
+      `loading ${data.description}${choice.why ? `, since ${choice.why}` : ''}`,
+    );
+    const checked = await this.check(data, target);
+    await folder.markLoad('begun');
+    const { keys, expired, commands, libraries, leftOut } = await loadSaved(
+      data,
+      target,
+      checked.commands > 0,
+      {
+        ...(server.settings.values.loadPartial && { leftOut: () => {} }),
+        cutTail: () => {},
+        progress: this.progressOf('loading', data),
+      },
+    );
+    if (checked.users.length > 0)
+      log.warn({}, 'the users of this backup are not loaded: ringkv restore brings them');
+    const seconds = ((performance.now() - beganAt) / 1000).toFixed(1);
+    log.info({ keys, expired, commands, libraries, leftOut }, `loaded in ${seconds} s`);
+    if (checked.isStandalone && server.settings.isDefault('cluster-redirects'))
+      log.info(
+        {},
+        'cluster-redirects is no by default, since the data is of a Redis without cluster support',
+      );
+    return checked.isStandalone;
+  }
+
+  private async check(data: SavedData, target: Target): Promise<Checked> {
+    const { server, log } = this.host;
+    const { loadPartial, aofLoadTruncated } = server.settings.values;
+    const problems: string[] = [];
+    const checked = await checkSaved(data, target, {
+      leftOut: (problem) => {
+        if (loadPartial) log.warn({}, `left out ${problem}`);
+        else if (problems.length < MOST_NAMED) problems.push(problem);
+      },
+      cutTail: ({ message }) => {
+        if (!aofLoadTruncated) throw new Error(`${message}; aof-load-truncated yes loads all before that`);
+        log.warn({}, `${message}; all before that is loaded`);
+      },
+      progress: this.progressOf('checking', data),
+    });
+    if (problems.length === 0) return checked;
+    const more = checked.leftOut > problems.length ? `; and ${checked.leftOut - problems.length} more` : '';
+    throw new Error(
+      `RingKV cannot take ${problems.join('; ')}${more}. With --load-partial it loads the rest`,
+    );
+  }
+
+  private progressOf(verb: string, data: SavedData): SavedOptions['progress'] {
+    let nextAt = performance.now() + PROGRESS_EVERY_MS;
+    return ({ keys, commands }) => {
+      this.expectRunning();
+      if (performance.now() < nextAt) return;
+      nextAt = performance.now() + PROGRESS_EVERY_MS;
+      const percent = Math.floor((100 * data.bytesRead) / Math.max(1, data.totalBytes ?? 0));
+      this.host.log.info({ keys, commands }, `${verb}: ${percent}%`);
+    };
+  }
+
+  private announce(news: Partial<OriginFacts>): Promise<void> {
+    const { origin } = this.host.server;
+    const isKept = (): Promise<boolean> =>
+      new Promise((done) => origin.change(news, (error) => done(error === null)));
+    return this.until(isKept, 'a majority of the members must be up');
+  }
+
+  private connect(): Duplex {
+    const [near, far] = innerSockets();
+    const client = this.host.listener.accept(far as Socket);
+    if (client === undefined) return near;
+    client.become(userFrom('(loader)', 'on nopass ~* &* +@all'));
+    client.isLoader = true;
+    return near;
+  }
+
+  /** `need` is logged if it takes long. */
+  private async until(isSo: () => boolean | Promise<boolean>, need?: string): Promise<void> {
+    let warnAt = performance.now() + PROGRESS_EVERY_MS;
+    for (this.expectRunning(); !(await isSo()); this.expectRunning()) {
+      await pause(LOOK_EVERY_MS);
+      if (need === undefined || performance.now() < warnAt) continue;
+      warnAt = Number.POSITIVE_INFINITY;
+      this.host.log.warn({}, `waiting to load the files of a Redis: ${need}`);
+    }
+  }
+
+  private expectRunning(): void {
+    if (this.isStopped) throw new Error('the node stops');
+  }
+}
+
+/** An AOF has commands by the names that `rename-command` gave them. */
+function withOwnNames(data: SavedData, { table: { names } }: ServerContext): SavedData {
+  if (names.renames.length === 0) return data;
+  const read = data.read.bind(data);
+  data.read = async function* (options) {
+    for await (const items of read(options)) {
+      for (const item of items)
+        if (item.kind === 'command') item.argv[0] = names.ownName(item.argv[0]) ?? item.argv[0];
+      yield items;
+    }
+  };
+  return data;
+}
