@@ -1,5 +1,14 @@
 // @module-tag redis
-import { copyFileSync, cpSync, mkdirSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
+import {
+  copyFileSync,
+  cpSync,
+  mkdirSync,
+  readdirSync,
+  readFileSync,
+  rmSync,
+  utimesSync,
+  writeFileSync,
+} from 'node:fs';
 import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, it, onTestFinished } from 'vitest';
 import { encode } from './harness/connection.js';
@@ -88,6 +97,26 @@ describe('a new node', () => {
     expect(await node.command('CONFIG', 'SET', 'cluster-redirects', 'auto')).toBe(OK);
     expect(await node.command('CLUSTER', 'INFO')).toContain('cluster_state:ok');
     expect(redisFilesOf(dir)).toEqual(redisFilesOf(ofRedis));
+
+    for (const _ of [1, 2]) expect(await node.command('SAVE')).toBe(OK);
+    expect(readdirSync(dir).filter((name) => name.startsWith('dump'))).toEqual([
+      'dump.rdb',
+      'dump.rdb.original',
+    ]);
+    expect(readFileSync(join(dir, 'dump.rdb.original'))).toEqual(redisFilesOf(ofRedis)[0]);
+  });
+
+  it('loads a backup, and not the older AOF beside it, and answers as its cluster did', async () => {
+    const node = await started(
+      await nodeIn(folderWith(ofRedis), configOf('appendonly yes', 'rename-command RPUSH PUT')),
+    );
+    for (const argv of [['FLUSHALL'], ['SET', 'later', 'key'], ['SAVE']]) await node.command(...argv);
+    await node.process.stop('SIGKILL');
+    for (const name of ['db', 'ringkv.json']) rmSync(join(node.dir, name), { recursive: true });
+    utimesSync(join(node.dir, 'appendonlydir/appendonly.aof.2.incr.aof'), 1_000_000, 1_000_000);
+    await started(node);
+    expect(await viewOfServer(node.port)).toEqual({ '0 later': [0, 'string', 'key'] });
+    expect(await node.command('CLUSTER', 'INFO')).toBe(clusterInfo);
   });
 
   it('loads dbfilename with appendonly no, and stays a cluster node if its Redis was one', async () => {

@@ -270,7 +270,7 @@ export class ServerAssembly {
       this.markFormat().catch((error) => opened.log.error({ err: error }, 'the format could not be noted'));
       health.check(engine.health());
       compactor.look();
-      if (node.ready) void this.frontend.backups.schedule.look();
+      if (node.ready && !this.frontend.server.origin.isLoading) void this.frontend.backups.schedule.look();
       opened.policyWatch.look(gossip.views());
       if (node.ready) ringMeter.sample(systemClock.elapsed(), node.topology, gossip.views());
     };

@@ -1,7 +1,9 @@
-import { statfs } from 'node:fs/promises';
+import { constants } from 'node:fs';
+import { copyFile, link, stat, statfs } from 'node:fs/promises';
 import { dirname } from 'node:path';
 import { WholeFile } from '../../storage/folder/index.js';
 import { size } from '../formats/index.js';
+import { isOwnBackup } from '../rdb/index.js';
 import type { Backup } from './backup.js';
 
 /** A backup leaves so much of a disk to the database, or this share of a small disk. It fails rather than take that. */
@@ -20,6 +22,23 @@ export async function writeBackup(backup: Backup, path: string): Promise<void> {
     await file.commit();
   } finally {
     await file.discard();
+  }
+}
+
+/**
+ * Gives a file that RingKV has not written a second name, before a backup takes its place. It is the user's way back to Redis, and may hold what was
+ * left out when it was loaded.
+ */
+export async function keepOriginal(path: string): Promise<void> {
+  const file = await stat(path).catch(() => undefined);
+  if (!file?.isFile() || (await isOwnBackup(path))) return;
+  for (let n = 1; ; n++) {
+    const kept = `${path}.original${n === 1 ? '' : `-${n}`}`;
+    const other = await stat(kept).catch(() => undefined);
+    // Some file systems have no links.
+    if (other === undefined)
+      return link(path, kept).catch(() => copyFile(path, kept, constants.COPYFILE_EXCL));
+    if (other.ino === file.ino) return;
   }
 }
 

@@ -90,13 +90,14 @@ export class Backup {
   private async *write(): AsyncGenerator<Buffer> {
     const { file, contents } = this;
     const snapshot = await this.open();
-    const { scripts, users, policies, writers } = this.host.server();
+    const { origin, scripts, users, policies, writers } = this.host.server();
     // The default user last: a restore that runs as that user may lose its rights by it.
     const ownUsers = users.sorted().filter(({ line }) => !isPlainDefaultUser(line));
     ownUsers.sort((a, b) => Number(a.name === 'default') - Number(b.name === 'default'));
     file.field('redis-ver', REDIS_VERSION);
     file.field('ctime', String(Math.floor(snapshot.now / 1000)));
     file.ownField({ kind: 'version', version: VERSION });
+    if (origin.fact.value.isStandalone) file.ownField({ kind: 'standalone' });
     if (contents !== 'nothing') for (const { code } of scripts.functions.all.values()) file.library(code);
     if (contents === 'all') {
       this.writer = new KeyWriter(file, policies, writers, snapshot.now);

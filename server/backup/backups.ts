@@ -5,7 +5,7 @@ import type { BackupCalls, BackupPiece } from '../call/index.js';
 import type { ClientState } from '../client/index.js';
 import type { RdbFormat } from '../rdb/index.js';
 import { Backup, type BackupHost } from './backup.js';
-import { writeBackup } from './backup-file.js';
+import { keepOriginal, writeBackup } from './backup-file.js';
 import { Schedule } from './schedule.js';
 
 /** So many clients may read backups at once: each holds a snapshot on every node. Another gets an error. */
@@ -173,6 +173,8 @@ export class Backups implements BackupCalls {
       await this.write(run, async () => {
         if (name !== basename(name) || /^\.{0,2}$/.test(name) || isOwnName(name))
           throw new Error(`dbfilename must be a file name that the node does not use, not '${name}'`);
+        if (this.host.server().origin.isLoading) throw new Error('the files of a Redis are not loaded yet');
+        await keepOriginal(run.to);
       });
       this.lastSaveMs = this.host.clock.now();
       Object.assign(saves, { done: saves.done + 1, failuresInRow: 0, changesBefore: changes });

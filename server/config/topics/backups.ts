@@ -5,7 +5,11 @@ const YEAR_S = 365 * 86_400;
 
 /** Where and when a node writes backups. No client may choose a path, or it could write anywhere. */
 export const BACKUPS = {
-  dbfilename: row(text(), 'dump.rdb', 'Name of the file in `dir` that `BGSAVE` and `SAVE` write.'),
+  dbfilename: row(
+    text(),
+    'dump.rdb',
+    'Name of the file in `dir` that `BGSAVE` and `SAVE` write, and that a new node loads.',
+  ),
   'backup-format': row(
     oneOf('redis-8', 'redis-7'),
     'redis-8',
