@@ -1,6 +1,5 @@
 import { Command } from 'commander';
 import { RespConnection } from '../../compat-tests/harness/connection.js';
-import { PATIENT } from '../../compat-tests/workload/workload.js';
 import { fill, filledKey } from '../fill.js';
 import { UNKNOWN_KEYS } from '../loads.js';
 import { inTurn, measure, pairedRatio, VALUE_BYTES } from '../measure.js';
@@ -14,6 +13,12 @@ const KEY_BYTES = filledKey(0).length + VALUE_BYTES;
 const HITS_BOUND = 2 * MB;
 const RATE_BOUND = 8 * MB;
 const LRU = 'allkeys-lru';
+const PATIENT = {
+  'request-timeout': '30000',
+  'heartbeat-interval': '2000',
+  'heartbeat-timeout': '20000',
+  'max-lag': '60000',
+};
 
 const PARTS: Readonly<Record<string, readonly [title: string, run: (nodes: number) => Promise<string>]>> = {
   lru: ['LRU hit rate (Redis)', (nodes) => hitRates(nodes, LRU)],
