@@ -80,6 +80,17 @@ describe('a node alone', () => {
     expect(await whenSaved(node)).toMatch(/rdb_changes_since_last_save:0\r.*rdb_last_bgsave_status:ok/s);
   });
 
+  it('draws the delay of a SAVE, and tells its version', async () => {
+    await node.command('CONFIG', 'SET', 'latency-monitor-threshold', '1');
+    await until(async () => {
+      await node.command('SAVE');
+      return /command - high \d+ ms, low \d+ ms .*\n.* ago #+ \d+ ms/.test(
+        await node.command('LATENCY', 'GRAPH', 'command'),
+      );
+    });
+    expect(await node.command('LOLWUT')).toMatch(/RingKV [\d.]+, Redis ver\./);
+  });
+
   it.each(['dir', 'dbfilename', 'backup-dir'])('lets no client set %s', async (name) => {
     expect(await node.command('CONFIG', 'SET', name, 'elsewhere')).toMatch(/^-ERR CONFIG SET failed/);
   });

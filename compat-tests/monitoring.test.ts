@@ -76,6 +76,34 @@ describe.skipIf(!isHere)('examples/monitoring (skipped where there is no Prometh
     expect(execFileSync('promtool', ['check', 'metrics'], { input: metrics }).toString()).toBe('');
   });
 
+  it('warns of a backup that has failed, or is too old though its node has restarted', () => {
+    const firing = (name: string, at: string, count: number): object => ({
+      expr: `count(ALERTS{alertname="RingKVBackup${name}"}) or vector(0)`,
+      eval_time: at,
+      exp_samples: [{ labels: '{}', value: count }],
+    });
+    const test = (series: string, values: string, ...checks: object[]): object => ({
+      interval: '30m',
+      input_series: [{ series: `ringkv_backup_${series}`, values }],
+      promql_expr_test: checks,
+    });
+    const last = 'last_success_timestamp_seconds';
+    const tests = [
+      test(last, '0x60', firing('TooOld', '28h', 0)),
+      test(last, '60x4 0x56', firing('TooOld', '25h', 0), firing('TooOld', '28h', 1)),
+      test(
+        'failures_total',
+        '0x4 1x6',
+        firing('Fails', '2h', 0),
+        firing('Fails', '150m', 1),
+        firing('Fails', '5h', 0),
+      ),
+    ];
+    const path = join(folder.path, 'rule-tests.json');
+    writeFileSync(path, JSON.stringify({ rule_files: ['alerts.yml'], evaluation_interval: '30m', tests }));
+    expect(execFileSync('promtool', ['test', 'rules', path]).toString()).toContain('SUCCESS');
+  });
+
   it('tells 0 of each other member while it misses nothing', async () => {
     const metrics = await (await fetch(`http://${targets[0]}/metrics`)).text();
     for (const { port } of cluster.nodes.slice(1))

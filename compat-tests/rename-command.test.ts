@@ -24,11 +24,11 @@ const RENAMES = [
   ['LPUSH', 'spare'],
   ['RPUSH', 'lpush'],
   ['spare', 'rpush'],
-  ['BGSAVE', ''],
+  ['FAILOVER', ''],
 ];
 const textOf = (renames: string[][]): string => renames.map(([from, to]) => `${from} "${to}"`).join(' ');
 
-const LINES = `FLUSHALL; DEL k; CONFIG GET timeout; sECRET GET timeout; SECRET; SECRET nosuch; spare l 1; BGSAVE;
+const LINES = `FLUSHALL; DEL k; CONFIG GET timeout; sECRET GET timeout; SECRET; SECRET nosuch; spare l 1; FAILOVER;
   UNLINK {k}l; LPUSH {k}l a b; RPUSH {k}l c; LPUSH; LRANGE {k}l 0 -1;
   MULTI; LPUSH {k}l d; SECRET GET timeout; RUN; MULTI; DEL k; RUN; MULTI; EXEC; RUN; MULTI; RUN x;
   EVAL return(redis.call('lpush',KEYS[1],'e')) 1 {k}l; EVAL return(redis.pcall('del',KEYS[1])) 1 {k}l;

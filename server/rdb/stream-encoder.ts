@@ -36,8 +36,10 @@ const NODE_ENTRIES = 100;
 /** or fewer if they take more than this. */
 const NODE_BYTES = 256 * 1024;
 
+/** Entries take long for their bytes, so the encoder also pauses after so many nodes. */
+const NODES_AT_ONCE = 5;
 /** A pass that writes nothing pauses after so many entries. */
-const LOOKS_AT_ONCE = 5000;
+const LOOKS_AT_ONCE = 2000;
 
 type Group = Omit<DumpedGroup, 'pending'> & { readonly pending: Iterable<Pending> };
 
@@ -61,7 +63,7 @@ export function* writeStream(
     version = Math.max(version, versionFor(entries));
     out.string(entries[0][0]);
     out.string(packedEntries(entries).latin1Slice());
-    if (out.isFull) yield;
+    if (out.isFull || (i + 1) % NODES_AT_ONCE === 0) yield;
   }
   out.length(length);
   for (const id of [lastId, length === 0 ? FIRST_ID : stream.slice(0, 1)[0][0], facts.maxDeleted])
