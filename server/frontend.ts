@@ -14,7 +14,14 @@ import { BlockingCommands, Executor, RemoteCommands } from './exec/index.js';
 import { HotKeys, HotReads } from './hot-keys/index.js';
 import { reportOf } from './info/index.js';
 import { type BackPressure, Listener, type ListenerHost, logOut, Pause } from './net/index.js';
-import { ClusterUsers, DATABASES_ROW, Databases, Question, type SavedRows } from './node/index.js';
+import {
+  ClusterUsers,
+  DATABASES_ROW,
+  Databases,
+  followReplicas,
+  Question,
+  type SavedRows,
+} from './node/index.js';
 import { KeyEvents } from './notifications/index.js';
 import { askReports, Stats } from './observe/index.js';
 import type { ConflictPolicies } from './policies/index.js';
@@ -89,6 +96,7 @@ export class Frontend {
     settings.onChange('maxmemory', () => cluster.eviction.look());
     settings.onChange('maxmemory-policy', () => cluster.eviction.look());
     node.addPart(this.makeUsers());
+    node.addPart(followReplicas(settings, () => node.topology, host.log));
   }
 
   /** To be called ten times a second. */

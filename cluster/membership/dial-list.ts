@@ -1,5 +1,6 @@
 import type { DialOutcome, NodeIdHex, Transport } from '../rpc/index.js';
-import type { Greeting, Membership } from './membership.js';
+import type { Greeting } from './greeting.js';
+import type { Membership } from './membership.js';
 
 /** Which addresses are dialled: those of the ring's members, and, while some have not been met, all where these may have moved to. */
 export class DialList {

@@ -1,7 +1,7 @@
 import type { Done } from '../../storage/engine/index.js';
 import { jsonRow, metaKey, type RecordStore } from '../../storage/records/index.js';
 import type { Clock } from '../environment.js';
-import type { Greeting } from './membership.js';
+import type { Greeting } from './greeting.js';
 
 export const MARKS_ROW = metaKey('folder marks');
 

@@ -10,9 +10,10 @@ export {
   type Shortfall,
 } from './folder-marks.js';
 export { GossipPart } from './gossip-part.js';
+export type { Greeting } from './greeting.js';
 export type { CrossSlotUse, MemberFacts, MemberView, NodeLoad, RingProgress, State } from './member-view.js';
 export { MEMBERS_ROW, Members, type SavedStarts, STARTS_ROW } from './members.js';
-export { type Greeting, Membership } from './membership.js';
+export { Membership } from './membership.js';
 export { PeerLoads } from './peer-loads.js';
 export type { Outlived } from './process-starts.js';
 export { randomId } from './random-id.js';

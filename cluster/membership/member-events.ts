@@ -1,6 +1,6 @@
 import type { Topology } from '../ring/index.js';
 import type { PeerId } from '../rpc/index.js';
-import type { Greeting } from './membership.js';
+import type { Greeting } from './greeting.js';
 import type { Outlived } from './process-starts.js';
 
 /**

@@ -21,16 +21,9 @@ import type { ClusterSettings } from '../settings.js';
 import type { ClockGuard } from './clock-guard.js';
 import { DialList } from './dial-list.js';
 import type { FolderMarks } from './folder-marks.js';
+import { type Greeting, greetingText, memberOf, parseGreeting, UNKNOWN_ADDRESS } from './greeting.js';
 import type { MemberEvents } from './member-events.js';
-import {
-  type Greeting,
-  greetingText,
-  type Membership,
-  MISNAMED,
-  memberOf,
-  parseGreeting,
-  UNKNOWN_ADDRESS,
-} from './membership.js';
+import { type Membership, MISNAMED } from './membership.js';
 import { OF_CLIENTS, OF_MEMBERS } from './outsiders.js';
 import { PeerNumbers } from './peer-numbers.js';
 import { outlivedBy, type ProcessStart, ProcessStarts } from './process-starts.js';

@@ -1,7 +1,8 @@
 import { describe, expect, it } from 'vitest';
 import { firstRing } from '../ring/ring-state.js';
 import { parseSavedRing, type SavedRing, shapeObjection } from '../ring/saved-ring.js';
-import { type Greeting, Membership, parseGreeting } from './membership.js';
+import { type Greeting, parseGreeting } from './greeting.js';
+import { Membership } from './membership.js';
 
 const SHAPE = { replicas: 3, vnodes: 8, databases: 16 };
 const SEEDS = ['a:1', 'b:1', 'c:1'];

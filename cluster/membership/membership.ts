@@ -1,13 +1,10 @@
 import {
-  areClusterLevels,
   beginsUnsharded,
   ClusterLevel,
-  type ClusterLevels,
   clusterLevelObjection,
   everybody,
   FIRST_LEVELS,
   firstRing,
-  isWeight,
   type LastingShape,
   type Member,
   membersToBe,
@@ -17,49 +14,9 @@ import {
   placedAlone,
   type RingState,
   type SavedRing,
-  type Sharding,
   seatAll,
 } from '../ring/index.js';
-
-/** What nodes tell each other when they meet, and whenever it changes. */
-export interface Greeting {
-  readonly nodeId: string;
-  readonly incarnation: number;
-  /** Which start of its data folder this is, and a number by chance for it: see `process-starts.ts`. */
-  readonly life: number;
-  readonly boot: number;
-  /** The mark of its data folder, and whether it is old and being cleaned: see `folder-marks.ts`. */
-  readonly mark?: number | undefined;
-  readonly cleaning?: boolean | undefined;
-  /** The sender's clock when it wrote this, Unix ms. */
-  readonly clock: number;
-  readonly busAddress: string;
-  readonly clientAddress: string;
-  readonly rack: string;
-  readonly weight: number;
-  /** What it wants of a new cluster. */
-  readonly sharding?: Sharding | undefined;
-  /** What must be equal in the whole cluster. */
-  readonly shared: Readonly<Record<string, string | number>>;
-  /** Bus addresses of all members this node knows of, sorted; once there is a ring, of some of those in it. */
-  readonly addresses: readonly string[];
-  /** For this node the cluster has formed: it answers requests from now on. Before, it cannot. */
-  readonly formed: boolean;
-  /** It stops: it still answers what it was asked, and shall be asked nothing more. */
-  readonly stopping?: boolean;
-  /** It coordinates all slots that it is a replica of (`cluster/handover`). */
-  readonly preferred?: boolean;
-  /** Its folder is new, and has files of a Redis that are not loaded yet. */
-  readonly loads?: boolean | undefined;
-  /** Of the ring it goes by; 0: of none yet. */
-  readonly epoch: number;
-  /** Which cluster that is: made of the names in its first ring; '' while there is none. */
-  readonly cluster: string;
-  readonly levels: ClusterLevels;
-}
-
-/** In the greeting of a node that does not know yet by which of the seeds it goes. */
-export const UNKNOWN_ADDRESS = '';
+import { type Greeting, memberOf, UNKNOWN_ADDRESS } from './greeting.js';
 
 /** Names of members in a greeting at most, once there is a ring: whoever is in it is told all of it. */
 const MAX_NAMED = 64;
@@ -261,6 +218,7 @@ export class Membership {
       formed: this.ringNow !== undefined && !this.settling,
       ...(this.stopping ? { stopping: true } : {}),
       ...(this.preferred ? { preferred: true } : {}),
+      ...(this.ringNow?.replicas && { hasReplicas: true }),
       epoch: this.ringNow?.epoch ?? 0,
       cluster: this.clusterName,
       levels: { current: this.level, supported: this.supportedLevel },
@@ -314,9 +272,10 @@ export class Membership {
   /** Why a node cannot be talked to; null when it can. */
   objection(greeting: Greeting): string | null {
     const own = this.own();
+    const isOverruled = greeting.hasReplicas === true || this.ringNow?.replicas !== undefined;
     for (const [name, value] of Object.entries(own.shared)) {
       const theirs = greeting.shared[name];
-      if (theirs !== value)
+      if (theirs !== value && !(name === 'replicas' && isOverruled))
         return `setting ${name} must be the same on all nodes: it is ${value} here and ${theirs ?? 'not set'} there`;
     }
     if (this.clusterName === '' || greeting.cluster === '' || this.clusterName === greeting.cluster)
@@ -383,7 +342,12 @@ export class Membership {
     this.ownAddress = this.ownName;
     const member = memberOf(this.greeting());
     this.clusterName = cluster;
-    this.adopt({ ...firstRing([member], ring.unsharded), epoch: ring.epoch + 1 });
+    const { epoch, unsharded, replicas } = ring;
+    this.adopt({
+      ...firstRing([member], unsharded),
+      epoch: epoch + 1,
+      ...(replicas && { replicas: [replicas[0], replicas[0]] }),
+    });
     this.settling = false;
   }
 
@@ -407,47 +371,4 @@ export class Membership {
     this.faces.set(busAddress, { ...old, nodeId, clientAddress });
     return old.nodeId !== nodeId;
   }
-}
-
-/** The member that a node is to be, as it says. */
-export function memberOf(greeting: Greeting): Member {
-  return {
-    name: greeting.busAddress,
-    tokens: greeting.busAddress,
-    nodeId: greeting.nodeId,
-    busAddress: greeting.busAddress,
-    clientAddress: greeting.clientAddress,
-    rack: greeting.rack,
-    weight: greeting.weight,
-  };
-}
-
-/** A greeting as it is sent, every char of it one byte: a rack may be named in any script. */
-export function greetingText(greeting: Greeting): string {
-  const escaped = (char: string): string => `\\u${char.charCodeAt(0).toString(16).padStart(4, '0')}`;
-  return JSON.stringify(greeting).replace(/[\u0080-\uffff]/g, escaped);
-}
-
-/** A greeting that another node sent; undefined when it is none. */
-export function parseGreeting(text: string): Greeting | undefined {
-  let value: Partial<Greeting> | null;
-  try {
-    value = JSON.parse(text);
-  } catch {
-    return undefined;
-  }
-  if (typeof value !== 'object' || value === null) return undefined;
-  const strings = [value.nodeId, value.busAddress, value.clientAddress, value.rack, value.cluster];
-  if (strings.some((text) => typeof text !== 'string')) return undefined;
-  if (
-    [value.incarnation, value.life, value.boot, value.clock].some((number) => !Number.isSafeInteger(number))
-  )
-    return undefined;
-  if (typeof value.formed !== 'boolean' || !Number.isSafeInteger(value.epoch)) return undefined;
-  if (!isWeight(value.weight)) return undefined;
-  if (!Array.isArray(value.addresses) || value.addresses.some((one) => typeof one !== 'string'))
-    return undefined;
-  if (typeof value.shared !== 'object' || value.shared === null) return undefined;
-  const { levels = FIRST_LEVELS } = value;
-  return areClusterLevels(levels) ? ({ ...value, levels } as Greeting) : undefined;
 }

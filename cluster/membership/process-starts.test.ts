@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest';
-import type { Greeting } from './membership.js';
+import type { Greeting } from './greeting.js';
 import { outlivedBy, ProcessStarts } from './process-starts.js';
 
 function greeting(life: number, boot: number, incarnation = 0, nodeId = 'a', busAddress = nodeId): Greeting {

@@ -1,6 +1,6 @@
 import type { Member } from '../ring/index.js';
 import { type Shortfall, shortfallIn } from './folder-marks.js';
-import type { Greeting } from './membership.js';
+import type { Greeting } from './greeting.js';
 
 /** One run of a node's process, as others remember it. */
 export interface ProcessStart {

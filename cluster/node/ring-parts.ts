@@ -100,7 +100,6 @@ export class RingParts {
     });
     this.autoSharding = new AutoSharding({
       ...context,
-      replicas,
       control: this.control,
       uses: this.uses,
       whoWants: (sharding) => {

@@ -1,5 +1,5 @@
 import type { Clock, Log } from '../environment.js';
-import { membersToBe, type Sharding, type Topology } from '../ring/index.js';
+import { membersToBe, replicasToBe, type Sharding, type Topology } from '../ring/index.js';
 import type { CrossSlotUses } from './cross-slot-uses.js';
 import type { RingControl } from './ring-control.js';
 
@@ -15,7 +15,6 @@ export interface AutoShardingWorld {
   readonly topology: () => Topology;
   readonly clock: Clock;
   readonly log: Log;
-  readonly replicas: number;
   readonly control: Pick<RingControl, 'regroup'>;
   readonly uses: Pick<CrossSlotUses, 'all' | 'tick'>;
   /** Names of the members, and of the nodes that want to join, whose setting `sharding` is this. */
@@ -40,8 +39,8 @@ export class AutoSharding {
   /** Why no further node can join unless an operator shards the cluster; null: one can. */
   get objection(): string | null {
     if (!this.isFull) return null;
-    const { uses, whoWants, replicas } = this.world;
-    const rule = `a cluster of more than ${replicas} members is sharded`;
+    const { uses, whoWants } = this.world;
+    const rule = `a cluster of more than ${this.replicas} members is sharded`;
     if (uses.all.length > 0) {
       const named = uses.all.slice(0, NAMED_USES).map(({ command, keys }) => `${command} on ${keys}`);
       const more = uses.all.length > NAMED_USES ? '; and more' : '';
@@ -77,7 +76,12 @@ export class AutoSharding {
 
   private get isFull(): boolean {
     const { ring, unsharded } = this.world.topology();
-    return unsharded && membersToBe(ring).length >= this.world.replicas;
+    return unsharded && membersToBe(ring).length >= this.replicas;
+  }
+
+  private get replicas(): number {
+    const { ring, factors } = this.world.topology();
+    return replicasToBe(ring, factors[0]);
   }
 
   private begin(name: string): void {

@@ -1,5 +1,6 @@
 import {
   changed,
+  changesReplicas,
   everybody,
   type Member,
   membersToBe,
@@ -8,6 +9,8 @@ import {
   type RingShape,
   type RingState,
   regrouped,
+  replicasToBe,
+  resized,
   rolledBack,
 } from '../ring/index.js';
 
@@ -17,14 +20,15 @@ type Outcome = RingState | string | null;
 export const WAIT =
   'another change of the ring has gone too far to be added to: wait until it is done, or roll it back';
 
-/** Whose the slots are to be when the change that is under way is done; null: it is too late to change that. */
+/** Whose the slots are to be when the change that is under way is done; null: it is too late to change that, or N is changing, which goes alone. */
 export function targetOf(ring: RingState): readonly Member[] | null {
   if (ring.phase === 'stable') return ring.current;
-  return ring.phase === 'copying' ? ring.other : null;
+  return ring.phase === 'copying' && !changesReplicas(ring) ? ring.other : null;
 }
 
 /** One step towards what is wanted: a change begins, or one that is still copying gets another target. */
-export function stepTowards(ring: RingState, change: RingChange<Member>, shape: RingShape): Outcome {
+export function stepTowards(ring: RingState, change: RingChange<Member>, founded: RingShape): Outcome {
+  const shape = { ...founded, replicas: replicasToBe(ring, founded.replicas) };
   const all = everybody(ring);
   const target = targetOf(ring);
   const members = target ?? all;
@@ -50,7 +54,8 @@ export function stepTowards(ring: RingState, change: RingChange<Member>, shape: 
 }
 
 /** The first step towards the other mode. */
-export function stepToMode(ring: RingState, unsharded: boolean, { replicas }: RingShape): Outcome {
+export function stepToMode(ring: RingState, unsharded: boolean, founded: RingShape): Outcome {
+  const replicas = replicasToBe(ring, founded.replicas);
   const isSo = (ring.unsharded === true) === unsharded;
   if (ring.regrouping) return isSo ? WAIT : null;
   if (isSo) return null;
@@ -58,6 +63,16 @@ export function stepToMode(ring: RingState, unsharded: boolean, { replicas }: Ri
   if (unsharded && length > replicas)
     return `an unsharded cluster has at most ${replicas} members, the number of replicas, and this one has ${length}`;
   return regrouped(ring) ?? WAIT;
+}
+
+/** The first step towards another N. */
+export function stepToReplicas(ring: RingState, replicas: number, founded: RingShape): Outcome {
+  const from = replicasToBe(ring, founded.replicas);
+  if (replicas === from) return null;
+  const { length } = membersToBe(ring);
+  if (ring.unsharded && length > replicas)
+    return `every member of an unsharded cluster is a replica, and this one has ${length}: first let ${length - replicas} leave (ringkv leave), or shard the cluster (ringkv shard)`;
+  return resized(ring, from, replicas) ?? WAIT;
 }
 
 /** Back to where it was before the change that is under way. */

@@ -1,14 +1,19 @@
 import type { MemberFacts, State } from '../membership/index.js';
 import {
   ClusterLevel,
+  MAX_REPLICAS,
   type Member,
+  membersToBe,
+  type Quorums,
+  quorumObjection,
   type RingChange,
   type RingShape,
   type RingState,
+  replicasToBe,
   type Topology,
 } from '../ring/index.js';
 import { findMember } from './find-member.js';
-import { stepToMode, stepTowards, targetOf, undone } from './ring-changes.js';
+import { stepToMode, stepToReplicas, stepTowards, undone } from './ring-changes.js';
 import type { RingRegister } from './ring-register.js';
 
 /** `failure`: why it is not so, or that nobody knows; null: the ring is changing, or has. `note`: what whoever asked should know. */
@@ -30,6 +35,7 @@ export interface RingControlWorld {
   readonly stateOf: (name: string) => State;
   /** What it says of itself; undefined: it was not heard of yet. */
   readonly factsOf: (name: string) => MemberFacts | undefined;
+  /** The settings. The ring may name another N. */
   readonly shape: RingShape;
 }
 
@@ -86,9 +92,34 @@ export class RingControl {
     register.change(
       (ring) => {
         const next = stepToMode(ring, unsharded, shape);
-        return next === null || typeof next === 'string' ? next : (this.unfitToRegroup() ?? next);
+        return next === null || typeof next === 'string'
+          ? next
+          : (this.unfitFor('changing the sharding', ClusterLevel.Groups) ?? next);
       },
       (failure) => done(failure, failure === null && topology().alone ? BY_SETTING : null),
+    );
+  }
+
+  /** Gives every slot so many replicas. `quorumsOf` tells the settings of a member, by its number; undefined: it has not answered. */
+  setReplicas(
+    replicas: number,
+    quorumsOf: (member: number) => Quorums | undefined,
+    done: RingControlDone,
+  ): void {
+    const { register, shape } = this.world;
+    if (!Number.isInteger(replicas) || replicas < 1 || replicas > MAX_REPLICAS)
+      return done(`the number of replicas is from 1 to ${MAX_REPLICAS}`, null);
+    register.change(
+      (ring) => {
+        const next = stepToReplicas(ring, replicas, shape);
+        if (next === null || typeof next === 'string') return next;
+        return (
+          this.unfitFor('changing the number of replicas', ClusterLevel.Replicas) ??
+          this.unfitQuorums(replicasToBe(ring, shape.replicas), replicas, quorumsOf) ??
+          next
+        );
+      },
+      (failure) => done(failure, failure === null ? this.note() : null),
     );
   }
 
@@ -96,13 +127,30 @@ export class RingControl {
     this.world.register.change(undone, (failure) => done(failure, null));
   }
 
-  /** Why a change of the mode would hold clients in vain; null: it would not. */
-  private unfitToRegroup(): string | null {
+  /** Why a change that takes all members and this cluster level would be begun in vain; null: it would not. */
+  private unfitFor(what: string, level: number): string | null {
     const { members, peers, alive, clusterLevel } = this.world.topology();
     const away = peers.find((peer) => alive[peer] === 0);
-    if (away !== undefined) return `${members[away].name} is not up: changing the sharding takes all members`;
-    if (clusterLevel >= ClusterLevel.Groups) return null;
-    return `the cluster is at level ${clusterLevel}, and unsharding takes level ${ClusterLevel.Groups}: upgrade all members`;
+    if (away !== undefined) return `${members[away].name} is not up: ${what} takes all members`;
+    if (clusterLevel >= level) return null;
+    return `the cluster is at level ${clusterLevel}, and ${what} takes level ${level}: upgrade all members`;
+  }
+
+  private unfitQuorums(
+    from: number,
+    to: number,
+    quorumsOf: (member: number) => Quorums | undefined,
+  ): string | null {
+    const { members, self, peers } = this.world.topology();
+    for (const member of [self, ...peers]) {
+      const { name } = members[member];
+      const quorums = quorumsOf(member);
+      if (quorums === undefined) return `${name} has not told its quorums: try again`;
+      const objection = quorumObjection(quorums, from, to);
+      if (objection !== null)
+        return `on ${name}, ${objection}: first set both to quorum, on all nodes and in their config files`;
+    }
+    return null;
   }
 
   private putInPlace(member: Member, node: string, done: RingControlDone): void {
@@ -134,9 +182,10 @@ export class RingControl {
 
   private note(): string | null {
     const ring = this.world.ring();
-    const left = ring && targetOf(ring)?.length;
-    const { replicas } = this.world.shape;
-    if (left === undefined || left >= replicas) return null;
+    if (ring === undefined) return null;
+    const left = membersToBe(ring).length;
+    const replicas = replicasToBe(ring, this.world.shape.replicas);
+    if (left >= replicas) return null;
     return `${left} members are fewer than ${replicas} replicas: each key has only ${left}`;
   }
 

@@ -1,5 +1,5 @@
 import type { MemberView } from '../membership/index.js';
-import { everybody, type Member, type RingState, type Topology } from '../ring/index.js';
+import { changesReplicas, everybody, type Member, type RingState, type Topology } from '../ring/index.js';
 
 /** What the present change of the ring makes of a member. */
 export type Role = 'member' | 'joining' | 'leaving' | 'replacing' | 'replaced' | 'reweighted';
@@ -39,6 +39,10 @@ export function rolesIn(ring: RingState): ReadonlyMap<string, Role> {
 /** The present change in words, such as `b:1 joining, c:1 leaving`; empty when there is none. */
 export function changeText(ring: RingState): string {
   if (ring.regrouping) return ring.unsharded ? 'sharding' : 'unsharding';
+  if (changesReplicas(ring)) {
+    const [from, to] = ring.phase === 'clearing' ? ring.replicas!.toReversed() : ring.replicas!;
+    return `replicas from ${from} to ${to}`;
+  }
   return [...rolesIn(ring)]
     .filter(([, role]) => role !== 'member')
     .map(([name, role]) => `${name} ${role}`)

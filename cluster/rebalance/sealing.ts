@@ -34,7 +34,7 @@ class Source {
  * How many are enough: as many as meet every acknowledged write and every majority; if some of them are gone for good, all that are left. And
  * all that are alive, since there may be writes at lower levels.
  *
- * Where the new ring has fewer replicas of a slot than the old one had (there are fewer members than replicas), a majority of the new may have
+ * Where the new ring has fewer replicas of a slot than the old one had (N falls, or there are fewer members than N), a majority of the new may have
  * been the minority of the old: there all of them make sure.
  */
 export class Sealing implements MigrationTask {

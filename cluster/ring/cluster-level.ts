@@ -33,6 +33,8 @@ export const ClusterLevel = {
   FolderMarks: 4,
   /** Members keep views of their rows for a node that takes a snapshot (`cluster/snapshot`). */
   Snapshots: 5,
+  /** A ring may name its number of replicas (`ring-state.ts`). An older build would place slots by its setting. */
+  Replicas: 5,
 } as const;
 
 /** Whether new versions get stamps. A node that is alone has no siblings to merge, and saves the bytes. */

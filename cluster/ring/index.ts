@@ -18,6 +18,8 @@ export {
   majority,
   parseLevel,
   QUORUM,
+  type Quorums,
+  quorumObjection,
   replicasNeeded,
   SERIAL,
 } from './levels.js';
@@ -30,13 +32,18 @@ export { seatAll } from './ring-seats.js';
 export {
   advanced,
   changed,
+  changesReplicas,
   everybody,
   firstRing,
   isJoint,
+  MAX_REPLICAS,
   membersToBe,
   type Phase,
   type RingState,
   regrouped,
+  replicasOf,
+  replicasToBe,
+  resized,
   rolledBack,
 } from './ring-state.js';
 export { isWeight } from './ring-tokens.js';

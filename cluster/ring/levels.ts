@@ -35,3 +35,20 @@ export function replicasNeeded(level: Level, n: number, byDefault: Level): numbe
 export function majority(n: number): number {
   return (n >> 1) + 1;
 }
+
+/** The settings `read-quorum` and `write-quorum` of a node. */
+export interface Quorums {
+  readonly read: Level;
+  readonly write: Level;
+}
+
+/** Why quorums that were chosen for `from` replicas do not fit `to`; null: they do. Those that did not overlap before need not afterwards. */
+export function quorumObjection({ read, write }: Quorums, from: number, to: number): string | null {
+  const [r, w] = [read, write].map((level) => (level > 0 ? level : levelName(level).toLowerCase()));
+  if (to < from && read > to) return `read-quorum ${r} is more than replicas ${to}`;
+  if (to < from && write > to) return `write-quorum ${w} is more than replicas ${to}`;
+  const overlap = (n: number): boolean =>
+    replicasNeeded(read, n, QUORUM) + replicasNeeded(write, n, QUORUM) > n;
+  if (overlap(to) || !overlap(from)) return null;
+  return `read-quorum ${r} and write-quorum ${w} do not overlap among ${to} replicas, so reads could miss acknowledged writes`;
+}

@@ -95,6 +95,25 @@ export function meeting({ replicas, sides, held }: ReplicaList, needed: number):
   return Math.min(replicas.length, 2 * replicas.length - needed + 1 + missing);
 }
 
+/** 1 where the member is a replica. */
+export function slotsIn({ lists, listOf }: Placement, member: number): Uint8Array {
+  const held = lists.map(({ replicas }) => (replicas.includes(member) ? 1 : 0));
+  const slots = new Uint8Array(SLOTS);
+  for (let slot = 0; slot < SLOTS; slot++) slots[slot] = held[listOf[slot]];
+  return slots;
+}
+
+/** The same members in the same places. */
+export function samePlaces(a: readonly Member[], b: readonly Member[]): boolean {
+  return (
+    a.length === b.length &&
+    a.every(({ name, tokens, rack, weight }, i) => {
+      const other = b[i];
+      return name === other.name && tokens === other.tokens && rack === other.rack && weight === other.weight;
+    })
+  );
+}
+
 function replicaList(
   order: Uint16Array,
   size: number,

@@ -1,4 +1,4 @@
-import { modeOf, type Phase, type RingState } from './ring-state.js';
+import { MAX_REPLICAS, modeOf, type Phase, type RingState } from './ring-state.js';
 import { isWeight } from './ring-tokens.js';
 import type { Member } from './topology.js';
 
@@ -25,7 +25,16 @@ export function parseRing(text: string): RingState | undefined {
 /** A ring out of what was parsed from JSON; undefined when it is none. */
 export function ringOf(value: unknown): RingState | undefined {
   if (typeof value !== 'object' || value === null) return undefined;
-  const { epoch, phase, current, other, gone = [], unsharded, regrouping } = value as Partial<RingState>;
+  const {
+    epoch,
+    phase,
+    current,
+    other,
+    gone = [],
+    unsharded,
+    regrouping,
+    replicas,
+  } = value as Partial<RingState>;
   if (!Number.isSafeInteger(epoch) || epoch! < 1 || epoch! > 0xffffffff) return undefined;
   if (phase === undefined || !PHASES.includes(phase) || !areMembers(current)) return undefined;
   if (phase === 'stable' ? other !== null : !areMembers(other)) return undefined;
@@ -33,12 +42,19 @@ export function ringOf(value: unknown): RingState | undefined {
   // Rings of before may name there who died while it joined: nobody waits for it anyway.
   const lost = gone.filter((name) => current.some((one) => one.name === name));
   if ([unsharded, regrouping].some((flag) => flag !== undefined && flag !== true)) return undefined;
+  if (replicas !== undefined && !areSides(replicas, phase)) return undefined;
   return canonical({ ...value, epoch: epoch!, phase, current, other: other!, gone: lost });
 }
 
 /** Whether two rings are the same in everything. */
 export function sameRing(a: RingState, b: RingState): boolean {
   return a.epoch === b.epoch && ringText(a) === ringText(b);
+}
+
+function areSides(value: unknown, phase: Phase): boolean {
+  if (!Array.isArray(value) || value.length !== 2) return false;
+  if (phase === 'stable' && value[0] !== value[1]) return false;
+  return value.every((n) => Number.isInteger(n) && n >= 1 && n <= MAX_REPLICAS);
 }
 
 function areMembers(value: unknown): value is readonly Member[] {
@@ -55,9 +71,17 @@ function isMember(value: unknown): value is Member {
 }
 
 /** The same fields in the same order, whoever made it. */
-function canonical({ epoch, phase, current, other, gone, unsharded, regrouping }: RingState): RingState {
+function canonical(ring: RingState): RingState {
+  const { epoch, phase, current, other, gone, unsharded, regrouping, replicas } = ring;
   const members = { current: current.map(plain), other: other?.map(plain) ?? null, gone };
-  return { epoch, phase, ...members, ...modeOf(unsharded), ...(regrouping && { regrouping }) };
+  return {
+    epoch,
+    phase,
+    ...members,
+    ...modeOf(unsharded),
+    ...(regrouping && { regrouping }),
+    ...(replicas && { replicas }),
+  };
 }
 
 function plain({ name, tokens, rack, weight, nodeId, busAddress, clientAddress }: Member): Member {

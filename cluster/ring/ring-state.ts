@@ -27,6 +27,27 @@ export interface RingState {
   readonly unsharded?: true;
   /** `joint`, `sealed`: the members stay, and the cluster is to be sharded if it is not, or the other way round. */
   readonly regrouping?: true;
+  /** N of `current` and of `other`; equal unless N is changing. Missing: N was never changed, and is the founders' setting, which all nodes share. */
+  readonly replicas?: Sides;
+}
+
+type Sides = readonly [current: number, other: number];
+
+/** N at most. */
+export const MAX_REPLICAS = 15;
+
+/** N of `current` and of `other`. `founded`: the setting. */
+export function replicasOf(ring: RingState, founded: number): Sides {
+  return ring.replicas ?? [founded, founded];
+}
+
+/** N when the change is over. */
+export function replicasToBe(ring: RingState, founded: number): number {
+  return replicasOf(ring, founded)[ring.phase === 'clearing' ? 0 : 1];
+}
+
+export function changesReplicas({ replicas }: RingState): boolean {
+  return replicas !== undefined && replicas[0] !== replicas[1];
 }
 
 /** The first ring of a cluster. */
@@ -58,21 +79,31 @@ export function changed(
 
 /** The next phase of the change that is under way; null: there is none. */
 export function advanced(ring: RingState): RingState | null {
-  const { phase, current, other } = ring;
+  const { phase, current, other, replicas } = ring;
   const epoch = ring.epoch + 1;
   if (phase === 'copying') return { ...ring, epoch, phase: 'joint' };
   if (phase === 'joint') return { ...ring, epoch, phase: 'sealed' };
   const mode = modeOf(ring.regrouping ? !ring.unsharded : ring.unsharded);
-  if (phase === 'sealed')
-    return { epoch, phase: 'clearing', current: other!, other: current, gone: [], ...mode };
-  return phase === 'clearing' ? { epoch, phase: 'stable', current, other: null, gone: [], ...mode } : null;
+  if (phase === 'sealed') {
+    const swapped = replicas && { replicas: [replicas[1], replicas[0]] as const };
+    return { epoch, phase: 'clearing', current: other!, other: current, gone: [], ...mode, ...swapped };
+  }
+  if (phase === 'stable') return null;
+  const settled = replicas && { replicas: [replicas[0], replicas[0]] as const };
+  return { epoch, phase: 'stable', current, other: null, gone: [], ...mode, ...settled };
 }
 
 /** Takes the change back; null: there is none, or it is done already. */
 export function rolledBack(ring: RingState): RingState | null {
   if (ring.phase === 'stable' || ring.phase === 'clearing') return null;
-  const { epoch, current, other, unsharded } = ring;
-  return { epoch: epoch + 1, phase: 'clearing', current, other, gone: [], ...modeOf(unsharded) };
+  const { regrouping: _, ...kept } = ring;
+  return { ...kept, epoch: ring.epoch + 1, phase: 'clearing', gone: [] };
+}
+
+/** Slots begin to get `to` replicas instead of `from`, on the same members. null: another change is under way. */
+export function resized(ring: RingState, from: number, to: number): RingState | null {
+  if (ring.phase !== 'stable') return null;
+  return { ...ring, epoch: ring.epoch + 1, phase: 'copying', other: ring.current, replicas: [from, to] };
 }
 
 /** The cluster begins to change its mode. Nothing has to be copied. null: another change is under way. */

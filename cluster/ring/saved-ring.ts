@@ -46,7 +46,7 @@ export function parseSavedRing(value: unknown): SavedRing | undefined {
 
 /**
  * Why a node must not go on with that shape; null: it may. With other `replicas` or `vnodes` the slots would be elsewhere than their data, and
- * nothing would move it there; a node alone has all of them under any. What is in a database that there is no more would pass for flushed.
+ * nothing would move it there; a node alone has all of them under any, and a ring that names its N overrules the setting. What is in a database that there is no more would pass for flushed.
  */
 export function shapeObjection({ ring, shape }: SavedRing, given: LastingShape): string | null {
   const [prefixes, kept] = [given.slotPrefixes ?? '', shape?.slotPrefixes ?? ''];
@@ -57,7 +57,8 @@ export function shapeObjection({ ring, shape }: SavedRing, given: LastingShape):
   if (given.databases < databases)
     return `databases is ${given.databases}, but there are ${databases} on the disk: there may be more of them later, not fewer`;
   if (everybody(ring).length === 1) return null;
-  if (replicas !== given.replicas) return fixed('replicas', given.replicas, replicas);
+  if (ring.replicas === undefined && replicas !== given.replicas)
+    return `replicas is ${given.replicas}, but the data was placed by replicas ${replicas}: start with ${replicas}; ringkv replicas changes the number while the cluster runs`;
   return vnodes === given.vnodes ? null : fixed('vnodes', given.vnodes, vnodes);
 }
 

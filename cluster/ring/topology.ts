@@ -3,9 +3,18 @@ import { NEWEST_CLUSTER_LEVEL } from './cluster-level.js';
 import { ONLY_GROUP } from './groups.js';
 import { type Level, replicasNeeded } from './levels.js';
 import type { Member } from './member.js';
-import { joined, meeting, onBothSides, type Placement, placed, type ReplicaList } from './placement.js';
+import {
+  joined,
+  meeting,
+  onBothSides,
+  type Placement,
+  placed,
+  type ReplicaList,
+  samePlaces,
+  slotsIn,
+} from './placement.js';
 import { type Fallback, type ReplicaSet, ReplicaSets } from './replica-sets.js';
-import { everybody, firstRing, isJoint, type RingState } from './ring-state.js';
+import { everybody, firstRing, isJoint, type RingState, replicasOf } from './ring-state.js';
 
 export type { Fallback, Member, ReplicaSet };
 
@@ -23,6 +32,8 @@ const NO_MEMBERS: ReadonlySet<number> = new Set();
 export class Topology {
   /** The most replicas that any key has: N, or the number of members when there are fewer; more while slots move. */
   readonly n: number;
+  /** N of the ring's `current` and `other` members. */
+  readonly factors: readonly [current: number, other: number];
   /**
    * Who coordinates the writes of each slot: the first live replica, those that are preferred first, those that are slow last; in a sloppy
    * cluster, when all of them are down, the first of the other live nodes; NOBODY when there is none.
@@ -75,7 +86,8 @@ export class Topology {
     /** Everybody this node knows of, by number. */
     readonly members: readonly Member[],
     readonly self: number,
-    replicas: number,
+    /** N, unless the ring names its own. */
+    founded: number,
     vnodes: number,
     /** Whether nodes beyond the replicas stand in for dead ones (Dynamo 4.6). */
     readonly sloppy = false,
@@ -85,11 +97,12 @@ export class Topology {
     const numbers = new Map(members.map(({ name }, number) => [name, number]));
     this.numbers = numbers;
     this.unsharded = ring.unsharded === true;
-    const place = (list: readonly Member[]): Placement =>
-      (before?.unsharded === this.unsharded ? before.placementOf(list) : null) ??
+    this.factors = replicasOf(ring, founded);
+    const place = (list: readonly Member[], replicas: number): Placement =>
+      (before?.unsharded === this.unsharded ? before.placementOf(list, replicas) : null) ??
       placed(list, replicas, vnodes, ({ name }) => numbers.get(name)!, this.unsharded);
-    this.current = place(ring.current);
-    this.other = ring.other === null ? null : place(ring.other);
+    this.current = place(ring.current, this.factors[0]);
+    this.other = ring.other === null ? null : place(ring.other, this.factors[1]);
     this.gone = new Set(ring.gone.map((name) => numbers.get(name)!));
     this.placement = isJoint(ring) ? joined(this.current, this.other!, this.gone) : this.current;
     this.n = Math.max(...this.placement.lists.map(({ replicas }) => replicas.length));
@@ -398,11 +411,11 @@ export class Topology {
     });
   }
 
-  /** The placement of these members, if it is known from this state of the ring. */
-  private placementOf(members: readonly Member[]): Placement | null {
-    const { ring, current, other } = this;
-    if (sameRing(members, ring.current)) return current;
-    return ring.other !== null && sameRing(members, ring.other) ? other : null;
+  /** The placement of these members with this N, if it is known from this state of the ring. */
+  private placementOf(members: readonly Member[], replicas: number): Placement | null {
+    const { ring, current, other, factors } = this;
+    if (replicas === factors[0] && samePlaces(members, ring.current)) return current;
+    return replicas === factors[1] && samePlaces(members, ring.other ?? []) ? other : null;
   }
 
   private refresh(): void {
@@ -427,22 +440,4 @@ export class Topology {
     for (let slot = 0; slot < listOf.length; slot++) bySlot[slot] = first[listOf[slot]];
     return bySlot;
   }
-}
-
-function slotsIn({ lists, listOf }: Placement, member: number): Uint8Array {
-  const held = lists.map(({ replicas }) => (replicas.includes(member) ? 1 : 0));
-  const slots = new Uint8Array(SLOTS);
-  for (let slot = 0; slot < SLOTS; slot++) slots[slot] = held[listOf[slot]];
-  return slots;
-}
-
-/** The same members in the same places. */
-function sameRing(a: readonly Member[], b: readonly Member[]): boolean {
-  return (
-    a.length === b.length &&
-    a.every(({ name, tokens, rack, weight }, i) => {
-      const other = b[i];
-      return name === other.name && tokens === other.tokens && rack === other.rack && weight === other.weight;
-    })
-  );
 }

@@ -1,7 +1,12 @@
+import { parseLevel, QUORUM, type Quorums } from '../../cluster/ring/levels.js';
 import { isLoopback, listenAddresses } from '../../cluster/transport/listen-address.js';
 import type { SettingValues } from './table.js';
 import { BUS_PORT_OFFSET } from './topics/node.js';
 import { leavesDefaultOpen } from './users.js';
+
+export function quorumsOf({ readQuorum, writeQuorum }: SettingValues): Quorums {
+  return { read: parseLevel(readQuorum) ?? QUORUM, write: parseLevel(writeQuorum) ?? QUORUM };
+}
 
 type Rule = readonly [isBroken: boolean, what: string];
 

@@ -185,6 +185,8 @@ export class Settings {
 
   /** Null or what is wrong; some may be put by then. */
   private putAll(changes: ReadonlyMap<string, string>, names: ReadonlySet<string>): string | null {
+    // The ring may have lowered `replicas` below a quorum of the config file. That must not block other settings.
+    const known = conflictsIn(this.values);
     for (const [name, value] of changes) {
       try {
         this.change(name, value);
@@ -194,7 +196,7 @@ export class Settings {
     }
     const [conflict] = [
       ...(this.isProtected ? unprotectedHosts(this.values) : []),
-      ...conflictsIn(this.values),
+      ...conflictsIn(this.values).filter((one) => !known.includes(one)),
     ];
     if (conflict !== undefined)
       return failed([...names].find((name) => conflict.includes(name)) ?? [...names][0], conflict);
@@ -241,7 +243,10 @@ export class Settings {
     try {
       rewriteConfigFile(config, lines, ofLine, (path) => {
         const next = Settings.load({ ...this.inputs, flags: { ...this.inputs.flags, config: path } });
-        undone = [...this.changed].filter((name) => next.text(name) !== this.text(name));
+        // The ring overrules `replicas` at each start.
+        undone = [...this.changed].filter(
+          (name) => name !== 'replicas' && next.text(name) !== this.text(name),
+        );
       });
     } catch (error) {
       return `ERR Rewriting config file: ${(error as Error).message.replaceAll('\n', '; ')}`;

@@ -47,7 +47,7 @@ export class ClusterOverview {
     const facts = {
       time: server.nowMs(),
       asked: ring.members.find(({ self }) => self)?.address ?? '',
-      replicas: server.settings.values.replicas,
+      replicas: ring.replicas!,
       vnodes: server.settings.values.vnodes,
       slotPrefixes: server.settings.values.slotPrefixes,
       ring: this.ringOf(ring),
@@ -64,7 +64,7 @@ export class ClusterOverview {
   }
 
   private ringOf(all: RingView): ClusterView['ring'] {
-    const { members, ...view } = all;
+    const { members, replicas: _, ...view } = all;
     const topology = this.server.topology()!;
     const { current, other } = topology.ring;
     const plain = ({ name, tokens, rack, weight }: (typeof current)[number]) => ({

@@ -240,6 +240,7 @@ function ring({ server, repair, pace }: InfoSources): InfoFields {
     ring_phase: figures.phase,
     ring_cluster_level: server.topology()!.clusterLevel,
     ring_mode: modeName(server.topology()!),
+    ring_replicas: server.topology()!.factors[0],
     ring_cross_slot_uses: server.crossSlot.uses.all.length,
     ring_change: figures.change,
     ring_slots_left: figures.left,

@@ -1,5 +1,6 @@
 import { statfsSync } from 'node:fs';
 import type { ServerContext } from '../call/index.js';
+import { quorumsOf } from '../config/index.js';
 import type { NodeReport } from '../observe/index.js';
 
 export function reportOf(server: ServerContext): NodeReport {
@@ -24,6 +25,7 @@ export function reportOf(server: ServerContext): NodeReport {
       oldest: count === 0 ? 0 : Math.max(0, server.nowMs() - oldestMs),
     })),
     repair: repairOf(server),
+    quorums: quorumsOf(server.settings.values),
   };
 }
 

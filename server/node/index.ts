@@ -5,4 +5,5 @@ export { ClusterUsers } from './cluster-users.js';
 export { Databases } from './databases.js';
 export { answered, Question } from './questions.js';
 export { Redirects } from './redirects.js';
+export { followReplicas } from './ring-replicas.js';
 export { DATABASES_ROW, readRows, type SavedRows } from './saved-rows.js';

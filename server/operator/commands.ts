@@ -8,6 +8,7 @@ import {
   remove,
   rollBack,
   setMode,
+  setReplicas,
   setWeight,
   showRing,
   showStatus,
@@ -38,6 +39,9 @@ export function addOperatorCommands(program: Command, port: (text: string) => nu
   );
   change('weight <node> <weight>', 'give a node more or less of the ring: 1 is as much as the others').action(
     (node, weight, options) => setWeight(optionsOf(options), node, weight),
+  );
+  change('replicas <count>', 'change how many nodes hold each key').action((count, options) =>
+    setReplicas(optionsOf(options), count),
   );
   change('rollback', 'take back the change of the ring that is under way').action((options) =>
     rollBack(optionsOf(options)),

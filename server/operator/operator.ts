@@ -6,7 +6,7 @@ import { missingCommand } from './missing-command.js';
 import { type NodeAddress, NodeLink } from './node-link.js';
 import type { RingView } from './ring-view.js';
 import { shardCheck, shardCheckText } from './shard-check.js';
-import { ringText, statusText } from './tables.js';
+import { ringText, statusText, toleranceText } from './tables.js';
 
 /** Of `ringkv shard --check`, when a sharded cluster would refuse something. */
 const EXIT_WOULD_REFUSE = 3;
@@ -30,6 +30,8 @@ interface Wanted {
   readonly isOver?: (view: RingView) => boolean;
   /** Why it may not have come about. */
   readonly undone?: string;
+  /** What it will mean. Said as soon as the change has begun, when there is time to take it back. */
+  readonly effect?: string;
 }
 
 /** `ringkv status`. */
@@ -65,6 +67,20 @@ export function setWeight(options: OperatorOptions, node: string, weight: string
       holds: ({ members }) => members.some((one) => one.bus === bus && Number(one.weight) === Number(weight)),
     };
   });
+}
+
+/** `ringkv replicas n`. */
+export function setReplicas(options: OperatorOptions, count: string): Promise<void> {
+  const replicas = Number(count);
+  return change(options, ({ members }) => ({
+    command: ['KV.REPLICAS', count],
+    title: `replicas is ${replicas}`,
+    effect: toleranceText(replicas, members.length),
+    holds: (view) => view.replicas === replicas,
+    // A node that has waited for it joins at once.
+    isOver: (view) => view.replicas === replicas && view.phase !== 'clearing',
+    undone: 'the change was taken back, by an operator or because a member was down',
+  }));
 }
 
 /** `ringkv rollback`. */
@@ -181,13 +197,14 @@ async function change(options: OperatorOptions, wanted: (view: RingView) => Want
   await told(async () => {
     const watch = new RingWatch(options);
     const progress = progressTo(process.stdout, options.json);
-    const { command, title, holds, isOver, undone = TAKEN_BACK } = wanted(await watch.look());
+    const { command, title, holds, isOver, effect, undone = TAKEN_BACK } = wanted(await watch.look());
     let isSo = false;
     while (!isSo && !(await ask(options, command))) {
       if (!options.json) say('another change of the ring is under way: waiting for it');
       // It may have been this very one: who has left cannot be asked again.
       isSo = holds?.(await watch.untilStable(progress)) === true;
     }
+    if (effect !== undefined && !options.json) say(effect);
     if (options.wait && !isSo) {
       const view = await watch.untilStable(progress, isOver);
       if (holds?.(view) === false) throw new Error(`it has not come about: ${undone}`);

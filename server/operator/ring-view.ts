@@ -38,6 +38,8 @@ export interface RingView {
   readonly phase: string;
   /** `sharded` or `unsharded`. */
   readonly mode: string;
+  /** N, which changes on entering `clearing`; undefined: the node is of a version that does not tell. */
+  readonly replicas?: number;
   /** In words; empty: no change is under way. */
   readonly change: string;
   readonly slotsLeft: number;
@@ -60,6 +62,7 @@ export function ringView(reply: Reply): RingView {
     epoch: number('epoch'),
     phase: String(fields.get('phase')),
     mode: String(fields.get('mode') ?? 'sharded'),
+    ...(fields.has('replicas') && { replicas: number('replicas') }),
     change: String(fields.get('change')),
     slotsLeft: number('slots-left'),
     slotsTotal: number('slots-total'),

@@ -1,3 +1,4 @@
+import { majority } from '../../cluster/ring/levels.js';
 import { size, time } from '../formats/index.js';
 import type { MemberRow, RingView } from './ring-view.js';
 
@@ -51,7 +52,19 @@ export function ringText(view: RingView): string {
     one.role,
     doneOf(one),
   ]);
-  return [`ring ${view.epoch} (${view.phase})`, ...changeLines(view), '', ...columns(head, rows)].join('\n');
+  const first = `ring ${view.epoch} (${view.phase})${view.replicas ? `, replicas ${view.replicas}` : ''}`;
+  return [first, ...changeLines(view), '', ...columns(head, rows)].join('\n');
+}
+
+/** What so many members survive with N replicas, at the default quorums. */
+export function toleranceText(replicas: number, members: number): string {
+  const copies = Math.min(replicas, members);
+  if (copies === 1)
+    return 'with 1 copy of each key the cluster survives no failure: a lost disk loses its keys';
+  const failures = copies - majority(copies);
+  const start = `with ${copies} copies of each key the cluster survives`;
+  if (failures === 0) return `${start} a lost disk, but no node may be down: a majority needs both copies`;
+  return `${start} the failure of ${failures} ${failures === 1 ? 'node' : 'nodes'}`;
 }
 
 /** One line on how far a change is. */
@@ -73,12 +86,15 @@ function changeLines(view: RingView): string[] {
 }
 
 /** Mostly nothing but a person ends this. */
-function stuckLines({ members, phase, waitingFor }: RingView): string[] {
+function stuckLines({ members, phase, change, waitingFor }: RingView): string[] {
   const down = members.filter(({ state, bus }) => state === 'down' && waitingFor.includes(bus));
   if (down.length === 0) return [];
   const names = down.map(({ bus }) => bus).join(', ');
-  // Later nobody can be taken out of it any more.
-  const start = phase === 'copying' ? 'start, remove or replace what is down' : 'start what is down';
+  // Nobody can be taken out in a later phase, nor while N changes.
+  const start =
+    phase === 'copying' && !change.startsWith('replicas from')
+      ? 'start, remove or replace what is down'
+      : 'start what is down';
   return [`it does not go on without ${names}: ${start}, or take the change back (ringkv rollback)`];
 }
 

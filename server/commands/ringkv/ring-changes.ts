@@ -10,7 +10,7 @@ import {
 } from '../../../cluster/rebalance/index.js';
 import { modeName } from '../../../cluster/ring/index.js';
 import type { ServerCall, ServerCommandSpec } from '../../call/index.js';
-import { toWire } from '../../resp/index.js';
+import { Errors, toWire } from '../../resp/index.js';
 import { prefixesFor } from '../../sharding/index.js';
 import { NO_KEYS } from '../../table/index.js';
 import { writeMap } from './ring.js';
@@ -120,6 +120,23 @@ const unshard: ServerCommandSpec = {
   run: (call) => change(call, (control, _, done) => control.regroup(true, done)),
 };
 
+const replicas: ServerCommandSpec = {
+  ...CHANGE,
+  name: 'kv.replicas',
+  arity: 2,
+  since: '0.11.0',
+  summary: 'Change the number of replicas of each key. All members must be up',
+  syntax: 'KV.REPLICAS count',
+  run(call) {
+    const { argv, reply, server } = call;
+    if (!/^-?\d{1,9}$/.test(argv[1])) return reply.error(Errors.notInteger);
+    const count = Number(argv[1]);
+    change(call, (control, _, done) =>
+      server.reports((reports) => control.setReplicas(count, (member) => reports[member]?.quorums, done)),
+    );
+  },
+};
+
 function check({ reply, server }: ServerCall): void {
   const topology = server.topology();
   if (topology === null) return reply.error(server.formingText());
@@ -167,4 +184,5 @@ export const ringChangeCommands: readonly ServerCommandSpec[] = [
   rollback,
   shard,
   unshard,
+  replicas,
 ];

@@ -49,7 +49,7 @@ function writeRing(
   // Without seeds a node does not listen for others.
   const swapped = server.settings.values.seeds.length === 0 ? null : server.keyspace.joinObjection;
   const objection = swapped ?? server.shardingObjection();
-  writeMap(reply, { ...figuresOf(figures), ...(objection !== null && { 'join-objection': objection }) }, 3);
+  writeMap(reply, { ...figuresOf(figures), ...(objection !== null && { 'join-objection': objection }) }, 4);
   reply.bulk('waiting-for');
   reply.array(figures.waitingFor.length);
   for (const name of figures.waitingFor) reply.bulk(name);
@@ -73,6 +73,8 @@ function writeRing(
     );
   reply.bulk('mode');
   reply.bulk(modeName(topology));
+  reply.bulk('replicas');
+  reply.integer(topology.factors[0]);
 }
 
 function figuresOf(figures: RingFigures): Record<string, string | number> {

@@ -1,3 +1,4 @@
+import { MAX_REPLICAS } from '../../../cluster/ring/ring-state.js';
 import { LEAST_WEIGHT, MOST_WEIGHT } from '../../../cluster/ring/ring-tokens.js';
 import { MOST_FRAME_BYTES } from '../../../cluster/transport/limits.js';
 import { addresses, decimal, GB, integer, MB, memory, oneOf, text, yesNo } from '../kinds.js';
@@ -27,9 +28,14 @@ export const CLUSTER = {
     '',
     'Member whose place and slots this empty node takes, by ID, ID prefix, bus address or client address. In a sharded cluster the member must be dead.',
   ),
-  replicas: row(integer(1, 15), '3', 'N: replicas of each key. Fixed for the life of a cluster.', {
-    shared: true,
-  }),
+  replicas: row(
+    integer(1, MAX_REPLICAS),
+    '3',
+    'N: replicas of each key in a new cluster. `ringkv replicas` changes N later; from then on this setting is ignored, and `CONFIG GET` shows the number in force.',
+    {
+      shared: true,
+    },
+  ),
   sharding: row(
     oneOf('auto', 'no', 'yes'),
     'auto',
