@@ -16,6 +16,7 @@ const KINDS = [
   'serial',
   'contexts',
   'elastic',
+  'replicas',
   'waiting',
   'handovers',
   'walks',
@@ -37,6 +38,7 @@ interface Options {
   readonly serial?: true;
   readonly contexts?: true;
   readonly elastic?: true;
+  readonly replicas?: true;
   readonly waiting?: true;
   readonly handovers?: true;
   readonly walks?: true;
@@ -75,6 +77,7 @@ const options = new Command('simulate')
   .option('--contexts', 'clients that put and delete with the context of what they have read')
   .option('--waiting', 'clients that wait for jobs, and get each that was added')
   .option('--elastic', 'nodes join, leave, are replaced and removed, at the worst moments')
+  .option('--replicas', 'so they do, and the number of replicas changes (otherwise in a third of such seeds)')
   .option('--handovers', 'nodes take slots over from their coordinators, and give them back')
   .option('--cache', 'nothing but clients that write more than maxmemory')
   .option('--walks', 'clients that walk the whole keyspace, and miss nothing that was there all the time')

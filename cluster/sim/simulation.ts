@@ -59,6 +59,8 @@ export interface Plan {
     readonly leastMembers: number;
     readonly mostMembers?: number;
     readonly racks: number;
+    /** The operator may set N to these. */
+    readonly replicaCounts?: readonly number[];
   };
   /** The key whose timeline is kept. */
   readonly traced?: string;
@@ -236,9 +238,10 @@ function usesRegisters(plan: Plan): boolean {
   return plan.serial !== undefined || sendsCommands(plan);
 }
 
-/** Whether somebody relies on writes that go through no register. A single node has none. */
-function writesPlainly({ cache, clients, pipelines, nodes }: Plan): boolean {
-  return cache !== undefined || clients !== 0 || pipelines !== undefined || nodes === 1;
+/** Whether somebody relies on writes that go through no register. A single replica has none. */
+function writesPlainly(plan: Plan): boolean {
+  const { cache, clients, pipelines } = plan;
+  return cache !== undefined || clients !== 0 || pipelines !== undefined || sizesOf(plan).includes(1);
 }
 
 function makePipeliners(world: SimWorld, { pipelines }: Plan): PipelineClient[] {
@@ -254,8 +257,8 @@ function makeWalkers(world: SimWorld, { walks }: Plan): WalkClient[] {
 
 /** Fewer machines may forget than an acknowledged write has copies. */
 function lossesBorne(plan: Plan): number {
-  const { writeQuorum, n } = replication(plan);
-  const copies = plan.clients === 0 ? n : leastOf(plan, writeQuorum);
+  const [n] = sizesOf(plan);
+  const copies = plan.clients === 0 ? n : leastOf(plan, 'writeQuorum', n);
   return Math.min(copies, usesRegisters(plan) ? majority(n) : n) - 1;
 }
 
@@ -268,20 +271,23 @@ function readsAreFresh(plan: Plan, { faults }: Troubles): boolean {
   if (sloppy && faults.length > 0) return false;
   // What is linearizable is acknowledged by a majority, whatever the level of writes; fewer than that do not show it.
   if (plan.serial !== undefined && !readsMeet(plan)) return false;
-  const { readQuorum, writeQuorum, n } = replication(plan);
-  return leastOf(plan, readQuorum) + leastOf(plan, writeQuorum) > n;
+  return sizesOf(plan).every((n) => leastOf(plan, 'readQuorum', n) + leastOf(plan, 'writeQuorum', n) > n);
 }
 
-/** The fewest replicas that a client of the plan is content with. */
-function leastOf(plan: Plan, byDefault: Level): number {
+/** The fewest replicas that a client of the plan is content with, of `n`. */
+function leastOf(plan: Plan, setting: 'readQuorum' | 'writeQuorum', n: number): number {
   const { levels = [DEFAULT] } = plan;
-  const { n } = replication(plan);
+  const byDefault = plan.settings?.[setting] ?? USUAL[setting];
   return Math.min(...levels.map((level) => replicasNeeded(level, n, byDefault)));
 }
 
-function replication({ settings, nodes }: Plan): { readQuorum: Level; writeQuorum: Level; n: number } {
-  const { readQuorum, writeQuorum, replicas } = { ...USUAL, ...settings };
-  return { readQuorum, writeQuorum, n: Math.min(replicas, nodes) };
+/** How many replicas a key may have in the run, the fewest first. A promise has to hold for each of these numbers. */
+function sizesOf({ settings, nodes, ringChanges }: Plan): number[] {
+  const first = Math.min(settings?.replicas ?? USUAL.replicas, nodes);
+  if (ringChanges?.replicaCounts === undefined) return [first];
+  const all = [first, ...ringChanges.replicaCounts];
+  const fewest = Math.min(...all, ringChanges.leastMembers);
+  return Array.from({ length: Math.max(...all) - fewest + 1 }, (_, i) => fewest + i);
 }
 
 /**
@@ -289,14 +295,12 @@ function replication({ settings, nodes }: Plan): { readQuorum: Level; writeQuoru
  * acknowledged. A read of one replica cannot know whether others have what it found.
  */
 function readsMeet(plan: Plan): boolean {
-  const { readQuorum, n } = replication(plan);
-  return leastOf(plan, readQuorum) * 2 > n;
+  return sizesOf(plan).every((n) => leastOf(plan, 'readQuorum', n) * 2 > n);
 }
 
 /** Whether no two writes are acknowledged by different replicas. */
 function writesMeet(plan: Plan): boolean {
-  const { writeQuorum, n } = replication(plan);
-  return leastOf(plan, writeQuorum) * 2 > n;
+  return sizesOf(plan).every((n) => leastOf(plan, 'writeQuorum', n) * 2 > n);
 }
 
 function makeClients(

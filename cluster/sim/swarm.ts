@@ -14,6 +14,7 @@ import {
   ROUND_FAULTS,
   SICKNESS_FAULTS,
 } from './faults/all.js';
+import { withReplicaChanges } from './faults/replica-plan.js';
 import type { Plan } from './simulation.js';
 import { promptPlan } from './unsharded/prompt-plan.js';
 import { KINDS } from './unsharded/shared-keys.js';
@@ -38,6 +39,8 @@ export interface SwarmOptions {
   readonly contexts?: boolean;
   /** Nodes join, leave, are replaced and removed. */
   readonly elastic?: boolean;
+  /** The number of replicas changes, among the other changes of the ring. Undefined: the seed decides, if the ring changes. */
+  readonly replicas?: boolean | undefined;
   /** Nodes take slots over from their coordinators, and give them back. */
   readonly handovers?: boolean;
   /** Clients that wait for jobs. */
@@ -60,6 +63,7 @@ const FAULT_CHANCE = 0.4;
 const CHANGE_CHANCE = 0.6;
 const UNSHARDED_CHANCE = 0.3;
 const CACHE_CHANCE = 0.08;
+const REPLICAS_CHANCE = 0.35;
 const LEAST_VOTERS = 3;
 const PLAIN_STEPS: readonly StepName[] = ['push', 'push', 'push', 'set', 'set'];
 const OTHER_STEPS = (Object.keys(STEP_KINDS) as StepName[]).filter((name) => !PLAIN_STEPS.includes(name));
@@ -85,7 +89,13 @@ export function swarmPlan(given: SwarmOptions): Plan {
   if (given.steps === true) {
     const random = new SimRandom(`steps ${given.seed}`);
     return stepsAlone(
-      swarmPlan({ ...given, steps: false, cache: false, unsharded: true, elastic: random.chance(0.5) }),
+      swarmPlan({
+        ...given,
+        steps: false,
+        cache: false,
+        unsharded: true,
+        elastic: random.chance(0.5) || given.replicas === true,
+      }),
       random,
     );
   }
@@ -102,11 +112,16 @@ export function swarmPlan(given: SwarmOptions): Plan {
     plan = withSteps(plan, new SimRandom(`serial ${options.seed}`));
     plan = withScripts(plan, new SimRandom(`scripts ${options.seed}`));
   }
-  if (options.elastic === true) plan = withRingChanges(plan, new SimRandom(`elastic ${options.seed}`));
+  if (options.elastic === true || options.replicas === true)
+    plan = withRingChanges(plan, new SimRandom(`elastic ${options.seed}`));
   if (options.handovers === true) plan = withHandovers(plan, new SimRandom(`handovers ${options.seed}`));
   if (options.commands === true) plan = withCommands(plan, new SimRandom(`commands ${options.seed}`));
   const bySeed = given.mixed === true && new SimRandom(`mode ${options.seed}`).chance(UNSHARDED_CHANCE);
   if (options.unsharded ?? bySeed) plan = withOneGroup(plan, new SimRandom(`unsharded ${options.seed}`));
+  const ofReplicas = new SimRandom(`replicas ${options.seed}`);
+  const resizes = ofReplicas.chance(REPLICAS_CHANCE);
+  if (plan.ringChanges !== undefined && (options.replicas ?? resizes))
+    plan = withReplicaChanges(plan, ofReplicas);
   return options.walks === true ? withWalks(plan, new SimRandom(`walks ${options.seed}`)) : plan;
 }
 
@@ -279,7 +294,9 @@ function withSickness(plan: Plan, random: SimRandom): Plan {
 function withWalks(plan: Plan, random: SimRandom): Plan {
   const { faults, everyMs } = plan.troubles!;
   const harmless = faults.filter((name) =>
-    plan.ringChanges === undefined ? !UNWALKED.has(name) : RING_CHANGES.has(name),
+    plan.ringChanges === undefined
+      ? !UNWALKED.has(name)
+      : RING_CHANGES.has(name) || name === 'replicas changed',
   );
   return {
     ...plan,

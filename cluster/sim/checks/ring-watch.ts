@@ -1,4 +1,4 @@
-import { regrouped } from '../../ring/index.js';
+import { regrouped, resized } from '../../ring/index.js';
 import { advanced, changed, type RingState, rolledBack } from '../../ring/ring-state.js';
 import type { Member } from '../../ring/topology.js';
 import type { Checker } from './checker.js';
@@ -57,16 +57,20 @@ export class RingWatch {
   private checkStep(from: RingState | undefined, to: RingState | undefined): void {
     if (from === undefined || to === undefined) return;
     const allowed = [advanced(from), rolledBack(from), regrouped(from), changed(from, to.other ?? [])];
+    if (to.replicas !== undefined)
+      allowed.push(resized(from, (from.replicas ?? to.replicas)[0], to.replicas[1]));
     if (!allowed.some((one) => one !== null && ringText(one) === ringText(to)))
       this.checker.violation(`no step leads from ${ringText(from)} to ${ringText(to)}`);
   }
 }
 
 /** All of it but what may differ from node to node: who is the process behind an address, and where its clients go. */
-export function ringText({ epoch, phase, current, other, unsharded, regrouping }: RingState): string {
+export function ringText(ring: RingState): string {
+  const { epoch, phase, current, other, unsharded, regrouping, replicas } = ring;
   const sides = other === null ? membersText(current) : `${membersText(current)} | ${membersText(other)}`;
   const mode = `${unsharded ? ', unsharded' : ''}${regrouping ? ', regrouping' : ''}`;
-  return `epoch ${epoch}, ${phase}${mode}: ${sides}`;
+  const n = replicas === undefined ? '' : `, N ${replicas.join(' | ')}`;
+  return `epoch ${epoch}, ${phase}${mode}${n}: ${sides}`;
 }
 
 function membersText(members: readonly Member[]): string {

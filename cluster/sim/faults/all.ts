@@ -7,7 +7,7 @@ import { handoverFaults } from './handover-faults.js';
 import { networkFaults } from './network-faults.js';
 import { processFaults } from './process-faults.js';
 import { rackFaults } from './rack-faults.js';
-import { modeChange, ringChanges } from './ring-changes.js';
+import { modeChange, replicasChange, ringChanges } from './ring-changes.js';
 import { ringStepFaults } from './ring-step-faults.js';
 import { roundFaults } from './round-faults.js';
 import { sicknessFaults } from './sickness-faults.js';
@@ -23,8 +23,8 @@ export const FAULTS: ReadonlyMap<string, Fault> = byName([
 /** What is done to the ring. */
 export const RING_CHANGES: ReadonlyMap<string, Fault> = byName(ringChanges);
 
-/** The other change of the ring: its members stay. */
-export const MODE_CHANGES: ReadonlyMap<string, Fault> = byName([modeChange]);
+/** The other changes of the ring: its members stay. */
+export const MODE_CHANGES: ReadonlyMap<string, Fault> = byName([modeChange, replicasChange]);
 
 /** What strikes in the middle of that: while the ring does not change it never comes. */
 export const RING_STEP_FAULTS: ReadonlyMap<string, Fault> = byName(ringStepFaults);

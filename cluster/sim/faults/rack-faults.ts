@@ -1,5 +1,6 @@
 import { placed } from '../../ring/placement.js';
 import { rackOf } from '../../ring/ring-share.js';
+import { replicasOf } from '../../ring/ring-state.js';
 import type { Member } from '../../ring/topology.js';
 import type { SimNode } from '../world/sim-node.js';
 import type { SimWorld } from '../world/sim-world.js';
@@ -19,12 +20,12 @@ export const rackFaults: readonly Fault[] = [
       const { random, rings, settings, nodes } = world;
       const { current, other } = rings.latest!;
       const sides = other === null ? [current] : [current, other];
-      if (sides.some((side) => new Set(side.map(rackOf)).size < Math.min(settings.replicas, side.length)))
-        return false;
+      const n = replicasOf(rings.latest!, settings.replicas);
+      if (sides.some((side, i) => new Set(side.map(rackOf)).size < Math.min(n[i], side.length))) return false;
       const running = nodes.filter((node) => node.running);
       if (running.length === 0) return false;
       const { rack } = random.pick(running).setup;
-      for (const side of sides) holdsOneReplica(world, side, rack);
+      for (const [i, side] of sides.entries()) holdsOneReplica(world, side, n[i], rack);
       world.tell(`rack ${rack} is lost`);
       const lost = running.filter((node) => node.setup.rack === rack);
       for (const node of lost) node.crash();
@@ -41,8 +42,13 @@ function startsAgain(world: SimWorld, node: SimNode): void {
 }
 
 /** So that a rack that is lost costs no key more than one of its replicas, hence no quorum. */
-function holdsOneReplica({ settings, checker }: SimWorld, members: readonly Member[], rack: string): void {
-  const { lists } = placed(members, settings.replicas, settings.vnodes, (member) => members.indexOf(member));
+function holdsOneReplica(
+  { settings, checker }: SimWorld,
+  members: readonly Member[],
+  n: number,
+  rack: string,
+): void {
+  const { lists } = placed(members, n, settings.vnodes, (member) => members.indexOf(member));
   for (const { replicas } of lists) {
     const inIt = Array.from(replicas, (replica) => members[replica]).filter((member) => member.rack === rack);
     if (inIt.length > 1)

@@ -1,4 +1,5 @@
 import { majority } from '../../ring/levels.js';
+import { replicasOf, replicasToBe } from '../../ring/ring-state.js';
 import type { SimNode } from '../world/sim-node.js';
 import type { SimWorld } from '../world/sim-world.js';
 import { type Fault, later, runningNode } from './fault.js';
@@ -75,8 +76,25 @@ export const modeChange: Fault = {
   },
 };
 
+export const replicasChange: Fault = {
+  name: 'replicas changed',
+  strike(world) {
+    const { random, rings, settings, operator, replicaCounts } = world;
+    const present = replicasToBe(rings.latest!, settings.replicas);
+    operator.wants({ what: 'replicas', count: random.pick(replicaCounts.filter((n) => n !== present)) });
+    return true;
+  },
+};
+
+/** Where N changes, an unsharded cluster grows only as far as it stays unsharded. */
+function mostMembers({ rings, settings, replicaCounts, mostMembers }: SimWorld): number {
+  const ring = rings.latest!;
+  if (replicaCounts.length === 0 || !ring.unsharded) return mostMembers;
+  return Math.min(...replicasOf(ring, settings.replicas));
+}
+
 function joins(world: SimWorld): boolean {
-  if (world.nodes.length >= MOST_MEMBERS || seats(world) >= world.mostMembers) return false;
+  if (world.nodes.length >= MOST_MEMBERS || seats(world) >= mostMembers(world)) return false;
   const weight = world.random.chance(0.3) ? world.random.pick(WEIGHTS) : 1;
   const node = world.addNode({ seeds: world.someMembers(), weight });
   world.operator.wants({ what: 'join', node });

@@ -12,6 +12,7 @@ import { logMutants } from './log-mutants.js';
 import type { Mutant } from './mutant.js';
 import { quorumMutants } from './quorum-mutants.js';
 import { registerMutants } from './register-mutants.js';
+import { replicasMutants } from './replicas-mutants.js';
 import { ringMutants } from './ring-mutants.js';
 import { scriptMutants } from './script-mutants.js';
 import { sicknessMutants } from './sickness-mutants.js';
@@ -33,6 +34,7 @@ export const MUTANTS: ReadonlyMap<string, Mutant> = new Map(
     healingMutants,
     registerMutants,
     ringMutants,
+    replicasMutants,
     scriptMutants,
     sicknessMutants,
     handoverMutants,

@@ -5,6 +5,7 @@ import { commandMutants } from './command-mutants.js';
 import { groupMutants } from './group-mutants.js';
 import { hunt, SHORT_RUN_SECONDS } from './hunt.js';
 import { logMutants } from './log-mutants.js';
+import { replicasMutants } from './replicas-mutants.js';
 import { userMutants } from './user-mutants.js';
 
 const FOUND = { seed: expect.any(Number), without: '' };
@@ -48,7 +49,7 @@ describe('a deliberate mistake in the protocol is found (all of them: npm run si
     'reads of the leader alone',
     'looked at and not touched',
     ...(IS_LONG ? SLOW : []),
-    ...[...commandMutants, ...groupMutants, ...userMutants].map(({ name }) => name),
+    ...[...commandMutants, ...groupMutants, ...replicasMutants, ...userMutants].map(({ name }) => name),
     ...logMutants.filter(({ scenario }) => scenario !== undefined).map(({ name }) => name),
   ])('%s', (name) => {
     expect(hunt(name, 30, SHORT_RUN_SECONDS)).toMatchObject(FOUND);

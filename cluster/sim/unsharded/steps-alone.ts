@@ -29,10 +29,11 @@ export function stepsAlone(whole: Plan, random: SimRandom): Plan {
   const troubled = { ...plan, troubles: { faults, everyMs, length: Math.min(length, LONGEST_FAULT) } };
   if (plan.ringChanges !== undefined) {
     const changes = faults.filter((name) => RING_CHANGES.has(name));
+    const first = plan.nodes < plan.settings!.replicas! ? 'node joins' : random.pick(changes);
     // A machine may be lost for good. The ring then needs the votes of all others, also of one that loses power.
     return beginningWith(
       { ...troubled, settings: { ...plan.settings, tearsAtPages: true } },
-      plan.nodes < plan.settings!.replicas! ? 'node joins' : random.pick(changes),
+      plan.troubles!.first ?? first,
     );
   }
   if (plan.nodes === plan.settings!.replicas && random.chance(FURTHER_NODE_CHANCE))

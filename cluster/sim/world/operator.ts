@@ -27,6 +27,9 @@ const STUCK_MS = 40_000;
 /** A change is only taken back if that can be done at once. */
 const BACK_WITHIN_MS = 5000;
 
+/** Another N is asked for so long, ms. It may be one that the cluster cannot have. */
+const REPLICAS_WITHIN_MS = 10_000;
+
 const RETURNS_MS = 10_000;
 
 interface Task {
@@ -119,7 +122,9 @@ export class Operator {
     return target.length - leastMembers;
   }
 
-  private isOver({ wish, since }: Task, { phase, current }: RingState): boolean {
+  private isOver({ wish, since }: Task, { phase, current, replicas }: RingState): boolean {
+    if (wish.what === 'replicas')
+      return replicas?.includes(wish.count) || this.world.queue.now - since > REPLICAS_WITHIN_MS;
     if (wish.what === 'roll back')
       return phase === 'stable' || phase === 'clearing' || this.world.queue.now - since > BACK_WITHIN_MS;
     if (phase !== 'stable') return false;
@@ -171,6 +176,7 @@ export class Operator {
 
 function wishText(wish: Wish): string {
   if (wish.what === 'roll back') return 'take the change back';
+  if (wish.what === 'replicas') return `have ${wish.count} replicas`;
   const { address } = wish.node;
   switch (wish.what) {
     case 'join':

@@ -7,6 +7,8 @@ export interface Setup {
   readonly release?: string;
   /** The highest cluster level that its build supports; undefined: it runs this build. */
   readonly supportedLevel?: number | undefined;
+  /** The setting; undefined: that of the founders. */
+  readonly replicas?: number | undefined;
   readonly weight: number;
   /** The address of the dead node whose place it takes; '': none. */
   readonly replaces: string;

@@ -158,7 +158,7 @@ export class SimInstance {
       seeds: parts.setup.seeds,
       replaces: parts.setup.replaces,
       settings: {
-        replicas: settings.replicas,
+        replicas: parts.setup.replicas ?? settings.replicas,
         vnodes: settings.vnodes,
         sloppy: settings.sloppy,
         sharding: settings.sharding,
@@ -229,13 +229,15 @@ export class SimInstance {
   /** Asks for what the operator wants of the ring; he looks for himself what comes of it. */
   changeRing(wish: WishFor<{ readonly address: string }>): void {
     const { control } = this.assembly;
-    const { rings, transport } = this.parts;
+    const { rings, transport, settings } = this.parts;
+    const quorums = { read: settings.readQuorum, write: settings.writeQuorum };
     const done = (failure: string | null): void => {
       if (failure !== null) rings.refused(transport.address, failure);
     };
     if (wish.what === 'leave') control.leave(wish.node.address, done);
     else if (wish.what === 'remove') control.remove(wish.node.address, done);
     else if (wish.what === 'weigh') control.weight(wish.node.address, wish.weight, done);
+    else if (wish.what === 'replicas') control.setReplicas(wish.count, () => quorums, done);
     else if (wish.what === 'roll back') control.rollback(done);
   }
 

@@ -43,6 +43,8 @@ export interface WorldOptions {
   readonly leastMembers?: number;
   /** Nor more than these. */
   readonly mostMembers?: number;
+  /** The operator may set N to these. */
+  readonly replicaCounts?: readonly number[];
   /** Whether a machine may run again that was held dead and removed: with quorums it can do no harm. */
   readonly deadMayReturn?: boolean;
 }
@@ -83,6 +85,7 @@ export class SimWorld {
   readonly votesMatter: boolean;
   readonly leastMembers: number;
   readonly mostMembers: number;
+  readonly replicaCounts: readonly number[];
   readonly deadMayReturn: boolean;
   private readonly surroundings: Surroundings;
   private readonly racks: number;
@@ -104,6 +107,7 @@ export class SimWorld {
       racks = 0,
       leastMembers = nodeCount,
       mostMembers = Number.POSITIVE_INFINITY,
+      replicaCounts = [],
       deadMayReturn = false,
     }: WorldOptions = {},
   ) {
@@ -112,6 +116,7 @@ export class SimWorld {
     this.racks = racks;
     this.leastMembers = leastMembers;
     this.mostMembers = mostMembers;
+    this.replicaCounts = replicaCounts;
     this.deadMayReturn = deadMayReturn;
     this.clocksAheadMs = clocksOffMs > FAR_OFF_MS ? clocksOffMs : 0;
     this.random = new SimRandom(seed);
@@ -158,7 +163,9 @@ export class SimWorld {
     const nodeId = number.toString(16).padStart(2, '0').repeat(16);
     const rack = this.racks === 0 ? '' : `r${number % this.racks}`;
     const seeds = this.nodes.slice(0, 2).map(({ address }) => address);
-    const setup = { seeds, rack, weight: 1, replaces: '', ...given };
+    // After a change of N, every other new machine has the old config file.
+    const replicas = number % 2 === 0 ? this.rings.latest?.replicas?.[0] : undefined;
+    const setup = { seeds, rack, replicas, weight: 1, replaces: '', ...given };
     const node = new SimNode(this.surroundings, `n${number}:1`, nodeId, setup);
     this.nodes.push(node);
     return node;

@@ -5,4 +5,5 @@ export type WishFor<Machine> =
   | { readonly what: 'remove'; readonly node: Machine; readonly returns: boolean }
   | { readonly what: 'replace'; readonly node: Machine; readonly by: Machine }
   | { readonly what: 'weigh'; readonly node: Machine; readonly weight: number }
+  | { readonly what: 'replicas'; readonly count: number }
   | { readonly what: 'roll back' };

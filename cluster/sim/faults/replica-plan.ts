@@ -1,0 +1,30 @@
+import type { Plan } from '../simulation.js';
+import type { SimRandom } from '../world/sim-random.js';
+
+/** Most leave out N = 1, with which no disk may be lost. */
+const REPLICA_COUNTS = [
+  [3, 5],
+  [3, 4, 5],
+  [2, 3, 5],
+  [1, 3],
+  [1, 2, 3, 5],
+];
+
+/** Only in a sharded cluster does a change of N move data, so half of the seeds with steps begin sharded. */
+export function withReplicaChanges(plan: Plan, random: SimRandom): Plan {
+  const { troubles, steps, ringChanges } = plan;
+  const changes = Array.from({ length: 1 + troubles!.faults.length / 3 }, () => 'replicas changed');
+  const replicaCounts = random.pick(REPLICA_COUNTS);
+  const resizing: Plan = {
+    ...plan,
+    troubles: { ...troubles!, first: 'replicas changed', faults: [...troubles!.faults, ...changes] },
+    ringChanges: { ...ringChanges!, replicaCounts },
+  };
+  if (steps === undefined) return resizing;
+  return {
+    ...resizing,
+    settings: { ...plan.settings, sharding: random.pick(['auto', 'yes']) },
+    steps: { ...steps, usages: ['default', 'serial', 'tagged'] },
+    ringChanges: { ...ringChanges!, replicaCounts, mostMembers: Math.max(...replicaCounts) },
+  };
+}
