@@ -256,6 +256,23 @@ describe('what is kept of it', () => {
     expect(shapeObjection(kept(a), { ...SHAPE, vnodes: 16 })).toMatch(/^vnodes is 16, but .* by vnodes 8/);
   });
 
+  it('goes by the N that its ring names, whatever the setting', () => {
+    const [a] = formedOf('a', 'b', 'c');
+    a.adopt({ ...a.ring!, epoch: 6, replicas: [5, 5] });
+    expect(kept(a).ring.replicas).toEqual([5, 5]);
+    for (const replicas of [3, 5]) expect(shapeObjection(kept(a), { ...SHAPE, replicas })).toBe(null);
+    expect(shapeObjection(kept(a), { ...SHAPE, vnodes: 16 })).toMatch(/^vnodes is 16/);
+  });
+
+  it('keeps the N of a node that was alone, when that gets its name', () => {
+    const alone = new Membership(() => ownOf('a'), '0.0.0.0:0', [], undefined, SHAPE);
+    alone.tryToForm();
+    alone.adopt({ ...alone.ring!, epoch: 6, replicas: [5, 5] });
+    const named = new Membership(() => ownOf('a'), 'a:1', ['a:1'], kept(alone), SHAPE);
+    named.learnOwnAddress('a:1');
+    expect(named.ring).toMatchObject({ epoch: 7, current: [{ name: 'a:1' }], replicas: [5, 5] });
+  });
+
   it('holds to the prefixes by which keys got their slots, also on a node alone', () => {
     const shape = { ...SHAPE, slotPrefixes: 'rq:' };
     const alone = new Membership(() => ownOf('a'), '0.0.0.0:0', [], undefined, shape);

@@ -21,6 +21,8 @@ export type RingControlDone = (failure: string | null, note: string | null) => v
 
 const NOBODY = 'no member of the ring is called so: see KV.RING for their ids and addresses';
 
+export const QUORUMS_UNTOLD = 'a member has not told its quorums in time: try again';
+
 const BY_SETTING = 'a single node takes its mode from the setting sharding at each start';
 
 export interface RingControlWorld {
@@ -145,10 +147,10 @@ export class RingControl {
     for (const member of [self, ...peers]) {
       const { name } = members[member];
       const quorums = quorumsOf(member);
-      if (quorums === undefined) return `${name} has not told its quorums: try again`;
+      if (quorums === undefined) return QUORUMS_UNTOLD;
       const objection = quorumObjection(quorums, from, to);
       if (objection !== null)
-        return `on ${name}, ${objection}: first set both to quorum, on all nodes and in their config files`;
+        return `on ${name}, ${objection}: first change that on all nodes, and in their config files`;
     }
     return null;
   }

@@ -41,7 +41,6 @@ export {
   type Phase,
   type RingState,
   regrouped,
-  replicasOf,
   replicasToBe,
   resized,
   rolledBack,

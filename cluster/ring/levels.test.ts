@@ -1,5 +1,15 @@
 import { describe, expect, it } from 'vitest';
-import { ALL, DEFAULT, levelName, majority, parseLevel, QUORUM, replicasNeeded, SERIAL } from './levels.js';
+import {
+  ALL,
+  DEFAULT,
+  levelName,
+  majority,
+  parseLevel,
+  QUORUM,
+  quorumObjection,
+  replicasNeeded,
+  SERIAL,
+} from './levels.js';
 
 describe('parseLevel', () => {
   it.each([
@@ -53,4 +63,22 @@ describe('replicasNeeded', () => {
       expect(2 * (majority(n) - 1)).toBeLessThanOrEqual(n);
     }
   });
+});
+
+describe('quorums under another N', () => {
+  it.each([
+    [{ read: QUORUM, write: QUORUM }, 5, 1],
+    [{ read: 1, write: ALL }, 3, 5],
+    [{ read: 1, write: 1 }, 3, 5],
+    [{ read: 2, write: 2, minReplicas: 1 }, 3, 2],
+  ])('%j fit from %i to %i', (quorums, from, to) => expect(quorumObjection(quorums, from, to)).toBe(null));
+
+  it.each([
+    [{ read: 2, write: 2 }, 3, 4, 'do not overlap among 4'],
+    [{ read: 1, write: QUORUM }, 2, 3, 'read-quorum 1 and write-quorum quorum do not overlap'],
+    [{ read: QUORUM, write: 3 }, 5, 2, 'write-quorum 3 is more than replicas 2'],
+    [{ read: QUORUM, write: QUORUM, minReplicas: 1 }, 3, 1, 'would refuse every write'],
+  ])('%j do not from %i to %i', (quorums, from, to, why) =>
+    expect(quorumObjection(quorums, from, to)).toContain(why),
+  );
 });

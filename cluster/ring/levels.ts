@@ -40,13 +40,21 @@ export function majority(n: number): number {
 export interface Quorums {
   readonly read: Level;
   readonly write: Level;
+  /** `min-replicas-to-write`, which does not count the first replica. */
+  readonly minReplicas?: number | undefined;
 }
 
 /** Why quorums that were chosen for `from` replicas do not fit `to`; null: they do. Those that did not overlap before need not afterwards. */
-export function quorumObjection({ read, write }: Quorums, from: number, to: number): string | null {
+export function quorumObjection(
+  { read, write, minReplicas = 0 }: Quorums,
+  from: number,
+  to: number,
+): string | null {
   const [r, w] = [read, write].map((level) => (level > 0 ? level : levelName(level).toLowerCase()));
   if (to < from && read > to) return `read-quorum ${r} is more than replicas ${to}`;
   if (to < from && write > to) return `write-quorum ${w} is more than replicas ${to}`;
+  if (to < from && minReplicas >= to)
+    return `min-replicas-to-write ${minReplicas} would refuse every write with replicas ${to}`;
   const overlap = (n: number): boolean =>
     replicasNeeded(read, n, QUORUM) + replicasNeeded(write, n, QUORUM) > n;
   if (overlap(to) || !overlap(from)) return null;

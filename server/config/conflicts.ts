@@ -4,8 +4,10 @@ import type { SettingValues } from './table.js';
 import { BUS_PORT_OFFSET } from './topics/node.js';
 import { leavesDefaultOpen } from './users.js';
 
-export function quorumsOf({ readQuorum, writeQuorum }: SettingValues): Quorums {
-  return { read: parseLevel(readQuorum) ?? QUORUM, write: parseLevel(writeQuorum) ?? QUORUM };
+export function quorumsOf(values: SettingValues): Quorums {
+  const { readQuorum, writeQuorum, minReplicasToWrite, minReplicasMaxLag } = values;
+  const minReplicas = minReplicasMaxLag === 0 ? 0 : minReplicasToWrite;
+  return { read: parseLevel(readQuorum) ?? QUORUM, write: parseLevel(writeQuorum) ?? QUORUM, minReplicas };
 }
 
 type Rule = readonly [isBroken: boolean, what: string];

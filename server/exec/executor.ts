@@ -98,7 +98,8 @@ export class Executor implements ExecHost {
 
   /** Replicas that must have a write of this client before it is acknowledged. */
   writeReplicas(client: ClientState): number {
-    const { n } = this.node.topology;
+    // Replicas that are only becoming ones may lack the client's earlier writes.
+    const n = this.node.topology.sources(0).length;
     return replicasNeeded(
       client.writeLevel,
       n,

@@ -5,15 +5,18 @@ import { quorumsOf, type Settings } from '../config/index.js';
 
 /** Keeps the setting `replicas` at the N of the ring, so that CONFIG GET, the checks of CONFIG SET, and CONFIG REWRITE go by it. */
 export function followReplicas(settings: Settings, topology: () => Topology, log: Log): NodePart {
-  const follow = (): void => {
+  const follow = (level: 'info' | 'warn'): void => {
     const { values } = settings;
     const [setting, replicas] = [values.replicas, topology().ring.replicas?.[0]];
     if (replicas === undefined || replicas === setting) return;
-    log.info({ setting, replicas }, 'the ring overrules the setting replicas, which only founds a cluster');
+    log[level](
+      { setting, replicas },
+      'the setting replicas only founds a cluster: this one goes by ringkv replicas',
+    );
     // The change has checked the quorums that the nodes had then, not those of their config files.
     const objection = quorumObjection(quorumsOf(values), setting, replicas);
     if (objection !== null) log.warn({}, objection);
     settings.adopt('replicas', String(replicas));
   };
-  return { formed: follow, ringChanged: follow };
+  return { formed: () => follow('warn'), ringChanged: () => follow('info') };
 }

@@ -29,8 +29,8 @@ const nodeReport = z.object({
     z.object({ member: z.string(), count, bytes: count, oldest: count, delivering: z.boolean() }),
   ),
   repair: z.object({ running: z.boolean(), slotsLeft: count, slotsTotal: count, failing: z.boolean() }),
-  /** Levels; missing in versions below cluster level 5. */
-  quorums: z.object({ read: z.number(), write: z.number() }).optional(),
+  /** Missing in versions below cluster level 5. */
+  quorums: z.object({ read: z.number(), write: z.number(), minReplicas: count.optional() }).optional(),
 });
 export type NodeReport = z.infer<typeof nodeReport>;
 

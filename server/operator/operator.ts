@@ -31,7 +31,7 @@ interface Wanted {
   /** Why it may not have come about. */
   readonly undone?: string;
   /** What it will mean. Said as soon as the change has begun, when there is time to take it back. */
-  readonly effect?: string;
+  readonly effect?: (view: RingView) => string;
 }
 
 /** `ringkv status`. */
@@ -72,10 +72,10 @@ export function setWeight(options: OperatorOptions, node: string, weight: string
 /** `ringkv replicas n`. */
 export function setReplicas(options: OperatorOptions, count: string): Promise<void> {
   const replicas = Number(count);
-  return change(options, ({ members }) => ({
+  return change(options, () => ({
     command: ['KV.REPLICAS', count],
     title: `replicas is ${replicas}`,
-    effect: toleranceText(replicas, members.length),
+    effect: ({ members }) => toleranceText(replicas, members.length),
     holds: (view) => view.replicas === replicas,
     // A node that has waited for it joins at once.
     isOver: (view) => view.replicas === replicas && view.phase !== 'clearing',
@@ -204,7 +204,7 @@ async function change(options: OperatorOptions, wanted: (view: RingView) => Want
       // It may have been this very one: who has left cannot be asked again.
       isSo = holds?.(await watch.untilStable(progress)) === true;
     }
-    if (effect !== undefined && !options.json) say(effect);
+    if (effect !== undefined && !options.json) say(effect(await watch.look()));
     if (options.wait && !isSo) {
       const view = await watch.untilStable(progress, isOver);
       if (holds?.(view) === false) throw new Error(`it has not come about: ${undone}`);

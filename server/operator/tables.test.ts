@@ -1,7 +1,7 @@
 import { describe, expect, it } from 'vitest';
 import { size, time } from '../formats/units.js';
 import type { MemberRow, RingView } from './ring-view.js';
-import { progressLine, ringText, statusText } from './tables.js';
+import { progressLine, ringText, statusText, toleranceText } from './tables.js';
 
 const ROW: MemberRow = {
   id: 'cafe0123456789',
@@ -109,6 +109,7 @@ describe('a change that waits for who is down', () => {
     expect(ringText(down)).toMatch(advice);
     expect(statusText(down)).toContain('remove or replace');
     expect(statusText({ ...down, phase: 'sealed' })).not.toContain('remove or replace');
+    expect(statusText({ ...down, change: 'replicas from 3 to 5' })).not.toContain('remove or replace');
   });
 
   it('is not when it goes on without', () => {
@@ -125,6 +126,15 @@ describe('ringkv ring', () => {
       'beef      b:2       1      0   0.0 %          ?       ?     100         0  joining  75 of 100',
     ]);
   });
+});
+
+it.each([
+  [1, 3, 'with 1 copy of each key the cluster survives no failure'],
+  [2, 3, 'with 2 copies of each key the cluster survives a lost disk, but no node may be down'],
+  [5, 4, 'with 4 copies of each key the cluster survives the failure of 1 node'],
+  [5, 9, 'with 5 copies of each key the cluster survives the failure of 2 nodes'],
+])('ringkv replicas %i tells what %i members survive', (replicas, members, text) => {
+  expect(toleranceText(replicas, members)).toContain(text);
 });
 
 describe('the line on progress', () => {

@@ -1,4 +1,3 @@
-import { majority } from '../../cluster/ring/levels.js';
 import { size, time } from '../formats/index.js';
 import type { MemberRow, RingView } from './ring-view.js';
 
@@ -61,7 +60,7 @@ export function toleranceText(replicas: number, members: number): string {
   const copies = Math.min(replicas, members);
   if (copies === 1)
     return 'with 1 copy of each key the cluster survives no failure: a lost disk loses its keys';
-  const failures = copies - majority(copies);
+  const failures = Math.floor((copies - 1) / 2);
   const start = `with ${copies} copies of each key the cluster survives`;
   if (failures === 0) return `${start} a lost disk, but no node may be down: a majority needs both copies`;
   return `${start} the failure of ${failures} ${failures === 1 ? 'node' : 'nodes'}`;

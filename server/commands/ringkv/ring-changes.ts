@@ -3,6 +3,7 @@ import {
   MOST_USES,
   NOT_DECIDED,
   NOT_KNOWN,
+  QUORUMS_UNTOLD,
   RING_BUSY,
   type RingControl,
   type RingControlDone,
@@ -172,7 +173,7 @@ function change(
 
 function codeOf(failure: string): string {
   if (failure.startsWith(NOT_DECIDED) || failure.startsWith(IN_DOUBT)) return 'NOQUORUM';
-  return [RING_BUSY, NOT_KNOWN, WAIT].includes(failure) ? 'TRYAGAIN' : 'ERR';
+  return [RING_BUSY, NOT_KNOWN, QUORUMS_UNTOLD, WAIT].includes(failure) ? 'TRYAGAIN' : 'ERR';
 }
 
 export const ringChangeCommands: readonly ServerCommandSpec[] = [

@@ -8,6 +8,8 @@ import {
   type RingChange,
 } from '../../../cluster/rebalance/ring-proposals.js';
 import type { RingRegister } from '../../../cluster/rebalance/ring-register.js';
+import { QUORUM, type Quorums } from '../../../cluster/ring/levels.js';
+import { parseRing, ringText } from '../../../cluster/ring/ring-json.js';
 import { advanced, changed, everybody, firstRing, type RingState } from '../../../cluster/ring/ring-state.js';
 import { type Member, Topology } from '../../../cluster/ring/topology.js';
 import { parseReply, type Reply } from '../../../compat-tests/differential/reply-tree.js';
@@ -230,6 +232,37 @@ describe('changes of the ring', () => {
   it('keeps the last member', () => {
     form(firstRing([MEMBERS[0]]));
     expect(run('kv.leave')).toBe('-ERR a:2 is the only member\r\n');
+  });
+
+  it('KV.REPLICAS changes N, unless the quorums of some member do not fit', () => {
+    const tell = (...quorums: (Quorums | undefined)[]): void =>
+      void Object.assign(desk.server, {
+        reports: (done: (all: unknown) => void) => done(quorums.map((one) => ({ quorums: one }))),
+      });
+    const usual = { read: QUORUM, write: QUORUM };
+    form(START);
+    tell(usual, usual, { read: 1, write: 2 });
+    expect(run('kv.replicas', '3')).toMatch(/^-ERR on c:2, read-quorum 1 and write-quorum 2 do not overlap/);
+    tell(usual, undefined, usual);
+    expect(run('kv.replicas', '3')).toMatch(/^-TRYAGAIN a member has not told/);
+    tell(usual, usual, usual);
+    expect(run('kv.replicas', '5')).toMatch(/^\+OK, but 3 members are fewer than 5 replicas/);
+    const next = results.at(-1) as RingState;
+    expect(parseRing(ringText(next))).toEqual({ ...next, phase: 'copying', replicas: [2, 5] });
+    form(next);
+    expect(ringView(plain(parseReply(run('kv.ring'))))).toMatchObject({
+      replicas: 2,
+      change: 'replicas from 2 to 5',
+    });
+  });
+
+  it.each(['0', '16', '-1', '2.5', 'five', ''])('%j is no number of replicas', (text) => {
+    form(START);
+    Object.assign(desk.server, { reports: (done: (all: unknown) => void) => done([]) });
+    expect(run('kv.replicas', text)).toMatch(
+      /^-ERR (value is not an integer|the number of replicas is from 1 to 15)/,
+    );
+    expect(results).toEqual([]);
   });
 
   it('KV.ROLLBACK takes back what is not decided', () => {
