@@ -2,7 +2,7 @@ import { describe, expect, it } from 'vitest';
 import { SLOTS } from '../../storage/records/key-layout.js';
 import { membersOf } from '../kit.test-support.js';
 import { ALL, QUORUM } from './levels.js';
-import { advanced, changed, firstRing, type RingState, rolledBack } from './ring-state.js';
+import { advanced, changed, firstRing, type RingState, resized, rolledBack } from './ring-state.js';
 import { Topology } from './topology.js';
 
 const VNODES = 16;
@@ -175,4 +175,29 @@ describe('while the ring changes', () => {
     expect([after.alive[3], after.inRing[3], after.peers]).toEqual([0, 0, [1, 2]]);
     expect(after.membershipVersion).toBeGreaterThan(before.membershipVersion);
   });
+});
+
+it.each([
+  [1, 3],
+  [3, 5],
+  [2, 5],
+  [3, 1],
+  [5, 2],
+  [5, 3],
+])('while N goes from %i to %i, a joint majority holds a majority of each side', (from, to) => {
+  const all = membersOf(6);
+  const rings = [resized(firstRing(all), from, to)!];
+  for (let next = advanced(rings[0]); next !== null; next = advanced(next)) rings.push(next);
+  const made: Topology[] = [];
+  // The setting is neither of the two.
+  for (const ring of rings) made.push(new Topology(all, 0, 4, VNODES, false, ring, made.at(-1)));
+  const both = Math.max(from, to);
+  expect(made.map(({ n }) => n)).toEqual([from, both, both, to, to]);
+  const [copying, , sealed, clearing] = made;
+  expect(new Topology(all, 0, 4, VNODES, false, rolledBack(sealed.ring)!, sealed).n).toBe(from);
+  for (const quorum of atLeast(sealed.replicas(0), sealed.majorityOf(0)))
+    for (const side of [copying, clearing])
+      expect(quorum.filter((one) => side.replicas(0).includes(one)).length).toBeGreaterThanOrEqual(
+        side.majorityOf(0),
+      );
 });

@@ -37,6 +37,7 @@ const NOT_CARRIED_OUT: Readonly<Record<string, readonly string[]>> = {
   ],
   'export.test.ts and export-whole.test.ts have its cases': ['What an export holds'],
   'bgsave.test.ts has its cases': ['Scheduled backups'],
+  'replicas.test.ts carries it out': ['Changing the number of replicas'],
   'passwords.test.ts has its cases': ['Passwords'],
   'acl.test.ts and cluster-users.test.ts have their cases': ['Users', 'Users in a cluster'],
 };
@@ -241,28 +242,6 @@ withCluster(
       });
     });
   },
-);
-
-withCluster(
-  'three unsharded nodes',
-  () => machines.start(THREE),
-  () => {
-    const title = 'Changing the number of replicas';
-    procedure([title], 'they grow to five, and two are killed', async () => {
-      const [said] = await machines.carryOut(blocksOf(title));
-      expect(said.text).toMatch(
-        /^OK, but 3 members .*\nwith 3 copies .* of 1 node\n(.*\n)*replicas is 5\n$/m,
-      );
-      expect(await machines.members()).toEqual(numbered(1, 2, 3, 4, 5));
-      expect(await machines.command('10.0.0.5', 'CONFIG', 'GET', 'replicas')).toMatch(/\n5\r\n$/);
-      await expect(machines.run(FIRST, `ringkv replicas 3 --host ${FIRST}`)).rejects.toThrow(
-        /first let 2 leave/,
-      );
-      for (const machine of numbered(1, 2)) await workload.despite(() => machines.dies(machine));
-      expect(await machines.until('10.0.0.4', () => true)).toMatchObject({ mode: 'unsharded', replicas: 5 });
-    });
-  },
-  { unsharded: true },
 );
 
 withCluster(

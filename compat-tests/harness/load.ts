@@ -24,7 +24,11 @@ export class WriteLoad {
   private writers = 0;
   private running: Promise<void>[] = [];
 
-  constructor(private readonly name: string) {}
+  /** `restMs`: between two pipelines of a connection. */
+  constructor(
+    private readonly name: string,
+    private readonly restMs = 0,
+  ) {}
 
   /** Writes on the connection, a pipeline at a time, until it closes or `stop`. */
   add(connection: RespConnection): void {
@@ -87,6 +91,7 @@ export class WriteLoad {
       } catch {
         // The connection is gone; those answered before it have been noted.
       }
+      if (this.restMs > 0) await pause(this.restMs);
     }
     connection.close();
   }
