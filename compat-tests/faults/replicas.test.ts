@@ -16,7 +16,8 @@ it('three unsharded nodes under load grow to five as the guide says, and lose no
   onTestFinished(() => machines.end());
   onTestFailed(() => console.error(machines.logs()));
   await machines.start([FIRST, SECOND, THIRD]);
-  const load = new WriteLoad('load', REST_MS);
+  // In one slot: a slot that differs costs each move several round trips.
+  const load = new WriteLoad('{load}', REST_MS);
   const goesOn = (): Promise<number> => {
     const enough = load.acknowledged + 200;
     return settles(
