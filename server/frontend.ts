@@ -8,7 +8,7 @@ import type { Turn } from '../cluster/turn.js';
 import { jsonRow } from '../storage/records/index.js';
 import { DenialLog, usersOf } from './acl/index.js';
 import { Backups } from './backup/index.js';
-import { Origin, type ServerContext, SyncedCopies } from './call/index.js';
+import { FollowedImport, Origin, type ServerContext, SyncedCopies } from './call/index.js';
 import { commandTable } from './commands/index.js';
 import { BlockingCommands, Executor, RemoteCommands } from './exec/index.js';
 import { HotKeys, HotReads } from './hot-keys/index.js';
@@ -46,7 +46,7 @@ export interface FrontendHost
   readonly random: Random;
   readonly log: Log;
   readonly limitedLog: RateLimitedLog;
-  readonly saved: Pick<SavedRows, 'databases' | 'libraries' | 'config' | 'origin'>;
+  readonly saved: Pick<SavedRows, 'databases' | 'libraries' | 'config' | 'origin' | 'followed'>;
   readonly policies: ConflictPolicies;
   readonly backPressure: Pick<BackPressure, 'holds' | 'pace'>;
 }
@@ -208,6 +208,19 @@ export class Frontend {
     );
   }
 
+  private makeFollowed(): FollowedImport {
+    const { cluster, saved, clock, log } = this.host;
+    const followed = new FollowedImport(saved.followed, cluster, clock.now);
+    cluster.node.addPart(followed.fact);
+    cluster.sweeper.isHeld = () => followed.isOn;
+    followed.fact.onChange = () => {
+      log.info(followed.state, followed.isOn ? 'a Redis is followed' : 'the followed import has ended');
+      // What an earlier importer has sent, and this node has yet to run, must not land among the writes of the next.
+      for (const client of this.listener.clients.values()) if (client.followRun !== 0) client.kill();
+    };
+    return followed;
+  }
+
   private makeContext(): ServerContext {
     const { host, keyspace, ringMeter } = this;
     const { cluster, settings, policies, clock, log, limitedLog } = host;
@@ -238,6 +251,7 @@ export class Frontend {
       backups: this.backups,
       scripts: this.makeScripts(),
       origin: this.makeOrigin(),
+      followed: this.makeFollowed(),
       crossSlot: new CrossSlotWatch(cluster.crossSlotUses, settings.values),
       shardingObjection: () => (node.members.applicants.length > 0 ? cluster.autoSharding.objection : null),
       logOfScript: (text, isWarning) => log[isWarning ? 'warn' : 'info']({ from: 'script' }, text),

@@ -53,6 +53,8 @@ export class Sweeper {
   readonly counters = { expired: 0, flushed: 0 };
   /** A key of this node has expired. */
   onExpired: (entry: RecordEntry) => void = () => {};
+  /** True: expired versions stay, since a followed Redis may have renewed them. */
+  isHeld: () => boolean = () => false;
   /** Where the sweep of flushed records goes on; null when there is none to do. */
   private flushFrom: Buffer | null = null;
   /** Something was void in this walk: only one that finds nothing is the last, since what was cleared may not have been written. */
@@ -130,7 +132,7 @@ export class Sweeper {
     this.planSweep();
     if (this.store.writeError !== null) this.probe();
     if (this.store.writeError !== null) return;
-    if (!this.expiring && this.isClockRight()) this.sweepExpired();
+    if (!this.expiring && this.isClockRight() && !this.isHeld()) this.sweepExpired();
     if (!this.flushing && this.flushFrom !== null) this.sweepFlushed();
   };
 
@@ -157,6 +159,10 @@ export class Sweeper {
     iterator.next(ROWS_PER_STEP, (error, rows, finished) => {
       iterator.close(() => {
         if (error !== null || rows.length === 0) return this.endExpiring(error);
+        if (this.isHeld()) {
+          this.expects(0);
+          return this.endExpiring(null);
+        }
         const due = rows.map(({ key }) => parseExpiryKey(key));
         const visit = (entry: RecordEntry, i: number): boolean => {
           this.expire(entry, due[i].expireAt, rows[i].key);

@@ -69,10 +69,8 @@ export abstract class Versioning {
   }
 
   /** The same where the version adds `amount` to what is seen of the key, a number or nothing. The expiry stays. */
-  increment(operation: Operation, index: number, amount: Addition): void {
-    this.change(operation, index, (record, dot) =>
-      incremented(record, operation.request.now, dot, amount, this.writers),
-    );
+  increment(operation: Operation, index: number, amount: Addition, now = operation.request.now): void {
+    this.change(operation, index, (record, dot) => incremented(record, now, dot, amount, this.writers));
   }
 
   /** The same where what the version holds depends on its dot. */

@@ -35,6 +35,8 @@ export const ClusterLevel = {
   Snapshots: 5,
   /** A ring may name its number of replicas (`ring-state.ts`). An older build would place slots by its setting. */
   Replicas: 5,
+  /** Nodes know of a followed import, and a forwarded request may be its importer's (`server/call/followed-import.ts`). */
+  FollowedImport: 5,
 } as const;
 
 /** Whether new versions get stamps. A node that is alone has no siblings to merge, and saves the bytes. */

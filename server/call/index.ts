@@ -8,6 +8,16 @@ export {
   refuseTooMany,
   refuseTooManyAdded,
 } from './collection-bounds.js';
+export {
+  FollowedImport,
+  IMPORT_ROW,
+  type ImportState,
+  isImportState,
+  MARKS_DB,
+  NO_IMPORT,
+  TELL_IMPORT,
+  withInternal,
+} from './followed-import.js';
 export type { Keyspace, ScanItem } from './keyspace.js';
 export { isOrigin, LOADING_FILES, ORIGIN, ORIGIN_ROW, Origin, type OriginFacts } from './origin.js';
 export {

@@ -19,6 +19,7 @@ import type { CrossSlotWatch } from '../sharding/index.js';
 import type { Call, CommandRow, CommandSpec, CommandTable } from '../table/index.js';
 import type { Tracking } from '../tracking/index.js';
 import type { BackupCalls } from './backups.js';
+import type { FollowedImport } from './followed-import.js';
 import type { Keyspace } from './keyspace.js';
 import type { Origin } from './origin.js';
 import type { SyncedCopies } from './synced-copies.js';
@@ -99,6 +100,7 @@ export interface ServerContext {
   readonly crossSlot: CrossSlotWatch;
   readonly backups: BackupCalls;
   readonly origin: Origin;
+  readonly followed: FollowedImport;
   /** Why a node that wants to join has to wait for an operator; null: none has to. */
   shardingObjection(): string | null;
   /** A line that a script has for the server's log. */

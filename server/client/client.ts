@@ -45,6 +45,8 @@ export class ClientState {
   isImporting = false;
   /** The node's own connection that loads the files of a Redis at its start. No check for clients applies to it. */
   isLoader = false;
+  /** KV.FOLLOW JOIN; 0: it is no importer. */
+  followRun = 0;
   /** Whether it sends its keys to the nodes that coordinate them: then it can follow a MOVED. */
   routing = new RoutingDetector();
   readLevel: Level = DEFAULT;

@@ -13,6 +13,7 @@ import { pubsubCommands } from './pubsub/pubsub.js';
 import { backupCommand } from './ringkv/backup.js';
 import { casCommand } from './ringkv/cas.js';
 import { consistencyCommands } from './ringkv/consistency.js';
+import { followCommand } from './ringkv/follow.js';
 import { hintCommands } from './ringkv/hints.js';
 import { hotKeyCommands } from './ringkv/hot-keys.js';
 import { importCommand } from './ringkv/import.js';
@@ -64,6 +65,7 @@ export function commandTable(renames: readonly Rename[] = []): CommandTable {
     ...ringCommands,
     ...ringChangeCommands,
     ...hotKeyCommands,
+    followCommand,
   ];
   return new CommandTable(specs, renamesOnWire(renames));
 }

@@ -51,6 +51,7 @@ export class TestBench {
     return {
       argv,
       now,
+      expiredUpTo: now,
       db: current,
       reply,
       read,

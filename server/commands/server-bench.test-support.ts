@@ -121,6 +121,7 @@ export class TestDesk {
     (row.spec as ServerCommandSpec).run({
       argv,
       now,
+      expiredUpTo: now,
       db: client.db,
       reply,
       client,

@@ -67,7 +67,7 @@ const LEVELS_OF_REDIS: Readonly<Record<string, string>> = {
 };
 
 const replicaOf = refused(
-  'there is no primary here: take the line out, give all nodes the same seeds and cluster-secret, and bring the data over with ringkv export',
+  'there is no primary here: take the line out, give all nodes the same seeds and cluster-secret, and bring the data over with ringkv import redis://host:port --follow',
   (value) => /^(no one)?$/i.test(value),
 );
 const ciphers = refused(

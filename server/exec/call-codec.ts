@@ -17,6 +17,8 @@ export interface RemoteSettings {
   readonly stage?: Stage | undefined;
   /** CLIENT NO-TOUCH, from cluster level 4 on. */
   readonly noTouch?: boolean;
+  /** KV.FOLLOW JOIN, from cluster level 5 on. */
+  readonly isFollower?: boolean;
 }
 
 /**
@@ -53,6 +55,7 @@ const WATCH = 'w';
 const VISIT = 'b';
 /** In front of the settings. */
 const NO_TOUCH = 'n';
+const FOLLOWER = 'f';
 
 export function encodeCommand(
   settings: RemoteSettings,
@@ -230,8 +233,8 @@ function decodeExec(
   return { kind: 'exec', settings, watches, queued };
 }
 
-function head({ db, resp, readLevel, writeLevel, stage, noTouch }: RemoteSettings): string {
-  const levels = `${noTouch ? NO_TOUCH : ''}${db} ${resp} ${readLevel} ${writeLevel}`;
+function head({ db, resp, readLevel, writeLevel, stage, noTouch, isFollower }: RemoteSettings): string {
+  const levels = `${isFollower ? FOLLOWER : ''}${noTouch ? NO_TOUCH : ''}${db} ${resp} ${readLevel} ${writeLevel}`;
   return stage === undefined ? levels : `${levels} ${stage}`;
 }
 
@@ -248,6 +251,10 @@ function parseHead(text = ''): RemoteSettings | undefined {
 }
 
 function settingsIn(text: string): RemoteSettings | undefined {
+  if (text.startsWith(FOLLOWER)) {
+    const settings = settingsIn(text.slice(FOLLOWER.length));
+    return settings && { ...settings, isFollower: true };
+  }
   if (text.startsWith(NO_TOUCH)) {
     const settings = settingsIn(text.slice(NO_TOUCH.length));
     return settings && { ...settings, noTouch: true };

@@ -123,6 +123,7 @@ export class CommandCall extends KeyAccess implements Routable, ServerCall {
     this.physical = this.server.physicalDatabases();
     this.reply.resp = client.resp;
     this.noTouch = client.noTouch;
+    this.isFollower = client.followRun !== 0;
     this.takeLevels(client);
     this.remembered = client.tracking?.remembers === true && (this.row.isRead || this.row.isScript);
     if (client.watching > 0 && client.transaction.looksAtWatched(this.row, this.argv))
@@ -140,6 +141,7 @@ export class CommandCall extends KeyAccess implements Routable, ServerCall {
       writeLevel,
       stage: this.isJoint ? 'joint' : undefined,
       noTouch,
+      isFollower: this.isFollower,
     };
   }
 
@@ -148,6 +150,7 @@ export class CommandCall extends KeyAccess implements Routable, ServerCall {
     this.db = settings.db;
     this.reply.resp = settings.resp;
     this.noTouch = settings.noTouch === true;
+    this.isFollower = settings.isFollower === true;
     this.takeLevels(settings);
   }
 

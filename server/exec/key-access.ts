@@ -55,6 +55,8 @@ export abstract class KeyAccess implements Whole {
   readonly keys = new RequestKeys();
   isWrite = false;
   now = 0;
+  /** It is a command of a followed Redis. */
+  isFollower = false;
   db = 0;
   row!: CommandRow;
   /** The stored databases behind the numbers, as they were when the command began. */
@@ -73,6 +75,10 @@ export abstract class KeyAccess implements Whole {
     readonly server: ServerContext,
     protected readonly coordinatorOfRecords: Coordinator,
   ) {}
+
+  get expiredUpTo(): number {
+    return this.isFollower ? 0 : this.now;
+  }
 
   /** Takes the keys the row names. */
   takeKeys(refs: readonly KeyRef[]): void {
@@ -110,7 +116,7 @@ export abstract class KeyAccess implements Whole {
   }
 
   look(key: string, db = this.db): Value | undefined {
-    const { now, server } = this;
+    const { expiredUpTo: now, server } = this;
     const { writers } = this.coordinatorOfRecords;
     const index = this.placeOf(key, db);
     const record = this.record(index);
@@ -126,12 +132,12 @@ export abstract class KeyAccess implements Whole {
   typeOf(key: string): VersionType {
     if (!this.exists(key)) return TOMBSTONE;
     const record = this.record(this.placeOf(key));
-    return visible(record, this.now, this.coordinatorOfRecords.writers)?.type ?? STRING;
+    return visible(record, this.expiredUpTo, this.coordinatorOfRecords.writers)?.type ?? STRING;
   }
 
   elements(key: string, type: CollectionType): Elements {
     const record = this.record(this.placeOf(key));
-    const shown = visibleCollection(record, this.now, this.coordinatorOfRecords.writers);
+    const shown = visibleCollection(record, this.expiredUpTo, this.coordinatorOfRecords.writers);
     if (shown === undefined) return this.read(key) === undefined ? NO_ELEMENTS : wrongType();
     this.countRead(true);
     return shown.newest.type === type ? new CollectionView(shown.collection.elements) : wrongType();
@@ -159,7 +165,7 @@ export abstract class KeyAccess implements Whole {
     const until = this.look(key, db)?.expireAt ?? 0;
     const { writers } = this.coordinatorOfRecords;
     this.changeAt(this.placeOf(key, db), (record, dot) =>
-      rewritten(record, this.now, dot, payload, until, writers),
+      rewritten(record, this.expiredUpTo, dot, payload, until, writers),
     );
   }
 
@@ -170,11 +176,11 @@ export abstract class KeyAccess implements Whole {
         typeof amount === 'object' ? amount.sum : BigInt(this.read(key, db)?.payload ?? 0) + BigInt(amount);
       return this.write(key, String(sum), KEEP_EXPIRY, db);
     }
-    this.coordinatorOfRecords.increment(this.operation!, this.placeThere(index), amount);
+    this.coordinatorOfRecords.increment(this.operation!, this.placeThere(index), amount, this.expiredUpTo);
   }
 
   edit(key: string, type: CollectionType, all: readonly Edit[]): void {
-    const { now, server } = this;
+    const { expiredUpTo: now, server } = this;
     const index = this.placeOf(key);
     const edits = neededEdits(all, server.topology()?.missesReplica(this.keys.at(index).slot) === true);
     if (edits.length === 0) return;
@@ -219,7 +225,7 @@ export abstract class KeyAccess implements Whole {
     if (this.policyOf(record, index, db) !== null)
       return this.writeAt(index, STRING, this.look(key, db)!.payload, expireAt);
     const { writers } = this.coordinatorOfRecords;
-    this.changeAt(index, (_, dot) => keptUntil(record!, this.now, dot, expireAt, writers));
+    this.changeAt(index, (_, dot) => keptUntil(record!, this.expiredUpTo, dot, expireAt, writers));
   }
 
   /** A new version takes the place of what `context` covers and of nothing else; null deletes that, and hides nothing that was written meanwhile. */
@@ -238,7 +244,7 @@ export abstract class KeyAccess implements Whole {
     const index = this.placeOf(key, db);
     if (!this.isThere(index, db)) return false;
     const { writers } = this.coordinatorOfRecords;
-    const shown = visibleCollection(this.record(index), this.now, writers);
+    const shown = visibleCollection(this.record(index), this.expiredUpTo, writers);
     if (shown === undefined) this.writeAt(index, TOMBSTONE, '', 0);
     else this.changeAt(index, (record, dot) => removed(record, shown.collection, dot, writers));
     return true;
@@ -274,8 +280,8 @@ export abstract class KeyAccess implements Whole {
   private isThere(index: number, db: number): boolean {
     const record = this.record(index);
     if (this.policyOf(record, index, db) === null)
-      return visible(record, this.now, this.coordinatorOfRecords.writers) !== undefined;
-    return record!.siblings.some((version) => isLive(version, this.now));
+      return visible(record, this.expiredUpTo, this.coordinatorOfRecords.writers) !== undefined;
+    return record!.siblings.some((version) => isLive(version, this.expiredUpTo));
   }
 
   /** Takes the one key of a command that has just one. */

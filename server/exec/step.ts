@@ -125,6 +125,7 @@ export abstract class Step implements Request, Whole {
     call.init(argv, row, this.input.client, owner, this.now);
     call.db = db;
     call.noTouch ||= this.input.settings.noTouch === true;
+    call.isFollower = this.input.settings.isFollower === true;
     call.reply.resp = this.input.settings.resp;
     const reads = this.input.caller?.reads;
     if (isOfScript) call.remembered = row.isRead && (reads ?? 'remembered') === 'remembered';

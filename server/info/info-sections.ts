@@ -189,6 +189,7 @@ function replication({ server }: InfoSources): InfoFields {
     master_failover_state: 'no-failover',
     master_replid: server.runId,
     master_repl_offset: 0,
+    ...(server.followed.isOn && { import_source: server.followed.state.source }),
   };
 }
 

@@ -1,4 +1,4 @@
-import { ORIGIN, type ServerContext, SYNC_LOG } from '../call/index.js';
+import { ORIGIN, type ServerContext, SYNC_LOG, TELL_IMPORT } from '../call/index.js';
 import { reportOf } from '../info/index.js';
 import { REPORT } from '../observe/index.js';
 
@@ -9,6 +9,7 @@ export const Question = {
   Report: REPORT,
   SyncLog: SYNC_LOG,
   Origin: ORIGIN,
+  Import: TELL_IMPORT,
 } as const;
 
 /** False: it is not for the server. */
@@ -23,6 +24,7 @@ export function answered(
   else if (question === Question.Report) reply(JSON.stringify(reportOf(server)));
   else if (question === Question.SyncLog) server.syncedCopies.answer(reply);
   else if (question === Question.Origin) server.origin.answer(payload, reply);
+  else if (question === Question.Import) server.followed.answer(payload, reply);
   else return false;
   return true;
 }

@@ -1,7 +1,15 @@
 import { readFacts, type SavedFacts } from '../../cluster/node/index.js';
 import type { StorageEngine } from '../../storage/engine/index.js';
 import { DamagedRow, metaKey, parseJsonRow } from '../../storage/records/index.js';
-import { isOrigin, ORIGIN_ROW, type OriginFacts } from '../call/index.js';
+import {
+  IMPORT_ROW,
+  type ImportState,
+  isImportState,
+  isOrigin,
+  NO_IMPORT,
+  ORIGIN_ROW,
+  type OriginFacts,
+} from '../call/index.js';
 import { isLibrary, LIBRARIES_ROW, type StoredLibrary } from '../scripts/index.js';
 import { KNOWN_CONFIG_ROW, type SavedConfig } from './known-config.js';
 
@@ -13,6 +21,7 @@ export interface SavedRows {
   readonly databases: readonly number[] | undefined;
   readonly libraries: readonly StoredLibrary[];
   readonly origin: OriginFacts | undefined;
+  readonly followed: ImportState;
   /** undefined too if the row is damaged: the config then counts as unchanged. */
   readonly config: SavedConfig | undefined;
 }
@@ -21,8 +30,8 @@ export interface SavedRows {
 export function readRows(engine: StorageEngine, latestMark: number): Promise<SavedRows> {
   return new Promise((resolve, reject) => {
     engine.getMany(
-      [DATABASES_ROW, LIBRARIES_ROW, KNOWN_CONFIG_ROW, ORIGIN_ROW],
-      (error, [databases, libraries, known, originRow]) => {
+      [DATABASES_ROW, LIBRARIES_ROW, KNOWN_CONFIG_ROW, ORIGIN_ROW, IMPORT_ROW],
+      (error, [databases, libraries, known, originRow, importRow]) => {
         if (error) return reject(error);
         readFacts(engine, latestMark, (failure, facts) => {
           if (facts === undefined) return reject(failure);
@@ -30,10 +39,12 @@ export function readRows(engine: StorageEngine, latestMark: number): Promise<Sav
           const kept = libraries === undefined ? [] : parseJsonRow(libraries);
           const config = known && (parseJsonRow(known) as SavedConfig | undefined);
           const origin = originRow && (parseJsonRow(originRow) as OriginFacts | undefined);
+          const followed = importRow === undefined ? NO_IMPORT : parseJsonRow(importRow);
           if (databases !== undefined && !Array.isArray(mapping)) reject(new DamagedRow('SWAPDB'));
           else if (!Array.isArray(kept) || !kept.every(isLibrary)) reject(new DamagedRow('FUNCTION LOAD'));
           else if (originRow !== undefined && !isOrigin(origin))
             reject(new DamagedRow('the origin of the data'));
+          else if (!isImportState(followed)) reject(new DamagedRow('KV.FOLLOW'));
           else
             resolve({
               facts,
@@ -41,6 +52,7 @@ export function readRows(engine: StorageEngine, latestMark: number): Promise<Sav
               libraries: kept,
               config,
               origin,
+              followed,
             });
         });
       },

@@ -214,12 +214,14 @@ function streamEventsOf(
 function hasExpiry(call: ServerCall, key: string, db: number): boolean {
   const record = call.recordOf(key, db);
   if (call.server.policies.ofRecord(db, key, record) === null) return call.look(key, db)!.expireAt > 0;
-  return longestLife(record!.siblings.filter((version) => isLive(version, call.now))) > 0;
+  return longestLife(record!.siblings.filter((version) => isLive(version, call.expiredUpTo))) > 0;
 }
 
 function hasExpired(call: ServerCall, key: string, db: number): boolean {
   const { siblings } = call.recordOf(key, db) ?? { siblings: [] };
-  return siblings.some(({ type, expireAt }) => type !== TOMBSTONE && expireAt > 0 && expireAt <= call.now);
+  return siblings.some(
+    ({ type, expireAt }) => type !== TOMBSTONE && expireAt > 0 && expireAt <= call.expiredUpTo,
+  );
 }
 
 function eventsIn(call: ServerCall, touched: ReadonlyMap<string, Touched>): KeyEvent[] {

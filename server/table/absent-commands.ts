@@ -3,7 +3,7 @@
  * with `*` stands for all that begin so.
  */
 export const ABSENT_COMMANDS: readonly (readonly [names: string, why: string])[] = [
-  ['failover replicaof slaveof', 'a cluster replicates and fails over by itself'],
+  ['failover', 'a cluster replicates and fails over by itself'],
   ['cluster|migration cluster|syncslots trimslots', 'slots move by themselves when nodes come and go'],
   ['hotkeys hotkeys|*', '`KV.HOTKEYS` tells which keys are read most'],
   ['module|load module|loadex module|unload', 'there are no modules'],

@@ -69,7 +69,7 @@ export interface KeyRef {
   readonly key: string;
 }
 
-/** What a client sees of a key: the visible version, alive at `call.now`. */
+/** What a client sees of a key: the visible version, alive at `call.expiredUpTo`. */
 export interface Value {
   readonly type: VersionType;
   /** Of a string its bytes; of a collection what only `put` understands. */
@@ -98,6 +98,8 @@ export interface Call {
   readonly argv: readonly string[];
   /** Unix ms, fixed for the whole command (and for a whole transaction). */
   readonly now: number;
+  /** Keys and fields whose expiry is at most this are gone. It is `now`, but 0 for the commands of a followed Redis, which deletes them itself. */
+  readonly expiredUpTo: number;
   readonly db: number;
   readonly reply: ReplyWriter;
   /**

@@ -13,7 +13,9 @@ export type RowSpec = CommandSpec<never>;
 const COLLECTIONS: ReadonlySet<string> = new Set(['hash', 'list', 'set', 'sorted-set', 'geo', 'stream']);
 /** Commands with a limit that Redis does not have, beside scripts, SORT and the writes of collections. */
 const WITH_LIMITS: ReadonlySet<string> = new Set(
-  'copy move rename renamenx restore restore-asking migrate hrandfield srandmember zrandmember'.split(' '),
+  'copy move rename renamenx restore restore-asking migrate hrandfield srandmember zrandmember kv.follow|mark'.split(
+    ' ',
+  ),
 );
 /** Commands that look at a key without counting as a use of it, as in Redis. */
 const WITHOUT_USE = /^(exists|type|p?ttl|p?expiretime|del|unlink|watch|(object|memory|debug)\|.*)$/;

@@ -1,4 +1,5 @@
 import type { User } from '../../../server/acl/index.js';
+import { NO_IMPORT } from '../../../server/call/followed-import.js';
 import { Settings } from '../../../server/config/settings.js';
 import { Frontend, type FrontendHost } from '../../../server/frontend.js';
 import { answered } from '../../../server/node/questions.js';
@@ -40,7 +41,13 @@ export class SimServer {
       runId,
       settings: Settings.load({ flags, env: {} }),
       limitedLog: new RateLimitedLog(parts.log, clock),
-      saved: { databases: undefined, libraries: [], config: undefined, origin: undefined },
+      saved: {
+        databases: undefined,
+        libraries: [],
+        followed: NO_IMPORT,
+        config: undefined,
+        origin: undefined,
+      },
       policies: new ConflictPolicies([], () => {}, clock.elapsed),
       backPressure: { holds: () => false, pace: (piece) => piece() },
       infoSections: () => ({}),

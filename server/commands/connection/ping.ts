@@ -103,6 +103,7 @@ function forgetAll({ client, server }: ServerCall): void {
   client.become(server.users.default);
   client.noEvict = false;
   client.noTouch = false;
+  client.followRun = 0;
   client.readonlyMode = false;
   client.isImporting = false;
   client.routing = new RoutingDetector();

@@ -79,7 +79,7 @@ function restore(call: Call) {
       `ERR Bad data format: the dump of '${key.slice(0, NAMED_BYTES)}' is damaged, or of a type or encoding that RingKV does not have`,
     );
   const expireAt = ttl === 0 ? 0 : Number(ttl) + (options.absolute ? 0 : call.now);
-  if (expireAt !== 0 && expireAt <= call.now) call.remove(key);
+  if (expireAt !== 0 && expireAt <= call.expiredUpTo) call.remove(key);
   else if ('payload' in dump) call.write(key, dump.payload, expireAt);
   else call.replace(key, dump.type, dump.elements, expireAt);
   if (options.idleMs !== undefined || options.frequency !== undefined)

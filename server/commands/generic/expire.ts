@@ -65,7 +65,7 @@ function expire(call: Call, name: string, unitMs: number, relative: boolean) {
   if (expireAt === undefined) return reply.error(Errors.invalidExpire(name));
   const value = call.look(argv[1]);
   if (value === undefined || !conditionHolds(condition, value.expireAt, expireAt)) return reply.integer(0);
-  if (expireAt <= call.now) call.remove(argv[1]);
+  if (expireAt <= call.expiredUpTo) call.remove(argv[1]);
   else call.keepUntil(argv[1], expireAt);
   reply.integer(1);
 }

@@ -68,7 +68,7 @@ function expireRow(name: string, unitMs: number, relative: boolean, when: string
       if (typeof expireAt === 'string') return reply.error(expireAt);
       const options = parseExpireOptions(argv);
       if (typeof options === 'string') return reply.error(options);
-      const isOver = expireAt <= now;
+      const isOver = expireAt <= call.expiredUpTo;
       answerFields(call, hash, options.fields, (before) => {
         if (!conditionHolds(options.condition, before, expireAt)) return [NOT_CHANGED];
         return isOver ? [DELETED, null] : [CHANGED, expireAt];

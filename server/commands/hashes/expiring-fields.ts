@@ -94,7 +94,7 @@ export const expiringFieldCommands: readonly CommandSpec[] = [
       const options = parseOptions(argv, now, GETEX);
       if (typeof options === 'string') return reply.error(options);
       const { fields, keyword, expireAt = 0 } = options;
-      const isOver = options.expireAt !== undefined && expireAt <= now;
+      const isOver = options.expireAt !== undefined && expireAt <= call.expiredUpTo;
       const found = new Set(fields.filter((name) => hash.has(name)));
       if (isOver) removeFields(call, found);
       else if (keyword || options.expireAt !== undefined) {
@@ -139,7 +139,7 @@ export const expiringFieldCommands: readonly CommandSpec[] = [
       const names = [...values.keys()];
       if (condition !== undefined && names.some((name) => hash.has(name) === (condition === 'fnx')))
         return reply.integer(0);
-      if (options.expireAt === undefined || expireAt > now) {
+      if (options.expireAt === undefined || expireAt > call.expiredUpTo) {
         call.edit(
           argv[1],
           HASH,

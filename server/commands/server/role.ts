@@ -20,3 +20,25 @@ export const roleCommand: ServerCommandSpec = {
     reply.array(0);
   },
 };
+
+/** Users of Redis move data with these commands, so the error names the way here. */
+export const replicaOfCommands: readonly ServerCommandSpec[] = [
+  ['replicaof', '5.0.0'],
+  ['slaveof', '1.0.0'],
+].map(([name, since]) => ({
+  name,
+  arity: 3,
+  flags: ['admin', 'noscript', 'stale', 'no_async_loading'],
+  keys: NO_KEYS,
+  since,
+  group: 'server',
+  summary: 'Names the command that follows a Redis',
+  note: 'It always fails: use [`ringkv import --follow`](from-redis.md)',
+  complexity: 'O(1)',
+  syntax: `${name.toUpperCase()} host port`,
+  run({ reply }) {
+    reply.error(
+      "ERR a RingKV node is nobody's replica. To copy and follow a Redis, run `ringkv import redis://host:port --follow`; to end that, `ringkv switch redis://host:port`",
+    );
+  },
+}));

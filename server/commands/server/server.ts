@@ -8,7 +8,7 @@ import { memory } from './memory.js';
 import { moduleCommand } from './module.js';
 import { monitorCommand } from './monitor.js';
 import { processCommands } from './process.js';
-import { roleCommand } from './role.js';
+import { replicaOfCommands, roleCommand } from './role.js';
 import { slowlog } from './slowlog.js';
 import { syncCommands } from './sync.js';
 import { waitaof } from './waitaof.js';
@@ -23,6 +23,7 @@ export const serverCommands: readonly ServerCommandSpec[] = [
   moduleCommand,
   monitorCommand,
   roleCommand,
+  ...replicaOfCommands,
   slowlog,
   waitaof,
   ...processCommands,

@@ -64,6 +64,6 @@ export class ExpiryOption {
 
 /** Writes the key, or deletes it when its time is already past (`SET k v PXAT 1`). `expireAt` 0 = never, or KEEP_EXPIRY. */
 export function writeUntil(call: Call, key: string, payload: string, expireAt: number): void {
-  if (expireAt > 0 && expireAt <= call.now) call.remove(key);
+  if (expireAt > 0 && expireAt <= call.expiredUpTo) call.remove(key);
   else call.write(key, payload, expireAt);
 }

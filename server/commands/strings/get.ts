@@ -49,7 +49,7 @@ export const getCommands: readonly CommandSpec[] = [
       const expireAt = expiry.expireAt(now, 'getex');
       if (typeof expireAt === 'string') return reply.error(expireAt);
       reply.bulk(value.payload);
-      if (expireAt !== 0 && expireAt <= now) call.remove(argv[1]);
+      if (expireAt !== 0 && expireAt <= call.expiredUpTo) call.remove(argv[1]);
       else if (expireAt !== 0 || (expiry.keyword && value.expireAt !== 0)) call.keepUntil(argv[1], expireAt);
     },
   },

@@ -166,7 +166,7 @@ function increx(call: Call): void {
 /** As INCRBY does: what both sides of a partition add counts. */
 function count(call: Call, old: Value | undefined, amount: Addition, until: number): void {
   const [, key] = call.argv;
-  if (until > 0 && until <= call.now) {
+  if (until > 0 && until <= call.expiredUpTo) {
     call.remove(key);
     return;
   }

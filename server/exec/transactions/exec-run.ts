@@ -1,9 +1,9 @@
 import { askAgain, NotAtHand, Operation } from '../../../cluster/replication/index.js';
 import { ClusterLevel, slotOf } from '../../../cluster/ring/index.js';
 import { doubted } from '../../../cluster/rpc/index.js';
-import { hasPeers } from '../../call/index.js';
+import { hasPeers, withInternal } from '../../call/index.js';
 import type { ExecDone, ExecOutcome, QueuedCommand, ScriptReport } from '../../client/index.js';
-import { CommandError, type ReplyBytes } from '../../resp/index.js';
+import { CommandError, isError, Refusal, type ReplyBytes } from '../../resp/index.js';
 import { ScriptNeeds, ScriptTimeout } from '../../scripts/index.js';
 import { isSerial, type KeyRef } from '../../table/index.js';
 import { decodeAnswer, encodeExec, encodeOutcome, GARBLED } from '../call-codec.js';
@@ -60,7 +60,7 @@ export class ExecRun extends Step implements Routable {
     physical = executor.server.physicalDatabases(),
     needs = new ScriptNeeds(),
   ) {
-    super(executor, input, now, physical, needs);
+    super(executor, input, now, input.settings.isFollower ? withInternal(physical) : physical, needs);
     const { queued, watches, settings } = input;
     this.mayReach = queued.some(({ row }) => row.reaches);
     // Scripts that only read are reads, which any node can run.
@@ -73,7 +73,7 @@ export class ExecRun extends Step implements Routable {
     const { declared } = this;
     this.isKeyless = declared.length === 0;
     for (const ref of declared.concat(needs.keys))
-      if (!this.has(ref)) this.keys.add(physical[ref.db], slotOf(ref.key), ref.key);
+      if (!this.has(ref)) this.keys.add(this.physical[ref.db], slotOf(ref.key), ref.key);
   }
 
   get isTrial(): boolean {
@@ -224,7 +224,11 @@ export class ExecRun extends Step implements Routable {
 
   /** Of a command with keys. */
   private replyTo(command: QueuedCommand): ReplyBytes {
-    return (command.row.isScript ? this.runScript(command) : this.runCommand(command)).reply.take();
+    const reply = (command.row.isScript ? this.runScript(command) : this.runCommand(command)).reply.take();
+    // The source has run it without an error. The importer's mark must not pass it.
+    if (this.input.settings.isFollower && isError(reply))
+      throw new Refusal(`${String(reply).slice(1, -2)} (in ${command.row.spec.name.toUpperCase()})`);
+    return reply;
   }
 
   private runTrial(trial: Trial): ExecOutcome | NotAtHand {
@@ -289,9 +293,10 @@ export class ExecRun extends Step implements Routable {
     return outcome;
   }
 
-  /** Not a piece of a long EXEC: that has begun to write, and holds its keys. */
+  /** Not a piece of a long EXEC: that has begun to write, and holds its keys. Nor an importer's batch, whose mark no other thread knows. */
   private get mayTakeLong(): boolean {
-    return this.hold === undefined && this.input.queued.some(({ row }) => row.isScript);
+    const { queued, settings } = this.input;
+    return this.hold === undefined && !settings.isFollower && queued.some(({ row }) => row.isScript);
   }
 
   /** Not for functions: their libraries could remember what a guess has made up. */

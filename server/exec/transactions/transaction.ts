@@ -243,13 +243,13 @@ export class Transaction implements ClientTransaction {
   }
 
   private inputOf(
-    { readLevel, writeLevel, settings: { noTouch } }: CommandCall,
+    { readLevel, writeLevel, settings: { noTouch }, isFollower }: CommandCall,
     queued: readonly QueuedCommand[],
     watches: readonly WatchedKey[],
     stage?: Stage,
   ): StepInput {
     const { client, executor } = this;
-    const settings = { db: client.db, resp: client.resp, readLevel, writeLevel, stage, noTouch };
+    const settings = { db: client.db, resp: client.resp, readLevel, writeLevel, stage, noTouch, isFollower };
     const caller = callerOf(executor.server, client, queued, this.remembers(queued));
     return { client, settings, queued, watches, caller };
   }
@@ -272,7 +272,8 @@ export class Transaction implements ClientTransaction {
   ): void {
     const { node, work } = this.executor;
     const atOnce = (): void => this.placeAtOnce(call, queued, watches, done);
-    if (!node.ready) return atOnce();
+    // An importer's mark and commands reach the disk together.
+    if (!node.ready || call.isFollower) return atOnce();
     if (queued.length <= LONG_EXEC && !(node.topology.alone && flushesBesideDrafts(queued))) return atOnce();
     if (node.topology.alone) {
       const objection = this.executor.objection(call);
@@ -349,11 +350,11 @@ export class Transaction implements ClientTransaction {
 
   /** Whether its slots may each have a transaction of their own. */
   private mayBeCut(
-    { readLevel, writeLevel, client }: CommandCall,
+    { readLevel, writeLevel, client, isFollower }: CommandCall,
     queued: readonly QueuedCommand[],
     watches: readonly WatchedKey[],
   ): boolean {
-    const isWhole = watches.length > 0 || readLevel === SERIAL || writeLevel === SERIAL;
+    const isWhole = isFollower || watches.length > 0 || readLevel === SERIAL || writeLevel === SERIAL;
     const isAllowed = this.executor.server.settings.values.multiAcrossSlots || client.isImporting;
     return !isWhole && isAllowed && !queued.some(isFlush);
   }

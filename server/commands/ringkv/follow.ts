@@ -1,0 +1,133 @@
+import { ClusterLevel } from '../../../cluster/ring/index.js';
+import { MARKS_DB, type ServerCall, type ServerCommandSpec } from '../../call/index.js';
+import { NO_KEYS } from '../../table/index.js';
+import { container, helpRow } from '../container.js';
+
+/** Marks need no deleting: they expire, and like all keys they are swept only when the import has ended. */
+const MARK_LIFE_MS = 86_400_000;
+/** A source is shown in INFO, and travels as JSON. */
+const ADDRESS = /^[!-~]{1,300}$/;
+
+const ROW = {
+  flags: ['admin', 'noscript', 'no_multi'],
+  keys: NO_KEYS,
+  since: '0.11.0',
+  group: 'ringkv',
+  complexity: 'O(1)',
+} as const;
+
+const status: ServerCommandSpec = {
+  ...ROW,
+  name: 'kv.follow|status',
+  arity: 2,
+  summary: 'Show which Redis is followed, and by which run of the importer',
+  syntax: 'KV.FOLLOW STATUS',
+  run({ reply, server: { followed } }) {
+    reply.map(2);
+    reply.bulk('source');
+    reply.bulk(followed.isOn ? followed.state.source : undefined);
+    reply.bulk('run');
+    reply.integer(followed.state.run);
+  },
+};
+
+const begin: ServerCommandSpec = {
+  ...ROW,
+  name: 'kv.follow|begin',
+  arity: 3,
+  summary: 'Keep expired keys for an importer, and disconnect any earlier one',
+  syntax: 'KV.FOLLOW BEGIN source',
+  run(call) {
+    const topology = call.server.topology();
+    if (topology === null) return call.reply.error(call.server.formingText());
+    if (topology.clusterLevel < ClusterLevel.FollowedImport)
+      return call.reply.error('ERR following a Redis needs RingKV 0.11.0 or later on every node');
+    if (!ADDRESS.test(call.argv[2])) return call.reply.error('ERR the source must be an address');
+    change(call, call.argv[2]);
+  },
+};
+
+const end: ServerCommandSpec = {
+  ...ROW,
+  name: 'kv.follow|end',
+  arity: 2,
+  summary: 'End a followed import, so that expired keys are deleted again',
+  note: '`ringkv switch` sends it. Send it yourself to give up an import',
+  syntax: 'KV.FOLLOW END',
+  run(call) {
+    if (call.server.followed.state.run === 0) call.reply.ok();
+    else change(call, '');
+  },
+};
+
+function change(call: ServerCall, source: string): void {
+  const { reply, done } = call.later();
+  call.server.followed.change(source, (failure, run) => {
+    if (failure !== null) reply.error(failure);
+    else if (source === '') reply.ok();
+    else reply.integer(run);
+    done();
+  });
+}
+
+const join: ServerCommandSpec = {
+  ...ROW,
+  name: 'kv.follow|join',
+  arity: 3,
+  summary: "Make this connection an importer's: no key expires for it, and any error undoes its transaction",
+  syntax: 'KV.FOLLOW JOIN run',
+  run({ argv, client, reply, server: { followed } }) {
+    const run = Number(argv[2]);
+    if (!Number.isSafeInteger(run) || run <= 0) return reply.error('ERR invalid run');
+    if (run > followed.state.run) return reply.error('TRYAGAIN this node has yet to hear of the import');
+    if (!followed.isOn) return reply.error('ENDED the import has ended');
+    if (run < followed.state.run) return reply.error('ERR another importer has taken over');
+    client.followRun = run;
+    reply.ok();
+  },
+};
+
+/**
+ * A mark is a key of the internal database in which the importer notes how far it is. A transaction that moves the mark is applied with it or not at
+ * all, so it can be sent again after any fault.
+ */
+const mark: ServerCommandSpec = {
+  ...ROW,
+  name: 'kv.follow|mark',
+  arity: -3,
+  flags: ['write', 'admin', 'noscript'],
+  keys: { first: 2, last: 2, step: 1 },
+  keysOf: (argv) => [{ db: MARKS_DB, key: argv[2] }],
+  serial: true,
+  summary: "Read or move an importer's mark, in a transaction",
+  syntax: 'KV.FOLLOW MARK name [expected value]',
+  run(call) {
+    const { argv, reply } = call;
+    if (argv.length !== 3 && argv.length !== 5) return reply.error('ERR syntax error');
+    if (call.physical[MARKS_DB] === undefined)
+      return reply.error('ERR marks are for transactions after KV.FOLLOW JOIN');
+    const found = call.read(argv[2], MARKS_DB)?.payload ?? '';
+    if (argv.length === 3) return reply.bulk(found);
+    if (found !== argv[3]) return reply.error('STALE the mark has moved');
+    call.write(argv[2], argv[4], call.now + MARK_LIFE_MS, MARKS_DB);
+    reply.ok();
+  },
+};
+
+const SUBCOMMANDS = [status, begin, join, mark, end];
+
+/** The server's side of `ringkv import --follow`. */
+export const followCommand: ServerCommandSpec = {
+  ...container('kv.follow', 'Commands for following a Redis', '0.11.0', [
+    ...SUBCOMMANDS,
+    {
+      ...helpRow(
+        'kv.follow',
+        '0.11.0',
+        SUBCOMMANDS.flatMap(({ syntax, summary }) => [syntax.replace('KV.FOLLOW ', ''), `    ${summary}.`]),
+      ),
+      group: 'ringkv',
+    },
+  ]),
+  group: 'ringkv',
+};
