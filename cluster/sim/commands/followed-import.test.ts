@@ -1,0 +1,115 @@
+import { describe, expect, it } from 'vitest';
+import { NOTICED_MS, ThreeNodes } from '../unsharded/three-nodes.js';
+import type { SimNode } from '../world/sim-node.js';
+
+const STALE = 'STALE the mark has moved (in KV.FOLLOW|MARK)';
+
+/** Three nodes and the requests of an importer. Its keys and its mark are in one slot. */
+class Import extends ThreeNodes {
+  private run = '';
+
+  begin(node: SimNode): void {
+    this.run = this.ask(node, 'KV.FOLLOW BEGIN 10.0.0.1:6379');
+    expect(this.run).toMatch(/^\d+$/);
+  }
+
+  get join(): string {
+    return `KV.FOLLOW JOIN ${this.run}`;
+  }
+
+  /** Sends the batch that moves the mark to `number`. The function waits for the reply to its EXEC. */
+  batch(node: SimNode, number: number, ...lines: string[]): () => string {
+    const mark = `KV.FOLLOW MARK {t}mark ${number === 1 ? '' : number - 1} ${number}`;
+    const replies = this.send(node, this.join, 'MULTI', mark, ...lines, 'EXEC');
+    return () => replies().replace(/^OK OK (QUEUED )+/, '');
+  }
+
+  get swept(): number {
+    return this.world.nodes.reduce((sum, node) => sum + node.instance!.assembly.sweeper.counters.expired, 0);
+  }
+}
+
+describe.each(['auto', 'yes'] as const)('a followed import, with sharding %s', (sharding) => {
+  it('keeps what has expired for a late renewal, also on a node that has missed its beginning', () => {
+    const scene = new Import(1, { sharding });
+    const { world, first, second, third } = scene;
+    third.crash();
+    world.runFor(NOTICED_MS);
+    scene.begin(first);
+    const writes = [
+      'SET {t}count 1 PX 100',
+      'SET {t}gone 1 PXAT 5',
+      'HSETEX {t}hash PX 100 FIELDS 2 kept 1 gone 1',
+    ];
+    expect(scene.batch(second, 1, ...writes)()).toBe('[OK OK OK 1]');
+    third.start();
+    world.runFor(10 * NOTICED_MS);
+    expect([scene.swept, scene.ask(third, 'EXISTS {t}count {t}gone {t}hash')]).toEqual([0, '0']);
+
+    const late = ['INCR {t}count', 'PERSIST {t}count', 'HPERSIST {t}hash FIELDS 1 kept'];
+    expect(scene.batch(third, 2, ...late)()).toBe('[OK 2 1 [1]]');
+    expect(scene.ask(second, 'KV.FOLLOW END')).toBe('OK');
+    world.runFor(NOTICED_MS);
+    expect(scene.swept).toBe(3);
+    for (const node of world.nodes)
+      expect(scene.ask(node, 'MGET {t}count {t}gone', 'HKEYS {t}hash')).toBe('[2 nil] [kept]');
+    expect(scene.violations).toEqual([]);
+  });
+
+  it('applies a batch once, whenever a node dies under it', () => {
+    const outcomes = new Set<string>();
+    for (const ms of ['cut off', 0.5, 2, 6] as const) {
+      const scene = new Import(1, { sharding });
+      const { world } = scene;
+      scene.begin(scene.first);
+      const [leader, other] = sharding === 'yes' ? world.replicasOf('{t}') : [scene.first, scene.second];
+      if (ms === 'cut off') scene.isolate(leader);
+      scene.batch(leader, 1, 'INCR {t}count', 'LPUSH {t}list a');
+      world.runFor(ms === 'cut off' ? 6 : ms);
+      leader.crash();
+      world.runFor(NOTICED_MS);
+      outcomes.add(scene.batch(other, 1, 'INCR {t}count', 'LPUSH {t}list a')().split(';')[0]);
+      world.network.healAll();
+      leader.start();
+      world.runFor(NOTICED_MS);
+      expect(scene.batch(leader, 2, 'INCR {t}count', 'LPUSH {t}list b')()).toBe('[OK 2 2]');
+    }
+    expect([...outcomes].sort()).toEqual([STALE, '[OK 1 1]']);
+  });
+
+  it('leaves nothing of a batch in which a command fails', () => {
+    const scene = new Import(1, { sharding });
+    scene.begin(scene.first);
+    expect(scene.batch(scene.second, 1, 'INCR {t}count', 'LPUSH {t}count a')()).toMatch(/^WRONGTYPE.*in LPUSH/);
+    expect(scene.batch(scene.third, 1, 'INCR {t}count')()).toBe('[OK 1]');
+  });
+});
+
+describe('a followed import', () => {
+  it('admits only its newest importer, and none once it has ended', () => {
+    const scene = new Import(1);
+    scene.begin(scene.first);
+    const { join } = scene;
+    scene.begin(scene.second);
+    expect(scene.ask(scene.third, join)).toBe('ERR another importer has taken over');
+    scene.ask(scene.first, 'KV.FOLLOW END');
+    expect(scene.ask(scene.third, scene.join)).toBe('ENDED the import has ended');
+  });
+
+  it('hides its marks, and keeps them from other clients and from a flush', () => {
+    const scene = new Import(1);
+    const { first } = scene;
+    scene.begin(first);
+    expect(scene.ask(first, 'FLUSHALL')).toBe('OK');
+    expect(scene.batch(first, 1)()).toBe('[OK]');
+    expect(scene.ask(first, 'DBSIZE', 'KEYS *', 'FLUSHALL')).toBe('0 [] OK');
+    for (const lines of [['KV.FOLLOW MARK {t}mark 1 7'], ['MULTI', 'KV.FOLLOW MARK {t}mark 1 7', 'EXEC']])
+      expect(scene.ask(first, ...lines)).toMatch(/ERR marks are for transactions after KV.FOLLOW JOIN/);
+    expect(scene.batch(first, 2)()).toBe('[OK]');
+  });
+
+  it('is refused below cluster level 5', () => {
+    const scene = new Import(1, {}, 4);
+    expect(scene.ask(scene.first, 'KV.FOLLOW BEGIN 10.0.0.1:6379')).toMatch(/^ERR .* on every node$/);
+  });
+});
