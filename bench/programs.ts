@@ -7,6 +7,7 @@ export const BENCHMARKS: Programs = {
   cas: ['bench/cas/run.ts', 'compare-and-swap beside etcd'],
   elastic: ['bench/elastic/run.ts', 'clients while nodes join, leave, restart and are replaced'],
   faults: ['bench/faults/run.ts', 'clients while nodes, links and disks fail'],
+  follow: ['bench/moving/follow.ts', 'the lag of three nodes that follow a Redis'],
   gossip: ['cluster/sim/gossip-main.ts', 'failure detection with up to 1,000 simulated nodes'],
   hints: ['bench/hints.ts', 'hint delivery'],
   install: ['bench/install.ts', 'installation from a tarball and from git'],

@@ -53,6 +53,11 @@ way(
   'appendonly yes',
 );
 
+way('A running server', async (machine) => {
+  expect((await machine.carryOut('A running server')).at(-2)).toMatch(/both sides have 3 keys.*\nswitch now/);
+  return machine.ringPort;
+});
+
 it('has no other ways with commands', () => {
   expect([...waysFromRedis().keys()]).toEqual(carriedOut);
 });

@@ -56,5 +56,5 @@ export {
   type SavedRing,
   shapeObjection,
 } from './saved-ring.js';
-export { SLOTS, setSlotPrefixes, slotOf } from './slot.js';
+export { redisSlotOf, SLOTS, setSlotPrefixes, slotOf, tagOf } from './slot.js';
 export { type Fallback, type Member, NOBODY, type ReplicaSet, Topology } from './topology.js';

@@ -41,6 +41,15 @@ function prefixLength(key: string): number {
 
 /** The slot (0..16383) of a key given as latin1 bytes. */
 export function slotOf(key: string): number {
+  return slotBy(key, prefixes.length > 0);
+}
+
+/** Its slot in a Redis Cluster, which knows no prefixes. */
+export function redisSlotOf(key: string): number {
+  return slotBy(key, false);
+}
+
+function slotBy(key: string, usesPrefixes: boolean): number {
   let start = 0;
   let end = key.length;
   const open = key.indexOf('{');
@@ -52,9 +61,21 @@ export function slotOf(key: string): number {
       end = close;
     }
   }
-  if (prefixes.length > 0 && end === key.length) end = prefixLength(key) || end;
+  if (usesPrefixes && end === key.length) end = prefixLength(key) || end;
   let crc = 0;
   for (let i = start; i < end; i++)
     crc = ((crc << 8) ^ TABLE[((crc >> 8) ^ key.charCodeAt(i)) & 0xff]) & 0xffff;
   return crc & (SLOTS - 1);
+}
+
+/** By slot, as far as they were looked for: the first number that, in base 36, is a hash tag of the slot. All nodes find the same. */
+const tags = new Map<number, string>();
+let nextTag = 0;
+
+export function tagOf(slot: number): string {
+  while (!tags.has(slot)) {
+    const tag = `{${(nextTag++).toString(36)}}`;
+    if (!tags.has(slotOf(tag))) tags.set(slotOf(tag), tag);
+  }
+  return tags.get(slot)!;
 }

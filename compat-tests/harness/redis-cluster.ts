@@ -9,10 +9,12 @@ export class RedisCluster {
     readonly replica: RedisServer,
   ) {}
 
-  static async start(): Promise<RedisCluster> {
+  static async start(...flags: string[]): Promise<RedisCluster> {
     const buses = await freePorts(3);
     const servers = await Promise.all(
-      buses.map((bus) => RedisServer.start('--cluster-enabled', 'yes', '--cluster-port', String(bus))),
+      buses.map((bus) =>
+        RedisServer.start('--cluster-enabled', 'yes', '--cluster-port', String(bus), ...flags),
+      ),
     );
     const [first, second, replica] = servers;
     const cluster = new RedisCluster([first, second], replica);

@@ -1,6 +1,7 @@
 import { mkdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { RespConnection } from '../harness/connection.js';
+import { FOLLOWING } from '../harness/move.js';
 import { freePorts } from '../harness/ports.js';
 import { TestProcess } from '../harness/process.js';
 import { MAIN, temporaryFolder } from '../harness/servers.js';
@@ -53,13 +54,14 @@ export class RedisMachine {
     return said;
   }
 
-  /** Rejects unless it ends with 0. A server goes on in the background once it serves. */
+  /** Rejects unless it ends with 0. A server goes on in the background once it serves, and so does an importer that follows. */
   async run(line: string): Promise<string> {
     const program = this.spawn(line);
     if (line.startsWith('ringkv server ')) {
       const [, port] = await program.says(/listening on [^\s"]*:(\d+)/);
       await becomes({ command: (...argv) => RespConnection.once(Number(port), argv) }, ['EXISTS', 'a'], /^:/);
-    } else if ((await program.ended()) !== 0) throw new Error(`${line}: ${program.output}`);
+    } else if (line.includes(' --follow')) await program.says(FOLLOWING);
+    else if ((await program.ended()) !== 0) throw new Error(`${line}: ${program.output}`);
     return program.output;
   }
 

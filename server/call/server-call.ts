@@ -37,6 +37,8 @@ export interface ServerCall extends Call {
   readonly isInStep: boolean;
   /** A transaction or a script runs it. */
   readonly isInner: boolean;
+  /** It is a command of a followed Redis. */
+  readonly isFollower: boolean;
   readonly client: ClientState;
   readonly server: ServerContext;
   readonly row: CommandRow;

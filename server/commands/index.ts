@@ -4,4 +4,5 @@
 export { denialOf, logDenial, refuseByRights } from './acl/checks.js';
 export { commandTable } from './all.js';
 export { isVersionText } from './ringkv/dots.js';
+export { parseTrimOptions } from './streams/trim.js';
 export { wrongRenames } from './wrong-renames.js';

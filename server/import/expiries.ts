@@ -49,10 +49,15 @@ const OPTIONS_AT: Readonly<Record<string, (argv: Argv) => number>> = {
 };
 
 /** The command with its expiry, if it has one, as an absolute time that went through `map`. `name` is in lower case. */
-export function withMappedExpiry(name: string, argv: Argv, map: ExpiryMap): Argv {
+export function withMappedExpiry(
+  name: string,
+  argv: Argv,
+  map: ExpiryMap,
+  now: () => number = Date.now,
+): Argv {
   const mapped = (unit: string, text: string): string | undefined => {
     const { ms, isRelative } = UNITS[unit];
-    const time = /^-?\d+$/.test(text) ? Number(text) * ms + (isRelative ? Date.now() : 0) : Number.NaN;
+    const time = /^-?\d+$/.test(text) ? Number(text) * ms + (isRelative ? now() : 0) : Number.NaN;
     return Number.isSafeInteger(time) ? String(map(time)) : undefined;
   };
   const [, key, second] = argv;

@@ -15,8 +15,8 @@ const FLUSHES: readonly Argv[] = [['FLUSHALL'], ['FUNCTION', 'FLUSH']];
 export interface ImportOptions {
   /** `restore` also brings users, and by default refuses any target that holds data. */
   readonly command: 'import' | 'restore';
-  /** A file, a folder, or `-`. */
-  readonly source: string;
+  /** A file, a folder, or `-`; or what fetches the data, and shows how far it is. */
+  readonly source: string | ((progress: Progress) => Promise<SavedData>);
   readonly address: NodeAddress;
   /** What becomes of the target's data; undefined: the user has not said. */
   readonly existing: 'replace' | 'merge' | undefined;
@@ -46,8 +46,7 @@ class SavedImport {
     const { source, address, existing, withUsers, command } = this.options;
     const startedAt = performance.now();
     const target = await Target.open(address);
-    this.input = await spooled(source);
-    const data = await openSaved(this.input.path);
+    const data = typeof source === 'string' ? await this.open(source) : await source(this.progress);
     this.say(`reading ${data.description} (${size(data.totalBytes ?? -1)})`);
     const checked = await this.check(data, target);
     const users = withUsers ? ownLast(checked.users, address.user ?? 'default') : [];
@@ -77,6 +76,11 @@ class SavedImport {
     this.say(`ringkv: ${why}`);
     this.say(`ringkv: ${this.state}`);
     process.exit(code);
+  }
+
+  private async open(source: string): Promise<SavedData> {
+    this.input = await spooled(source);
+    return openSaved(this.input.path);
   }
 
   private async check(data: SavedData, target: Target): Promise<Checked> {

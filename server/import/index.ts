@@ -1,9 +1,12 @@
 // Writes RDB files, AOFs and replication streams to a node, as a client of it: `ringkv import` and `ringkv restore`.
 
 export { withMappedExpiry } from './expiries.js';
+export type { ImportOptions } from './import-saved.js';
 export { type Checked, checkSaved, loadSaved, type SavedOptions } from './load-saved.js';
 export { type Loaded, Loader } from './loader.js';
 export { LogWrites } from './log-writes.js';
-export { isEmpty } from './standalone.js';
-export { type Argv, explained, passes, Target } from './target.js';
-export { TargetWriter } from './writer.js';
+export { Rehearsal } from './rehearsal.js';
+export type { Write } from './replay.js';
+export { answerAsStandalone, isEmpty } from './standalone.js';
+export { type Argv, explained, type Limits, passes, Target } from './target.js';
+export { TargetWriter, type Writer } from './writer.js';

@@ -1,6 +1,6 @@
 import { createHash } from 'node:crypto';
 import { setSlotPrefixes, slotOf } from '../../cluster/ring/index.js';
-import { commandTable } from '../commands/index.js';
+import { commandTable, parseTrimOptions } from '../commands/index.js';
 import { decodeDump, dumpOf } from '../rdb/index.js';
 import { Refusal, reasonOf } from '../resp/index.js';
 import type { CommandRow, KeyRef } from '../table/index.js';
@@ -35,6 +35,8 @@ const NOTHING: Translated = { keys: [], overwrites: false, writes: [] };
 /** Makes writes for the target of the commands of an AOF or a replication stream. MULTI and EXEC are the caller's. */
 export class LogWrites {
   db = 0;
+  /** The target takes an XADD with both an id and a producer, as it does after KV.FOLLOW JOIN. */
+  keepsProducers = false;
   private readonly table = commandTable();
   /** By SHA-1, as the source knew them. Another node of the target may not. */
   private readonly scripts = new Map<string, string>();
@@ -62,6 +64,7 @@ export class LogWrites {
     if (logged.some(({ length }) => length > this.limits.valueBytes)) return TOO_LONG;
     const plain = this.plain(name, logged);
     if (typeof plain === 'string') return plain;
+    if (plain.length === 0) return NOTHING;
     const argv = this.expiry === undefined ? plain : withMappedExpiry(name, plain, this.expiry);
     const row = this.table.find(argv)!;
     const keys = row.keysOf(argv, this.db);
@@ -76,7 +79,7 @@ export class LogWrites {
     return typeof writes === 'string' ? writes : { keys, overwrites, writes };
   }
 
-  /** The command in a form that depends on nothing but the data; or an objection. */
+  /** The command in a form that depends on nothing but the data, empty if it has changed nothing; or an objection. */
   private plain(name: string, argv: Argv): Argv | string {
     switch (name) {
       case 'eval':
@@ -92,6 +95,8 @@ export class LogWrites {
       // A log holds it only if it has succeeded.
       case 'msetnx':
         return this.limits.mode === 'sharded' ? ['MSET', ...argv.slice(1)] : argv;
+      case 'xadd':
+        return this.adding(argv);
       case 'swapdb':
         if (this.limits.mode !== 'single') return 'a cluster cannot swap databases';
         return databaseObjection(Math.max(Number(argv[1]), Number(argv[2])), this.limits) ?? argv;
@@ -101,6 +106,15 @@ export class LogWrites {
       default:
         return argv;
     }
+  }
+
+  /** Redis logs an idempotent XADD with the id that it has made, and a duplicate with its `*`. */
+  private adding(argv: Argv): Argv {
+    const options = parseTrimOptions(argv, true, true);
+    if (typeof options === 'string' || options.origin === undefined) return argv;
+    if (options.id === undefined) return [];
+    const at = argv.findIndex((word, i) => i > 1 && /^idmp(auto)?$/i.test(word));
+    return this.keepsProducers ? argv : argv.toSpliced(at, options.origin.name === '' ? 2 : 3);
   }
 
   private restoring(argv: Argv): Argv | string {

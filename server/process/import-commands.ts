@@ -1,31 +1,66 @@
 import { type Command, Option } from 'commander';
+import type { SourceGiven, SwitchGiven } from '../follow/index.js';
+import type { ImportOptions } from '../import/index.js';
 import { addLoginOptions, addressOf, type LoginGiven } from '../operator/index.js';
 
-interface Given extends LoginGiven {
+interface Given extends LoginGiven, SourceGiven {
+  readonly follow?: true;
   readonly replace?: true;
   readonly merge?: true;
   readonly partial?: true;
   readonly users?: boolean;
 }
 
-/** `ringkv import` and `ringkv restore`. Their code is loaded when one of them runs. */
-export function addImportCommands(program: Command, port: (text: string) => number): void {
+/** `ringkv import`, `ringkv switch` and `ringkv restore`. Their code is loaded when one of them runs. */
+export function addImportCommands(program: Command, wholeNumber: (text: string) => number): void {
   const loading = (usage: string, description: string): Command =>
-    addLoginOptions(program.command(usage).description(description), port)
+    addLoginOptions(program.command(usage).description(description), wholeNumber)
       .option('--replace', 'first delete all keys and function libraries of the cluster')
       .addOption(new Option('--merge', 'write into a cluster that holds data').conflicts('replace'))
       .option('--partial', "leave out what cannot be taken, and an AOF's unfinished last write");
 
-  loading(
+  const importing = loading(
     'import <source>',
-    "load an RDB file, an AOF or Redis's folder, gzipped or not; - is standard input",
-  ).action((source: string, given: Given) => fromSaved('import', source, given));
+    "load an RDB file, an AOF or Redis's folder, gzipped or not; - is standard input; or copy redis://[user@]host[:port], with the password in RINGKV_SOURCE_PASSWORD",
+  ).addOption(
+    new Option('--follow', "then apply the server's writes, until `ringkv switch`").conflicts([
+      'merge',
+      'partial',
+    ]),
+  );
+  addSourceOptions(importing).action(async (source: string, given: Given) => {
+    if (given.follow) return (await import('../follow/run.js')).runFollow(source, given, addressOf(given));
+    if (!/^\w+:\/\//.test(source)) return fromSaved('import', source, given);
+    const { copyOfServer } = await import('../follow/server-copy.js');
+    return fromSaved('import', (progress) => copyOfServer(source, given, progress), given);
+  });
+  const switching = program
+    .command('switch <source>')
+    .description("end `import --follow`: pause the source's writers, wait for their last writes, and compare")
+    .option('--timeout <seconds>', 'give up after so long, and lift the pause', wholeNumber, 30)
+    .option('--pause <seconds>', 'how long the source stays paused after a success', wholeNumber, 600)
+    .option('--sample <keys>', 'keys to compare; 0 compares nothing', wholeNumber, 1000);
+  addSourceOptions(addLoginOptions(switching, wholeNumber)).action(
+    async (source: string, given: Given & SwitchGiven) =>
+      (await import('../follow/run.js')).runSwitch(source, given, addressOf(given)),
+  );
   loading('restore <file>', 'bring back a backup, with its users; - is standard input')
     .option('--no-users', 'without users')
     .action((file: string, given: Given) => fromSaved('restore', file, given));
 }
 
-async function fromSaved(command: 'import' | 'restore', source: string, given: Given): Promise<void> {
+function addSourceOptions(command: Command): Command {
+  return command
+    .option('--source-cacert <file>', 'for rediss://: certificates of the authorities to believe')
+    .option('--source-cert <file>', 'certificate to show to the source')
+    .option('--source-key <file>', 'private key of that certificate');
+}
+
+async function fromSaved(
+  command: 'import' | 'restore',
+  source: ImportOptions['source'],
+  given: Given,
+): Promise<void> {
   const { importSaved } = await import('../import/import-saved.js');
   await importSaved({
     command,

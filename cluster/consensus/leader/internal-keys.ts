@@ -1,21 +1,9 @@
 import { INTERNAL_DB, type RecordEntry, type RecordStore } from '../../../storage/records/index.js';
-import { ONLY_GROUP, slotOf } from '../../ring/index.js';
+import { ONLY_GROUP, tagOf } from '../../ring/index.js';
 import type { Task } from '../task.js';
 
 /** Puts a key into the slot whose number the only group has. So these keys stay with its register, whatever the mode. */
 const TAG = '{06S}';
-
-/** By slot, as far as they were looked for: the first number that, in base 36, is a hash tag of the slot. All nodes find the same. */
-const tags = new Map<number, string>();
-let nextTag = 0;
-
-function tagOf(slot: number): string {
-  while (!tags.has(slot)) {
-    const tag = `{${(nextTag++).toString(36)}}`;
-    if (!tags.has(slotOf(tag))) tags.set(slotOf(tag), tag);
-  }
-  return tags.get(slot)!;
-}
 
 /** The entry of a key that the register of an unsharded cluster keeps for itself, pinned. */
 export function pinInternal(store: RecordStore, name: string): RecordEntry {

@@ -80,7 +80,9 @@ describe.each(['auto', 'yes'] as const)('a followed import, with sharding %s', (
   it('leaves nothing of a batch in which a command fails', () => {
     const scene = new Import(1, { sharding });
     scene.begin(scene.first);
-    expect(scene.batch(scene.second, 1, 'INCR {t}count', 'LPUSH {t}count a')()).toMatch(/^WRONGTYPE.*in LPUSH/);
+    expect(scene.batch(scene.second, 1, 'INCR {t}count', 'LPUSH {t}count a')()).toMatch(
+      /^WRONGTYPE.*in LPUSH/,
+    );
     expect(scene.batch(scene.third, 1, 'INCR {t}count')()).toBe('[OK 1]');
   });
 });

@@ -52,8 +52,12 @@ function parseOrigin(
   return name === '' ? 'ERR syntax error, IDMP requires a non-empty idempotent ID' : { producer, name };
 }
 
-/** Redis's `streamParseAddOrTrimArgsOrReply`, in its order; or an error line. */
-export function parseTrimOptions(argv: readonly string[], isAdd: boolean): TrimOptions | string {
+/** Redis's `streamParseAddOrTrimArgsOrReply`, in its order; or an error line. `isLogged`: Redis has run it, and filled in the id. */
+export function parseTrimOptions(
+  argv: readonly string[],
+  isAdd: boolean,
+  isLogged = false,
+): TrimOptions | string {
   let maxLength: number | undefined;
   let minId: string | undefined;
   let limit: number | undefined;
@@ -102,7 +106,7 @@ export function parseTrimOptions(argv: readonly string[], isAdd: boolean): TrimO
       break;
     }
   }
-  if (origin !== undefined && id !== undefined)
+  if (origin !== undefined && id !== undefined && !isLogged)
     return 'ERR syntax error, IDMP/IDMPAUTO can be used only with auto-generated IDs';
   const trims = maxLength !== undefined || minId !== undefined;
   if (limit && !trims) return 'ERR syntax error, LIMIT cannot be used without specifying a trimming strategy';

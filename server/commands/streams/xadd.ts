@@ -70,7 +70,7 @@ export const xaddCommand: ServerCommandSpec = {
     'XADD key [NOMKSTREAM] [KEEPREF | DELREF | ACKED] [IDMPAUTO pid | IDMP pid iid] [MAXLEN | MINID [= | ~] threshold [LIMIT count]] * | id field value [field value ...]',
   run(call) {
     const { argv, reply } = call;
-    const options = parseTrimOptions(argv, true);
+    const options = parseTrimOptions(argv, true, call.isFollower);
     if (typeof options === 'string') return reply.error(options);
     const texts = argv.slice(options.end);
     if (texts.length < 2 || texts.length % 2 === 1) return reply.error(Errors.arity('xadd'));
@@ -80,7 +80,7 @@ export const xaddCommand: ServerCommandSpec = {
     if (!stream.exists && !options.makesKey) return reply.null();
     const origin = options.origin && named(options.origin, texts);
     const producers = new Producers(stream);
-    const known = origin && producers.idOf(origin, call.now);
+    const known = origin && options.id === undefined ? producers.idOf(origin, call.now) : undefined;
     if (known !== undefined) {
       editStream(call, key, stream, [producers.repeated]);
       return reply.bulk(idText(known));

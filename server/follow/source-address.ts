@@ -1,0 +1,46 @@
+import type { NodeAddress } from '../operator/index.js';
+
+const DEFAULT_PORT = 6379;
+const PASSWORD_VARIABLE = 'RINGKV_SOURCE_PASSWORD';
+const FORM = 'redis://[user@]host[:port], or rediss:// for TLS';
+
+/** The files for TLS with the source. */
+export interface SourceGiven {
+  readonly sourceCacert?: string | undefined;
+  readonly sourceCert?: string | undefined;
+  readonly sourceKey?: string | undefined;
+}
+
+/** No error repeats the URL, which may hold a password. */
+export function sourceAddress(
+  text: string,
+  given: SourceGiven,
+  env: NodeJS.ProcessEnv = process.env,
+): NodeAddress {
+  const url = URL.canParse(text) && !/%(?![0-9a-f]{2})/i.test(text) ? new URL(text) : undefined;
+  if (url === undefined || !/^rediss?:$/.test(url.protocol) || url.hostname === '')
+    throw new Error(`the source must be ${FORM}`);
+  if (!/^(\/0?)?$/.test(url.pathname + url.search))
+    throw new Error(`all databases are copied, so the source must be just ${FORM}`);
+  const tls = { cacert: given.sourceCacert, cert: given.sourceCert, key: given.sourceKey };
+  return {
+    host: url.hostname.replace(/^\[|\]$/g, ''),
+    port: Number(url.port || DEFAULT_PORT),
+    tls: url.protocol === 'rediss:' ? tls : undefined,
+    user: decodeURIComponent(url.username) || undefined,
+    password: decodeURIComponent(url.password) || (env[PASSWORD_VARIABLE] ?? ''),
+  };
+}
+
+export function nameOf({ host, port }: NodeAddress): string {
+  return host.includes(':') ? `[${host}]:${port}` : `${host}:${port}`;
+}
+
+/** An error reply of the source, for the user. One to AUTH may repeat the password, so of that only the code is shown. */
+export function sourceError(address: NodeAddress, command: string, line: string): Error {
+  const name = nameOf(address);
+  if (command !== 'AUTH' && !line.startsWith('NOAUTH'))
+    return new Error(`${name} refuses ${command}: ${line}`);
+  const [code] = line.split(' ');
+  return new Error(`${name} refuses the login (${code}): its password belongs in ${PASSWORD_VARIABLE}`);
+}

@@ -1,0 +1,110 @@
+import { randomUUID } from 'node:crypto';
+import { closeSync, openSync, readSync, unlinkSync, writeSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+
+/** A file takes so many bytes before the next one is begun. */
+const FILE_BYTES = 64 << 20;
+/** A reader that has caught up frees the last file once it is so long. */
+const WORTH_FREEING_BYTES = 1 << 20;
+const CHUNK_BYTES = 256 << 10;
+
+interface SpoolFile {
+  readonly fd: number;
+  length: number;
+}
+
+/**
+ * A queue of bytes on the disk, for one reader at a time. A source drops a replica that reads slowly, so everything is taken as fast as it comes.
+ * The files have no names: they hold the user's data, and vanish with the process, however it ends.
+ */
+export class Spool {
+  /** Bytes that were written so far. */
+  length = 0;
+  private readonly files: SpoolFile[] = [];
+  private isEnded = false;
+  private isClosed = false;
+  private wake: () => void = () => {};
+
+  constructor(
+    private readonly folder: string = tmpdir(),
+    private readonly fileBytes = FILE_BYTES,
+  ) {}
+
+  get bytesOnDisk(): number {
+    return this.files.reduce((sum, { length }) => sum + length, 0);
+  }
+
+  write(bytes: Buffer): void {
+    this.assertOpen();
+    try {
+      const last = this.files.at(-1);
+      const file = last !== undefined && last.length < this.fileBytes ? last : this.newFile();
+      for (let at = 0; at < bytes.length; )
+        at += writeSync(file.fd, bytes, at, bytes.length - at, file.length + at);
+      file.length += bytes.length;
+    } catch (error) {
+      const { code } = error as NodeJS.ErrnoException;
+      throw new Error(`cannot write to the spool in ${this.folder} (${code}): name another folder in TMPDIR`);
+    }
+    this.length += bytes.length;
+    this.wake();
+  }
+
+  /** Nothing more is written. */
+  end(): void {
+    this.isEnded = true;
+    this.wake();
+  }
+
+  /** Yields the bytes, waiting for more until the end, and frees them. */
+  async *drain(): AsyncGenerator<Buffer, void> {
+    for (let at = 0; ; ) {
+      this.assertOpen();
+      const [file] = this.files;
+      if (file !== undefined && at < file.length) {
+        const chunk = chunkOf(file, at);
+        at += chunk.length;
+        yield chunk;
+      } else if (this.files.length > 1 || at >= WORTH_FREEING_BYTES) {
+        closeSync(this.files.shift()!.fd);
+        at = 0;
+      } else if (this.isEnded) return;
+      else await new Promise<void>((wake) => (this.wake = wake));
+    }
+  }
+
+  /** Yields all that was written, and keeps it. Other work has its turn between chunks. */
+  async *peek(): AsyncGenerator<Buffer, void> {
+    for (const file of [...this.files])
+      for (let at = 0; at < file.length; at += CHUNK_BYTES) {
+        await new Promise(setImmediate);
+        this.assertOpen();
+        yield chunkOf(file, at);
+      }
+  }
+
+  /** Frees everything. The reader gets an error. */
+  close(): void {
+    this.isClosed = true;
+    for (const { fd } of this.files.splice(0)) closeSync(fd);
+    this.wake();
+  }
+
+  private assertOpen(): void {
+    if (this.isClosed) throw new Error('the spool is closed');
+  }
+
+  private newFile(): SpoolFile {
+    const path = join(this.folder, `ringkv-spool-${randomUUID()}`);
+    const file = { fd: openSync(path, 'wx+', 0o600), length: 0 };
+    this.files.push(file);
+    unlinkSync(path);
+    return file;
+  }
+}
+
+function chunkOf({ fd, length }: SpoolFile, at: number): Buffer {
+  const chunk = Buffer.allocUnsafe(Math.min(CHUNK_BYTES, length - at));
+  return chunk.subarray(0, readSync(fd, chunk, 0, chunk.length, at));
+}
