@@ -231,9 +231,18 @@ it('a new cluster serves nobody until one founder has loaded its file, and count
 
 it('ringkv cluster loads its folder once, and ends if it cannot', async () => {
   const dir = folderWith({ 'appendonly.aof': `${INCR}damage` });
-  const port = await freeClusterPorts(3);
+  const port = await freeClusterPorts(2);
   const launch = (): TestProcess => {
-    const launcher = new TestProcess(process.execPath, [MAIN, 'cluster', '--dir', dir, '--port', `${port}`]);
+    const launcher = new TestProcess(process.execPath, [
+      MAIN,
+      'cluster',
+      '--nodes',
+      '2',
+      '--dir',
+      dir,
+      '--port',
+      `${port}`,
+    ]);
     onTestFinished(async () => void (await launcher.stop()));
     return launcher;
   };
@@ -242,11 +251,12 @@ it('ringkv cluster loads its folder once, and ends if it cannot', async () => {
   expect(failed.output).toMatch(/appendonly.aof is damaged at offset 25/);
   writeFileSync(join(dir, 'appendonly.aof'), INCR);
   const launcher = launch();
-  await launcher.says(/(listening on.*){3}/s);
-  for (let i = 0; i < 3; i++) {
+  await launcher.says(/(listening on.*){2}/s, 60_000);
+  for (let i = 0; i < 2; i++) {
     const node = new RingNode(port + i, dir, {});
     await expect.poll(() => node.command('GET', 'count')).not.toMatch(/^-/);
     expect(await node.command('GET', 'count')).toBe('$1\r\n1\r\n');
   }
-  expect(launcher.output.match(/loading the AOF/g)).toHaveLength(1);
-});
+  await launcher.says(/loaded in/);
+  expect(launcher.output.match(/loading the AOF|not loaded/g)).toEqual(['loading the AOF']);
+}, 120_000);

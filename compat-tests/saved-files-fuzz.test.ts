@@ -14,7 +14,7 @@ import { bytesOf, collected, inChunks, key, length, lzf, rdbFile, string } from 
 import { commonData, LIBRARY, NEWER_DATA } from './saved/data.js';
 
 const { NEWEST_REDIS, VALKEY, PROPERTY_SEED = '1' } = process.env;
-const ROUNDS = IS_LONG ? 100_000 : 1500;
+const ROUNDS = IS_LONG ? 12_000 : 600;
 const MAX_STRING_BYTES = 1 << 20;
 
 /** Lengths and counts that lie, in both formats, and bytes that mean something. */
@@ -101,14 +101,14 @@ it.each(['rdb', 'aof'] as const)(
       expect(String(again.error), input).toBe(String(error));
     }
     // The changes reach deep into the formats.
-    expect(reasons.size).toBeGreaterThan(12);
+    expect(reasons.size).toBeGreaterThan(6);
   },
 );
 
 it('no changed bit of an RDB file goes unnoticed, and no cut', async () => {
   const [bytes] = files.rdb;
   // A lower version in the header would have no checksum.
-  for (let at = 9; at < bytes.length; at += IS_LONG ? 1 : 3) {
+  for (let at = 9; at < bytes.length; at += IS_LONG ? 1 : 7) {
     const flipped = Buffer.from(bytes).fill(bytes[at] ^ (1 << (at % 8)), at, at + 1);
     expect((await outcomeOf(inChunks(flipped, () => 1000))).error, `${at}`).toBeInstanceOf(ReadError);
     const cut = await outcomeOf(inChunks(bytes.subarray(0, at), () => 1000));

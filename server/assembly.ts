@@ -93,7 +93,8 @@ export class ServerAssembly {
     const { server, listener } = this.frontend;
     const { folder } = database;
     if (folder.load === undefined) {
-      const note = server.origin.fact.value.isLoaded ? undefined : await unloadedNote(settings.values);
+      const note =
+        server.origin.fact.value.loaders.length > 0 ? undefined : await unloadedNote(settings.values);
       if (note !== undefined) log.warn({}, note);
       return undefined;
     }

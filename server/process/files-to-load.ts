@@ -34,7 +34,7 @@ export async function fileToLoad({ values, appendOnly }: Settings): Promise<Choi
     : younger(rdb, aof);
 }
 
-/** For a folder that has never loaded anything and is not new: what somebody should know who has put files of a Redis there. */
+/** For a used folder of a cluster that has never loaded any: what somebody should know who has put files of a Redis there. */
 export async function unloadedNote(values: SettingValues): Promise<string | undefined> {
   for (const path of redisFilesIn(loadFolder(values), values))
     if (!(await isOwnBackup(path).catch(() => false)))

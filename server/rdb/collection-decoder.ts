@@ -100,12 +100,12 @@ function* oneByOne(reader: Reader, parts: Parts): Reading<void, DumpedElement> {
   const firstExpiry = parts === 'expiry and both' ? yield* reader.time() : 0;
   for (let left = yield* reader.length(); left > 0; left--) {
     const sinceFirst = parts === 'expiry and both' ? yield* reader.length() : 0;
-    const text = yield* reader.string();
+    const text = reader.shortString() ?? (yield* reader.string());
     if (parts === 'values') yield ['', text];
     else if (parts === 'names') yield [text, ''];
     else if (parts === 'scores') yield [text, scoreIn(yield* scoreText(reader))];
     else if (parts === 'binary scores') yield [text, scoreOf((yield* reader.take(8)).readDoubleLE())];
-    else if (parts === 'both') yield [text, yield* reader.string()];
+    else if (parts === 'both') yield [text, reader.shortString() ?? (yield* reader.string())];
     else {
       const value = yield* reader.string();
       // Valkey writes -1 for never.

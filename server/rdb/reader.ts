@@ -151,6 +151,17 @@ export class Reader {
     return (yield* this.take(9)).readBigUInt64BE(1);
   }
 
+  /** As `string`, without the cost of a generator; undefined: it is not short, plain and at hand, and stays unread. */
+  shortString(): string | undefined {
+    const { bytes, at } = this;
+    if (at + 2 > bytes.length || bytes[at] >= LENGTH_32) return undefined;
+    const start = bytes[at] < 0x40 ? at + 1 : at + 2;
+    const length = bytes[at] < 0x40 ? bytes[at] : ((bytes[at] & 0x3f) << 8) | bytes[at + 1];
+    if (start + length > bytes.length || length > this.mostBytes) return undefined;
+    this.at = start + length;
+    return bytes.latin1Slice(start, this.at);
+  }
+
   /** Redis `rdbGenericLoadStringObject`: bytes, an integer in 1, 2 or 4, or LZF. */
   *string(): Reading<string> {
     if (this.lacks(1)) yield;

@@ -119,8 +119,8 @@ export class RdbParser implements Parser<RdbItem> {
       } else {
         if (type !== TYPE.string) yield* this.otherKey(type);
         else {
-          this.key = yield* reader.string();
-          const payload = yield* reader.string();
+          this.key = reader.shortString() ?? (yield* reader.string());
+          const payload = reader.shortString() ?? (yield* reader.string());
           yield reader.isTooLarge ? this.tooLarge('string') : this.piece({ payload }, true, true);
         }
         this.key = this.idleMs = this.frequency = undefined;
