@@ -1,6 +1,6 @@
 // Redis's formats: the dumps of values, RDB files and AOFs.
 
-export { type AofItem, readAof } from './aof/read-aof.js';
+export type { AofItem } from './aof/read-aof.js';
 export { type LoggedCommand, readCommands } from './aof/read-commands.js';
 export { collectionOf, hasFieldExpiry } from './collection-decoder.js';
 export { crc64 } from './crc64.js';
@@ -12,7 +12,7 @@ export {
   encodeDump,
   otherDump,
 } from './dump-format.js';
-export type { RdbItem, RdbKey, Unsupported } from './file/items.js';
+export type { RdbKey } from './file/items.js';
 export { ReadError } from './file/read-error.js';
 export { readRdb } from './file/read-rdb.js';
 export { FOOTER_BYTES, framed } from './frame.js';
