@@ -10,6 +10,7 @@ export const BENCHMARKS: Programs = {
   follow: ['bench/moving/follow.ts', 'the lag of three nodes that follow a Redis'],
   gossip: ['cluster/sim/gossip-main.ts', 'failure detection with up to 1,000 simulated nodes'],
   hints: ['bench/hints.ts', 'hint delivery'],
+  import: ['bench/moving/import.ts', 'importing an RDB file beside Redis and redis-cli --pipe'],
   install: ['bench/install.ts', 'installation from a tarball and from git'],
   jobs: ['bench/jobs.ts', 'job queues: latency, and losses while nodes are killed'],
   large: ['bench/large.ts', 'a collection of a million elements'],

@@ -38,6 +38,7 @@ const NOT_CARRIED_OUT: Readonly<Record<string, readonly string[]>> = {
   'export.test.ts and export-whole.test.ts have its cases': ['What an export holds'],
   'bgsave.test.ts has its cases': ['Scheduled backups'],
   'replicas.test.ts carries it out': ['Changing the number of replicas'],
+  'import.test.ts and round-trips.test.ts have its cases': ['Restoring'],
   'passwords.test.ts has its cases': ['Passwords'],
   'acl.test.ts and cluster-users.test.ts have their cases': ['Users', 'Users in a cluster'],
 };
@@ -115,6 +116,7 @@ it('every topic of the guide is carried out under the workload, or has a reason 
     'Shrinking',
     'Changing the number of replicas',
     'Taking a backup',
+    'Restoring',
     'Export and import',
   ]);
 });

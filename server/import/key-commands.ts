@@ -14,6 +14,8 @@ import type { Argv } from './target.js';
 /** A collection with no more is written by one RESTORE, and a larger one in pieces of this size: each takes a node a few milliseconds. */
 const PIECE_ELEMENTS = 1000;
 const PIECE_BYTES = 256 * 1024;
+/** Each entry of a stream takes a command. */
+const PIECE_ENTRIES = 200;
 
 /** A key with all of its value, and with the expiries that are to be written. */
 export interface WholeKey {
@@ -29,7 +31,7 @@ export interface WholeKey {
 type Elements = DumpedCollection['elements'];
 
 export function isInPieces({ elements }: DumpedCollection): boolean {
-  return endOfPiece(elements, 0) < elements.length;
+  return endOfPiece(elements, 0, PIECE_ELEMENTS) < elements.length;
 }
 
 /** Of a string, or of a collection that does not go `inPieces`. */
@@ -60,7 +62,7 @@ export function* inPieces(key: string, value: DumpedCollection, expireAt: number
   const stream = value.type === STREAM ? streamParts(value) : undefined;
   const elements = stream?.entries ?? value.elements;
   yield { commands: [stream ? ['RESTORE', key, '0', dumpOf(stream.rest), 'REPLACE'] : ['DEL', key]] };
-  for (const [start, piece] of piecesOf(elements)) {
+  for (const [start, piece] of piecesOf(elements, stream ? PIECE_ENTRIES : PIECE_ELEMENTS)) {
     // XADD refuses an id that it has had, and the transaction leaves no gap.
     if (stream)
       yield { commands: [['MULTI'], ...piece.map((one) => [add, key, ...argumentsOf(one)]), ['EXEC']] };
@@ -81,21 +83,23 @@ function undoing(key: string, { type }: DumpedCollection, start: number): readon
   return [start === 0 ? ['DEL', key] : ['LTRIM', key, '0', String(start - 1)]];
 }
 
-function* piecesOf(elements: Elements): Generator<readonly [start: number, piece: Elements]> {
+function* piecesOf(
+  elements: Elements,
+  most = PIECE_ELEMENTS,
+): Generator<readonly [start: number, piece: Elements]> {
   for (let start = 0; start < elements.length; ) {
-    const end = endOfPiece(elements, start, true);
+    const end = Math.max(start + 1, endOfPiece(elements, start, most));
     yield [start, elements.slice(start, end)];
     start = end;
   }
 }
 
-/** `takesOne`: even an element that is longer than a piece. */
-function endOfPiece(elements: Elements, start: number, takesOne = false): number {
-  const last = Math.min(elements.length, start + PIECE_ELEMENTS);
+function endOfPiece(elements: Elements, start: number, most: number): number {
+  const last = Math.min(elements.length, start + most);
   let bytes = 0;
   for (let end = start; end < last; end++) {
     bytes += elements[end][0].length + elements[end][1].length;
-    if (bytes > PIECE_BYTES) return Math.max(end, start + Number(takesOne));
+    if (bytes > PIECE_BYTES) return end;
   }
   return last;
 }

@@ -1,4 +1,4 @@
-import { ELEMENT_OVERHEAD, HASH, LIST } from '../../storage/values/index.js';
+import { ELEMENT_OVERHEAD, elementBytes, HASH, LIST, type Version } from '../../storage/values/index.js';
 import { shownKey, size } from '../formats/index.js';
 import {
   type AofItem,
@@ -15,8 +15,7 @@ import type { Write } from './replay.js';
 import type { Argv } from './target.js';
 import type { Writer } from './writer.js';
 
-/** That an element takes in a node beside its name and value, about; and the position of an element of a list. */
-const ELEMENT_BYTES = ELEMENT_OVERHEAD + 13;
+/** The name that a node gives an element of a list. */
 const POSITION_BYTES = 16;
 /** A collection of so many bytes is taken whatever the limit is. */
 const ALWAYS_BYTES = 1 << 20;
@@ -106,7 +105,7 @@ export class Loader {
       case 'unsupported':
         this.elements = [];
         if (item.key === undefined) return this.leaveOut(item.type, item.reason);
-        return this.leaveOutKey(item.db, item.key, item.reason);
+        return this.leaveOutKey(item.db, item.key, `${item.reason} (${item.type})`);
       case 'header':
         return undefined;
     }
@@ -118,13 +117,14 @@ export class Loader {
     if ('payload' in value)
       return this.key(item, value, value.payload.length > valueBytes ? TOO_LONG : undefined);
     if (isFirst) [this.elements, this.bytes, this.count] = [[], 0, 0];
-    for (const [name, text] of value.elements) {
-      this.bytes += name.length + text.length + (value.type === LIST ? POSITION_BYTES : 0);
-      if (Math.max(name.length, text.length) > valueBytes) this.bytes = Number.POSITIVE_INFINITY;
+    for (const [name, payload, expireAt = 0] of value.elements) {
+      this.bytes +=
+        elementBytes(name, { payload, expireAt } as Version) + (value.type === LIST ? POSITION_BYTES : 0);
+      if (Math.max(name.length, payload.length) > valueBytes) this.bytes = Number.POSITIVE_INFINITY;
     }
     this.count += value.elements.length;
-    const memory = this.bytes + this.count * ELEMENT_BYTES;
-    const fits = memory <= collectionBytes || memory - this.count * ELEMENT_OVERHEAD <= ALWAYS_BYTES;
+    const memory = this.bytes + this.count * ELEMENT_OVERHEAD;
+    const fits = memory <= collectionBytes || this.bytes <= ALWAYS_BYTES;
     if (fits) for (const element of value.elements) this.elements.push(element);
     if (!isLast) return undefined;
     const whole = { type: value.type, elements: this.elements };
@@ -240,6 +240,9 @@ function usageOf(idleMs: number | undefined, frequency: number | undefined): Arg
 
 function commandText([name, first]: Argv, origin: number | string): string {
   if (typeof origin === 'string') return origin;
-  const words = [shownKey(name).slice(1, -1), ...(first === undefined ? [] : [shownKey(first)])];
+  const words = [
+    shownKey(name).slice(1, -1).toUpperCase(),
+    ...(first === undefined ? [] : [shownKey(first)]),
+  ];
   return `${words.join(' ')} at offset ${origin}`;
 }

@@ -13,7 +13,9 @@ const CONTAINERS = /^(acl|function|script|xgroup)$/i;
 /** Writes nothing, and keeps one command of each name that would have been sent. */
 export class Rehearsal implements Writer {
   private readonly samples = new Map<string, Argv>();
-  private readonly shapes = new Set<number>();
+  /** Of the keys that have a sample: written by RESTORE, MSET or SET. */
+  private readonly shapes = new Set<string>();
+  private hasTransactions = false;
 
   constructor(readonly limits: Limits) {}
 
@@ -23,10 +25,10 @@ export class Rehearsal implements Writer {
       for (const { commands } of inPieces(key.key, value, expireAt)) this.note(commands);
       return;
     }
-    const shape = 'elements' in value || usage.length > 0 ? 0 : expireAt === 0 ? 1 : 2;
+    const shape = 'elements' in value || usage.length > 0 ? 'RESTORE' : expireAt === 0 ? 'MSET' : 'SET';
     if (this.shapes.has(shape)) return;
     this.shapes.add(shape);
-    this.note(shape === 1 ? [['MSET', key.key, '']] : replacementOf(key));
+    this.note(shape === 'MSET' ? [['MSET', key.key, '']] : replacementOf(key));
   }
 
   async addToKey(_db: number, _key: string, commands: readonly Argv[]): Promise<void> {
@@ -34,7 +36,7 @@ export class Rehearsal implements Writer {
   }
 
   async log(writes: readonly Write[]): Promise<void> {
-    for (const { argv } of writes) this.note([argv]);
+    for (const { argv, keys } of writes) this.note(keys > 0 ? [['MULTI'], argv] : [argv]);
   }
 
   async flush(): Promise<void> {}
@@ -42,6 +44,7 @@ export class Rehearsal implements Writer {
   note(commands: readonly Argv[]): void {
     for (const argv of commands) {
       const name = (CONTAINERS.test(argv[0]) ? `${argv[0]} ${argv[1]}` : argv[0]).toUpperCase();
+      this.hasTransactions ||= name === 'MULTI';
       if (this.samples.has(name) || name === 'MULTI' || name === 'EXEC') continue;
       const short = argv.length > MOST_ARGUMENTS && !/^(EVAL|FCALL)/.test(name);
       this.samples.set(
@@ -52,17 +55,20 @@ export class Rehearsal implements Writer {
   }
 
   /**
-   * Rejects if the target lacks one of the commands, or forbids it. It checks a command when it queues it, and the transaction is
-   * discarded. Nothing is sent behind a MULTI that has failed, and without MULTI nothing is checked.
+   * Rejects if the target lacks one of the commands, or forbids it. The target checks a command when it queues it, and the transaction
+   * ends with its connection, without EXEC.
    */
   async tryOn(target: Target): Promise<void> {
     const samples = [...this.samples.values()];
     await target.onOwnLink(async (link) => {
       const [begun] = await link.pipeline([['MULTI']]);
-      if (begun instanceof Error) return;
+      if (begun instanceof Error) {
+        if (this.hasTransactions && !passes(begun)) throw explained(begun, ['MULTI']);
+        return;
+      }
       for (const [i, answer] of (await link.pipeline(samples)).entries()) {
         if (!(answer instanceof Error) || passes(answer)) continue;
-        if (missingCommand(answer.message) || /^(NOPERM|OOM) /.test(answer.message))
+        if (missingCommand(answer.message) || answer.message.startsWith('NOPERM'))
           throw explained(answer, samples[i]);
       }
     });

@@ -3,8 +3,8 @@ import { isRefusal } from '../resp/index.js';
 import { bytesOf } from './key-writes.js';
 import { type Argv, explained, passes, type Target } from './target.js';
 
-/** A batch is sent when it has so many commands or bytes. A longer transaction would run in pieces. */
-const BATCH_COMMANDS = 500;
+/** A batch is sent when it has so many commands or bytes. A node serves nobody else while it runs one. */
+const BATCH_COMMANDS = 200;
 const BATCH_BYTES = 512 * 1024;
 /** Keys that a transaction of a cluster may name. */
 const MOST_KEYS = 20_000;

@@ -4,11 +4,9 @@ import { WholeFile } from '../../storage/folder/index.js';
 import { size } from '../formats/index.js';
 import { crc64 } from '../rdb/index.js';
 import { type Answer, type NodeAddress, NodeLink } from './node-link.js';
+import { Progress } from './progress.js';
 
 const CHECKSUM_BYTES = 8;
-/** Progress is shown so often on a terminal, and elsewhere, ms. */
-const TERMINAL_EVERY_MS = 200;
-const LINE_EVERY_MS = 5000;
 /** The shell's codes for a program that these end. */
 const SIGNALS = { SIGHUP: 129, SIGINT: 130, SIGTERM: 143 } as const;
 
@@ -91,22 +89,4 @@ function streamTarget(out: Writable): Target {
     commit: async () => {},
     discard: async () => {},
   };
-}
-
-/** A line that is overwritten on a terminal, and lines elsewhere. */
-class Progress {
-  private shownMs = performance.now();
-
-  constructor(private readonly out: NodeJS.WriteStream) {}
-
-  show(line: string): void {
-    const { isTTY } = this.out;
-    if (performance.now() - this.shownMs < (isTTY ? TERMINAL_EVERY_MS : LINE_EVERY_MS)) return;
-    this.shownMs = performance.now();
-    this.out.write(isTTY ? `\r\x1b[K${line}` : `${line}\n`);
-  }
-
-  clear(): void {
-    if (this.out.isTTY) this.out.write('\r\x1b[K');
-  }
 }
