@@ -68,8 +68,6 @@ const MESSAGE_OVERHEAD = 20;
 export class Handoff implements Hints {
   readonly messages: readonly number[] = [Message.HintAck];
   readonly counters = { sent: 0, sentBytes: 0, failed: 0, damaged: 0 };
-  /** Records that this node has handed over as a fallback, and dropped. */
-  removed = 0;
   /** A fallback drops no record for the moment: a snapshot could miss it on both nodes. */
   keepsRecords: () => boolean = () => false;
   private readonly deliveries = new Map<string, HintDelivery>();
@@ -358,7 +356,6 @@ export class Handoff implements Hints {
 
   private removeData(entry: RecordEntry): void {
     if (entry.record != null) this.options.forgot(entry.record);
-    this.removed++;
     this.context.store.put(entry, null);
     entry.verifiedEpoch = 0;
   }

@@ -35,6 +35,8 @@ const FIRST_HINT = 2 ** 32;
  */
 export class Replica {
   readonly counters = { applied: 0, readsServed: 0, driftRefused: 0 };
+  /** Records of coordinators' writes, without hints and repairs. */
+  written = 0;
   readonly reads: ReplicaReads;
   readonly bases: MissingBases;
   readonly recent: RecentBases;
@@ -351,6 +353,7 @@ export class Replica {
     encoded: Buffer | undefined,
   ): void {
     if (applyRecord(this.store, entry, incoming, encoded)) this.counters.applied++;
+    if (group?.isHint === false) this.written++;
     // Unchanged is not yet durable: the version may have come moments ago and still be on its way to the log.
     if (group !== undefined && entry.dirtySeq > group.seq) group.seq = entry.dirtySeq;
     this.store.unpin(entry);

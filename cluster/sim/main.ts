@@ -21,6 +21,7 @@ const KINDS = [
   'handovers',
   'walks',
   'cache',
+  'backups',
   'commands',
   'steps',
 ] as const;
@@ -43,6 +44,7 @@ interface Options {
   readonly handovers?: true;
   readonly walks?: true;
   readonly cache?: true;
+  readonly backups?: true;
   readonly forgetting?: true;
   readonly commands?: true;
   readonly steps?: true;
@@ -80,6 +82,7 @@ const options = new Command('simulate')
   .option('--replicas', 'so they do, and the number of replicas changes (otherwise in a third of such seeds)')
   .option('--handovers', 'nodes take slots over from their coordinators, and give them back')
   .option('--cache', 'nothing but clients that write more than maxmemory')
+  .option('--backups', 'nothing but a bank, whose sum has to be right in every snapshot')
   .option('--walks', 'clients that walk the whole keyspace, and miss nothing that was there all the time')
   .option('--commands', "clients that send pipelines, and commands of every family, to the server's own code")
   .option('--steps', 'only steps over slots and databases, while the ring or the mode changes: cheap seeds')

@@ -13,6 +13,7 @@ import { PipelineClient, type PipelineHabits } from './commands/pipeline-client.
 import { type UserHabits, UserWorkload } from './commands/user-clients.js';
 import { type CachePlan, CacheWorkload } from './eviction/cache-workload.js';
 import { type SerialPlan, SerialWorkload } from './linearizability/serial-workload.js';
+import { type BackupPlan, BackupWorkload } from './snapshots/backup-workload.js';
 import { type StepPlan, StepWorkload } from './unsharded/step-workload.js';
 import { SimChaos, type Troubles } from './world/sim-chaos.js';
 import { type SimSettings, USUAL } from './world/sim-instance.js';
@@ -52,6 +53,8 @@ export interface Plan {
   readonly users?: UserHabits;
   /** Clients that write more than `maxmemory`. There can be no others beside them. */
   readonly cache?: CachePlan;
+  /** Clients that move money and take snapshots. No other client may flush. */
+  readonly backups?: BackupPlan;
   /** A client sends commands of every family to the server's own code about so often, ms, and to every node after each heal. */
   readonly tourEveryMs?: number;
   /** The ring may have so few and so many members while slots move about, and the machines stand in so many racks. */
@@ -77,7 +80,7 @@ export interface Report {
   readonly violations: readonly string[];
   readonly acknowledged: number;
   readonly reads: number;
-  /** Steps that had to be linearizable. */
+  /** Steps that had to be linearizable, and snapshots that had to be of one moment. */
   readonly steps: number;
   /** Keys that walks of the keyspace had to find, and did. */
   readonly walked: number;
@@ -143,7 +146,8 @@ export async function simulateAsync(plan: Plan): Promise<Report> {
 function setBounds(plan: Plan): typeof LARGE {
   const usual = { ...LARGE };
   if (plan.repairedBy === 'reads') Object.assign(LARGE, NO_BOUNDS);
-  else if (plan.collections?.areLarge || plan.steps?.areLarge) Object.assign(LARGE, SMALL_BOUNDS);
+  else if (plan.collections?.areLarge || plan.steps?.areLarge || plan.backups?.areLarge)
+    Object.assign(LARGE, SMALL_BOUNDS);
   return usual;
 }
 
@@ -166,6 +170,7 @@ function* play(world: SimWorld, plan: Plan): Generator<number, Report> {
   const spanning = plan.steps && new StepWorkload(world, plan.steps);
   const users = plan.users && new UserWorkload(world, plan.users);
   const cache = plan.cache && new CacheWorkload(world, plan.cache);
+  const backups = plan.backups && new BackupWorkload(world, plan.backups);
   const busy: readonly BusyClient[] = [
     ...clients,
     ...(serial?.clients ?? []),
@@ -177,6 +182,7 @@ function* play(world: SimWorld, plan: Plan): Generator<number, Report> {
     ...(spanning?.clients ?? []),
     ...(tourist === undefined ? [] : [tourist]),
     ...(users?.clients ?? []),
+    ...(backups?.clients ?? []),
   ];
   const chaos = new SimChaos(world, troubles);
   for (let round = 0; round < rounds; round++) {
@@ -197,6 +203,7 @@ function* play(world: SimWorld, plan: Plan): Generator<number, Report> {
     if (world.whole) tourist?.checkAll();
     if (world.whole) cache?.check();
     if (world.whole) users?.check();
+    if (world.whole) backups?.check();
     if (world.checker.found.length > 0) break;
   }
   if (world.whole) checkCounters(world, clients);
@@ -204,7 +211,7 @@ function* play(world: SimWorld, plan: Plan): Generator<number, Report> {
   if (world.whole) queue?.check();
   serial?.judge();
   spanning?.judge();
-  const steps = (serial?.steps ?? 0) + (spanning?.steps ?? 0);
+  const steps = (serial?.steps ?? 0) + (spanning?.steps ?? 0) + (backups?.judged ?? 0);
   const walked = walkers.reduce((sum, { looked }) => sum + looked, 0);
   const ordered = pipeliners.reduce((sum, { judged }) => sum + judged, 0);
   return reportOf(world, busy, { steps, walked, ordered });
@@ -224,8 +231,9 @@ function makeWorld(plan: Plan): SimWorld {
   });
 }
 
-function sendsCommands({ cache, pipelines, steps, tourEveryMs, users }: Plan): boolean {
+function sendsCommands({ backups, cache, pipelines, steps, tourEveryMs, users }: Plan): boolean {
   return (
+    backups !== undefined ||
     cache !== undefined ||
     pipelines !== undefined ||
     steps !== undefined ||
@@ -240,8 +248,8 @@ function usesRegisters(plan: Plan): boolean {
 
 /** Whether somebody relies on writes that go through no register. A single replica has none. */
 function writesPlainly(plan: Plan): boolean {
-  const { cache, clients, pipelines } = plan;
-  return cache !== undefined || clients !== 0 || pipelines !== undefined || sizesOf(plan).includes(1);
+  const { backups, cache, clients, pipelines } = plan;
+  return (backups ?? cache ?? pipelines) !== undefined || clients !== 0 || sizesOf(plan).includes(1);
 }
 
 function makePipeliners(world: SimWorld, { pipelines }: Plan): PipelineClient[] {

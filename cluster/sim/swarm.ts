@@ -16,6 +16,7 @@ import {
 } from './faults/all.js';
 import { withReplicaChanges } from './faults/replica-plan.js';
 import type { Plan } from './simulation.js';
+import { backupsAlone } from './snapshots/backup-plan.js';
 import { promptPlan } from './unsharded/prompt-plan.js';
 import { KINDS } from './unsharded/shared-keys.js';
 import { stepsAlone } from './unsharded/steps-alone.js';
@@ -53,6 +54,8 @@ export interface SwarmOptions {
   readonly steps?: boolean;
   /** Nothing but clients of a cache that evicts. Undefined: the seed decides, if it has its own mix. */
   readonly cache?: boolean | undefined;
+  /** Nothing but a bank and its snapshots. Undefined: the seed decides, if it has its own mix. */
+  readonly backups?: boolean | undefined;
   /** Tombstones go within seconds, and old folders return. Otherwise the seed decides, if it has its own mix. */
   readonly forgetting?: boolean | undefined;
   /** The seed decides which of all these there are. */
@@ -64,6 +67,7 @@ const CHANGE_CHANCE = 0.6;
 const UNSHARDED_CHANCE = 0.3;
 const CACHE_CHANCE = 0.08;
 const REPLICAS_CHANCE = 0.35;
+const BACKUPS_CHANCE = 0.08;
 const LEAST_VOTERS = 3;
 const PLAIN_STEPS: readonly StepName[] = ['push', 'push', 'push', 'set', 'set'];
 const OTHER_STEPS = (Object.keys(STEP_KINDS) as StepName[]).filter((name) => !PLAIN_STEPS.includes(name));
@@ -83,6 +87,13 @@ const UNWALKED = new Set([
  * what is left out brings out what it would have hidden). The choices do not depend on the options, as far as they can.
  */
 export function swarmPlan(given: SwarmOptions): Plan {
+  const ofBackups = new SimRandom(`backups ${given.seed}`);
+  const isBank = ofBackups.chance(BACKUPS_CHANCE) && given.mixed === true;
+  if (given.backups ?? isBank) {
+    const [unsharded, elastic] = [ofBackups.chance(0.5), ofBackups.chance(0.5)];
+    const kinds = { elastic, ...given, unsharded: given.unsharded ?? unsharded };
+    return backupsAlone(swarmPlan({ ...kinds, serial: true, backups: false, cache: false }), ofBackups);
+  }
   const ofCache = new SimRandom(`cache ${given.seed}`);
   const isCache = ofCache.chance(CACHE_CHANCE) && given.mixed === true && given.steps !== true;
   if (given.cache ?? isCache) return cacheAlone(swarmPlan({ ...given, cache: false }), ofCache);

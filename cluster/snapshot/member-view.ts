@@ -22,11 +22,11 @@ export class MemberView {
   rows: RowView | undefined;
   /** When the asking node was last heard of, by `Clock.elapsed`. */
   heardMs: number;
+  /** Until `resume`, however long the pause has been over. */
   isCutting = true;
   private summary: Summary | undefined;
   private hold: Hold | undefined;
   private pauseMs = 0;
-  private removed = 0;
   /** Whether this node has changed nothing since the view was begun. */
   private isUnchanged: () => boolean = () => false;
 
@@ -42,7 +42,6 @@ export class MemberView {
     const { holds, pause } = this.world.node.coordinator;
     const begin = (): void => {
       this.pauseMs = ms;
-      this.removed = this.world.handoff.removed;
       pause.begin(this.name, ms);
       this.whenCalm(reply, () => this.whenLogged(reply, () => reply(YES)));
     };
@@ -63,7 +62,6 @@ export class MemberView {
       this.whenLogged(reply, () => {
         // The question has come twice.
         if (this.rows !== undefined) return reply(YES);
-        if (this.world.handoff.removed !== this.removed) return reply(WRITTEN);
         this.isUnchanged = () => this.changes(isEverybody) === changes;
         this.rows = new RowView(this.context.store);
         this.summary = this.summarize();
@@ -100,7 +98,7 @@ export class MemberView {
     const { node, registers } = this.world;
     const { store, topology } = this.context;
     const own = node.coordinator.counters.writes + registers.held.taken + store.counters.failedCommits;
-    return own + topology().epoch + (isEverybody ? 0 : node.replica.counters.applied);
+    return own + topology().epoch + (isEverybody ? 0 : node.replica.written);
   }
 
   private get mayRunLongCommands(): boolean {

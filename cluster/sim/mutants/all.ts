@@ -16,6 +16,7 @@ import { replicasMutants } from './replicas-mutants.js';
 import { ringMutants } from './ring-mutants.js';
 import { scriptMutants } from './script-mutants.js';
 import { sicknessMutants } from './sickness-mutants.js';
+import { snapshotMutants } from './snapshot-mutants.js';
 import { streamMutants } from './stream-mutants.js';
 import { userMutants } from './user-mutants.js';
 import { versionMutants } from './version-mutants.js';
@@ -43,6 +44,7 @@ export const MUTANTS: ReadonlyMap<string, Mutant> = new Map(
     groupMutants,
     evictionMutants,
     userMutants,
+    snapshotMutants,
   ]
     .flat()
     .map((mutant) => [mutant.name, mutant]),
