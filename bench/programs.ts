@@ -2,6 +2,7 @@ import type { Programs } from '../compat-tests/harness/launcher.js';
 
 export const BENCHMARKS: Programs = {
   main: ['bench/run.ts', 'throughput, latency, CPU and memory beside redis-server'],
+  backup: ['bench/moving/backup.ts', 'a backup of a million keys beside SAVE, and clients meanwhile'],
   builds: ['bench/builds.ts', 'the same loads on this build and on other checkouts'],
   cache: ['bench/cache/run.ts', 'eviction: hit rates beside Redis, speed, and the size of the folder'],
   cas: ['bench/cas/run.ts', 'compare-and-swap beside etcd'],
