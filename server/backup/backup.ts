@@ -31,6 +31,8 @@ export class Backup {
   private snapshot: Snapshot | undefined;
   private writer: KeyWriter | undefined;
   private cancelled: Error | undefined;
+  /** Ends the wait for the snapshot. A node that stops would wait for ever for a member that does not answer. */
+  private stopWaiting: ((reason: Error) => void) | undefined;
 
   constructor(
     private readonly host: BackupHost,
@@ -85,6 +87,7 @@ export class Backup {
   cancel(reason: Error): void {
     this.cancelled ??= reason;
     this.snapshot?.close(reason.message);
+    this.stopWaiting?.(reason);
   }
 
   private async *write(): AsyncGenerator<Buffer> {
@@ -130,14 +133,16 @@ export class Backup {
     }
   }
 
-  private async open(): Promise<Snapshot> {
-    const result = await new Promise<Snapshot | string>((resolve) =>
-      this.host.cluster.snapshots.open(resolve),
-    );
-    if (typeof result === 'string') throw failure(result);
-    this.snapshot = result;
-    if (this.cancelled !== undefined) this.cancel(this.cancelled);
-    return result;
+  private open(): Promise<Snapshot> {
+    return new Promise((resolve, reject) => {
+      this.stopWaiting = reject;
+      this.host.cluster.snapshots.open((result) => {
+        if (typeof result === 'string') return reject(failure(result));
+        this.snapshot = result;
+        if (this.cancelled === undefined) resolve(result);
+        else this.cancel(this.cancelled);
+      });
+    });
   }
 }
 
