@@ -249,6 +249,15 @@ describe('ringkv backup', () => {
     expect(replies.filter((reply) => !reply.startsWith('-NOPERM'))).toEqual([]);
   });
 
+  it('is refused to a user who may not SYNC', async () => {
+    await ours.command('ACL', 'SETUSER', 'app', 'on', 'nopass', '~app:*', '+@all', '-sync', '-psync');
+    const app = await node.connect();
+    const replies = await app.pipeline(commands('AUTH app x; KV.BACKUP BEGIN'));
+    app.close();
+    await ours.command('ACL', 'DELUSER', 'app');
+    expect(replies[1]).toMatch(/^-NOPERM .*'sync'/);
+  });
+
   it('lets eight clients read at once, and takes its steps only in their order', async () => {
     const readers = await Promise.all(Array.from({ length: 9 }, () => node.connect()));
     const wrong = await readers[0].pipeline(

@@ -1,7 +1,10 @@
 import type { ServerCall, ServerCommandSpec } from '../../call/index.js';
 import { Errors, toWire } from '../../resp/index.js';
 import { NO_KEYS } from '../../table/index.js';
+import { refuseByRights } from '../acl/checks.js';
 import { backupError } from '../server/backup.js';
+
+const SYNC: readonly string[] = ['sync'];
 
 /**
  * What `ringkv backup` sends: BEGIN, NEXT until the last piece, and END once the file is stored. Unlike SYNC it can report
@@ -17,6 +20,7 @@ export const backupCommand: ServerCommandSpec = {
   since: '0.11.0',
   group: 'ringkv',
   summary: 'Read a backup of the whole cluster piece by piece, as `ringkv backup` does',
+  note: 'The user also needs the right to run `SYNC`',
   complexity: 'O(N) for a piece of N bytes',
   syntax: 'KV.BACKUP BEGIN [REDIS-8 | REDIS-7] | NEXT | END',
   run(call) {
@@ -28,6 +32,9 @@ export const backupCommand: ServerCommandSpec = {
     if (step === 'end')
       return server.backups.end(client) ? reply.ok() : reply.error('ERR no backup was read to its end');
     if (step !== 'begin' || (format !== 'redis-8' && format !== 'redis-7')) return reply.error(Errors.syntax);
+    // Rules that keep a user from SYNC mean to keep it from all keys and password hashes.
+    const denied = refuseByRights(server, client, server.table.find(SYNC)!, SYNC);
+    if (denied !== null) return reply.error(denied);
     if (server.topology() === null) return reply.error(server.formingText());
     server.backups.begin(client, format);
     reply.ok();
