@@ -21,6 +21,7 @@ const RARE = `XADD s 1-1 a b; XADD s 2-1 a b; XADD s * a b; XADD s MAXLEN ~ 100 
   XCLAIM s g three 0 1-1 RETRYCOUNT 7; XAUTOCLAIM s g four 0 0; XDEL s 2-1; XGROUP CREATE s h $; XGROUP SETID s h 1-1 ENTRIESREAD 1
   XSETID s 99999999999999-1; XGROUP CREATE empty g $ MKSTREAM; XADD once IDMP producer first * a b; XADD once IDMP producer first * a b
   XADD once IDMPAUTO producer * c d; XADD once IDMPAUTO producer * c d; XNACK s g FAIL IDS 1 1-1; XACKDEL s g IDS 1 2-1
+  XADD capped MAXLEN ~ 5 LIMIT 200 * a b; XTRIM capped MINID ~ 99999999999999 LIMIT 200; XADD capped LIMIT 0 MINID ~ 1 * a b
   SADD set a b c d e; SPOP set; SPOP set 2; INCRBYFLOAT float 0.1; HINCRBYFLOAT hash float 0.1; PFADD sketch a b; PFCOUNT sketch
   HSET hash a 1 b 2; HEXPIRE hash 1000 FIELDS 1 a; HSETEX hash EX 1000 FIELDS 1 c 3; HGETEX hash PX 1 FIELDS 1 b
   SETEX later 1000 v; SET soon v PX 1; GETEX float EX 1000; RPUSH list 3 1 2; SORT list STORE sorted; BLMOVE list other LEFT RIGHT 0

@@ -240,6 +240,17 @@ describe('an AOF ends as in Redis', () => {
     );
   });
 
+  it('also with the LIMIT that Redis leaves in a trim that it has made exact', async () => {
+    const log = `XADD s 1-1 a b
+      XADD s 2-1 a b
+      XADD s MAXLEN = 2 LIMIT 100 3-1 limit 1
+      XTRIM s MINID = 3-1 LIMIT 100`;
+    await load(aofOf(commands(log)));
+    expect(await ours.pipeline(commands('XRANGE s - +'))).toEqual([
+      `*1\r\n*2\r\n$3\r\n3-1\r\n${encode(['limit', '1'])}`,
+    ]);
+  });
+
   it('or names what a sharded cluster cannot run', async () => {
     const target = await Target.open(() => connect(port, '127.0.0.1'));
     target.close();

@@ -96,7 +96,9 @@ export class LogWrites {
       case 'msetnx':
         return this.limits.mode === 'sharded' ? ['MSET', ...argv.slice(1)] : argv;
       case 'xadd':
-        return this.adding(argv);
+        return this.adding(withoutIdleLimit(argv, true));
+      case 'xtrim':
+        return withoutIdleLimit(argv, false);
       case 'swapdb':
         if (this.limits.mode !== 'single') return 'a cluster cannot swap databases';
         return databaseObjection(Math.max(Number(argv[1]), Number(argv[2])), this.limits) ?? argv;
@@ -154,6 +156,13 @@ export class LogWrites {
       return { ...write, argv: [argv[0], ...args], keys: args.length / step, lane: laneOf(args[0]) };
     });
   }
+}
+
+/** Redis logs a trim by `~` as an exact one, and leaves its LIMIT there, which it refuses from clients. */
+function withoutIdleLimit(argv: Argv, isAdd: boolean): Argv {
+  const options = parseTrimOptions(argv, isAdd, true);
+  if (typeof options === 'string' || options.limitAt === undefined || options.trim?.isRough) return argv;
+  return withoutIdleLimit(argv.toSpliced(options.limitAt, 2), isAdd);
 }
 
 function isReplacing({ spec: { name } }: CommandRow, argv: Argv): boolean {

@@ -35,6 +35,8 @@ interface TrimOptions {
   readonly makesKey: boolean;
   /** An id, the milliseconds of one, or `*`. */
   readonly id: string | bigint | undefined;
+  /** Where LIMIT stands. */
+  readonly limitAt: number | undefined;
   /** The first argument behind all of this. */
   readonly end: number;
 }
@@ -52,7 +54,7 @@ function parseOrigin(
   return name === '' ? 'ERR syntax error, IDMP requires a non-empty idempotent ID' : { producer, name };
 }
 
-/** Redis's `streamParseAddOrTrimArgsOrReply`, in its order; or an error line. `isLogged`: Redis has run it, and filled in the id. */
+/** Redis's `streamParseAddOrTrimArgsOrReply`, in its order; or an error line. `isLogged`: Redis has run it, filled in the id and made `~` exact. */
 export function parseTrimOptions(
   argv: readonly string[],
   isAdd: boolean,
@@ -61,6 +63,7 @@ export function parseTrimOptions(
   let maxLength: number | undefined;
   let minId: string | undefined;
   let limit: number | undefined;
+  let limitAt: number | undefined;
   let isRough = false;
   let makesKey = true;
   let references: References | undefined;
@@ -89,6 +92,7 @@ export function parseTrimOptions(
         maxLength = Number(length);
       }
     } else if (option === 'limit' && left > 0) {
+      limitAt = i;
       const most = parseInt64(argv[++i]);
       if (most === undefined) return Errors.notInteger;
       if (most < 0) return 'ERR The LIMIT argument must be >= 0.';
@@ -111,7 +115,7 @@ export function parseTrimOptions(
   const trims = maxLength !== undefined || minId !== undefined;
   if (limit && !trims) return 'ERR syntax error, LIMIT cannot be used without specifying a trimming strategy';
   if (!isAdd && !trims) return 'ERR syntax error, XTRIM must be called with a trimming strategy';
-  if (limit !== undefined && !isRough)
+  if (limit !== undefined && !isRough && !isLogged)
     return 'ERR syntax error, LIMIT cannot be used without the special ~ option';
   const trim: Trim | undefined = trims
     ? {
@@ -122,7 +126,7 @@ export function parseTrimOptions(
         references: references ?? 'keepref',
       }
     : undefined;
-  return { trim, makesKey, origin, id, end: i + 1 };
+  return { trim, makesKey, origin, id, limitAt, end: i + 1 };
 }
 
 /** How many of the first entries go, once `added` is there as well. */
