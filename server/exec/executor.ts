@@ -5,7 +5,7 @@ import type { Node } from '../../cluster/node/index.js';
 import type { Coordinator } from '../../cluster/replication/index.js';
 import { DEFAULT, type Level, parseLevel, replicasNeeded, slotOf } from '../../cluster/ring/index.js';
 import type { Lanes } from '../../cluster/rpc/index.js';
-import type { ServerContext } from '../call/index.js';
+import { LOADING_FILES, type ServerContext } from '../call/index.js';
 import type { ClientState } from '../client/index.js';
 import { Redirects } from '../node/index.js';
 import type { ReplyBytes } from '../resp/index.js';
@@ -75,7 +75,9 @@ export class Executor implements ExecHost {
   }
 
   /** Why nothing with keys can be begun just now. */
-  objection({ startedAt }: CommandCall): string | null {
+  objection({ startedAt, client }: CommandCall): string | null {
+    // A command that was held while the cluster formed came before this node knew of the files.
+    if (this.server.origin.isLoading && !client.isLoader) return LOADING_FILES;
     return this.node.ready ? this.node.refusal(startedAt) : this.formingText;
   }
 
