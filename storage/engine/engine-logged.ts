@@ -3,7 +3,7 @@ import type { CommitLog } from './commit-log.js';
 import type { DroppedLog } from './dropped-log.js';
 import type { Done, EngineIterator, EngineStats, Range, StorageEngine, WriteBatch } from './engine.js';
 import { SYSTEM_CLOCK } from './log-clock.js';
-import { copyRows, LogFrame, Slabs } from './log-frame.js';
+import { copyRows, LogFrame, type LoggedRow, Slabs } from './log-frame.js';
 import { MergedIterator } from './merged-iterator.js';
 import { CLOSED } from './rocks-iterator.js';
 
@@ -139,12 +139,17 @@ export class LoggedEngine implements StorageEngine {
     const rows = keys.map((key) => this.backlog.find(key.latin1Slice()));
     const others = keys.filter((_, i) => rows[i] === undefined);
     if (others.length === keys.length) return this.database.getMany(keys, done);
-    const merge = (error: Error | null, values: (Buffer | undefined)[]): void => {
-      let next = 0;
-      done(error, error === null ? rows.map((row) => (row === undefined ? values[next++] : row.value)) : []);
-    };
+    const merge = (error: Error | null, values: (Buffer | undefined)[]): void =>
+      done(error, error === null ? valuesOf(rows, values) : []);
     if (others.length === 0) this.clock.defer(() => merge(null, []));
     else this.database.getMany(others, merge);
+  }
+
+  getManyNow(keys: readonly Buffer[]): (Buffer | undefined)[] {
+    if (this.backlog.isEmpty) return this.database.getManyNow(keys);
+    const rows = keys.map((key) => this.backlog.find(key.latin1Slice()));
+    const others = keys.filter((_, i) => rows[i] === undefined);
+    return valuesOf(rows, others.length === 0 ? [] : this.database.getManyNow(others));
   }
 
   iterate(range: Range): EngineIterator {
@@ -291,6 +296,15 @@ export class LoggedEngine implements StorageEngine {
     this.missing = missing;
     if (!missing.isTornTail) batch.put(MISSING_ROW, Buffer.from(JSON.stringify(missing), 'latin1'));
   }
+}
+
+/** Of the rows of the backlog, and where it has none, what the database has given. */
+function valuesOf(
+  rows: readonly (LoggedRow | undefined)[],
+  stored: readonly (Buffer | undefined)[],
+): (Buffer | undefined)[] {
+  let next = 0;
+  return rows.map((row) => (row === undefined ? stored[next++] : row.value));
 }
 
 /** What the log's files throw. */

@@ -92,6 +92,11 @@ export class MemoryEngine implements StorageEngine {
     this.later((error) => done(error, error ? [] : names.map((name) => this.rows.get(name))));
   }
 
+  getManyNow(keys: readonly Buffer[]): (Buffer | undefined)[] {
+    if (!this.open_) throw new Error(CLOSED);
+    return keys.map((key) => this.rows.get(key.latin1Slice()));
+  }
+
   iterate(range: Range): EngineIterator {
     const keys = this.keysIn(range.from.latin1Slice(), range.to.latin1Slice());
     if (range.reverse) keys.reverse();
@@ -131,7 +136,7 @@ export class MemoryEngine implements StorageEngine {
   }
 
   private later(run: (error: Error | null) => void): void {
-    const error = this.open_ ? null : new Error('the engine is closed');
+    const error = this.open_ ? null : new Error(CLOSED);
     this.schedule(() => run(error));
   }
 
@@ -153,6 +158,7 @@ export class MemoryEngine implements StorageEngine {
   }
 }
 
+const CLOSED = 'the engine is closed';
 const EMPTY = Buffer.alloc(0);
 
 function lowerBound(sorted: readonly string[], key: string): number {

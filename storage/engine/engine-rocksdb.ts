@@ -147,6 +147,10 @@ export class RocksEngine implements StorageEngine {
     });
   }
 
+  getManyNow(): (Buffer | undefined)[] {
+    throw new Error('RocksDB has no blocking read yet');
+  }
+
   iterate(range: Range): EngineIterator {
     if (this.held !== null) {
       return new HeldIterator(

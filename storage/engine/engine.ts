@@ -94,6 +94,8 @@ export interface StorageEngine {
    * damaged is an error for all: see `isCorruption`.
    */
   getMany(keys: readonly Buffer[], done: (error: Error | null, values: (Buffer | undefined)[]) => void): void;
+  /** `getMany` that blocks the thread until it has the values, and throws its error. */
+  getManyNow(keys: readonly Buffer[]): (Buffer | undefined)[];
   iterate(range: Range): EngineIterator;
   stats(): EngineStats;
 }

@@ -213,6 +213,12 @@ export class StoreBench {
           },
         };
       },
+      getManyNow: (keys) => {
+        const { readFailure } = this;
+        const failure = typeof readFailure === 'function' ? readFailure(keys) : readFailure;
+        if (failure) throw failure;
+        return engine.getManyNow(keys);
+      },
       getMany: (keys, done) => {
         this.reads.push(keys.length);
         const { readFailure } = this;

@@ -73,6 +73,7 @@ export class SimDisk {
             values.map((value, i) => value && this.shown(keys[i], value)),
           ),
         ),
+      getManyNow: (keys) => inner.getManyNow(keys).map((value, i) => value && this.shown(keys[i], value)),
       iterate: (range: Range) => this.showing(inner.iterate(range)),
       stats: () => inner.stats(),
     };
