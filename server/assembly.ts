@@ -195,6 +195,7 @@ export class ServerAssembly {
       isNamed: values.announceHost !== '',
       clientAddress: () => `${bus.host}:${this.clientPort}`,
       saved: saved.facts,
+      markPaged: (done) => void folder.markPaged().then(() => done(null), done),
       hasFilesToLoad: () => folder.load !== undefined,
       shownByPolicy: {
         concerns: (db) => policies.concerns(this.frontend.keyspace.numberOf(db)),

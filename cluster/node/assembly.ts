@@ -152,7 +152,7 @@ export class Assembly {
     this.tombstoneCollector = this.forgetting.collector;
     this.add(this.damaged);
     this.add({
-      tick: () => this.records.recounter.tick(clock.elapsed(), this.sweeper.calm),
+      tick: () => this.records.tick(clock.elapsed(), this.sweeper.calm),
     });
     this.pace = this.add(this.makePace());
     this.repair = this.add(this.makeRepair());

@@ -1,11 +1,4 @@
-import {
-  DroppedBodies,
-  LiveCounts,
-  Quarantine,
-  Recounter,
-  SlotTrees,
-  Summaries,
-} from '../../storage/indexes/index.js';
+import { LiveCounts, Quarantine, Recounter, SlotTrees, Summaries } from '../../storage/indexes/index.js';
 import { type RecordEntry, RecordStore } from '../../storage/records/index.js';
 import { SLOTS, WriterTable, writerId } from '../../storage/values/index.js';
 import { Grace } from '../healing/index.js';
@@ -68,6 +61,7 @@ export class LocalStore {
       tombstoneSince: () => this.grace.index(),
       forgetsAtOnce: (entry) => this.forgetsAtOnce(entry),
       expires: events.expires,
+      markPaged: inputs.markPaged,
     });
     this.folderMarks = new FolderMarks(nodeId, this.store, clock, saved.folderMarks);
     this.quarantine = new Quarantine(this.store, settings.maxQuarantineBytes);
@@ -77,8 +71,13 @@ export class LocalStore {
       events.unreadable(error);
     });
     this.recounter.start(saved.summaries);
-    new DroppedBodies(this.store);
     turn.addStage('disk', () => this.store.flush());
+  }
+
+  tick(elapsedMs: number, isCalm: boolean): void {
+    this.recounter.tick(elapsedMs, isCalm);
+    this.store.upkeep.tick();
+    this.store.bodies.reclaimer.tick();
   }
 
   /** Tombstones up to this reading may have been forgotten, also by the clock that is furthest ahead of ours. */

@@ -1,4 +1,4 @@
-import type { StorageEngine } from '../../storage/engine/index.js';
+import type { Done, StorageEngine } from '../../storage/engine/index.js';
 import type { Clock, Log, Random } from '../environment.js';
 import type { ShownByPolicy } from '../keyspace/index.js';
 import type { Outlived } from '../membership/index.js';
@@ -52,6 +52,8 @@ export interface NodeInputs {
    * stop.
    */
   readonly lostSome: () => void;
+  /** See `GroupCommitOptions`. */
+  readonly markPaged?: (done: Done) => void;
   /** See `Greeting.loads`. */
   readonly hasFilesToLoad?: () => boolean;
   readonly shownByPolicy?: ShownByPolicy;

@@ -1,3 +1,4 @@
+import { useTinyPages } from '../../storage/records/tiny-pages.js';
 import { LARGE } from '../../storage/values/collections/collection-version.js';
 import { DEFAULT, type Level, majority, replicasNeeded } from '../ring/levels.js';
 import { judge } from './checks/judgement.js';
@@ -103,13 +104,12 @@ const FINISH_WITHIN_MS = 120_000;
 const PATIENT_MS = 2000;
 
 /** So few bytes make a collection large, where the plan says so: it takes the paths of those with a million elements. */
-const SMALL_BOUNDS = { above: 150, aboveOfFew: 150, downTo: 60 };
 /** What a replica lacks of a large collection a read leaves to hints and trees: where reads alone have to make replicas the same, none is large. */
 const NO_BOUNDS = { above: Number.POSITIVE_INFINITY, aboveOfFew: Number.POSITIVE_INFINITY };
 
 /** One run: a cluster forms, clients work, trouble comes, all is healed, and what is left is judged. */
 export function simulate(plan: Plan): Report {
-  const usual = setBounds(plan);
+  const restoreBounds = setBounds(plan);
   try {
     const world = makeWorld(plan);
     const run = play(world, plan);
@@ -118,14 +118,14 @@ export function simulate(plan: Plan): Report {
       world.runFor(next.value);
     }
   } finally {
-    Object.assign(LARGE, usual);
+    restoreBounds();
   }
 }
 
 /** The same for any plan. The server runs long scripts with promises, which go on only while the run awaits something. One run at a time. */
 export async function simulateAsync(plan: Plan): Promise<Report> {
   if (plan.steps?.hasLongScripts !== true) return simulate(plan);
-  const usual = setBounds(plan);
+  const restoreBounds = setBounds(plan);
   try {
     const world = makeWorld(plan);
     const run = play(world, plan);
@@ -138,17 +138,17 @@ export async function simulateAsync(plan: Plan): Promise<Report> {
       }
     }
   } finally {
-    Object.assign(LARGE, usual);
+    restoreBounds();
   }
 }
 
-/** Returns those that held before. */
-function setBounds(plan: Plan): typeof LARGE {
+/** Returns what restores those that held before. */
+function setBounds(plan: Plan): () => void {
+  const areLarge = plan.collections?.areLarge || plan.steps?.areLarge || plan.backups?.areLarge;
+  if (plan.repairedBy !== 'reads') return areLarge ? useTinyPages() : () => {};
   const usual = { ...LARGE };
-  if (plan.repairedBy === 'reads') Object.assign(LARGE, NO_BOUNDS);
-  else if (plan.collections?.areLarge || plan.steps?.areLarge || plan.backups?.areLarge)
-    Object.assign(LARGE, SMALL_BOUNDS);
-  return usual;
+  Object.assign(LARGE, NO_BOUNDS);
+  return () => void Object.assign(LARGE, usual);
 }
 
 /** While clients work it yields how many ms are to pass. */

@@ -1,4 +1,4 @@
-import type { Entry } from '../../storage/engine/index.js';
+import type { Entry, Range } from '../../storage/engine/index.js';
 import {
   behindRow,
   type DataKey,
@@ -6,6 +6,7 @@ import {
   INTERNAL_DB,
   parseDataKey,
   type RecordStore,
+  readWholeBody,
   walkOf,
 } from '../../storage/records/index.js';
 import {
@@ -198,9 +199,8 @@ export class KeyReader {
       } else if (whole === undefined) this.damaged(row, copy);
       done(whole);
     };
-    this.store.bodies.read(row, stored, headOf(stored)!, read, {
-      iterate: (range) => walkOf(source.rows, range),
-    });
+    const rows = { iterate: (range: Range) => walkOf(source.rows, range) };
+    readWholeBody(rows, row, stored, headOf(stored)!, this.store.writers, read);
   }
 
   /** undefined: the row is damaged. */

@@ -22,7 +22,6 @@ export {
   highestOf,
   hlcIn,
   merge,
-  mix,
   sameRecord,
   succeeded,
   supersede,

@@ -3,7 +3,7 @@ import { expect, it } from 'vitest';
 import type { Collection } from '../../storage/values/collections/collection.js';
 import { LargeVersion } from '../../storage/values/collections/collection-version.js';
 import { LargeElements } from '../../storage/values/collections/large-elements.js';
-import { type KeyRecord, makeRecord, textOf } from '../../storage/values/record.js';
+import { type KeyRecord, makeRecord } from '../../storage/values/record.js';
 import { HASH } from '../../storage/values/version-type.js';
 import { visibleCollection } from '../../storage/values/visible.js';
 import { WriterTable, writerId } from '../../storage/values/writers.js';
@@ -71,14 +71,11 @@ it('a side that comes alone takes nothing away that only the other side has repl
   expect(kept).toEqual([true, true]);
 });
 
-it('an index of a large collection follows what both sides have added to one element', () => {
+it('the tree by score of a large collection follows what both sides have added to one element', () => {
   const [a, b] = [0, 1].map((i) => changed(before, sides[i], [{ name: 'field 0', to: { add: 5 } }]));
   const indexed = (record: KeyRecord): string | null => {
     const elements = visibleCollection(record, NOW, writers)!.collection.elements as LargeElements;
-    return elements.derived(
-      () => textOf(elements.get('field 0')!),
-      (_old, _gone, come) => textOf(come!),
-    );
+    return String(elements.scores.slice(0, elements.size).find(({ name }) => name === 'field 0')!.score);
   };
   expect([indexed(b), indexed(merge(a, b, writers))]).toEqual(['6', '11']);
 });

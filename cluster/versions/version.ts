@@ -9,6 +9,7 @@ import {
   type KeyRecord,
   LargeVersion,
   makeRecord,
+  mix,
   NewRecord,
   SingleRecord,
   TOMBSTONE,
@@ -176,14 +177,6 @@ function digest(record: KeyRecord, hashes: readonly number[], salt: number): num
     sum = (sum + mix(hashes[context[i]] ^ salt, context[i + 1])) | 0;
   for (const version of siblings) sum = (sum + mix(hashes[version.writer] + salt, version.hlc)) | 0;
   return sum;
-}
-
-export function mix(seed: number, hlc: number): number {
-  // The bits below 2^32: `%` would say the same, but dividing doubles was nearly half of what a digest costs.
-  let h = Math.imul(seed ^ (hlc | 0), 0xcc9e2d51);
-  h = Math.imul((h ^ (h >>> 15)) + Math.floor(hlc / 4294967296), 0x1b873593);
-  h = Math.imul(h ^ (h >>> 13), 0xc2b2ae35);
-  return h ^ (h >>> 16);
 }
 
 function survives(version: Version, other: KeyRecord): boolean {

@@ -10,8 +10,9 @@ import { type FolderStart, folderStarts } from './folder-starts.js';
 const FORMAT_WITHOUT_LOG = 1;
 const FORMAT_WITH_LOG = 2;
 const FORMAT_WITH_STAMPS = 3;
-const FORMATS = [FORMAT_WITHOUT_LOG, FORMAT_WITH_LOG, FORMAT_WITH_STAMPS];
-const NEWEST_FORMAT = FORMAT_WITH_STAMPS;
+const FORMAT_WITH_PAGES = 4;
+const FORMATS = [FORMAT_WITHOUT_LOG, FORMAT_WITH_LOG, FORMAT_WITH_STAMPS, FORMAT_WITH_PAGES];
+const NEWEST_FORMAT = FORMAT_WITH_PAGES;
 const IDENTITY_FILE = 'ringkv.json';
 const LOCK_FILE = 'ringkv.lock';
 const DATABASE = 'db';
@@ -82,6 +83,8 @@ export interface DataFolder {
   markLoad(state: LoadState | undefined): Promise<void>;
   /** Its records may have stamps, from here on for ever: versions of RingKV that cannot read these do not open it. */
   markStamped(): Promise<void>;
+  /** Before large collections are first written as pages, which older programs would take for damaged. */
+  markPaged(): Promise<void>;
   /** Everything is synced: the next start need not take a new incarnation. */
   markClean(): Promise<void>;
   close(): Promise<void>;
@@ -226,6 +229,7 @@ function folderOf(
     },
     markStamped: () =>
       identity.format < FORMAT_WITH_STAMPS ? change({ format: FORMAT_WITH_STAMPS }) : Promise.resolve(),
+    markPaged: () => change({ format: FORMAT_WITH_PAGES }),
     markClean: () => change({ cleanShutdown: true, format: formatAfterStop(identity, databasePath) }),
     close: async () => {
       clearTimeout(lasting);

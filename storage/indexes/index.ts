@@ -2,7 +2,6 @@
 // records, and walks over rows.
 
 export { type Dropped, dropRows } from './drop-rows.js';
-export { DroppedBodies } from './dropped-bodies.js';
 export { type Hint, type HintFigures, HintStore } from './hint-store.js';
 export { liveBytes } from './live-bytes.js';
 export { LiveCounts } from './live-counts.js';

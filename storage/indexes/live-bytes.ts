@@ -2,6 +2,7 @@ import type { EngineIterator, Entry } from '../engine/index.js';
 import { allElements, bodyKey, type DataKey, parseElementKey, type RecordStore } from '../records/index.js';
 import {
   ageOf,
+  bytesByHead,
   bytesOf,
   decodeElement,
   decodeHead,
@@ -20,13 +21,14 @@ const ROWS_AT_ONCE = 1000;
 
 /**
  * What a live key counts for against `maxmemory`. Of concurrent values the newest counts. The head of a large collection
- * does not tell how long its elements are: `BodyWalk` does.
+ * from before pages does not tell how long its elements are: `BodyWalk` does.
  */
 export function liveBytes(keyBytes: number, record: KeyRecord): number {
   if (record instanceof SingleRecord && !isHead(record))
     return KEY_OVERHEAD + keyBytes + record.payload.length;
   const version = record.siblings.find(({ type }) => type !== TOMBSTONE);
-  return KEY_OVERHEAD + keyBytes + (version === undefined || isHead(version) ? 0 : bytesOf(version));
+  if (version === undefined) return KEY_OVERHEAD + keyBytes;
+  return KEY_OVERHEAD + keyBytes + (isHead(version) ? (bytesByHead(version) ?? 0) : bytesOf(version));
 }
 
 interface Body {
@@ -38,7 +40,7 @@ interface Body {
   expires: boolean;
 }
 
-/** Measures large collections on the disk, beside a walk over the records of the same moment. Both lie in the same order. */
+/** Measures bodies with a row for each element, beside a walk over the records of the same moment. Both lie in the same order. */
 export class BodyWalk {
   private readonly iterator: EngineIterator;
   /** In the order of their rows, the next one last. */

@@ -6,7 +6,7 @@ import {
   type RecordEntry,
   type RecordStore,
 } from '../records/index.js';
-import { headOf, SLOTS } from '../values/index.js';
+import { bytesByHead, headOf, SLOTS } from '../values/index.js';
 import { BodyWalk } from './live-bytes.js';
 import { listRange } from './range-list.js';
 import { walkRows } from './row-walk.js';
@@ -170,8 +170,9 @@ export class Recounter {
       if (record === null || newer.has(`${row.db} ${row.key}`)) return true;
       found.changed(row.db, row.slot, row.hash, null, record, row.key);
       const head = headOf(record);
-      if (head !== undefined && bodies === undefined) found.counts.isMeasured = false;
-      else if (head !== undefined) bodies!.add(row, head);
+      if (head === undefined || bytesByHead(head) !== undefined) return true;
+      if (bodies === undefined) found.counts.isMeasured = false;
+      else bodies.add(row, head);
       return true;
     };
     const end = (error: Error | null): void => {

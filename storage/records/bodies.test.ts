@@ -1,194 +1,192 @@
 import { expect, it } from 'vitest';
-import { DroppedBodies } from '../indexes/dropped-bodies.js';
-import { collectionVersion, LargeVersion } from '../values/collections/collection-version.js';
-import { LargeElements } from '../values/collections/large-elements.js';
-import { type KeyRecord, makeRecord, STRING, type Version, visible } from '../values/record.js';
-import { SET } from '../values/version-type.js';
+import { collectionVersion, type LargeVersion } from '../values/collections/collection-version.js';
+import { UnreadablePage } from '../values/collections/tree-nodes.js';
+import { type KeyRecord, makeRecord, visible } from '../values/record.js';
+import { SET, SORTED_SET } from '../values/version-type.js';
 import { writerId } from '../values/writers.js';
-import { elementRange, parseDataKey } from './key-layout.js';
-import { StoreBench } from './record-store.test-support.js';
+import { BodyBench as Bench, elementsOf, MEMBERS, payloadOf } from './bodies.test-support.js';
+import { parseDataKey } from './key-layout.js';
+import { GRACE } from './reclaimer.js';
 import { StagedBody } from './staged-body.js';
 
-const MEMBERS = 3000;
-
-class Bench extends StoreBench {
-  private hlc = 10;
-
-  /** The record with these changes of the set it holds; null removes. */
-  changed(record: KeyRecord | null, changes: Readonly<Record<string, string | null>>): KeyRecord {
-    const hlc = ++this.hlc;
-    const dot = { writer: this.writer, hlc };
-    const before = record?.siblings[0];
-    let elements = before instanceof LargeVersion ? before.collection.elements : LargeElements.of([], false);
-    for (const [name, payload] of Object.entries(changes)) {
-      const element: Version = { ...dot, type: STRING, expireAt: 0, payload: payload ?? '' };
-      elements = payload === null ? elements.without(name) : elements.with(name, element);
-    }
-    const collection = { context: [this.writer, hlc], elements };
-    return makeRecord([this.writer, hlc], [collectionVersion(dot, SET, 0, collection, this.writers)]);
-  }
-
-  /** A set of many members, written. */
-  many(key: string): KeyRecord {
-    const all = Array.from({ length: MEMBERS }, (_, i) => [`member ${i}`, `${i}`]);
-    const record = this.changed(null, Object.fromEntries(all));
-    this.write(key, record);
-    return record;
-  }
-
-  write(key: string, record: KeyRecord | null): void {
-    const entry = this.pinLoaded(key);
-    this.store.put(entry, record);
-    this.settle();
-    this.store.unpin(entry);
-  }
-
-  /** What the disk says, and not the cache. */
-  stored(key: string): KeyRecord | null | undefined {
-    this.evict();
-    const entry = this.pinLoaded(key);
-    this.store.unpin(entry);
-    return entry.record;
-  }
-
-  /** Rows of elements of all keys. */
-  rows(): number {
-    let rows = 0;
-    const from = Buffer.from('e');
-    const iterator = this.store.iterate({ from, to: elementRange(Buffer.from('f')).from, keysOnly: true });
-    iterator.next(1e9, (_, found) => {
-      rows = found.length;
-    });
-    this.settle();
-    iterator.close(() => {});
-    return rows;
-  }
-}
-
-function payloadOf(record: KeyRecord | null | undefined): string | undefined {
-  return record?.siblings[0]?.payload;
-}
-
-it('a large collection comes back from the disk as it was, and a change writes its own rows only', () => {
+it('a large collection comes back from the disk as it was, and a change writes one row beside its record', () => {
   const bench = new Bench();
-  const first = bench.many('set');
-  expect(bench.rows()).toBe(MEMBERS);
-  expect(payloadOf(bench.stored('set'))).toBe(payloadOf(first));
+  const first = payloadOf(bench.many('set'));
+  expect(payloadOf(bench.stored('set'))).toBe(first);
   const second = bench.changed(bench.stored('set')!, { 'member 5': null, new: 'x', 'member 9': 'other' });
   const before = bench.batches.length;
   bench.write('set', second);
-  // The record, and an element each.
-  expect(bench.batches.slice(before).map(({ rows }) => rows)).toEqual([4]);
+  expect(bench.batches.slice(before).map(({ rows }) => rows)).toEqual([2]);
   expect(payloadOf(bench.stored('set'))).toBe(payloadOf(second));
-  expect(bench.rows()).toBe(MEMBERS);
+});
+
+it('a cold collection reads only the pages that are touched, also for a rank', () => {
+  const bench = new Bench();
+  bench.type = SORTED_SET;
+  bench.many('scores', 20_000);
+  const elements = elementsOf(bench.stored('scores'))!;
+  const before = bench.pages.pagesRead;
+  expect(elements.size).toBe(20_000);
+  expect(elements.get('member 12345')?.payload).toBe('12345');
+  expect(elements.scores.countBefore({ score: 12_345, name: 'member 12345' })).toBe(12_345);
+  // A branch and a leaf of each tree.
+  expect(bench.pages.pagesRead - before).toBe(4);
+});
+
+it('a walk over a whole collection, and changes all over it, stay within the cache', () => {
+  const bench = new Bench();
+  bench.many('set', 50_000);
+  let most = 0;
+  let members = 0;
+  for (const _ of elementsOf(bench.stored('set'))!) {
+    most = Math.max(most, bench.store.cachedBytes);
+    members++;
+  }
+  for (let i = 0; i < 1000; i++) {
+    bench.write('set', bench.changed(bench.recordAt(0, 'set')!, { [`member ${i}`]: 'other' }));
+    most = Math.max(most, bench.store.cachedBytes);
+  }
+  expect(members).toBe(50_000);
+  // Beyond the bound: the pages of one read.
+  expect(most).toBeLessThan(1.7 * bench.cacheBytes);
+});
+
+it('a collection that rests gets a checkpoint, so that a load has no journal to apply', () => {
+  const bench = new Bench();
+  bench.cacheBytes = 1 << 26;
+  const changes = Object.fromEntries(Array.from({ length: 500 }, (_, i) => [`new ${i}`, 'x']));
+  bench.write('set', bench.changed(bench.many('set', 20_000), changes));
+  expect(bench.pages.checkpoints).toBe(1);
+  bench.tick(30);
+  expect(elementsOf(bench.stored('set'))!.size).toBe(20_500);
+  expect(bench.pages).toMatchObject({ checkpoints: 2, pagesRead: 0 });
 });
 
 it('nothing is left of what was deleted, or has become small', () => {
   const bench = new Bench();
-  new DroppedBodies(bench.store).start();
-  bench.many('deleted');
+  bench.many('deleted', 10_000);
   bench.write('deleted', null);
   expect(bench.stored('deleted')).toBe(null);
-  const many = bench.many('emptied');
   const most = Array.from({ length: MEMBERS - 3 }, (_, i) => [`member ${i}`, null]);
-  const few = bench.changed(many, Object.fromEntries(most));
+  const few = bench.changed(bench.many('emptied'), Object.fromEntries(most));
   bench.write('emptied', few);
   expect(payloadOf(bench.stored('emptied'))).toBe(payloadOf(few));
-  expect(bench.rows()).toBe(0);
+  bench.reclaim();
+  expect(bench.rows()).toEqual([]);
 });
 
 it('what is written again while its old rows wait to be dropped keeps its own', () => {
   const bench = new Bench();
   bench.many('set');
   bench.write('set', null);
-  const again = bench.many('set');
-  expect(bench.rows()).toBe(2 * MEMBERS);
-  new DroppedBodies(bench.store).start();
-  bench.settle();
-  expect(bench.rows()).toBe(MEMBERS);
-  expect(payloadOf(bench.stored('set'))).toBe(payloadOf(again));
+  const again = payloadOf(bench.many('set'));
+  bench.reclaim();
+  expect(bench.rows()).toHaveLength(bench.rowsNeeded('set'));
+  expect(payloadOf(bench.stored('set'))).toBe(again);
 });
 
-it('after a failed write the elements are those that the disk has, and later ones are all written', () => {
+it('an old version stays readable during the grace and under a hold, and is no damage after that', () => {
   const bench = new Bench();
-  const first = bench.many('set');
-  const entry = bench.pinLoaded('set');
-  bench.writeFailure = new Error('full');
-  const lost = bench.changed(first, { lost: 'x' });
-  bench.store.put(entry, lost);
-  bench.endTurn();
-  // While that one is being written:
-  const next = bench.changed(lost, { next: 'x' });
-  bench.store.put(entry, next);
-  bench.answer();
-  bench.writeFailure = null;
-  bench.settle();
-  expect(payloadOf(bench.stored('set'))).toBe(payloadOf(next));
-  bench.writeFailure = new Error('full');
-  bench.store.put(entry, bench.changed(next, { gone: 'x' }));
-  bench.endTurn();
-  bench.answer();
-  bench.writeFailure = null;
-  bench.settle();
-  expect(payloadOf(entry.record)).toBe(payloadOf(next));
+  const payload = payloadOf(bench.many('set'));
+  const [old, held, late] = [bench.stored('set')!, bench.stored('set')!, bench.stored('set')!];
+  const all = Object.fromEntries(Array.from({ length: MEMBERS }, (_, i) => [`member ${i}`, 'other']));
+  bench.write('set', bench.changed(bench.stored('set')!, all));
+  bench.tick(GRACE.ticks - 1);
+  expect(payloadOf(old)).toBe(payload);
+  const release = bench.store.bodies.hold(held);
+  bench.reclaim();
+  expect(payloadOf(held)).toBe(payload);
+  release();
+  bench.tick();
+  expect(() => payloadOf(late)).toThrow(UnreadablePage);
+  bench.tick();
+  expect(bench.store.counters.corrupt).toBe(0);
 });
 
-it('a collection that lacks a row is damaged, and not one from which an element was removed', () => {
+it('a deleted collection that comes back takes its pages back', () => {
+  const bench = new Bench();
+  const record = bench.many('set');
+  bench.write('set', null);
+  const written = bench.pages.pagesWritten;
+  const back = bench.changed(record, { new: 'x' });
+  const payload = payloadOf(back);
+  bench.write('set', back);
+  bench.reclaim();
+  expect(bench.pages.pagesWritten).toBe(written);
+  expect(payloadOf(bench.stored('set'))).toBe(payload);
+});
+
+it.each(['lost', 'garbled', 'misplaced'])('a %s page is damage, and no removal', (how) => {
   const bench = new Bench();
   bench.many('set');
-  const iterator = bench.store.iterate({ from: Buffer.from('e'), to: Buffer.from('f'), keysOnly: true });
-  iterator.next(1, (_, [row]) => bench.store.putRow(row.key, null));
+  const [, , leaf, other] = bench.rowsIn({ from: Buffer.from('e'), to: Buffer.from('f') });
+  const garbled = Buffer.from(leaf.value).fill('x', 20, 21);
+  bench.store.putRow(leaf.key, how === 'lost' ? null : how === 'garbled' ? garbled : other.value);
+  bench.settle();
+  expect(() => payloadOf(bench.stored('set'))).toThrow(UnreadablePage);
+  bench.tick();
+  expect(bench.store.counters.corrupt).toBe(1);
+  expect(bench.recordAt(0, 'set')).toBeUndefined();
+  const again = payloadOf(bench.many('set'));
+  bench.reclaim();
+  expect(payloadOf(bench.stored('set'))).toBe(again);
+  expect(bench.rows()).toHaveLength(bench.rowsNeeded('set'));
+});
+
+it('a lost row of the journal is damage', () => {
+  const bench = new Bench();
+  bench.write('set', bench.changed(bench.many('set'), { new: 'x' }));
+  bench.store.putRow(bench.rows().at(-1)!, null);
   bench.settle();
   expect(bench.stored('set')).toBeUndefined();
   expect(bench.store.counters.corrupt).toBe(1);
-  const again = bench.many('set');
-  new DroppedBodies(bench.store).start();
-  expect(payloadOf(bench.stored('set'))).toBe(payloadOf(again));
-  expect(bench.rows()).toBe(MEMBERS);
 });
 
-/** The set, its rows written before it; `between` happens while these are all there is. */
-function staged(bench: Bench, record: KeyRecord, between: () => void): StagedBody {
-  const entry = bench.pinLoaded('set');
-  const body = new StagedBody(bench.store, entry);
-  const { elements } = (record.siblings[0] as LargeVersion).collection;
-  for (let at = 0; at < elements.size; at += 1000) {
-    body.add(elements.tree.slice(at, at + 1000));
+/** The elements of the record in a body of their own for the key `set`. */
+function staged(bench: Bench, record: KeyRecord): StagedBody {
+  const body = new StagedBody(bench.store, bench.pinLoaded('set'), SET);
+  const { tree } = elementsOf(record)!;
+  for (let at = 0; at < tree.size; at += 1000) {
+    body.add(tree.slice(at, at + 1000), (error) => expect(error).toBe(null));
     bench.settle();
   }
-  between();
   return body;
 }
 
-it('rows that come before their collection are kept for it, whatever is dropped meanwhile', () => {
+it('pages that come before their collection are kept for it, and not written again', () => {
   const bench = new Bench();
-  new DroppedBodies(bench.store).start();
   const record = bench.many('other');
-  const body = staged(bench, record, () => bench.write('other', null));
-  expect(bench.rows()).toBe(MEMBERS);
+  const payload = payloadOf(record);
+  const body = staged(bench, record);
+  bench.write('other', null);
+  bench.reclaim();
   const before = bench.batches.length;
-  const entry = bench.pinLoaded('set');
-  body.end(entry, record, () => bench.store.put(entry, record));
-  bench.settle();
+  const version = record.siblings[0] as LargeVersion;
+  const collection = { ...version.collection, elements: body.elements };
+  body.end();
+  bench.write(
+    'set',
+    makeRecord(record.context, [collectionVersion(version, SET, 0, collection, bench.writers)]),
+  );
   // The record, and the mark.
   expect(bench.batches.slice(before).map(({ rows }) => rows)).toEqual([2]);
-  bench.write('other', bench.many('other'));
-  bench.write('other', null);
-  expect(payloadOf(bench.stored('set'))).toBe(payloadOf(record));
-  expect(bench.rows()).toBe(MEMBERS);
+  bench.reclaim();
+  expect(payloadOf(bench.stored('set'))).toBe(payload);
+  expect(bench.rows()).toHaveLength(bench.rowsNeeded('set'));
 });
 
-it('rows whose collection never comes are dropped', () => {
+it('pages whose collection never comes are dropped, also after a crash', () => {
   const bench = new Bench();
-  new DroppedBodies(bench.store).start();
   const record = bench.many('other');
-  const body = staged(bench, record, () => {});
-  body.end(bench.pinLoaded('set'), record, () => {});
-  bench.settle();
-  expect(bench.rows()).toBe(MEMBERS);
-  staged(bench, record, () => {}).abandon();
-  bench.settle();
-  expect(bench.rows()).toBe(MEMBERS);
+  staged(bench, record).end();
+  bench.reclaim();
+  expect(bench.rows()).toHaveLength(bench.rowsNeeded('other'));
+  bench.syncMode = 'always';
+  staged(bench, record);
+  const restarted = new Bench(undefined, bench.diskAfterPowerLoss());
+  restarted.tick(1200);
+  restarted.reclaim();
+  expect(restarted.rows()).toHaveLength(restarted.rowsNeeded('other'));
 });
 
 /** A set that two coordinators have changed. */
@@ -203,13 +201,13 @@ function concurrent(bench: Bench, base: KeyRecord, ...changes: Record<string, st
 it('concurrent versions share one body: neither they nor the write that unites them write it anew', () => {
   const bench = new Bench();
   const both = concurrent(bench, bench.many('set'), { 'member 5': null, new: 'x' }, { 'member 9': null });
-  const before = bench.batches.length;
+  const written = bench.pages.pagesWritten;
   bench.write('set', both);
   const stored = bench.stored('set')!;
   expect(stored.siblings.map(({ payload }) => payload)).toEqual(both.siblings.map(({ payload }) => payload));
   const next = bench.changed(stored, { last: 'x' });
   bench.write('set', next);
-  expect(bench.batches.slice(before).map(({ rows }) => rows)).toEqual([2, 2]);
+  expect(bench.pages.pagesWritten).toBe(written);
   expect(payloadOf(bench.stored('set'))).toBe(payloadOf(next));
 });
 

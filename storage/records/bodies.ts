@@ -1,213 +1,260 @@
-import type { EngineIterator, Range, StorageEngine, WriteBatch } from '../engine/index.js';
+import type { StorageEngine, WriteBatch } from '../engine/index.js';
 import {
-  type CollectionType,
-  decodeElement,
   decodeHead,
-  type Element,
-  encodeElement,
   encodeHead,
-  inLargeForm,
-  isLongCollection,
   type KeyRecord,
   LargeElements,
   LargeVersion,
   liesByName,
-  makeRecord,
   NewRecord,
+  type Node,
+  type PageFormat,
+  type Pages,
+  PageWriter,
   SingleRecord,
+  SORTED_SET,
   standing,
   TOMBSTONE,
-  unpackDifferences,
+  UnreadablePage,
   type Version,
   type WriterTable,
   withStamps,
 } from '../values/index.js';
-import {
-  bodyKey,
-  type DataKey,
-  droppedKey,
-  elementKey,
-  elementRange,
-  parseElementKey,
-} from './key-layout.js';
+import { readWholeBody, withBody } from './body-reads.js';
+import { bodyKey, type DataKey, droppedKey, freedKey } from './key-layout.js';
+import { largeSiblings } from './large-records.js';
+import type { PageCache } from './page-cache.js';
+import { type PageDisk, PageFile, type RowSink } from './page-file.js';
+import { type BodyWrite, PagedBody } from './paged-body.js';
+import { type Mark, markValue, type Reclaimer } from './reclaimer.js';
 
 /** What a key has on the disk beside its record: the elements of a large collection. */
 export interface StoredBody {
   readonly id: number;
   /** The record as it was handed to the disk last, and to the other replicas; null: it is not known. */
   readonly record: KeyRecord | null;
-  /** The rows are those of its elements. */
-  readonly isCertain: boolean;
+  /** undefined: it is damaged, flushed, or of a format before pages. It can only be dropped. */
+  readonly paged: PagedBody | undefined;
 }
 
-/** Where the rows of a body are read. */
-interface RowSource {
-  iterate(range: Range): Pick<EngineIterator, 'next' | 'close'>;
+/** A record's entry in the cache, as far as its body is concerned. */
+export interface BodyOwner extends DataKey {
+  body: StoredBody | null;
 }
 
 interface Written {
-  /** What the disk has then. */
-  readonly body: StoredBody | null;
   /** The record as it is to be stored. */
   readonly stored: KeyRecord | null;
-  /** Of the elements that changed. */
+  /** Of the body's new rows. */
   readonly bytes: number;
+  /** The batch is in the log, or has failed. Before the next one is made. */
+  over(error: Error | null): void;
 }
 
-/** A body with more rows is dropped in the background, and one with fewer along with the change that leaves it. */
-const FEW_ROWS = 256;
-const ROWS_AT_ONCE = 1000;
-const EMPTY = Buffer.alloc(0);
-
-/** The only version of the record, if that is a large collection. */
-export function largeOf(record: KeyRecord | null): LargeVersion | undefined {
-  // Nearly every record is a single one, which makes its siblings anew whenever somebody asks.
-  if (record === null || record instanceof SingleRecord || record.siblings.length !== 1) return undefined;
-  const [version] = record.siblings;
-  return version instanceof LargeVersion ? version : undefined;
+/** The record store, as bodies know it. */
+export interface BodyHost {
+  /** The cached entry of the key. */
+  ownerOf(key: DataKey): BodyOwner | undefined;
+  /** How much memory the nodes without a page may take in the owner's body before a checkpoint, bytes. */
+  mostUnsaved(owner: BodyOwner): number;
+  /** A page of the owner's body is damaged. */
+  damaged(owner: BodyOwner): void;
 }
 
-/** The versions of the record, if all are large collections of one type. */
-export function largeSiblings(record: KeyRecord | null): readonly LargeVersion[] | undefined {
-  if (record === null || record instanceof SingleRecord) return undefined;
-  const { siblings } = record;
-  const isAlike = (one: Version): one is LargeVersion =>
-    one instanceof LargeVersion && one.type === siblings[0].type;
-  return siblings.length > 0 && siblings.every(isAlike) ? siblings : undefined;
-}
-
-/** A change of it travels without the rest, and so replicas of it differ nearly all the time while it is written to. */
-export function isLarge(record: KeyRecord | null): boolean {
-  return largeOf(record) !== undefined;
-}
+/** The rows of a body with no more are listed in its mark, which spares a walk. */
+const FEW_ROWS = 64;
 
 /**
- * Writes large collections a row for each element, and reads them. A body has a number of its own, which is never used again for the same key: so
- * rows of a body that is being dropped are never taken for those of the next one.
+ * Writes large collections as bodies of pages (`paged-body.ts`), and reads them. A body has a number of its own, which is never used again for the same
+ * key: so rows of a body that is being dropped are never taken for those of the next one.
  */
-export class Bodies {
-  /** A body is to be dropped in the background, once the batch is in the log. */
-  onDropped: () => void = () => {};
-  /** Marks of bodies that look as if they were to be dropped, and are being written: see `StagedBody`. */
-  readonly staged = new Set<string>();
+export class Bodies implements PageDisk {
+  readonly out: PageWriter;
+  /** Pages have been handed to the disk. */
+  hasPages = false;
+  /** For the bodies in which a damaged page was met: its row. Each load reads it again. */
+  private readonly damage = new Map<number, number>();
+  /** The marks of bodies that no record names. */
+  private readonly marks = new WeakMap<PagedBody, Mark>();
 
   constructor(
-    private readonly engine: StorageEngine,
+    readonly engine: StorageEngine,
+    readonly cache: PageCache,
+    readonly reclaimer: Reclaimer,
     readonly writers: WriterTable,
-    readonly newId: () => number,
-  ) {}
+    private readonly newId: () => number,
+    private readonly host: BodyHost,
+  ) {
+    this.out = new PageWriter(writers);
+  }
 
-  /** Puts what changes of the body into the batch that carries the record of the key. */
-  write(batch: WriteBatch, key: DataKey, before: StoredBody | null, record: KeyRecord | null): Written {
+  /** Keeps the record's large collections readable until the returned function is called. Who keeps an old record for more than seconds needs it. */
+  hold(record: KeyRecord | null): () => void {
+    const homes = largeVersionsOf(record).flatMap(({ collection }) => collection.elements.home ?? []);
+    const releases = homes.map((home) => this.reclaimer.hold((home as PagedBody).file.id));
+    return () => {
+      for (const release of releases) release();
+    };
+  }
+
+  /** An empty body. */
+  create(key: DataKey, areByName: boolean): PagedBody {
+    this.reclaimer.scan();
+    this.hasPages = true;
+    return new PagedBody(new PageFile(this, key, this.newId()), areByName);
+  }
+
+  /** Puts what changes of the owner's body into the batch that carries its record. */
+  write(batch: WriteBatch, owner: BodyOwner, record: KeyRecord | null): Written {
+    const { body: before } = owner;
     const versions = largeSiblings(record);
     // Whoever reads heads alone takes the key to be there: but each of two versions may have removed what the other has left.
     if (versions === undefined || standing(record, this.writers)!.type === TOMBSTONE) {
-      if (before !== null) this.drop(batch, key, before);
-      return { body: null, stored: record, bytes: 0 };
+      for (const { collection } of largeVersionsOf(record)) detach(collection.elements);
+      return this.replaced(batch, owner, null, { stored: record, bytes: 0, over: () => {} });
     }
-    const { elements } = versions[0].collection;
-    const old = elementsOf(before);
-    const goesOn = before !== null && old !== undefined && isNear(old, elements);
-    if (before !== null && !goesOn) this.drop(batch, key, before);
-    const id = goesOn ? before.id : this.newId();
-    const own = bodyKey(key, id);
-    const from = goesOn ? old : LargeElements.inOrder([], elements.areByName);
-    let bytes = 0;
-    from.changesTo(elements, ({ name, hash }, now) => {
-      const row = elementKey(own, hash, name);
-      bytes += row.length;
-      if (now === undefined) return batch.del(row);
-      const value = encodeElement(name, now, this.writers);
-      bytes += value.length;
-      batch.put(row, value);
-    });
-    return { body: { id, record, isCertain: true }, stored: withHeads(record!, versions, id), bytes };
+    const [{ type, collection }] = versions;
+    const paged = this.bodyFor(owner, collection.elements);
+    const { id, prefix } = paged.file;
+    if (paged.isInDoubt || (id !== before?.id && paged.saved !== undefined)) batch.del(droppedKey(prefix));
+    const write = paged.write(batch, collection.elements, type === SORTED_SET, this.host.mostUnsaved(owner));
+    const logged = this.free(batch, paged, write);
+    const over = (error: Error | null): void => {
+      if (error === null) logged();
+      else paged.isInDoubt = true;
+    };
+    const stored = withHeads(record!, versions, id, write.pages);
+    return this.replaced(batch, owner, { id, record, paged }, { stored, bytes: write.bytes, over });
   }
 
-  /** Reads the body of a record that came from the disk with the head alone; undefined: it is damaged. */
+  /** Adds the mark for the rows that a write frees. Returns what is to be called once all of it is in the log. */
+  free(sink: RowSink, { file, pages }: PagedBody, { freed, logged }: BodyWrite): () => void {
+    if (freed.length === 0) return logged;
+    // A retry after a failure has the same key, and so overwrites a mark that is on the disk in spite of it.
+    const mark = freedKey(file.prefix, pages.journal);
+    sink.put(mark, markValue(freed));
+    return () => {
+      logged();
+      this.reclaimer.add(mark, file.id);
+    };
+  }
+
+  /** The body's mark is in the log. It is deleted after the grace, unless a record names it before. */
+  abandon(paged: PagedBody): void {
+    this.marks.set(paged, this.reclaimer.add(droppedKey(paged.file.prefix), paged.file.id));
+  }
+
+  /** Reads what is needed of the body of a record that came from the disk with heads alone. `whole` undefined: it is damaged. */
   read(
     key: DataKey,
     record: KeyRecord,
     head: Version,
-    done: (error: Error | null, whole: KeyRecord | undefined, id: number) => void,
-    rows: RowSource = this.engine,
+    done: (error: Error | null, whole: KeyRecord | undefined, body: StoredBody) => void,
   ): void {
-    const { writers } = this;
-    const { body } = decodeHead(head, writers);
-    const found: Element[] = [];
-    const iterator = rows.iterate(elementRange(bodyKey(key, body)));
-    let isWhole = true;
-    const end = (error: Error | null): void => {
-      if (error !== null || !isWhole) return done(error, undefined, body);
-      const all = LargeElements.inOrder(found, liesByName(head.type));
-      const versions = record.siblings.flatMap((one) => withBody(one, all, writers) ?? []);
-      done(
-        null,
-        versions.length < record.siblings.length ? undefined : new NewRecord(record.context, versions),
-        body,
-      );
-    };
-    const step = (): void => {
-      iterator.next(ROWS_AT_ONCE, (error, some, finished) => {
-        for (const row of some) {
-          const { name, place } = parseElementKey(row.key);
-          const element = decodeElement(name, place, row.value, writers);
-          if (element === undefined) isWhole = false;
-          else found.push(element);
-        }
-        if (error === null && !finished && isWhole) return step();
-        iterator.close(() => end(error));
-      });
-    };
-    step();
+    const { body: id, pages } = decodeHead(head, this.writers);
+    const end = (error: Error | null, whole: KeyRecord | undefined, paged?: PagedBody): void =>
+      done(error, whole, { id, record: whole ?? null, paged: whole && paged });
+    if (pages === undefined) return readWholeBody(this.engine, key, record, head, this.writers, end);
+    const file = new PageFile(this, key, id);
+    const rows = PagedBody.rowsOf(pages);
+    const suspect = this.damage.get(id);
+    const keys = (suspect === undefined ? rows : [...rows, suspect]).map((row) => file.rowKey(row));
+    this.engine.getMany(keys, (error, values) => {
+      if (error !== null) return end(error, undefined);
+      if (suspect !== undefined && file.reader(suspect, values.pop()) === undefined)
+        return end(null, undefined);
+      this.damage.delete(id);
+      const paged = new PagedBody(file, liesByName(head.type));
+      let whole: KeyRecord | undefined;
+      try {
+        const elements = paged.open(pages, values);
+        whole = elements && withBody(record, elements, this.writers);
+      } catch (failure) {
+        if (!(failure instanceof UnreadablePage)) throw failure;
+        return end(failure.isDamage ? null : failure, undefined);
+      }
+      end(null, whole, paged);
+    });
   }
 
-  /** None of its rows is of any use any more. */
-  drop(batch: WriteBatch, key: DataKey, body: StoredBody): void {
-    const own = bodyKey(key, body.id);
-    const elements = elementsOf(body);
-    if (elements === undefined || elements.size > FEW_ROWS) {
-      batch.put(droppedKey(own), EMPTY);
-      this.onDropped();
-    } else for (const { name, hash } of elements.tree) batch.del(elementKey(own, hash, name));
+  /** It is damage only if the body still has that page: an old version may have outlived its own. */
+  missing<K, E extends K>(file: PageFile, node: Node<K, E>, format: PageFormat<K, E>): void {
+    const owner = this.host.ownerOf(file.key);
+    if (owner?.body?.id !== file.id || owner.body.paged?.has(node, format) !== true) return;
+    this.damage.set(file.id, node.page);
+    this.host.damaged(owner);
+  }
+
+  /** The body in which these elements have their pages, if it can go on; otherwise a new one. */
+  private bodyFor(owner: BodyOwner, elements: LargeElements): PagedBody {
+    const home = elements.home as PagedBody | undefined;
+    const current = owner.body?.paged;
+    if (current !== undefined && current.file.id === home?.file.id) return current;
+    const mark = home && this.marks.get(home);
+    const isOfKey = home?.file.key.key === owner.key && home.file.key.db === owner.db;
+    if (isOfKey && home.isCurrent && mark?.state !== 'begun') {
+      if (mark !== undefined) mark.state = 'taken back';
+      return home;
+    }
+    detach(elements);
+    return this.create(owner, elements.areByName);
+  }
+
+  /** Gives the owner its next body, and drops the former one if that is another. */
+  private replaced(batch: WriteBatch, owner: BodyOwner, next: StoredBody | null, written: Written): Written {
+    const { body: before } = owner;
+    owner.body = next;
+    if (before === null || before.id === next?.id) return written;
+    this.reclaimer.scan();
+    const mark = droppedKey(bodyKey(owner, before.id));
+    const { paged } = before;
+    const rows = paged === undefined || paged.isInDoubt ? Number.POSITIVE_INFINITY : paged.pages.next;
+    batch.put(
+      mark,
+      markValue(rows > FEW_ROWS ? undefined : Array.from({ length: rows - 1 }, (_, i) => i + 1)),
+    );
+    const over = (error: Error | null): void => {
+      written.over(error);
+      if (error !== null) {
+        // The next write drops it again, or goes on with it.
+        if (paged !== undefined) paged.isInDoubt = true;
+        owner.body = { ...before, record: next?.record ?? null };
+        return;
+      }
+      this.damage.delete(before.id);
+      paged?.unload();
+      if (paged === undefined) this.reclaimer.add(mark, before.id);
+      else this.abandon(paged);
+    };
+    return { ...written, over };
   }
 }
 
-/** The record as it is stored when this body holds the first of its versions. */
-function withHeads({ context }: KeyRecord, versions: readonly LargeVersion[], body: number): KeyRecord {
+function largeVersionsOf(record: KeyRecord | null): LargeVersion[] {
+  if (record === null || record instanceof SingleRecord) return [];
+  return record.siblings.filter((version) => version instanceof LargeVersion);
+}
+
+/** Brings all elements into memory, because their pages are going away. */
+function detach(elements: LargeElements): void {
+  if (elements.home !== undefined)
+    elements.shareWith(LargeElements.inOrder([...elements.tree], elements.areByName));
+}
+
+/** The record as it is stored when this body holds the first of its versions. The others are made to share that one's pages. */
+function withHeads(
+  { context }: KeyRecord,
+  versions: readonly LargeVersion[],
+  body: number,
+  pages: Pages,
+): KeyRecord {
+  const inBody = versions[0].collection.elements;
   const heads = versions.map((version, i) => {
-    const { writer, hlc, type, expireAt } = version;
-    const payload = encodeHead(body, version, i === 0 ? undefined : versions[0].collection.elements);
+    const { writer, hlc, type, expireAt, collection } = version;
+    const differences = i === 0 ? undefined : inBody.differencesTo(collection.elements);
+    if (differences !== undefined) collection.elements.shareWith(inBody.withDifferences(differences));
+    const payload = encodeHead(body, version, differences === undefined ? pages : differences);
     return withStamps({ writer, hlc, type, expireAt, payload }, version.stamps);
   });
   return new NewRecord(context, heads);
-}
-
-/** The version that a head stands for; undefined: some row is missing or wrong. */
-function withBody(head: Version, inBody: LargeElements, writers: WriterTable): LargeVersion | undefined {
-  const { elements: size, checksum, context, differences: packed } = decodeHead(head, writers);
-  const differences = packed.length === 0 ? [] : unpackDifferences(packed, inBody.areByName, writers);
-  const elements = differences && inBody.withDifferences(differences);
-  if (elements?.size !== size || elements.sum.checksum !== checksum) return undefined;
-  const { writer, hlc, type, expireAt, stamps } = head;
-  const collection = { context, elements };
-  return new LargeVersion(writer, hlc, type as CollectionType, expireAt, collection, writers, stamps);
-}
-
-function elementsOf(body: StoredBody | null): LargeElements | undefined {
-  return body?.isCertain ? largeSiblings(body.record)?.[0].collection.elements : undefined;
-}
-
-/** Whether it takes less to change the rows there are than to write all anew. */
-function isNear(before: LargeElements, after: LargeElements): boolean {
-  return before.areByName === after.areByName && before.size - after.size <= Math.max(FEW_ROWS, after.size);
-}
-
-/** A record as it is kept in memory: large collections decoded. */
-export function inMemory(record: KeyRecord, writers: WriterTable): KeyRecord {
-  const isSo =
-    record instanceof SingleRecord ? isLongCollection(record) : record.siblings.some(isLongCollection);
-  if (!isSo) return record;
-  const siblings = record.siblings.map((version) => inLargeForm(version, writers));
-  return makeRecord(record.context, siblings);
 }

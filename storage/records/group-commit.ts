@@ -12,8 +12,9 @@ import {
   type Version,
   type WriterTable,
 } from '../values/index.js';
-import { type Bodies, largeSiblings } from './bodies.js';
+import type { Bodies } from './bodies.js';
 import { DataKeyScratch, expiryKey, tombstoneKey } from './key-layout.js';
+import { largeSiblings } from './large-records.js';
 import type { RecordEntry } from './record-cache.js';
 
 export type SyncMode = 'always' | 'everysec' | 'no';
@@ -26,6 +27,8 @@ export interface GroupCommitOptions {
   readonly tombstoneSince: () => number;
   /** Whether the entry's tombstone is of no use once the value is off the disk. Then neither it nor a row of the index is written. */
   readonly forgetsAtOnce?: (entry: RecordEntry) => boolean;
+  /** Records durably that the data folder has pages, before the first are written. */
+  readonly markPaged?: ((done: Done) => void) | undefined;
   /** A row of this time (Unix ms) is put in the expiry index. */
   readonly expires: (expireAt: number) => void;
 }
@@ -61,6 +64,8 @@ interface Group {
   readonly rows: Row[];
   /** Entries whose tombstones are not written. */
   readonly vanishing: RecordEntry[];
+  /** What the bodies of large collections are told when the group is over. */
+  readonly overs: Done[];
   /** The log is synced with it, whatever `syncMode` says. */
   synced: boolean;
 }
@@ -116,6 +121,7 @@ export class GroupCommit {
   private leaving: Group | null = null;
   private writing = false;
   private unsynced = false;
+  private isMarked = false;
   /** Who waits for the last sync that was begun. */
   private syncing: Done[] | null = null;
   private readonly settledWaiters: { seq: number; run: Done }[] = [];
@@ -184,7 +190,7 @@ export class GroupCommit {
   }
 
   /** The entry's record was put; `encoded` is what it came as, if it came encoded. */
-  add(entry: RecordEntry, encoded: Buffer | undefined): void {
+  add(entry: RecordEntry, encoded?: Buffer): void {
     this.gatheringBytes += sizeOf(entry);
     const isFirst = entry.dirtySeq !== this.currentSeq;
     if (isFirst) {
@@ -291,6 +297,7 @@ export class GroupCommit {
       bytes: this.gatheringBytes,
       rows: this.gatheringRows,
       vanishing: [],
+      overs: [],
       synced: this.gatheringSynced,
     };
     this.leaving = group;
@@ -332,7 +339,7 @@ export class GroupCommit {
 
   private handOverAbsence(group: Group, entry: RecordEntry): number {
     group.bytes = Math.max(0, group.bytes - sizeOf(entry));
-    if (entry.body !== null) entry.body = this.bodies.write(group.batch, entry, entry.body, null).body;
+    if (entry.body !== null) group.overs.push(this.bodies.write(group.batch, entry, null).over);
     this.remove(group, entry);
     group.vanishing.push(entry);
     return 0;
@@ -343,14 +350,14 @@ export class GroupCommit {
     const record = entry.record ?? null;
     const { body: before } = entry;
     group.bytes = Math.max(0, group.bytes - sizeOf(entry));
-    const { body, stored, bytes } = this.bodies.write(group.batch, entry, before, record);
-    entry.body = body;
+    const { stored, bytes, over } = this.bodies.write(group.batch, entry, record);
+    group.overs.push(over);
     if (stored === null) {
       this.remove(group, entry);
       return bytes;
     }
     const row = this.putRecord(group.batch, entry, record!, stored);
-    if (body === null) this.host.onCommitRecord(entry, row, null);
+    if (entry.body === null) this.host.onCommitRecord(entry, row, null);
     else this.host.onCommitRecord(entry, EMPTY, before?.record ?? null);
     return bytes + row.length;
   }
@@ -384,7 +391,7 @@ export class GroupCommit {
     return this.keys.write(slot, db, hash, key);
   }
 
-  private write({ seq, batch, entries, rows, vanishing, synced }: Group): void {
+  private write({ seq, batch, entries, rows, vanishing, overs, synced }: Group): void {
     this.host.onCommitSent(seq);
     this.leaving = null;
     this.writing = true;
@@ -394,12 +401,20 @@ export class GroupCommit {
       else batch.put(row.key, row.value);
     }
     const sync = synced || this.options.syncMode() === 'always';
-    batch.write(sync, (error) => {
+    const written = (error: Error | null): void => {
+      for (const over of overs) over(error);
       // Not before: a sync asked for while this group is being written may reach the log first.
       if (!sync) this.unsynced = true;
       if (error === null)
         for (const entry of vanishing) if (entry.dirtySeq === seq) this.host.vanished(entry);
       this.end(seq, entries, error);
+    };
+    const { markPaged } = this.options;
+    if (this.isMarked || !this.bodies.hasPages || markPaged === undefined) return batch.write(sync, written);
+    markPaged((error) => {
+      this.isMarked = error === null;
+      if (error === null) batch.write(sync, written);
+      else written(error);
     });
   }
 

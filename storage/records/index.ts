@@ -1,6 +1,6 @@
 // Where values lie on the disk, and the store that caches them and writes a turn's changes as one batch.
 
-export { isLarge, largeOf, largeSiblings } from './bodies.js';
+export { readWholeBody } from './body-reads.js';
 export { checked, DamagedRow, jsonRow, parseJsonRow, uncheckedBody } from './checked-row.js';
 export type { SyncMode } from './group-commit.js';
 export {
@@ -10,8 +10,6 @@ export {
   type DataKey,
   dataKey,
   dataKeyFrom,
-  droppedRange,
-  elementRange,
   expiryKey,
   expiryRange,
   hintKey,
@@ -19,7 +17,6 @@ export {
   INTERNAL_DB,
   metaKey,
   parseDataKey,
-  parseDroppedKey,
   parseElementKey,
   parseExpiryKey,
   parseHintKey,
@@ -30,6 +27,7 @@ export {
   tombstoneKey,
   tombstoneRange,
 } from './key-layout.js';
+export { isLarge, largeOf, largeSiblings } from './large-records.js';
 export { loadAll } from './load-all.js';
 export { LOST_TEXT, type LoadWaiter, type RecordEntry } from './record-cache.js';
 export type { RecordObserver } from './record-observer.js';

@@ -8,8 +8,10 @@
  *     'm' name                           -> small facts of this node (clock lease, flush marks, members)
  *     'h' length:u16 name <the data key> -> sinceMs:f64 order:f64: the member of this name lacks the key's newest record
  *     'q' <the data key>                 -> since:f64 and the damaged bytes that were its record
- *     'e' slot:u16 db:u8 hash:u32 body:u48 place:u32 name -> an element of a large collection; its key's record names the body
- *     'g' <such a row's key up to the body>               -> nothing: all rows of that body are to be dropped
+ *     'e' slot:u16 db:u8 hash:u32 body:u48 0x80 row:u48   -> a page or journal row of a large collection; its key's record names the body
+ *     'e' slot:u16 db:u8 hash:u32 body:u48 place:u32 name -> one of its elements, in folders before format 4
+ *     'g' <such a row's key up to the body>               -> that body is to be dropped: the numbers of its rows, or nothing
+ *     'g' <the same> row:u48                              -> the rows that the checkpoint after that row has freed
  */
 const DATA = 0x64;
 const EXPIRY = 0x78;
@@ -204,12 +206,14 @@ export function bodyKey({ slot, db, hash }: Omit<DataKey, 'key'>, body: number):
   return out;
 }
 
-/** `place`: the elements of a body are ordered by it, and then by their names. */
-export function elementKey(body: Buffer, place: number, name: string): Buffer {
-  const out = Buffer.allocUnsafe(BODY_BYTES + 4 + name.length);
+/** Places have 31 bits, so no element's key begins like this. */
+const PAGE = 0x80;
+
+export function pageKey(body: Buffer, row: number): Buffer {
+  const out = Buffer.allocUnsafe(BODY_BYTES + 7);
   out.set(body);
-  out.writeUInt32BE(place, BODY_BYTES);
-  out.latin1Write(name, BODY_BYTES + 4);
+  out[BODY_BYTES] = PAGE;
+  out.writeUIntBE(row, BODY_BYTES + 1, 6);
   return out;
 }
 
@@ -234,8 +238,18 @@ export function droppedKey(body: Buffer): Buffer {
   return Buffer.concat([Buffer.from([DROPPED]), body]);
 }
 
-export function parseDroppedKey(bytes: Buffer): Buffer {
-  return Buffer.from(bytes.subarray(1));
+/** The row that lists the rows which a checkpoint frees. `journal` is the first row of the journal that it ends. */
+export function freedKey(body: Buffer, journal: number): Buffer {
+  const out = Buffer.concat([droppedKey(body), Buffer.alloc(6)]);
+  out.writeUIntBE(journal, 1 + BODY_BYTES, 6);
+  return out;
+}
+
+/** The body that either kind of row is about. */
+export function parseDroppedKey(bytes: Buffer): { prefix: Buffer; body: number } {
+  const prefix = Buffer.alloc(BODY_BYTES);
+  bytes.copy(prefix, 0, 1);
+  return { prefix, body: prefix.readUIntBE(8, 6) };
 }
 
 export function droppedRange(): KeyRange {

@@ -1,11 +1,7 @@
 import { setFlagsFromString } from 'node:v8';
 import { runInNewContext } from 'node:vm';
 import { describe, expect, it } from 'vitest';
-import { collectionVersion } from '../values/collections/collection-version.js';
-import { makeRecord, STRING } from '../values/record.js';
 import { packStrings, unpackStrings } from '../values/string-list.js';
-import { SET } from '../values/version-type.js';
-import { WriterTable, writerId } from '../values/writers.js';
 import { RecordCache, type RecordEntry } from './record-cache.js';
 import { RowCache } from './row-cache.js';
 import { Uncached } from './uncached.js';
@@ -33,26 +29,6 @@ function kept(cache: RecordCache): string {
 }
 
 describe('the record cache', () => {
-  it('keeps a collection that is larger than all of it while that is used, and no longer', () => {
-    const cache = cacheOf(8);
-    const writers = new WriterTable();
-    const dot = { writer: writers.index(writerId('1'.repeat(32), 0)), hlc: 1 };
-    const member = { ...dot, type: STRING, expireAt: 0, payload: '' } as const;
-    const elements = new Map(Array.from({ length: 1000 }, (_, i) => [`member ${i}`, member]));
-    const context = [dot.writer, dot.hlc];
-    const version = collectionVersion(dot, SET, 0, { context, elements }, writers);
-    const [set] = make(cache, 's');
-    cache.replace(set, makeRecord(context, [version]));
-    for (let i = 0; i < 3; i++) cache.trim();
-    expect(kept(cache)).toBe('s');
-    for (const key of 'abcdefghijklmnopqr') {
-      make(cache, key);
-      cache.trim();
-    }
-    expect(kept(cache)).not.toContain('s');
-    expect(cache.bytes).toBeLessThanOrEqual(8 * ENTRY_BYTES);
-  });
-
   it('keeps what was read since the hand last came by', () => {
     const cache = cacheOf(4);
     for (const entry of make(cache, 'abcde')) entry.hot = false;

@@ -1,5 +1,6 @@
-import { copyOf, fnv1a, type KeyRecord, LargeVersion, memoryOf, SingleRecord } from '../values/index.js';
+import { copyOf, fnv1a, type KeyRecord, LargeVersion, SingleRecord } from '../values/index.js';
 import type { StoredBody } from './bodies.js';
+import { PageCache } from './page-cache.js';
 import type { RowCache } from './row-cache.js';
 import type { Uncached } from './uncached.js';
 
@@ -170,6 +171,9 @@ const ENTRY_OVERHEAD = 250;
 /** And what a record costs besides that is not of the simplest kind. */
 const GENERAL_OVERHEAD = 170;
 
+/** And a large collection with its body. */
+const LARGE_OVERHEAD = 1500;
+
 /** And each number of its context: nodes that come and go make it long. */
 const CONTEXT_BYTES = 8;
 
@@ -188,8 +192,8 @@ export class RecordCache {
   private hand: Iterator<RecordEntry> = [].values();
   /** Whose entries the hand goes over. */
   private handDb = -1;
-  /** Of the large collections. It may exceed the bound: each command would load it anew otherwise. */
-  private largest: RecordEntry | null = null;
+  /** It shares the bound with the records: each has half of it at least, and what the other leaves. */
+  readonly pages = new PageCache(() => Math.max(this.limit() / 2, this.limit() - this.bytes));
 
   constructor(
     private readonly limit: () => number,
@@ -234,13 +238,21 @@ export class RecordCache {
     entry.record = record;
     entry.inBatch = false;
     entry.inRows = false;
+    this.resize(entry);
+  }
+
+  /** Counts the entry anew. The saved pages of a large collection are counted in `pages`. */
+  resize(entry: RecordEntry): void {
+    const { record } = entry;
     let bytes = ENTRY_OVERHEAD + entry.key.length;
     if (record instanceof SingleRecord) bytes += record.payload.length;
-    else if (record !== null) {
+    else if (record != null) {
       bytes += GENERAL_OVERHEAD + record.context.length * CONTEXT_BYTES;
-      for (const version of record.siblings) bytes += memoryOf(version);
-      if (record.siblings[0] instanceof LargeVersion && bytes > (this.largest?.bytes ?? 0))
-        this.largest = entry;
+      for (const version of record.siblings)
+        bytes +=
+          version instanceof LargeVersion
+            ? LARGE_OVERHEAD + version.collection.elements.unsavedBytes
+            : version.payload.length;
     }
     this.bytes += bytes - entry.bytes;
     entry.bytes = bytes;
@@ -250,7 +262,7 @@ export class RecordCache {
   forget(entry: RecordEntry): void {
     entry.record = undefined;
     entry.inRows = false;
-    entry.body = null;
+    leaveBody(entry);
     entry.verifiedEpoch = 0;
     // Others may have taken what this node could not write: a leader asks them for the key again.
     entry.lease = 0;
@@ -273,7 +285,8 @@ export class RecordCache {
    */
   trim(): void {
     const bound = this.limit();
-    const limit = Math.max(bound, bound / 2 + (this.largest?.bytes ?? 0));
+    if (this.pages.bytes > 0) this.pages.trim();
+    const limit = bound - this.pages.bytes;
     for (let left = this.size, inVain = 0; left > 0 && inVain < MOST_IN_VAIN && this.bytes > limit; left--) {
       const entry = this.next();
       if (entry.pins > 0) inVain++;
@@ -284,9 +297,9 @@ export class RecordCache {
 
   /** One that is not in use. */
   remove(entry: RecordEntry): void {
-    if (entry === this.largest) this.largest = null;
     this.uncached.leaves(entry);
     this.rows.leaves(entry);
+    if (entry.body !== null) leaveBody(entry);
     this.dbs[entry.db].delete(entry.key);
     this.bytes -= entry.bytes;
     this.size--;
@@ -301,4 +314,13 @@ export class RecordCache {
       this.hand = (this.dbs[this.handDb] ?? new Map<string, RecordEntry>()).values();
     }
   }
+}
+
+/** The next load makes another object for the body. */
+function leaveBody(entry: RecordEntry): void {
+  const paged = entry.body?.paged;
+  entry.body = null;
+  if (paged === undefined) return;
+  paged.isCurrent = false;
+  paged.unload();
 }

@@ -1,5 +1,13 @@
 import { isCorruption, type StorageEngine } from '../engine/index.js';
-import { CORRUPT, decodeHead, decodeRecord, headOf, type KeyRecord, type Version } from '../values/index.js';
+import {
+  CORRUPT,
+  decodeHead,
+  decodeRecord,
+  headOf,
+  type KeyRecord,
+  UnreadablePage,
+  type Version,
+} from '../values/index.js';
 import type { Bodies } from './bodies.js';
 import { dataKey } from './key-layout.js';
 import type { LoadWaiter, RecordEntry } from './record-cache.js';
@@ -23,7 +31,7 @@ export interface LoadHost {
   unpin(entry: RecordEntry): void;
 }
 
-/** Reads records from the disk: what is missed in one turn is one multi-get. Of large collections the elements follow. */
+/** Reads records from the disk: what is missed in one turn is one multi-get. Of large collections the root and the journal follow. */
 export class RecordLoads {
   private misses: RecordEntry[] = [];
   private isReading = false;
@@ -100,22 +108,33 @@ export class RecordLoads {
     if (this.host.admit(entry.db, record) === null) {
       // It was flushed: nobody needs to know what there was.
       const { body: id } = decodeHead(head, this.stored.writers);
-      entry.body = { id, record: null, isCertain: false };
+      entry.body = { id, record: null, paged: undefined };
       this.host.install(entry, null, undefined);
       return this.loaded(entry);
     }
     this.bodies++;
-    this.stored.read(entry, record, head, (error, whole, id) => {
+    this.stored.read(entry, record, head, (error, whole, body) => {
       this.bodies--;
       if (entry.record === undefined) {
         // What is missing here the others have.
-        entry.body = { id, record: whole ?? null, isCertain: whole !== undefined };
+        entry.body = body;
         if (error !== null) this.failed(entry, error);
-        else this.host.install(entry, whole ?? CORRUPT, value);
+        else this.installLarge(entry, whole ?? CORRUPT, value);
       }
       this.loaded(entry);
       this.host.rests();
     });
+  }
+
+  /** Taking out what was flushed may read pages. */
+  private installLarge(entry: RecordEntry, record: KeyRecord | typeof CORRUPT, value: Buffer): void {
+    try {
+      this.host.install(entry, record, value);
+    } catch (error) {
+      if (!(error instanceof UnreadablePage)) throw error;
+      if (error.isDamage) this.host.install(entry, CORRUPT, value);
+      else entry.loadError = error;
+    }
   }
 
   private failed(entry: RecordEntry, error: Error): void {

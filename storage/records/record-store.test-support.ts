@@ -37,6 +37,8 @@ export class StoreBench {
   /** While set, nothing can be written (or read). */
   writeFailure: Error | null = null;
   readFailure: Error | ((keys: readonly Buffer[]) => Error | null) | null = null;
+  /** A write that fails reaches the disk all the same. */
+  failsLate = false;
   private bodies = 0;
   private readonly memory: MemoryEngine;
   private readonly turnEnd: (() => void)[] = [];
@@ -208,7 +210,8 @@ export class StoreBench {
           write: (sync, done) => {
             this.batches.push({ rows: batch.length, sync });
             const failure = this.writeFailure;
-            if (failure) later(() => done(failure));
+            if (failure && this.failsLate) batch.write(sync, () => done(failure));
+            else if (failure) later(() => done(failure));
             else batch.write(sync, done);
           },
         };

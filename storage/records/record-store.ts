@@ -8,10 +8,13 @@ import {
   UNKNOWN,
   type WriterTable,
 } from '../values/index.js';
-import { Bodies, inMemory } from './bodies.js';
+import { Bodies } from './bodies.js';
+import { BodyUpkeep } from './body-upkeep.js';
 import { ForgottenDots } from './forgotten-dots.js';
 import { type CommitHost, type CommitVisitor, GroupCommit } from './group-commit.js';
 import type { DataKey } from './key-layout.js';
+import { inMemory } from './large-records.js';
+import { Reclaimer } from './reclaimer.js';
 import { type LoadWaiter, RecordCache, type RecordEntry } from './record-cache.js';
 import { RecordLoads } from './record-loads.js';
 import type { RecordObserver } from './record-observer.js';
@@ -68,6 +71,7 @@ export class RecordStore implements CommitHost {
   private readonly cache: RecordCache;
   private readonly commits: GroupCommit;
   readonly bodies: Bodies;
+  readonly upkeep: BodyUpkeep;
   private readonly loads: RecordLoads;
   private flushPlanned = false;
   /** Told once nothing is under way: see `seal`. */
@@ -86,7 +90,9 @@ export class RecordStore implements CommitHost {
     this.forgotten = new ForgottenDots(writers);
     this.rows = new RowCache(options.rowCacheBytes);
     this.cache = new RecordCache(options.cacheBytes, this.uncached, this.rows, options.admit);
-    this.bodies = new Bodies(engine, writers, options.newBody);
+    this.upkeep = new BodyUpkeep(this.cache, this, options.cacheBytes, (entry) => this.commits.add(entry));
+    const reclaimer = new Reclaimer(engine, this);
+    this.bodies = new Bodies(engine, this.cache.pages, reclaimer, writers, options.newBody, this.upkeep);
     this.loads = new RecordLoads(engine, this.bodies, {
       counters: this.counters,
       plan: () => this.plan(),
@@ -106,7 +112,7 @@ export class RecordStore implements CommitHost {
   }
 
   get cachedBytes(): number {
-    return this.cache.bytes;
+    return this.cache.bytes + this.cache.pages.bytes;
   }
 
   /** How many of the cached entries are so. */
@@ -375,6 +381,7 @@ export class RecordStore implements CommitHost {
    */
   seal(done: () => void): void {
     this.sealing = done;
+    this.upkeep.restAll();
     this.hurry();
     this.plan();
   }
@@ -395,6 +402,7 @@ export class RecordStore implements CommitHost {
     this.sound(entry);
     const left = record === null ? null : this.options.admit(entry.db, record);
     this.cache.replace(entry, left === null ? null : inMemory(left, this.writers));
+    if (entry.body !== null) this.upkeep.changed(entry);
   }
 
   private corrupt(entry: RecordEntry, bytes: Buffer | null): void {
@@ -427,8 +435,7 @@ export class RecordStore implements CommitHost {
     for (const entry of entries) {
       // What could not be written must not be read as if it were: the disk is asked again.
       if (error && entry.dirtySeq === seq) this.forget(entry, seq);
-      // What it was to write next goes by what it was to write before.
-      else if (error && entry.body !== null) entry.body = { ...entry.body, isCertain: false };
+      else if (entry.body !== null) this.upkeep.changed(entry);
       this.unpin(entry);
     }
     this.onCommitEnd(seq, error);

@@ -1,66 +1,53 @@
-import { type Element, encodeElement, type KeyRecord } from '../values/index.js';
-import { largeSiblings, type StoredBody } from './bodies.js';
-import { bodyKey, type DataKey, droppedKey, elementKey } from './key-layout.js';
-import type { RecordEntry } from './record-cache.js';
+import type { Done } from '../engine/index.js';
+import { type CollectionType, type Element, LargeElements, liesByName, SORTED_SET } from '../values/index.js';
+import { type DataKey, droppedKey } from './key-layout.js';
+import type { PagedBody } from './paged-body.js';
+import { markValue } from './reclaimer.js';
 import type { RecordStore } from './record-store.js';
 
-const EMPTY = Buffer.alloc(0);
-
 /**
- * The rows of a large collection that comes in pieces, written as they come: a million of them in one write batch would hold the event loop up for
- * seconds. Until a record names the body it is marked as one to be dropped, so a crash leaves nothing behind for good.
+ * A large collection that comes in pieces, written as they come, so that it never is in memory whole. Until a record names the body it is marked as
+ * one to be dropped, so a crash leaves nothing behind for good.
  */
 export class StagedBody {
-  private readonly id: number;
-  private readonly own: Buffer;
-  private readonly mark: Buffer;
+  /** All that were added. A record that holds them, put before or right after `end`, takes the body over. */
+  elements: LargeElements;
+  private readonly paged: PagedBody;
 
   constructor(
     private readonly store: RecordStore,
     key: DataKey,
+    private readonly type: CollectionType,
   ) {
-    this.id = store.bodies.newId();
-    this.own = bodyKey(key, this.id);
-    this.mark = droppedKey(this.own);
-    store.bodies.staged.add(this.mark.latin1Slice());
-    store.putRow(this.mark, EMPTY);
+    this.elements = LargeElements.inOrder([], liesByName(type));
+    this.paged = store.bodies.create(key, liesByName(type));
+    this.elements.home = this.paged;
   }
 
-  /** Returns the group commit that has them. */
-  add(elements: readonly Element[]): number {
-    const { store, own } = this;
-    for (const element of elements) {
-      const { hash, name } = element;
-      store.putRow(elementKey(own, hash, name), encodeElement(name, element, store.writers));
+  /** One call at a time, with one element at least. After an error only `end` may follow. */
+  add(some: readonly Element[], done: Done): void {
+    const { store, paged } = this;
+    const sink = { put: (key: Buffer, value: Buffer): void => void store.putRow(key, Buffer.from(value)) };
+    if (paged.saved === undefined) sink.put(droppedKey(paged.file.prefix), markValue());
+    let logged: () => void;
+    try {
+      this.elements = this.elements.withDifferences(some.map((element) => ({ name: element.name, element })));
+      logged = store.bodies.free(
+        sink,
+        paged,
+        paged.checkpoint(sink, this.elements, this.type === SORTED_SET),
+      );
+    } catch (error) {
+      return done(error as Error);
     }
-    return store.currentSeq;
+    store.whenOver(store.rowsSeq, (error) => {
+      if (error === null) logged();
+      done(error);
+    });
   }
 
-  /** `put` merges the record with these elements into a pinned entry, or leaves that as it is. */
-  end(entry: RecordEntry, record: KeyRecord, put: () => void): void {
-    const { store, id } = this;
-    const isFree = entry.body === null && entry.dirtySeq <= store.committedSeq;
-    const body: StoredBody = { id, record, isCertain: true };
-    if (isFree) entry.body = body;
-    put();
-    const isPut = isFree && entry.dirtySeq === store.currentSeq;
-    if (isPut && largeSiblings(entry.record ?? null) !== undefined) {
-      store.putRow(this.mark, null);
-      // Until the log has this the mark is still found.
-      return store.whenOver(store.currentSeq, (error) => this.leave(error !== null));
-    }
-    if (isFree && !isPut) entry.body = null;
-    this.abandon();
-  }
-
-  /** Its rows are dropped in the background. */
-  abandon(): void {
-    this.leave(true);
-  }
-
-  private leave(isDropped: boolean): void {
-    const { bodies } = this.store;
-    bodies.staged.delete(this.mark.latin1Slice());
-    if (isDropped) bodies.onDropped();
+  /** Nothing more is added. The rows are dropped unless a record takes them over. */
+  end(): void {
+    this.store.bodies.abandon(this.paged);
   }
 }

@@ -1,10 +1,10 @@
-import { HEAD, HEAD_OF_NEWER_STREAM, HEAD_OF_SIBLING } from './collections/collection.js';
+import { HEAD, HEAD_OF_NEWER_STREAM, HEAD_OF_PAGES, HEAD_OF_SIBLING } from './collections/collection.js';
 import { LargeVersion } from './collections/collection-version.js';
+import type { Difference } from './collections/element.js';
 import { packDifferences } from './collections/element-row.js';
-import type { LargeElements } from './collections/large-elements.js';
 import type { Context } from './context.js';
 import type { KeyRecord, Version } from './key-record.js';
-import { isCollection, isNewerStream } from './version-type.js';
+import { isCollection } from './version-type.js';
 import { WRITER_BYTES, type WriterTable } from './writers.js';
 
 /**
@@ -13,10 +13,24 @@ import { WRITER_BYTES, type WriterTable } from './writers.js';
  *
  *     u8 layout | f64 oldest reading | f64 first expiry, or 0 | u48 body | u32 elements | u32 checksum | u16 writers, per writer: 18 bytes id, f64 hlc
  *
- * Concurrent versions share one body, which holds the newest. Behind the head of each other one follows what differs in it (`element-row.ts`).
+ * Concurrent versions share one body, which holds the newest. Behind the head of that one follow five u48: the four numbers of `Pages`, and the length of
+ * the payload that the head stands for. Behind the head of each other one follows what differs in it (`element-row.ts`).
  */
 const BODY_AT = 1 + 8 + 8;
 const HEAD_BYTES = BODY_AT + 6 + 4 + 4 + 2;
+const NUMBER_BYTES = 6;
+const PAGES_BYTES = 5 * NUMBER_BYTES;
+
+/** The rows of a paged body, by their numbers. */
+export interface Pages {
+  readonly root: number;
+  /** Of a sorted set's tree by score; otherwise 0. */
+  readonly scoreRoot: number;
+  /** The first row of the journal, which ends before `next`. */
+  readonly journal: number;
+  /** No row has this number yet, nor a higher one. */
+  readonly next: number;
+}
 
 /** What a head says of its body. */
 export interface Head {
@@ -27,6 +41,8 @@ export interface Head {
   readonly context: Context;
   /** From the body; empty: this is the version that the body holds. */
   readonly differences: Buffer;
+  /** Of the version that a paged body holds. */
+  readonly pages: Pages | undefined;
 }
 
 export function isHead(version: Version): boolean {
@@ -35,7 +51,9 @@ export function isHead(version: Version): boolean {
 }
 
 export function isHeadLayout(first: number): boolean {
-  return first === HEAD || first === HEAD_OF_NEWER_STREAM || first === HEAD_OF_SIBLING;
+  return (
+    first === HEAD || first === HEAD_OF_NEWER_STREAM || first === HEAD_OF_SIBLING || first === HEAD_OF_PAGES
+  );
 }
 
 /** The version whose body is elsewhere, if the record holds such a one; all its versions are heads then. */
@@ -44,18 +62,15 @@ export function headOf(record: KeyRecord): Version | undefined {
   return version !== undefined && isHead(version) ? version : undefined;
 }
 
-/** `inBody`: what the body holds, if that is another version. */
-export function encodeHead(body: number, version: LargeVersion, inBody?: LargeElements): string {
-  const { type, writers } = version;
+/** `rest`: the pages of the body if that holds this version; otherwise what differs in it. */
+export function encodeHead(body: number, version: LargeVersion, rest: Pages | readonly Difference[]): string {
+  const { writers } = version;
   const { elements, context } = version.collection;
   const room = HEAD_BYTES + (context.length >> 1) * (WRITER_BYTES + 8);
-  const out =
-    inBody === undefined
-      ? Buffer.allocUnsafe(room)
-      : packDifferences(room, inBody.differencesTo(elements), writers);
+  const isInBody = 'root' in rest;
+  const out = isInBody ? Buffer.allocUnsafe(room + PAGES_BYTES) : packDifferences(room, rest, writers);
   const { oldest, firstExpiry, checksum } = elements.sum;
-  if (inBody !== undefined) out[0] = HEAD_OF_SIBLING;
-  else out[0] = isNewerStream(type, elements.tree.at(elements.size - 1)?.name) ? HEAD_OF_NEWER_STREAM : HEAD;
+  out[0] = isInBody ? HEAD_OF_PAGES : HEAD_OF_SIBLING;
   let at = out.writeDoubleBE(firstExpiry, out.writeDoubleBE(oldest, 1));
   at = out.writeInt32BE(checksum, out.writeUInt32BE(elements.size, out.writeUIntBE(body, at, 6)));
   at = out.writeUInt16BE(context.length >> 1, at);
@@ -63,7 +78,16 @@ export function encodeHead(body: number, version: LargeVersion, inBody?: LargeEl
     out.set(writers.bytes(context[i]), at);
     at = out.writeDoubleBE(context[i + 1], at + WRITER_BYTES);
   }
+  if (isInBody)
+    for (const number of [rest.root, rest.scoreRoot, rest.journal, rest.next, version.bytes])
+      at = out.writeUIntBE(number, at, NUMBER_BYTES);
   return out.latin1Slice();
+}
+
+/** The length of the payload that a head stands for; undefined: it does not tell. */
+export function bytesByHead({ payload }: Version): number | undefined {
+  if (payload.charCodeAt(0) !== HEAD_OF_PAGES) return undefined;
+  return Buffer.from(payload.slice(-NUMBER_BYTES), 'latin1').readUIntBE(0, NUMBER_BYTES);
 }
 
 export function decodeHead({ payload }: Version, writers: WriterTable): Head {
@@ -72,11 +96,16 @@ export function decodeHead({ payload }: Version, writers: WriterTable): Head {
   const end = HEAD_BYTES + bytes.readUInt16BE(HEAD_BYTES - 2) * (WRITER_BYTES + 8);
   for (let at = HEAD_BYTES; at < end; at += WRITER_BYTES + 8)
     context.push(writers.indexAt(bytes, at), bytes.readDoubleBE(at + WRITER_BYTES));
+  const isPaged = bytes[0] === HEAD_OF_PAGES;
+  const number = (i: number): number => bytes.readUIntBE(end + i * NUMBER_BYTES, NUMBER_BYTES);
   return {
     body: bytes.readUIntBE(BODY_AT, 6),
     elements: bytes.readUInt32BE(BODY_AT + 6),
     checksum: bytes.readInt32BE(BODY_AT + 10),
     context,
-    differences: bytes.subarray(end),
+    differences: bytes.subarray(isPaged ? bytes.length : end),
+    pages: isPaged
+      ? { root: number(0), scoreRoot: number(1), journal: number(2), next: number(3) }
+      : undefined,
   };
 }

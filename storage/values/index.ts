@@ -1,7 +1,7 @@
 // What a value is, without a disk: versions with their causal context, counters, collections, streams and sketches,
 // how they merge, and their encoding.
 
-export { decodeHead, encodeHead, headOf, isHead } from './body-head.js';
+export { bytesByHead, decodeHead, encodeHead, type Head, headOf, isHead, type Pages } from './body-head.js';
 export { afterCollecting, isCollectable, isGone, newestOf } from './collectable.js';
 export {
   ageOf,
@@ -17,11 +17,11 @@ export {
   bytesOf,
   collectionOf,
   collectionVersion,
-  ELEMENT_OVERHEAD,
   expiriesOf,
   firstFieldExpiry,
   inLargeForm,
   isLongCollection,
+  LARGE,
   LargeVersion,
   memoryOf,
   oldestIn,
@@ -37,15 +37,22 @@ export {
   runFrom,
   sizeOfRun,
 } from './collections/delivery-runs.js';
+export {
+  BY_PLACE,
+  type Difference,
+  ELEMENT_OVERHEAD,
+  type Element,
+  type Place,
+} from './collections/element.js';
 export { changed, ordered } from './collections/element-draft.js';
 export {
   checksumOf,
   decodeElement,
-  encodeElement,
   packDifferences,
   unpackDifferences,
 } from './collections/element-row.js';
-export { type Difference, type Element, LargeElements, type Place } from './collections/large-elements.js';
+export { type Home, LargeElements } from './collections/large-elements.js';
+export { BY_SCORE, type Ranked, type ScoreTree } from './collections/score-order.js';
 export { SortedTree } from './collections/sorted-tree.js';
 export {
   available,
@@ -85,6 +92,8 @@ export {
   rowOf,
   type StreamFacts,
 } from './collections/stream-layout.js';
+export { NODES } from './collections/tree-edit.js';
+export { firstOf, type Node, type PageSource, readAhead, UnreadablePage } from './collections/tree-nodes.js';
 export {
   advanced,
   type Context,
@@ -100,6 +109,23 @@ export { addDecimals, type Int, negated, plainDecimal } from './decimal.js';
 export { reconciled, withLatestExpiry } from './expiry-merge.js';
 export { hlcFromMs, hlcToMs } from './hlc-time.js';
 export type { KeyRecord, Stamps, Version } from './key-record.js';
+export { PageReader, PageWriter } from './pages/page-bytes.js';
+export {
+  IN_HASH_ORDER,
+  IN_NAME_ORDER,
+  IN_SCORE_ORDER,
+  type PageFormat,
+  readJournal,
+  writeJournal,
+} from './pages/page-formats.js';
+export {
+  memoryOfNode,
+  memoryOfUnsaved,
+  pageChanges,
+  readPage,
+  unsavedBytesIn,
+  writePage,
+} from './pages/tree-pages.js';
 export {
   CORRUPT,
   decodeRecord,
@@ -159,6 +185,7 @@ export {
   fnv1a,
   INCARNATION_AT,
   isSerial,
+  mix,
   SERIAL_MARK,
   WRITER_BYTES,
   WriterTable,

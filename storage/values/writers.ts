@@ -106,3 +106,12 @@ export function writerId(nodeId: string, incarnation: number): string {
   bytes.writeUInt16BE(incarnation, 16);
   return bytes.latin1Slice();
 }
+
+/** A 32-bit hash of a clock reading, for digests and signatures. Frozen. */
+export function mix(seed: number, hlc: number): number {
+  // The bits below 2^32: `%` would say the same, but dividing doubles was nearly half of what a digest costs.
+  let h = Math.imul(seed ^ (hlc | 0), 0xcc9e2d51);
+  h = Math.imul((h ^ (h >>> 15)) + Math.floor(hlc / 4294967296), 0x1b873593);
+  h = Math.imul(h ^ (h >>> 13), 0xc2b2ae35);
+  return h ^ (h >>> 16);
+}

@@ -1,12 +1,5 @@
-import {
-  type Element,
-  fnv1a,
-  type LargeElements,
-  type Place,
-  type WriterTable,
-} from '../../../storage/values/index.js';
+import type { Element, LargeElements, Place, WriterTable } from '../../../storage/values/index.js';
 import type { FrameReader, FrameWriter } from '../../rpc/index.js';
-import { mix } from '../../versions/index.js';
 
 /** A part of a large collection, from its first element up to that of the next part, and two sums over what is in it. */
 export interface Part {
@@ -14,8 +7,6 @@ export interface Part {
   readonly a: number;
   readonly b: number;
 }
-
-type Sums = readonly [a: number, b: number];
 
 /** With more parts the outline grows, with fewer what has to be sent of each: so many for each root of the number of elements. */
 const PARTS = 1 / 4;
@@ -56,7 +47,7 @@ export function finerOutline(
 function partsAt(elements: LargeElements, all: readonly Place[], writers: WriterTable): Part[] {
   const cuts = all.slice(0, MOST_PARTS);
   return cuts.map(({ name }, i) => {
-    const [a, b] = sumsOf(elements, boundsOf(elements, cuts, i), writers);
+    const [a, b] = elements.signature(...boundsOf(elements, cuts, i), writers);
     return { first: name, a, b };
   });
 }
@@ -81,7 +72,7 @@ export function differingParts(
 ): number[] {
   const cuts = outline.map(({ first }) => elements.placeOf(first));
   return [...outline.keys()].filter((i) => {
-    const [a, b] = sumsOf(elements, boundsOf(elements, cuts, i), writers);
+    const [a, b] = elements.signature(...boundsOf(elements, cuts, i), writers);
     return a !== outline[i].a || b !== outline[i].b;
   });
 }
@@ -132,21 +123,4 @@ function boundsOf(
 ): [start: number, end: number] {
   const start = part === 0 ? 0 : tree.countBefore(cuts[part]);
   return [start, part === cuts.length - 1 ? tree.size : tree.countBefore(cuts[part + 1])];
-}
-
-function sumsOf({ tree }: LargeElements, [start, end]: [number, number], writers: WriterTable): Sums {
-  const ofItems = (items: readonly Element[]): Sums => {
-    let [a, b] = [0, 0];
-    for (const { name, writer, hlc } of items) {
-      const hash = fnv1a(name);
-      a = (a + mix(writers.hashA[writer] ^ hash, hlc)) | 0;
-      b = (b + mix(writers.hashB[writer] + hash, hlc)) | 0;
-    }
-    return [a >>> 0, b >>> 0];
-  };
-  const join = (sums: readonly Sums[]): Sums => [
-    sums.reduce((all, [a]) => (all + a) >>> 0, 0),
-    sums.reduce((all, [, b]) => (all + b) >>> 0, 0),
-  ];
-  return tree.sign(start, end, ofItems, join);
 }

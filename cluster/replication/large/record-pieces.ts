@@ -1,12 +1,5 @@
 import { largeOf, type RecordEntry, type RecordStore, StagedBody } from '../../../storage/records/index.js';
-import {
-  collectionVersion,
-  type Element,
-  type KeyRecord,
-  LargeElements,
-  liesByName,
-  makeRecord,
-} from '../../../storage/values/index.js';
+import { collectionVersion, type KeyRecord, makeRecord } from '../../../storage/values/index.js';
 import type { NodeContext } from '../../node-part.js';
 import { Message, type PeerCall, PeerCalls } from '../../rpc/index.js';
 import { type CollectionChange, encodeDifferences } from './collection-change.js';
@@ -80,11 +73,9 @@ export class SentPieces {
   }
 }
 
-/**
- * The pieces of a large collection received so far. If the key has no element rows yet, they go to the disk at once.
- */
+/** The pieces of a large collection received so far. They go to the disk at once. */
 export class ReceivedPieces {
-  private readonly elements: Element[] = [];
+  count = 0;
   private staged: StagedBody | undefined;
   private head!: CollectionChange;
 
@@ -93,39 +84,30 @@ export class ReceivedPieces {
     private readonly entry: RecordEntry,
     /** The sender's number for this transfer. */
     readonly number: number,
-  ) {
-    if (entry.body === null) this.staged = new StagedBody(store, entry);
-  }
+  ) {}
 
-  get count(): number {
-    return this.elements.length;
-  }
-
-  /** Calls `next` once the piece is written. */
+  /** Calls `next` once the piece is written. If the disk refuses it, the transfer stalls and is given up. */
   add(piece: CollectionChange, next: () => void): void {
     this.head = piece;
     const some = piece.differences.flatMap(({ element }) => element ?? []);
-    for (const element of some) this.elements.push(element);
-    if (this.staged === undefined) return next();
-    this.store.whenOver(this.staged.add(some), (error) => {
-      if (error !== null) this.abandon();
-      next();
+    this.count += some.length;
+    this.staged ??= new StagedBody(this.store, this.entry, piece.type);
+    this.staged.add(some, (error) => {
+      if (error === null) next();
     });
   }
 
   /** After the last piece: passes the whole record to `put`. */
   end(put: (record: KeyRecord) => void): void {
     const { type, expireAt, context, collectionContext } = this.head;
-    const elements = LargeElements.inOrder(this.elements, liesByName(type));
-    const collection = { context: collectionContext, elements };
+    const collection = { context: collectionContext, elements: this.staged!.elements };
     const version = collectionVersion(this.head, type, expireAt, collection, this.store.writers);
-    const record = makeRecord(context, [version]);
-    if (this.staged === undefined) put(record);
-    else this.staged.end(this.entry, record, () => put(record));
+    this.abandon();
+    put(makeRecord(context, [version]));
   }
 
   abandon(): void {
-    this.staged?.abandon();
+    this.staged?.end();
     this.staged = undefined;
   }
 }

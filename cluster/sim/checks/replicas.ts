@@ -67,7 +67,7 @@ function comparable(record: KeyRecord, value: Buffer, writers: WriterTable): Buf
   return Buffer.from(JSON.stringify(facts));
 }
 
-function summed({ context, elements }: Collection, areByName: boolean): Omit<Head, 'body' | 'differences'> {
+function summed({ context, elements }: Collection, areByName: boolean): Omit<Head, 'body' | 'differences' | 'pages'> {
   const { size, sum } = LargeElements.of(elements, areByName);
   return { elements: size, checksum: sum.checksum, context };
 }

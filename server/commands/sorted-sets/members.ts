@@ -1,4 +1,4 @@
-import { type LargeElements, SortedTree, textOf, type Version } from '../../../storage/values/index.js';
+import type { LargeElements, Ranked } from '../../../storage/values/index.js';
 import { byScore, type Scored, strtod } from '../../formats/index.js';
 import type { Elements } from '../../table/index.js';
 
@@ -42,76 +42,27 @@ class FewMembers implements Members {
   }
 }
 
-/** A member as it is kept: its name and, as text, its score. */
-type Kept = Version & { readonly name: string };
-type ByScore = SortedTree<Kept, Kept>;
-
-/** Goes by an index of the set's elements, which is made once and changes along with them. */
+/** Goes by the set's second tree. */
 class ManyMembers implements Members {
-  private readonly tree: ByScore;
-
-  constructor(private readonly elements: LargeElements) {
-    this.tree = elements.derived<ByScore>(
-      () => SortedTree.of(inOrder([...elements.tree]), compare),
-      (tree, gone, come) => {
-        const rest = gone === undefined ? tree : tree.without(gone);
-        return come === undefined ? rest : rest.with(come);
-      },
-    );
-  }
+  constructor(private readonly elements: LargeElements) {}
 
   get size(): number {
-    return this.tree.size;
+    return this.elements.size;
   }
 
   slice(start: number, end: number): readonly Scored[] {
-    return this.tree.slice(start, end).map(scored);
+    return this.elements.scores.slice(start, end).map(scored);
   }
 
   rankWhere(fits: (one: Scored) => boolean): number {
-    let low = 0;
-    let high = this.size;
-    while (low < high) {
-      const middle = (low + high) >> 1;
-      if (fits(scored(this.tree.at(middle)!))) high = middle;
-      else low = middle + 1;
-    }
-    return low;
+    return this.elements.scores.countUntil((one) => fits(scored(one)));
   }
 
-  rankOf([member]: Scored): number {
-    return this.tree.countBefore(this.elements.get(member)!);
+  rankOf([name, score]: Scored): number {
+    return this.elements.scores.countBefore({ score, name });
   }
 }
 
-function scored(kept: Kept): Scored {
-  return [kept.name, scoreIn(kept)];
-}
-
-/** By score, without reading the texts again for each comparison. */
-function inOrder(all: readonly Kept[]): Kept[] {
-  const scores = Float64Array.from(all, scoreIn);
-  const order = Uint32Array.from(all, (_, i) => i);
-  // Of two infinities there is no difference.
-  order.sort((i, j) => scores[i] - scores[j] || byName(all[i], all[j]));
-  return Array.from(order, (i) => all[i]);
-}
-
-/** One is looked for among many: its score is read once. */
-let sought: { readonly kept: Kept; readonly score: number } | undefined;
-
-function compare(a: Kept, b: Kept): number {
-  if (sought?.kept !== b) sought = { kept: b, score: scoreIn(b) };
-  return scoreIn(a) - sought.score || byName(a, b);
-}
-
-function byName(a: Kept, b: Kept): number {
-  return a.name < b.name ? -1 : a.name > b.name ? 1 : 0;
-}
-
-/** What is kept is nearly always a plain number. */
-function scoreIn(kept: Kept): number {
-  const text = textOf(kept)!;
-  const score = Number(text);
-  return Number.isNaN(score) ? strtod(text)! : score;
+function scored({ name, score }: Ranked): Scored {
+  return [name, score];
 }

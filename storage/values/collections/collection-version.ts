@@ -17,11 +17,12 @@ import {
   headerBytes,
   oldestElement,
 } from './collection.js';
+import { ELEMENT_OVERHEAD } from './element.js';
 import { LargeElements } from './large-elements.js';
 
 /** Tests make them smaller, so that what few collections come to happens to many. */
 export const LARGE = {
-  /** A collection that takes more bytes is large: its elements are kept in a tree, in rows of their own on the disk, and travel one by one. */
+  /** A collection that takes more bytes is large: its elements are kept in a tree, in pages on the disk, and travel one by one. */
   above: 4096,
   /** The same where there are few elements, and they do not lie by their names: Redis tells those in the order in which they came, and a tree does not know that. */
   aboveOfFew: 20_000,
@@ -30,8 +31,6 @@ export const LARGE = {
 };
 /** Redis's `hash-max-listpack-entries`, and its like for the others. */
 const FEW_ELEMENTS = 128;
-/** What an element takes in memory beside its name and its value, more than in `payload`: measured. */
-export const ELEMENT_OVERHEAD = 120;
 
 const PAYLOAD: PropertyDescriptor = {
   enumerable: true,
@@ -131,7 +130,7 @@ export function bytesOf(version: Pick<Version, 'payload'>): number {
   return version instanceof LargeVersion ? version.bytes : version.payload.length;
 }
 
-/** About what it takes in memory. */
+/** About what it takes in memory, if all of it is there. */
 export function memoryOf(version: Pick<Version, 'payload'>): number {
   if (!(version instanceof LargeVersion)) return version.payload.length;
   return version.bytes + version.collection.elements.size * ELEMENT_OVERHEAD;

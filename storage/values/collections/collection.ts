@@ -42,6 +42,8 @@ const NEWER_STREAM = 4;
 export const HEAD_OF_NEWER_STREAM = 5;
 /** The head of a large one that lies on the disk as its differences from the body of a sibling. */
 export const HEAD_OF_SIBLING = 6;
+/** The head of a large one that lies in pages. Layouts 3 and 5 are of bodies with a row for each element. */
+export const HEAD_OF_PAGES = 7;
 const CONTEXT_ENTRY_BYTES = WRITER_BYTES + 8;
 const OLDEST_AT = 1;
 const FIRST_EXPIRY_AT = OLDEST_AT + 8;

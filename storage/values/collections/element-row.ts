@@ -3,23 +3,17 @@ import type { Version } from '../key-record.js';
 import { flagged, readStamps, STAMPED, STAMPS_BYTES, stampsBytes, writeStamps } from '../stamps.js';
 import { COUNTER, STRING } from '../version-type.js';
 import { fnv1a, WRITER_BYTES, type WriterTable } from '../writers.js';
-import { type Difference, Element, hashOf } from './large-elements.js';
+import { type Difference, Element, hashOf } from './element.js';
 
 const HEAD_BYTES = 4 + 1 + WRITER_BYTES + 8 + 8;
 const COUNTED = 1;
 const GONE = 0xffffffff;
 
 /**
- * An element of a large collection as it lies on the disk and travels: frozen.
+ * An element of a large collection as it travels, and lies in a row of its own in folders before format 4: frozen.
  *
  *     u32 crc32(rest), seeded with the hash of the name | u8 kind | 18 bytes writer | f64 hlc | f64 expireAt | its stamps, if the kind says so | payload
  */
-export function encodeElement(name: string, element: Version, writers: WriterTable): Buffer {
-  const out = Buffer.allocUnsafe(rowBytes(element));
-  writeElement(name, element, writers, out, 0);
-  return out;
-}
-
 function rowBytes(element: Version): number {
   return HEAD_BYTES + stampsBytes(element) + element.payload.length;
 }

@@ -1,77 +1,68 @@
-import type { Stamps, Version } from '../key-record.js';
-import type { VersionType } from '../version-type.js';
-import { fnv1a } from '../writers.js';
-import { ageOf, type ElementMap, elementBytes } from './collection.js';
+import type { Version } from '../key-record.js';
+import type { WriterTable } from '../writers.js';
+import type { ElementMap } from './collection.js';
+import {
+  BY_PLACE,
+  byPlace,
+  bytesIn,
+  type Difference,
+  ELEMENT_OVERHEAD,
+  Element,
+  hashOf,
+  isSame,
+  type Place,
+} from './element.js';
+import { type Signature, SUM, type Sum, signing } from './element-sum.js';
+import { type Ranked, ranked, type ScoreTree, scoreTreeOf, withRanked } from './score-order.js';
 import { SortedTree } from './sorted-tree.js';
+import type { NodeVisitor } from './tree-diff.js';
 
-/** Where an element stands: by a hash of its name, and those of a list, whose names are positions, by the name alone. */
-export interface Place {
-  /** 31 bits; 0 in a list. */
-  readonly hash: number;
-  readonly name: string;
+export type ElementTree = SortedTree<Place, Element>;
+
+/** The body in which a collection is stored, as its elements know it. */
+export interface Home {
+  /** The elements that its pages hold. */
+  readonly saved: LargeElements | undefined;
+  /** The memory of its nodes that have no page, bytes. */
+  readonly unsavedBytes: number;
 }
 
-/** An element of a large collection. */
-export class Element implements Version, Place {
-  /** Few elements have stamps, and the others have no room for them. */
-  declare stamps?: Stamps;
-
-  constructor(
-    readonly name: string,
-    readonly hash: number,
-    readonly writer: number,
-    readonly hlc: number,
-    readonly type: VersionType,
-    readonly expireAt: number,
-    readonly payload: string,
-    stamps?: Stamps,
-  ) {
-    if (stamps !== undefined) this.stamps = stamps;
-  }
+/** Shared by all versions that were made of each other: they share nodes, so they get a home together. */
+interface Lineage {
+  home: Home | undefined;
 }
 
-/** An element that differs; without one it is gone. */
-export interface Difference {
-  readonly name: string;
-  readonly element: Element | undefined;
+/** The members of a sorted set by score. */
+interface Ranking {
+  readonly tree: ScoreTree;
+  /** `Home.saved` when it was made. After the next checkpoint it may name pages that are freed, and is of no use. */
+  readonly base: LargeElements | undefined;
 }
 
-/** What is known of many elements together. */
-export interface Sum {
-  /** That they take in an encoded collection. */
-  readonly bytes: number;
-  /** Changes with every element that comes, goes or changes. */
-  readonly checksum: number;
-  /** The oldest reading, as in `encodeCollection`; 0 where there is no element. */
-  readonly oldest: number;
-  /** The first expiry, Unix ms; 0: none expires. */
-  readonly firstExpiry: number;
-  /** Who has written any of them. */
-  readonly writers: readonly number[];
-}
-
-/** What was derived from elements before so many changes is made anew: that takes as long as to follow them all. */
+/** A ranking from before so many changes is not kept for the sake of a later one. */
 const MOST_CHANGES = 100_000;
 
-/** So many elements are put in one by one, and so are more that have this many others between them. */
+/** So many elements are put in one by one. */
 const FEW = 4;
-const FAR_APART = 32;
+/** Elements whose pages are read together, and then changed before the cache lets go of them. */
+const AT_ONCE = 1024;
 
-type Tree = SortedTree<Place, Element>;
-
-/** The elements of a large collection: immutable, and in a tree, so that a change and its cost do not depend on how many there are. */
+/**
+ * The elements of a large collection: immutable, and in a tree, so that a change and its cost do not depend on how many there are. Once they have a
+ * `home`, most of the tree may be on the disk alone. Whatever looks at elements may then throw `UnreadablePage`.
+ */
 export class LargeElements implements ElementMap {
-  /** See `derived`. */
-  private index: unknown;
+  private ranking: Ranking | undefined = undefined;
   /** Since `origin`. */
   private changes = 0;
   /** `sum.bytes` while no element expires, which follows from each change at once; -1: it is not known, or one does. */
   private plainBytes = -1;
 
-  private constructor(
-    readonly tree: Tree,
+  constructor(
+    public tree: ElementTree,
     readonly areByName: boolean,
-    /** The last ones before these of which somebody has derived something. */
+    private lineage: Lineage = { home: undefined },
+    /** The last ones before these that have a ranking. */
     private origin?: LargeElements,
   ) {}
 
@@ -81,7 +72,16 @@ export class LargeElements implements ElementMap {
   }
 
   static inOrder(elements: readonly Element[], areByName: boolean): LargeElements {
-    return new LargeElements(SortedTree.of(elements, byPlace), areByName);
+    return new LargeElements(SortedTree.of(elements, BY_PLACE), areByName);
+  }
+
+  /** Set by the record store. */
+  get home(): Home | undefined {
+    return this.lineage.home;
+  }
+
+  set home(home: Home) {
+    this.lineage.home = home;
   }
 
   get size(): number {
@@ -101,6 +101,13 @@ export class LargeElements implements ElementMap {
     return this.plainBytes < 0 ? this.sum.firstExpiry : 0;
   }
 
+  /** About the memory that the page cache cannot take back, bytes. */
+  get unsavedBytes(): number {
+    return this.home?.saved === undefined
+      ? this.bytes + this.size * ELEMENT_OVERHEAD
+      : this.home.unsavedBytes;
+  }
+
   get(name: string): Element | undefined {
     return this.tree.get(this.placeOf(name));
   }
@@ -117,38 +124,67 @@ export class LargeElements implements ElementMap {
     for (const element of this.tree) yield [element.name, element];
   }
 
+  /** The elements, without reading the parts of the tree whose sums say that they hold nothing of interest. */
+  where(mayHold: (sum: Sum) => boolean): Iterable<Element> {
+    return this.tree.where(SUM, mayHold);
+  }
+
+  /** Of the elements from one index up to another. */
+  signature(start: number, end: number, writers: WriterTable): Signature {
+    return this.tree.sign(start, end, signing(writers));
+  }
+
+  /** Reads the pages of up to some thousand elements together, which takes a fraction of the time of one after the other. */
+  fetch(names: Iterable<string>): void {
+    if (this.home !== undefined)
+      this.tree.fetch(Array.from(names, (name) => this.placeOf(name)).sort(byPlace));
+  }
+
   with(name: string, version: Version): LargeElements {
     const element = elementOf(name, this.areByName, version);
     return this.exchange(element, element);
   }
 
-  /** Many that lie close together take less time at once than one after the other. */
   withAll(versions: ReadonlyMap<string, Version>): LargeElements {
     if (versions.size === 0) return this;
-    const { size } = versions;
-    if (size <= FEW || (!this.areByName && size * FAR_APART < this.size)) {
-      let next: LargeElements = this;
-      for (const [name, version] of versions) next = next.with(name, version);
-      return next;
-    }
     const all: Element[] = [];
     for (const [name, version] of versions) all.push(elementOf(name, this.areByName, version));
-    return this.next(this.tree.withAll(all.sort(byPlace)), size);
+    return this.withElements(all);
   }
 
+  /** Many that lie close together take less time at once than one after the other. */
+  private withElements(all: Element[]): LargeElements {
+    const { length } = all;
+    let next: LargeElements = this;
+    if (length <= FEW) {
+      for (const element of all) next = next.exchange(element, element);
+      return next;
+    }
+    all.sort(byPlace);
+    for (let at = 0; at < length; at += AT_ONCE) {
+      const some = all.slice(at, at + AT_ONCE);
+      if (this.home !== undefined && !this.areByName) next.tree.fetch(some);
+      next = next.next(next.tree.withAll(some), some.length);
+    }
+    return next;
+  }
+
+  /** Where a name comes twice, a removal counts first and the last element stays. */
   withDifferences(differences: Iterable<Difference>): LargeElements {
-    let kept: LargeElements = this;
+    const gone: string[] = [];
     const written = new Map<string, Element>();
     for (const { name, element } of differences) {
-      if (element === undefined) kept = kept.without(name);
+      if (element === undefined) gone.push(name);
       else written.set(name, element);
     }
-    return kept.withAll(written);
+    return this.withoutAll(gone).withAll(written);
   }
 
-  differencesTo(later: LargeElements): Difference[] {
+  differencesTo(later: LargeElements, visitNode?: NodeVisitor<Place, Element>): Difference[] {
     const differences: Difference[] = [];
-    this.changesTo(later, ({ name }, element) => void differences.push({ name, element }));
+    const visit = (before: Element | undefined, element: Element | undefined): void =>
+      void differences.push({ name: (element ?? before!).name, element });
+    this.tree.compareWith(later.tree, isSame, visit, visitNode);
     return differences;
   }
 
@@ -156,26 +192,60 @@ export class LargeElements implements ElementMap {
     return this.exchange(this.placeOf(name), undefined);
   }
 
+  withoutAll(names: readonly string[]): LargeElements {
+    let kept: LargeElements = this;
+    for (let at = 0; at < names.length; at++) {
+      if (at % AT_ONCE === 0 && names.length > FEW) kept.fetch(names.slice(at, at + AT_ONCE));
+      kept = kept.without(names[at]);
+    }
+    return kept;
+  }
+
   /** Tells which elements are others in `later`, with the new one; undefined: it is gone. */
   changesTo(later: LargeElements, visit: (place: Place, now: Element | undefined) => void): void {
     this.tree.compareWith(later.tree, isSame, (before, now) => visit(now ?? before!, now));
   }
 
-  /**
-   * What somebody needs to have of these elements, such as an index: made once, and from then on changed by each element that comes or goes. It is
-   * immutable, and there is one of them.
-   */
-  derived<T>(make: () => T, change: (old: T, gone: Element | undefined, come: Element | undefined) => T): T {
-    if (this.index !== undefined) return this.index as T;
-    let index = this.origin?.index as T | undefined;
-    if (index === undefined) index = make();
-    else
-      this.origin!.tree.compareWith(this.tree, isSame, (gone, come) => {
-        index = change(index!, gone, come);
-      });
-    this.index = index;
+  /** The members of a sorted set by score. The tree is brought up to date when it is asked for, from the changes since an earlier version. */
+  get scores(): ScoreTree {
+    return this.scoresFrom(this.origin);
+  }
+
+  /** The same, by the differences from `near` if that has a ranking. */
+  scoresFrom(near: LargeElements | undefined): ScoreTree {
+    const base = this.home?.saved;
+    if (this.ranking !== undefined && this.ranking.base === base) return this.ranking.tree;
+    const from = near?.ranking !== undefined && near.ranking.base === base ? near : base;
+    const tree = from?.ranking === undefined ? scoreTreeOf(this.tree) : from.scoresOf(this);
+    this.rankBy(tree, base);
+    return tree;
+  }
+
+  rankBy(tree: ScoreTree | undefined, base: LargeElements | undefined): void {
+    this.ranking = tree && { tree, base };
     this.origin = undefined;
-    return index;
+  }
+
+  /** The same elements, in an object that `shareWith` of this one leaves alone. */
+  copy(): LargeElements {
+    return new LargeElements(this.tree, this.areByName, this.lineage);
+  }
+
+  /** Takes over the tree and the home of the same elements, so that its own pages can go. */
+  shareWith(same: LargeElements): void {
+    this.tree = same.tree;
+    this.lineage = same.lineage;
+    this.rankBy(undefined, undefined);
+  }
+
+  private scoresOf(later: LargeElements): ScoreTree {
+    const gone: Ranked[] = [];
+    const come: Ranked[] = [];
+    this.tree.compareWith(later.tree, isSame, (before, after) => {
+      if (before !== undefined) gone.push(ranked(before));
+      if (after !== undefined) come.push(ranked(after));
+    });
+    return withRanked(this.ranking!.tree, gone, come);
   }
 
   private exchange(place: Place, come: Element | undefined): LargeElements {
@@ -186,11 +256,11 @@ export class LargeElements implements ElementMap {
     return next;
   }
 
-  private next(tree: Tree, changes = 1): LargeElements {
-    const origin = this.index === undefined ? this.origin : this;
+  private next(tree: ElementTree, changes = 1): LargeElements {
+    const origin = this.ranking === undefined ? this.origin : this;
     // What is too old keeps too much in memory.
-    const isOld = origin !== undefined && this.changes > MOST_CHANGES;
-    const next = new LargeElements(tree, this.areByName, isOld ? undefined : origin);
+    const isOld = origin !== this && this.changes > MOST_CHANGES;
+    const next = new LargeElements(tree, this.areByName, this.lineage, isOld ? undefined : origin);
     next.changes = origin === this ? 0 : this.changes + changes;
     return next;
   }
@@ -203,90 +273,4 @@ export class LargeElements implements ElementMap {
 function elementOf(name: string, areByName: boolean, version: Version): Element {
   const { writer, hlc, type, expireAt, payload, stamps } = version;
   return new Element(name, hashOf(name, areByName), writer, hlc, type, expireAt, payload, stamps);
-}
-
-function bytesIn(element: Element | undefined): number {
-  return element === undefined ? 0 : elementBytes(element.name, element);
-}
-
-export function hashOf(name: string, areByName: boolean): number {
-  return areByName ? 0 : fnv1a(name) >>> 1;
-}
-
-function byPlace(a: Place, b: Place): number {
-  if (a.hash !== b.hash) return a.hash - b.hash;
-  return a.name < b.name ? -1 : a.name > b.name ? 1 : 0;
-}
-
-/** A dot names one version for ever; but what readers make of concurrent versions has the dot of one of them. */
-function isSame(a: Element, b: Element): boolean {
-  return a.hlc === b.hlc && a.writer === b.writer && a.payload === b.payload;
-}
-
-function sumOf(elements: readonly Element[]): Sum {
-  let bytes = 0;
-  let checksum = 0;
-  let oldest = 0;
-  let firstExpiry = 0;
-  const writers: number[] = [];
-  for (const element of elements) {
-    const { name, hlc, writer, expireAt } = element;
-    bytes += elementBytes(name, element);
-    checksum = (checksum + Math.imul(hlc | 0, 0x9e3779b1) + Math.floor(hlc / 2 ** 32)) | 0;
-    oldest = least(oldest, ageOf(element));
-    firstExpiry = least(firstExpiry, expireAt);
-    if (writers[0] !== writer && !writers.includes(writer)) writers.push(writer);
-  }
-  return { bytes, checksum, oldest, firstExpiry, writers };
-}
-
-function joined(sums: readonly Sum[]): Sum {
-  let bytes = 0;
-  let checksum = 0;
-  let oldest = 0;
-  let firstExpiry = 0;
-  let { writers } = sums[0];
-  for (const sum of sums) {
-    bytes += sum.bytes;
-    checksum = (checksum + sum.checksum) | 0;
-    oldest = least(oldest, sum.oldest);
-    firstExpiry = least(firstExpiry, sum.firstExpiry);
-    writers = united(writers, sum.writers);
-  }
-  return { bytes, checksum, oldest, firstExpiry, writers };
-}
-
-/** What is known of the others does not depend on `gone`, unless it was the oldest, say. */
-function exchanged(all: Sum, gone: Sum, come: Sum): Sum | undefined {
-  const { writers } = all;
-  const isKept = (writer: number): boolean => writers.length === 1 || come.writers.includes(writer);
-  if (!gone.writers.every(isKept)) return undefined;
-  if (isLost(all.oldest, gone.oldest, come.oldest)) return undefined;
-  if (isLost(all.firstExpiry, gone.firstExpiry, come.firstExpiry)) return undefined;
-  return {
-    bytes: all.bytes - gone.bytes + come.bytes,
-    checksum: (all.checksum - gone.checksum + come.checksum) | 0,
-    oldest: least(all.oldest, come.oldest),
-    firstExpiry: least(all.firstExpiry, come.firstExpiry),
-    writers: united(writers, come.writers),
-  };
-}
-
-function united(some: readonly number[], more: readonly number[]): readonly number[] {
-  let all = some;
-  for (const writer of more) if (all[0] !== writer && !all.includes(writer)) all = [...all, writer];
-  return all;
-}
-
-/** The least of all has gone, and the next one is not known. */
-function isLost(all: number, gone: number, come: number): boolean {
-  return gone !== 0 && gone === all && (come === 0 || come > gone);
-}
-
-const SUM = { ofItems: sumOf, join: joined, exchanged };
-
-/** 0 stands for none. */
-function least(a: number, b: number): number {
-  if (a === 0 || b === 0) return a + b;
-  return a < b ? a : b;
 }

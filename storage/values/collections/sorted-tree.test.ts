@@ -9,7 +9,10 @@ interface Item {
 
 const compare = (a: { readonly key: number }, b: { readonly key: number }) => a.key - b.key;
 const isSame = (a: Item, b: Item) => a.value === b.value;
-const EMPTY = SortedTree.of<{ readonly key: number }, Item>([], compare);
+const EMPTY = SortedTree.of<{ readonly key: number }, Item>([], {
+  compare,
+  weigh: ({ value }) => (value % 7) * 50,
+});
 
 const sum = (items: readonly Item[]) => items.reduce((all, { value }) => all + value, 0);
 const SUM = {
@@ -105,9 +108,12 @@ it('a tree is the ordered set that a plain map says, and tells exactly what a la
 it('one change among a hundred thousand items looks at few of them', () => {
   const items = Array.from({ length: 100_000 }, (_, key) => ({ key, value: 0 }));
   let compared = 0;
-  const tree = SortedTree.of<{ readonly key: number }, Item>(items, (a, b) => {
-    compared++;
-    return a.key - b.key;
+  const tree = SortedTree.of<{ readonly key: number }, Item>(items, {
+    compare: (a, b) => {
+      compared++;
+      return a.key - b.key;
+    },
+    weigh: () => 1,
   });
   const later = tree.without({ key: 70_000 }).with({ key: 12.5, value: 1 });
   const found: (number | undefined)[][] = [];

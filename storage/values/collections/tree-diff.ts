@@ -1,34 +1,47 @@
-import type { Branch, Leaf, Node } from './tree-nodes.js';
+import type { Order } from './tree-edit.js';
+import { childrenOf, isShared, itemsOf, type Node, readAhead } from './tree-nodes.js';
 
-/** Finds the items in which two sorted trees differ. It touches no node that both share: in a large tree each would be a miss of the processor's cache. */
-export class TreeDiff<E> {
+/** Sees each node that only one of two trees has. */
+export type NodeVisitor<K, E extends K> = (node: Node<K, E>, isOfLater: boolean) => void;
+
+/** The children of some branches. */
+interface Level<K, E extends K> {
+  readonly nodes: readonly Node<K, E>[];
+  readonly firsts: readonly K[];
+}
+
+/** Finds the items in which two sorted trees differ. It touches no node that both share: each would be a miss of some cache. */
+export class TreeDiff<K, E extends K> {
   constructor(
-    private readonly compare: (a: E, b: E) => number,
+    private readonly order: Order<K, E>,
     private readonly isSame: (before: E, after: E) => boolean,
     /** Called in the items' order; undefined: there is none on that side. */
     private readonly visit: (before: E | undefined, after: E | undefined) => void,
+    private readonly visitNode?: NodeVisitor<K, E>,
   ) {}
 
-  /** Nodes side by side, of one height on each side, that cover the same range. */
-  ofNodes(old: readonly Node<E>[], young: readonly Node<E>[]): void {
-    const oldHeight = old.length === 0 ? 0 : old[0].height;
-    const youngHeight = young.length === 0 ? 0 : young[0].height;
-    if (oldHeight > youngHeight) this.ofNodes(joined(old, childrenOf), young);
-    else if (oldHeight < youngHeight) this.ofNodes(old, joined(young, childrenOf));
-    else if (oldHeight === 0) this.ofItems(joined(old, itemsOf), joined(young, itemsOf));
-    else this.ofBranches(old, young);
+  ofRoots(old: Node<K, E>, young: Node<K, E>): void {
+    if (!isShared(old, young)) this.ofNodes([old], [young]);
   }
 
-  /** Their children are cut into runs wherever one begins at the same place on both sides. */
-  private ofBranches(oldBranches: readonly Node<E>[], youngBranches: readonly Node<E>[]): void {
-    const old = joined(oldBranches, childrenOf);
-    const young = joined(youngBranches, childrenOf);
-    const oldFirsts = joined(oldBranches, firstsOf);
-    const youngFirsts = joined(youngBranches, firstsOf);
+  /** Nodes side by side, of one height on each side, that cover the same range. */
+  private ofNodes(old: readonly Node<K, E>[], young: readonly Node<K, E>[]): void {
+    const oldHeight = old.length === 0 ? 0 : old[0].height;
+    const youngHeight = young.length === 0 ? 0 : young[0].height;
+    if (oldHeight > youngHeight) this.ofNodes(this.below(old, false).nodes, young);
+    else if (oldHeight < youngHeight) this.ofNodes(old, this.below(young, true).nodes);
+    else if (oldHeight === 0) this.ofItems(this.items(old, false), this.items(young, true));
+    else this.ofLevels(this.below(old, false), this.below(young, true));
+  }
+
+  /** They are cut into runs wherever a node begins at the same place on both sides. */
+  private ofLevels(oldLevel: Level<K, E>, youngLevel: Level<K, E>): void {
+    const { nodes: old, firsts: oldFirsts } = oldLevel;
+    const { nodes: young, firsts: youngFirsts } = youngLevel;
     let i = 0;
     let j = 0;
     while (i < old.length || j < young.length) {
-      if (i < old.length && j < young.length && old[i] === young[j]) {
+      if (i < old.length && j < young.length && isShared(old[i], young[j])) {
         i++;
         j++;
         continue;
@@ -55,28 +68,33 @@ export class TreeDiff<E> {
   }
 
   /** The end of a list comes behind every item. */
-  private orderAt(old: readonly E[], i: number, young: readonly E[], j: number): number {
+  private orderAt(old: readonly K[], i: number, young: readonly K[], j: number): number {
     if (i === old.length) return j === young.length ? 0 : 1;
     if (j === young.length) return -1;
-    return old[i] === young[j] ? 0 : this.compare(old[i], young[j]);
+    return old[i] === young[j] ? 0 : this.order.compare(old[i], young[j]);
   }
-}
 
-function joined<E, T>(nodes: readonly Node<E>[], partsOf: (node: Node<E>) => readonly T[]): readonly T[] {
-  if (nodes.length === 1) return partsOf(nodes[0]);
-  const all: T[] = [];
-  for (const node of nodes) for (const part of partsOf(node)) all.push(part);
-  return all;
-}
+  private below(branches: readonly Node<K, E>[], isOfLater: boolean): Level<K, E> {
+    const nodes: Node<K, E>[] = [];
+    const firsts: K[] = [];
+    for (const one of branches) {
+      this.visitNode?.(one, isOfLater);
+      const children = childrenOf(one);
+      if (branches.length === 1) return { nodes: children, firsts: one.firsts };
+      for (const child of children) nodes.push(child);
+      for (const first of one.firsts) firsts.push(first);
+    }
+    return { nodes, firsts };
+  }
 
-function childrenOf<E>(node: Node<E>): readonly Node<E>[] {
-  return (node as Branch<E>).parts;
-}
-
-function firstsOf<E>(node: Node<E>): readonly E[] {
-  return (node as Branch<E>).firsts;
-}
-
-function itemsOf<E>(node: Node<E>): readonly E[] {
-  return (node as Leaf<E>).parts;
+  private items(leaves: readonly Node<K, E>[], isOfLater: boolean): readonly E[] {
+    const all: E[] = [];
+    for (let i = 0; i < leaves.length; i++) {
+      this.visitNode?.(leaves[i], isOfLater);
+      if (leaves.length === 1) return itemsOf(leaves[i]);
+      readAhead(leaves, i, leaves.length);
+      for (const item of itemsOf(leaves[i])) all.push(item);
+    }
+    return all;
+  }
 }

@@ -1,5 +1,5 @@
 import { expect, it, vi } from 'vitest';
-import { largeSiblings } from '../../../../storage/records/bodies.js';
+import { largeSiblings } from '../../../../storage/records/large-records.js';
 import { QUORUM } from '../../../ring/levels.js';
 import { slotOf } from '../../../ring/slot.js';
 import type { SimSettings } from '../../world/sim-instance.js';

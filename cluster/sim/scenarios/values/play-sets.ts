@@ -1,4 +1,4 @@
-import { LARGE } from '../../../../storage/values/collections/collection-version.js';
+import { useTinyPages } from '../../../../storage/records/tiny-pages.js';
 import { DEFAULT } from '../../../ring/levels.js';
 import { judge } from '../../checks/judgement.js';
 import { Teams } from '../../clients/member-client.js';
@@ -11,7 +11,6 @@ const TROUBLES: Troubles = {
   everyMs: 1500,
 };
 const SECONDS = 20;
-const SOON_LARGE = { above: 150, aboveOfFew: 150, downTo: 60 };
 
 interface Played {
   readonly violations: readonly string[];
@@ -41,13 +40,12 @@ export function playSets(seed: number, settings: Partial<SimSettings>, levels = 
   return { violations: checker.violations, acknowledged: checker.acknowledged };
 }
 
-/** The same where a few members make a set a large one, which lies in rows of its own and travels by its changes. */
+/** The same where a few members make a set a large one, which lies in pages and travels by its changes. */
 export function playLargeSets(seed: number, settings: Partial<SimSettings>, levels = [DEFAULT]): Played {
-  const usual = { ...LARGE };
-  Object.assign(LARGE, SOON_LARGE);
+  const restore = useTinyPages();
   try {
     return playSets(seed, settings, levels);
   } finally {
-    Object.assign(LARGE, usual);
+    restore();
   }
 }

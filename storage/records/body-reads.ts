@@ -1,0 +1,122 @@
+import type { EngineIterator, Entry, Range } from '../engine/index.js';
+import {
+  type CollectionType,
+  decodeElement,
+  decodeHead,
+  type Element,
+  type Head,
+  type KeyRecord,
+  LargeElements,
+  LargeVersion,
+  liesByName,
+  NewRecord,
+  PageWriter,
+  UnreadablePage,
+  unpackDifferences,
+  type Version,
+  type WriterTable,
+} from '../values/index.js';
+import { bodyKey, type DataKey, elementRange, parseElementKey } from './key-layout.js';
+import { PageCache } from './page-cache.js';
+import { PageFile } from './page-file.js';
+import { PagedBody } from './paged-body.js';
+
+/** Where the rows of a body are read. */
+export interface RowSource {
+  iterate(range: Range): Pick<EngineIterator, 'next' | 'close'>;
+}
+
+/** `whole` undefined: some row is missing or damaged. */
+export type BodyRead = (error: Error | null, whole: KeyRecord | undefined) => void;
+
+const ROWS_AT_ONCE = 1000;
+
+/** Reads all rows of a body into memory: those of a snapshot, or the row for each element that folders before format 4 have. */
+export function readWholeBody(
+  rows: RowSource,
+  key: DataKey,
+  record: KeyRecord,
+  head: Version,
+  writers: WriterTable,
+  done: BodyRead,
+): void {
+  const { body, pages } = decodeHead(head, writers);
+  const areByName = liesByName(head.type);
+  const range = elementRange(bodyKey(key, body));
+  if (pages === undefined) {
+    const found: Element[] = [];
+    const visit = ({ key, value }: Entry): boolean => {
+      const { name, place } = parseElementKey(key);
+      const element = decodeElement(name, place, value, writers);
+      return element !== undefined && found.push(element) > 0;
+    };
+    return walk(rows, range, visit, (error, isWhole) =>
+      done(error, isWhole ? withBody(record, LargeElements.inOrder(found, areByName), writers) : undefined),
+    );
+  }
+  const values = new Map<string, Buffer>();
+  const keep = ({ key, value }: Entry): boolean => values.set(key.latin1Slice(), value).size > 0;
+  walk(rows, range, keep, (error) => {
+    if (error !== null) return done(error, undefined);
+    const engine = {
+      getManyNow: (keys: readonly Buffer[]) => keys.map((one) => values.get(one.latin1Slice())),
+    };
+    const cache = new PageCache(() => 0);
+    const disk = { engine, cache, writers, out: new PageWriter(writers), missing: () => {} };
+    const file = new PageFile(disk, key, body);
+    const first = engine.getManyNow(PagedBody.rowsOf(pages).map((row) => file.rowKey(row)));
+    let whole: KeyRecord | undefined;
+    try {
+      const elements = new PagedBody(file, areByName).open(pages, first);
+      whole = elements && withBody(record, LargeElements.inOrder([...elements.tree], areByName), writers);
+    } catch (failure) {
+      if (!(failure instanceof UnreadablePage)) throw failure;
+    }
+    done(null, whole);
+  });
+}
+
+/** The record that heads stand for; undefined: they tell of other elements than the body has. */
+export function withBody(
+  record: KeyRecord,
+  inBody: LargeElements,
+  writers: WriterTable,
+): KeyRecord | undefined {
+  const versions: Version[] = [];
+  for (const version of record.siblings) {
+    const head = decodeHead(version, writers);
+    const elements = elementsOf(head, inBody, writers);
+    if (elements === undefined) return undefined;
+    const { writer, hlc, type, expireAt, stamps } = version;
+    const collection = { context: head.context, elements };
+    versions.push(
+      new LargeVersion(writer, hlc, type as CollectionType, expireAt, collection, writers, stamps),
+    );
+  }
+  return new NewRecord(record.context, versions);
+}
+
+function elementsOf(head: Head, inBody: LargeElements, writers: WriterTable): LargeElements | undefined {
+  const packed = head.differences;
+  const differences = packed.length === 0 ? [] : unpackDifferences(packed, inBody.areByName, writers);
+  const elements = differences && inBody.withDifferences(differences);
+  return elements?.size === head.elements && elements.sum.checksum === head.checksum ? elements : undefined;
+}
+
+/** Ends early, with `isWhole` false, when `visit` returns false. */
+function walk(
+  rows: RowSource,
+  range: Range,
+  visit: (row: Entry) => boolean,
+  done: (error: Error | null, isWhole: boolean) => void,
+): void {
+  const iterator = rows.iterate(range);
+  const step = (): void => {
+    iterator.next(ROWS_AT_ONCE, (error, some, finished) => {
+      const isWhole = error === null && some.every(visit);
+      if (isWhole && !finished) step();
+      else iterator.close(() => done(error, isWhole));
+    });
+  };
+  step();
+}

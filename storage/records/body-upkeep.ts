@@ -1,0 +1,103 @@
+import type { BodyHost, BodyOwner } from './bodies.js';
+import type { DataKey } from './key-layout.js';
+import type { LoadWaiter, RecordCache, RecordEntry } from './record-cache.js';
+
+/** Tests make them smaller. */
+export const UNSAVED = {
+  /** A body whose nodes without a page take less is left alone: they go with its entry, and a load makes them anew from the journal. */
+  leastBytes: 64 * 1024,
+  /** A checkpoint of so much takes some 50 ms. */
+  mostBytes: 20 << 20,
+  /** A body that rests gets a checkpoint if a load would have to make so much anew. */
+  restingBytes: 1 << 20,
+};
+const RESTING_TICKS = 20;
+/** Such nodes of all bodies together may take this share of the cache. */
+const SHARE_OF_CACHE = 1 / 4;
+
+/** The record store, as the upkeep knows it. */
+interface UpkeepHost {
+  readonly committedSeq: number;
+  readonly writeError: Error | null;
+  load(entry: RecordEntry, waiter: LoadWaiter): void;
+}
+
+/** Decides when bodies get their checkpoints, and has a record with a damaged page loaded again, which reports it. */
+export class BodyUpkeep implements BodyHost {
+  /** The entries whose bodies have more than `UNSAVED.leastBytes` without a page. */
+  private readonly unsaved = new Set<RecordEntry>();
+  /** Their next write is a checkpoint. */
+  private readonly due = new WeakSet<BodyOwner>();
+  /** With the number of the damaged body. */
+  private readonly suspects = new Map<RecordEntry, number>();
+
+  constructor(
+    private readonly cache: RecordCache,
+    private readonly store: UpkeepHost,
+    private readonly cacheBytes: () => number,
+    /** Adds the entry's record to the next group commit. */
+    private readonly commit: (entry: RecordEntry) => void,
+  ) {}
+
+  ownerOf({ db, key }: DataKey): BodyOwner | undefined {
+    return this.cache.get(db, key);
+  }
+
+  mostUnsaved(owner: BodyOwner): number {
+    if (this.due.delete(owner)) return 0;
+    const share = (this.cacheBytes() * SHARE_OF_CACHE) / Math.max(1, this.unsaved.size);
+    return Math.max(UNSAVED.leastBytes, Math.min(UNSAVED.mostBytes, share));
+  }
+
+  damaged(owner: BodyOwner): void {
+    this.suspects.set(owner as RecordEntry, owner.body!.id);
+  }
+
+  /** The entry's body was read or written. */
+  changed(entry: RecordEntry): void {
+    this.cache.resize(entry);
+    if (unsavedBytesOf(entry) > UNSAVED.leastBytes) this.unsaved.add(entry);
+    else this.unsaved.delete(entry);
+    // A body of a format before pages had to be read whole.
+    if (entry.record != null && entry.body?.record != null && entry.body.paged === undefined)
+      this.rewrite(entry);
+  }
+
+  tick(): void {
+    for (const [entry, body] of this.suspects) {
+      if (entry.dirtySeq > this.store.committedSeq) continue;
+      this.suspects.delete(entry);
+      if (entry.body?.id !== body || entry.record === undefined) continue;
+      this.cache.forget(entry);
+      this.store.load(entry, { loaded: () => {} });
+    }
+    for (const entry of this.unsaved) {
+      const paged = entry.body?.paged;
+      if (paged !== undefined && ++paged.idleTicks < RESTING_TICKS) continue;
+      // One in a tick: each takes its time.
+      if (this.rest(entry)) return;
+    }
+  }
+
+  /** Before a clean stop. */
+  restAll(): void {
+    for (const entry of this.unsaved) this.rest(entry);
+  }
+
+  /** Returns whether it gets a checkpoint. */
+  private rest(entry: RecordEntry): boolean {
+    this.unsaved.delete(entry);
+    if (entry.record == null || unsavedBytesOf(entry) < UNSAVED.restingBytes) return false;
+    this.due.add(entry);
+    this.rewrite(entry);
+    return true;
+  }
+
+  private rewrite(entry: RecordEntry): void {
+    if (entry.dirtySeq <= this.store.committedSeq && this.store.writeError === null) this.commit(entry);
+  }
+}
+
+function unsavedBytesOf({ body }: RecordEntry): number {
+  return body?.paged?.unsavedBytes ?? 0;
+}

@@ -1,0 +1,138 @@
+import fc from 'fast-check';
+import { afterAll, expect, it } from 'vitest';
+import { collectionOf } from '../values/collections/collection-version.js';
+import type { KeyRecord } from '../values/record.js';
+import { LIST, SET, SORTED_SET } from '../values/version-type.js';
+import { BodyBench, elementsOf } from './bodies.test-support.js';
+import { useTinyPages } from './tiny-pages.js';
+
+afterAll(useTinyPages());
+
+/** A version of the collection, and what it has to hold. */
+interface Known {
+  readonly record: KeyRecord;
+  readonly twin: ReadonlyMap<string, string>;
+}
+
+const changes = fc.array(fc.tuple(fc.nat(150), fc.option(fc.nat(20), { freq: 3 })), { maxLength: 12 });
+const steps = fc.array(
+  fc.oneof(
+    // `back`: it builds on an earlier version, as the other side of a partition does.
+    {
+      weight: 8,
+      arbitrary: fc.record({ do: fc.constant('change'), changes, back: fc.constantFrom(0, 0, 0, 1, 4) }),
+    },
+    { weight: 6, arbitrary: fc.record({ do: fc.constantFrom('turn', 'answer', 'settle', 'rank') }) },
+    {
+      weight: 2,
+      arbitrary: fc.record({ do: fc.constantFrom('reload', 'reclaim', 'fail', 'fail late', 'delete') }),
+    },
+  ),
+  { maxLength: 80, size: 'max' },
+);
+
+class Play {
+  readonly bench = new BodyBench();
+  /** Those that are younger than the grace, the last one put last. */
+  known: Known[] = [];
+  isDeleted = false;
+
+  constructor(type: BodyBench['type']) {
+    this.bench.type = type;
+    const twin = new Map(Array.from({ length: 40 }, (_, i) => [`kept ${i}`, `${i % 7}`]));
+    this.put({ record: this.bench.changed(null, Object.fromEntries(twin)), twin });
+  }
+
+  put(next: Known | null): void {
+    this.bench.putAt(0, 'key', next?.record ?? null);
+    this.isDeleted = next === null;
+    if (next !== null) this.known.push(next);
+  }
+
+  change(pairs: readonly (readonly [number, number | null])[], back: number): void {
+    const from = this.known.at(-1 - back) ?? this.known.at(-1)!;
+    const edits = Object.fromEntries(pairs.map(([name, to]) => [`m${name}`, to === null ? null : `${to}`]));
+    const twin = new Map(from.twin);
+    for (const [name, to] of Object.entries(edits)) to === null ? twin.delete(name) : twin.set(name, to);
+    this.put({ record: this.bench.changed(from.record, edits), twin });
+  }
+
+  /** A write fails, perhaps after it has reached the disk, while the next one gathers. */
+  fail(isLate: boolean): void {
+    const { bench } = this;
+    bench.settle();
+    this.change(
+      [
+        [1, 1],
+        [50, 2],
+        [99, 3],
+      ],
+      0,
+    );
+    bench.writeFailure = new Error('full');
+    bench.failsLate = isLate;
+    bench.endTurn();
+    this.change([[2, 2]], isLate ? 1 : 0);
+    bench.answer();
+    bench.writeFailure = null;
+    bench.settle();
+  }
+
+  /** Only the version on the disk is left. */
+  forgetOld(isReloaded: boolean): void {
+    if (this.isDeleted) this.change([], 0);
+    this.bench.settle();
+    const last = this.known.at(-1)!;
+    this.known = [isReloaded ? { ...last, record: this.bench.stored('key')! } : last];
+  }
+
+  check({ record, twin }: Known): void {
+    const { elements } = collectionOf(record.siblings[0], this.bench.writers);
+    expect(new Map([...elements].map(([name, { payload }]) => [name, payload]))).toEqual(twin);
+    if (this.bench.type !== SORTED_SET) return;
+    const ranked = [...twin].map(([name, score]) => ({ score: Number(score), name }));
+    ranked.sort((a, b) => a.score - b.score || (a.name < b.name ? -1 : 1));
+    expect([...elementsOf(record)!.scores]).toEqual(ranked);
+  }
+}
+
+it.each([SET, LIST, SORTED_SET] as const)(
+  'all recent versions of a paged collection hold their elements, and no row is left over: type %i',
+  (type) => {
+    fc.assert(
+      fc.property(steps, (all) => {
+        const play = new Play(type);
+        const { bench } = play;
+        let hasFailed = false;
+        for (const step of all) {
+          if (step.do === 'change') play.change(step.changes, step.back);
+          else if (step.do === 'turn') bench.endTurn();
+          else if (step.do === 'answer') bench.answer();
+          else if (step.do === 'settle') bench.settle();
+          else if (step.do === 'rank') play.check(play.known.at(-1)!);
+          else if (step.do === 'delete') play.put(null);
+          else if (step.do === 'reload') play.forgetOld(true);
+          else if (step.do === 'reclaim') {
+            play.forgetOld(false);
+            bench.reclaim();
+          } else play.fail(step.do === 'fail late');
+          hasFailed ||= step.do === 'fail late';
+        }
+        for (const one of play.known.slice(-5)) play.check(one);
+        play.forgetOld(false);
+        bench.syncMode = 'always';
+        play.change([], 0);
+        bench.reclaim();
+        play.check(play.known[1]);
+        const restarted = new BodyBench(undefined, bench.diskAfterPowerLoss());
+        restarted.store.bodies.reclaimer.scan();
+        restarted.reclaim();
+        play.check({ ...play.known[1], record: restarted.stored('key')! });
+        // A failed write that reached the disk may leave rows, until the body is dropped.
+        if (!hasFailed) expect(bench.rows()).toHaveLength(bench.rowsNeeded('key'));
+        expect(bench.store.counters.corrupt).toBe(0);
+      }),
+      { numRuns: 40 },
+    );
+  },
+);

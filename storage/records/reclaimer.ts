@@ -1,0 +1,191 @@
+import type { Done, EngineIterator, Range, StorageEngine } from '../engine/index.js';
+import { checked, uncheckedBody } from './checked-row.js';
+import { droppedRange, elementRange, pageKey, parseDroppedKey } from './key-layout.js';
+
+/** Tests make it shorter. */
+export const GRACE = {
+  /** Rows stay for so many ticks after they were freed: requests under way still read older versions of a collection. */
+  ticks: 300,
+};
+/** Rows that go with one group commit. */
+const ROWS_AT_ONCE = 1024;
+/** Marks that are read together. */
+const MARKS_AT_ONCE = 64;
+/** What an earlier run has left is looked for when a body is first used, or after so many ticks. */
+const SCAN_TICK = 1200;
+const ROW_BYTES = 6;
+const EMPTY = Buffer.alloc(0);
+
+/** The record store, as the reclaimer knows it. */
+export interface ReclaimHost {
+  putRow(key: Buffer, value: null): void;
+  whenSettled(run: Done): void;
+}
+
+/** A row that says which rows of a body are to be deleted. It is written in the batch that frees them, and deleted with the last of them. */
+export interface Mark {
+  readonly key: Buffer;
+  readonly body: number;
+  /** The tick at which it was queued. */
+  readonly since: number;
+  /** `taken back`: a record names the body again. */
+  state: 'waiting' | 'begun' | 'taken back';
+}
+
+interface Hold {
+  readonly since: number;
+}
+
+/** The value of a mark for these rows; without a list, for all rows of the body. */
+export function markValue(rows?: readonly number[]): Buffer {
+  if (rows === undefined) return EMPTY;
+  const bytes = Buffer.allocUnsafe(rows.length * ROW_BYTES);
+  for (const [i, row] of rows.entries()) bytes.writeUIntBE(row, i * ROW_BYTES, ROW_BYTES);
+  return checked(bytes);
+}
+
+/**
+ * Deletes freed pages and dropped bodies, some rows with each group commit, so that a million of them hold nobody up.
+ *
+ * Promise: a version of a collection stays readable for `GRACE.ticks` after it was replaced, and for as long as a `hold` lasts that was taken in that
+ * time.
+ */
+export class Reclaimer {
+  private ticks = 0;
+  private isScanned = false;
+  private isBusy = false;
+  /** The oldest first. */
+  private readonly queue = new Set<Mark>();
+  /** Due, and kept back by a hold. */
+  private held: Mark[] = [];
+  private readonly holds = new Map<number, Set<Hold>>();
+
+  constructor(
+    private readonly engine: StorageEngine,
+    private readonly host: ReclaimHost,
+  ) {}
+
+  /** Marks that wait. */
+  get size(): number {
+    return this.queue.size + this.held.length;
+  }
+
+  /** Of a mark that is in the log. */
+  add(key: Buffer, body: number): Mark {
+    const mark: Mark = { key, body, since: this.ticks, state: 'waiting' };
+    this.queue.add(mark);
+    return mark;
+  }
+
+  /** Keeps the versions of the body that are readable now, until the returned function is called. */
+  hold(body: number): () => void {
+    const hold = { since: this.ticks };
+    const holds = this.holds.get(body) ?? new Set();
+    this.holds.set(body, holds.add(hold));
+    return () => {
+      if (holds.delete(hold) && holds.size === 0) this.holds.delete(body);
+    };
+  }
+
+  tick(): void {
+    if (++this.ticks >= SCAN_TICK) this.scan();
+    if (!this.isBusy) this.next(this.held.splice(0));
+  }
+
+  /** Finds the marks of earlier runs, once. It must be called before this run writes one: a mark of its own may be of a body that is being filled. */
+  scan(): void {
+    if (this.isScanned) return;
+    this.isScanned = true;
+    const found = (key: Buffer): void => void this.add(Buffer.from(key), parseDroppedKey(key).body);
+    this.walk(
+      droppedRange(),
+      found,
+      (goOn) => goOn(null),
+      () => {},
+    );
+  }
+
+  /** `first`: marks that are older than the queue. */
+  private next(first: readonly Mark[] = []): void {
+    const due: Mark[] = [];
+    const take = (mark: Mark): void => {
+      if (mark.state === 'taken back') return;
+      if (due.length >= MARKS_AT_ONCE || this.isHeld(mark)) this.held.push(mark);
+      else due.push(mark);
+    };
+    first.forEach(take);
+    for (const mark of this.queue) {
+      if (mark.since + GRACE.ticks > this.ticks || due.length >= MARKS_AT_ONCE) break;
+      this.queue.delete(mark);
+      take(mark);
+    }
+    this.isBusy = due.length > 0;
+    if (!this.isBusy) return;
+    // A record that takes a body back may have been put, and not be written yet.
+    this.host.whenSettled((failure) => {
+      if (failure !== null) return this.retry(due);
+      const keys = due.map(({ key }) => key);
+      this.engine.getMany(keys, (error, values) => (error ? this.retry(due) : this.clear(due, values, 0, 0)));
+    });
+  }
+
+  private isHeld({ body, since }: Mark): boolean {
+    const oldest = this.holds.get(body)?.values().next().value;
+    return oldest !== undefined && oldest.since <= since + GRACE.ticks;
+  }
+
+  private retry(marks: readonly Mark[]): void {
+    for (const mark of marks) this.queue.add(Object.assign(mark, { since: this.ticks }));
+    this.isBusy = false;
+  }
+
+  /** Goes on with the mark `at`, of whose list `from` bytes are done. */
+  private clear(
+    marks: readonly Mark[],
+    values: readonly (Buffer | undefined)[],
+    at: number,
+    from: number,
+  ): void {
+    const goOn = (mark: number, offset: number) => (error: Error | null) =>
+      error === null ? this.clear(marks, values, mark, offset) : this.retry(marks.slice(at));
+    let room = ROWS_AT_ONCE;
+    for (let i = at, done = from; i < marks.length; i++, done = 0) {
+      const [mark, value] = [marks[i], values[i]];
+      if (mark.state === 'taken back' || value === undefined) continue;
+      mark.state = 'begun';
+      const { prefix } = parseDroppedKey(mark.key);
+      // Only the mark of a whole body can be empty: the others have longer keys.
+      if (value.length === 0 && mark.key.length === prefix.length + 1)
+        return this.clearAll(mark, prefix, goOn(i + 1, 0));
+      const list = uncheckedBody(value) ?? EMPTY;
+      for (; done < list.length; done += ROW_BYTES) {
+        if (room-- === 0) return this.host.whenSettled(goOn(i, done));
+        this.host.putRow(pageKey(prefix, list.readUIntBE(done, ROW_BYTES)), null);
+      }
+      this.host.putRow(mark.key, null);
+    }
+    this.host.whenSettled((error) => (error === null ? this.next() : this.retry(marks)));
+  }
+
+  private clearAll(mark: Mark, prefix: Buffer, done: Done): void {
+    const end = (error: Error | null): void => {
+      if (error === null) this.host.putRow(mark.key, null);
+      done(error);
+    };
+    const remove = (key: Buffer): void => void this.host.putRow(key, null);
+    this.walk(elementRange(prefix), remove, (goOn) => this.host.whenSettled(goOn), end);
+  }
+
+  private walk(range: Range, visit: (key: Buffer) => void, pause: (goOn: Done) => void, done: Done): void {
+    const iterator: EngineIterator = this.engine.iterate({ ...range, keysOnly: true });
+    const step = (failure: Error | null): void => {
+      if (failure !== null) return iterator.close(() => done(failure));
+      iterator.next(ROWS_AT_ONCE, (error, rows, finished) => {
+        for (const { key } of rows) visit(key);
+        if (error !== null || finished) iterator.close(() => done(error));
+        else pause(step);
+      });
+    };
+    step(null);
+  }
+}

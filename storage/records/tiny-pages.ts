@@ -1,0 +1,25 @@
+import { LARGE, NODES } from '../values/index.js';
+import { UNSAVED } from './body-upkeep.js';
+import { PAGE_CACHE } from './page-cache.js';
+import { JOURNAL } from './paged-body.js';
+import { GRACE } from './reclaimer.js';
+
+/**
+ * For tests and the simulator: a few elements make a collection large, its tree is deep, checkpoints are frequent, and only a few pages stay in memory.
+ * It holds for the whole process, until the returned function is called.
+ */
+export function useTinyPages(): () => void {
+  const bounds: readonly (readonly [object, object])[] = [
+    [LARGE, { above: 150, aboveOfFew: 150, downTo: 60 }],
+    [NODES, { most: 4, leafBytes: 200 }],
+    [JOURNAL, { leastChanges: 3, mostChanges: 12, mostRows: 8 }],
+    [UNSAVED, { leastBytes: 2000, mostBytes: 20_000, restingBytes: 3000 }],
+    [PAGE_CACHE, { mostBytes: 4000 }],
+    [GRACE, { ticks: 100 }],
+  ];
+  const usual = bounds.map(([bound]) => ({ ...bound }));
+  for (const [bound, tiny] of bounds) Object.assign(bound, tiny);
+  return () => {
+    for (const [i, [bound]] of bounds.entries()) Object.assign(bound, usual[i]);
+  };
+}

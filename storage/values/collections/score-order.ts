@@ -1,0 +1,54 @@
+import { counterText } from '../counter.js';
+import { COUNTER } from '../version-type.js';
+import type { Element } from './element.js';
+import { SortedTree } from './sorted-tree.js';
+import type { Order } from './tree-edit.js';
+
+/** A member of a sorted set in its second tree. */
+export interface Ranked {
+  readonly score: number;
+  readonly name: string;
+}
+
+export type ScoreTree = SortedTree<Ranked, Ranked>;
+
+/** Members whose pages are read together. */
+const AT_ONCE = 256;
+
+export const BY_SCORE: Order<Ranked, Ranked> = { compare: byScore, weigh: ({ name }) => name.length + 9 };
+
+function byScore(a: Ranked, b: Ranked): number {
+  if (a.score !== b.score) return a.score < b.score ? -1 : 1;
+  return a.name < b.name ? -1 : a.name > b.name ? 1 : 0;
+}
+
+/** A score is stored as a decimal number, `inf` or `-inf`. */
+export function ranked({ name, type, payload }: Element): Ranked {
+  const text = type === COUNTER ? counterText(payload) : payload;
+  const score = Number(text);
+  if (!Number.isNaN(score)) return { score, name };
+  return { score: text.startsWith('-') ? Number.NEGATIVE_INFINITY : Number.POSITIVE_INFINITY, name };
+}
+
+export function scoreTreeOf(elements: Iterable<Element>): ScoreTree {
+  return SortedTree.of(Array.from(elements, ranked).sort(byScore), BY_SCORE);
+}
+
+/** It sorts both lists. */
+export function withRanked(before: ScoreTree, gone: Ranked[], come: Ranked[]): ScoreTree {
+  let tree = before;
+  gone.sort(byScore);
+  for (let at = 0; at < gone.length; at += AT_ONCE) {
+    const some = gone.slice(at, at + AT_ONCE);
+    if (some.length > 1) tree.fetch(some);
+    for (const one of some) tree = tree.without(one);
+  }
+  if (come.length === 1) return tree.with(come[0]);
+  come.sort(byScore);
+  for (let at = 0; at < come.length; at += AT_ONCE) {
+    const some = come.slice(at, at + AT_ONCE);
+    tree.fetch(some);
+    tree = tree.withAll(some);
+  }
+  return tree;
+}

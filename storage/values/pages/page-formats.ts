@@ -1,0 +1,160 @@
+import {
+  BY_PLACE,
+  type Difference,
+  ELEMENT_OVERHEAD,
+  Element,
+  hashOf,
+  type Place,
+} from '../collections/element.js';
+import { SUM, type Sum, signing } from '../collections/element-sum.js';
+import { BY_SCORE, type Ranked } from '../collections/score-order.js';
+import { measured, signed } from '../collections/sorted-tree.js';
+import type { Order } from '../collections/tree-edit.js';
+import type { Node } from '../collections/tree-nodes.js';
+import { COUNTER, STRING } from '../version-type.js';
+import type { PageReader, PageWriter } from './page-bytes.js';
+
+/** How the nodes of one kind of tree lie in pages: see `tree-pages.ts`. */
+export interface PageFormat<K, E extends K> {
+  readonly order: Order<K, E>;
+  /** The memory of an item beside its weight, and of a child's stub beside its name, bytes. */
+  readonly itemOverhead: number;
+  readonly childOverhead: number;
+  /** The key alone: a stub must not keep a value in memory. */
+  keyOf(key: K): K & { readonly name: string };
+  writeItem(item: E, out: PageWriter): void;
+  readItem(from: PageReader): E;
+  /** What the stub of a child knows beside its size. */
+  writeStub(child: Node<K, E>, out: PageWriter): void;
+  readStub(child: Node<K, E>, from: PageReader): void;
+}
+
+// Bits of an element's kind.
+const COUNTED = 1;
+const EXPIRES = 2;
+const STAMPED = 4;
+
+/** The elements of a list or stream, and those of other collections. */
+export const IN_NAME_ORDER = elementPages(true);
+export const IN_HASH_ORDER = elementPages(false);
+
+/**
+ * Frozen:
+ *
+ *     item:  name | kind | writer | f64 hlc | f64 expireAt, if it has one | payload | three f64 stamps, if it has any
+ *     stub:  first name | bytes | i32 checksum | f64 oldest | f64 newest | f64 first expiry | writers, and each of them | two i32 of the signature
+ */
+function elementPages(areByName: boolean): PageFormat<Place, Element> {
+  return {
+    order: BY_PLACE,
+    itemOverhead: ELEMENT_OVERHEAD,
+    childOverhead: 420,
+    keyOf: ({ name, hash }) => ({ name, hash }),
+    writeItem: writeElement,
+    readItem: (from) => readElement(from, areByName),
+    writeStub(child, out) {
+      out.text(child.first.name);
+      writeSum(measured(child, SUM), out);
+      for (const half of signed(child, 0, child.size, signing(out.writers))) out.i32(half | 0);
+    },
+    readStub(child, from) {
+      const name = from.text();
+      child.first = { name, hash: hashOf(name, areByName) };
+      child.measured = readSum(from);
+      child.signed = [from.i32() >>> 0, from.i32() >>> 0];
+    },
+  };
+}
+
+/** The second tree of a sorted set. Frozen: an item, and the stub that begins with it, are `f64 score | name`. */
+export const IN_SCORE_ORDER: PageFormat<Ranked, Ranked> = {
+  order: BY_SCORE,
+  itemOverhead: 80,
+  childOverhead: 230,
+  keyOf: (key) => key,
+  writeItem: writeRanked,
+  readItem: readRanked,
+  writeStub: (child, out) => writeRanked(child.first, out),
+  readStub(child, from) {
+    child.first = readRanked(from);
+  },
+};
+
+/** A row of the journal. Frozen: the number of differences, and for each 0 and a name that is gone, or 1 and an item. */
+export function writeJournal(differences: readonly Difference[], out: PageWriter): void {
+  out.count(differences.length);
+  for (const { name, element } of differences) {
+    out.count(element === undefined ? 0 : 1);
+    if (element === undefined) out.text(name);
+    else writeElement(element, out);
+  }
+}
+
+export function readJournal(from: PageReader, areByName: boolean): Difference[] {
+  return Array.from({ length: from.count() }, () => {
+    if (from.count() === 0) return { name: from.text(), element: undefined };
+    const element = readElement(from, areByName);
+    return { name: element.name, element };
+  });
+}
+
+function writeElement(
+  { name, type, writer, hlc, expireAt, payload, stamps }: Element,
+  out: PageWriter,
+): void {
+  out.text(name);
+  out.count((type === COUNTER ? COUNTED : 0) | (expireAt === 0 ? 0 : EXPIRES) | (stamps ? STAMPED : 0));
+  out.writer(writer);
+  out.f64(hlc);
+  if (expireAt !== 0) out.f64(expireAt);
+  out.text(payload);
+  if (stamps === undefined) return;
+  out.f64(stamps.begunAt);
+  out.f64(stamps.valueAt);
+  out.f64(stamps.expirySetAt);
+}
+
+function readElement(from: PageReader, areByName: boolean): Element {
+  const name = from.text();
+  const kind = from.count();
+  const writer = from.writer();
+  const hlc = from.f64();
+  const expireAt = (kind & EXPIRES) === 0 ? 0 : from.f64();
+  const payload = from.text();
+  const stamps =
+    (kind & STAMPED) === 0
+      ? undefined
+      : { begunAt: from.f64(), valueAt: from.f64(), expirySetAt: from.f64() };
+  const type = (kind & COUNTED) === 0 ? STRING : COUNTER;
+  return new Element(name, hashOf(name, areByName), writer, hlc, type, expireAt, payload, stamps);
+}
+
+function writeSum({ bytes, checksum, oldest, newest, firstExpiry, writers }: Sum, out: PageWriter): void {
+  out.count(bytes);
+  out.i32(checksum);
+  out.f64(oldest);
+  out.f64(newest);
+  out.f64(firstExpiry);
+  out.count(writers.length);
+  for (const writer of writers) out.writer(writer);
+}
+
+function readSum(from: PageReader): Sum {
+  const bytes = from.count();
+  const checksum = from.i32();
+  const oldest = from.f64();
+  const newest = from.f64();
+  const firstExpiry = from.f64();
+  const writers = new Array<number>(from.count());
+  for (let i = 0; i < writers.length; i++) writers[i] = from.writer();
+  return { bytes, checksum, oldest, newest, firstExpiry, writers };
+}
+
+function writeRanked({ score, name }: Ranked, out: PageWriter): void {
+  out.f64(score);
+  out.text(name);
+}
+
+function readRanked(from: PageReader): Ranked {
+  return { score: from.f64(), name: from.text() };
+}
