@@ -4,7 +4,11 @@ import { runCommandLine } from './process/cli.js';
 
 // Each command loads only what it needs: probes run `ringkv health` every few seconds.
 const actions: Actions = {
-  server: async (flags) => (await import('./run-server.js')).runServer(flags),
+  server: async (flags) => {
+    // The thread starts while the rest is loaded.
+    (await import('../storage/engine/rocks-thread.js')).rocksThread();
+    return (await import('./run-server.js')).runServer(flags);
+  },
   cluster: async (options, flags) =>
     (await import('./process/cluster-launcher.js')).runCluster(options, flags),
   health: async (node) => (await import('./process/healthcheck.js')).checkHealth(node),

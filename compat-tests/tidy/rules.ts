@@ -18,6 +18,7 @@ const ENTRANCES = new Set([
   'compat-tests/suites/run.ts',
   'compat-tests/suites/server-node.ts',
   'storage/engine/copy-binaries.ts',
+  'storage/engine/rocks-worker.ts',
   'compat-tests/programs/run.ts',
   'cluster/sim/main.ts',
   'cluster/sim/cli/worker.ts',
@@ -41,7 +42,7 @@ const MAY_IMPORT: readonly (readonly [room: RegExp, allowed: RegExp])[] = [
   [/^storage\/values\//, /^(storage\/values\/|murmurhash$|node:(zlib|buffer)$)/],
   [
     /^storage\//,
-    /^(storage\/|rocksdb$|detect-libc$|murmurhash$|node:(fs|fs\/promises|path|zlib|buffer|module|os|url)$)/,
+    /^(storage\/|rocksdb$|detect-libc$|murmurhash$|node:(fs|fs\/promises|path|zlib|buffer|module|os|url|v8|worker_threads)$)/,
   ],
   [
     /^cluster\/transport\//,

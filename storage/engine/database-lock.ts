@@ -20,7 +20,7 @@ export async function isOpenElsewhere(databasePath: string): Promise<boolean> {
   await mkdir(probe);
   try {
     await symlink(lock, join(probe, LOCK));
-    const rocks = loadRocksdb();
+    const { rocks } = loadRocksdb();
     const error = await new Promise<Error | null>((done) => {
       rocks.db_open(rocks.db_init(), probe, { createIfMissing: false }, done);
     });

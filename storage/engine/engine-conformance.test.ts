@@ -12,6 +12,7 @@ import {
   type Op,
   removeRoot,
   rocks,
+  text,
   write,
 } from './engine.test-support.js';
 
@@ -155,6 +156,57 @@ describe.each([
     });
   });
 
+  describe('getManyNow', () => {
+    const getManyNow = (...keys: string[]): (string | undefined)[] =>
+      engine.getManyNow(keys.map(bytes)).map(text);
+
+    it('sees what was stored before a start, and every batch that is done', async () => {
+      await write(
+        engine,
+        ['a', 'b', 'c'].map((key): Op => [key, 'old']),
+      );
+      engine = await kind.reopen(engine);
+      await write(engine, [
+        ['b', null],
+        ['c', ''],
+        ['d', 'new'],
+      ]);
+      expect(getManyNow('d', 'a', 'never', 'b', 'c', 'a')).toEqual([
+        'new',
+        'old',
+        undefined,
+        undefined,
+        '',
+        'old',
+      ]);
+      expect(getManyNow()).toEqual([]);
+    });
+
+    it.each([
+      [2000, 3],
+      [2000, 1500],
+      [300_000, 3],
+    ])('gives values of %i bytes, %i at once, that later reads leave alone', async (length, count) => {
+      const rows = Array.from({ length: count }, (_, i): Op => [`key ${i}`, `${i}`.padEnd(length + i, '.')]);
+      await write(engine, rows);
+      engine = await kind.reopen(engine);
+      const values = engine.getManyNow(rows.map(([key]) => bytes(key)));
+      getManyNow('key 2', 'key 1');
+      expect(values.findIndex((value, i) => text(value) !== rows[i][1])).toBe(-1);
+    });
+
+    it('leaves the calls that are under way to their callbacks', async () => {
+      await write(engine, [['a', '1']]);
+      const others = Promise.all([
+        getMany(engine, 'a'),
+        all(engine, 'a', 'b'),
+        write(engine, [['b', '2']], true),
+      ]);
+      expect(getManyNow('a')).toEqual(['1']);
+      expect(await others).toEqual([['1'], ['a=1'], undefined]);
+    });
+  });
+
   it('answers with an error once it is closed', async () => {
     const batch = engine.batch();
     batch.put(bytes('a'), bytes('1'));
@@ -163,6 +215,7 @@ describe.each([
     await expect(write(engine, [['a', '1']])).rejects.toThrow('closed');
     await expect(new Promise((_, reject) => batch.write(true, reject))).rejects.toThrow('closed');
     await expect(getMany(engine, 'a')).rejects.toThrow('closed');
+    expect(() => engine.getManyNow([bytes('a')])).toThrow('closed');
     const iterator = engine.iterate({ from: bytes('a'), to: bytes('z') });
     await expect(next(iterator, 1)).rejects.toThrow('closed');
     await close(iterator);

@@ -5,7 +5,7 @@ import type { Done, EngineIterator, EngineStats, Range, StorageEngine, WriteBatc
 import { SYSTEM_CLOCK } from './log-clock.js';
 import { copyRows, LogFrame, type LoggedRow, Slabs } from './log-frame.js';
 import { MergedIterator } from './merged-iterator.js';
-import { CLOSED } from './rocks-iterator.js';
+import { CLOSED } from './rocks-calls.js';
 
 /** What the log lacked at a start, until that was made up for. Behind all rows but one. */
 const MISSING_ROW = Buffer.concat([Buffer.alloc(15, 0xff), Buffer.alloc(1, 0xfe)]);

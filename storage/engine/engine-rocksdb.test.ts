@@ -4,10 +4,10 @@ import { join } from 'node:path';
 import { afterEach, beforeEach, expect, it, vi } from 'vitest';
 import type { DroppedLog } from './dropped-log.js';
 import { isClosed, isCorruption } from './engine.js';
-import { all, bytes, close, next, write } from './engine.test-support.js';
+import { all, bytes, close, next, text, write } from './engine.test-support.js';
 import { openTablesFor, RocksEngine } from './engine-rocksdb.js';
 import { HeldIterator } from './rocks-iterator.js';
-import { loadRocksdb } from './rocksdb-binding.js';
+import { rocksThread } from './rocks-thread.js';
 
 let folder: string;
 beforeEach(async () => {
@@ -149,7 +149,10 @@ it('tells of a damaged table: of what it cannot read, and that it cannot merge i
     });
   }
   expect([...errors]).toEqual([expect.stringContaining('block checksum mismatch')]);
-  expect(new Set(failures)).toEqual(errors);
+  expect(new Set(failures.splice(0))).toEqual(errors);
+  const keys = Array.from({ length: 1000 }, (_, i) => bytes(key(i * 20)));
+  expect(() => engine.getManyNow(keys)).toThrow([...errors][0]);
+  expect(failures).toEqual([...errors]);
   expect(engine.health().backgroundErrors).toBe(0);
   for (let i = 0; i < 60 && engine.health().backgroundErrors === 0; i++)
     await write(engine, rows((i * 1000) % 20_000, ((i * 1000) % 20_000) + 1000));
@@ -206,11 +209,10 @@ it('tells a torn end from that', async () => {
 
 /** The next write is written, and the disk cannot sync it. */
 function failNextSync(): void {
-  const rocks = loadRocksdb();
-  const { batch_write } = rocks;
-  vi.spyOn(rocks, 'batch_write').mockImplementationOnce((batch, options, done) =>
-    batch_write(batch, options, () =>
-      done(new Error(`IO error: While fdatasync: ${folder}/000004.log: Input/output error`)),
+  const thread = rocksThread();
+  vi.spyOn(thread, 'call').mockImplementationOnce((database, write, done) =>
+    thread.call(database, write, () =>
+      done?.(new Error(`IO error: While fdatasync: ${folder}/000004.log: Input/output error`), {}),
     ),
   );
 }
@@ -222,6 +224,26 @@ it('takes writes again after one that could not be synced', async () => {
   await expect(write(engine, [['a', 'refused']], true)).rejects.toThrow('Input/output error');
   await write(engine, [['a', 'taken']], true);
   expect(await all(engine, 'a', 'c')).toEqual(['a=taken']);
+  await engine.close();
+});
+
+it('answers a blocking read while it is opened anew', async () => {
+  const reads: (string | undefined)[] = [];
+  const read = (): void => void reads.push(text(engine.getManyNow([bytes('a')])[0]));
+  const engine = new RocksEngine(folder, undefined, {
+    failed: () => {},
+    lostSome: () => {},
+    closing: () => {
+      if (reads.length === 0) process.nextTick(read);
+      return () => void (reads.length === 1 && read());
+    },
+  });
+  await engine.open();
+  await write(engine, [['a', '1']]);
+  failNextSync();
+  await expect(write(engine, [['b', 'refused']], true)).rejects.toThrow('Input/output error');
+  await write(engine, [['b', 'taken']]);
+  expect(reads).toEqual(['1', '1']);
   await engine.close();
 });
 

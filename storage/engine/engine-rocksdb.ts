@@ -2,11 +2,13 @@ import { existsSync, mkdirSync, readdirSync, statfsSync, statSync } from 'node:f
 import { join } from 'node:path';
 import { type DroppedLog, droppedLog, forgetEvents } from './dropped-log.js';
 import type { Done, EngineIterator, EngineStats, Range, StorageEngine, WriteBatch } from './engine.js';
-import { CLOSED, ClosedIterator, HeldIterator, RocksIterator } from './rocks-iterator.js';
-import { loadRocksdb, type RocksBinding } from './rocksdb-binding.js';
+import { memoryOf, type Packed, Packer, pack, unpack } from './packed-buffers.js';
+import { type Call, CLOSED } from './rocks-calls.js';
+import { ClosedIterator, HeldIterator, RocksIterator } from './rocks-iterator.js';
+import { type Replied, rocksThread } from './rocks-thread.js';
+import { loadRocksdb } from './rocksdb-binding.js';
 import { figuresIn } from './rocksdb-tables.js';
 import { syncFolder } from './sync-folder.js';
-import { markLogEnds } from './torn-log.js';
 import { WriteGate } from './write-gate.js';
 
 export interface RocksOptions {
@@ -63,10 +65,12 @@ const NOBODY: EngineWatch = { failed: () => {}, lostSome: () => {}, closing: () 
 /** Bytes an iterator fetches ahead in one trip to the thread pool. */
 const ITERATOR_BYTES = 64 * 1024;
 
-/** RocksDB through npm `rocksdb`. See `engine.ts` for what it promises. */
+/** RocksDB through npm `rocksdb`, in a thread of its own. See `engine.ts` for what it promises. */
 export class RocksEngine implements StorageEngine {
-  private rocks!: RocksBinding;
-  private db: unknown;
+  private readonly thread = rocksThread();
+  private readonly id = this.thread.newNumber();
+  /** Memory for the rows of a batch, which both threads see; null while a batch has it. */
+  private batchRoom: Buffer | null = null;
   private isOpen = false;
   /** What the log lacked when this was opened, or at an open before, unless `forgetDropped` was called since. */
   dropped: DroppedLog | null = null;
@@ -79,8 +83,6 @@ export class RocksEngine implements StorageEngine {
   /** It was closed to be mended, and did not open again yet. */
   private down: Error | null = null;
   private mendAfterMs = 0;
-  /** A write has failed since the database was opened: see `markLogEnds`. */
-  private cutLogs: (() => void) | null = null;
   private readonly gate = new WriteGate((done) => this.mend(done));
 
   private readonly options: RocksOptions;
@@ -94,10 +96,9 @@ export class RocksEngine implements StorageEngine {
   }
 
   async open(): Promise<void> {
-    this.rocks = loadRocksdb();
+    loadRocksdb();
     // RocksDB would let every user of the machine read it.
     if (!existsSync(this.location)) mkdirSync(this.location, { recursive: true, mode: 0o700 });
-    this.db = this.rocks.db_init();
     await new Promise<void>((resolve, reject) => {
       this.openDatabase((error) => (error ? reject(error) : resolve()));
     });
@@ -122,16 +123,24 @@ export class RocksEngine implements StorageEngine {
     await new Promise<void>((resolve, reject) => {
       const done = (error: Error | null): void => {
         closed();
+        this.thread.forget(this.id);
         if (error) reject(error);
         else resolve();
       };
-      if (this.down === null) this.closeDatabase(done);
+      if (this.down === null) this.call({ op: 'close' }, done);
       else done(null);
     });
   }
 
   batch(): WriteBatch {
-    return new RocksBatch(this, this.rocks, this.isOpen ? this.rocks.batch_init(this.db) : null);
+    const room = this.batchRoom ?? Buffer.from(new SharedArrayBuffer(BATCH_ROOM_BYTES));
+    this.batchRoom = null;
+    return new RocksBatch(new Packer(room), (rows, sync, done) =>
+      this.write(rows, sync, (error) => {
+        this.batchRoom = room;
+        done(error);
+      }),
+    );
   }
 
   getMany(
@@ -140,15 +149,22 @@ export class RocksEngine implements StorageEngine {
   ): void {
     if (this.held !== null) return void this.held.push(() => this.getMany(keys, done));
     if (!this.enter((error) => done(error, []))) return;
-    this.rocks.db_get_many(this.db, keys, GET_OPTIONS, (error, values) => {
+    this.call({ op: 'get', keys: pack(keys, false) }, (error, { parts }) => {
       this.leave();
       if (error) this.watch.failed(error);
-      done(error, error ? [] : values.map((value) => value ?? undefined));
+      done(error, error ? [] : unpack(parts!, true));
     });
   }
 
-  getManyNow(): (Buffer | undefined)[] {
-    throw new Error('RocksDB has no blocking read yet');
+  /** While the database is opened anew, its thread holds the read. */
+  getManyNow(keys: readonly Buffer[]): (Buffer | undefined)[] {
+    if (!this.isOpen) throw new Error(CLOSED);
+    try {
+      return this.thread.callNow(this.id, { op: 'get', keys: pack(keys, false) });
+    } catch (error) {
+      this.watch.failed(error as Error);
+      throw error;
+    }
   }
 
   iterate(range: Range): EngineIterator {
@@ -159,19 +175,13 @@ export class RocksEngine implements StorageEngine {
       );
     }
     if (!this.enter(() => {})) return new ClosedIterator();
-    const context = this.rocks.iterator_init(this.db, {
-      gte: range.from,
-      ...(range.seeks !== true && { lt: range.to }),
-      reverse: range.reverse === true,
-      keys: true,
-      values: range.keysOnly !== true,
-      keyAsBuffer: true,
-      // Otherwise the binding makes an empty buffer for each row, which costs as much as reading the row.
-      valueAsBuffer: range.keysOnly !== true,
-      fillCache: false,
-      highWaterMark: range.aheadBytes ?? ITERATOR_BYTES,
-    });
-    const iterator: RocksIterator = new RocksIterator(this.rocks, context, range, {
+    const walk = this.thread.newNumber();
+    const { from, to, reverse = false, keysOnly = false, seeks = false, aheadBytes = ITERATOR_BYTES } = range;
+    const way = { reverse, keysOnly, seeks, aheadBytes };
+    // The snapshot is taken before any later batch is written: calls keep their order.
+    this.call({ op: 'iterate', walk, range: pack([from, to], false), way }, null);
+    const iterator: RocksIterator = new RocksIterator(walk, {
+      call: (call, done) => this.call(call, done),
       failed: (error) => this.watch.failed(error),
       isClosing: () => !this.isOpen || this.held !== null,
       leave: () => {
@@ -186,12 +196,9 @@ export class RocksEngine implements StorageEngine {
   stats(): EngineStats {
     const details: Record<string, string | number> = {};
     if (this.isOpen && this.held === null && this.down === null) {
-      for (const name of PROPERTIES)
-        details[name] = Number(this.rocks.db_get_property(this.db, `rocksdb.${name}`));
-      Object.assign(
-        details,
-        figuresIn((name) => this.rocks.db_get_property(this.db, `rocksdb.${name}`)),
-      );
+      const [levels, times, ...numbers] = this.properties(['levelstats', 'dbstats', ...PROPERTIES]);
+      for (const [i, name] of PROPERTIES.entries()) details[name] = Number(numbers[i]);
+      Object.assign(details, figuresIn(levels, times));
     }
     return { diskBytes: folderBytes(this.location) ?? 0, details };
   }
@@ -199,10 +206,10 @@ export class RocksEngine implements StorageEngine {
   health(): EngineHealth {
     if (!this.isOpen || this.held !== null || this.down !== null)
       return { backgroundErrors: 0, writesStopped: false, roomBytes: 0 };
-    const property = (name: string): number => Number(this.rocks.db_get_property(this.db, `rocksdb.${name}`));
+    const [errors, stopped] = this.properties(['background-errors', 'is-write-stopped']).map(Number);
     return {
-      backgroundErrors: property('background-errors'),
-      writesStopped: property('is-write-stopped') === 1,
+      backgroundErrors: errors,
+      writesStopped: stopped === 1,
       roomBytes: roomBytes(this.location),
     };
   }
@@ -216,7 +223,7 @@ export class RocksEngine implements StorageEngine {
     return new Promise((resolve) => {
       const hasRoom = this.health().roomBytes > this.tableBytes + ROOM_TO_OPEN_BYTES;
       if (!hasRoom || !this.enter(() => {})) return resolve();
-      this.rocks.db_compact_range(this.db, from, to, () => {
+      this.call({ op: 'compact', range: pack([from, to], false) }, () => {
         this.leave();
         resolve();
       });
@@ -229,20 +236,28 @@ export class RocksEngine implements StorageEngine {
     else this.held.push(run);
   }
 
-  write(batch: unknown, sync: boolean, done: Done): void {
+  private call(call: Call, done: Replied | null, transfer?: ArrayBuffer[]): void {
+    this.thread.call(this.id, call, done, transfer);
+  }
+
+  private properties(names: readonly string[]): string[] {
+    const call: Call = { op: 'properties', names: names.map((name) => `rocksdb.${name}`) };
+    return this.thread.callNow(this.id, call).map(String);
+  }
+
+  private write(rows: Packed, sync: boolean, done: Done): void {
     if (!this.isOpen) return void process.nextTick(done, new Error(CLOSED));
-    const options = sync ? SYNC : NO_SYNC;
     this.gate.pass((written) => {
-      this.rocks.batch_write(batch, options, (error) => {
-        if (error) this.cutLogs = markLogEnds(this.location);
-        if (error || !sync || process.platform !== 'darwin') return written(error ?? null);
+      const stored = (error: Error | null): void => {
+        if (error || !sync || process.platform !== 'darwin') return written(error);
         // On macOS RocksDB's sync ends in the drive's cache. That of Node.js is F_FULLFSYNC, which stores all that was synced before (fcntl(2)).
         syncFolder(this.location).then(() => written(null), written);
-      });
+      };
+      this.call({ op: 'write', rows, sync }, stored, memoryOf(rows));
     }, done);
   }
 
-  /** False, and `failed` is told, when the engine is closed: the binding would crash the process. */
+  /** False, and `failed` is told, when the engine is closed. */
   private enter(failed: Done): boolean {
     if (this.isOpen && this.down === null) {
       this.inUse++;
@@ -268,17 +283,7 @@ export class RocksEngine implements StorageEngine {
       // For `droppedLog`.
       infoLogLevel: 'warn',
     };
-    this.rocks.db_open(this.db, this.location, options, (error) => {
-      done(error ? new Error(`the database in ${this.location} does not open: ${error.message}`) : null);
-    });
-  }
-
-  private closeDatabase(done: Done): void {
-    this.rocks.db_close(this.db, (error) => {
-      this.cutLogs?.();
-      this.cutLogs = null;
-      done(error);
-    });
+    this.call({ op: 'open', binary: loadRocksdb().binary, location: this.location, options }, done);
   }
 
   /**
@@ -300,9 +305,8 @@ export class RocksEngine implements StorageEngine {
    * succeeded. Closed before that, it would wait for ever (facebook/rocksdb#11440).
    */
   private whetherRecovering(done: (isSo: boolean) => void): void {
-    const probe = this.rocks.batch_init(this.db);
-    this.rocks.batch_del(probe, NO_KEY);
-    this.rocks.batch_write(probe, NO_SYNC, (error) => done(NO_SPACE.test(error?.message ?? '')));
+    const probe: Call = { op: 'write', rows: pack([NO_KEY, undefined], false), sync: false, isProbe: true };
+    this.call(probe, (error) => done(NO_SPACE.test(error?.message ?? '')));
   }
 
   private reopen(done: Done): void {
@@ -319,11 +323,9 @@ export class RocksEngine implements StorageEngine {
     const closed = this.watch.closing();
     const close = (): void => {
       this.whenUnused = null;
-      this.closeDatabase((error) => {
-        closed();
-        if (error) opened(error);
-        else this.openDatabase(opened);
-      });
+      // Both at once: a blocking read between them would find it closed.
+      this.call({ op: 'close' }, closed);
+      this.openDatabase(opened);
     };
     for (const iterator of this.iterators) iterator.abandon();
     if (this.inUse === 0) close();
@@ -363,7 +365,8 @@ function roomBytes(folder: string): number {
   }
 }
 
-const GET_OPTIONS = { asBuffer: true, fillCache: true };
+/** The backlog hands over about 1 MB at a time. */
+const BATCH_ROOM_BYTES = 2 << 20;
 const PROPERTIES = [
   'estimate-num-keys',
   'cur-size-all-mem-tables',
@@ -375,32 +378,28 @@ const PROPERTIES = [
   'is-write-stopped',
   'block-cache-usage',
 ];
-const SYNC = { sync: true };
-const NO_SYNC = { sync: false };
 const NO_KEY = Buffer.alloc(0);
 
 class RocksBatch implements WriteBatch {
   length = 0;
 
   constructor(
-    private readonly engine: RocksEngine,
-    private readonly rocks: RocksBinding,
-    /** null: the engine was closed already. */
-    private readonly context: unknown,
+    private readonly rows: Packer,
+    private readonly send: (rows: Packed, sync: boolean, done: Done) => void,
   ) {}
 
-  put(key: Buffer, value: Buffer): void {
+  put(key: Buffer, value: Buffer | undefined): void {
     this.length++;
-    if (this.context !== null) this.rocks.batch_put(this.context, key, value);
+    this.rows.add(key);
+    this.rows.add(value);
   }
 
   del(key: Buffer): void {
-    this.length++;
-    if (this.context !== null) this.rocks.batch_del(this.context, key);
+    this.put(key, undefined);
   }
 
   write(sync: boolean, done: Done): void {
-    this.engine.write(this.context, sync, done);
+    this.send(this.rows.packed, sync, done);
   }
 }
 

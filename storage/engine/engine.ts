@@ -66,7 +66,7 @@ export type Stepped = (error: Error | null, entries: Entry[], finished: boolean)
 
 /**
  * Walks a snapshot taken when it was made. Must be closed. One `next` at a time. Keys and values may be damaged. It ends with an error
- * when the engine is closed before it: see `isClosed`.
+ * when the engine is closed before it: see `isClosed`. The entries of a step share their memory: copy the few that are kept for long.
  */
 export interface EngineIterator {
   /** Further entries: one at least unless it has finished, `max` at most, and none beyond `STEP_BYTES`. */

@@ -1,14 +1,13 @@
-import { type EngineIterator, type Entry, type Range, STEP_BYTES, type Stepped, sizeOf } from './engine.js';
-import type { RocksBinding } from './rocksdb-binding.js';
-
-export const CLOSED = 'the database is closed';
-/** The binding takes a seek that has failed for one behind the last row. A walk that seeks always has a row behind it. */
-const SEEK_FAILED = 'IO error: a table cannot be read';
+import { type EngineIterator, type Entry, STEP_BYTES, type Stepped, sizeOf } from './engine.js';
+import { type Packed, unpack } from './packed-buffers.js';
+import { type Call, CLOSED } from './rocks-calls.js';
+import type { Replied } from './rocks-thread.js';
 
 const EMPTY = Buffer.alloc(0);
 
 /** The engine, as its iterators know it. */
 export interface IteratorHost {
+  call(call: Call, done: Replied): void;
   /** A step has failed. */
   failed(error: Error): void;
   /** It waits for them to be closed. */
@@ -24,15 +23,13 @@ export class RocksIterator implements EngineIterator {
   private finished = false;
   private closed = false;
   private isStepping = false;
-  /** It has sought, and found no row yet. */
-  private isSeeking = false;
+  /** Where the next step begins; null: behind the last one. */
+  private sought: Uint8Array | null = null;
   /** Who waits for the snapshot to be released; null: it is released. */
   private whenEnded: (() => void)[] | null = [];
 
   constructor(
-    private readonly rocks: RocksBinding,
-    private readonly context: unknown,
-    private readonly range: Range,
+    private readonly walk: number,
     private readonly host: IteratorHost,
   ) {}
 
@@ -47,17 +44,18 @@ export class RocksIterator implements EngineIterator {
       return;
     }
     this.isStepping = true;
-    this.rocks.iterator_next(this.context, (failure, pairs, finished) => {
+    const { walk, sought: seek } = this;
+    this.sought = null;
+    const [rows, bytes] = [max - this.ready.length, STEP_BYTES - this.readyBytes];
+    this.host.call({ op: 'step', walk, rows, bytes, seek }, (error, { parts, finished }) => {
       this.isStepping = false;
-      const error = failure ?? (this.isSeeking && !pairs?.length ? new Error(SEEK_FAILED) : null);
-      this.isSeeking = false;
       if (error) {
         if (this.host.isClosing()) this.abandon();
         this.host.failed(error);
         return done(error, [], false);
       }
-      this.finished = finished;
-      this.add(pairs ?? []);
+      this.finished = finished === true;
+      this.add(parts!);
       this.next(max, done);
     });
   }
@@ -67,18 +65,13 @@ export class RocksIterator implements EngineIterator {
     this.ready = [];
     this.readyBytes = 0;
     this.finished = false;
-    this.isSeeking = true;
-    this.rocks.iterator_seek(this.context, key);
+    this.sought = new Uint8Array(key);
   }
 
-  /** The binding gives pairs back to front, to be popped. */
-  private add(pairs: readonly Buffer[]): void {
-    const { keysOnly, seeks, to } = this.range;
-    const isPastEnd = seeks === true && pairs.length > 0 && pairs[1].compare(to) >= 0;
-    this.finished ||= isPastEnd;
-    for (let i = pairs.length - 1; i > 0; i -= 2) {
-      if (isPastEnd && pairs[i].compare(to) >= 0) return;
-      const entry = { key: pairs[i], value: keysOnly ? EMPTY : pairs[i - 1] };
+  private add(rows: Packed): void {
+    const parts = unpack(rows);
+    for (let i = 0; i < parts.length; i += 2) {
+      const entry = { key: parts[i]!, value: parts[i + 1] ?? EMPTY };
       this.ready.push(entry);
       this.readyBytes += sizeOf(entry);
     }
@@ -101,7 +94,7 @@ export class RocksIterator implements EngineIterator {
     this.whenEnded.push(done);
     if (this.closed) return;
     this.closed = true;
-    this.rocks.iterator_end(this.context, () => {
+    this.host.call({ op: 'end', walk: this.walk }, () => {
       const waiting = this.whenEnded!;
       this.whenEnded = null;
       this.host.leave();

@@ -6,7 +6,7 @@ import { familySync, MUSL } from 'detect-libc';
 
 /**
  * The part of npm `rocksdb`'s native binding that RingKV calls. Going below abstract-leveldown saves an object and a dozen
- * argument checks per row; what those checks guarded (no use after close) is guarded in `engine-rocksdb.ts`.
+ * argument checks per row; what those checks guarded (no use after close) is guarded in `rocks-database.ts`.
  */
 export interface RocksBinding {
   db_init(): unknown;
@@ -16,18 +16,19 @@ export interface RocksBinding {
     db: unknown,
     keys: readonly Buffer[],
     options: object,
-    done: (error: Error | null, values: (Buffer | undefined | null)[]) => void,
+    done: (error: Error | null, values: (Buffer | undefined)[]) => void,
   ): void;
   db_get_property(db: unknown, name: string): string;
   db_compact_range(db: unknown, from: Buffer, to: Buffer, done: (error: Error | null) => void): void;
   batch_init(db: unknown): unknown;
   batch_put(batch: unknown, key: Buffer, value: Buffer): void;
   batch_del(batch: unknown, key: Buffer): void;
+  batch_clear(batch: unknown): void;
   batch_write(batch: unknown, options: object, done: (error: Error | null) => void): void;
   iterator_init(db: unknown, options: object): unknown;
   iterator_next(
     iterator: unknown,
-    done: (error: Error | null, reversedPairs: Buffer[] | null, finished: boolean) => void,
+    done: (error: Error | null, reversedPairs: Buffer[], finished: boolean) => void,
   ): void;
   iterator_seek(iterator: unknown, key: Buffer): void;
   iterator_end(iterator: unknown, done: (error: Error | null) => void): void;
@@ -46,8 +47,11 @@ export const BESIDE_PROGRAM = join(root, 'dist/rocksdb');
 const COMPILE =
   'with a C++ compiler, make and python3, run "npm run build:rocksdb" in the project (and "npm pack" for a package that has it)';
 
-/** Throws with the way out when there is no binary that serves here. */
-export function loadRocksdb(): RocksBinding {
+/**
+ * Throws with the way out when there is no binary that serves here. The main thread loads it first, and for good: Node.js unloads what only a
+ * worker has loaded when that ends, under the threads that still run its code.
+ */
+export function loadRocksdb(): { readonly rocks: RocksBinding; readonly binary: string } {
   const folder = existsSync(IN_PROJECT) ? IN_PROJECT : BESIDE_PROGRAM;
   const compiled = join(folder, 'build/Release/leveldown.node');
   const isCompiled = existsSync(compiled);
@@ -56,7 +60,7 @@ export function loadRocksdb(): RocksBinding {
   const { dlopen } = process;
   process.dlopen = (module: object, path: string) => dlopen(module, path, flags);
   try {
-    return require(binary) as RocksBinding;
+    return { rocks: require(binary) as RocksBinding, binary };
   } catch (error) {
     throw new Error(`RocksDB cannot be loaded (${(error as Error).message}): ${COMPILE}`);
   } finally {

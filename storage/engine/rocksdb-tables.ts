@@ -1,6 +1,6 @@
 /** What RocksDB tells only in texts for people: its levels, and for how long it has held writes back. */
-export function figuresIn(property: (name: string) => string): Record<string, number> {
-  return { ...levelsIn(property('levelstats')), 'stall-seconds': stallIn(property('dbstats')) };
+export function figuresIn(levelstats: string, dbstats: string): Record<string, number> {
+  return { ...levelsIn(levelstats), 'stall-seconds': stallIn(dbstats) };
 }
 
 /** Each line has a level, its files and their size in MB. */

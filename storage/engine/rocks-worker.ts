@@ -1,0 +1,59 @@
+// RocksDB's thread. The binding reads only with callbacks, so a thread that blocks for a row needs another one to take them.
+import { parentPort, workerData } from 'node:worker_threads';
+import { memoryOf, pack } from './packed-buffers.js';
+import { BY_PORT, GONE, type Reply, type Request, type Shared, Signal } from './rocks-calls.js';
+import { type Outcome, RocksDatabase } from './rocks-database.js';
+
+/** Dead buffers and batches may take so much memory. V8 would let them reach 32 MB and more, as this thread makes few objects. */
+const GARBAGE_BYTES = 2 << 20;
+/** After so many bytes the whole heap is collected, which takes a few milliseconds. */
+const OLD_GARBAGE_BYTES = 256 << 20;
+/** A call of this size may have outlived two collections of young objects. */
+const LARGE_BYTES = 8 << 20;
+
+const { signals, port, room: sharedRoom } = workerData as Shared;
+const room = Buffer.from(sharedRoom);
+const databases = new Map<number, RocksDatabase>();
+const collect = globalThis.gc as ((options?: { type: 'minor' }) => void) | undefined;
+let garbage = 0;
+let oldGarbage = 0;
+
+parentPort!.on('message', ({ ticket, database: id, call }: Request) => {
+  const database = databases.get(id) ?? new RocksDatabase();
+  databases.set(id, database);
+  database.run(call, (outcome) => {
+    if (database.isUnused) databases.delete(id);
+    if (ticket > 0) answer(ticket, outcome);
+    else if (ticket < 0 && ticket === Atomics.load(signals, Signal.awaited)) wake(ticket, outcome);
+    dropped(outcome.bytes ?? 0);
+  });
+});
+
+process.on('exit', () => {
+  Atomics.store(signals, Signal.answered, GONE);
+  Atomics.notify(signals, Signal.answered);
+});
+
+function answer(ticket: number, { error, parts, finished }: Outcome): void {
+  const reply: Reply = { error, parts: parts && pack(parts, true), finished };
+  parentPort!.postMessage([ticket, reply], reply.parts && memoryOf(reply.parts));
+}
+
+function wake(ticket: number, { error, parts = [] }: Outcome): void {
+  const packed = pack(parts, true, room);
+  const isInRoom = error === undefined && packed.bytes.buffer === sharedRoom && packed.apart.length === 0;
+  if (!isInRoom) port.postMessage([ticket, { error, parts: packed }], memoryOf(packed));
+  Atomics.store(signals, Signal.length, isInRoom ? packed.bytes.length : BY_PORT);
+  Atomics.store(signals, Signal.answered, ticket);
+  Atomics.notify(signals, Signal.answered);
+}
+
+function dropped(bytes: number): void {
+  garbage += bytes;
+  oldGarbage += bytes;
+  if (garbage < GARBAGE_BYTES) return;
+  const isOld = bytes >= LARGE_BYTES || oldGarbage >= OLD_GARBAGE_BYTES;
+  garbage = 0;
+  if (isOld) oldGarbage = 0;
+  setImmediate(() => (isOld ? collect?.() : collect?.({ type: 'minor' })));
+}
