@@ -1,4 +1,4 @@
-import type { Entry, Range } from '../../storage/engine/index.js';
+import type { Entry } from '../../storage/engine/index.js';
 import {
   behindRow,
   type DataKey,
@@ -6,8 +6,7 @@ import {
   INTERNAL_DB,
   parseDataKey,
   type RecordStore,
-  readWholeBody,
-  walkOf,
+  type SnapshotBodies,
 } from '../../storage/records/index.js';
 import {
   CORRUPT,
@@ -33,7 +32,7 @@ export interface SnapshotKey {
   /** As clients number it. */
   readonly db: number;
   readonly key: string;
-  /** All versions, with whole collections. Some may have expired, or be tombstones. */
+  /** All versions. Reading a large collection may throw `UnreadablePage`. Some may have expired, or be tombstones. */
   readonly record: KeyRecord;
   /** What a plain client sees, without expired fields. undefined: the newest sibling is a tombstone, and an older one lives. */
   readonly shown: Version | undefined;
@@ -71,6 +70,7 @@ export class KeyReader {
 
   constructor(
     private readonly store: RecordStore,
+    private readonly bodies: SnapshotBodies,
     private readonly sources: Sources,
     private readonly moment: Moment,
   ) {
@@ -82,7 +82,13 @@ export class KeyReader {
     return (this.copies[this.at]?.key ?? this.from).readUInt16BE(1);
   }
 
+  close(): void {
+    this.bodies.close();
+  }
+
+  /** The collections of a batch can be read until the next call. */
   next(done: Pulled): void {
+    this.bodies.release();
     if (this.at < this.copies.length || this.slots === SLOTS) return this.mergeSome([], 0, done);
     const stretch = this.stretch ?? this.sources.stretchFrom(this.slots);
     if (typeof stretch === 'string')
@@ -154,7 +160,7 @@ export class KeyReader {
       if (!isOver) return;
       bytes = sum;
     }
-    done(null, keys, this.slots === SLOTS);
+    done(null, keys, this.slots === SLOTS && !this.bodies.isInUse);
   }
 
   private keyAt(at: number): Buffer {
@@ -199,8 +205,7 @@ export class KeyReader {
       } else if (whole === undefined) this.damaged(row, copy);
       done(whole);
     };
-    const rows = { iterate: (range: Range) => walkOf(source.rows, range) };
-    readWholeBody(rows, row, stored, headOf(stored)!, this.store.writers, read);
+    this.bodies.read(source.rows, source.isOwn, row, stored, read);
   }
 
   /** undefined: the row is damaged. */

@@ -67,6 +67,7 @@ export class Snapshot {
     if (this.ended !== null) return;
     this.ended = reason;
     this.host.tell('close');
+    this.reader.close();
     const { waiting } = this;
     this.waiting = null;
     if (waiting !== null) this.host.clock.defer(() => waiting(reason, [], false));

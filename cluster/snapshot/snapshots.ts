@@ -1,4 +1,4 @@
-import { DATABASES, type RowReader } from '../../storage/records/index.js';
+import { DATABASES, type RowReader, SnapshotBodies } from '../../storage/records/index.js';
 import { servedBy } from '../healing/index.js';
 import { randomId } from '../membership/index.js';
 import type { NodeContext, NodePart } from '../node-part.js';
@@ -120,7 +120,8 @@ export class Snapshots implements NodePart {
       },
     };
     const absent = [self, ...peers].filter((one) => !summaries.has(one)).map((one) => members[one].name);
-    const reader = new KeyReader(store, new Sources(sources), { ...moment, marks });
+    const bodies = new SnapshotBodies(store, (run) => clock.defer(run));
+    const reader = new KeyReader(store, bodies, new Sources(sources), { ...moment, marks });
     const snapshot: Snapshot = new Snapshot(host, reader, moment.now, absent);
     this.opened.add(snapshot);
     return snapshot;

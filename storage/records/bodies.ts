@@ -99,9 +99,14 @@ export class Bodies implements PageDisk {
 
   /** An empty body. */
   create(key: DataKey, areByName: boolean): PagedBody {
+    return new PagedBody(this.newFile(key), areByName);
+  }
+
+  /** `original`: see `PageFile`. */
+  newFile(key: DataKey, original?: number): PageFile {
     this.reclaimer.scan();
     this.hasPages = true;
-    return new PagedBody(new PageFile(this, key, this.newId()), areByName);
+    return new PageFile(this, key, this.newId(), original);
   }
 
   /** Puts what changes of the owner's body into the batch that carries its record. */
@@ -155,25 +160,34 @@ export class Bodies implements PageDisk {
     const end = (error: Error | null, whole: KeyRecord | undefined, paged?: PagedBody): void =>
       done(error, whole, { id, record: whole ?? null, paged: whole && paged });
     if (pages === undefined) return readWholeBody(this.engine, key, record, head, this.writers, end);
-    const file = new PageFile(this, key, id);
+    this.open(new PageFile(this, key, id), record, head, pages, end);
+  }
+
+  /** The same for a paged body. */
+  open(
+    file: PageFile,
+    record: KeyRecord,
+    head: Version,
+    pages: Pages,
+    done: (error: Error | null, whole: KeyRecord | undefined, paged: PagedBody) => void,
+  ): void {
+    const paged = new PagedBody(file, liesByName(head.type));
     const rows = PagedBody.rowsOf(pages);
-    const suspect = this.damage.get(id);
+    const suspect = this.damage.get(file.id);
     const keys = (suspect === undefined ? rows : [...rows, suspect]).map((row) => file.rowKey(row));
     this.engine.getMany(keys, (error, values) => {
-      if (error !== null) return end(error, undefined);
-      if (suspect !== undefined && file.reader(suspect, values.pop()) === undefined)
-        return end(null, undefined);
-      this.damage.delete(id);
-      const paged = new PagedBody(file, liesByName(head.type));
+      if (error !== null || (suspect !== undefined && file.reader(suspect, values.pop()) === undefined))
+        return done(error, undefined, paged);
+      this.damage.delete(file.id);
       let whole: KeyRecord | undefined;
       try {
         const elements = paged.open(pages, values);
         whole = elements && withBody(record, elements, this.writers);
       } catch (failure) {
         if (!(failure instanceof UnreadablePage)) throw failure;
-        return end(failure.isDamage ? null : failure, undefined);
+        return done(failure.isDamage ? null : failure, undefined, paged);
       }
-      end(null, whole, paged);
+      done(null, whole, paged);
     });
   }
 

@@ -1,6 +1,5 @@
 // Where values lie on the disk, and the store that caches them and writes a turn's changes as one batch.
 
-export { readWholeBody } from './body-reads.js';
 export { checked, DamagedRow, jsonRow, parseJsonRow, uncheckedBody } from './checked-row.js';
 export type { SyncMode } from './group-commit.js';
 export {
@@ -32,7 +31,9 @@ export { loadAll } from './load-all.js';
 export { LOST_TEXT, type LoadWaiter, type RecordEntry } from './record-cache.js';
 export type { RecordObserver } from './record-observer.js';
 export { RecordStore } from './record-store.js';
-export { behindRow, type RowReader, RowView, walkOf } from './row-view.js';
+export { behindRow, type RowReader, RowView } from './row-view.js';
+export { SnapshotBodies } from './snapshot-bodies.js';
 export { StagedBody } from './staged-body.js';
+export { useTinyPages } from './tiny-pages.js';
 export { visitRecords } from './visit-records.js';
 export { whenLogged } from './when-logged.js';

@@ -54,6 +54,8 @@ export class PageFile {
     readonly disk: PageDisk,
     { slot, db, hash, key }: DataKey,
     readonly id: number,
+    /** Of a copy: the body that the rows were written for. */
+    private readonly original = id,
   ) {
     this.key = { slot, db, hash, key };
     this.prefix = bodyKey(this.key, id);
@@ -79,7 +81,7 @@ export class PageFile {
   }
 
   private seed(row: number): number {
-    return (Math.imul(row | 0, 0x9e3779b1) ^ this.id) >>> 0;
+    return (Math.imul(row | 0, 0x9e3779b1) ^ this.original) >>> 0;
   }
 }
 

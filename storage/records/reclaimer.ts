@@ -13,6 +13,8 @@ const ROWS_AT_ONCE = 1024;
 const MARKS_AT_ONCE = 64;
 /** What an earlier run has left is looked for when a body is first used, or after so many ticks. */
 const SCAN_TICK = 1200;
+const HELD_TICKS = 20;
+const ALL = -1;
 const ROW_BYTES = 6;
 const EMPTY = Buffer.alloc(0);
 
@@ -57,7 +59,8 @@ export class Reclaimer {
   /** The oldest first. */
   private readonly queue = new Set<Mark>();
   /** Due, and kept back by a hold. */
-  private held: Mark[] = [];
+  private readonly held: Mark[] = [];
+  private readonly due: Mark[] = [];
   private readonly holds = new Map<number, Set<Hold>>();
 
   constructor(
@@ -67,18 +70,18 @@ export class Reclaimer {
 
   /** Marks that wait. */
   get size(): number {
-    return this.queue.size + this.held.length;
+    return this.queue.size + this.held.length + this.due.length;
   }
 
-  /** Of a mark that is in the log. */
-  add(key: Buffer, body: number): Mark {
-    const mark: Mark = { key, body, since: this.ticks, state: 'waiting' };
+  /** Of a mark that is in the log. `isRead` false: nobody reads these rows, so no hold keeps them. */
+  add(key: Buffer, body: number, isRead = true): Mark {
+    const mark: Mark = { key, body, since: isRead ? this.ticks : Number.NEGATIVE_INFINITY, state: 'waiting' };
     this.queue.add(mark);
     return mark;
   }
 
-  /** Keeps the versions of the body that are readable now, until the returned function is called. */
-  hold(body: number): () => void {
+  /** Keeps the versions of the body, or of all, that are readable now, until the returned function is called. */
+  hold(body = ALL): () => void {
     const hold = { since: this.ticks };
     const holds = this.holds.get(body) ?? new Set();
     this.holds.set(body, holds.add(hold));
@@ -89,7 +92,15 @@ export class Reclaimer {
 
   tick(): void {
     if (++this.ticks >= SCAN_TICK) this.scan();
-    if (!this.isBusy) this.next(this.held.splice(0));
+    // Those under a long hold are many, and need no look at each tick.
+    if (this.holds.size === 0 || this.ticks % HELD_TICKS === 0)
+      for (const mark of this.held.splice(0)) this.sort(mark);
+    for (const mark of this.queue) {
+      if (mark.since + GRACE.ticks > this.ticks) break;
+      this.queue.delete(mark);
+      this.sort(mark);
+    }
+    if (!this.isBusy) this.next();
   }
 
   /** Finds the marks of earlier runs, once. It must be called before this run writes one: a mark of its own may be of a body that is being filled. */
@@ -105,20 +116,12 @@ export class Reclaimer {
     );
   }
 
-  /** `first`: marks that are older than the queue. */
-  private next(first: readonly Mark[] = []): void {
-    const due: Mark[] = [];
-    const take = (mark: Mark): void => {
-      if (mark.state === 'taken back') return;
-      if (due.length >= MARKS_AT_ONCE || this.isHeld(mark)) this.held.push(mark);
-      else due.push(mark);
-    };
-    first.forEach(take);
-    for (const mark of this.queue) {
-      if (mark.since + GRACE.ticks > this.ticks || due.length >= MARKS_AT_ONCE) break;
-      this.queue.delete(mark);
-      take(mark);
-    }
+  private sort(mark: Mark): void {
+    if (mark.state !== 'taken back') (this.isHeld(mark) ? this.held : this.due).push(mark);
+  }
+
+  private next(): void {
+    const due = this.due.splice(-MARKS_AT_ONCE);
     this.isBusy = due.length > 0;
     if (!this.isBusy) return;
     // A record that takes a body back may have been put, and not be written yet.
@@ -130,8 +133,10 @@ export class Reclaimer {
   }
 
   private isHeld({ body, since }: Mark): boolean {
-    const oldest = this.holds.get(body)?.values().next().value;
-    return oldest !== undefined && oldest.since <= since + GRACE.ticks;
+    return [body, ALL].some((one) => {
+      const oldest = this.holds.get(one)?.values().next().value;
+      return oldest !== undefined && oldest.since <= since + GRACE.ticks;
+    });
   }
 
   private retry(marks: readonly Mark[]): void {

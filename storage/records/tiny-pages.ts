@@ -3,6 +3,7 @@ import { UNSAVED } from './body-upkeep.js';
 import { PAGE_CACHE } from './page-cache.js';
 import { JOURNAL } from './paged-body.js';
 import { GRACE } from './reclaimer.js';
+import { SNAPSHOT_BODIES } from './snapshot-bodies.js';
 
 /**
  * For tests and the simulator: a few elements make a collection large, its tree is deep, checkpoints are frequent, and only a few pages stay in memory.
@@ -15,6 +16,7 @@ export function useTinyPages(): () => void {
     [JOURNAL, { leastChanges: 3, mostChanges: 12, mostRows: 8 }],
     [UNSAVED, { leastBytes: 2000, mostBytes: 20_000, restingBytes: 3000 }],
     [PAGE_CACHE, { mostBytes: 4000 }],
+    [SNAPSHOT_BODIES, { wholeBytes: 250, checkedBytes: 200 }],
     [GRACE, { ticks: 100 }],
   ];
   const usual = bounds.map(([bound]) => ({ ...bound }));

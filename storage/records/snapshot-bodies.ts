@@ -1,0 +1,117 @@
+import type { Done } from '../engine/index.js';
+import {
+  bytesByHead,
+  decodeHead,
+  headOf,
+  type KeyRecord,
+  type LargeElements,
+  type Pages,
+  UnreadablePage,
+  type Version,
+} from '../values/index.js';
+import { type BodyRead, readWholeBody } from './body-reads.js';
+import { bodyKey, type DataKey, droppedKey, elementRange } from './key-layout.js';
+import { PageFile } from './page-file.js';
+import { markValue } from './reclaimer.js';
+import type { RecordStore } from './record-store.js';
+import { type RowReader, walkOf } from './row-view.js';
+
+/** Tests make them smaller. */
+export const SNAPSHOT_BODIES = {
+  /** A collection of up to so many bytes is read into memory. */
+  wholeBytes: 1 << 20,
+  /** About so many bytes of a larger one are checked in one turn. */
+  checkedBytes: 256 * 1024,
+};
+
+/**
+ * Reads the large collections of a snapshot in bounded memory. Pages never change, so this node's own are read where they lie, and none is deleted
+ * until `close`. Those of another node are first copied into a body of this one.
+ */
+export class SnapshotBodies {
+  /** Some collection that was read since `release` needs its pages. */
+  isInUse = false;
+  private isClosed = false;
+  private readonly releaseOwn: () => void;
+  private copies: PageFile[] = [];
+
+  /** It must be made within the grace after this node's view. */
+  constructor(
+    private readonly store: RecordStore,
+    /** Runs something in a later turn. */
+    private readonly later: (run: () => void) => void,
+  ) {
+    this.releaseOwn = store.bodies.reclaimer.hold();
+  }
+
+  /** `record` has heads, and comes from `rows`. Every page is checked first, so that another node's rows can still take the place of damaged ones. */
+  read(rows: RowReader, isOwn: boolean, key: DataKey, record: KeyRecord, done: BodyRead): void {
+    const { bodies, writers } = this.store;
+    const head = headOf(record)!;
+    const { body, pages } = decodeHead(head, writers);
+    if (pages === undefined || bytesByHead(head)! <= SNAPSHOT_BODIES.wholeBytes)
+      return readWholeBody({ iterate: (range) => walkOf(rows, range) }, key, record, head, writers, done);
+    this.isInUse = true;
+    if (isOwn) return this.open(new PageFile(bodies, key, body), record, head, pages, done);
+    const file = bodies.newFile(key, body);
+    this.copies.push(file);
+    this.store.putRow(droppedKey(file.prefix), markValue());
+    this.copy(walkOf(rows, elementRange(bodyKey(key, body))), file, (error) =>
+      error === null ? this.open(file, record, head, pages, done) : done(error, undefined),
+    );
+  }
+
+  /** The collections that were read so far are not needed any more. */
+  release(): void {
+    for (const { prefix, id } of this.copies) this.store.bodies.reclaimer.add(droppedKey(prefix), id, false);
+    this.copies = [];
+    this.isInUse = false;
+  }
+
+  close(): void {
+    this.isClosed = true;
+    this.release();
+    this.releaseOwn();
+  }
+
+  private copy(rows: ReturnType<typeof walkOf>, file: PageFile, done: Done): void {
+    const { prefix } = file;
+    rows.next(0, (error, some, finished) => {
+      if (error !== null || this.isClosed) return done(error ?? new Error('is not needed any more'));
+      for (const { key, value } of some)
+        this.store.putRow(Buffer.concat([prefix, key.subarray(prefix.length)]), value);
+      this.store.whenSettled((failure) => {
+        if (failure !== null)
+          done(new Error(`has a collection that cannot be kept here (${failure.message})`));
+        else if (finished) done(null);
+        else this.copy(rows, file, done);
+      });
+    });
+  }
+
+  private open(file: PageFile, record: KeyRecord, head: Version, pages: Pages, done: BodyRead): void {
+    this.store.bodies.open(file, record, head, pages, (error, whole, paged) => {
+      if (whole === undefined) return done(error, undefined);
+      // Only the record store may go on with a body.
+      paged.isCurrent = false;
+      this.check(paged.saved!, 0, (failure) => {
+        if (failure === null) done(null, whole);
+        else done(failure instanceof UnreadablePage && failure.isDamage ? null : failure, undefined);
+      });
+    });
+  }
+
+  private check(elements: LargeElements, from: number, done: Done): void {
+    if (this.isClosed) return done(new Error('is not needed any more'));
+    const { size, bytes, tree } = elements;
+    const to = from + Math.ceil((SNAPSHOT_BODIES.checkedBytes * size) / bytes);
+    try {
+      tree.slice(from, to);
+    } catch (error) {
+      if (error instanceof UnreadablePage) return done(error);
+      throw error;
+    }
+    if (to >= size) done(null);
+    else this.later(() => this.check(elements, to, done));
+  }
+}
