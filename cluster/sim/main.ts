@@ -22,6 +22,7 @@ const KINDS = [
   'walks',
   'cache',
   'backups',
+  'pages',
   'commands',
   'steps',
 ] as const;
@@ -45,6 +46,7 @@ interface Options {
   readonly walks?: true;
   readonly cache?: true;
   readonly backups?: true;
+  readonly pages?: true;
   readonly forgetting?: true;
   readonly commands?: true;
   readonly steps?: true;
@@ -83,6 +85,7 @@ const options = new Command('simulate')
   .option('--handovers', 'nodes take slots over from their coordinators, and give them back')
   .option('--cache', 'nothing but clients that write more than maxmemory')
   .option('--backups', 'nothing but a bank, whose sum has to be right in every snapshot')
+  .option('--pages', 'nothing but clients of collections, with tiny pages and a tight cache')
   .option('--walks', 'clients that walk the whole keyspace, and miss nothing that was there all the time')
   .option('--commands', "clients that send pipelines, and commands of every family, to the server's own code")
   .option('--steps', 'only steps over slots and databases, while the ring or the mode changes: cheap seeds')

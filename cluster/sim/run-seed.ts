@@ -1,5 +1,6 @@
 import { type Report, simulateAsync } from './simulation.js';
-import { type SwarmOptions, swarmPlan } from './swarm.js';
+import { swarmPlan } from './swarm.js';
+import type { SwarmOptions } from './swarm-options.js';
 
 /** What came of one seed: fit for JSON. */
 export interface SeedResult {

@@ -1,4 +1,5 @@
 import { ALL, DEFAULT, type Level, QUORUM, SERIAL } from '../ring/levels.js';
+import { pagesAlone } from './clients/pages-alone.js';
 import { type Mix, USUAL_MIX } from './clients/sim-client.js';
 import { STEP_KINDS, type StepName } from './commands/pipeline-steps.js';
 import { cacheAlone } from './eviction/cache-plan.js';
@@ -17,50 +18,12 @@ import {
 import { withReplicaChanges } from './faults/replica-plan.js';
 import type { Plan } from './simulation.js';
 import { backupsAlone } from './snapshots/backup-plan.js';
+import type { SwarmOptions } from './swarm-options.js';
 import { promptPlan } from './unsharded/prompt-plan.js';
 import { KINDS } from './unsharded/shared-keys.js';
 import { stepsAlone } from './unsharded/steps-alone.js';
 import { AUTO_GRACE, type SimSettings } from './world/sim-instance.js';
 import { SimRandom } from './world/sim-random.js';
-
-/** What is asked for on the command line; the seed decides the rest. */
-export interface SwarmOptions {
-  readonly seed: number;
-  readonly nodes: number;
-  readonly minutes: number;
-  /** Undefined: the seed decides. */
-  readonly sloppy?: boolean;
-  /** Whether nodes keep a commit log. Undefined: the seed decides. */
-  readonly logged?: boolean;
-  /** The cluster is unsharded, and clients take steps over slots and databases. Undefined: the seed decides, if it has its own mix. */
-  readonly unsharded?: boolean | undefined;
-  /** Clients whose steps have to be linearizable, more often than not without any others. */
-  readonly serial?: boolean;
-  /** Clients that put and delete with what they have seen. */
-  readonly contexts?: boolean;
-  /** Nodes join, leave, are replaced and removed. */
-  readonly elastic?: boolean;
-  /** The number of replicas changes, among the other changes of the ring. Undefined: the seed decides, if the ring changes. */
-  readonly replicas?: boolean | undefined;
-  /** Nodes take slots over from their coordinators, and give them back. */
-  readonly handovers?: boolean;
-  /** Clients that wait for jobs. */
-  readonly waiting?: boolean;
-  /** Clients that walk the whole keyspace, of what is promised to them: see `withWalks`. */
-  readonly walks?: boolean;
-  /** Clients that send commands of every family, pipelines and changes of users to the server's own code. */
-  readonly commands?: boolean;
-  /** Nothing but steps over slots and databases, while the ring or the mode changes: see `stepsAlone`. */
-  readonly steps?: boolean;
-  /** Nothing but clients of a cache that evicts. Undefined: the seed decides, if it has its own mix. */
-  readonly cache?: boolean | undefined;
-  /** Nothing but a bank and its snapshots. Undefined: the seed decides, if it has its own mix. */
-  readonly backups?: boolean | undefined;
-  /** Tombstones go within seconds, and old folders return. Otherwise the seed decides, if it has its own mix. */
-  readonly forgetting?: boolean | undefined;
-  /** The seed decides which of all these there are. */
-  readonly mixed?: boolean;
-}
 
 const FAULT_CHANCE = 0.4;
 const CHANGE_CHANCE = 0.6;
@@ -87,6 +50,12 @@ const UNWALKED = new Set([
  * what is left out brings out what it would have hidden). The choices do not depend on the options, as far as they can.
  */
 export function swarmPlan(given: SwarmOptions): Plan {
+  if (given.pages === true) {
+    const random = new SimRandom(`pages ${given.seed}`);
+    const kinds = { elastic: random.chance(0.3), handovers: random.chance(0.3), serial: random.chance(0.3) };
+    const unsharded = given.unsharded ?? random.chance(0.4);
+    return pagesAlone(swarmPlan({ ...kinds, ...given, unsharded, pages: false }), random);
+  }
   const ofBackups = new SimRandom(`backups ${given.seed}`);
   const isBank = ofBackups.chance(BACKUPS_CHANCE) && given.mixed === true;
   if (given.backups ?? isBank) {

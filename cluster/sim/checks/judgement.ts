@@ -5,6 +5,7 @@ import { WORLD_BEGINS } from '../world/sim-clock.js';
 import { SLOWEST_WIRE_MS } from '../world/sim-network.js';
 import { LITTLE_OFF_MS, type SimNode } from '../world/sim-node.js';
 import type { SimWorld } from '../world/sim-world.js';
+import { brokenBodies } from './bodies.js';
 import { DAMAGED, holdings, misfiled, replicasDiffer, together } from './replicas.js';
 import { ringText } from './ring-watch.js';
 import { join, type Sight } from './sight.js';
@@ -47,7 +48,8 @@ export function judge(world: SimWorld, repairedBy: 'trees' | 'reads' = 'trees'):
     // What is due to be forgotten, or has expired, goes one after another.
     if (settles(world, () => replicasDiffer(nodes).length === 0, SAME_WITHIN_MS)) break;
   }
-  for (const { key, text } of [...misfiled(nodes), ...replicasDiffer(nodes)]) checker.violation(text, key);
+  for (const { key, text } of [...misfiled(nodes), ...replicasDiffer(nodes), ...brokenBodies(nodes)])
+    checker.violation(text, key);
   if (!settles(world, () => strayRegisters(nodes).length === 0, SAME_WITHIN_MS))
     for (const text of strayRegisters(nodes)) checker.violation(text);
   const left = holdings(nodes);

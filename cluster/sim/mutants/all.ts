@@ -10,6 +10,7 @@ import { healingMutants } from './healing-mutants.js';
 import { largeMutants } from './large-mutants.js';
 import { logMutants } from './log-mutants.js';
 import type { Mutant } from './mutant.js';
+import { pageMutants } from './page-mutants.js';
 import { quorumMutants } from './quorum-mutants.js';
 import { registerMutants } from './register-mutants.js';
 import { replicasMutants } from './replicas-mutants.js';
@@ -31,6 +32,7 @@ export const MUTANTS: ReadonlyMap<string, Mutant> = new Map(
     streamMutants,
     blockingMutants,
     largeMutants,
+    pageMutants,
     forgettingMutants,
     healingMutants,
     registerMutants,

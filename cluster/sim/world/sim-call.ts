@@ -6,8 +6,9 @@ import {
   type VersionType,
   visible,
 } from '../../../storage/values/record.js';
-import { SET } from '../../../storage/values/version-type.js';
+import { SET, SORTED_SET } from '../../../storage/values/version-type.js';
 import { visibleCollection } from '../../../storage/values/visible.js';
+import { fnv1a } from '../../../storage/values/writers.js';
 import type { Visit } from '../../blocking/blocked-client.js';
 import type { AwaitedKey, WaitQueues } from '../../blocking/wait-queues.js';
 import type { Coordinator } from '../../replication/coordinator.js';
@@ -194,7 +195,8 @@ export class SimCall implements SimOperation {
     for (let i = 0; i < this.keys.count; i++) {
       const present = this.visible(i);
       this.members = this.membersOf(i);
-      if (kind === 'join') this.edit(i, { name: value, to: '' });
+      if (kind === 'join')
+        this.edit(i, { name: value, to: this.isRanked(i) ? String(fnv1a(value) % 50) : '' });
       else if (kind === 'leave') {
         if (this.members.includes(value)) this.edit(i, { name: value, to: null });
       } else if (kind === 'get') this.sights.push(this.sight(i));
@@ -205,6 +207,11 @@ export class SimCall implements SimOperation {
       else if (kind === 'put' || kind === 'forget') this.writeSeen(i);
       else if (present !== undefined) this.write(i, TOMBSTONE, '', 0);
     }
+  }
+
+  /** One of the teams is a sorted set. */
+  private isRanked(index: number): boolean {
+    return this.keys.at(index).key === 'team1';
   }
 
   /** As the server's `BlockingAttempt`. */
@@ -274,7 +281,7 @@ export class SimCall implements SimOperation {
     const coordinator = this.coordinatorOfRecords;
     this.make(index, 0, () =>
       coordinator.change(this.operation, index, (record, dot) =>
-        edited(record, this.now, dot, SET, [change], coordinator.writers),
+        edited(record, this.now, dot, this.isRanked(index) ? SORTED_SET : SET, [change], coordinator.writers),
       ),
     );
   }

@@ -120,6 +120,10 @@ export class SimDisk {
       .map(({ key, value }) => ({ key, value: this.damaged.get(value) ?? value }));
   }
 
+  allRows(): { readonly key: Buffer; readonly value: Buffer }[] {
+    return rowsOf(this.replayed);
+  }
+
   /** The keys of all rows that begin with this byte, also of a machine that is off. */
   rowsOfKind(kind: number): Buffer[] {
     return rowsOf(this.replayed).flatMap(({ key }) => (key[0] === kind ? [key] : []));

@@ -1,0 +1,119 @@
+import { Bodies } from '../../../storage/records/bodies.js';
+import { TreeFile } from '../../../storage/records/page-file.js';
+import { type BodyWrite, PagedBody } from '../../../storage/records/paged-body.js';
+import { Reclaimer } from '../../../storage/records/reclaimer.js';
+import type { Difference } from '../../../storage/values/collections/element.js';
+import { LargeElements } from '../../../storage/values/collections/large-elements.js';
+import type { NodeVisitor } from '../../../storage/values/collections/tree-diff.js';
+import { DEFAULT } from '../../ring/levels.js';
+import { mutantsOf, replace } from './mutant.js';
+
+type TreeWrite = TreeFile<unknown, unknown>['write'];
+
+const mutant = mutantsOf(
+  (own) => ({
+    settings: { sloppy: true, readQuorum: 1, writeQuorum: 1, gcGraceMs: 3_600_000 },
+    seconds: 15,
+    clients: 1,
+    mix: { get: 1 },
+    collections: { clients: 2, levels: [DEFAULT], thinkMs: 60, areLarge: true },
+    ...own,
+  }),
+  1000,
+);
+
+/** Mistakes in how large collections are kept in pages. */
+export const pageMutants = [
+  mutant('live page freed', 'a checkpoint frees a page that the new tree still has', ['crash'], () =>
+    replace<unknown, Parameters<TreeWrite>, ReturnType<TreeWrite>>(
+      TreeFile.prototype,
+      'write',
+      (original) =>
+        function (sink, saved, later, next) {
+          const written = original.call(this, sink, saved, later, next);
+          return later === undefined ? written : { ...written, freed: [...written.freed, written.next - 1] };
+        },
+    ),
+  ),
+  mutant(
+    'journal without removals',
+    'the journal tells only of elements that come or change',
+    ['crash'],
+    () =>
+      replace<unknown, [unknown, unknown, readonly Difference[], unknown], BodyWrite>(
+        PagedBody.prototype,
+        'append',
+        (original) =>
+          function (sink, elements, differences, journal) {
+            const added = differences.filter(({ element }) => element !== undefined);
+            return original.call(this, sink, elements, added, journal);
+          },
+      ),
+  ),
+  mutant(
+    'stubs before the log',
+    'nodes count as saved before their pages are in the log',
+    ['full disk'],
+    () =>
+      replace<unknown, unknown[], BodyWrite>(
+        PagedBody.prototype,
+        'checkpoint',
+        (original) =>
+          function (...args) {
+            const write = original.apply(this, args);
+            write.logged();
+            return { ...write, logged: () => {} };
+          },
+      ),
+  ),
+  mutant('scores left behind', 'the tree by score does not follow the members', ['crash'], () =>
+    replace<LargeElements, [], unknown>(
+      LargeElements.prototype,
+      'scoresOf',
+      () =>
+        function () {
+          return this.scores;
+        },
+    ),
+  ),
+  mutant(
+    'pages freed at once',
+    'a checkpoint frees pages that the version before it still needs',
+    ['partition'],
+    () =>
+      replace<unknown, [Buffer, number, boolean], unknown>(
+        Reclaimer.prototype,
+        'add',
+        (original) =>
+          function (key, body) {
+            return original.call(this, key, body, false);
+          },
+      ),
+  ),
+  mutant(
+    'foreign pages kept',
+    'a version of the other side keeps pages that this side has freed',
+    ['partition'],
+    () =>
+      replace<LargeElements, [LargeElements, NodeVisitor<never, never> | undefined], Difference[]>(
+        LargeElements.prototype,
+        'differencesTo',
+        (original) =>
+          function (later) {
+            return original.call(this, later, undefined);
+          },
+      ),
+  ),
+  mutant('body dropped in use', 'a body that goes on is marked to be dropped', ['crash'], () =>
+    replace<unknown, [unknown, { body: { id: number } | null }, { id: number } | null, unknown], unknown>(
+      Bodies.prototype,
+      'replaced',
+      (original) =>
+        function (batch, owner, next, written) {
+          const result = original.call(this, batch, owner, next && { ...next, id: 0 }, written);
+          owner.body = next;
+          return result;
+        },
+    ),
+  ),
+];
