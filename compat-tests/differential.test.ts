@@ -1,6 +1,6 @@
 // @module-tag redis
 
-import { afterAll, beforeAll, describe, expect, it } from 'vitest';
+import { afterAll, beforeAll, describe, expect, it, vi } from 'vitest';
 import { stepsOf } from './cases/script.js';
 import { compare, report, type Servers } from './differential/compare.js';
 import { sequenceOf } from './differential/generator.js';
@@ -14,6 +14,7 @@ import { RedisServer, type RingCluster } from './harness/servers.js';
 const SEQUENCES = Number(process.env['DIFFERENTIAL_SEQUENCES'] ?? (IS_LONG ? 400 : 200));
 const FIRST_SEED = Number(process.env['DIFFERENTIAL_SEED'] ?? 1);
 const DIFFERENCES_SHOWN = 5;
+const TINY_PAGES = new URL('../dist/compat-tests/harness/tiny-pages.js', import.meta.url);
 const SHARDED = 'three sharded nodes';
 
 interface Setup {
@@ -25,11 +26,29 @@ interface Setup {
   readonly settings: Record<string, string>;
   /** Every command with keys goes through a register. */
   readonly serial?: true;
+  /** A few elements make a collection paged, and hardly any page stays in memory. */
+  readonly tinyPages?: true;
 }
 
 describe.each<Setup>([
   { title: 'a node alone', layout: 'one node', keyspace: true, share: 1, settings: {} },
   { title: 'three nodes', layout: 'three nodes', keyspace: true, share: 0.75, settings: {} },
+  {
+    title: 'a node with tiny pages',
+    layout: 'one node',
+    keyspace: true,
+    share: 0.3,
+    settings: {},
+    tinyPages: true,
+  },
+  {
+    title: 'three nodes with tiny pages',
+    layout: 'three nodes',
+    keyspace: true,
+    share: 0.1,
+    settings: {},
+    tinyPages: true,
+  },
   { title: 'three sharded nodes', layout: SHARDED, keyspace: false, share: 0.25, settings: {} },
   {
     title: 'three sharded nodes, writes on all',
@@ -48,7 +67,7 @@ describe.each<Setup>([
   },
 ])(
   'random commands get what redis-server answers: $title',
-  ({ layout, keyspace, share, settings, serial }) => {
+  ({ layout, keyspace, share, settings, serial, tinyPages }) => {
     const sharded = layout === SHARDED;
     const sequences = SEQUENCES * share;
     let redis: RedisServer;
@@ -56,7 +75,8 @@ describe.each<Setup>([
 
     beforeAll(async () => {
       redis = await RedisServer.start('--databases', '16');
-      cluster = await startAs(layout, settings);
+      if (tinyPages) vi.stubEnv('NODE_OPTIONS', `--import=${TINY_PAGES}`);
+      cluster = await startAs(layout, settings).finally(() => vi.unstubAllEnvs());
     });
     afterAll(async () => {
       await Promise.all([redis.stop(), cluster.stop()]);

@@ -4,7 +4,7 @@ import { dirname, join } from 'node:path';
 import { gunzipSync } from 'node:zlib';
 import { afterEach, beforeEach, expect, it } from 'vitest';
 import { DiskEngine } from '../../storage/engine/engine-disk.js';
-import { openDataFolder } from '../../storage/folder/data-folder.js';
+import { type DataFolder, openDataFolder } from '../../storage/folder/data-folder.js';
 import { HintStore } from '../../storage/indexes/hint-store.js';
 import { LiveCounts } from '../../storage/indexes/live-counts.js';
 import { SlotTrees } from '../../storage/indexes/slot-trees.js';
@@ -13,14 +13,15 @@ import { type DataKey, dataKeyFrom, parseDataKey, SLOTS } from '../../storage/re
 import type { RecordEntry } from '../../storage/records/record-cache.js';
 import { RecordStore } from '../../storage/records/record-store.js';
 import { visitRecords } from '../../storage/records/visit-records.js';
-import { collectionOf } from '../../storage/values/collections/collection-version.js';
+import { collectionOf, LargeVersion } from '../../storage/values/collections/collection-version.js';
 import { textOf, visible } from '../../storage/values/record.js';
-import { isCollection, LIST, STREAM } from '../../storage/values/version-type.js';
+import { isCollection, LIST, SORTED_SET, STREAM } from '../../storage/values/version-type.js';
 import { WriterTable } from '../../storage/values/writers.js';
 import { readRows } from '../node/saved-rows.js';
 
 // `testdata/format-<n>.json.gz` is the data folder of a node, written by the first commit with this format (CONTRIBUTING.md): a gzipped object of file names and
 // their bytes, latin1. Three nodes were running when its keys were written, the last two of them when one had died. `collections.json.gz` is one of 0.7.1.
+// `format-4.json.gz` is that of format 3 with `large` converted, and with a sorted set that has a journal.
 
 let dir: string;
 beforeEach(() => {
@@ -37,7 +38,7 @@ function unpack(folder: string): void {
   }
 }
 
-function storeOn(engine: DiskEngine, writers: WriterTable): RecordStore {
+function storeOn(engine: DiskEngine, writers: WriterTable, folder?: DataFolder): RecordStore {
   const trees = new SlotTrees(SLOTS, { a: () => 0, b: () => 0 });
   const store: RecordStore = new RecordStore(
     engine,
@@ -54,6 +55,7 @@ function storeOn(engine: DiskEngine, writers: WriterTable): RecordStore {
       flushedUpTo: () => 0,
       tombstoneSince: () => 0,
       expires: () => {},
+      markPaged: (done) => void folder!.markPaged().then(() => done(null), done),
     },
   );
   return store;
@@ -78,21 +80,26 @@ function shown({ record }: RecordEntry, writers: WriterTable): unknown {
   const elements = [...collectionOf(version, writers).elements];
   // Positions and the parts of a stream have binary names.
   if (version.type === STREAM) return elements.map(([name]) => name.charCodeAt(0));
+  if (version instanceof LargeVersion && version.type === SORTED_SET)
+    return Array.from(version.collection.elements.scores, ({ name, score }) => `${name}: ${score}`);
   if (version.type === LIST) return elements.map(([, element]) => textOf(element));
   return Object.fromEntries(elements.map(([name, element]) => [name, textOf(element)]));
 }
 
-async function contentOf(engine: DiskEngine): Promise<Record<string, unknown>> {
+async function contentOf(engine: DiskEngine, folder: DataFolder): Promise<Record<string, unknown>> {
   const writers = new WriterTable();
   const found: Record<string, unknown> = {};
   const keys = await dataKeys(engine);
+  const store = storeOn(engine, writers, folder);
   await new Promise<void>((resolve) => {
     const visit = (entry: RecordEntry): boolean => {
       found[entry.key] = shown(entry, writers);
       return true;
     };
-    visitRecords(storeOn(engine, writers), keys, visit, () => resolve(), true);
+    visitRecords(store, keys, visit, () => resolve(), true);
   });
+  // Bodies from before pages are converted when they are loaded.
+  await new Promise((resolve) => store.whenSettled(resolve));
   return found;
 }
 
@@ -128,18 +135,23 @@ const COLLECTIONS = {
   large: Object.fromEntries(Array.from({ length: 300 }, (_, i) => [`field ${i}`, String(i)])),
 };
 
+/** By score. The journal has removed member 0, and added member 5000. */
+const RANKED = Array.from({ length: 5000 }, (_, i) => `member ${5000 - i}: ${i - 5000}`);
+
 it.each([
   ['format-1', CONTENT, 1],
   ['format-2', CONTENT, 1],
-  ['collections', { ...CONTENT, ...COLLECTIONS }, 1],
-  ['format-3', { ...CONTENT, ...COLLECTIONS }, 3],
+  ['collections', { ...CONTENT, ...COLLECTIONS }, 4],
+  ['format-3', { ...CONTENT, ...COLLECTIONS }, 4],
+  ['format-4', { ...CONTENT, ...COLLECTIONS, ranked: RANKED }, 4],
 ])('the data folder %s opens with all it had', async (name, content, formatAfterStop) => {
   unpack(name);
   const folder = await openDataFolder(dir, { randomId: () => 'f'.repeat(32) });
   const engine = new DiskEngine(folder.databasePath);
   await engine.open();
   expect(engine.dropped).toBeNull();
-  expect(await contentOf(engine)).toEqual(content);
+  expect(await contentOf(engine, folder)).toEqual(content);
+  expect(await contentOf(engine, folder), 'after the conversion').toEqual(content);
   expect(await hintsIn(engine)).toEqual(['missed']);
   const { facts } = await readRows(engine, Number.MAX_SAFE_INTEGER);
   expect(facts.ring?.members).toHaveLength(3);
@@ -147,7 +159,7 @@ it.each([
   expect(facts.registers).toMatchObject({ whole: true, blank: false, damaged: new Set() });
   expect(facts.registers.promises.size).toBe(1);
   await engine.close();
-  // Older versions still open it, unless it has stamps.
+  // Older versions still open it, unless it has stamps or pages.
   await folder.markClean();
   await folder.close();
   expect(JSON.parse(readFileSync(join(dir, 'ringkv.json'), 'utf8'))).toMatchObject({
