@@ -12,6 +12,7 @@ const ENTRANCES = new Set([
   'server/start-node.ts',
   'server/page/main.ts',
   'compat-tests/harness/screenshot.ts',
+  'compat-tests/harness/tiny-pages.ts',
   'compat-tests/suites/bundle.ts',
   'compat-tests/suites/fixed-seed.ts',
   'compat-tests/suites/idle.ts',

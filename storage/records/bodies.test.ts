@@ -29,8 +29,8 @@ it('a cold collection reads only the pages that are touched, also for a rank', (
   expect(elements.size).toBe(20_000);
   expect(elements.get('member 12345')?.payload).toBe('12345');
   expect(elements.scores.countBefore({ score: 12_345, name: 'member 12345' })).toBe(12_345);
-  // A branch and a leaf of each tree.
-  expect(bench.pages.pagesRead - before).toBe(4);
+  // One path below each root.
+  expect(bench.pages.pagesRead - before).toBe(elements.tree.root.height + elements.scores.root.height);
 });
 
 it('a walk over a whole collection, and changes all over it, stay within the cache', () => {

@@ -6,8 +6,8 @@ import type { LoadWaiter, RecordCache, RecordEntry } from './record-cache.js';
 export const UNSAVED = {
   /** A body whose nodes without a page take less is left alone: they go with its entry, and a load makes them anew from the journal. */
   leastBytes: 64 * 1024,
-  /** A checkpoint of so much takes some 50 ms. */
-  mostBytes: 20 << 20,
+  /** The node does nothing else during a checkpoint, so this bounds a pause. */
+  mostBytes: 32 << 20,
   /** A body that rests gets a checkpoint if a load would have to make so much anew. */
   restingBytes: 1 << 20,
 };

@@ -31,10 +31,10 @@ export const JOURNAL = {
   mostRows: 4096,
 };
 /** A sorted set's tree by score follows after so many changes, so that no checkpoint has long to wait for it. */
-const UNRANKED_CHANGES = 256;
+const UNRANKED_CHANGES = 1024;
 /** About the memory of that tree, for each member and for the pages that one change touches, bytes. */
 const RANKED_BYTES = 100;
-const RANKED_CHANGE_BYTES = 8192;
+const RANKED_CHANGE_BYTES = 4096;
 
 /** A write of a body, as it was handed to the disk. */
 export interface BodyWrite {

@@ -275,6 +275,12 @@ export class RecordCache {
     return [...(this.dbs[db]?.values() ?? [])];
   }
 
+  count(isSo: (entry: RecordEntry) => boolean): number {
+    let count = 0;
+    this.forEach((entry) => void (isSo(entry) && count++));
+    return count;
+  }
+
   forEach(visit: (entry: RecordEntry) => void): void {
     for (const map of this.dbs) if (map) for (const entry of map.values()) visit(entry);
   }

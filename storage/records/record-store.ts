@@ -20,6 +20,7 @@ import { RecordLoads } from './record-loads.js';
 import type { RecordObserver } from './record-observer.js';
 import type { RecordStoreOptions } from './record-store-options.js';
 import { RowCache } from './row-cache.js';
+import { StoreCounters } from './store-counters.js';
 import { Uncached } from './uncached.js';
 
 /**
@@ -30,18 +31,7 @@ import { Uncached } from './uncached.js';
  * multi-get.
  */
 export class RecordStore implements CommitHost {
-  readonly counters = {
-    lookups: 0,
-    /** Of these, those that went to the disk, and of them those that found nothing there. */
-    loads: 0,
-    loadsInVain: 0,
-    loadBatches: 0,
-    commits: 0,
-    committedRecords: 0,
-    removedRecords: 0,
-    corrupt: 0,
-    failedCommits: 0,
-  };
+  readonly counters = new StoreCounters();
   /** A group begins to be written; then each of its records, encoded; then all are handed over; then it is in the log or failed. */
   onCommitBegin: (seq: number) => void = () => {};
   onCommitRecord: CommitVisitor = () => {};
@@ -117,9 +107,7 @@ export class RecordStore implements CommitHost {
 
   /** How many of the cached entries are so. */
   count(isSo: (entry: RecordEntry) => boolean): number {
-    let count = 0;
-    this.cache.forEach((entry) => void (isSo(entry) && count++));
-    return count;
+    return this.cache.count(isSo);
   }
 
   /** The cached entries of a database; undefined: the disk may have keys that they lack. */

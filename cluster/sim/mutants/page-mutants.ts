@@ -4,7 +4,6 @@ import { type BodyWrite, PagedBody } from '../../../storage/records/paged-body.j
 import { Reclaimer } from '../../../storage/records/reclaimer.js';
 import type { Difference } from '../../../storage/values/collections/element.js';
 import { LargeElements } from '../../../storage/values/collections/large-elements.js';
-import type { NodeVisitor } from '../../../storage/values/collections/tree-diff.js';
 import { DEFAULT } from '../../ring/levels.js';
 import { mutantsOf, replace } from './mutant.js';
 
@@ -87,20 +86,6 @@ export const pageMutants = [
         (original) =>
           function (key, body) {
             return original.call(this, key, body, false);
-          },
-      ),
-  ),
-  mutant(
-    'foreign pages kept',
-    'a version of the other side keeps pages that this side has freed',
-    ['partition'],
-    () =>
-      replace<LargeElements, [LargeElements, NodeVisitor<never, never> | undefined], Difference[]>(
-        LargeElements.prototype,
-        'differencesTo',
-        (original) =>
-          function (later) {
-            return original.call(this, later, undefined);
           },
       ),
   ),

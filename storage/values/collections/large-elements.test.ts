@@ -23,9 +23,11 @@ it('what follows from each change is what all elements add up to', () => {
     for (const { written, removed, isCommitted } of steps) {
       elements = elements.withAll(new Map(written));
       for (const one of removed) elements = elements.without(one);
-      const { writers, ...sum } = LargeElements.of(elements, areByName).sum;
+      const { writers, newest, ...sum } = LargeElements.of(elements, areByName).sum;
       expect([elements.bytes, elements.firstExpiry]).toEqual([sum.bytes, sum.firstExpiry]);
-      if (isCommitted) expect(elements.sum).toMatchObject(sum);
+      if (!isCommitted) continue;
+      expect(elements.sum).toMatchObject(sum);
+      expect(elements.sum.newest).toBeGreaterThanOrEqual(newest);
     }
   });
   fc.assert(property, { seed: 1, numRuns: 30 });

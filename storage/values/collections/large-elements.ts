@@ -194,9 +194,12 @@ export class LargeElements implements ElementMap {
 
   withoutAll(names: readonly string[]): LargeElements {
     let kept: LargeElements = this;
-    for (let at = 0; at < names.length; at++) {
-      if (at % AT_ONCE === 0 && names.length > FEW) kept.fetch(names.slice(at, at + AT_ONCE));
-      kept = kept.without(names[at]);
+    if (names.length <= FEW) return names.reduce((left, name) => left.without(name), kept);
+    const places = names.map((name) => this.placeOf(name)).sort(byPlace);
+    for (let at = 0; at < places.length; at += AT_ONCE) {
+      const some = places.slice(at, at + AT_ONCE);
+      if (this.home !== undefined) kept.tree.fetch(some);
+      kept = kept.next(kept.tree.withoutAll(some), some.length);
     }
     return kept;
   }

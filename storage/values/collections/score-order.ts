@@ -13,7 +13,7 @@ export interface Ranked {
 export type ScoreTree = SortedTree<Ranked, Ranked>;
 
 /** Members whose pages are read together. */
-const AT_ONCE = 256;
+const AT_ONCE = 1024;
 
 export const BY_SCORE: Order<Ranked, Ranked> = { compare: byScore, weigh: ({ name }) => name.length + 9 };
 
@@ -41,7 +41,7 @@ export function withRanked(before: ScoreTree, gone: Ranked[], come: Ranked[]): S
   for (let at = 0; at < gone.length; at += AT_ONCE) {
     const some = gone.slice(at, at + AT_ONCE);
     if (some.length > 1) tree.fetch(some);
-    for (const one of some) tree = tree.without(one);
+    tree = tree.withoutAll(some);
   }
   if (come.length === 1) return tree.with(come[0]);
   come.sort(byScore);

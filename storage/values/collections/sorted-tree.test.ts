@@ -26,7 +26,7 @@ const steps = fc.array(
   fc.oneof(
     fc.record({ kind: fc.constantFrom('first', 'last', 'popFirst', 'popLast'), times: fc.nat(80) }),
     fc.record({
-      kind: fc.constantFrom('add', 'addAll', 'remove'),
+      kind: fc.constantFrom('add', 'addAll', 'remove', 'removeAll'),
       times: fc.nat(80),
       key: fc.integer({ min: -300, max: 300 }),
     }),
@@ -58,7 +58,11 @@ function played(
   for (const { kind, times, key = 0 } of all) {
     tree.measure(SUM);
     if (kind === 'addAll') putAll(key, times);
-    else
+    else if (kind === 'removeAll') {
+      const keys = Array.from({ length: 3 * times }, (_, i) => ({ key: key + i + (i >> 3) }));
+      tree = tree.withoutAll(keys);
+      for (const one of keys) twin.delete(one.key);
+    } else
       for (let i = 0; i < times; i++) {
         if (kind === 'first') put((tree.at(0)?.key ?? 0) - 1);
         else if (kind === 'last') put((tree.at(tree.size - 1)?.key ?? 0) + 1);

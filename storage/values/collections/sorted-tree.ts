@@ -8,6 +8,7 @@ import {
   NODES,
   type Order,
   removed,
+  removedAll,
   rootOf,
 } from './tree-edit.js';
 import { childrenOf, itemsOf, leaf, type Node, readAhead } from './tree-nodes.js';
@@ -146,8 +147,17 @@ export class SortedTree<K, E extends K> {
   }
 
   without(key: K): SortedTree<K, E> {
-    let root = removed(this.root, key, this.order);
-    if (root === this.root) return this;
+    return this.shrunkTo(removed(this.root, key, this.order));
+  }
+
+  /** The same with many keys, which are in order. */
+  withoutAll(keys: readonly K[]): SortedTree<K, E> {
+    return this.shrunkTo(removedAll(this.root, keys, this.order));
+  }
+
+  private shrunkTo(left: Node<K, E> | null): SortedTree<K, E> {
+    if (left === this.root) return this;
+    let root = left;
     while (root !== null && root.height > 0 && childrenOf(root).length === 1) root = childrenOf(root)[0];
     return new SortedTree(root ?? leaf<K, E>([], 0), this.order);
   }

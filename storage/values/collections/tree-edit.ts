@@ -2,8 +2,8 @@ import { branch, childrenOf, itemsOf, leaf, type Node, withChild, withItem } fro
 
 /** Tests make them smaller, so that small collections have many pages. Trees of any shape can be read. */
 export const NODES = {
-  /** The items of a leaf, or the children of a branch, at most. */
-  most: 64,
+  /** The items of a leaf, or the children of a branch, at most. A change at a random place reads and writes a whole page, so they are few. */
+  most: 32,
   /** A leaf with more bytes is split: a page is read and written whole. */
   leafBytes: 8192,
 };
@@ -155,13 +155,56 @@ export function removed<K, E extends K>(node: Node<K, E>, key: K, order: Order<K
   const left = removed(children[at], key, order);
   if (left === children[at]) return node;
   if (left === null) return children.length === 1 ? null : branch(children.toSpliced(at, 1));
-  if (widthOf(left) <= NODES.most / 4 && left.weight < NODES.leafBytes / 4) {
+  if (isSparse(left)) {
     if (at > 0 && haveRoom(children[at - 1], left))
       return branch(children.toSpliced(at - 1, 2, joined(children[at - 1], left)));
     if (at + 1 < children.length && haveRoom(left, children[at + 1]))
       return branch(children.toSpliced(at, 2, joined(left, children[at + 1])));
   }
   return withChild(node, at, left);
+}
+
+/** The same with many keys, which are in order. */
+export function removedAll<K, E extends K>(
+  node: Node<K, E>,
+  keys: readonly K[],
+  order: Order<K, E>,
+): Node<K, E> | null {
+  if (keys.length === 1) return removed(node, keys[0], order);
+  if (node.height === 0) {
+    let at = 0;
+    const kept = itemsOf(node).filter((item) => {
+      while (at < keys.length && order.compare(keys[at], item) < 0) at++;
+      return at === keys.length || order.compare(keys[at], item) !== 0;
+    });
+    if (kept.length === node.size) return node;
+    return kept.length === 0
+      ? null
+      : leaf(
+          kept,
+          kept.reduce((sum, item) => sum + order.weigh(item), 0),
+        );
+  }
+  const children = childrenOf(node);
+  const { firsts } = node;
+  const all: Node<K, E>[] = [];
+  let kept = 0;
+  for (let from = 0; from < keys.length; kept++) {
+    for (const at = childFor(firsts, keys[from], order); kept < at; ) all.push(children[kept++]);
+    const to = kept + 1 === children.length ? keys.length : firstFrom(keys, firsts[kept + 1], order);
+    const left = removedAll(children[kept], keys.slice(from, to), order);
+    from = to;
+    if (left === null) continue;
+    const isJoined = all.length > 0 && isSparse(left) && haveRoom(all.at(-1)!, left);
+    all.push(isJoined ? joined(all.pop()!, left) : left);
+  }
+  while (kept < children.length) all.push(children[kept++]);
+  return all.length === 0 ? null : branch(all);
+}
+
+/** It becomes one with a neighbour where both fit into one. */
+function isSparse<K, E extends K>(node: Node<K, E>): boolean {
+  return widthOf(node) <= NODES.most / 4 && node.weight < NODES.leafBytes / 4;
 }
 
 /** What grows at an end leaves full nodes behind. */
