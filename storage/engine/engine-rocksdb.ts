@@ -152,7 +152,7 @@ export class RocksEngine implements StorageEngine {
     this.call({ op: 'get', keys: pack(keys, false) }, (error, { parts }) => {
       this.leave();
       if (error) this.watch.failed(error);
-      done(error, error ? [] : unpack(parts!, true));
+      done(error, error ? [] : unpack(parts!));
     });
   }
 

@@ -91,7 +91,7 @@ export interface StorageEngine {
   batch(): WriteBatch;
   /**
    * `values[i]` belongs to `keys[i]`; undefined where there is none. Sees every batch whose `write` is done. One key whose value is
-   * damaged is an error for all: see `isCorruption`.
+   * damaged is an error for all: see `isCorruption`. The values may share their memory.
    */
   getMany(keys: readonly Buffer[], done: (error: Error | null, values: (Buffer | undefined)[]) => void): void;
   /** `getMany` that blocks the thread until it has the values, and throws its error. */

@@ -1,3 +1,4 @@
+import { MessageChannel } from 'node:worker_threads';
 import { bufferOf, memoryOf, type Packed, unpack } from './packed-buffers.js';
 import { type Call, CLOSED, type Way } from './rocks-calls.js';
 import type { RocksBinding } from './rocksdb-binding.js';
@@ -28,6 +29,8 @@ const ROWS_AT_ONCE = 200;
 /** The binding's batch is used again, and keeps its memory, up to this size. */
 const KEPT_BATCH_BYTES = 4 << 20;
 
+const nowhere = new MessageChannel().port1;
+nowhere.close();
 let rocks: RocksBinding;
 
 /** One database, in RocksDB's thread. It guards the binding, which crashes the process when it is used before `open` or after `close`. */
@@ -110,15 +113,18 @@ export class RocksDatabase {
   private write({ rows, sync, isProbe }: CallOf<'write'>, tell: Tell): void {
     const parts = unpack(rows);
     const bytes = bytesOf(parts);
+    const memory = memoryOf(rows);
     const batch = this.spareBatch ?? rocks.batch_init(this.db);
     this.spareBatch = null;
     this.fill(batch, parts, 0, (isFilled) => {
       if (!isFilled) return tell({ error: CLOSED });
+      // Before RocksDB makes yet another copy.
+      free(memory);
       rocks.batch_write(batch, { sync }, (error) => {
         rocks.batch_clear(batch);
         if (bytes <= KEPT_BATCH_BYTES) this.spareBatch = batch;
         if (error && !isProbe) this.cutLogs = markLogEnds(this.location);
-        tell({ error: error?.message, bytes: memoryOf(rows).length > 0 ? bytes : 0 });
+        tell({ error: error?.message, bytes: bytes > KEPT_BATCH_BYTES ? bytes : 0 });
       });
     });
   }
@@ -198,6 +204,11 @@ function bindingIn(binary: string): RocksBinding {
   const module = { exports: {} };
   process.dlopen(module, binary);
   return module.exports as RocksBinding;
+}
+
+/** At once, without the garbage collector: a closed port drops what is transferred to it. */
+function free(memory: ArrayBuffer[]): void {
+  if (memory.length > 0) nowhere.postMessage(null, memory);
 }
 
 /** The binding gives pairs back to front. False: some lie behind the range. */

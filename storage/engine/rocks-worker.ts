@@ -9,7 +9,7 @@ const GARBAGE_BYTES = 2 << 20;
 /** After so many bytes the whole heap is collected, which takes a few milliseconds. */
 const OLD_GARBAGE_BYTES = 256 << 20;
 /** A call of this size may have outlived two collections of young objects. */
-const LARGE_BYTES = 8 << 20;
+const LARGE_BYTES = 4 << 20;
 
 const { signals, port, room: sharedRoom } = workerData as Shared;
 const room = Buffer.from(sharedRoom);
