@@ -1,19 +1,17 @@
-// @module-tag redis
 import { readFileSync, writeFileSync } from 'node:fs';
 import { join, resolve } from 'node:path';
 import { gzipSync } from 'node:zlib';
-import { afterAll, beforeAll, expect, it } from 'vitest';
+import { afterAll, expect, it } from 'vitest';
 import { ReadError } from '../server/rdb/file/read-error.js';
 import { openSaved, type SavedItem } from '../server/rdb/saved/open-saved.js';
 import { encode } from './harness/connection.js';
 import { IS_LONG } from './harness/long.js';
 import { TestProcess } from './harness/process.js';
 import { type Seeded, seeded } from './harness/seeded.js';
-import { RedisServer, temporaryFolder } from './harness/servers.js';
+import { temporaryFolder } from './harness/servers.js';
 import { bytesOf, collected, inChunks, key, length, lzf, rdbFile, string } from './saved/bytes.js';
-import { commonData, LIBRARY, NEWER_DATA } from './saved/data.js';
 
-const { NEWEST_REDIS, VALKEY, PROPERTY_SEED = '1' } = process.env;
+const { PROPERTY_SEED = '1' } = process.env;
 const ROUNDS = IS_LONG ? 12_000 : 600;
 const MAX_STRING_BYTES = 1 << 20;
 
@@ -31,26 +29,21 @@ const LIES = [
 ];
 
 const folder = temporaryFolder();
-const files = { rdb: [readFileSync('compat-tests/saved/redis-6.2.rdb')], aof: [] as Buffer[] };
-
-beforeAll(async () => {
-  for (const program of ['redis-server', NEWEST_REDIS, VALKEY].filter((one) => one !== undefined)) {
-    const own = temporaryFolder();
-    // Without compression a changed byte lies in an encoding, and not in LZF. The file of Redis 6.2 has that.
-    const flags = '--rdbcompression no --appendonly yes --appendfsync always --aof-timestamp-enabled yes';
-    const server = await RedisServer.of(program, ['--dir', own.path, ...flags.split(' ')]);
-    const connection = await server.connect();
-    await connection.pipeline([...commonData(8), ...NEWER_DATA, ['FUNCTION', 'LOAD', LIBRARY], ['SAVE']]);
-    await server.stop();
-    const [rdb, aof] = ['dump.rdb', 'appendonlydir/appendonly.aof.1.incr.aof'].map((name) =>
-      readFileSync(join(own.path, name)),
-    );
-    files.rdb.push(rdb);
-    files.aof.push(aof, Buffer.concat([rdb, aof]));
-    own.remove();
-  }
-});
 afterAll(folder.remove);
+
+/**
+ * Files that servers wrote of `commonData(8)`, `NEWER_DATA` and `LIBRARY` (`saved/data.ts`). They are kept, since no two runs write the same bytes.
+ * Except for Redis 6.2 they had `rdbcompression no`, so that a changed byte lies in an encoding, and `aof-timestamp-enabled yes`.
+ */
+const saved = (name: string): Buffer => readFileSync(`compat-tests/saved/${name}`);
+const SERVERS = ['redis-7.0', 'redis-8.8', 'valkey-9.1'];
+const files = {
+  rdb: ['redis-6.2', ...SERVERS].map((name) => saved(`${name}.rdb`)),
+  aof: SERVERS.flatMap((name) => [
+    saved(`${name}.aof`),
+    Buffer.concat([saved(`${name}.rdb`), saved(`${name}.aof`)]),
+  ]),
+};
 
 function mutated(original: Buffer, { below }: Seeded): Buffer {
   let text = original.latin1Slice();
@@ -85,8 +78,7 @@ it.each(['rdb', 'aof'] as const)(
       const original = files[kind][random.below(files[kind].length)];
       const isGzipped = random.below(20) === 0;
       const bytes = mutated(isGzipped ? gzipSync(original) : original, random);
-      // The servers' files differ from run to run, so a failure shows the bytes.
-      const input = `round ${round}: ${bytes.toString('base64')}`;
+      const input = `round ${round}`;
       const { items, error } = await outcomeOf(inChunks(bytes, () => bytes.length));
       if (error !== undefined) {
         expect(error, input).toBeInstanceOf(ReadError);
@@ -101,7 +93,7 @@ it.each(['rdb', 'aof'] as const)(
       expect(String(again.error), input).toBe(String(error));
     }
     // The changes reach deep into the formats.
-    expect(reasons.size).toBeGreaterThan(6);
+    expect(reasons.size).toBeGreaterThan(18);
   },
 );
 
