@@ -1,5 +1,5 @@
 import { once } from 'node:events';
-import { type NodeAddress, Progress } from '../operator/index.js';
+import { type NodeAddress, Progress, withoutPasswords } from '../operator/index.js';
 import { Follow } from './follow.js';
 import { type SourceGiven, sourceAddress } from './source-address.js';
 import { switchOver } from './switch.js';
@@ -68,7 +68,7 @@ function interruption(message: string): Promise<never> {
 
 function tell(line: string): void {
   progress.clear();
-  process.stderr.write(`${line}\n`);
+  process.stderr.write(`${withoutPasswords(line)}\n`);
 }
 
 async function ending(work: () => Promise<void>): Promise<void> {

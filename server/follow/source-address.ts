@@ -18,7 +18,7 @@ export function sourceAddress(
   env: NodeJS.ProcessEnv = process.env,
 ): NodeAddress {
   const url = URL.canParse(text) && !/%(?![0-9a-f]{2})/i.test(text) ? new URL(text) : undefined;
-  if (url === undefined || !/^rediss?:$/.test(url.protocol) || url.hostname === '')
+  if (url === undefined || !/^rediss?:$/.test(url.protocol) || url.hostname === '' || url.hash !== '')
     throw new Error(`the source must be ${FORM}`);
   if (!/^(\/0?)?$/.test(url.pathname + url.search))
     throw new Error(`all databases are copied, so the source must be just ${FORM}`);

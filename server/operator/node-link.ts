@@ -78,6 +78,8 @@ export class NodeLink {
       return link;
     } catch (error) {
       link.close();
+      // A server without AUTH repeats the arguments.
+      (error as Error).message = (error as Error).message.replace(/, with args beginning with:.*/s, '');
       throw error;
     }
   }

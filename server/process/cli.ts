@@ -1,5 +1,11 @@
 import { Command, InvalidArgumentError } from 'commander';
-import { addOperatorCommands, addPortOptions, type PortGiven, portOf } from '../operator/index.js';
+import {
+  addOperatorCommands,
+  addPortOptions,
+  type PortGiven,
+  portOf,
+  withoutPasswords,
+} from '../operator/index.js';
 import { VERSION } from '../version.js';
 import type { Actions } from './actions.js';
 import { EXIT_SETTINGS } from './exit-codes.js';
@@ -21,6 +27,7 @@ async function commandLine(actions: Actions, asked: string | undefined): Promise
     .description('A replicated key-value store that speaks the Redis protocol')
     .version(VERSION)
     .showHelpAfterError('(ringkv --help shows all commands)')
+    .configureOutput({ outputError: (text, write) => write(withoutPasswords(text)) })
     .exitOverride(({ exitCode }) => process.exit(exitCode === 0 ? 0 : EXIT_SETTINGS));
 
   if (!QUICK.has(asked)) (await import('./node-commands.js')).addNodeCommands(program, actions, wholeNumber);

@@ -3,6 +3,8 @@ import type { SourceGiven, SwitchGiven } from '../follow/index.js';
 import type { ImportOptions } from '../import/index.js';
 import { addLoginOptions, addressOf, type LoginGiven } from '../operator/index.js';
 
+const URL_START = /^[\w+]+:\/\//;
+
 interface Given extends LoginGiven, SourceGiven {
   readonly follow?: true;
   readonly replace?: true;
@@ -17,7 +19,10 @@ export function addImportCommands(program: Command, wholeNumber: (text: string) 
     addLoginOptions(program.command(usage).description(description), wholeNumber)
       .option('--replace', 'first delete all keys and function libraries of the cluster')
       .addOption(new Option('--merge', 'write into a cluster that holds data').conflicts('replace'))
-      .option('--partial', "leave out what cannot be taken, and an AOF's unfinished last write");
+      .option(
+        '--partial',
+        "leave out what cannot be taken, and an AOF's unfinished last write; accept evictions",
+      );
 
   const importing = loading(
     'import <source>',
@@ -30,7 +35,7 @@ export function addImportCommands(program: Command, wholeNumber: (text: string) 
   );
   addSourceOptions(importing).action(async (source: string, given: Given) => {
     if (given.follow) return (await import('../follow/run.js')).runFollow(source, given, addressOf(given));
-    if (!/^\w+:\/\//.test(source)) return fromSaved('import', source, given);
+    if (!URL_START.test(source)) return fromSaved('import', source, given);
     const { copyOfServer } = await import('../follow/server-copy.js');
     return fromSaved('import', (progress) => copyOfServer(source, given, progress), given);
   });
@@ -46,7 +51,13 @@ export function addImportCommands(program: Command, wholeNumber: (text: string) 
   );
   loading('restore <file>', 'bring back a backup, with its users; - is standard input')
     .option('--no-users', 'without users')
-    .action((file: string, given: Given) => fromSaved('restore', file, given));
+    .action((file: string, given: Given) =>
+      fromSaved('restore', URL_START.test(file) ? noServer : file, given),
+    );
+}
+
+function noServer(): Promise<never> {
+  return Promise.reject(new Error('restore takes a file, not a URL: ringkv import copies a running server'));
 }
 
 function addSourceOptions(command: Command): Command {
