@@ -65,7 +65,10 @@ describe('ringkv import --follow', () => {
   it('deletes nothing unless told, and copies anew when the source has dropped its stream', async () => {
     await send(node, 'SELECT 9', 'SET mine 1');
     expect(await move.ends(1, 'import', '--follow')).toContain('the target holds keys: --replace');
-    await (await move.follow('--replace')).stop('SIGKILL');
+    const first = await move.follow('--replace');
+    await first.stop('SIGKILL');
+    // With keys the target may have cluster clients.
+    expect(first.output).not.toContain('answers as a Redis without cluster support');
     await mustBeEqual();
 
     await redis.command('CONFIG', 'SET', 'repl-backlog-size', '16kb');
@@ -149,6 +152,20 @@ describe('ringkv switch', () => {
     const writer = await redis.connect();
     writer.command('SET', 'late', '1').catch(() => {});
     await becomes(redis, ['INFO', 'clients'], /blocked_clients:1/);
+  });
+
+  it('names evictions, and the importer fails after them', async () => {
+    const bound = (bytes: string, policy: string): Promise<string> =>
+      node.command('CONFIG', 'SET', 'maxmemory', bytes, 'maxmemory-policy', policy);
+    onTestFinished(async () => void (await bound('0', 'noeviction')));
+    const importer = await move.follow();
+    await bound('1', 'allkeys-random');
+    await becomes(node, ['INFO', 'stats'], /evicted_keys:1\r/);
+    await bound('0', 'noeviction');
+    expect(await move.ends(1, 'switch')).toMatch(/0 in the target.*has evicted 1 of its keys.*maxmemory/);
+    await node.command('KV.FOLLOW', 'END');
+    expect(await importer.ended()).toBe(1);
+    expect(importer.output).toContain('the import has ended, but the target has evicted 1 of its keys');
   });
 
   it('pauses nobody while the importer is down', async () => {

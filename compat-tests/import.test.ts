@@ -4,8 +4,10 @@ import { mkdirSync, readdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { connect } from 'node:net';
 import { join } from 'node:path';
 import { Duplex } from 'node:stream';
-import { afterAll, beforeAll, beforeEach, describe, expect, it, onTestFinished } from 'vitest';
+import { afterAll, beforeAll, beforeEach, describe, expect, it, onTestFinished, vi } from 'vitest';
+import { HoldingWriter } from '../server/import/holding-writer.js';
 import { checkSaved, loadSaved } from '../server/import/load-saved.js';
+import { Loader } from '../server/import/loader.js';
 import { LogWrites } from '../server/import/log-writes.js';
 import { Target } from '../server/import/target.js';
 import { openSaved } from '../server/rdb/index.js';
@@ -115,6 +117,40 @@ describe('the command line', () => {
     );
   });
 
+  it.each([
+    ['restore redis://:sesame@127.0.0.1:PORT', /restore takes a file, not a URL/],
+    ['import default:sesame@127.0.0.1', /default:\*\*\*@127.0.0.1 cannot be read/],
+    ['switch --url=redis://:sesame@127.0.0.1 x', /unknown option '--url=\*\*\*'/],
+  ])('shows no password: ringkv %s', async (line, message) => {
+    const { code, said } = await ran(`ringkv ${line.replace('PORT', `${redis.port}`)} --port ${port}`);
+    expect(code).not.toBe(0);
+    expect(said).toMatch(message);
+    expect(said).not.toContain('sesame');
+  });
+
+  it('shows no password that a server without AUTH repeats', async () => {
+    const other = await RedisServer.start('--rename-command', 'AUTH', '');
+    onTestFinished(() => other.stop());
+    const opening = Target.open({ host: '127.0.0.1', port: other.port, tls: undefined, password: 'sesame' });
+    await expect(opening).rejects.toThrow(/^ERR unknown command 'AUTH'$/);
+  });
+
+  it('fails if the target evicts keys, unless --partial accepts that', async () => {
+    const dump = await dumpAfter(['MSET', ...names(2000).flatMap((name) => [name, name.padEnd(200)])]);
+    const bound = (bytes: string, policy: string): Promise<string> =>
+      ours.command('CONFIG', 'SET', 'maxmemory', bytes, 'maxmemory-policy', policy);
+    onTestFinished(async () => void (await bound('0', 'noeviction')));
+    expect(await bound('100kb', 'allkeys-random')).toBe('+OK\r\n');
+    const line = `ringkv import ${dump} --port ${port}`;
+    const cause = /the target (has evicted \d+ of its|is evicting) keys to stay within maxmemory/;
+    expect(await ran(line)).toEqual({ code: 1, said: expect.stringMatching(cause) });
+    expect(await succeeded(`${line} --partial`)).toMatch(cause);
+    // Evictions before an import do not count.
+    await bound('100mb', 'allkeys-random');
+    await expect.poll(() => ours.command('KV.IMPORT', 'EVICTIONS')).toMatch(/:0\r\n$/);
+    expect(await succeeded(line)).not.toMatch(cause);
+  });
+
   it('names the key of a module', async () => {
     const path = join(folder.path, 'module.rdb');
     writeFileSync(path, rdbFile(10, rdbKey(0, 'a', string('1')), moduleKey('doc')));
@@ -200,6 +236,13 @@ describe('an AOF ends as in Redis', () => {
     SET over 1 PXAT 1000\nINCR over
     RPUSH moved a\nEXPIREAT moved 5\nRPUSH moved b\nRENAME moved renamed\nMOVE renamed 2\nSELECT 2\nPERSIST renamed
     SADD gone a\nPEXPIREAT gone 1000\nSADD gone b\nSWAPDB 2 3`);
+  const FAR = '20000000000000';
+  const COMPARED = commands(`SET a 1 PXAT ${LATER}\nPEXPIREAT a 4000000000000 GT
+    SET later 1 PXAT ${LATER}\nPEXPIREAT later ${FAR} GT
+    SET sooner 1 PXAT ${FAR}\nPEXPIREAT sooner ${LATER} XX LT
+    SET not-sooner 1 PXAT ${LATER}\nPEXPIREAT not-sooner ${FAR} LT
+    SET not-later 1 PXAT ${FAR}\nPEXPIREAT not-later ${LATER} GT
+    SET none 1\nPEXPIREAT none ${FAR} GT\nPEXPIREAT none ${FAR} XX LT\nSET first 1\nPEXPIREAT first ${FAR} LT`);
   const sha = 'SHA';
   const SCRIPTS = [
     ['EVAL', SCRIPT, '1', 'count', '2'],
@@ -210,6 +253,7 @@ describe('an AOF ends as in Redis', () => {
 
   it.each([
     ['with expiries that are long past', LONG_AGO],
+    ['with expiries that are compared with those of the year 2603', COMPARED],
     ['with scripts', SCRIPTS],
   ])('%s', async (_, log) => {
     const known = (await theirs.command('SCRIPT', 'LOAD', SCRIPT)).split('\r\n')[1];
@@ -226,12 +270,48 @@ describe('an AOF ends as in Redis', () => {
   it.skipIf(!process.env['NEWEST_REDIS'])('with such expiries of fields', async () => {
     const log = (time: string): string[][] =>
       commands(`HSET h a 1 b 1 c 1\nHPEXPIREAT h ${time} FIELDS 3 a b c\nHINCRBY h a 1\nHINCRBY h b 1
-        HPEXPIREAT h ${LATER} FIELDS 1 a\nHPERSIST h FIELDS 1 c`);
+        HPEXPIREAT h ${LATER} FIELDS 1 a\nHPERSIST h FIELDS 1 c
+        HSET far a 1 b 1 c 1\nHPEXPIREAT far ${FAR} FIELDS 1 a\nHPEXPIREAT far ${time} FIELDS 1 b
+        HPEXPIREAT far ${LATER} GT FIELDS 4 a b c d`);
     await load(aofOf(log('1000')));
     const judge = await RedisServer.startNewest();
     onTestFinished(() => judge.stop());
     for (const argv of [...log('4000000000000'), ['HDEL', 'h', 'b']]) await judge.command(...argv);
     expect(await contentsOf(port)).toEqual(await contentsOf(judge.port));
+  });
+
+  it('or keeps a key of the year 4000 nearly as long', async () => {
+    await load(aofOf(commands('SET a 1 PXAT 62000000000000')));
+    expect(await ours.command('PEXPIRETIME', 'a')).toBe(`:${2 ** 46 - 2 ** 43 - 1}\r\n`);
+  });
+
+  it.each([
+    ['in memory', undefined],
+    ['on the disk', 5],
+  ])('also if the replica that answers SCAN lacks the keys, by their names %s', async (_, nameBytes) => {
+    const log = `SET {a}1 1 PXAT ${LATER}\nRENAME {a}1 {a}\xff\nSET over 1 PXAT 1000\nCOPY {a}\xff {a}3 DB 2
+      HSET h a 1\nHPEXPIREAT h ${LATER} FIELDS 1 a\nSET moved 1 PXAT ${LATER}\nMOVE moved 3`;
+    const aof = aofOf(commands(log));
+    await load(aof);
+    const expected = await contentsOf(port);
+    expect(expected['3 moved'].expireAt).toBe(Number(LATER));
+    await ours.command('FLUSHALL');
+
+    const target = await Target.open(() => connect(port, '127.0.0.1'));
+    onTestFinished(() => target.close());
+    const limits = { ...target.limits, mode: 'sharded' };
+    Object.defineProperty(target, 'limits', { get: () => limits, set: () => {} });
+    const ask = target.ask.bind(target);
+    vi.spyOn(target, 'ask').mockImplementation(async (db, ...argv) =>
+      argv[0] === 'SCAN' ? ['0', []] : ask(db, ...argv),
+    );
+    const writer = new HoldingWriter(target, nameBytes);
+    onTestFinished(() => writer.close());
+    const loader = new Loader(writer, { expiry: writer.expiry });
+    for await (const items of (await openSaved(aof)).read()) await loader.take(items);
+    await loader.flush();
+    await writer.release(true);
+    expect(await contentsOf(port)).toEqual(expected);
   });
 
   it('or the import fails with the command that failed', async () => {

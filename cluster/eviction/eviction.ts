@@ -74,6 +74,11 @@ export class Eviction implements NodePart {
     return this.peers.isFull || (this.bound > 0 && this.isFull);
   }
 
+  /** Keys are being evicted for this node, or will be without a further write. */
+  get isEvicting(): boolean {
+    return this.evictor.isDeleting || this.wanted() > 0;
+  }
+
   /** Whether a write must wait for the evictor of this node or a peer; `onRoom` follows. */
   holdsWrites(): boolean {
     if (!this.peers.isBehind && !(this.bound > 0 && this.isBehind)) return false;

@@ -50,12 +50,13 @@ export class Evictor {
   readonly counters = { evicted: 0 };
   /** Its last try has failed or found nothing, so it is of no use to wait for it. */
   isStalled = false;
+  /** A batch is under way. */
+  isDeleting = false;
   /** The coldest last. */
   private chosen: Candidate[] = [];
   private chosenFor: Policy | undefined;
   private chosenMs = 0;
   private isChoosing = false;
-  private isDeleting = false;
   private arriving: (Batch & { readonly untilMs: number }) | undefined;
   private restUntilMs = 0;
   private lapOfLastVictim = 0;

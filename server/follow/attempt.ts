@@ -96,9 +96,9 @@ export class Attempt {
     const marks = await this.connection(0);
     this.phase = 'loading';
     await marks.overwrite(COPY_MARK, String(copy));
-    if (isReplacing) await marks.target.repeat(0, [['FLUSHALL'], ['FUNCTION', 'FLUSH']]);
     const news = this.shards[0].name === WHOLE ? await answerAsStandalone(marks.target) : undefined;
     if (news !== undefined) this.world.notice(news);
+    if (isReplacing) await marks.target.repeat(0, [['FLUSHALL'], ['FUNCTION', 'FLUSH']]);
     for (const replica of replicas) {
       const loader = loaderFor(new TargetWriter(marks.target));
       this.loaded.push(loader.loaded);

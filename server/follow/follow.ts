@@ -1,6 +1,6 @@
 import { setTimeout as wait } from 'node:timers/promises';
 import { size } from '../formats/index.js';
-import { isEmpty, passes, Target } from '../import/index.js';
+import { Evictions, isEmpty, passes, Target } from '../import/index.js';
 import type { NodeAddress } from '../operator/index.js';
 import { Attempt } from './attempt.js';
 import { type ImportStatus, importStatus, joinImport, MarkMoved, Marks, type Position } from './marks.js';
@@ -31,6 +31,8 @@ export class Follow {
   /** Its own run; 0: it has written nothing yet. */
   private run = 0;
   private mustCopy = false;
+  /** Since the latest copy began, or else since this importer did. */
+  private evictions: Evictions | undefined;
 
   constructor(private readonly options: FollowOptions) {
     this.source = new Source(options.source);
@@ -51,7 +53,7 @@ export class Follow {
       : 'following: the source is lost';
   }
 
-  /** Resolves when the import was ended. */
+  /** Resolves when the import was ended, unless the target has evicted keys. */
   async untilEnded(): Promise<void> {
     const target = await Target.open(this.options.target);
     // A wrong address is reported, not waited for.
@@ -61,13 +63,15 @@ export class Follow {
         await this.tryOnce(target);
       } catch (thrown) {
         const error = thrown as Error;
-        if (error.message.startsWith('ENDED ')) return;
+        if (error.message.startsWith('ENDED ')) break;
         this.bear(error);
       } finally {
         this.attempt?.close();
         this.attempt = undefined;
       }
     }
+    const evicted = await this.evictions?.news();
+    if (evicted !== undefined) throw new Error(`the import has ended, but ${evicted}`);
   }
 
   /** Throws what another attempt does not mend. */
@@ -101,6 +105,7 @@ export class Follow {
       const why = await attempt.resume(saved);
       if (why === null) {
         await attempt.join(await this.begin(target));
+        this.evictions ??= await Evictions.fromNow(target);
         say('going on where the import was left');
         return attempt.follow(saved);
       }
@@ -111,7 +116,10 @@ export class Follow {
     // The copy may have taken long, and somebody may have written meanwhile.
     const isReplacing = await this.mayReplace(await importStatus(target), target);
     await attempt.join(await this.begin(target));
+    this.evictions = await Evictions.fromNow(target);
     const positions = await attempt.loadCopies(isReplacing);
+    const evicted = await this.evictions.news();
+    if (evicted !== undefined) say(evicted);
     this.mustCopy = false;
     const keys = attempt.loaded.reduce((sum, loaded) => sum + loaded.keys, 0);
     say(`${keys} keys copied; following until \`ringkv switch\` ends the import`);

@@ -1,9 +1,9 @@
 import { setTimeout as wait } from 'node:timers/promises';
+import { Spool } from '../import/index.js';
 import { Unreachable } from '../operator/index.js';
 import { type Granted, PsyncLink, type StreamPlace } from './psync.js';
 import type { Shard, Source } from './source.js';
 import { nameOf } from './source-address.js';
-import { Spool } from './spool.js';
 import { NewCopyNeeded } from './stops.js';
 
 const ACKNOWLEDGE_EVERY_MS = 1000;

@@ -1,5 +1,5 @@
 import { setTimeout as wait } from 'node:timers/promises';
-import { Target } from '../import/index.js';
+import { Evictions, Target } from '../import/index.js';
 import type { NodeAddress } from '../operator/index.js';
 import { compare } from './compare.js';
 import { importStatus, joinImport, Marks } from './marks.js';
@@ -48,7 +48,9 @@ export async function switchOver(options: SwitchOptions): Promise<void> {
       await caughtUp(shards, masters, marks);
       if (!(await source.isSettled(shards))) throw new Error('slots are moving in the source');
       if (options.sample === 0) return;
-      const { keys, sampled } = await compare(masters, target, options.sample);
+      const { keys, sampled } = await compare(masters, target, options.sample).catch((error: Error) =>
+        Evictions.ever(target).blame(error),
+      );
       say(`both sides have ${keys} keys, and the ${sampled} that were compared are equal`);
     };
     await inTime(check());

@@ -12,12 +12,62 @@ const HELD_BELOW = 2 ** 43;
 const HELD_BY = 2 ** 46 - HELD_BELOW;
 const KEYS_AT_ONCE = '1000';
 
-export const heldExpiry: ExpiryMap = (expireAt) =>
-  expireAt < HELD_BELOW ? Math.max(1, expireAt) + HELD_BY : expireAt;
+export function heldExpiry(expireAt: number): number {
+  if (expireAt < HELD_BELOW) return Math.max(1, expireAt) + HELD_BY;
+  // A true time among the held ones would be released, perhaps into the past. It becomes the last one before them.
+  return releasedExpiry(expireAt) === expireAt ? expireAt : HELD_BY - 1;
+}
+
+/** False: this expiry is later than held ones, and is written as an earlier one. GT and LT would then compare wrongly. */
+export function isHeldInOrder(expireAt: number): boolean {
+  return expireAt < HELD_BELOW || expireAt >= HELD_BY + HELD_BELOW;
+}
 
 /** The true time of an expiry that may be held. */
 function releasedExpiry(expireAt: number): number {
   return expireAt >= HELD_BY && expireAt < HELD_BY + HELD_BELOW ? expireAt - HELD_BY : expireAt;
+}
+
+/** Its arguments: the time to write, GT or LT, XX or nothing, and the fields if it is about fields. */
+const EXPIRE_IF = `local function released(time)
+  if time >= ${HELD_BY} and time < ${HELD_BY + HELD_BELOW} then return time - ${HELD_BY} end
+  return time
+end
+local key, time = KEYS[1], released(tonumber(ARGV[1]))
+local function takes(old)
+  if old < 0 then return ARGV[2] == 'LT' and ARGV[3] ~= 'XX' end
+  if ARGV[2] == 'GT' then return time > released(old) end
+  return time < released(old)
+end
+if #ARGV == 3 and takes(redis.call('PEXPIRETIME', key)) then redis.call('PEXPIREAT', key, ARGV[1]) end
+for i = 4, #ARGV do
+  if takes(redis.call('HPEXPIRETIME', key, 'FIELDS', 1, ARGV[i])[1]) then
+    redis.call('HPEXPIREAT', key, ARGV[1], 'FIELDS', 1, ARGV[i])
+  end
+end`;
+
+/**
+ * A result of `withMappedExpiry` in a form that needs no order of the written times. The condition cannot just be dropped: Valkey also logs the fields
+ * for which it was false.
+ */
+export function comparingTrueTimes(argv: Argv): Argv {
+  const [name, key, time, ...rest] = argv;
+  if (name !== 'PEXPIREAT' && name !== 'HPEXPIREAT') return argv;
+  const words = rest.map((word) => word.toUpperCase());
+  const fieldsAt = name === 'PEXPIREAT' ? words.length : words.indexOf('FIELDS');
+  const options = words.slice(0, Math.max(0, fieldsAt));
+  const comparison = options.find((word) => word === 'GT' || word === 'LT');
+  if (comparison === undefined) return argv;
+  return [
+    'EVAL',
+    EXPIRE_IF,
+    '1',
+    key,
+    time,
+    comparison,
+    options.includes('XX') ? 'XX' : '',
+    ...rest.slice(fieldsAt + 2),
+  ];
 }
 
 /** The same object if no element expires. */
@@ -86,26 +136,37 @@ export function withMappedExpiry(
 }
 
 /**
- * Gives every held expiry in the target its true time, by a walk over all keys; keys whose time has passed are deleted. It may
+ * Gives the held expiries in the target their true time, by a walk over all keys; keys whose time has passed are deleted. It may
  * run again after a failure. `ofFields`: fields of hashes may have held expiries too.
  */
-export async function releaseExpiries(target: Target, ofFields: boolean): Promise<void> {
+export async function releaseEverywhere(target: Target, ofFields: boolean): Promise<void> {
   for (let db = 0; db < target.limits.databases; db++) {
-    if (ofFields) await untilNoneIsLeft(target, db, ['TYPE', 'hash'], releaseFields);
-    await untilNoneIsLeft(target, db, [], releaseKeys);
+    if (ofFields)
+      for await (const keys of pages(target, db, ['SCAN'], ['TYPE', 'hash']))
+        await releaseFields(target, db, keys);
+    for await (const keys of pages(target, db, ['SCAN'], [])) await releaseKeys(target, db, keys);
   }
 }
 
-/** Resolves with whether any was held. */
-type Release = (target: Target, db: number, keys: readonly string[]) => Promise<boolean>;
-
-/** In a sharded cluster SCAN asks one replica, which may lack the newest keys: a second walk finds those. */
-async function untilNoneIsLeft(target: Target, db: number, filter: Argv, release: Release): Promise<void> {
-  for (let isAgain = true; isAgain; ) {
-    isAgain = false;
-    for await (const keys of pages(target, db, ['SCAN'], filter))
-      if (await release(target, db, keys)) isAgain = target.limits.mode === 'sharded';
+/** The same for these keys, which need not exist. */
+export async function releaseNamed(
+  target: Target,
+  db: number,
+  keys: readonly string[],
+  ofFields: boolean,
+): Promise<void> {
+  if (ofFields) {
+    const types = await target.repeat(
+      db,
+      keys.map((key) => ['TYPE', key]),
+    );
+    await releaseFields(
+      target,
+      db,
+      keys.filter((_, i) => types[i] === 'hash'),
+    );
   }
+  await releaseKeys(target, db, keys);
 }
 
 async function* pages(
@@ -123,20 +184,18 @@ async function* pages(
   } while (cursor !== '0');
 }
 
-const releaseKeys: Release = async (target, db, keys) => {
+async function releaseKeys(target: Target, db: number, keys: readonly string[]): Promise<void> {
   const times = await target.repeat(
     db,
     keys.map((key) => ['PEXPIRETIME', key]),
   );
   const commands = heldOf(keys, times as readonly number[]).map(([key, time]) => ['PEXPIREAT', key, time]);
   await target.repeat(db, commands);
-  return commands.length > 0;
-};
+}
 
-const releaseFields: Release = async (target, db, keys) => {
-  const released = await Promise.all(
+async function releaseFields(target: Target, db: number, keys: readonly string[]): Promise<void> {
+  await Promise.all(
     keys.map(async (key) => {
-      let count = 0;
       for await (const fields of pages(target, db, ['HSCAN', key], ['NOVALUES'])) {
         const [times] = await target.repeat(db, [
           ['HPEXPIRETIME', key, 'FIELDS', `${fields.length}`, ...fields],
@@ -146,13 +205,10 @@ const releaseFields: Release = async (target, db, keys) => {
           db,
           held.map(([field, time]) => ['HPEXPIREAT', key, time, 'FIELDS', '1', field]),
         );
-        count += held.length;
       }
-      return count;
     }),
   );
-  return released.some((count) => count > 0);
-};
+}
 
 /** The names whose expiry is held, with the true one. */
 function heldOf(names: readonly string[], times: readonly number[]): (readonly [string, string])[] {

@@ -1,12 +1,13 @@
 import { constants } from 'node:os';
 import { size } from '../formats/index.js';
-import { type NodeAddress, Progress } from '../operator/index.js';
+import { type NodeAddress, Progress, withoutPasswords } from '../operator/index.js';
 import { openSaved, type SavedData } from '../rdb/index.js';
+import { Evictions } from './evictions.js';
 import { type Checked, checkSaved, loadSaved, type SavedOptions } from './load-saved.js';
 import type { Loaded } from './loader.js';
 import { type Input, spooled } from './spooled.js';
 import { answerAsStandalone, keysIn } from './standalone.js';
-import { type Argv, Target } from './target.js';
+import { type Argv, passes, Target } from './target.js';
 
 /** So many things that cannot be taken are named, unless they are left out. */
 const MOST_NAMED = 20;
@@ -20,12 +21,12 @@ export interface ImportOptions {
   readonly address: NodeAddress;
   /** What becomes of the target's data; undefined: the user has not said. */
   readonly existing: 'replace' | 'merge' | undefined;
-  /** What cannot be taken is left out. */
+  /** What cannot be taken is left out, and keys may be evicted. */
   readonly partial: boolean;
   readonly withUsers: boolean;
 }
 
-/** `ringkv import` and `ringkv restore` of a file or folder. It ends the process: with 0 only if all is written and acknowledged. */
+/** `ringkv import` and `ringkv restore` of a file or folder. It ends the process: with 0 only if all is acknowledged, and nothing evicted. */
 export async function importSaved(options: ImportOptions): Promise<never> {
   const run = new SavedImport(options);
   for (const signal of ['SIGHUP', 'SIGINT', 'SIGTERM'] as const)
@@ -61,12 +62,17 @@ class SavedImport {
       existing === 'replace' || isRepeatable ? 'again' : 'again with --replace, which deletes all its keys';
     this.state = `the target holds a part of the data: run the command ${again}`;
     if (existing === 'replace') for (const argv of FLUSHES) await target.ask(0, ...argv);
+    const evictions = await Evictions.fromNow(target);
     const loaded = await loadSaved(data, target, checked.commands > 0, {
       ...(this.options.partial && { leftOut: () => {}, cutTail: () => {} }),
       progress: this.progressOf('writing', data),
-    });
+    }).catch((error: Error) => (passes(error) ? Promise.reject(error) : evictions.blame(error)));
+    const evicted = await evictions.news();
     this.state = 'all keys and libraries are written, but not all users';
     for (const argv of users) await target.ask(0, ...argv);
+    this.state = `everything was written, but keys are missing: raise maxmemory and run the command ${again}; --partial accepts evictions`;
+    if (evicted !== undefined && !this.options.partial) throw new Error(evicted);
+    if (evicted !== undefined) this.say(evicted);
     if (command === 'import' && checked.users.length > 0)
       this.say(`${checked.users.length} users are not imported: ringkv restore brings them`);
     this.say(summary(loaded, users.length, command, (performance.now() - startedAt) / 1000));
@@ -122,7 +128,8 @@ class SavedImport {
   private say(line: string): void {
     const { input } = this;
     this.progress.clear();
-    process.stderr.write(`${input === undefined ? line : line.replaceAll(input.path, () => input.name)}\n`);
+    const named = input === undefined ? line : line.replaceAll(input.path, () => input.name);
+    process.stderr.write(`${withoutPasswords(named)}\n`);
   }
 }
 

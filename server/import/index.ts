@@ -1,5 +1,6 @@
 // Writes RDB files, AOFs and replication streams to a node, as a client of it: `ringkv import` and `ringkv restore`.
 
+export { Evictions } from './evictions.js';
 export { withMappedExpiry } from './expiries.js';
 export type { ImportOptions } from './import-saved.js';
 export { type Checked, checkSaved, loadSaved, type SavedOptions } from './load-saved.js';
@@ -7,6 +8,7 @@ export { type Loaded, Loader } from './loader.js';
 export { LogWrites } from './log-writes.js';
 export { Rehearsal } from './rehearsal.js';
 export type { Write } from './replay.js';
+export { Spool } from './spool.js';
 export { answerAsStandalone, isEmpty } from './standalone.js';
 export { type Argv, explained, type Limits, passes, Target } from './target.js';
 export { TargetWriter, type Writer } from './writer.js';

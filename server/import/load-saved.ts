@@ -1,5 +1,5 @@
 import { ReadError, type SavedData } from '../rdb/index.js';
-import { heldExpiry, releaseExpiries } from './expiries.js';
+import { HoldingWriter } from './holding-writer.js';
 import { type Loaded, Loader, type LoaderOptions } from './loader.js';
 import { Rehearsal } from './rehearsal.js';
 import type { Argv, Target } from './target.js';
@@ -49,14 +49,15 @@ export async function loadSaved(
   hasCommands: boolean,
   options: SavedOptions = {},
 ): Promise<Loaded> {
-  const loader = new Loader(new TargetWriter(target), {
-    ...options,
-    expiry: hasCommands ? heldExpiry : undefined,
-  });
-  await feed(data, loader, options);
-  const { loaded } = loader;
-  if (hasCommands && loaded.hasExpiries) await releaseExpiries(target, loaded.hasFieldExpiries);
-  return loaded;
+  const holding = hasCommands ? new HoldingWriter(target) : undefined;
+  const loader = new Loader(holding ?? new TargetWriter(target), { ...options, expiry: holding?.expiry });
+  try {
+    await feed(data, loader, options);
+    await holding?.release(loader.loaded.hasFieldExpiries);
+    return loader.loaded;
+  } finally {
+    holding?.close();
+  }
 }
 
 async function feed(data: SavedData, loader: Loader, { cutTail, progress }: SavedOptions): Promise<void> {

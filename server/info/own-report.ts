@@ -26,6 +26,11 @@ export function reportOf(server: ServerContext): NodeReport {
     })),
     repair: repairOf(server),
     quorums: quorumsOf(server.settings.values),
+    evictions: {
+      runId: server.runId,
+      keys: server.memory.evictor.counters.evicted,
+      isUnderWay: server.memory.isEvicting,
+    },
   };
 }
 

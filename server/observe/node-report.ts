@@ -31,6 +31,8 @@ const nodeReport = z.object({
   repair: z.object({ running: z.boolean(), slotsLeft: count, slotsTotal: count, failing: z.boolean() }),
   /** Missing in versions below cluster level 5. */
   quorums: z.object({ read: z.number(), write: z.number(), minReplicas: count.optional() }).optional(),
+  /** Since the start of the run with this id. Missing up to 0.11. */
+  evictions: z.object({ runId: z.string(), keys: count, isUnderWay: z.boolean() }).optional(),
 });
 export type NodeReport = z.infer<typeof nodeReport>;
 

@@ -1,27 +1,28 @@
 import { DEFAULT, modeName, SERIAL } from '../../../cluster/ring/index.js';
-import { clusterNode, type ServerCommandSpec } from '../../call/index.js';
+import { clusterNode, type ServerCall, type ServerCommandSpec } from '../../call/index.js';
 import { collectionBytes } from '../../config/index.js';
-import { toWire } from '../../resp/index.js';
+import { Errors, toWire } from '../../resp/index.js';
 import { NO_KEYS } from '../../table/index.js';
 import { maxValueBytes } from '../strings/limits.js';
 
 /** `KV.IMPORT` -> what an import must know before it writes. It needs no CONFIG, which is often renamed or forbidden. */
 export const importCommand: ServerCommandSpec = {
   name: 'kv.import',
-  arity: 1,
+  arity: -1,
   flags: ['noscript', 'no_multi', 'loading', 'stale', 'fast'],
   keys: NO_KEYS,
   since: '0.11.0',
   group: 'ringkv',
   summary: 'Prepare this connection for an import, and show the limits of the node',
-  note: 'The connection is never redirected, leaves level SERIAL, and its transactions may span slots. `ringkv import` and `ringkv restore` send it',
+  note: 'The connection is never redirected, leaves level SERIAL, and its transactions may span slots. `ringkv import` and `ringkv restore` send it. `EVICTIONS` only counts the evicted keys of each member',
   complexity: 'O(N) where N is the number of nodes',
   extraCategories: ['@connection'],
-  syntax: 'KV.IMPORT',
+  syntax: 'KV.IMPORT [EVICTIONS]',
   run(call) {
     const { client, reply, server } = call;
     const topology = server.topology();
     if (topology === null) return reply.error(server.formingText());
+    if (call.argv.length > 1) return tellEvictions(call);
     client.isImporting = true;
     if (client.readLevel === SERIAL) client.readLevel = DEFAULT;
     if (client.writeLevel === SERIAL) client.writeLevel = DEFAULT;
@@ -46,3 +47,21 @@ export const importCommand: ServerCommandSpec = {
     }
   },
 };
+
+/** For each member that answers: its run id, its `evicted_keys`, and whether it is evicting. */
+function tellEvictions(call: ServerCall): void {
+  const { argv, server } = call;
+  if (argv.length > 2 || argv[1].toUpperCase() !== 'EVICTIONS') return call.reply.error(Errors.syntax);
+  const { reply, done } = call.later();
+  server.reports((reports) => {
+    const members = reports.flatMap((report) => report?.evictions ?? []);
+    reply.array(members.length);
+    for (const { runId, keys, isUnderWay } of members) {
+      reply.array(3);
+      reply.bulk(runId);
+      reply.integer(keys);
+      reply.integer(Number(isUnderWay));
+    }
+    done();
+  });
+}
