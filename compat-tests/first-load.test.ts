@@ -84,7 +84,9 @@ describe('a new node', () => {
   it('loads the AOF once, whatever it forbids its clients, and answers as that Redis did', async () => {
     const dir = folderWith(ofRedis);
     const rules = ['user default on nopass ~* &* +@all -restore -mset -set', 'rename-command DBSIZE ""'];
-    const node = await started(await nodeIn(dir, configOf('rename-command RPUSH PUT', ...rules)));
+    const node = await started(
+      await nodeIn(dir, configOf('appendonly yes', 'rename-command RPUSH PUT', ...rules)),
+    );
     expect(await viewOfServer(node.port)).toEqual(views.aof);
     expect(await node.command('FCALL', 'one', '0')).toBe(':1\r\n');
     expect(await node.command('CLUSTER', 'INFO')).toBe(clusterInfo);
@@ -104,6 +106,16 @@ describe('a new node', () => {
       'dump.rdb.original',
     ]);
     expect(readFileSync(join(dir, 'dump.rdb.original'))).toEqual(redisFilesOf(ofRedis)[0]);
+
+    // Neither the files that it has loaded nor its own backup are news, but a backup that is copied in is.
+    expect(node.process.output).not.toContain('is not loaded');
+    await node.process.stop('SIGKILL');
+    await node.start();
+    expect(node.process.output).not.toContain('is not loaded');
+    await node.process.stop('SIGKILL');
+    writeFileSync(join(dir, 'dump.rdb'), readFileSync(join(dir, 'dump.rdb')));
+    await node.start();
+    expect(node.process.output).toMatch(/dump.rdb is not loaded, .*ringkv restore brings it back/);
   });
 
   it('loads a backup, and not the older AOF beside it, and answers as its cluster did', async () => {
@@ -153,6 +165,22 @@ describe('a new node', () => {
     expect(await node.process.ended()).toBe(2);
     rmSync(join(dir, 'appendonly.aof'));
     expect(await viewOfServer((await started(node)).port)).toEqual({});
+  });
+
+  it('deletes nothing after an interrupted load if an older build has run since', async () => {
+    const dir = folderWith({ 'appendonly.aof': INCR + encode(['SADD', 'count', 'a']) });
+    const node = await nodeIn(dir);
+    node.spawn();
+    expect(await node.process.ended()).toBe(2);
+    // An older build counts its start, and keeps the fields that it does not know.
+    const path = join(dir, 'ringkv.json');
+    const identity = JSON.parse(readFileSync(path, 'utf8'));
+    writeFileSync(path, JSON.stringify({ ...identity, life: identity.life + 1 }));
+    node.spawn();
+    expect(await node.process.ended()).toBe(2);
+    expect(node.process.output).toMatch(/an older RingKV has run since.*To keep what the node holds, move/);
+    rmSync(join(dir, 'appendonly.aof'));
+    expect(await viewOfServer((await started(node)).port)).toEqual({ '0 count': [0, 'string', '1'] });
   });
 });
 
@@ -211,6 +239,7 @@ it('a new cluster serves nobody until one founder has loaded its file, and count
 
   await other.start();
   expect(await other.command('SET', 'a', 'b')).toMatch(/^-LOADING /);
+  await other.process.says(/clients get LOADING until node \w{8} has loaded.*If that is lost/);
   await started(loader);
   expect(loader.process.output).toContain('the last start was interrupted');
   for (const node of nodes) {

@@ -1,9 +1,9 @@
 // @module-tag redis
 import { execFileSync } from 'node:child_process';
-import { cpSync, mkdirSync, readFileSync, rmSync, utimesSync, writeFileSync } from 'node:fs';
+import { mkdirSync, readFileSync, utimesSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { gzipSync } from 'node:zlib';
-import { afterAll, beforeAll, describe, expect, it, onTestFinished } from 'vitest';
+import { afterAll, describe, expect, it, onTestFinished } from 'vitest';
 import { readAof } from '../server/rdb/aof/read-aof.js';
 import { readCommands } from '../server/rdb/aof/read-commands.js';
 import { readRdb } from '../server/rdb/file/read-rdb.js';
@@ -292,29 +292,44 @@ describe('an AOF', () => {
 });
 
 describe('a folder with an RDB file and an AOF', () => {
-  const dir = folderWith();
-  beforeAll(async () => {
-    const server = await RedisServer.start('--dir', dir, '--appendonly', 'yes', '--appendfsync', 'always');
-    await run(server, [['SET', 'a', '1'], ['SAVE'], ['SET', 'a', '2']]).finally(() => server.stop());
-  });
+  const SAVED = 1_700_000_000;
+  const savedAt = (seconds: number): Buffer =>
+    rdbFile(9, `\xfa${string('ctime')}${string(`${SAVED + seconds}`)}`);
+  const AOF = /^the (2 files of the )?AOF .*dump.rdb is no younger$/;
+  const RDB = /^the RDB file .*saved after the last write to/;
+  const REFUSED = /either .*(aof|manifest) or .*dump.rdb may be stale. Name one/;
 
-  it('is read by its AOF, also if a copy has made the RDB file look younger', async () => {
-    const tomorrow = new Date(Date.now() + 86_400_000);
-    utimesSync(join(dir, 'dump.rdb'), tomorrow, tomorrow);
-    expect((await openSaved(dir)).description).toMatch(/^the 2 files of the AOF .*dump.rdb is no younger$/);
-  });
-
-  it('is read by its RDB file if the AOF was switched off before', async () => {
-    const copy = folderWith();
-    cpSync(dir, copy, { recursive: true });
-    utimesSync(join(copy, 'appendonlydir/appendonly.aof.1.incr.aof'), 1_000_000, 1_000_000);
-    expect((await openSaved(copy)).description).toMatch(/^the RDB file .*saved after the last write to/);
+  // Seconds since the save: the time inside the AOF's base, and the times of the files.
+  it.each([
+    ['an AOF that is in use', { base: -50, manifest: -50, aof: 50, rdb: 0 }, AOF],
+    ['an AOF in use, and a copy of the RDB file', { base: -50, manifest: -50, aof: 50, rdb: 99 }, AOF],
+    ['an AOF that was switched off', { base: -50, manifest: -50, aof: -9, rdb: 0 }, RDB],
+    ['a copy', { base: -50, manifest: 99, aof: 99, rdb: 99 }, REFUSED],
+    ['a copy right after the save', { base: -50, manifest: 0.5, aof: 0.5, rdb: 0.5 }, REFUSED],
+    ['a copy of an AOF that was rewritten since', { base: 9, manifest: 99, aof: 99, rdb: 99 }, AOF],
+    ['a single AOF that is in use', { base: -50, aof: 50, rdb: 1 }, AOF],
+    ['a copy with a single AOF', { base: -50, aof: 99, rdb: 99 }, REFUSED],
+  ])('is read by the younger one, if that can be told: %s', async (_, times, outcome) => {
+    const files: Record<string, readonly [Buffer | string, number]> = {
+      'dump.rdb': [savedAt(0), times.rdb],
+      ...('manifest' in times
+        ? {
+            'x.manifest': ['file b seq 1 type b\nfile i seq 1 type i\n', times.manifest],
+            b: [savedAt(times.base), times.manifest],
+            i: ['', times.aof],
+          }
+        : { 'appendonly.aof': [savedAt(times.base), times.aof] }),
+    };
+    const path = folderWith();
+    for (const [name, [bytes, seconds]] of Object.entries(files)) {
+      writeFileSync(join(path, name), bytes);
+      utimesSync(join(path, name), SAVED + seconds, SAVED + seconds);
+    }
+    expect(await openSaved(path).then(({ description }) => description, String)).toMatch(outcome);
   });
 
   it('is refused if its AOF has lost the manifest', async () => {
-    const copy = folderWith();
-    cpSync(dir, copy, { recursive: true });
-    rmSync(join(copy, 'appendonlydir/appendonly.aof.manifest'));
+    const copy = folderWith({ 'dump.rdb': savedAt(0), 'appendonlydir/appendonly.aof.1.incr.aof': '' });
     for (const path of [copy, join(copy, 'appendonlydir')])
       await expect(openSaved(path)).rejects.toThrow(/parts of an AOF, but not its manifest/);
   });

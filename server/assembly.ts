@@ -20,6 +20,7 @@ import {
   busyMeter,
   clusterSettings,
   compactorOf,
+  dumpStamp,
   EXIT_REMOVED,
   type OpenDatabase,
   systemClock,
@@ -67,7 +68,9 @@ export class ServerAssembly {
     this.limitedLog = new RateLimitedLog(log, systemClock);
     this.cluster = this.makeCluster();
     this.frontend = this.makeFrontend();
-    this.frontend.server.origin.isUndecided = opened.database.folder.load !== undefined;
+    const { folder } = opened.database;
+    this.frontend.server.origin.isUndecided = folder.load !== undefined;
+    this.frontend.backups.onSaved = async () => folder.markDump(dumpStamp(settings.values));
   }
 
   /** Lets clients in, and talks to the others. Resolves with the port for clients. */
@@ -93,8 +96,8 @@ export class ServerAssembly {
     const { server, listener } = this.frontend;
     const { folder } = database;
     if (folder.load === undefined) {
-      const note =
-        server.origin.fact.value.loaders.length > 0 ? undefined : await unloadedNote(settings.values);
+      const wasLoaded = server.origin.fact.value.loaders.length > 0;
+      const note = await unloadedNote(settings.values, folder.knownDump, wasLoaded);
       if (note !== undefined) log.warn({}, note);
       return undefined;
     }
@@ -271,6 +274,7 @@ export class ServerAssembly {
       this.markFormat().catch((error) => opened.log.error({ err: error }, 'the format could not be noted'));
       health.check(engine.health());
       compactor.look();
+      this.frontend.server.origin.look(opened.log);
       if (node.ready && !this.frontend.server.origin.isLoading) void this.frontend.backups.schedule.look();
       opened.policyWatch.look(gossip.views());
       if (node.ready) ringMeter.sample(systemClock.elapsed(), node.topology, gossip.views());

@@ -30,6 +30,8 @@ interface Run {
 export class Backups implements BackupCalls {
   readonly schedule: Schedule;
   lastSaveMs: number;
+  /** `dbfilename` was written. If this fails, the backup is good all the same. */
+  onSaved: () => Promise<void> = async () => {};
   private readonly running = new Set<Run>();
   private readonly readers = new Map<ClientState, Run>();
   private readonly files = new Set<Promise<void>>();
@@ -176,6 +178,7 @@ export class Backups implements BackupCalls {
         if (this.host.server().origin.isLoading) throw new Error('the files of a Redis are not loaded yet');
         await keepOriginal(run.to);
       });
+      await this.onSaved().catch(() => {});
       this.lastSaveMs = this.host.clock.now();
       Object.assign(saves, { done: saves.done + 1, failuresInRow: 0, changesBefore: changes });
     } catch (error) {

@@ -1,3 +1,4 @@
+import type { Log } from '../../cluster/environment.js';
 import { type FactWorld, SharedFact } from '../../cluster/facts/index.js';
 import { ClusterLevel } from '../../cluster/ring/index.js';
 import type { PeerId } from '../../cluster/rpc/index.js';
@@ -39,6 +40,7 @@ export class Origin {
   readonly fact: SharedFact<OriginFacts>;
   /** This node has files, and has yet to find out whether it loads them. */
   isUndecided = false;
+  private wasStuck = false;
 
   constructor(
     saved: OriginFacts | undefined,
@@ -84,6 +86,25 @@ export class Origin {
   formed(): void {
     const loaders = this.world.loaders();
     if (loaders.length > 0) this.fact.take({ ...NONE, loaders }, () => {});
+  }
+
+  /** To be called now and then. Warns when the member that has to load is down or gone, or is this node and knows of no files. */
+  look(log: Log): void {
+    const { node } = this.world;
+    const { loaders, isLoaded } = this.fact.value;
+    const [loader] = loaders;
+    if (isLoaded || loader === undefined || !node.ready) return;
+    const { peers, members, self } = node.topology;
+    const isStuck =
+      loader === members[self].nodeId
+        ? !this.isUndecided
+        : !peers.some((peer) => members[peer].nodeId === loader && node.isUp(peer));
+    if (isStuck && !this.wasStuck)
+      log.warn(
+        {},
+        `clients get LOADING until node ${loader.slice(0, 8)} has loaded the files of a Redis: start it with its data folder. If that is lost, and all other members answer LOADING, no client has written yet: stop all nodes, and start them with new data folders and those files`,
+      );
+    this.wasStuck = isStuck;
   }
 
   /** `done` gets an error line, or null when a majority has the change on disk. */

@@ -1,5 +1,5 @@
-import { existsSync } from 'node:fs';
-import { join } from 'node:path';
+import { existsSync, statSync } from 'node:fs';
+import { join, resolve } from 'node:path';
 import type { Settings, SettingValues } from '../config/index.js';
 import { type Choice, isOwnBackup, refuseOrphans, savedIn, younger } from '../rdb/index.js';
 
@@ -31,13 +31,35 @@ export async function fileToLoad({ values, appendOnly }: Settings): Promise<Choi
   // RingKV writes no AOF: beside its backup lies the one from which it was once filled.
   return appendOnly && !(await isOwnBackup(rdb))
     ? { path: aof, why: 'appendonly is yes' }
-    : younger(rdb, aof);
+    : younger(rdb, aof, appendOnly ? 'Move one of them away' : 'Set appendonly to yes for the AOF, or to no');
 }
 
-/** For a used folder of a cluster that has never loaded any: what somebody should know who has put files of a Redis there. */
-export async function unloadedNote(values: SettingValues): Promise<string | undefined> {
-  for (const path of redisFilesIn(loadFolder(values), values))
-    if (!(await isOwnBackup(path).catch(() => false)))
-      return `${path} is not loaded, since this node has run before; ringkv import can add it`;
-  return undefined;
+/** Changes whenever `dbfilename` in the data folder is written or replaced; undefined: there is none. */
+export function dumpStamp({ dir, dbfilename }: SettingValues): string | undefined {
+  const path = join(dir, dbfilename);
+  const file = existsSync(path) ? statSync(path) : undefined;
+  return file?.isFile() ? `${file.size} ${file.mtimeMs}` : undefined;
+}
+
+/**
+ * For a used folder: what somebody should know who has put files there. `knownDump`: see `DataFolder`. `wasLoaded`: the cluster began with files of a
+ * Redis, which stay where they were.
+ */
+export async function unloadedNote(
+  values: SettingValues,
+  knownDump: string | undefined,
+  wasLoaded: boolean,
+): Promise<string | undefined> {
+  const dump = join(values.dir, values.dbfilename);
+  const paths = wasLoaded
+    ? []
+    : redisFilesIn(loadFolder(values), values).filter((one) => resolve(one) !== resolve(dump));
+  const stamp = dumpStamp(values);
+  const [path] = stamp === undefined || stamp === knownDump ? paths : [dump];
+  if (path === undefined) return undefined;
+  const isBackup = await isOwnBackup(path).catch(() => false);
+  // RingKV 0.11 has not noted the file that it loaded.
+  if (wasLoaded && knownDump === undefined && !isBackup) return undefined;
+  const wayIn = isBackup ? 'ringkv restore brings it back' : 'ringkv import can add it';
+  return `${path} is not loaded, since this node has run before; ${wayIn}`;
 }

@@ -9,6 +9,7 @@ import type { OriginFacts, ServerContext } from '../call/index.js';
 import {
   type Checked,
   checkSaved,
+  Evictions,
   isEmpty,
   loadSaved,
   passes,
@@ -18,7 +19,7 @@ import {
 import { innerSockets, type Listener } from '../net/index.js';
 import { openSaved, type SavedData } from '../rdb/index.js';
 import { EXIT_FAILED, EXIT_SETTINGS } from './exit-codes.js';
-import { fileToLoad, loadFolder } from './files-to-load.js';
+import { dumpStamp, fileToLoad, loadFolder } from './files-to-load.js';
 
 const LOOK_EVERY_MS = 50;
 const PROGRESS_EVERY_MS = 5000;
@@ -51,7 +52,10 @@ export class FirstLoad {
     return this.decideAndLoad().catch((error: Error) => {
       if (!this.isStopped) {
         const folder = loadFolder(server.settings.values);
-        const wayOut = `The next start begins anew. To start empty, move Redis's files out of ${folder}`;
+        const wayOut =
+          this.host.folder.load === 'mixed'
+            ? `To keep what the node holds, move Redis's files out of ${folder}. To load them anew, put them into a new data folder`
+            : `The next start begins anew. To start empty, move Redis's files out of ${folder}`;
         log.error({}, `${error.message}. ${wayOut}`);
         exit(passes(error) ? EXIT_FAILED : EXIT_SETTINGS, `the files in ${folder} could not be loaded`);
       }
@@ -78,6 +82,7 @@ export class FirstLoad {
       const files = `the files in ${loadFolder(settings.values)}`;
       log.warn({}, `${files} are not loaded, since ${objection}; ringkv import can add them`);
     }
+    await folder.markDump(dumpStamp(settings.values));
     await folder.markLoad(undefined);
     origin.isUndecided = false;
   }
@@ -109,11 +114,8 @@ export class FirstLoad {
       log.warn({}, 'the last start was interrupted while it loaded: deleting what it has written');
       await target.ask(0, 'FLUSHALL');
       await target.ask(0, 'FUNCTION', 'FLUSH');
-    } else if (!(await isEmpty(target))) {
-      log.warn(
-        {},
-        'the files of a Redis are not loaded, since the cluster holds keys; ringkv import can add them',
-      );
+    } else if (!(await isEmpty(target)) || server.scripts.functions.all.size > 0) {
+      await this.keepData();
       return false;
     }
     const choice = await fileToLoad(server.settings);
@@ -128,6 +130,7 @@ export class FirstLoad {
     );
     const checked = await this.check(data, target);
     await folder.markLoad('begun');
+    const evictions = await Evictions.fromNow(target);
     const { keys, expired, commands, libraries, leftOut } = await loadSaved(
       data,
       target,
@@ -138,6 +141,8 @@ export class FirstLoad {
         progress: this.progressOf('loading', data),
       },
     );
+    const evicted = await evictions.news();
+    if (evicted !== undefined) log.warn({}, evicted);
     if (checked.users.length > 0)
       log.warn({}, 'the users of this backup are not loaded: ringkv restore brings them');
     const seconds = ((performance.now() - beganAt) / 1000).toFixed(1);
@@ -148,6 +153,20 @@ export class FirstLoad {
         'cluster-redirects is no by default, since the data is of a Redis without cluster support',
       );
     return checked.isStandalone;
+  }
+
+  /** Rejects if the data may be a part of the files that nobody has yet accepted. */
+  private async keepData(): Promise<void> {
+    const { server, folder, log } = this.host;
+    if (folder.load !== 'mixed')
+      return log.warn(
+        {},
+        'the files of a Redis are not loaded, since the cluster holds data; ringkv import can add them',
+      );
+    const doubt =
+      'a load was interrupted, and an older RingKV has run since: the node may hold a part of the files, and later writes';
+    if (typeof (await fileToLoad(server.settings)) !== 'string') throw new Error(doubt);
+    log.warn({}, `${doubt}; all of that is kept`);
   }
 
   private async check(data: SavedData, target: Target): Promise<Checked> {

@@ -5,7 +5,7 @@ export { clusterSettings } from './cluster-settings.js';
 export { compactorOf } from './compactor.js';
 export { wayOut } from './disk-health.js';
 export { EXIT_FAILED, EXIT_REMOVED, EXIT_SETTINGS } from './exit-codes.js';
-export { unloadedNote } from './files-to-load.js';
+export { dumpStamp, unloadedNote } from './files-to-load.js';
 export { keepHeapSmall } from './heap.js';
 export { type Bus, openBus } from './open-bus.js';
 export { type OpenDatabase, openDatabase } from './open-database.js';

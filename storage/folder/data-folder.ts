@@ -37,10 +37,17 @@ interface Identity extends FolderStart {
   readonly lasted?: boolean;
   readonly quickEnds?: number;
   readonly load?: LoadState | undefined;
+  /** While a load is `begun` it equals `life`. Builds up to 0.11 raise only that, and those before 0.11 serve clients in spite of the load. */
+  readonly lifeOfLoad?: number | undefined;
+  readonly knownDump?: string | undefined;
 }
 
-/** `due`: a new folder was given files of a Redis. `begun`: some of their keys may be in the database. */
-type LoadState = 'due' | 'begun';
+/**
+ * - `due`: a new folder was given files of a Redis.
+ * - `begun`: some of their keys may be in the database, and nothing else is.
+ * - `mixed`: an older build has run since then, so the database may also hold the writes of clients.
+ */
+type LoadState = 'due' | 'begun' | 'mixed';
 
 export interface DataFolder {
   /** 128 random bits as 32 hex digits: this disk's identity. */
@@ -80,6 +87,9 @@ export interface DataFolder {
   /** undefined: there was nothing to load, or that is over for good. */
   readonly load: LoadState | undefined;
   markLoad(state: LoadState | undefined): Promise<void>;
+  /** Tells the RDB file that this node has last saved, or found at its first start, from one that was put in its place. */
+  readonly knownDump: string | undefined;
+  markDump(stamp: string | undefined): Promise<void>;
   /** Its records may have stamps, from here on for ever: versions of RingKV that cannot read these do not open it. */
   markStamped(): Promise<void>;
   /** Everything is synced: the next start need not take a new incarnation. */
@@ -134,6 +144,7 @@ async function openLocked(
         format: Math.max(found.format, FORMAT_WITH_LOG),
         ...nextStart(dir, found),
         ...quickEndsOf(found),
+        load: found.load === 'begun' && found.lifeOfLoad !== found.life ? 'mixed' : found.load,
       }
     : await firstIdentity(dir, options);
   await writeIdentity(dir, identity);
@@ -201,6 +212,8 @@ function folderOf(
       return identity.load;
     },
     markLoad: (load) => change({ load }),
+    knownDump: identity.knownDump,
+    markDump: (knownDump) => change({ knownDump }),
     forgetQuickEnds: () => change({ quickEnds: 0 }),
     databaseOpened: () => {
       lasting ??= setTimeout(() => change({ lasted: true }).catch(() => {}), SHORT_MS).unref();
@@ -351,7 +364,8 @@ async function writeIdentity(dir: string, identity: Identity): Promise<void> {
   const path = join(dir, IDENTITY_FILE);
   try {
     const file = await open(`${path}.new`, 'w', 0o600);
-    await file.writeFile(`${JSON.stringify(identity, null, 2)}\n`);
+    const lifeOfLoad = identity.load === 'begun' ? identity.life : undefined;
+    await file.writeFile(`${JSON.stringify({ ...identity, lifeOfLoad }, null, 2)}\n`);
     await file.sync();
     await file.close();
     await rename(`${path}.new`, path);

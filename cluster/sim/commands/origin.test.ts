@@ -47,6 +47,42 @@ it('KV.STANDALONE needs a majority, and reaches a member that was cut off', () =
   expect(standalone()).toEqual([true, true, true]);
 });
 
+it('a command that was held from before the node knew of the files is refused', () => {
+  const world = formed();
+  const [node] = world.nodes;
+  const link = new ClientLink(node);
+  let replies: readonly Reply[] | undefined;
+  // A pause holds it where a node that is forming does: behind the checks of a new command.
+  expect(ask(world, node, ['CLIENT', 'PAUSE', '5000', 'WRITE'])).toBe('OK');
+  link.send([['SET', 'a', '1']], (all) => {
+    replies = all;
+  });
+  world.runFor(1000);
+  expect(replies).toBeUndefined();
+  originOf(node).change({ loaders: ['a'] }, () => {});
+  world.runFor(NOTICED_MS);
+  expect(replies).toMatchObject([{ message: LOADING_FILES }]);
+});
+
+it('each member warns once if the member that has to load is gone, or has lost its files', () => {
+  const world = formed();
+  const warnings = (): number[] =>
+    world.nodes.map((node) => {
+      let count = 0;
+      originOf(node).look({ info: () => {}, error: () => {}, warn: () => void count++ });
+      return count;
+    });
+  const [loader] = world.nodes;
+  originOf(loader).isUndecided = true;
+  originOf(loader).change({ loaders: [loader.instance!.assembly.node.id] }, () => {});
+  world.runFor(NOTICED_MS);
+  expect(warnings()).toEqual([0, 0, 0]);
+  cutOff(world, loader);
+  expect(warnings()).toEqual([0, 1, 1]);
+  originOf(loader).isUndecided = false;
+  expect(warnings()).toEqual([1, 0, 0]);
+});
+
 it('founders with files agree on who loads, and a member serves only once it has heard of the end', () => {
   const world = formed();
   const [first, second, away] = world.nodes;

@@ -6,7 +6,7 @@ export const LOADING = {
   'load-from': row(
     text(),
     '',
-    'Folder whose `dbfilename` or AOF a new node loads; empty = `dir`. If it has both, `appendonly` decides, or else the younger one counts.',
+    'Folder whose `dbfilename` or AOF a new node loads; empty = `dir`. If it has both, `appendonly` decides, or else the younger one counts. Where a copy hides which that is, the node stops.',
   ),
   'load-partial': row(
     yesNo(),

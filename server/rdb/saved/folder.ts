@@ -24,6 +24,8 @@ const FIRST_FIELDS_BYTES = 1024;
 const AOF_PART = /\.\d+\.(base|incr)\.(aof|rdb)$/;
 /** Redis writes its RDB file a moment after the last write to its AOF when it stops, and then both hold the same. */
 const SAME_MOMENT_MS = 2000;
+/** A slow save. The time inside an RDB file is that of its beginning. */
+const SAVED_BYTES_PER_MS = 10_000;
 
 /** Paths of what Redis would find in its `dir`. The AOF is a manifest, or a single file. */
 export async function savedIn(
@@ -95,16 +97,29 @@ export async function chooseIn(folder: string): Promise<Choice> {
       folder,
     );
   }
-  return younger(rdb, aof);
+  return younger(rdb, aof, 'Name one: Redis loads the AOF only with appendonly yes');
 }
 
-/** Of an RDB file and an AOF. */
-export async function younger(rdb: string, aof: string): Promise<Choice> {
+/** Of an RDB file and an AOF. Rejects, with `wayOut`, if that cannot be told. */
+export async function younger(rdb: string, aof: string, wayOut: string): Promise<Choice> {
   const parts = aof.endsWith('.manifest') ? await filesOf(aof) : [aof];
-  const writtenAt = (await stat(parts.at(-1)!)).mtimeMs;
-  return (await savedAt(rdb)) > writtenAt + SAME_MOMENT_MS
-    ? { path: rdb, why: `it was saved after the last write to ${aof}` }
-    : { path: aof, why: `${rdb} is no younger` };
+  const saved = await savedAt(rdb);
+  // A copy can only make an AOF look younger than it is.
+  if (saved > (await stat(parts.at(-1)!)).mtimeMs + SAME_MOMENT_MS)
+    return { path: rdb, why: `it was saved after the last write to ${aof}` };
+  const isRewrittenSince = (await timeInside(parts[0])) >= saved - SAME_MOMENT_MS;
+  if (isRewrittenSince || (await haveOwnTimes(rdb, aof, saved)))
+    return { path: aof, why: `${rdb} is no younger` };
+  const reason = `the times of its files may be those of a copy, so either ${aof} or ${rdb} may be stale. ${wayOut}`;
+  throw new ReadError('foreign', undefined, reason, dirname(rdb));
+}
+
+/** False: the files may have been copied since the RDB file was `saved`, and have the time of that. */
+async function haveOwnTimes(rdb: string, aof: string, saved: number): Promise<boolean> {
+  // Only a rewrite changes it.
+  if (aof.endsWith('.manifest')) return (await stat(aof)).mtimeMs < saved;
+  const { mtimeMs, size } = await stat(rdb);
+  return mtimeMs <= saved + SAME_MOMENT_MS + size / SAVED_BYTES_PER_MS;
 }
 
 /** The path of the one file with this ending. Parts of an AOF, and the files that Redis is still writing, do not count. */
@@ -116,8 +131,12 @@ async function onlyIn(folder: string, ending: string): Promise<string | undefine
 
 /** Unix ms. A copy of the file has a later time on the disk, so the time inside it counts, where it has one. */
 async function savedAt(rdb: string): Promise<number> {
-  const seconds = Number((await firstFields(rdb)).get('ctime'));
-  return seconds > 0 ? seconds * 1000 : (await stat(rdb)).mtimeMs;
+  return (await timeInside(rdb)) || (await stat(rdb)).mtimeMs;
+}
+
+/** Unix ms, in whole seconds; 0: the file does not begin as an RDB file with a time. */
+async function timeInside(path: string): Promise<number> {
+  return 1000 * (Number((await firstFields(path)).get('ctime')) || 0);
 }
 
 /** Whether RingKV has written this file. */
