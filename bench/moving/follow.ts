@@ -5,11 +5,11 @@ import { Move } from '../../compat-tests/harness/move.js';
 import { parseReply } from '../../compat-tests/harness/replies.js';
 import { RedisServer, RingCluster } from '../../compat-tests/harness/servers.js';
 import { cpuSeconds, VALUE_BYTES } from '../measure.js';
-import { say, table, whole } from '../report.js';
+import { Report, say, table, whole } from '../report.js';
 
-const HELP = `npm run bench -- follow [--rate 5000] [--seconds 20] [--sharded]
+const HELP = `npm run bench -- follow [--rate 5000] [--seconds 20] [--sharded] [--dry]
 Follows a Redis that takes SET, INCR, LPUSH and HSET on 100,000 keys into three nodes, and switches. The lag is the time from a write to
-Redis until another node than the importer's shows it.`;
+Redis until another node than the importer's shows it. Writes bench/RESULTS.md (not with --dry or --sharded).`;
 
 const KEYS = 100_000;
 const TICK_MS = 10;
@@ -20,6 +20,7 @@ const { values: options } = parseArgs({
     rate: { type: 'string', default: '5000' },
     seconds: { type: 'string', default: '20' },
     sharded: { type: 'boolean', default: false },
+    dry: { type: 'boolean', default: false },
     help: { type: 'boolean', default: false },
   },
 });
@@ -49,7 +50,8 @@ async function main(rate: number, seconds: number): Promise<void> {
     await switching.says(/switch now/);
     const lagAt = (share: number): string => whole(lags[Math.ceil(share * lags.length) - 1]);
     const reached = (rate * seconds * 1000) / (sentAt.at(-1)! - sentAt[0] + TICK_MS);
-    say(
+    const report = new Report();
+    report.say(
       table(
         [
           'writes/s',
@@ -63,6 +65,7 @@ async function main(rate: number, seconds: number): Promise<void> {
         [[whole(reached), lagAt(0.5), lagAt(0.99), lagAt(1), ...costs, whole(performance.now() - pausedAt)]],
       ),
     );
+    if (!options.dry && !options.sharded) report.save('follow');
     for (const link of [source, watched]) link.close();
   } finally {
     await Promise.all([move.stop(), redis.stop(), cluster.stop()]);

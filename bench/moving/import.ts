@@ -8,12 +8,12 @@ import { DIST_MAIN, RedisServer, temporaryFolder } from '../../compat-tests/harn
 import { settles } from '../../compat-tests/harness/waiting.js';
 import { filledKey } from '../fill.js';
 import { cpuSeconds, VALUE_BYTES } from '../measure.js';
-import { head, row, say, whole } from '../report.js';
+import { head, Report, say, whole } from '../report.js';
 import { ringkv } from '../systems.js';
 
-const HELP = `npm run bench -- import [--keys 1000000] [--only WORDS]
+const HELP = `npm run bench -- import [--keys 1000000] [--only WORDS] [--dry]
 Imports an RDB file of strings into one node and into three, beside Redis loading that file and beside redis-cli --pipe with SET.
---only runs the rows with these words.`;
+--only runs the rows with these words. Writes bench/RESULTS.md (not with --dry or --only).`;
 
 const KEYS_AT_ONCE = 10_000;
 const TICKS_PER_SECOND = 100;
@@ -22,6 +22,7 @@ const { values: options } = parseArgs({
   options: {
     keys: { type: 'string', default: '1000000' },
     only: { type: 'string', default: '' },
+    dry: { type: 'boolean', default: false },
     help: { type: 'boolean', default: false },
   },
 });
@@ -47,9 +48,11 @@ async function main(keys: number): Promise<void> {
       'three nodes, `redis-cli --pipe`': () => into(3, 'auto', piping, keys),
       'three sharded nodes, `ringkv import`': () => into(3, 'yes', importing, keys),
     };
-    say(head([`${whole(keys)} keys of ${VALUE_BYTES} bytes`, 'seconds', 'CPU, servers', 'CPU, sender']));
+    const report = new Report();
+    report.say(head([`${whole(keys)} keys`, 'seconds', 'CPU s, servers', 'sender']));
     for (const [name, run] of Object.entries(ways))
-      if (name.includes(options.only!)) say(row([name, ...(await run()).map((time) => time.toFixed(1))]));
+      if (name.includes(options.only!)) report.row(name, ...(await run()).map((time) => time.toFixed(1)));
+    if (!options.dry && options.only === '') report.save('import');
   } finally {
     folder.remove();
   }
