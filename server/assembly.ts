@@ -275,7 +275,8 @@ export class ServerAssembly {
       health.check(engine.health());
       compactor.look();
       this.frontend.server.origin.look(opened.log);
-      if (node.ready && !this.frontend.server.origin.isLoading) void this.frontend.backups.schedule.look();
+      if (node.ready && !this.frontend.server.origin.isLoading)
+        void this.frontend.backups.schedule.look(folder.createdMs);
       opened.policyWatch.look(gossip.views());
       if (node.ready) ringMeter.sample(systemClock.elapsed(), node.topology, gossip.views());
     };

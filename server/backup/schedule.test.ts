@@ -6,11 +6,12 @@ import { Schedule } from './schedule.js';
 
 let dir: string;
 let now: number;
+let createdMs: number;
 let isFull: boolean;
 let tries: number;
 beforeEach(() => {
   dir = mkdtempSync(join(tmpdir(), 'ringkv-schedule-'));
-  [isFull, tries] = [false, 0];
+  [isFull, tries, createdMs] = [false, 0, 0];
 });
 afterEach(() => rmSync(dir, { recursive: true }));
 
@@ -32,7 +33,7 @@ function daily(backupInterval = 86_400): Schedule {
 async function lookAt(schedule: Schedule, ...times: string[]): Promise<void> {
   for (const time of times) {
     now = Date.parse(`2027-01-${time}Z`);
-    await schedule.look();
+    await schedule.look(createdMs);
   }
 }
 
@@ -65,6 +66,13 @@ it('deletes only its own files, and only once a newer one is whole', async () =>
   isFull = false;
   await lookAt(schedule, '04T00:05');
   expect(files()).toEqual([...others, own('03T0000'), own('04T0005')]);
+});
+
+it('keeps the backups of a data folder that was lost, beside the newest of the new one', async () => {
+  await lookAt(daily(), '01T00:00', '02T00:00');
+  createdMs = Date.parse('2027-01-03T12:00:00.200Z');
+  await lookAt(daily(), '03T12:00:00.900', '03T12:01', '04T00:00', '05T00:00');
+  expect(files()).toEqual(['01T0000', '02T0000', '04T0000', '05T0000'].map(own));
 });
 
 it('goes on after a clock that was ahead, and keeps what it has just written', async () => {

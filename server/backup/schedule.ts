@@ -22,6 +22,9 @@ export interface ScheduleHost {
 /**
  * One backup in each period of `backup-interval`. The names of the files are its only memory, so a restart neither skips a
  * backup nor adds one. It knows only files with this node's id, so nodes may share a folder.
+ *
+ * It deletes no file that is older than the data folder. A node with a fixed `node-id` may have lost its disk: then those
+ * files are all that is left of its data, and its new ones are empty.
  */
 export class Schedule {
   /** When the newest file that it has seen was begun, Unix ms; 0: there is none. */
@@ -32,14 +35,16 @@ export class Schedule {
 
   constructor(private readonly host: ScheduleHost) {}
 
-  /** To be called every second. It never rejects. */
-  async look(): Promise<void> {
+  /** To be called every second. It never rejects. `createdMs`: of the data folder. */
+  async look(createdMs: number): Promise<void> {
     const now = this.host.now();
+    // Names have whole seconds, so this one would look older than the data folder.
+    if (Math.floor(now / 1000) === Math.floor(createdMs / 1000)) return;
     if (this.host.values.backupInterval === 0 || this.isBusy || this.isInPeriod(this.doneMs, now)) return;
     if (this.isInPeriod(this.failedMs, now) && now - this.failedMs! < RETRY_MS) return;
     this.isBusy = true;
     try {
-      await this.backUp(now);
+      await this.backUp(now, createdMs);
     } catch {
       this.failedMs = this.host.now();
     } finally {
@@ -47,17 +52,18 @@ export class Schedule {
     }
   }
 
-  private async backUp(now: number): Promise<void> {
+  private async backUp(now: number, createdMs: number): Promise<void> {
     const { values, log } = this.host;
     const folder = resolve(values.dir, values.backupDir);
-    const older = await this.timesIn(folder);
-    this.newestMs = older.findLast((ms) => ms <= now) ?? 0;
-    this.doneMs = older.find((ms) => this.isInPeriod(ms, now));
+    const times = await this.timesIn(folder);
+    this.newestMs = times.findLast((ms) => ms <= now) ?? 0;
+    this.doneMs = times.find((ms) => this.isInPeriod(ms, now));
     if (this.doneMs !== undefined) return;
     await this.host.write(join(folder, this.nameOf(now)), () =>
       mkdir(folder, { recursive: true, mode: 0o700 }),
     );
     this.doneMs = now;
+    const older = times.filter((ms) => ms > createdMs);
     for (const ms of older.slice(0, Math.max(0, older.length + 1 - values.backupKeep)))
       await rm(join(folder, this.nameOf(ms)), { force: true }).catch((err) =>
         log.warn({ err }, 'an old backup could not be deleted'),

@@ -52,6 +52,8 @@ type LoadState = 'due' | 'begun' | 'mixed';
 export interface DataFolder {
   /** 128 random bits as 32 hex digits: this disk's identity. */
   readonly nodeId: string;
+  /** When it was an empty folder, or was rebuilt, Unix ms. */
+  readonly createdMs: number;
   /** Goes up at each start after an unclean stop. */
   readonly incarnation: number;
   /** Goes up at each start. */
@@ -198,6 +200,7 @@ function folderOf(
   };
   return {
     nodeId,
+    createdMs: Date.parse(identity.createdAt),
     incarnation,
     startNumber: life,
     isAfterCleanStop,
