@@ -1,7 +1,7 @@
 // @module-tag redis
 // BGSAVE and its kin, as backup scripts use them.
 import { spawnSync } from 'node:child_process';
-import { mkdirSync, readdirSync, readFileSync, rmSync } from 'node:fs';
+import { mkdirSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { join, relative } from 'node:path';
 import { afterAll, beforeAll, describe, expect, it, onTestFinished } from 'vitest';
 import type { RespConnection } from './harness/connection.js';
@@ -108,6 +108,21 @@ describe('a node alone', () => {
     rmSync(dump, { recursive: true });
   });
 
+  it('goes on if the save of SHUTDOWN SAVE fails, unless it is forced, as Redis does', async () => {
+    const redis = await RedisServer.start();
+    onTestFinished(() => redis.stop());
+    const [, redisDir] = parseReply(await redis.command('CONFIG', 'GET', 'dir')) as string[];
+    for (const path of [dump, join(redisDir, 'dump.rdb')]) mkdirSync(path);
+    const [ours, theirs] = await Promise.all([node.connect(), redis.connect()]);
+    const refused = commands('SHUTDOWN SAVE; PING; SHUTDOWN NOW SAVE; PING');
+    expect(await ours.pipeline(refused)).toEqual(await theirs.pipeline(refused));
+    for (const one of [ours, theirs])
+      await expect(one.command('SHUTDOWN', 'SAVE', 'FORCE')).rejects.toThrow();
+    expect(await node.process.ended()).toBe(await redis.process.ended());
+    rmSync(dump, { recursive: true });
+    await node.start();
+  });
+
   it('saves at SHUTDOWN SAVE, and starts again on its own data, not on that file', async () => {
     await node.command('SHUTDOWN', 'SAVE').catch(() => {});
     expect(await node.process.ended()).toBe(0);
@@ -130,10 +145,15 @@ describe('a node alone', () => {
     // Only root may mount.
     const isSmall = spawnSync('mount', ['-t', 'tmpfs', '-o', 'size=1m', 'tmpfs', backups]).status === 0;
     onTestFinished(() => void (isSmall && spawnSync('umount', ['-l', backups])));
+    const { nodeId } = JSON.parse(readFileSync(join(dir, 'ringkv.json'), 'utf8'));
+    const ofLostDisk = join(backups, `ringkv-20200101T000000Z-${nodeId.slice(0, 8)}.rdb`);
+    writeFileSync(ofLostDisk, 'good');
     await node.command('CONFIG', 'SET', 'backup-interval', '1', 'backup-keep', '1');
     await becomes(node, ['INFO', 'persistence'], /backups_completed:[2-9]/);
     await node.command('CONFIG', 'SET', 'backup-interval', '0');
     await becomes(node, ['INFO', 'persistence'], /backups_in_progress:0/);
+    expect(readFileSync(ofLostDisk, 'utf8')).toBe('good');
+    rmSync(ofLostDisk);
     await until(() => readdirSync(backups).length === 1);
     expect(await keysIn(join(backups, readdirSync(backups)[0]))).toEqual(['last', 'new']);
     if (!isSmall) context.skip();
@@ -144,6 +164,26 @@ describe('a node alone', () => {
     await node.command('CONFIG', 'SET', 'backup-interval', '0');
     await until(() => readdirSync(backups).join() === good.join());
   });
+});
+
+it('a node that has yet to load its file stops at SHUTDOWN SAVE, and leaves the file alone', async () => {
+  const folder = temporaryFolder();
+  const file = join(folder.path, 'dump.rdb');
+  // No keys, and no checksum.
+  const empty = Buffer.from(`REDIS0009\xff${'\0'.repeat(8)}`, 'latin1');
+  writeFileSync(file, empty);
+  const [port, bus, absent] = await freePorts(3);
+  const seeds = `127.0.0.1:${bus},127.0.0.1:${absent}`;
+  const node = new RingNode(port, folder.path, {
+    seeds,
+    'bus-port': String(bus),
+    'cluster-secret': 'secret',
+  });
+  onTestFinished(() => node.process.stop('SIGKILL').then(folder.remove));
+  await node.start();
+  await expect(node.command('SHUTDOWN', 'SAVE')).rejects.toThrow();
+  expect(await node.process.ended()).toBe(0);
+  expect(readFileSync(file)).toEqual(empty);
 });
 
 it.each(['yes', 'auto'])(

@@ -64,6 +64,7 @@ async function killed(
     'GET a',
     'EXEC',
     'FUNCTION STATS',
+    'SHUTDOWN SAVE',
     `${kind === 'SCRIPT' ? 'FUNCTION' : 'SCRIPT'} KILL`,
   ];
   const replies = await other.pipeline(lines.map((line) => line.split(' ')));

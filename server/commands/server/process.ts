@@ -74,7 +74,7 @@ const debug: ServerCommandSpec = {
   },
 };
 
-/** Everything acknowledged is in the log, so NOSAVE, NOW and FORCE end the same way, and so does a SAVE that fails: answered, synced, closed. */
+/** Everything acknowledged is in the log, so all ways end alike: answered, synced, closed. Only SAVE can fail. */
 const shutdown: ServerCommandSpec = {
   name: 'shutdown',
   arity: -1,
@@ -83,7 +83,7 @@ const shutdown: ServerCommandSpec = {
   since: '1.0.0',
   group: 'server',
   summary: 'Stops this node cleanly',
-  note: 'SAVE writes `dbfilename` first. If that fails, the node logs why and stops: its data is on disk anyway',
+  note: 'SAVE writes `dbfilename` first. If that fails, the node logs why, and stops only with FORCE',
   complexity: 'O(N) for N writes that are not yet on disk',
   syntax: 'SHUTDOWN [NOSAVE | SAVE] [NOW] [FORCE] [ABORT]',
   run(call) {
@@ -94,14 +94,20 @@ const shutdown: ServerCommandSpec = {
     const abort = options.includes('abort');
     if (!known || both || (abort && options.length > 1)) return reply.error(Errors.syntax);
     if (abort) return reply.error('ERR No shutdown in progress.');
-    client.closeAfterReply = true;
-    if (!options.includes('save')) return server.shutdown();
-    const late = call.later();
     const stop = (): void => {
-      late.done();
+      client.closeAfterReply = true;
       server.shutdown();
     };
-    server.backups.save().then(stop, stop);
+    // As in Redis, half of a load is not saved.
+    if (!options.includes('save') || server.origin.isLoading) return stop();
+    // The save would wait for the script, which may never end.
+    if (server.scripts.long.refuses(client)) return reply.error(server.scripts.long.busyLine);
+    const late = call.later();
+    const refuse = (): void => late.reply.error('ERR Errors trying to SHUTDOWN. Check logs.');
+    server.backups
+      .save()
+      .then(stop, options.includes('force') ? stop : refuse)
+      .finally(late.done);
   },
 };
 
