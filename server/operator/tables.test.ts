@@ -80,6 +80,14 @@ describe('ringkv status', () => {
     ]);
   });
 
+  it.each([
+    [2, [ROW, ROW, ROW], 'replicas 2: 2 copies of each key'],
+    [5, [ROW, ROW, ROW], 'replicas 5: 3 copies of each key'],
+    [3, [ROW, JOINER], 'replicas 3: 1 copy of each key'],
+  ])('tells how many of %i copies the members hold', (replicas, members, line) => {
+    expect(statusText({ ...STABLE, replicas, members }).split('\n')[1]).toBe(line);
+  });
+
   it("says whose disk has yet to get what is the node's", () => {
     const text = statusText({ ...STABLE, members: [{ ...ROW, filling: true }] });
     expect(text).toContain('  up, filling (asked)  member');

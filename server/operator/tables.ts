@@ -25,9 +25,17 @@ export function statusText(view: RingView): string {
     `${up} of ${view.members.length} nodes up, ring ${view.epoch} (${view.phase}), ${view.mode}`,
     ...changeLines(view),
     ...(view.joinObjection === undefined ? [] : [`no node can join: ${view.joinObjection}`]),
+    ...copiesLines(view),
     '',
     ...columns(head, rows),
   ].join('\n');
+}
+
+/** A line of its own: scripts compare the first one. */
+function copiesLines({ replicas, members }: RingView): string[] {
+  if (replicas === undefined) return [];
+  const copies = Math.min(replicas, members.filter(({ slots }) => slots > 0).length);
+  return [`replicas ${replicas}: ${copies} ${copies === 1 ? 'copy' : 'copies'} of each key`];
 }
 
 function stateOf({ state, clockOffBy, filling, self }: MemberRow): string {
