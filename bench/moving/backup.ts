@@ -1,18 +1,22 @@
+import { randomBytes } from 'node:crypto';
 import { join } from 'node:path';
 import { setTimeout as pause } from 'node:timers/promises';
 import { parseArgs } from 'node:util';
 import { TestProcess } from '../../compat-tests/harness/process.js';
 import { DIST_MAIN, RedisServer, temporaryFolder } from '../../compat-tests/harness/servers.js';
-import { fill, filledKey } from '../fill.js';
-import { cpuSeconds, VALUE_BYTES } from '../measure.js';
-import { say, table, whole } from '../report.js';
+import { filledKey } from '../fill.js';
+import { VALUE_BYTES } from '../measure.js';
+import { savePart, say, table, whole } from '../report.js';
 import { RespClient } from '../resp-client.js';
 import { ringkv } from '../systems.js';
 
-const HELP = `npm run bench -- backup [--keys 1000000] [--only WORDS]
+const HELP = `npm run bench -- backup [--keys 1000000] [--only WORDS] [--dry]
 Times ringkv backup on one idle node and on three, beside SAVE of Redis. Then 50 clients read and overwrite keys, without a backup and during
-the first seconds of one. --only runs the rows with these words.`;
+the first seconds of one. --only runs the rows with these words. Only a full run without --dry replaces its section of RESULTS.md.`;
 
+const KEYS = 1_000_000;
+const KEYS_AT_ONCE = 500;
+const FILLERS = 4;
 const CLIENTS = 50;
 /** Clients use so many of the keys. */
 const HOT_KEYS = 10_000;
@@ -23,8 +27,9 @@ const VALUE = 'y'.repeat(VALUE_BYTES);
 
 const { values: options } = parseArgs({
   options: {
-    keys: { type: 'string', default: '1000000' },
+    keys: { type: 'string', default: String(KEYS) },
     only: { type: 'string', default: '' },
+    dry: { type: 'boolean', default: false },
     help: { type: 'boolean', default: false },
   },
 });
@@ -43,35 +48,58 @@ async function main(keys: number): Promise<void> {
   try {
     const rows: string[][] = [];
     for (const [name, run] of Object.entries(ways))
-      if (name.includes(options.only!)) rows.push([name, ...(await run())]);
-    const ofClients = ['requests a second', 'during a backup', 'longest wait, ms', 'during a backup'];
-    say(
-      table([`${whole(keys)} keys of ${VALUE_BYTES} bytes`, 'seconds', 'CPU, servers', ...ofClients], rows),
-    );
+      if (name.includes(options.only!)) {
+        rows.push([name, ...(await run())]);
+        say(rows.at(-1)!.join('  '));
+      }
+    const ofClients = ['requests/s before; during', 'slowest ms before; during'];
+    const figures = table([`${whole(keys)} keys`, 'seconds', ...ofClients], rows);
+    say(figures);
+    if (!options.dry && options.only === '' && keys === KEYS) savePart('backup', figures);
   } finally {
     folder.remove();
   }
+}
+
+/** By MSET, which three nodes take much faster than single SETs. The values are random, so nothing compresses them. */
+async function fill(port: number, keys: number): Promise<void> {
+  let next = 0;
+  const work = async (): Promise<void> => {
+    const client = await RespClient.open('127.0.0.1', port);
+    while (next < keys) {
+      const count = Math.min(KEYS_AT_ONCE, keys - next);
+      const text = randomBytes(count * VALUE_BYTES).toString('base64');
+      const pairs = Array.from({ length: count }, (_, i) => [
+        filledKey(next++),
+        text.slice(i * VALUE_BYTES, (i + 1) * VALUE_BYTES),
+      ]);
+      const reply = await client.command('MSET', ...pairs.flat());
+      if (reply instanceof Error) throw reply;
+    }
+    client.close();
+  };
+  await Promise.all(Array.from({ length: FILLERS }, work));
 }
 
 async function redisSaves(keys: number): Promise<string[]> {
   const redis = await RedisServer.start();
   try {
     await fill(redis.port, keys);
-    return [...(await timed([redis.process.pid], () => redis.command('SAVE'))), '', '', '', ''];
+    return [await timed(() => redis.command('SAVE')), '', ''];
   } finally {
     await redis.stop();
   }
 }
 
 async function backsUp(nodes: number, keys: number, file: string): Promise<string[]> {
-  const { ports, pids, stop } = await ringkv(nodes);
+  const { ports, stop } = await ringkv(nodes);
   const [port] = ports;
   const backUp = (): TestProcess =>
     new TestProcess(process.execPath, [DIST_MAIN, 'backup', file, '--port', String(port)]);
   try {
     await fill(port, keys);
     await pause(REST_MS);
-    const times = await timed(pids, async () => {
+    const seconds = await timed(async () => {
       const program = backUp();
       if ((await program.ended()) !== 0 || !program.output.includes(`${keys} keys backed up`))
         throw new Error(`the backup has failed: ${program.output}`);
@@ -83,17 +111,18 @@ async function backsUp(nodes: number, keys: number, file: string): Promise<strin
     const during = await load(port, hot, Promise.race([pause(2 * LOAD_MS), program.ended()]));
     if (/ringkv: /.test(program.output)) throw new Error(`the backup under load says: ${program.output}`);
     await program.stop('SIGTERM');
-    return [...times, ...[usual.rate, during.rate, usual.longestMs, during.longestMs].map(whole)];
+    const both = (figure: keyof typeof usual): string => `${whole(usual[figure])}; ${whole(during[figure])}`;
+    return [seconds, both('rate'), both('longestMs')];
   } finally {
     await stop();
   }
 }
 
-/** Seconds of the wall clock, and of the servers' processor time. */
-async function timed(pids: readonly number[], work: () => Promise<unknown>): Promise<string[]> {
-  const [startedAt, cpu] = [performance.now(), cpuSeconds(pids)];
+/** Seconds. */
+async function timed(work: () => Promise<unknown>): Promise<string> {
+  const startedAt = performance.now();
   await work();
-  return [(performance.now() - startedAt) / 1000, cpuSeconds(pids) - cpu].map((time) => time.toFixed(1));
+  return ((performance.now() - startedAt) / 1000).toFixed(1);
 }
 
 /** As many GETs as SETs, until `over`. */
