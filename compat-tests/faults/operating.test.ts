@@ -38,7 +38,6 @@ const NOT_CARRIED_OUT: Readonly<Record<string, readonly string[]>> = {
   'export.test.ts and export-whole.test.ts have its cases': ['What an export holds'],
   'bgsave.test.ts has its cases': ['Scheduled backups'],
   'replicas.test.ts carries it out': ['Changing the number of replicas'],
-  'import.test.ts and round-trips.test.ts have its cases': ['Restoring'],
   'passwords.test.ts has its cases': ['Passwords'],
   'acl.test.ts and cluster-users.test.ts have their cases': ['Users', 'Users in a cluster'],
 };
@@ -158,7 +157,9 @@ withCluster(
   () => {
     procedure(['First cluster', 'Sharding'], 'three nodes have met, and change their mode', async () => {
       const said = await machines.carryOut(blocksOf('First cluster').filter(isOfThree).slice(3));
-      expect(saidBy(said, 'ringkv status')).toMatch(/^3 of 3 nodes up, ring 1 \(stable\), unsharded/);
+      expect(saidBy(said, 'ringkv status')).toMatch(
+        /^3 of 3 nodes up, ring 1 \(stable\), unsharded\nreplicas 3: 3 copies/,
+      );
       const [check, shard, unshard] = await machines.carryOut(blocksOf('Sharding'));
       expect(check.text).toMatch(/^no client has done anything/);
       expect(shard.text).toMatch(/the cluster is sharded\n$/);
@@ -228,6 +229,21 @@ withCluster(
       for (const file of ['ringkv.rdb', 'copy.rdb', 'data/dump.rdb'])
         expect(await keysIn(join(machines.folder.path, FIRST, file))).toContain('before the backup');
     });
+
+    procedure(['Restoring'], 'the cluster is again as it was at its backup', () =>
+      // A restore undoes what was written since its backup.
+      workload.held(async () => {
+        await workload.check();
+        const [{ machine, commands }] = blocksOf('Taking a backup');
+        await machines.command(machine, 'SET', 'restored', 'value');
+        await machines.run(machine, commands[0]);
+        expect(await machines.command(machine, 'FLUSHALL')).toBe('+OK\r\n');
+        expect(await machines.command(machine, 'SET', 'after the backup', 'value')).toBe('+OK\r\n');
+        await machines.carryOut(blocksOf('Restoring'));
+        expect(await machines.command(machine, 'GET', 'restored')).toBe('$5\r\nvalue\r\n');
+        expect(await machines.command(machine, 'EXISTS', 'after the backup')).toBe(':0\r\n');
+      }),
+    );
 
     procedure(['Export and import'], 'an export brings back what FLUSHALL has deleted', async () => {
       const [{ machine, commands }] = blocksOf('Export and import');
