@@ -1,13 +1,19 @@
 // @module-tag redis
 import { resolve } from 'node:path';
 import { expect, it, onTestFailed, onTestFinished } from 'vitest';
-import { MAIN, RingCluster } from '../harness/servers.js';
+import { NEWEST_CLUSTER_LEVEL } from '../../cluster/ring/index.js';
+import { MAIN, RingCluster, type RingNode } from '../harness/servers.js';
 import { becomes } from '../harness/waiting.js';
 import { PATIENT, Workload } from '../workload/workload.js';
 
 /** A built checkout of an earlier commit. */
 const OLDER = process.env['OLDER_BUILD'];
 const ALL_UP = /(\$2\r\nup\r\n.*){3}/s;
+
+/** Builds before 0.9.0 tell no mode. */
+async function modeOf(node: RingNode): Promise<string> {
+  return /^ring_mode:(\w+)/m.exec(await node.command('INFO', 'ring'))?.[1] ?? 'sharded';
+}
 
 it.runIf(OLDER)(
   'a rolling upgrade under load, and unsharding after it, cost no error and no write',
@@ -18,6 +24,7 @@ it.runIf(OLDER)(
     onTestFinished(() => cluster.stop());
     const { nodes } = cluster;
     onTestFailed(() => console.error(nodes.map((node) => node.process.output.slice(-3000)).join('\n')));
+    const foundedAs = await modeOf(nodes[0]);
     const workload = await Workload.start({ addresses: () => nodes.map(({ port }) => `127.0.0.1:${port}`) });
     onTestFinished(() => workload.end());
     for (const node of nodes) {
@@ -30,12 +37,16 @@ it.runIf(OLDER)(
       });
     }
     const [first] = nodes;
-    await workload.through(async () => {
-      await becomes(first, ['INFO', 'ring'], /^ring_cluster_level:5\r\nring_mode:sharded\r$/m);
-      expect(await first.command('KV.UNSHARD')).toBe('+OK\r\n');
-      for (const one of nodes)
-        await becomes(one, ['INFO', 'ring'], /^ring_phase:stable.*^ring_mode:unsharded/ms);
-    });
+    const change = (command: string, mode: string): Promise<void> =>
+      workload.through(async () => {
+        expect(await first.command(command)).toBe('+OK\r\n');
+        for (const one of nodes)
+          await becomes(one, ['INFO', 'ring'], new RegExp(`^ring_phase:stable.*^ring_mode:${mode}`, 'ms'));
+      });
+    await becomes(first, ['INFO', 'ring'], new RegExp(`^ring_cluster_level:${NEWEST_CLUSTER_LEVEL}\r$`, 'm'));
+    expect(await modeOf(first)).toBe(foundedAs);
+    if (foundedAs === 'unsharded') await change('KV.SHARD', 'sharded');
+    await change('KV.UNSHARD', 'unsharded');
     expect(await first.command('MSETNX', 'one slot', '1', 'another slot', '2')).toBe(':1\r\n');
     await workload.end();
     expect(await first.process.stop()).toBe(0);
