@@ -1,4 +1,5 @@
 import { defineConfig } from 'vitest/config';
+import { compiledModules, IN_DIST } from './compat-tests/suites/compiled.js';
 import { missingRedis } from './compat-tests/suites/redis.js';
 import { sourceFiles } from './compat-tests/tidy/sources.js';
 
@@ -35,12 +36,22 @@ const plainExports = {
     path.endsWith('.ts') ? { code: code + PLAIN_EXPORTS, map: null } : null,
 };
 
+/** `npm test` and `npm run test:all` follow a build. `npx vitest` takes the sources, and sees each change. */
+const IS_BUILT = process.env['IS_BUILT'] === 'yes';
+const fromBuild = IS_BUILT ? [compiledModules] : [];
+
 const tags = [{ name: 'redis', description: 'needs the programs of Redis', skip: missingRedis().length > 0 }];
-const common = { testTimeout: 60_000, hookTimeout: 60_000, expect: { poll: { timeout: 20_000 } }, tags };
+const common = {
+  testTimeout: 60_000,
+  hookTimeout: 60_000,
+  expect: { poll: { timeout: 20_000 } },
+  tags,
+  server: { deps: { external: [IN_DIST] } },
+};
 const units = {
   ...common,
   // Most of a single test's run goes into translating what it imports: that is kept, by the files' content.
-  experimental: { fsModuleCache: true },
+  experimental: { fsModuleCache: !IS_BUILT },
   setupFiles: ['compat-tests/suites/fixed-seed.ts'],
 };
 const simulated = {
@@ -96,11 +107,14 @@ export default defineConfig({
     globalSetup: ['compat-tests/suites/redis.ts'],
     projects: [
       ...inProcess.map((test) => ({
-        plugins: [plainExports],
+        plugins: [...fromBuild, plainExports],
         test: { ...test, sequence: { groupOrder: 0 } },
       })),
-      ...sideBySide.map((test) => ({ test: { ...withServers, ...test, sequence: { groupOrder: 1 } } })),
-      { test: { ...withServers, ...faults, sequence: { groupOrder: 2 } } },
+      ...sideBySide.map((test) => ({
+        plugins: fromBuild,
+        test: { ...withServers, ...test, sequence: { groupOrder: 1 } },
+      })),
+      { plugins: fromBuild, test: { ...withServers, ...faults, sequence: { groupOrder: 2 } } },
     ],
   },
 });

@@ -6,6 +6,7 @@ import { QUICK, SIMULATOR, WITH_SERVERS } from './projects.js';
 import { installRedis } from './redis.js';
 
 const [suite, ...filters] = process.argv.slice(2);
+process.env['IS_BUILT'] = 'yes';
 
 function vitest(projects: readonly string[], ...flags: string[]): string[] {
   const chosen = projects.map((name) => `--project=${name}`);
@@ -17,10 +18,11 @@ async function passes(projects: readonly string[]): Promise<boolean> {
   return code === 0;
 }
 
-/** Prints its output once `others` are done, so that the two do not mix. */
+/** On the servers' Node.js, whose code it runs. Prints its output once `others` are done, so that the two do not mix. */
 async function simulatorPasses(others: Promise<unknown>): Promise<boolean> {
   const env = { ...process.env, SIMULATE_WHEN_IDLE: 'yes' };
-  const child = spawn(process.execPath, vitest([SIMULATOR], '--reporter=dot'), { env });
+  const node = process.env['SERVER_NODE'] ?? process.execPath;
+  const child = spawn(node, vitest([SIMULATOR], '--reporter=dot'), { env });
   const output: Buffer[] = [];
   for (const stream of [child.stdout, child.stderr]) stream.on('data', (bytes) => output.push(bytes));
   const [[code]] = await Promise.all([once(child, 'close'), others]);
