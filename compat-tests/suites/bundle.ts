@@ -1,23 +1,55 @@
+import { execFileSync } from 'node:child_process';
+import { writeFileSync } from 'node:fs';
 import { pathToFileURL } from 'node:url';
 import { build } from 'rolldown';
 import { DIST_MAIN, temporaryFolder } from '../harness/servers.js';
 
 /**
- * Before tests with servers: joins the compiled program into a few files, for the nodes of `servers.ts`. The tests start hundreds of nodes, and half
- * of a start goes into finding and reading modules. Tests of the package and some of the command line run `dist/` itself.
+ * Node.js 22 and later can keep what they have compiled. They write it when a process ends, but most nodes are killed.
+ * What the program starts itself runs from `dist/`, with neither this cache nor the snapshot.
  */
-export default async function setup(): Promise<() => void> {
+const ENTRY = `
+import module from 'node:module';
+module.enableCompileCache?.(import.meta.dirname + '/compiled');
+setTimeout(() => module.flushCompileCache?.(), 1000).unref();
+process.execArgv = process.execArgv.filter((flag) => !flag.startsWith('--snapshot-blob='));
+await import('./program.mjs');
+`;
+
+/**
+ * Before tests with servers: joins the compiled program into a few files, for the nodes of `servers.ts`. The tests start hundreds of nodes, and most
+ * of a start goes into finding, reading and compiling modules. Tests of the package and some of the command line run `dist/` itself.
+ */
+export default async function setup(): Promise<(() => void) | undefined> {
+  // Each project asks for it.
+  if (process.env['BUNDLED_MAIN'] !== undefined) return undefined;
   const { path, remove } = temporaryFolder();
   await build({
     input: DIST_MAIN,
     platform: 'node',
-    output: { dir: path, entryFileNames: 'main.mjs', chunkFileNames: '[name].mjs' },
+    output: { dir: path, entryFileNames: 'program.mjs', chunkFileNames: '[name].mjs' },
     plugins: [{ name: 'modules find their files in dist/', transform: withOwnUrl }],
   });
+  writeFileSync(`${path}/main.mjs`, ENTRY);
   process.env['BUNDLED_MAIN'] = `${path}/main.mjs`;
-  return remove;
+  process.env['SERVER_SNAPSHOT'] = snapshotIn(path);
+  return () => {
+    delete process.env['BUNDLED_MAIN'];
+    remove();
+  };
 }
 
 function withOwnUrl(code: string, path: string): string {
   return code.replaceAll('import.meta.url', JSON.stringify(pathToFileURL(path).href));
+}
+
+/** The official builds of Node.js bring their own modules compiled, and get ''. Others, such as conda's, compile them at each start without a snapshot. */
+function snapshotIn(folder: string): string {
+  const node = process.env['SERVER_NODE'] ?? process.execPath;
+  const run = (...args: string[]): string => execFileSync(node, args, { encoding: 'utf8' }).trim();
+  if (run('--print', 'String(process.config.variables.node_use_node_code_cache)') !== 'false') return '';
+  const [script, snapshot] = [`${folder}/empty.cjs`, `${folder}/snapshot.blob`];
+  writeFileSync(script, '');
+  run(`--snapshot-blob=${snapshot}`, '--build-snapshot', script);
+  return snapshot;
 }
