@@ -11,7 +11,7 @@ import { IS_LONG } from './harness/long.js';
 import { RedisServer, type RingCluster } from './harness/servers.js';
 
 /** Of each kind of server and protocol. `DIFFERENTIAL_SEED` and `DIFFERENTIAL_SEQUENCES` play others. */
-const SEQUENCES = Number(process.env['DIFFERENTIAL_SEQUENCES'] ?? (IS_LONG ? 400 : 200));
+const SEQUENCES = Number(process.env['DIFFERENTIAL_SEQUENCES'] ?? (IS_LONG ? 400 : 100));
 const FIRST_SEED = Number(process.env['DIFFERENTIAL_SEED'] ?? 1);
 const DIFFERENCES_SHOWN = 5;
 const SHARDED = 'three sharded nodes';
@@ -77,7 +77,7 @@ describe.each<Setup>([
 
     it.each(Object.entries(remembered))('%s', async (_, script) => {
       const commands = stepsOf(script).map(({ argv }) => argv);
-      for (let time = 0; time < 12; time++)
+      for (let time = 0; time < (IS_LONG ? 12 : 6); time++)
         expect(await compare(commands, serversFor(2, time))).toEqual({ kind: 'same' });
     });
 

@@ -70,93 +70,99 @@ describe.each([
   ['each key is on two of three nodes', '2'],
   ['each key is on one of three nodes', '1'],
 ])('a client that caches what it reads through one node: %s', (_, replicas) => {
-  it('is told of writes, deletions, expiry and flushes through others', async () => {
-    cluster = await WiredCluster.start(3, { replicas });
-    const [reader, ...writers] = cluster.nodes;
-    const client = await caching(reader);
-    const others = await Promise.all(writers.map((node) => plain(node)));
-    for (const level of ['QUORUM', 'ONE']) {
-      await client.command('KV.CONSISTENCY', 'READ', level);
-      for (const [i, write] of (
-        [
-          (key) => ['SET', key, `${level} value`],
-          (key) => ['DEL', key],
-          (key) => ['SET', key, 'x', 'PX', '400'],
-          (key) => ['INCR', key],
-        ] as ((key: string) => string[])[]
-      ).entries()) {
-        await cacheAll(client);
-        for (const key of KEYS) await others[i % 2].command(...write(key));
-        // Of an expiry too: nobody reads meanwhile.
-        await until('all are forgotten', () => client.cache.size === 0);
-        if (write('k').includes('PX')) {
-          for (const key of KEYS) await client.get(key);
-          // A read that came after the expiry has cached the key's absence, which stays true.
-          await until('what has expired is forgotten', () =>
-            [...client.cache.values()].every((value) => value === '_\r\n'),
-          );
+  // With two replicas some keys are as with three, and the others as with one.
+  const runs = IS_LONG || replicas !== '2';
+
+  if (runs)
+    it('is told of writes, deletions, expiry and flushes through others', async () => {
+      cluster = await WiredCluster.start(3, { replicas });
+      const [reader, ...writers] = cluster.nodes;
+      const client = await caching(reader);
+      const others = await Promise.all(writers.map((node) => plain(node)));
+      for (const level of ['QUORUM', 'ONE']) {
+        await client.command('KV.CONSISTENCY', 'READ', level);
+        for (const [i, write] of (
+          [
+            (key) => ['SET', key, `${level} value`],
+            (key) => ['DEL', key],
+            (key) => ['SET', key, 'x', 'PX', '400'],
+            (key) => ['INCR', key],
+          ] as ((key: string) => string[])[]
+        ).entries()) {
+          await cacheAll(client);
+          for (const key of KEYS) await others[i % 2].command(...write(key));
+          // Of an expiry too: nobody reads meanwhile.
+          await until('all are forgotten', () => client.cache.size === 0);
+          if (write('k').includes('PX')) {
+            for (const key of KEYS) await client.get(key);
+            // A read that came after the expiry has cached the key's absence, which stays true.
+            await until('what has expired is forgotten', () =>
+              [...client.cache.values()].every((value) => value === '_\r\n'),
+            );
+          }
         }
+        await cacheAll(client);
+        client.told.length = 0;
+        expect(await others[0].command('FLUSHALL')).toBe('+OK\r\n');
+        await until('the flush is told', () => client.cache.size === 0);
+        expect(client.told).toContain('*');
       }
-      await cacheAll(client);
-      client.told.length = 0;
-      expect(await others[0].command('FLUSHALL')).toBe('+OK\r\n');
-      await until('the flush is told', () => client.cache.size === 0);
-      expect(client.told).toContain('*');
-    }
-  }, 90_000);
+    }, 90_000);
 
-  it('hears by broadcast of prefixes, too, and of what a transaction has opted in for', async () => {
-    cluster = await WiredCluster.start(3, { replicas });
-    const client = await caching(cluster.nodes[0], 'BCAST', 'PREFIX', 'key:1', 'PREFIX', 'other');
-    const writer = await plain(cluster.nodes[1]);
-    // Who has read a key is told of every write after that. Other nodes may hear later than this client that it listens.
-    for (const key of KEYS) await client.get(key);
-    for (const key of [...KEYS, 'nothing']) await writer.command('SET', key, 'value');
-    const wanted = KEYS.filter((key) => key.startsWith('key:1'));
-    await until('all are told', () => wanted.every((key) => client.told.includes(key)));
-    expect(new Set(client.told)).toEqual(new Set(wanted));
-    for (const node of cluster.nodes) {
-      const [opting, key] = [await caching(node, 'OPTIN'), `opted at ${node.port}`];
-      for (const argv of [['MULTI'], ['CLIENT', 'CACHING', 'YES'], ['GET', key], ['EXEC']])
-        await opting.command(...argv);
-      await writer.command('SET', key, 'value');
-      await until('the key is told', () => opting.told.includes(key));
-    }
-  }, 60_000);
-
-  it('is told to forget when a wire is cut, and again when it is whole', async () => {
-    cluster = await WiredCluster.start(3, { replicas });
-    const [reader, other] = cluster.nodes;
-    const client = await caching(reader);
-    const broad = await caching(reader, 'BCAST');
-    const writer = await plain(other);
-    await client.command('KV.CONSISTENCY', 'READ', 'ONE');
-    for (const key of KEYS) await writer.command('SET', key, 'before');
-    // Those that may have been written meanwhile on the other side: with one replica the keys of node 0 are not among them.
-    const shared: string[] = [];
-    for (const key of KEYS) {
-      const replicas = (await writer.command('KV.WHERE', key)).match(/127\.0\.0\.1:\d+/g)!;
-      if (replicas.some((address) => address !== `127.0.0.1:${reader.port}`)) shared.push(key);
-    }
-    expect(shared.length).toBeGreaterThan(5);
-    const readAll = async (): Promise<void> => {
+  if (runs)
+    it('hears by broadcast of prefixes, too, and of what a transaction has opted in for', async () => {
+      cluster = await WiredCluster.start(3, { replicas });
+      const client = await caching(cluster.nodes[0], 'BCAST', 'PREFIX', 'key:1', 'PREFIX', 'other');
+      const writer = await plain(cluster.nodes[1]);
+      // Who has read a key is told of every write after that. Other nodes may hear later than this client that it listens.
       for (const key of KEYS) await client.get(key);
-    };
-    await cacheAll(client);
-    broad.told.length = 0;
-    cluster.wires.part([0], [1, 2]);
-    await until('all are forgotten', () => shared.every((key) => !client.cache.has(key)));
-    await until('who hears by broadcast is told as well', () => broad.told.includes('*'));
-    await readAll();
-    await until(
-      'the others take a write',
-      async () => (await writer.command('SET', 'key:0', 'after')) === '+OK\r\n',
-    );
-    broad.told.length = 0;
-    cluster.wires.heal();
-    await until('it is told to forget', () => broad.told.includes('*'));
-    await until('it reads what was written', async () => (await client.get('key:0')) === '$5\r\nafter\r\n');
-  }, 60_000);
+      for (const key of [...KEYS, 'nothing']) await writer.command('SET', key, 'value');
+      const wanted = KEYS.filter((key) => key.startsWith('key:1'));
+      await until('all are told', () => wanted.every((key) => client.told.includes(key)));
+      expect(new Set(client.told)).toEqual(new Set(wanted));
+      for (const node of cluster.nodes) {
+        const [opting, key] = [await caching(node, 'OPTIN'), `opted at ${node.port}`];
+        for (const argv of [['MULTI'], ['CLIENT', 'CACHING', 'YES'], ['GET', key], ['EXEC']])
+          await opting.command(...argv);
+        await writer.command('SET', key, 'value');
+        await until('the key is told', () => opting.told.includes(key));
+      }
+    }, 60_000);
+
+  if (runs)
+    it('is told to forget when a wire is cut, and again when it is whole', async () => {
+      cluster = await WiredCluster.start(3, { replicas });
+      const [reader, other] = cluster.nodes;
+      const client = await caching(reader);
+      const broad = await caching(reader, 'BCAST');
+      const writer = await plain(other);
+      await client.command('KV.CONSISTENCY', 'READ', 'ONE');
+      for (const key of KEYS) await writer.command('SET', key, 'before');
+      // Those that may have been written meanwhile on the other side: with one replica the keys of node 0 are not among them.
+      const shared: string[] = [];
+      for (const key of KEYS) {
+        const replicas = (await writer.command('KV.WHERE', key)).match(/127\.0\.0\.1:\d+/g)!;
+        if (replicas.some((address) => address !== `127.0.0.1:${reader.port}`)) shared.push(key);
+      }
+      expect(shared.length).toBeGreaterThan(5);
+      const readAll = async (): Promise<void> => {
+        for (const key of KEYS) await client.get(key);
+      };
+      await cacheAll(client);
+      broad.told.length = 0;
+      cluster.wires.part([0], [1, 2]);
+      await until('all are forgotten', () => shared.every((key) => !client.cache.has(key)));
+      await until('who hears by broadcast is told as well', () => broad.told.includes('*'));
+      await readAll();
+      await until(
+        'the others take a write',
+        async () => (await writer.command('SET', 'key:0', 'after')) === '+OK\r\n',
+      );
+      broad.told.length = 0;
+      cluster.wires.heal();
+      await until('it is told to forget', () => broad.told.includes('*'));
+      await until('it reads what was written', async () => (await client.get('key:0')) === '$5\r\nafter\r\n');
+    }, 60_000);
 
   // With two replicas the reader already lacks some of the keys.
   if (IS_LONG || replicas !== '1')

@@ -1,4 +1,5 @@
 import { describe, expect, it } from 'vitest';
+import { andIfLong } from '../../compat-tests/harness/long.js';
 import { type FolderStart, folderStarts } from '../../storage/folder/folder-starts.js';
 import { ALL, QUORUM } from '../ring/levels.js';
 import { LENGTH_BYTES } from '../rpc/frame-writer.js';
@@ -61,12 +62,12 @@ describe('nothing fails', () => {
 });
 
 describe('nodes die, restart and stop, wires are cut one way or both, connections break, clocks differ', () => {
-  it('eight seeds: nothing acknowledged is lost, no dot is issued twice', () => {
-    for (let seed = 100; seed < 108; seed++)
+  it('several seeds: nothing acknowledged is lost, no dot is issued twice', () => {
+    for (const seed of andIfLong([100, 101, 102, 103], [104, 105, 106, 107]))
       expectSound({ seed, nodes: seed % 2 === 0 ? 3 : 5, seconds: 20, troubles: EVERYTHING });
   });
 
-  it.each([21, 22])(
+  it.each(andIfLong([21], [22]))(
     'seed %i: machines lose power; with a synced log nothing acknowledged is lost',
     (seed) => {
       const troubles = and('power loss', 'crash of all');
@@ -74,12 +75,12 @@ describe('nodes die, restart and stop, wires are cut one way or both, connection
     },
   );
 
-  it.each([2, 4])('seed %i: disks fill up; whatever was acknowledged is somewhere', (seed) => {
+  it.each(andIfLong([2], [4]))('seed %i: disks fill up; whatever was acknowledged is somewhere', (seed) => {
     expectSound({ seed, nodes: 3, seconds: 30, troubles: { faults: ['full disk'], everyMs: 1600 } });
     expectSound({ seed, nodes: 5, seconds: 30, troubles: and('full disk') });
   });
 
-  it.each([1, 2])('seed %i: every client asks for its own level', (seed) => {
+  it.each(andIfLong([1], [2]))('seed %i: every client asks for its own level', (seed) => {
     const levels = [1, QUORUM, ALL];
     expectSound({ seed, nodes: 3, seconds: 30, troubles: and('full disk'), levels });
     expectSound({ seed, nodes: 5, seconds: 30, troubles: EVERYTHING, levels });

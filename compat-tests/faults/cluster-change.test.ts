@@ -3,7 +3,7 @@
 import { afterEach, describe, expect, it } from 'vitest';
 import { asked, coordinators, KEYS, MOVE_MS, routesAs, until } from '../harness/cluster-sight.js';
 import { goOn, ProgramWork, printed, SmartWork, ToldWork, type Work } from '../harness/cluster-work.js';
-import { IS_LONG } from '../harness/long.js';
+import { andIfLong } from '../harness/long.js';
 import { PYTHON_WORK, python } from '../harness/redis-py.js';
 import { RingCluster, type RingNode } from '../harness/servers.js';
 import { openSmartClient, type SmartClient } from '../harness/smart-clients.js';
@@ -120,11 +120,8 @@ async function allRouteAs(node: RingNode): Promise<boolean> {
 }
 
 // Clients that route by slot get the same redirects under both settings.
-describe.each([
-  { redirects: 'auto', changesRing: true },
-  { redirects: 'yes', changesRing: IS_LONG },
-])('clients of three nodes, cluster-redirects $redirects', ({ redirects, changesRing }) => {
-  it(`go on while one node dies and comes back${changesRing ? ', and one joins and leaves' : ''}`, {
+describe.each(andIfLong(['auto'], ['yes']))('clients of three nodes, cluster-redirects %s', (redirects) => {
+  it('go on while one node dies and comes back, and one joins and leaves', {
     timeout: 240_000,
   }, async () => {
     // Everybody has the machine at once: replicas that are merely slow are no failure here, and moving slots must not wait for idle time.
@@ -152,25 +149,23 @@ describe.each([
     ports.push(victim.port);
     await goesOn();
 
-    if (changesRing) {
-      const brokenByDeath = libraries.map(({ broken }) => broken);
-      const joined = await cluster.join();
-      const has = async (): Promise<boolean> => (await coordinators(survivor)).includes(joined.port);
-      await until('the newcomer coordinates', has, MOVE_MS);
-      ports.push(joined.port);
-      await until('the clients have found it', () => allRouteAs(survivor), MOVE_MS);
-      if (py !== undefined)
-        await until('redis-py knows the newcomer', () => py.known.includes(joined.port), MOVE_MS);
-      await goesOn();
-      // No connection broke, so no library has an excuse. redis-benchmark gives up where it cannot read the slots at the very first try.
-      expect(libraries.map(({ broken }) => broken)).toEqual(brokenByDeath);
+    const brokenByDeath = libraries.map(({ broken }) => broken);
+    const joined = await cluster.join();
+    const has = async (): Promise<boolean> => (await coordinators(survivor)).includes(joined.port);
+    await until('the newcomer coordinates', has, MOVE_MS);
+    ports.push(joined.port);
+    await until('the clients have found it', () => allRouteAs(survivor), MOVE_MS);
+    if (py !== undefined)
+      await until('redis-py knows the newcomer', () => py.known.includes(joined.port), MOVE_MS);
+    await goesOn();
+    // No connection broke, so no library has an excuse. redis-benchmark gives up where it cannot read the slots at the very first try.
+    expect(libraries.map(({ broken }) => broken)).toEqual(brokenByDeath);
 
-      ports = ports.filter((port) => port !== joined.port);
-      await until('the change is over', () => leaves(joined), MOVE_MS);
-      await until('the newcomer coordinates nothing', async () => !(await has()), MOVE_MS);
-      await until('the clients have left it', () => allRouteAs(survivor), MOVE_MS);
-      await goesOn();
-    }
+    ports = ports.filter((port) => port !== joined.port);
+    await until('the change is over', () => leaves(joined), MOVE_MS);
+    await until('the newcomer coordinates nothing', async () => !(await has()), MOVE_MS);
+    await until('the clients have left it', () => allRouteAs(survivor), MOVE_MS);
+    await goesOn();
 
     await Promise.all(works.map((work) => work.stop()));
     const counts = works.map(({ name, done, broken }) => `${name}: ${done} rounds, ${broken} broken`);

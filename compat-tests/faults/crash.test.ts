@@ -46,7 +46,7 @@ describe('kill -9 under a load of writes', { timeout: 180_000 }, () => {
     cluster = await RingCluster.start(3);
     const { nodes } = cluster;
     const loads: WriteLoad[] = [];
-    for (let round = 0; round < (IS_LONG ? 3 : 2); round++) {
+    for (let round = 0; round < (IS_LONG ? 3 : 1); round++) {
       const load = new WriteLoad(`round ${round}`);
       loads.push(load);
       const victim = nodes[round];

@@ -1,6 +1,7 @@
 import { setTimeout as pause } from 'node:timers/promises';
 import { afterEach, describe, expect, it } from 'vitest';
 import type { RespConnection } from '../harness/connection.js';
+import { andIfLong } from '../harness/long.js';
 import { RingCluster } from '../harness/servers.js';
 
 const CONNECTIONS = 8;
@@ -70,12 +71,16 @@ class Clients {
 }
 
 describe('kill -9 of a node under the load of clients of another one', { timeout: 120_000 }, () => {
-  it.each([
-    [3, 'no', 1],
-    [5, 'no', 1],
-    // With fallbacks a second one may die once the first is known to be dead.
-    [5, 'yes', 2],
-  ])(
+  it.each(
+    andIfLong<[number, string, number]>(
+      [
+        [3, 'no', 1],
+        // With fallbacks a second one may die once the first is known to be dead.
+        [5, 'yes', 2],
+      ],
+      [[5, 'no', 1]],
+    ),
+  )(
     '%i nodes, sloppy %s, %i of them die: no SET, GET or walk fails, none takes long',
     async (count, sloppy, deaths) => {
       cluster = await RingCluster.start(count, { sloppy });

@@ -1,4 +1,5 @@
 import { describe, expect, it } from 'vitest';
+import { andIfLong } from '../../../compat-tests/harness/long.js';
 import { DEFAULT, type Level } from '../../ring/levels.js';
 import { type Plan, type Report, simulate } from '../simulation.js';
 import type { SerialPlan } from './serial-workload.js';
@@ -36,20 +37,23 @@ function expectSound(plan: Plan): Report {
 }
 
 describe('steps at SERIAL', () => {
-  it.each([1, 2])('seed %i: where nothing fails, every one of them succeeds', (seed) => {
+  it.each(andIfLong([1], [2]))('seed %i: where nothing fails, every one of them succeeds', (seed) => {
     const { steps, failed } = expectSound({ seed, nodes: 5, seconds: 20, serial: SHARED });
     expect(steps).toBeGreaterThan(1000);
     expect(failed).toBe(0);
   });
 
-  it.each([1, 2])('seed %i: twenty clients fight for a lock while a partition moves every second', (seed) => {
-    const troubles = { faults: ['partition'], everyMs: 1000 };
-    const serial = { ...NONE, locks: 1, clients: 20 };
-    const { steps } = expectSound({ seed, nodes: 5, seconds: 30, troubles, serial });
-    expect(steps).toBeGreaterThan(200);
-  });
+  it.each(andIfLong([1], [2]))(
+    'seed %i: twenty clients fight for a lock while a partition moves every second',
+    (seed) => {
+      const troubles = { faults: ['partition'], everyMs: 1000 };
+      const serial = { ...NONE, locks: 1, clients: 20 };
+      const { steps } = expectSound({ seed, nodes: 5, seconds: 30, troubles, serial });
+      expect(steps).toBeGreaterThan(200);
+    },
+  );
 
-  it.each([1, 2])('seed %i: the sum of all accounts never changes', (seed) => {
+  it.each(andIfLong([1], [2]))('seed %i: the sum of all accounts never changes', (seed) => {
     const faults = ['partition', 'crash', 'proposer dies in a round', 'proposer cut off in a round', 'pause'];
     const serial = { ...NONE, banks: 2, slots: 2 };
     const { steps } = expectSound({
@@ -62,7 +66,7 @@ describe('steps at SERIAL', () => {
     expect(steps).toBeGreaterThan(200);
   });
 
-  it.each([1, 2])(
+  it.each(andIfLong([1], [2]))(
     'seed %i: machines lose power, and no log is synced but for what registers need',
     (seed) => {
       const faults = ['power loss', 'acceptor loses power in a round', 'crash of all', 'slow disk'];

@@ -1,4 +1,5 @@
 import { describe, expect, it } from 'vitest';
+import { andIfLong } from '../../../../compat-tests/harness/long.js';
 import { LiveCounts } from '../../../../storage/indexes/live-counts.js';
 import { Recounter } from '../../../../storage/indexes/recount.js';
 import { Summaries } from '../../../../storage/indexes/summaries.js';
@@ -206,14 +207,17 @@ describe('after everything that can go wrong', () => {
     everyMs: 1500,
   };
 
-  it.each([1, 2, 3])('seed %i: one repair by every node, and all replicas are bit-identical', (seed) => {
-    const { world } = simulate({ seed, nodes: seed % 2 === 0 ? 3 : 5, seconds: 60, troubles: TROUBLES });
-    for (const node of world.nodes) expect(repair(world, node)).toEqual([]);
-    world.runFor(5000);
-    expect(differingSlots(world)).toEqual([]);
-  });
+  it.each(andIfLong([1, 2], [3]))(
+    'seed %i: one repair by every node, and all replicas are bit-identical',
+    (seed) => {
+      const { world } = simulate({ seed, nodes: seed % 2 === 0 ? 3 : 5, seconds: 60, troubles: TROUBLES });
+      for (const node of world.nodes) expect(repair(world, node)).toEqual([]);
+      world.runFor(5000);
+      expect(differingSlots(world)).toEqual([]);
+    },
+  );
 
-  it.each([7, 8])('seed %i: what the trees say is what is on the disks', (seed) => {
+  it.each(andIfLong([7], [8]))('seed %i: what the trees say is what is on the disks', (seed) => {
     const { world } = simulate({ seed, nodes: 3, seconds: 60, troubles: TROUBLES });
     world.runFor(10_000);
     for (const node of world.nodes) {
@@ -227,8 +231,9 @@ describe('after everything that can go wrong', () => {
       fresh.start(undefined);
       expect(world.runUntil(() => fresh.exact)).toBe(true);
       const counted = fresh.summaries.trees;
-      for (let slot = 0; slot < SLOTS; slot++)
-        expect([trees.slotA(slot), trees.slotB(slot)]).toEqual([counted.slotA(slot), counted.slotB(slot)]);
+      const differs = (slot: number): boolean =>
+        trees.slotA(slot) !== counted.slotA(slot) || trees.slotB(slot) !== counted.slotB(slot);
+      expect(Array.from({ length: SLOTS }, (_, slot) => slot).filter(differs)).toEqual([]);
     }
   });
 });

@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest';
-import { IS_LONG } from '../../../../compat-tests/harness/long.js';
+import { andIfLong, IS_LONG } from '../../../../compat-tests/harness/long.js';
 import { ALL } from '../../../ring/levels.js';
 import { hunt, SHORT_RUN_SECONDS } from '../../mutants/hunt.js';
 import { type Plan, simulate } from '../../simulation.js';
@@ -25,12 +25,15 @@ describe('walks of the keyspace', () => {
     expect(report.walked).toBeGreaterThan(100);
   });
 
-  it.each([4, 5])('seed %i: miss nothing that all replicas have confirmed, whoever is down', (seed) => {
-    const faults = ['crash', 'partition', 'one-way cut', 'pause', 'clean stop'];
-    const report = simulate({ ...PLAN, seed, troubles: { faults, everyMs: 10_000 } });
-    expect(report.violations).toEqual([]);
-    expect(report.walked).toBeGreaterThan(15);
-  });
+  it.each(andIfLong([4], [5]))(
+    'seed %i: miss nothing that all replicas have confirmed, whoever is down',
+    (seed) => {
+      const faults = ['crash', 'partition', 'one-way cut', 'pause', 'clean stop'];
+      const report = simulate({ ...PLAN, seed, troubles: { faults, everyMs: 10_000 } });
+      expect(report.violations).toEqual([]);
+      expect(report.walked).toBeGreaterThan(15);
+    },
+  );
 
   it('take a few steps where there is little to be found, though each node has only some slots', () => {
     const world = new SimWorld(1, 6, {});

@@ -1,4 +1,5 @@
 import { beforeEach, describe, expect, it } from 'vitest';
+import { andIfLong } from '../../../../compat-tests/harness/long.js';
 import { ALL, DEFAULT, QUORUM, SERIAL } from '../../../ring/levels.js';
 import { slotOf } from '../../../ring/slot.js';
 import { type Plan, simulate } from '../../simulation.js';
@@ -24,7 +25,7 @@ const COUNTING: Omit<Plan, 'seed'> = {
 };
 
 describe('counters, where both sides of a partition count', () => {
-  it.each([1, 2])(
+  it.each(andIfLong([1], [2]))(
     'seed %i: every increment that was acknowledged counts once, every other at most once',
     (seed) => {
       const { violations, acknowledged, world } = simulate({ ...COUNTING, seed });
@@ -37,7 +38,7 @@ describe('counters, where both sides of a partition count', () => {
 });
 
 describe('counters that some increment by plain writes and some through the register', () => {
-  it.each([11, 12])('seed %i: all of it counts', (seed) => {
+  it.each(andIfLong([11], [12]))('seed %i: all of it counts', (seed) => {
     const settings = { sloppy: true, readQuorum: QUORUM, writeQuorum: QUORUM };
     const { violations, acknowledged } = simulate({ ...COUNTING, settings, levels: [DEFAULT, SERIAL], seed });
     expect(violations).toEqual([]);
