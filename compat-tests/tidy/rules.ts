@@ -13,6 +13,7 @@ const ENTRANCES = new Set([
   'server/page/main.ts',
   'compat-tests/harness/screenshot.ts',
   'compat-tests/suites/bundle.ts',
+  'compat-tests/suites/compiled.ts',
   'compat-tests/suites/fixed-seed.ts',
   'compat-tests/suites/idle.ts',
   'compat-tests/suites/run.ts',
