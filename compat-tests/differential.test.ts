@@ -8,10 +8,10 @@ import { remembered } from './differential/remembered.js';
 import type { RespConnection } from './harness/connection.js';
 import { type Layout, startAs } from './harness/layouts.js';
 import { IS_LONG } from './harness/long.js';
-import { RedisServer, type RingCluster } from './harness/servers.js';
+import { DIST_MAIN, RedisServer, type RingCluster } from './harness/servers.js';
 
 /** Of each kind of server and protocol. `DIFFERENTIAL_SEED` and `DIFFERENTIAL_SEQUENCES` play others. */
-const SEQUENCES = Number(process.env['DIFFERENTIAL_SEQUENCES'] ?? (IS_LONG ? 400 : 200));
+const SEQUENCES = Number(process.env['DIFFERENTIAL_SEQUENCES'] ?? (IS_LONG ? 400 : 100));
 const FIRST_SEED = Number(process.env['DIFFERENTIAL_SEED'] ?? 1);
 const DIFFERENCES_SHOWN = 5;
 const TINY_PAGES = new URL('../dist/compat-tests/harness/tiny-pages.js', import.meta.url);
@@ -76,7 +76,8 @@ describe.each<Setup>([
     beforeAll(async () => {
       redis = await RedisServer.start('--databases', '16');
       if (tinyPages) vi.stubEnv('NODE_OPTIONS', `--import=${TINY_PAGES}`);
-      cluster = await startAs(layout, settings).finally(() => vi.unstubAllEnvs());
+      // The bundled program has modules of its own.
+      cluster = await startAs(layout, settings, tinyPages && DIST_MAIN).finally(() => vi.unstubAllEnvs());
     });
     afterAll(async () => {
       await Promise.all([redis.stop(), cluster.stop()]);
@@ -97,7 +98,7 @@ describe.each<Setup>([
 
     it.each(Object.entries(remembered))('%s', async (_, script) => {
       const commands = stepsOf(script).map(({ argv }) => argv);
-      for (let time = 0; time < 12; time++)
+      for (let time = 0; time < (IS_LONG ? 12 : 6); time++)
         expect(await compare(commands, serversFor(2, time))).toEqual({ kind: 'same' });
     });
 
@@ -114,6 +115,8 @@ describe.each<Setup>([
         if (outcome.kind === 'different') different.push(await report(sequence, servers));
       }
       expect(different.join('\n\n')).toBe('');
+      if (tinyPages)
+        expect(await cluster.nodes[0].command('INFO', 'memory')).toMatch(/^page_checkpoints:[1-9]/m);
       // At SERIAL also what would be cut per key.
       expect(crossSlot).toBeLessThan(3 + sequences / (serial ? 5 : 10));
     });

@@ -14,6 +14,7 @@ const ENTRANCES = new Set([
   'compat-tests/harness/screenshot.ts',
   'compat-tests/harness/tiny-pages.ts',
   'compat-tests/suites/bundle.ts',
+  'compat-tests/suites/compiled.ts',
   'compat-tests/suites/fixed-seed.ts',
   'compat-tests/suites/idle.ts',
   'compat-tests/suites/run.ts',

@@ -48,6 +48,8 @@ describe('a deliberate mistake in the protocol is found (all of them: npm run si
     'twice is yes',
     'reads of the leader alone',
     'looked at and not touched',
+    'live page freed',
+    'scores left behind',
     ...(IS_LONG ? SLOW : []),
     ...[...commandMutants, ...groupMutants, ...replicasMutants, ...userMutants].map(({ name }) => name),
     ...logMutants.filter(({ scenario }) => scenario !== undefined).map(({ name }) => name),
