@@ -22,7 +22,8 @@ type Way = 'plain' | 'script' | 'failover';
 
 const WAYS: Record<Way, string> = { plain: '', script: ' in a script', failover: ' after a failover' };
 const SCRIPT = 'return redis.call(ARGV[1], KEYS[1], unpack(ARGV, 2))';
-const SMALL = 10;
+/** Enough to be stored in pages. */
+const SMALL = 5000;
 
 /** All lie in one slot, so that a small one tells when the large one is served. */
 function keyOf(type: Type, kind: 'large' | 'small' = 'large'): string {

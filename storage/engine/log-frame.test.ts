@@ -21,3 +21,11 @@ it.each([100, 600, 1500, 6000])(
     expect(bytesOf([...new Set(frames.map(({ buffer }) => buffer))])).toBeLessThan(2 * bytesOf(frames));
   },
 );
+
+it('does not copy a long value again for a short row behind it', () => {
+  const frame = new LogFrame(new Slabs());
+  frame.add(Buffer.from('long'), Buffer.alloc(1 << 20));
+  const { buffer } = frame;
+  frame.add(Buffer.from('its expiry'), Buffer.alloc(100));
+  expect(frame.buffer === buffer).toBe(true);
+});

@@ -161,7 +161,10 @@ export class LogFrame {
   private grow(bytes: number): void {
     const { slab, begin, end, length } = this;
     const roomy = 2 * length + bytes;
-    this.slab = this.slabs.take(length + bytes > SLAB_BYTES ? roomy : Math.min(roomy, SLAB_BYTES));
+    // The index rows behind a long value shall not have it copied again.
+    this.slab = this.slabs.take(
+      length + bytes > SLAB_BYTES ? roomy + WORTH_USING_BYTES : Math.min(roomy, SLAB_BYTES),
+    );
     this.begin = this.slab.used;
     this.end = this.begin + length;
     slab.buffer.copy(this.buffer, this.begin, begin, end);

@@ -5,7 +5,9 @@
  *
  * The mark is the length + 2, or `ABSENT`, or `APART`. Bytes begin at multiples of 8: V8 copies shared memory by words only there.
  */
-export interface Packed {
+export type Packed = PackedMemory | string;
+
+interface PackedMemory {
   readonly bytes: Uint8Array;
   /** The long buffers, each with memory of its own, which is handed over instead of copied. */
   readonly apart: readonly Uint8Array[];
@@ -17,6 +19,8 @@ const ABSENT = 0;
 const APART = 1;
 const MARK_BYTES = 8;
 const LONG_BYTES = 256 * 1024;
+/** What fits in here goes as a latin1 string, which costs a third of what memory of its own does. */
+const scratch = Buffer.allocUnsafeSlow(16 * 1024);
 
 function packedSize(part: Part): number {
   return MARK_BYTES + (part === undefined || part.length >= LONG_BYTES ? 0 : padded(part.length));
@@ -37,7 +41,7 @@ export class Packer {
     private readonly takesOver = false,
   ) {}
 
-  get packed(): Packed {
+  get packed(): PackedMemory {
     return { bytes: this.room.subarray(0, this.end), apart: this.apart };
   }
 
@@ -60,19 +64,27 @@ export class Packer {
   }
 }
 
-/** Into `room` if they fit, or else into memory of their size. `takesOver`: see `Packer`. */
-export function pack(parts: readonly Part[], takesOver: boolean, room?: Buffer): Packed {
+/** `takesOver`: see `Packer`. */
+export function pack(parts: readonly Part[], takesOver: boolean): Packed {
+  const packed = packInto(scratch, parts, takesOver);
+  const { bytes, apart } = packed;
+  if (bytes.buffer !== scratch.buffer) return packed;
+  return apart.length === 0 ? scratch.latin1Slice(0, bytes.length) : { bytes: new Uint8Array(bytes), apart };
+}
+
+/** Into `room` if they fit, or else into memory of their size. */
+export function packInto(room: Buffer, parts: readonly Part[], takesOver: boolean): PackedMemory {
   let size = 0;
   for (const part of parts) size += packedSize(part);
-  const fits = room !== undefined && size <= room.length;
-  const packer = new Packer(fits ? room : Buffer.allocUnsafeSlow(size), takesOver);
+  const packer = new Packer(size <= room.length ? room : Buffer.allocUnsafeSlow(size), takesOver);
   for (const part of parts) packer.add(part);
   return packer.packed;
 }
 
 /** Views of the packed memory; with `copies` each has its own, and keeps no other alive. */
-export function unpack({ bytes, apart }: Packed, copies = false): Part[] {
-  const all = bufferOf(bytes);
+export function unpack(packed: Packed, copies = false): Part[] {
+  const all = typeof packed === 'string' ? Buffer.from(packed, 'latin1') : bufferOf(packed.bytes);
+  const apart = typeof packed === 'string' ? [] : packed.apart;
   const parts: Part[] = [];
   for (let at = 0, next = 0; at < all.length; ) {
     const mark = all.readUInt32LE(at);
@@ -89,8 +101,11 @@ export function unpack({ bytes, apart }: Packed, copies = false): Part[] {
 }
 
 /** For the transfer list of `postMessage`. Shared memory needs no transfer. */
-export function memoryOf({ bytes, apart }: Packed): ArrayBuffer[] {
-  return [bytes, ...apart].map(({ buffer }) => buffer).filter((buffer) => buffer instanceof ArrayBuffer);
+export function memoryOf(packed: Packed): ArrayBuffer[] {
+  if (typeof packed === 'string') return [];
+  return [packed.bytes, ...packed.apart]
+    .map(({ buffer }) => buffer)
+    .filter((buffer) => buffer instanceof ArrayBuffer);
 }
 
 /** A `Buffer` arrives in another thread as a plain array of bytes. */

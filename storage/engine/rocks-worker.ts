@@ -1,6 +1,6 @@
 // RocksDB's thread. The binding reads only with callbacks, so a thread that blocks for a row needs another one to take them.
 import { parentPort, workerData } from 'node:worker_threads';
-import { memoryOf, pack } from './packed-buffers.js';
+import { memoryOf, pack, packInto } from './packed-buffers.js';
 import { BY_PORT, GONE, type Reply, type Request, type Shared, Signal } from './rocks-calls.js';
 import { type Outcome, RocksDatabase } from './rocks-database.js';
 
@@ -36,11 +36,11 @@ process.on('exit', () => {
 
 function answer(ticket: number, { error, parts, finished }: Outcome): void {
   const reply: Reply = { error, parts: parts && pack(parts, true), finished };
-  parentPort!.postMessage([ticket, reply], reply.parts && memoryOf(reply.parts));
+  parentPort!.postMessage([ticket, reply], memoryOf(reply.parts ?? ''));
 }
 
 function wake(ticket: number, { error, parts = [] }: Outcome): void {
-  const packed = pack(parts, true, room);
+  const packed = packInto(room, parts, true);
   const isInRoom = error === undefined && packed.bytes.buffer === sharedRoom && packed.apart.length === 0;
   if (!isInRoom) port.postMessage([ticket, { error, parts: packed }], memoryOf(packed));
   Atomics.store(signals, Signal.length, isInRoom ? packed.bytes.length : BY_PORT);
