@@ -37,6 +37,8 @@ export const ClusterLevel = {
   Replicas: 5,
   /** Nodes know of a followed import, and a forwarded request may be its importer's (`server/call/followed-import.ts`). */
   FollowedImport: 5,
+  /** Collections may have any size (`server/call/collection-bounds.ts`). An older build loads each one whole. */
+  AnySize: 6,
 } as const;
 
 /** Whether new versions get stamps. A node that is alone has no siblings to merge, and saves the bytes. */

@@ -1,5 +1,6 @@
+import { ClusterLevel } from '../../cluster/ring/index.js';
 import type { Content, Edit } from '../../cluster/versions/index.js';
-import { bytesOf, ELEMENT_OVERHEAD, memoryOf } from '../../storage/values/index.js';
+import { bytesOf, ELEMENT_OVERHEAD, LargeVersion, memoryOf } from '../../storage/values/index.js';
 import { collectionBytes } from '../config/index.js';
 import { Refusal } from '../resp/index.js';
 import type { ServerContext } from './server-call.js';
@@ -12,9 +13,23 @@ const LEAST_BYTES = 13;
 /** Of a key's name an error shows so many bytes. */
 const SHOWN_KEY_BYTES = 128;
 
+/** As in Redis. */
+const MOST_ELEMENTS = 2 ** 32 - 1;
+
+/** What a collection may take in memory while the cluster may have nodes that load it whole. */
+export function mostCollectionBytes(server: ServerContext): number {
+  const topology = server.topology();
+  const isPaged = topology !== null && (topology.alone || topology.clusterLevel >= ClusterLevel.AnySize);
+  return isPaged ? Number.MAX_SAFE_INTEGER : collectionBytes(server.settings);
+}
+
 /** The content for `key`, unless it is too large: that ends the command. */
 export function allowed(server: ServerContext, key: string, content: Content): Content {
-  refuse(server, key, bytesOf(content), memoryOf(content));
+  if (content instanceof LargeVersion && content.collection.elements.size > MOST_ELEMENTS)
+    throw new Refusal(`ERR a collection holds ${MOST_ELEMENTS} elements at most`);
+  const bytes = bytesOf(content);
+  if (bytes > ALWAYS_BYTES && memoryOf(content) > mostCollectionBytes(server))
+    refuse(server, key, bytes, memoryOf(content));
   return content;
 }
 

@@ -5,6 +5,7 @@ export { awaitedBy, type BlockingSpec, type ParseAwaited } from './blocking-spec
 export { type ClusterNode, clusterNode } from './cluster-node.js';
 export {
   allowed,
+  mostCollectionBytes,
   refuseTooMany,
   refuseTooManyAdded,
 } from './collection-bounds.js';

@@ -4,6 +4,7 @@
 export { ABSENT_COMMANDS, isAbsent } from './absent-commands.js';
 export { CATEGORIES, categoriesOf } from './categories.js';
 export { countedKeys } from './counted-keys.js';
+export { ahead, among, type Elements } from './elements.js';
 export { flagsIn, type KeySpec, keySpecsOf, keysAt } from './key-specs.js';
 export {
   bucketOf,
@@ -23,7 +24,6 @@ export {
   type CommandGroup,
   type CommandSpec,
   type Edit,
-  type Elements,
   type Handler,
   KEEP_EXPIRY,
   type KeyPositions,

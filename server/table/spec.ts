@@ -1,6 +1,7 @@
 import { type Addition, type Edit, KEEP_EXPIRY } from '../../cluster/versions/index.js';
-import type { CollectionType, LargeElements, VersionType } from '../../storage/values/index.js';
+import type { CollectionType, VersionType } from '../../storage/values/index.js';
 import type { ReplyWriter } from '../resp/index.js';
+import type { Elements } from './elements.js';
 
 export { type Addition, type Edit, KEEP_EXPIRY };
 
@@ -76,20 +77,6 @@ export interface Value {
   readonly payload: string;
   /** Absolute, Unix ms; 0 = never. */
   readonly expireAt: number;
-}
-
-/** The elements of a collection, in the order in which they came. */
-export interface Elements extends Iterable<readonly [name: string, value: string]> {
-  readonly size: number;
-  has(name: string): boolean;
-  get(name: string): string | undefined;
-  /** When the element expires, Unix ms; 0: never, or it is not there. */
-  expiryOf(name: string): number;
-  names(): Iterable<string>;
-  /** Those from one index up to another: of a large collection too this takes no longer than they are many. */
-  slice(start: number, end: number): readonly (readonly [name: string, value: string])[];
-  /** What a large collection is kept in; undefined: it is small. */
-  readonly large: LargeElements | undefined;
 }
 
 /** One run of a command that touches keys (or none), as its handler sees it. */

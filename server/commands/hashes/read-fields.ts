@@ -1,5 +1,5 @@
 import { HASH } from '../../../storage/values/index.js';
-import { type Call, type CommandSpec, type Elements, ONE_KEY } from '../../table/index.js';
+import { ahead, type Call, type CommandSpec, type Elements, ONE_KEY } from '../../table/index.js';
 
 const WHOLE = 'O(N) for a hash of N fields';
 
@@ -43,7 +43,7 @@ export const readFieldCommands: readonly CommandSpec[] = [
     },
     (hash, { argv, reply }) => {
       reply.array(argv.length - 2);
-      for (let i = 2; i < argv.length; i++) reply.bulk(hash.get(argv[i]));
+      for (const name of ahead(hash, argv.slice(2))) reply.bulk(hash.get(name));
     },
   ),
   readRow(

@@ -1,6 +1,6 @@
 import { HASH } from '../../../storage/values/index.js';
 import { Errors } from '../../resp/index.js';
-import { type Call, type CommandSpec, ONE_KEY } from '../../table/index.js';
+import { ahead, among, type Call, type CommandSpec, ONE_KEY } from '../../table/index.js';
 
 /** Sets fields and returns how many are new; undefined: the arguments are no pairs, and that has been answered. */
 function setFields(call: Call, command: string): number | undefined {
@@ -12,13 +12,13 @@ function setFields(call: Call, command: string): number | undefined {
   const hash = call.elements(argv[1], HASH);
   const fields = new Map<string, string>();
   for (let i = 2; i < argv.length; i += 2) fields.set(argv[i], argv[i + 1]);
+  let added = 0;
+  for (const name of ahead(hash, [...fields.keys()])) if (!hash.has(name)) added++;
   call.edit(
     argv[1],
     HASH,
     Array.from(fields, ([name, to]) => ({ name, to })),
   );
-  let added = 0;
-  for (const name of fields.keys()) if (!hash.has(name)) added++;
   return added;
 }
 
@@ -90,7 +90,7 @@ export const setFieldCommands: readonly CommandSpec[] = [
     run(call) {
       const { argv, reply } = call;
       const hash = call.elements(argv[1], HASH);
-      const found = [...new Set(argv.slice(2))].filter((name) => hash.has(name));
+      const found = among(hash, argv.slice(2));
       removeFields(call, found);
       reply.integer(found.length);
     },

@@ -1,6 +1,10 @@
 import { DEFAULT, modeName, SERIAL } from '../../../cluster/ring/index.js';
-import { clusterNode, type ServerCall, type ServerCommandSpec } from '../../call/index.js';
-import { collectionBytes } from '../../config/index.js';
+import {
+  clusterNode,
+  mostCollectionBytes,
+  type ServerCall,
+  type ServerCommandSpec,
+} from '../../call/index.js';
 import { Errors, toWire } from '../../resp/index.js';
 import { NO_KEYS } from '../../table/index.js';
 import { maxValueBytes } from '../strings/limits.js';
@@ -33,7 +37,7 @@ export const importCommand: ServerCommandSpec = {
       mode: topology.alone ? 'single' : modeName(topology),
       databases,
       'max-value-bytes': maxValueBytes(call),
-      'max-collection-bytes': Math.floor(collectionBytes(server.settings)),
+      'max-collection-bytes': Math.floor(mostCollectionBytes(server)),
       'max-siblings': maxSiblings,
       'maxmemory-policy': maxmemoryPolicy,
       'slot-prefixes': toWire(slotPrefixes),

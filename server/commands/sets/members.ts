@@ -1,13 +1,25 @@
 import { SET } from '../../../storage/values/index.js';
-import { type Call, type CommandSpec, type Elements, ONE_KEY } from '../../table/index.js';
+import {
+  ahead,
+  among,
+  type Call,
+  type CommandSpec,
+  type Edit,
+  type Elements,
+  ONE_KEY,
+} from '../../table/index.js';
 
-/** Members are the names of elements that hold nothing. `set`: what there is. */
-function addMembers(call: Call, key: string, members: Iterable<string>, set: Elements): void {
-  call.edit(
-    key,
-    SET,
-    Array.from(members, (name) => (set.has(name) ? { name } : { name, to: '' })),
-  );
+/** Members are the names of elements that hold nothing. `set`: what there is. Returns how many are new. */
+function addMembers(call: Call, key: string, members: readonly string[], set: Elements): number {
+  const edits: Edit[] = [];
+  let added = 0;
+  for (const name of ahead(set, members)) {
+    const isNew = !set.has(name);
+    if (isNew) added++;
+    edits.push(isNew ? { name, to: '' } : { name });
+  }
+  call.edit(key, SET, edits);
+  return added;
 }
 
 export function removeMembers(call: Call, key: string, members: readonly string[]): void {
@@ -34,9 +46,7 @@ export const memberCommands: readonly CommandSpec[] = [
     run(call) {
       const { argv, reply } = call;
       const set = call.elements(argv[1], SET);
-      const members = new Set(argv.slice(2));
-      addMembers(call, argv[1], members, set);
-      reply.integer([...members].filter((member) => !set.has(member)).length);
+      reply.integer(addMembers(call, argv[1], [...new Set(argv.slice(2))], set));
     },
   },
   {
@@ -52,7 +62,7 @@ export const memberCommands: readonly CommandSpec[] = [
     run(call) {
       const { argv, reply } = call;
       const set = call.elements(argv[1], SET);
-      const found = [...new Set(argv.slice(2))].filter((member) => set.has(member));
+      const found = among(set, argv.slice(2));
       removeMembers(call, argv[1], found);
       reply.integer(found.length);
     },
@@ -120,7 +130,7 @@ export const memberCommands: readonly CommandSpec[] = [
       const { argv, reply } = call;
       const set = call.elements(argv[1], SET);
       reply.array(argv.length - 2);
-      for (let i = 2; i < argv.length; i++) reply.integer(set.has(argv[i]) ? 1 : 0);
+      for (const member of ahead(set, argv.slice(2))) reply.integer(set.has(member) ? 1 : 0);
     },
   },
 ];

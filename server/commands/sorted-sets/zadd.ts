@@ -1,7 +1,7 @@
 import { SORTED_SET } from '../../../storage/values/index.js';
 import { parseScore, scoreText, storedScore } from '../../formats/index.js';
 import { Errors } from '../../resp/index.js';
-import { type Call, type CommandSpec, type Edit, type Elements, ONE_KEY } from '../../table/index.js';
+import { ahead, type Call, type CommandSpec, type Edit, type Elements, ONE_KEY } from '../../table/index.js';
 import { scoreOf } from './sorted-set.js';
 
 const OPTIONS = ['nx', 'xx', 'gt', 'lt', 'ch', 'incr'] as const;
@@ -56,7 +56,12 @@ export function zadd(call: Call, argv: readonly string[], isIncrement: boolean):
   const again = new Set<string>();
   let added = 0;
   let changed = 0;
-  for (const { member, score } of pairs) {
+  let at = 0;
+  for (const member of ahead(
+    set,
+    pairs.map((pair) => pair.member),
+  )) {
+    const { score } = pairs[at++];
     const old = scores.get(member) ?? scoreOf(set, member);
     if (!mayBecome(options, old, score)) continue;
     if (score === old) {

@@ -1,7 +1,7 @@
 import { SORTED_SET } from '../../../storage/values/index.js';
 import { scoreText } from '../../formats/index.js';
 import { Errors } from '../../resp/index.js';
-import { type Call, type CommandSpec, type Elements, ONE_KEY } from '../../table/index.js';
+import { ahead, among, type Call, type CommandSpec, type Elements, ONE_KEY } from '../../table/index.js';
 import { membersIn } from './members.js';
 import { parseRange, type RangeKind } from './ranges.js';
 import { membersOf, removeScored, scoreOf } from './sorted-set.js';
@@ -131,7 +131,7 @@ export const memberCommands: readonly CommandSpec[] = [
     },
     (set, call) => {
       call.reply.array(call.argv.length - 2);
-      for (let i = 2; i < call.argv.length; i++) writeScore(call, scoreOf(set, call.argv[i]));
+      for (const member of ahead(set, call.argv.slice(2))) writeScore(call, scoreOf(set, member));
     },
   ),
   readRow(
@@ -162,7 +162,7 @@ export const memberCommands: readonly CommandSpec[] = [
     run(call) {
       const { argv, reply } = call;
       const set = call.elements(argv[1], SORTED_SET);
-      const found = [...new Set(argv.slice(2))].filter((member) => set.has(member));
+      const found = among(set, argv.slice(2));
       removeScored(
         call,
         argv[1],

@@ -13,15 +13,16 @@ export interface Draft {
 class LargeDraft implements Draft {
   /** They go in together. */
   private readonly written = new Map<string, Version>();
+  private readonly gone: string[] = [];
 
   constructor(private kept: LargeElements) {}
 
   get elements(): LargeElements {
-    return this.kept.withAll(this.written);
+    return this.rest.withAll(this.written);
   }
 
   get(name: string): Version | undefined {
-    return this.written.get(name) ?? this.kept.get(name);
+    return this.written.get(name) ?? this.rest.get(name);
   }
 
   set(name: string, element: Version): void {
@@ -30,7 +31,13 @@ class LargeDraft implements Draft {
 
   delete(name: string): void {
     this.written.delete(name);
-    this.kept = this.kept.without(name);
+    this.gone.push(name);
+  }
+
+  /** Removals are made together, when somebody looks. */
+  private get rest(): LargeElements {
+    if (this.gone.length > 0) this.kept = this.kept.withoutAll(this.gone.splice(0));
+    return this.kept;
   }
 }
 
