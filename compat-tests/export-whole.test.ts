@@ -39,8 +39,8 @@ const empty = (one: RespConnection): Promise<string[]> => one.pipeline(commands(
 const names = (count: number): string[] => Array.from({ length: count }, (_, i) => `element ${i}`);
 
 /** The documented way. The exit code is that of `redis-cli`. */
-function copy(from: number, to: number): Promise<{ code: number; said: string }> {
-  const line = `${process.execPath} ${MAIN} export --port ${from} | redis-cli -p ${to} --pipe`;
+function copy(from: number, to: number, filter = 'cat'): Promise<{ code: number; said: string }> {
+  const line = `${process.execPath} ${MAIN} export --port ${from} | ${filter} | redis-cli -p ${to} --pipe`;
   const { RINGKV_REQUIREPASS: _, REDISCLI_AUTH: __, ...env } = process.env;
   return new Promise((done) => {
     exec(line, { env }, (error, stdout, stderr) => done({ code: error?.code ?? 0, said: stdout + stderr }));
@@ -75,19 +75,20 @@ it('brings function libraries from a Redis, and back', async () => {
   expect(await theirs.pipeline(calls)).toEqual(before);
 });
 
-it('leaves nothing of a collection that does not fit, and names it', async () => {
+it('leaves nothing of a collection of which a piece fails, and names it', async () => {
   const many = names(12_000).map((name) => name.padEnd(100));
   await theirs.pipeline([
     ['RPUSH', 'long list', ...many],
     ['SADD', 'long set', ...many],
-    ['RPUSH', 'fits', ...many.slice(0, 6000)],
+    ['HSET', 'fits', ...many],
   ]);
-  const { code, said } = await copy(redis.port, port);
+  const spoil = `sed -e '1,/^RPUSH/s/^RPUSH/WRONG/' -e '1,/^SADD/s/^SADD/NONE/'`;
+  const { code, said } = await copy(redis.port, port, spoil);
   expect(code).toBe(1);
   for (const key of ['long list', 'long set'])
     expect(said).toMatch(new RegExp(`ERR "${key}" is not imported: only \\d+ of its 12000 elements arrived`));
   expect(await ours.command('EXISTS', 'long list', 'long set')).toBe(':0\r\n');
-  expect(await ours.command('LLEN', 'fits')).toBe(':6000\r\n');
+  expect(await ours.command('HLEN', 'fits')).toBe(':6000\r\n');
 });
 
 describe('the import fails where the export lacks something', () => {

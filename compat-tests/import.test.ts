@@ -98,14 +98,14 @@ describe('the command line', () => {
     const dump = await dumpAfter(
       ['SET', 'fits', '1'],
       ['SET', 'long', 'x'.repeat(2 ** 20 + 1)],
-      ['SADD', 'large', ...names(12_000).map((name) => name.padEnd(100))],
+      ['SADD', 'large', 'short', 'x'.repeat(2 ** 20 + 1)],
       ...commands('SELECT 4\nSET far 1'),
     );
     await ours.command('SET', 'large', 'stays');
     const { code, said } = await ran(`ringkv import ${dump} --replace --port ${port}`);
     expect(code).toBe(1);
     expect(said).toMatch(/^cannot take "long" in database 0: .*proto-max-bulk-len$/m);
-    expect(said).toMatch(/^cannot take "large" in database 0: .* 2\.0 MB: raise the target's cache-size$/m);
+    expect(said).toMatch(/^cannot take "large" in database 0: .*proto-max-bulk-len$/m);
     expect(said).toMatch(/^cannot take "far" in database 4: the target has only the databases 0 to 3$/m);
     expect(said).toMatch(/3 items cannot be taken; --partial takes the rest\nringkv: nothing was written\n$/);
     expect(Object.keys(await contentsOf(port))).toEqual(['0 large']);
@@ -149,6 +149,14 @@ describe('the command line', () => {
     await bound('100mb', 'allkeys-random');
     await expect.poll(() => ours.command('KV.IMPORT', 'EVICTIONS')).toMatch(/:0\r\n$/);
     expect(await succeeded(line)).not.toMatch(cause);
+  });
+
+  it('takes collections that it writes in parts', async () => {
+    const many = names(2500).map((name) => name.padEnd(2000));
+    await load(
+      await dumpAfter(['RPUSH', 'list', ...many], ['SADD', 'set', ...many], ['EXPIRE', 'set', '1000']),
+    );
+    expect(await contentsOf(port)).toEqual(await contentsOf(redis.port));
   });
 
   it('names the key of a module', async () => {

@@ -3,16 +3,17 @@ import type { RespConnection } from './harness/connection.js';
 import { LAYOUTS, startAs } from './harness/layouts.js';
 import type { RingCluster } from './harness/servers.js';
 
-/** With `cache-size 4mb` a collection takes 2 MB: one of these, and not two. */
+/** With `max-command-memory 2mb` a script or transaction can write one of these, and not two. */
 const HUGE = 'x'.repeat(1_200_000);
 const [JOBS, DONE, COUNT] = ['{q}jobs', '{q}done', '{q}count'];
 const TOO_LARGE =
-  /^-ERR a hash, list or set takes .*'\{q\}done' would take more .*; nothing was applied\r\n$/;
+  /^-ERR this needs at least \d+ bytes .*'\{q\}done', and max-command-memory is 2097152: .*; nothing was applied\r\n$/;
 const TAKE = [
   ['LPOP', JOBS],
   ['DECR', COUNT],
 ];
-const FILE = ['RPUSH', DONE, HUGE];
+const PUSH = ['RPUSH', DONE, HUGE];
+const FILE = [...PUSH, HUGE];
 const TAKE_IN_LUA = `redis.call('lpop', KEYS[1]) redis.call('decr', KEYS[3]) redis.call('publish', 'news', 'taken')`;
 
 const script = (rest: string, ...args: string[]) => [
@@ -24,7 +25,7 @@ const script = (rest: string, ...args: string[]) => [
   COUNT,
   ...args,
 ];
-const FILING = script(`return redis.call('rpush', KEYS[2], ARGV[1])`, HUGE);
+const FILING = script(`return redis.call('rpush', KEYS[2], ARGV[1], ARGV[1])`, HUGE);
 const multi = (...commands: string[][]) => [['MULTI'], ...commands, ['EXEC']];
 const counting = (times: number) => Array.from({ length: times }, () => ['DECR', COUNT]);
 
@@ -33,14 +34,14 @@ describe.each(LAYOUTS)('a refusal that Redis would not make, on %s', (layout) =>
   let clients: RespConnection[];
   let subscriber: RespConnection;
   beforeAll(async () => {
-    ring = await startAs(layout, { 'cache-size': '4mb', 'request-timeout': '20000' });
+    ring = await startAs(layout, { 'max-command-memory': '2mb', 'request-timeout': '20000' });
     clients = await Promise.all(ring.nodes.map((node) => node.connect()));
     subscriber = await ring.nodes[0].connect();
     await subscriber.command('SUBSCRIBE', 'news');
   });
   afterAll(() => ring.stop());
   beforeEach(async () => {
-    await clients[0].pipeline([['DEL', JOBS, DONE], ['RPUSH', JOBS, 'job'], FILE, ['SET', COUNT, '1']]);
+    await clients[0].pipeline([['DEL', JOBS, DONE], ['RPUSH', JOBS, 'job'], PUSH, ['SET', COUNT, '1']]);
   });
 
   /** Through each node: the coordinator, and those that forward. */
@@ -61,8 +62,11 @@ describe.each(LAYOUTS)('a refusal that Redis would not make, on %s', (layout) =>
 
   it.each<[string, string[][]]>([
     ['a script', [FILING]],
-    ['a script that catches it', [script(`pcall(redis.call, 'rpush', KEYS[2], ARGV[1]) return 1`, HUGE)]],
-    ['a script that ignores it', [script(`redis.pcall('rpush', KEYS[2], ARGV[1]) return 1`, HUGE)]],
+    [
+      'a script that catches it',
+      [script(`pcall(redis.call, 'rpush', KEYS[2], ARGV[1], ARGV[1]) return 1`, HUGE)],
+    ],
+    ['a script that ignores it', [script(`redis.pcall('rpush', KEYS[2], ARGV[1], ARGV[1]) return 1`, HUGE)]],
     ['a transaction', multi(...TAKE, FILE)],
     ['a transaction that goes on behind it', multi(FILE, ...TAKE)],
     ['a transaction that publishes', multi(['PUBLISH', 'news', 'taken'], ...TAKE, FILE)],
@@ -73,19 +77,22 @@ describe.each(LAYOUTS)('a refusal that Redis would not make, on %s', (layout) =>
       multi(['SET', 'far', '1'], ['PUBLISH', 'news', 'taken'], ['RPUSH', 'away', 'x'], FILE),
     ],
     ['a long transaction', multi(...TAKE, ...counting(2000), FILE)],
-    ['a long transaction that fills the key itself', multi(['DEL', DONE], FILE, ...counting(2000), FILE)],
+    [
+      'a long transaction whose pieces are too much together',
+      multi(['DEL', DONE], PUSH, ...counting(2000), PUSH),
+    ],
   ])('of a size leaves nothing of %s, and names the key', (_, commands) =>
     expectNothingLeft(commands, TOO_LARGE),
   );
 
   it('leaves nothing of a long script', () => {
     const slowly = 'local begun = os.clock() while os.clock() < begun + 0.6 do end';
-    const long = script(`${slowly} redis.pcall('rpush', KEYS[2], ARGV[1]) return 1`, HUGE);
+    const long = script(`${slowly} redis.pcall('rpush', KEYS[2], ARGV[1], ARGV[1]) return 1`, HUGE);
     return expectNothingLeft([long], TOO_LARGE, clients.slice(-1));
   });
 
   it('leaves nothing of a function', async () => {
-    const body = `function(KEYS, ARGV) ${TAKE_IN_LUA} return redis.call('rpush', KEYS[2], ARGV[1]) end`;
+    const body = `function(KEYS, ARGV) ${TAKE_IN_LUA} return redis.call('rpush', KEYS[2], ARGV[1], ARGV[1]) end`;
     await clients[0].command('FUNCTION', 'LOAD', `#!lua name=jobs\nredis.register_function('file', ${body})`);
     await expectNothingLeft([['FCALL', 'file', '3', JOBS, DONE, COUNT, HUGE]], TOO_LARGE);
   });
@@ -114,31 +121,24 @@ describe.each(LAYOUTS)('a refusal that Redis would not make, on %s', (layout) =>
     expect(replies.at(-1)).toMatch(/^\*3\r\n:-1\r\n-WRONGTYPE[^\n]*\n\+PONG/);
   });
 
-  it('does not come where a transaction makes room first', async () => {
+  it('does not come where a trial and the real run fit each by itself', async () => {
     const [client] = clients;
     for (const between of [[], [['PING']], counting(2000)]) {
-      const replies = await client.pipeline(multi(['LPOP', DONE], ...between, FILE));
+      const replies = await client.pipeline(multi(['DEL', DONE], ...between, PUSH));
       expect(replies.at(-1)).toMatch(/\r\n:1\r\n$/);
     }
   });
 
-  it('does not come where a transaction over several slots makes room first, and its trial leaves no trace', async () => {
+  it('is looked for by a trial over several slots that leaves no trace', async () => {
     for (const client of clients) {
       const counted = ['EVAL', "return redis.call('hincrby', KEYS[1], 'f', 1)", '1', 'counted'];
       const replies = await client.pipeline(
-        multi(['DEL', 'counted', 'pushed', DONE], FILE, counted, ['RPUSH', 'pushed', 'x']),
+        multi(['DEL', 'counted', 'pushed', DONE], PUSH, counted, ['RPUSH', 'pushed', 'x']),
       );
       expect(replies.at(-1)).toMatch(/^\*4\r\n:\d\r\n:1\r\n:1\r\n:1\r\n$/);
       const again = await client.pipeline(multi(counted, ['RPUSH', 'pushed', 'x']));
       expect(again.at(-1)).toBe('*2\r\n:2\r\n:2\r\n');
     }
-  });
-
-  it('leaves no half where transactions over several slots race for the last room', async () => {
-    await clients[0].command('DEL', DONE, 'filed');
-    await Promise.all(clients.map((client) => client.pipeline(multi(['INCR', 'filed'], FILE))));
-    const length = (await clients[0].command('LLEN', DONE)).slice(1);
-    expect(await clients[0].command('GET', 'filed')).toBe(`$1\r\n${length}`);
   });
 
   it('is looked for by a trial of which subscribers hear nothing', async () => {
@@ -151,33 +151,6 @@ describe.each(LAYOUTS)('a refusal that Redis would not make, on %s', (layout) =>
     expect(await listener.next()).toContain('last');
     await client.command('CONFIG', 'SET', 'notify-keyspace-events', '');
     listener.close();
-  });
-
-  it('does not keep the groups of a full stream from working it off', async () => {
-    const [client] = clients;
-    await client.command('XGROUP', 'CREATE', '{q}s', 'g', '0', 'MKSTREAM');
-    const adding = Array.from({ length: 2500 }, (_, i) => [
-      'XADD',
-      '{q}s',
-      `${i + 1}-1`,
-      'f',
-      'v'.repeat(800),
-    ]);
-    expect((await client.pipeline(adding)).at(-1)).toMatch(/^-ERR .*'\{q\}s' would take more/);
-    const read = await client.command(
-      'XREADGROUP',
-      'GROUP',
-      'g',
-      'c',
-      'COUNT',
-      '500',
-      'STREAMS',
-      '{q}s',
-      '>',
-    );
-    expect(read).toContain('\r\n*500\r\n');
-    expect(await client.command('XACK', '{q}s', 'g', '250-1')).toBe(':1\r\n');
-    expect(await client.command('XDEL', '{q}s', '250-1')).toBe(':1\r\n');
   });
 
   if (layout === 'one node')
@@ -194,8 +167,8 @@ describe.each(LAYOUTS)('a refusal that Redis would not make, on %s', (layout) =>
       [' that is long', counting(2000)],
     ])('minds the place of a flush in a transaction%s', async (_, more) => {
       const [client] = clients;
-      await expectNothingLeft(multi(['FLUSHALL'], FILE, ...more, FILE), TOO_LARGE);
-      const replies = await client.pipeline(multi(['SET', 'before', '1'], ['FLUSHDB'], ...more, FILE));
+      await expectNothingLeft(multi(['FLUSHALL'], PUSH, ...more, PUSH), TOO_LARGE);
+      const replies = await client.pipeline(multi(['SET', 'before', '1'], ['FLUSHDB'], ...more, PUSH));
       expect(replies.at(-1)).toMatch(/\r\n:1\r\n$/);
       expect(
         await client.pipeline([

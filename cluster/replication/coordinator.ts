@@ -245,6 +245,11 @@ export class Coordinator extends Versioning {
     this.groups.carry(operation, entry);
   }
 
+  /** Keeps the pages of the record's collections readable until the returned function is called. */
+  hold(record: KeyRecord | null): () => void {
+    return this.store.bodies.hold(record);
+  }
+
   // --- replicas' answers, time, members ---
 
   /** A replica's word on a group of writes, or on a record that a read has put back. */

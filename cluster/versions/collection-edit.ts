@@ -8,8 +8,10 @@ import {
   contextDominates,
   type Dot,
   encodeCollection,
+  gathered,
   joinContexts,
   type KeyRecord,
+  LargeElements,
   LIST,
   makeRecord,
   ordered,
@@ -66,6 +68,7 @@ const EMPTY: Collection = { context: [], elements: new Map() };
 /**
  * What takes the place of `record` when the version `dot`, above all the record has seen, changes some elements of its collection, or begins
  * one of that type. The expiry stays, unless `newExpiry` is given. Without an element there is no collection: what is left says what its writer had seen.
+ * `kept`: all other elements of a large collection are removed first.
  */
 export function edited(
   record: KeyRecord | null,
@@ -75,14 +78,18 @@ export function edited(
   edits: readonly Edit[],
   writers: WriterTable,
   newExpiry?: number,
+  kept?: readonly string[],
 ): Content {
   const { writer, hlc } = dot;
   const shown = visibleCollection(record, now, writers);
   const before = shown?.collection ?? EMPTY;
   const positions = new ListPositions(dot, writers);
-  const elements = changed(before.elements, (draft) => {
+  const isCut = kept !== undefined && before.elements instanceof LargeElements;
+  const left = isCut ? before.elements.only(kept) : before.elements;
+  const elements = changed(left, (draft) => {
     // Who removes one of several versions has not seen that they are one by now.
-    for (const name of shown?.resolved ?? []) draft.set(name, { ...draft.get(name)!, writer, hlc });
+    for (const name of shown?.resolved ?? [])
+      if (!isCut || left.has(name)) draft.set(name, { ...draft.get(name)!, writer, hlc });
     for (const edit of edits) {
       const name = 'at' in edit ? positions.next(edit.at) : edit.name;
       if (edit.to === null) draft.delete(name);
@@ -158,20 +165,19 @@ export function begun(
   writers: WriterTable,
 ): Content {
   const { writer, hlc } = dot;
-  const own = new Map<string, Version>();
   const positions = new ListPositions(dot, writers);
-  for (const [name, payload, endsAt = 0] of elements)
-    own.set(type === LIST ? positions.next('last') : name, {
-      writer,
-      hlc,
-      type: STRING,
-      expireAt: endsAt,
-      payload,
-    });
+  function* versions(): Generator<readonly [string, Version]> {
+    for (const [name, payload, endsAt = 0] of elements)
+      yield [
+        type === LIST ? positions.next('last') : name,
+        { writer, hlc, type: STRING, expireAt: endsAt, payload },
+      ];
+  }
+  const own = gathered(versions(), type);
   const before = visibleCollection(record, 0, writers)?.collection ?? EMPTY;
   const context = contextOf(record, before, dot, writers);
   const stamps = newStamps(record, 0, dot, { type, expireAt, payload: '' }, 'all', writers);
-  const collection = { context, elements: ordered(own, type) };
+  const collection = { context, elements: own };
   return collectionVersion({ writer, hlc, stamps }, type, expireAt, collection, writers);
 }
 

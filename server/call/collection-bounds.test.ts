@@ -1,8 +1,12 @@
 import { beforeEach, expect, it } from 'vitest';
 import type { Coordinator } from '../../cluster/replication/coordinator.js';
 import { Operation } from '../../cluster/replication/operation.js';
+import { ClusterLevel } from '../../cluster/ring/cluster-level.js';
 import { begun } from '../../cluster/versions/collection-edit.js';
 import type { Content } from '../../cluster/versions/increment.js';
+import { collectionOf, inLargeForm } from '../../storage/values/collections/collection-version.js';
+import type { LargeElements } from '../../storage/values/collections/large-elements.js';
+import { UnreadablePage } from '../../storage/values/collections/tree-nodes.js';
 import type { Dot } from '../../storage/values/context.js';
 import { type KeyRecord, makeRecord } from '../../storage/values/record.js';
 import { type CollectionType, LIST, SET } from '../../storage/values/version-type.js';
@@ -16,22 +20,25 @@ import type { ServerContext } from './server-call.js';
 const writers = new WriterTable();
 const dot = { writer: writers.index(writerId('1'.repeat(32), 0)), hlc: 1000 };
 let records: Record<string, KeyRecord>;
-let changes: number;
+let clusterLevel: number;
 beforeEach(() => {
   records = {};
-  changes = 0;
+  clusterLevel = ClusterLevel.AnySize - 1;
 });
 
-function put(key: string, { type, payload, expireAt }: Content): void {
-  records[key] = makeRecord([dot.writer, dot.hlc], [{ ...dot, type, payload, expireAt }]);
+function recordOf({ type, payload, expireAt }: Content): KeyRecord {
+  const version = inLargeForm({ ...dot, type, payload, expireAt }, writers);
+  return makeRecord([dot.writer, dot.hlc], [version]);
 }
 
 const coordinator = {
   writers,
   change(operation: Operation, index: number, contentOf: (record: KeyRecord | null, dot: Dot) => Content) {
-    changes++;
-    const { key, found } = operation.places[index];
-    put(key, contentOf(found, { ...dot, hlc: ++dot.hlc }));
+    const next = recordOf(contentOf(operation.record(index), { ...dot, hlc: ++dot.hlc }));
+    if (!operation.draft(index, next)) coordinator.replace(operation, index, next);
+  },
+  replace(operation: Operation, index: number, next: KeyRecord) {
+    records[operation.places[index].key] = next;
     operation.wrote = true;
   },
 } as unknown as Coordinator;
@@ -40,8 +47,8 @@ function run(...argv: string[]): unknown {
   const { server, client } = new SessionBench();
   const world = {
     ...server,
-    settings: { values: { cacheSize: 4 << 20 }, isDefault: () => false },
-    topology: () => null,
+    settings: { values: { cacheSize: 4 << 20, maxCommandMemory: 64 << 20 }, isDefault: () => false },
+    topology: () => ({ alone: false, clusterLevel, missesReplica: () => false }),
     physicalDatabases: () => [0],
     keyEvents: { isOn: false },
     memory: { uses: { isOn: false } },
@@ -67,7 +74,7 @@ function tooLarge(type: CollectionType): void {
   const elements = ['x', 'y'.repeat(2 << 20)].map(
     (text) => (type === LIST ? ['', text] : [text, '']) as [string, string],
   );
-  put('from', begun(null, dot, type, elements, 0, writers));
+  records['from'] = recordOf(begun(null, dot, type, elements, 0, writers));
 }
 
 it.each([
@@ -85,9 +92,27 @@ it.each([
   expect(run('EXISTS', 'to')).toBe(':1\r\n');
 });
 
-it('a command with too much for a collection is refused before anything is made of it', () => {
-  const many = Array.from({ length: 100_000 }, (_, i) => String(i));
-  for (const name of ['SADD', 'RPUSH', 'HSET'])
-    expect(run(name, 'k', ...many)).toMatch(/^-ERR a hash, list or set takes half of cache-size/);
-  expect(changes).toBe(0);
+it.each(['SADD', 'RPUSH', 'HSET'])(
+  '%s meets a size limit only while the cluster may have older nodes',
+  (name) => {
+    const many = Array.from({ length: 4 }, (_, i) => String(i).repeat(600_000));
+    expect(run(name, 'k', ...many)).toMatch(/^-ERR a collection takes half of cache-size .*'k'/);
+    expect(records).toEqual({});
+    clusterLevel = ClusterLevel.AnySize;
+    expect(run(name, 'k', ...many)).toMatch(/^:[24]/);
+  },
+);
+
+it('an unreadable page in the second half of a move leaves nothing of the first', () => {
+  run('RPUSH', 'from', ...Array.from({ length: 1000 }, (_, i) => String(i)));
+  const before = { ...records };
+  const elements = collectionOf(records['from'].siblings[0], writers).elements as LargeElements;
+  // A removal may read the neighbour of its leaf.
+  elements.withoutAll = () => {
+    throw new UnreadablePage('page 7', true);
+  };
+  expect(run('LMOVE', 'from', 'to', 'LEFT', 'LEFT')).toMatch(
+    /^-ERR .* is damaged.*; nothing was applied\r\n$/,
+  );
+  expect(records).toEqual(before);
 });

@@ -6,8 +6,7 @@ export { type ClusterNode, clusterNode } from './cluster-node.js';
 export {
   allowed,
   mostCollectionBytes,
-  refuseTooMany,
-  refuseTooManyAdded,
+  quoted,
 } from './collection-bounds.js';
 export {
   FollowedImport,

@@ -5,7 +5,7 @@ import type { Loads } from '../../cluster/keyspace/index.js';
 import type { MemberView } from '../../cluster/membership/index.js';
 import type { RingControl, RingFigures } from '../../cluster/rebalance/index.js';
 import type { Level, Topology } from '../../cluster/ring/index.js';
-import type { CollectionType, KeyRecord, WriterTable } from '../../storage/values/index.js';
+import type { CollectionType, ElementMap, KeyRecord, WriterTable } from '../../storage/values/index.js';
 import type { DenialLog, Users } from '../acl/index.js';
 import type { ClientState } from '../client/index.js';
 import type { Settings } from '../config/index.js';
@@ -16,7 +16,7 @@ import type { Subscribers } from '../pubsub/index.js';
 import type { ReplyBytes, ReplyWriter } from '../resp/index.js';
 import type { Scripts } from '../scripts/index.js';
 import type { CrossSlotWatch } from '../sharding/index.js';
-import type { Call, CommandRow, CommandSpec, CommandTable } from '../table/index.js';
+import type { Call, CommandRow, CommandSpec, CommandTable, Elements } from '../table/index.js';
 import type { Tracking } from '../tracking/index.js';
 import type { BackupCalls } from './backups.js';
 import type { FollowedImport } from './followed-import.js';
@@ -48,6 +48,8 @@ export interface ServerCall extends Call {
   readonly physical: readonly number[];
   /** The whole record of a key, for commands that show versions. */
   recordOf(key: string, db?: number): KeyRecord | null;
+  /** The elements of one of the key's versions. */
+  viewOf(key: string, elements: ElementMap): Elements;
   /** A new version takes the place of what `context` covers and of nothing else; null deletes that. */
   supersede(key: string, context: readonly number[], payload: string | null, expireAt: number): void;
   /** What counts of a context that the client has given back; null: it is too far ahead of this node's clock. */

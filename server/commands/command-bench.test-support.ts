@@ -72,6 +72,7 @@ export class TestBench {
         );
       },
       keepUntil: (key, expireAt, db = current) => void dbs[db].set(key, { ...read(key, db)!, expireAt }),
+      replyInSteps: noCollections,
       restoreUse: () => {},
       exists: (key, db = current) => read(key, db) !== undefined,
       remove: (key, db = current) => {

@@ -8,6 +8,7 @@ export { YES_NO } from './kinds.js';
 export {
   cacheBytes,
   collectionBytes,
+  commandBytes,
   heapGrowthWithin,
   memoryLimitOf,
   overBudget,

@@ -50,13 +50,21 @@ export function cacheBytes({ cacheSize }: Pick<SettingValues, 'cacheSize'>): num
   return Math.min(cacheSize, Math.max(MB, (HEAP_BYTES - BASE_HEAP_BYTES) / 2));
 }
 
-/** What one collection may take in memory. */
+/** What one collection may take in memory, in a cluster with nodes that load it whole. */
 export function collectionBytes(settings: {
   values: SettingValues;
   isDefault(name: SettingName): boolean;
 }): number {
   const byDefault = Math.max(cacheBytes(settings.values) / 2, LEAST_COLLECTION_BYTES);
   return settings.isDefault('cache-size') ? byDefault : Math.min(byDefault, settings.values.cacheSize / 2);
+}
+
+/** What the elements of one command, script or transaction may take. */
+export function commandBytes(values: Limit & Pick<SettingValues, 'cacheSize' | 'maxCommandMemory'>): number {
+  if (values.maxCommandMemory !== 'auto') return values.maxCommandMemory;
+  const inLimit = ((memoryLimitOf(values) - BASE_BYTES) * 2) / 3;
+  const inHeap = ((HEAP_BYTES - BASE_HEAP_BYTES - cacheBytes(values)) * 2) / 3;
+  return Math.floor(Math.max(2 * LEAST_COLLECTION_BYTES, Math.min(inLimit, inHeap)));
 }
 
 /** What the row cache may take. A node needs the first GB for everything else. */

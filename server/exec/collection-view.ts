@@ -1,9 +1,13 @@
 import { type ElementMap, LargeElements, textOf } from '../../storage/values/index.js';
-import type { Elements } from '../table/index.js';
+import { copies, type Elements, type Meter, walk } from '../table/index.js';
+import { memoryOfAll } from './working-set.js';
 
 /** A collection's elements as commands see them. */
 export class CollectionView implements Elements {
-  constructor(private readonly elements: ElementMap) {}
+  constructor(
+    private readonly elements: ElementMap,
+    readonly meter?: Meter,
+  ) {}
 
   get size(): number {
     return this.elements.size;
@@ -23,6 +27,7 @@ export class CollectionView implements Elements {
   }
 
   names(): Iterable<string> {
+    this.countAll();
     return this.elements.keys();
   }
 
@@ -33,11 +38,16 @@ export class CollectionView implements Elements {
   slice(start: number, end: number): readonly (readonly [string, string])[] {
     const { large } = this;
     if (large === undefined) return [...this].slice(start, end).map(([name, text]) => [name, text]);
-    return large.tree.slice(start, end).map((element) => [element.name, textOf(element)!]);
+    return copies(this, Math.min(end, this.size) - start, walk(this, start, end));
   }
 
   *[Symbol.iterator](): Iterator<readonly [string, string]> {
+    this.countAll();
     for (const [name, version] of this.elements) yield [name, textOf(version)!];
+  }
+
+  private countAll(): void {
+    this.meter?.take(memoryOfAll(this.large!));
   }
 }
 

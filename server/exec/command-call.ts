@@ -1,15 +1,16 @@
 import { NotAtHand, type Operation, type Route, type WriteOrder } from '../../cluster/replication/index.js';
 import { ClusterLevel, DEFAULT, type Level, SERIAL, slotOf } from '../../cluster/ring/index.js';
 import { doubted, ofRead } from '../../cluster/rpc/index.js';
-import type { KeyRecord } from '../../storage/values/index.js';
+import { type KeyRecord, LargeVersion, SingleRecord } from '../../storage/values/index.js';
 import { hasPeers, type LateReply, runCommand, type ServerCall } from '../call/index.js';
 import type { ClientState } from '../client/index.js';
 import { CommandError, Refusal, type ReplyBytes, ReplyWriter } from '../resp/index.js';
-import { type CommandRow, isSerial, type Levels } from '../table/index.js';
+import { bytesIn, type CommandRow, type Elements, isSerial, type Levels } from '../table/index.js';
 import { encodeCommand, encodeReply, type RemoteSettings } from './call-codec.js';
 import { readsApart } from './joint.js';
 import { KeyAccess } from './key-access.js';
 import type { Routable } from './routable.js';
+import { withPagesExplained } from './working-set.js';
 
 /** Who is told how a call goes on: a session, a fan-out, a transaction or another node's request. */
 export interface CallOwner {
@@ -27,6 +28,10 @@ export function replyingTo(done: (reply: ReplyBytes) => void): CallOwner {
 }
 
 const ONE: Level = 1;
+/** A reply with more elements or bytes is sent in steps, where it can be. */
+const LONG_REPLY = { elements: 10_000, bytes: 4 << 20 };
+/** A reply that is made whole is copied once more on its way. */
+const REPLY_COPIES = 2;
 const NOTHING: readonly string[] = [];
 
 /** One command under way: what its handler sees of the world (`ServerCall`) and what the coordinator is asked for. */
@@ -74,6 +79,10 @@ export class CommandCall extends KeyAccess implements Routable, ServerCall {
   inStats = true;
   /** When it was let in, by `preciseNow`: for the slow log, and for the node to notice that it was asleep. */
   startedAt = 0;
+  /** Its session can send a reply in steps. */
+  mayReplyInSteps = false;
+  /** The steps that write what follows `reply`, from the record of its one key. Its session runs them. */
+  restOfReply: { readonly steps: Iterator<void>; readonly record: KeyRecord | null } | null = null;
   private isLate = false;
   init(argv: readonly string[], row: CommandRow, client: ClientState, owner: CallOwner, now: number): void {
     this.argv = argv;
@@ -93,6 +102,8 @@ export class CommandCall extends KeyAccess implements Routable, ServerCall {
     this.isSlotStep = false;
     this.hotSince = 0;
     this.endsHotReads = false;
+    this.mayReplyInSteps = false;
+    this.restOfReply = null;
     this.isLate = false;
     this.whole = this;
     this.placesThere = null;
@@ -185,6 +196,23 @@ export class CommandCall extends KeyAccess implements Routable, ServerCall {
     if (uses.isOn) this.whenCertain(() => uses.restore(stored, idleMs, frequency));
   }
 
+  replyInSteps(elements: Elements, count: number, steps: Iterator<void>): void {
+    const { reply } = this;
+    const bytes = bytesIn(elements, count);
+    const isLong = count > LONG_REPLY.elements || bytes > LONG_REPLY.bytes;
+    // A register may run it again, and keeps its answer.
+    if (isLong && this.mayReplyInSteps && !this.isWrite && !this.serial && this.keys.count === 1) {
+      this.restOfReply = { steps, record: this.record(0) };
+      return;
+    }
+    if (count > LONG_REPLY.elements) elements.meter?.expect(REPLY_COPIES * bytes);
+    for (let isDone = false; !isDone; ) {
+      const { length } = reply;
+      isDone = steps.next().done === true;
+      elements.meter?.take(REPLY_COPIES * (reply.length - length));
+    }
+  }
+
   later(): LateReply {
     this.isLate = true;
     return { reply: this.reply, done: () => this.finish(null) };
@@ -253,6 +281,7 @@ export class CommandCall extends KeyAccess implements Routable, ServerCall {
   finish(failure: string | null): void {
     if (failure !== null) {
       this.reply.take();
+      this.restOfReply = null;
       if (readsApart(this.coordinatorOfRecords, this, failure)) return;
       this.reply.error(this.isWrite ? (this.doubtful ? doubted(failure) : failure) : ofRead(failure));
     }
@@ -278,20 +307,39 @@ export class CommandCall extends KeyAccess implements Routable, ServerCall {
   }
 
   private runHandler(): void {
+    if (this.whole === this) this.workingSet.clear();
     try {
-      const { keyEvents, memory } = this.server;
-      if (memory.uses.isOn && this.row.usesKeys) this.noteUses();
-      if (keyEvents.isOn && this.keys.count > 0) keyEvents.run(this);
-      else runCommand(this);
-    } catch (error) {
-      if (error instanceof NotAtHand) throw error;
+      if (!this.needsDraft) return this.handle();
+      const lacking = this.operation!.runAsDraft(() => this.handle());
+      if (lacking instanceof NotAtHand) throw lacking;
+    } catch (thrown) {
+      if (thrown instanceof NotAtHand) throw thrown;
       // Commands read before they write: nothing has been done.
-      if (this.placesThere === null && this.operation?.wrote) throw error;
+      if (this.placesThere === null && this.operation?.wrote) throw thrown;
       this.reply.take();
+      this.restOfReply = null;
+      const error = withPagesExplained(thrown);
       const told = error instanceof CommandError ? error : this.failed(error as Error);
       if (told instanceof Refusal && this.operation?.isDraft) throw told;
       this.reply.error(told.message);
     }
+  }
+
+  private handle(): void {
+    const { keyEvents, memory } = this.server;
+    if (memory.uses.isOn && this.row.usesKeys) this.noteUses();
+    if (keyEvents.isOn && this.keys.count > 0) keyEvents.run(this);
+    else runCommand(this);
+  }
+
+  /** With a large collection a write may fail after its first change: at a page that is unreadable, or for lack of memory. */
+  private get needsDraft(): boolean {
+    if (!this.isWrite || this.operation === null || this.operation.isDraft) return false;
+    for (let i = 0; i < this.keys.count; i++) {
+      const record = this.record(i);
+      if (record !== null && !(record instanceof SingleRecord) && record.siblings.some(isLarge)) return true;
+    }
+    return false;
   }
 
   private noteUses(): void {
@@ -325,4 +373,8 @@ export class CommandCall extends KeyAccess implements Routable, ServerCall {
     this.hasRun = true;
     this.owner.ran(this);
   }
+}
+
+function isLarge(version: unknown): boolean {
+  return version instanceof LargeVersion;
 }

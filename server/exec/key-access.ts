@@ -16,9 +16,11 @@ import {
   type CollectionType,
   type Context,
   collectionOf,
+  ELEMENT_OVERHEAD,
+  type ElementMap,
   isCollection,
   type KeyRecord,
-  LIST,
+  LargeElements,
   NEVER_WRITTEN,
   STREAM,
   STRING,
@@ -29,20 +31,25 @@ import {
   visibleCollection,
   written,
 } from '../../storage/values/index.js';
-import { allowed, refuseTooMany, refuseTooManyAdded, type ServerContext } from '../call/index.js';
+import { allowed, type ServerContext } from '../call/index.js';
 import { type ConflictPolicy, isLive } from '../policies/index.js';
 import { Refusal, wrongType } from '../resp/index.js';
 import type { CommandRow, Edit, Elements, KeyRef, Value } from '../table/index.js';
 import { CollectionView, NO_ELEMENTS } from './collection-view.js';
 import type { DraftReads } from './draft-reads.js';
+import { memoryOfAll, WorkingSet } from './working-set.js';
 
 /** Keys that a command may `reach` at once. All are fetched before it runs: more would keep others waiting for longer than a second. */
 const MOST_REACHED = 20_000;
+
+/** A command by itself that changes no more elements needs little memory. */
+const FEW_EDITS = 64;
 
 /** The `Step` that a command is a part of, or the command itself. */
 export interface Whole {
   /** A trial has found room for it. Others may have taken that room since, but other parts of it may be applied already. */
   readonly isTried?: boolean;
+  readonly workingSet: WorkingSet;
   notices: (() => void)[] | null;
   /** Set while it runs as a draft for a client with CLIENT TRACKING. */
   draftReads?: Pick<DraftReads, 'add'> | undefined;
@@ -53,6 +60,7 @@ export interface Whole {
 /** The keys of a command, and how its handler reads and changes their records. */
 export abstract class KeyAccess implements Whole {
   readonly keys = new RequestKeys();
+  readonly workingSet: WorkingSet;
   isWrite = false;
   now = 0;
   /** It is a command of a followed Redis. */
@@ -74,7 +82,9 @@ export abstract class KeyAccess implements Whole {
   constructor(
     readonly server: ServerContext,
     protected readonly coordinatorOfRecords: Coordinator,
-  ) {}
+  ) {
+    this.workingSet = new WorkingSet(server);
+  }
 
   get expiredUpTo(): number {
     return this.isFollower ? 0 : this.now;
@@ -140,7 +150,12 @@ export abstract class KeyAccess implements Whole {
     const shown = visibleCollection(record, this.expiredUpTo, this.coordinatorOfRecords.writers);
     if (shown === undefined) return this.read(key) === undefined ? NO_ELEMENTS : wrongType();
     this.countRead(true);
-    return shown.newest.type === type ? new CollectionView(shown.collection.elements) : wrongType();
+    return shown.newest.type === type ? this.viewOf(key, shown.collection.elements) : wrongType();
+  }
+
+  viewOf(key: string, elements: ElementMap): Elements {
+    const meter = elements instanceof LargeElements ? this.whole.workingSet.meterOf(key) : undefined;
+    return new CollectionView(elements, meter);
   }
 
   exists(key: string, db = this.db): boolean {
@@ -179,17 +194,21 @@ export abstract class KeyAccess implements Whole {
     this.coordinatorOfRecords.increment(this.operation!, this.placeThere(index), amount, this.expiredUpTo);
   }
 
-  edit(key: string, type: CollectionType, all: readonly Edit[]): void {
+  edit(key: string, type: CollectionType, all: readonly Edit[], kept?: readonly string[]): void {
     const { expiredUpTo: now, server } = this;
     const index = this.placeOf(key);
     const edits = neededEdits(all, server.topology()?.missesReplica(this.keys.at(index).slot) === true);
-    if (edits.length === 0) return;
+    if (edits.length === 0 && kept === undefined) return;
     const { writers } = this.coordinatorOfRecords;
     // A full stream can still be read by groups, acknowledged and trimmed, as in a Redis that is out of memory.
     const isBounded = type !== STREAM || this.row.spec.flags.includes('denyoom');
-    const adds = isBounded && refuseTooManyAdded(server, key, edits) > 0;
+    const adds = isBounded && edits.some(({ to }) => to !== null);
+    if (this.whole !== this || edits.length > FEW_EDITS) {
+      const before = visibleCollection(this.record(index), now, writers)?.collection.elements;
+      this.whole.workingSet.edit(key, before instanceof LargeElements ? before : undefined, edits);
+    }
     this.changeAt(index, (record, dot) => {
-      const content = edited(record, now, dot, type, edits, writers);
+      const content = edited(record, now, dot, type, edits, writers, undefined, kept);
       // A removal is never refused: it may be the second half of a move, and what two sides of a partition have made together may be too large.
       return adds ? this.allowed(key, content) : content;
     });
@@ -199,22 +218,21 @@ export abstract class KeyAccess implements Whole {
     const { type } = value;
     if (!isCollection(type)) return this.write(key, value.payload, expireAt, db);
     const { elements } = collectionOf(value, this.coordinatorOfRecords.writers);
-    const copies = Array.from(elements, ([name, one]) => [name, textOf(one)!, one.expireAt] as const);
-    this.replace(key, type, copies, expireAt, db);
+    if (elements instanceof LargeElements) this.whole.workingSet.expect(key, memoryOfAll(elements));
+    this.replace(key, type, textsOf(elements), expireAt, db);
   }
 
   replace(
     key: string,
     type: CollectionType,
-    elements: Iterable<readonly [name: string, value: string, expireAt?: number]>,
+    elements: Iterable<NewElement>,
     expireAt: number,
     db = this.db,
   ): void {
     const { writers } = this.coordinatorOfRecords;
-    // A list gives its elements names of its own.
-    refuseTooMany(this.server, key, type === LIST ? Array.from(elements, ([, value]) => [value]) : elements);
+    const all = counted(this.whole.workingSet, key, elements);
     this.changeAt(this.placeOf(key, db), (record, dot) =>
-      this.allowed(key, begun(record, dot, type, elements, expireAt, writers)),
+      this.allowed(key, begun(record, dot, type, all, expireAt, writers)),
     );
   }
 
@@ -293,6 +311,21 @@ export abstract class KeyAccess implements Whole {
     const index = this.keys.indexOf(this.physical[db], key);
     if (index === -1) throw new Error(`${this.row.spec.name} touches a key that its row does not name`);
     return index;
+  }
+}
+
+type NewElement = readonly [name: string, value: string, expireAt?: number];
+
+function* textsOf(elements: ElementMap): Iterable<NewElement> {
+  for (const [name, one] of elements) yield [name, textOf(one)!, one.expireAt];
+}
+
+function* counted(workingSet: WorkingSet, key: string, elements: Iterable<NewElement>): Iterable<NewElement> {
+  let bytes = 0;
+  for (const element of elements) {
+    bytes += element[0].length + element[1].length + ELEMENT_OVERHEAD;
+    workingSet.wrote(key, bytes);
+    yield element;
   }
 }
 

@@ -13,6 +13,7 @@ import { haveDatabases, type Whole } from './key-access.js';
 import type { ScriptCaller } from './scripts/script-caller.js';
 import { ScriptTrace } from './scripts/script-trace.js';
 import { fingerprint, isChanged } from './transactions/watch-read.js';
+import { WorkingSet } from './working-set.js';
 
 export const NOT_LOCAL = 'ERR Script attempted to access a non local key in a cluster node';
 
@@ -46,6 +47,7 @@ export abstract class Step implements Request, Whole {
   incoming: Route['incoming'];
   moved: Route['moved'];
   step: Route['step'];
+  workingSet: WorkingSet;
   notices: (() => void)[] | null = null;
   /** What scripts publish: when it is certain that they have run. */
   readonly publishes: Publish[] = [];
@@ -59,7 +61,9 @@ export abstract class Step implements Request, Whole {
     public now: number,
     readonly physical: readonly number[],
     readonly needs: ScriptNeeds,
-  ) {}
+  ) {
+    this.workingSet = new WorkingSet(executor.server, !this.isTried);
+  }
 
   abstract run(operation: Operation): void;
   abstract finish(failure: string | null): void;
@@ -112,6 +116,7 @@ export abstract class Step implements Request, Whole {
         refs.map((ref) => this.placeOf(ref)),
       );
       call.run(this.operation);
+      if (command.isOfScript) this.workingSet.releaseReads();
       call.finish(null);
     } else {
       call.join(this, []);

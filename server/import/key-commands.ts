@@ -26,12 +26,21 @@ export interface WholeKey {
   readonly expireAt: number;
   /** IDLETIME or FREQ with its number, or nothing. */
   readonly usage: Argv;
+  /** Of a very large collection `value` is only a part. Only the last part has the key's expiry. */
+  readonly part?: Part | undefined;
+}
+
+export interface Part {
+  /** The elements in the parts before it. */
+  readonly before: number;
+  /** One of those expires, so the collection's size tells nothing. */
+  readonly mayHaveShrunk: boolean;
 }
 
 type Elements = DumpedCollection['elements'];
 
-export function isInPieces({ elements }: DumpedCollection): boolean {
-  return endOfPiece(elements, 0, PIECE_ELEMENTS) < elements.length;
+export function isInPieces({ elements }: DumpedCollection, part?: Part): boolean {
+  return part !== undefined || endOfPiece(elements, 0, PIECE_ELEMENTS) < elements.length;
 }
 
 /** Of a string, or of a collection that does not go `inPieces`. */
@@ -57,20 +66,28 @@ export interface Step {
 }
 
 /** The steps that write a large collection. Expiries come last, so that nothing expires while it grows. */
-export function* inPieces(key: string, value: DumpedCollection, expireAt: number): Generator<Step> {
+export function* inPieces(
+  key: string,
+  value: DumpedCollection,
+  expireAt: number,
+  part?: Part,
+): Generator<Step> {
+  const before = part?.before ?? 0;
   const { add, argumentsOf, count } = TYPE_COMMANDS[value.type];
   const stream = value.type === STREAM ? streamParts(value) : undefined;
   const elements = stream?.entries ?? value.elements;
-  yield { commands: [stream ? ['RESTORE', key, '0', dumpOf(stream.rest), 'REPLACE'] : ['DEL', key]] };
+  if (before === 0)
+    yield { commands: [stream ? ['RESTORE', key, '0', dumpOf(stream.rest), 'REPLACE'] : ['DEL', key]] };
   for (const [start, piece] of piecesOf(elements, stream ? PIECE_ENTRIES : PIECE_ELEMENTS)) {
     // XADD refuses an id that it has had, and the transaction leaves no gap.
     if (stream)
       yield { commands: [['MULTI'], ...piece.map((one) => [add, key, ...argumentsOf(one)]), ['EXEC']] };
-    else yield { commands: [...undoing(key, value, start), [add, key, ...piece.flatMap(argumentsOf)]] };
+    else
+      yield { commands: [...undoing(key, value, before + start), [add, key, ...piece.flatMap(argumentsOf)]] };
   }
   yield {
     commands: [...(stream ? [['XSETID', key, ...stream.facts]] : []), [count, key]],
-    count: elements.length,
+    ...(!part?.mayHaveShrunk && { count: before + elements.length }),
   };
   for (const [, piece] of piecesOf(elements.filter(([, , endsAt]) => endsAt)))
     yield { commands: fieldExpiryCommands(key, piece) };

@@ -1,4 +1,12 @@
-import { ELEMENT_OVERHEAD, elementBytes, HASH, LIST, type Version } from '../../storage/values/index.js';
+import { getHeapStatistics } from 'node:v8';
+import {
+  ELEMENT_OVERHEAD,
+  elementBytes,
+  HASH,
+  LIST,
+  STREAM,
+  type Version,
+} from '../../storage/values/index.js';
 import { shownKey, size } from '../formats/index.js';
 import {
   type AofItem,
@@ -10,6 +18,7 @@ import {
   type RdbKey,
 } from '../rdb/index.js';
 import { type ExpiryMap, withMappedExpiry, withMappedFields } from './expiries.js';
+import type { Part } from './key-commands.js';
 import { databaseObjection, LogWrites, TOO_LONG } from './log-writes.js';
 import type { Write } from './replay.js';
 import type { Argv } from './target.js';
@@ -19,6 +28,10 @@ import type { Writer } from './writer.js';
 const POSITION_BYTES = 16;
 /** A collection of so many bytes is taken whatever the limit is. */
 const ALWAYS_BYTES = 1 << 20;
+/** A collection that takes more memory is written in parts of this size. */
+const PART_BYTES = 2 << 20;
+/** A stream cannot be: its groups are written first, and come last. */
+const MOST_STREAM_BYTES = getHeapStatistics().heap_size_limit / 2;
 /** Of so many keys that are left out, later commands are left out too. Commands on further ones may fail. */
 const MOST_MISSING_KEYS = 1_000_000;
 
@@ -45,7 +58,7 @@ export interface Loaded {
 
 /**
  * Takes the items of RDB files and the commands of logs, and hands a writer what the target can take. A key replaces the one of its name.
- * It holds one collection at a time, and no more of it than the target would.
+ * It holds one stream, or a part of another collection, at a time.
  */
 export class Loader {
   readonly loaded: Loaded = {
@@ -61,6 +74,8 @@ export class Loader {
   private elements: DumpedCollection['elements'][number][] = [];
   private bytes = 0;
   private count = 0;
+  /** What was written of it, and the memory that this took; undefined: nothing. */
+  private written: (Part & { readonly memory: number }) | undefined;
   /** Database and name of the keys that are left out, and of the last that was dropped as expired. */
   private readonly missing = new Set<string>();
   private lastExpired = '';
@@ -104,6 +119,7 @@ export class Loader {
         return this.run(['FUNCTION', 'LOAD', item.code], 'a function library');
       case 'unsupported':
         this.elements = [];
+        if (this.written !== undefined) return this.takeBack(item.db!, item.key!).then(() => this.item(item));
         if (item.key === undefined) return this.leaveOut(item.type, item.reason);
         return this.leaveOutKey(item.db, item.key, `${item.reason} (${item.type})`);
       case 'header':
@@ -116,7 +132,7 @@ export class Loader {
     const { valueBytes, collectionBytes } = this.writer.limits;
     if ('payload' in value)
       return this.key(item, value, value.payload.length > valueBytes ? TOO_LONG : undefined);
-    if (isFirst) [this.elements, this.bytes, this.count] = [[], 0, 0];
+    if (isFirst) [this.elements, this.bytes, this.count, this.written] = [[], 0, 0, undefined];
     for (const [name, payload, expireAt = 0] of value.elements) {
       this.bytes +=
         elementBytes(name, { payload, expireAt } as Version) + (value.type === LIST ? POSITION_BYTES : 0);
@@ -124,32 +140,77 @@ export class Loader {
     }
     this.count += value.elements.length;
     const memory = this.bytes + this.count * ELEMENT_OVERHEAD;
-    const fits = memory <= collectionBytes || this.bytes <= ALWAYS_BYTES;
+    const most = Math.min(collectionBytes, value.type === STREAM ? MOST_STREAM_BYTES : collectionBytes);
+    const fits = memory <= most || this.bytes <= ALWAYS_BYTES;
     if (fits) for (const element of value.elements) this.elements.push(element);
-    if (!isLast) return undefined;
-    const whole = { type: value.type, elements: this.elements };
+    const { written, elements } = this;
+    const mayCut = fits && value.type !== STREAM && collectionBytes === Number.MAX_SAFE_INTEGER;
+    if (!isLast && !(mayCut && memory - (written?.memory ?? 0) > PART_BYTES)) return undefined;
+    const held = { type: value.type, elements };
     this.elements = [];
-    if (fits) return this.key(item, whole, undefined);
-    const tooLarge = `it takes about ${size(memory)} of memory, and a collection may take ${size(collectionBytes)}: raise the target's cache-size`;
-    return this.key(item, whole, Number.isFinite(memory) ? tooLarge : TOO_LONG);
+    if (!isLast) {
+      if (this.isExpired(item) || this.objectionTo(item) !== undefined) return undefined;
+      const mayHaveShrunk = written?.mayHaveShrunk === true || elements.some(([, , expireAt]) => expireAt);
+      this.written = { before: this.count, mayHaveShrunk, memory };
+      return this.write({ ...item, expireAt: 0 }, held, written ?? { before: 0, mayHaveShrunk: false });
+    }
+    this.written = undefined;
+    if (fits) return this.key(item, held, undefined, written);
+    const remedy = most < collectionBytes ? 'give Node.js a larger heap' : 'upgrade all nodes of the target';
+    const tooLarge = `it takes about ${size(memory)} of memory, and may take ${size(most)}: ${remedy}`;
+    const leaveOut = (): Promise<void> | undefined =>
+      this.key(item, held, Number.isFinite(memory) ? tooLarge : TOO_LONG);
+    return written === undefined ? leaveOut() : this.takeBack(item.db, item.key).then(leaveOut);
   }
 
-  private key(item: RdbKey, found: Dumped, objection: string | undefined): Promise<void> | undefined {
+  /** A part must not pass for the whole. */
+  private takeBack(db: number, key: string): Promise<void> {
+    this.written = undefined;
+    return this.writer.addToKey(db, key, [['DEL', key]]);
+  }
+
+  private isExpired({ expireAt }: RdbKey): boolean {
+    return this.expiry === undefined && expireAt !== 0 && expireAt <= Date.now();
+  }
+
+  private objectionTo({ db, key }: RdbKey): string | undefined {
+    const { limits } = this.writer;
+    return databaseObjection(db, limits) ?? (key.length > limits.valueBytes ? TOO_LONG : undefined);
+  }
+
+  private key(
+    item: RdbKey,
+    found: Dumped,
+    objection: string | undefined,
+    part?: Part,
+  ): Promise<void> | undefined {
+    const { db, key } = item;
+    if (this.isExpired(item)) {
+      this.loaded.expired++;
+      this.lastExpired = `${db} ${key}`;
+      return part && this.takeBack(db, key);
+    }
+    const why = this.objectionTo(item) ?? objection;
+    if (why !== undefined) return this.leaveOutKey(db, key, why);
+    this.loaded.keys++;
+    return this.write(item, found, part);
+  }
+
+  private write(item: RdbKey, found: Dumped, part: Part | undefined): Promise<void> | undefined {
     const { db, key, idleMs, frequency } = item;
     const { expiry, loaded, writer } = this;
     const { limits } = writer;
-    if (expiry === undefined && item.expireAt !== 0 && item.expireAt <= Date.now()) {
-      loaded.expired++;
-      this.lastExpired = `${db} ${key}`;
-      return undefined;
-    }
-    const why = databaseObjection(db, limits) ?? (key.length > limits.valueBytes ? TOO_LONG : objection);
-    if (why !== undefined) return this.leaveOutKey(db, key, why);
     const value = expiry && 'type' in found && found.type === HASH ? withMappedFields(found, expiry) : found;
     loaded.hasFieldExpiries ||= value !== found;
-    loaded.keys++;
     const expireAt = expiry && item.expireAt !== 0 ? expiry(item.expireAt) : item.expireAt;
-    return writer.key({ db, key, value, expireAt, usage: limits.evicts ? usageOf(idleMs, frequency) : [] });
+    return writer.key({
+      db,
+      key,
+      value,
+      expireAt,
+      usage: limits.evicts ? usageOf(idleMs, frequency) : [],
+      part,
+    });
   }
 
   private field(name: string, text: string): Promise<void> | undefined {

@@ -21,8 +21,8 @@ export class Rehearsal implements Writer {
 
   key(key: WholeKey): undefined {
     const { value, expireAt, usage } = key;
-    if ('elements' in value && isInPieces(value)) {
-      for (const { commands } of inPieces(key.key, value, expireAt)) this.note(commands);
+    if ('elements' in value && isInPieces(value, key.part)) {
+      for (const { commands } of inPieces(key.key, value, expireAt, key.part)) this.note(commands);
       return;
     }
     const shape = 'elements' in value || usage.length > 0 ? 'RESTORE' : expireAt === 0 ? 'MSET' : 'SET';

@@ -34,7 +34,7 @@ export class TargetWriter implements Writer {
   }
 
   key(key: WholeKey): Promise<void> | undefined {
-    if ('elements' in key.value && isInPieces(key.value)) return this.largeKey(key, key.value);
+    if ('elements' in key.value && isInPieces(key.value, key.part)) return this.largeKey(key, key.value);
     const commands = replacementOf(key);
     if (this.isInLog || !this.keys.hasRoom(key.db))
       return this.makeRoom().then(() => this.keys.add(key.db, commands));
@@ -65,11 +65,11 @@ export class TargetWriter implements Writer {
   }
 
   /** A part must not pass for the whole, so it is deleted if the rest fails. */
-  private async largeKey({ db, key, expireAt }: WholeKey, value: DumpedCollection): Promise<void> {
+  private async largeKey({ db, key, expireAt, part }: WholeKey, value: DumpedCollection): Promise<void> {
     const { target } = this;
     await this.makeRoom();
     try {
-      for (const { commands, count } of inPieces(key, value, expireAt)) {
+      for (const { commands, count } of inPieces(key, value, expireAt, part)) {
         const replies = await target.repeat(db, commands);
         if (count !== undefined && replies.at(-1) !== count)
           throw new Error(`the target has ${replies.at(-1)} of its ${count} elements`);

@@ -18,8 +18,9 @@ export interface Migration {
   readonly auth: readonly string[] | undefined;
 }
 
-/** Values of so many keys are in memory at once. */
+/** Values of so many keys, or about so many bytes, are in memory at once. */
 const KEYS_AT_ONCE = 100;
+const BYTES_AT_ONCE = 16 << 20;
 /** Deletes a key if it still holds what was copied. */
 const DELETE_COPIED =
   "if redis.call('DUMP', KEYS[1]) ~= ARGV[1] then return 0 end return redis.call('DEL', KEYS[1])";
@@ -71,15 +72,18 @@ class Mover {
     const greetings = [...(auth === undefined ? [] : [auth]), ['SELECT', db]];
     for (const reply of await this.target.send(greetings)) this.note(reply);
     if (this.failure !== null) return this.failure;
-    for (let i = 0; i < keys.length; i += KEYS_AT_ONCE) await this.moveSome(keys.slice(i, i + KEYS_AT_ONCE));
+    for (let i = 0; i < keys.length; ) i += await this.moveSome(keys.slice(i, i + KEYS_AT_ONCE));
     return this.failure ?? '+OK';
   }
 
-  private async moveSome(keys: readonly string[]): Promise<void> {
+  /** Returns how many of the keys it has dealt with. */
+  private async moveSome(keys: readonly string[]): Promise<number> {
     const { copies } = this.wanted;
     const copied: Copied[] = [];
-    for (const key of keys) {
-      const one = await this.read(key);
+    let count = 0;
+    for (let bytes = 0; count < keys.length && bytes < BYTES_AT_ONCE; ) {
+      const one = await this.read(keys[count++]);
+      bytes += one?.dump.length ?? 0;
       if (one !== undefined) copied.push(one);
     }
     const replies = await this.restore(copied);
@@ -89,6 +93,7 @@ class Mover {
       this.note(reply);
       if (!reply.startsWith('-') && !copies) await this.remove(copied[i]);
     }
+    return count;
   }
 
   private restore(copied: readonly Copied[]): Promise<readonly string[]> {

@@ -1,4 +1,5 @@
-import type { CommandCall } from '../exec/index.js';
+import { slotOf } from '../../cluster/ring/index.js';
+import type { CommandCall, Executor } from '../exec/index.js';
 import type { Hold } from './pending-slots.js';
 
 /** Whether its reply may hold something of these slots. A script reads keys that it has not declared. */
@@ -27,4 +28,23 @@ export function mayWrite({ row, argv, client, server }: CommandCall): boolean {
   if (row.spec.name !== 'kv.at') return false;
   const inner = server.table.resolve(argv.slice(2));
   return typeof inner !== 'string' && inner.isWrite;
+}
+
+/** A script that names no key begins on this node, so it has no place among steps. */
+export function isStep(call: CommandCall, executor: Executor): boolean {
+  const { row, argv, db } = call;
+  return executor.isStep(call) && (!row.reaches || row.keysOf(argv, db).length > 0);
+}
+
+/** Whether it would wait in the forwarder. It takes whatever way there is afterwards, and could overtake the commands before it. */
+export function mayBeDiverted({ row, argv, db, isWrite, serial }: CommandCall, { node }: Executor): boolean {
+  const { forwarder } = node;
+  if (!forwarder.holdsAny || !(isWrite || serial)) return false;
+  return row.keysOf(argv, db).some(({ key }) => forwarder.holds(slotOf(key)));
+}
+
+/** CLIENT CACHING is for one command, or for the transaction that it begins (Redis's `resetClient`). */
+export function endCaching({ row, client }: CommandCall): void {
+  const { tracking, queued } = client;
+  if (tracking !== null && queued < 0 && row.parent?.spec.name !== 'client') tracking.caching = false;
 }

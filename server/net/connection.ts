@@ -15,6 +15,11 @@ const WHOLE_CHUNK_BYTES = 64 * 1024;
 /** Some milliseconds' work. */
 const CHUNKS_IN_A_TURN = 4;
 
+/** The next part of a long reply is made while the client has less than this to read. */
+const AHEAD_BYTES = 1024 * 1024;
+/** A client that takes nothing of a long reply for so long is closed: it keeps the disk from freeing the pages of an old version. */
+const STALL_MS = 600_000;
+
 /** Who has not said the password gets no more than errors, and may leave so many bytes of them unread (as in Redis since 7.4.3). */
 const OF_STRANGERS: OutputLimit = { hard: 1024, soft: 0, seconds: 0 };
 
@@ -46,6 +51,8 @@ export class Connection {
   private readonly outbox: Outbox;
   /** The client sends no more; it may still read. */
   private inputOver = false;
+  /** Goes on with a long reply that waits for the client. */
+  private goOn: (() => void) | null = null;
 
   constructor(
     private readonly socket: Socket,
@@ -76,6 +83,7 @@ export class Connection {
     if (this.session.blocked && !this.paused && buffered > PAUSE_BYTES) {
       this.paused = true;
       this.socket.pause();
+      this.goOn?.();
     }
   }
 
@@ -84,6 +92,7 @@ export class Connection {
     if (this.paused) return;
     this.paused = true;
     this.socket.pause();
+    this.goOn?.();
     this.session.wake();
   }
 
@@ -142,6 +151,26 @@ export class Connection {
     this.client.bytesOut += bytes.length;
     this.stats.netOut += bytes.length;
     this.socket.write(bytes, done);
+  }
+
+  /** See `SendPart`. */
+  sendPart(bytes: ReplyBytes, next: () => void): void {
+    const { session, socket } = this;
+    if (session.hasReplies) this.write(session.takeReplies());
+    this.write(bytes);
+    const limit = this.limits.output().normal.hard || Number.POSITIVE_INFINITY;
+    // A client that is not read from may be stuck in the writing of its pipeline, and reads only after that.
+    const room = this.paused ? limit : Math.min(limit, AHEAD_BYTES);
+    if (this.unread < room || !socket.writableNeedDrain) return next();
+    const timer = setTimeout(() => this.destroy(), STALL_MS).unref();
+    const goOn = (): void => {
+      this.goOn = null;
+      clearTimeout(timer);
+      socket.off('drain', goOn).off('close', goOn);
+      next();
+    };
+    this.goOn = goOn;
+    socket.on('drain', goOn).on('close', goOn);
   }
 
   /** Closes once everything written has left. */

@@ -214,6 +214,7 @@ export class Listener implements SessionHost {
     this.clients.set(id, client);
     if (values.tcpKeepalive > 0) socket.setKeepAlive(true, values.tcpKeepalive * 1000);
     const own = connection;
+    session.sendsPartsBy((bytes, next) => own.sendPart(bytes, next));
     client.transfer = (bytes, done) => own.transfer(bytes, done);
     socket.on('data', (chunk) => own.take(chunk));
     socket.on('end', () => own.inputEnded());

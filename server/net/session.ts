@@ -12,8 +12,9 @@ import {
 } from '../exec/index.js';
 import { Errors, ProtocolError, type ReplyBytes, ReplyWriter, type RequestDecoder } from '../resp/index.js';
 import type { CommandRow } from '../table/index.js';
-import { holdOf, isAbout, mayWrite, usesKeys } from './call-traits.js';
+import { endCaching, holdOf, isAbout, isStep, mayBeDiverted, mayWrite, usesKeys } from './call-traits.js';
 import { isWebBrowser, objectionTo, SUBSCRIBING } from './command-checks.js';
+import { LongReplies, type SendPart } from './long-replies.js';
 import { isOutOfMemory } from './out-of-memory.js';
 import { PendingSlots } from './pending-slots.js';
 import { RefusalPace } from './refusal-pace.js';
@@ -62,6 +63,7 @@ export class Session implements CallOwner {
   private tidied = 0;
   private readonly out = new ReplyWriter();
   private refusals: RefusalPace | null = null;
+  private long: LongReplies | null = null;
   /** What waits for replies. */
   private afterwards: { readonly after: CommandCall; readonly run: () => void }[] = [];
   private pumping = false;
@@ -72,6 +74,11 @@ export class Session implements CallOwner {
     private readonly decoder: RequestDecoder,
     private readonly host: SessionHost,
   ) {}
+
+  /** Without it every reply is made whole. */
+  sendsPartsBy(send: SendPart): void {
+    this.long = new LongReplies(this.host.executor, this.client, send, () => this.emitDone());
+  }
 
   /** Nothing under way and nothing to write. */
   get idle(): boolean {
@@ -164,6 +171,7 @@ export class Session implements CallOwner {
     let last = queue.length - (waiting === null ? 1 : 2);
     // Behind others the client would hear of its own write long after the reply to it.
     if (slots !== null) while (last >= this.head && !isAbout(queue[last], slots)) last--;
+    if (this.long?.isSending) last = Math.max(last, this.head);
     if (last < this.head) run();
     else this.afterwards.push({ after: queue[last], run });
   }
@@ -180,6 +188,7 @@ export class Session implements CallOwner {
     this.closed = true;
     this.waiting = null;
     this.afterwards = [];
+    this.long?.close();
     this.client.transaction.discard();
     this.client.blocked?.end('gone');
   }
@@ -205,13 +214,24 @@ export class Session implements CallOwner {
     // Not any call of such a row: one that is refused at once ends while another is under way.
     const wasAlone = call === this.alone;
     if (wasAlone) this.alone = null;
-    if (wasAlone || call.row.alone) this.endCaching(call);
+    if (wasAlone || call.row.alone) endCaching(call);
     const { stats } = this.host.executor.server;
     const error = call.reply.errorLine;
     if (error !== undefined) stats.failed(error);
     if (call.inStats) stats.finished(call, error !== undefined);
+    if (this.closed) call.restOfReply = null;
+    if (call.restOfReply !== null) this.long!.keep(call);
+    this.emitDone();
+  }
+
+  private emitDone(): void {
     const { queue } = this;
     while (this.head < queue.length && queue[this.head].done) {
+      if (queue[this.head].restOfReply !== null) {
+        this.refusals?.release();
+        this.long!.start(queue[this.head]);
+        break;
+      }
       const first = queue[this.head++];
       this.emit(first);
       if (this.afterwards.length > 0) this.runAfter(first);
@@ -353,13 +373,6 @@ export class Session implements CallOwner {
     return this.membershipVersion !== now;
   }
 
-  /** The same of a command that would wait in the forwarder: it takes whatever way there is afterwards. */
-  private mayBeDiverted({ row, argv, db, isWrite, serial }: CommandCall): boolean {
-    const { forwarder } = this.host.executor.node;
-    if (!forwarder.holdsAny || !(isWrite || serial)) return false;
-    return row.keysOf(argv, db).some(({ key }) => forwarder.holds(slotOf(key)));
-  }
-
   private mayStart(call: CommandCall): boolean {
     const { row } = call;
     if (this.isOvertaken() && row.hasKeys) return false;
@@ -368,9 +381,9 @@ export class Session implements CallOwner {
     // The queue's last is the call itself. The commands before it may free memory.
     if (row.alone || isLong(call) || isOutOfMemory(call, this.client, call.server))
       return this.underWay === 1;
-    if (this.underWay > 1 && this.mayBeDiverted(call)) return false;
+    if (this.underWay > 1 && mayBeDiverted(call, this.host.executor)) return false;
     call.isPipelined = this.underWay > 1 || this.decoder.buffered > 0;
-    if (this.isStep(call)) return this.slots.size === 0;
+    if (isStep(call, this.host.executor)) return this.slots.size === 0;
     if (this.slots.steps > 0) return !row.hasKeys;
     const slot = slotForSteps(call);
     call.isSlotStep = slot !== undefined && this.slots.isBusy(slot);
@@ -382,12 +395,6 @@ export class Session implements CallOwner {
       if (this.slots.conflicts(slotOf(key), hold)) return false;
     }
     return true;
-  }
-
-  /** A script that names no key begins on this node, so it has no place among steps. */
-  private isStep(call: CommandCall): boolean {
-    const { row, argv, db } = call;
-    return this.host.executor.isStep(call) && (!row.reaches || row.keysOf(argv, db).length > 0);
   }
 
   private isHeldUp(call: CommandCall): boolean {
@@ -402,22 +409,17 @@ export class Session implements CallOwner {
     if (call.refusal !== null) return this.reject(call, call.refusal);
     if (isOutOfMemory(call, this.client, call.server)) return this.reject(call, Errors.outOfMemory);
     if (call.row.alone || isLong(call)) this.alone = call;
-    else this.endCaching(call);
+    else endCaching(call);
     const { executor } = this.host;
     const waitedMs = this.unreadMs + (this.heldAt > 0 ? call.startedAt - this.heldAt : 0);
-    const isStep = call !== this.alone && this.isStep(call);
-    if (isStep) this.slots.add(call, 'step');
+    const asStep = call !== this.alone && isStep(call, executor);
+    call.mayReplyInSteps = this.long !== null && !this.client.subscribed;
+    if (asStep) this.slots.add(call, 'step');
     if (waitedMs === 0) executor.start(call);
     else executor.node.calls.unread.begin(waitedMs, () => executor.start(call));
-    if (call.hasRun || isStep) return;
+    if (call.hasRun || asStep) return;
     if (call.row.reaches && mayTouchAnything(call)) this.alone = call;
     this.slots.add(call, holdOf(call));
-  }
-
-  /** CLIENT CACHING is for one command, or for the transaction that it begins (Redis's `resetClient`). */
-  private endCaching({ row }: CommandCall): void {
-    const { tracking, queued } = this.client;
-    if (tracking !== null && queued < 0 && row.parent?.spec.name !== 'client') tracking.caching = false;
   }
 
   private runAfter(call: CommandCall): void {

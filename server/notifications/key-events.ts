@@ -191,7 +191,7 @@ function noteAll(call: ServerCall, touched: Map<string, Touched>): void {
 /** Adds what is in a set, or in a sorted set with that score. Of a hash Redis tells that too. */
 function changesNothing(call: ServerCall, key: string, rest: readonly unknown[]): boolean {
   const [type, edits] = rest as readonly [CollectionType, readonly Edit[]];
-  if (type !== SET && type !== SORTED_SET) return false;
+  if ((type !== SET && type !== SORTED_SET) || rest[2] !== undefined) return false;
   const elements = call.elements(key, type);
   return edits.every((edit) => {
     if (!('name' in edit) || !elements.has(edit.name)) return false;
@@ -207,7 +207,9 @@ function streamEventsOf(
   rest: readonly unknown[],
 ): readonly string[] | undefined {
   const [type, edits] = rest as readonly [CollectionType, readonly Edit[]];
-  return type === STREAM ? streamEvents(call.row.spec.name, call.elements(key, type), edits) : undefined;
+  return type === STREAM
+    ? streamEvents(call.row.spec.name, call.elements(key, type), edits, rest[2] !== undefined)
+    : undefined;
 }
 
 /** Of a key that is there. A conflict policy is not asked for a value: it may refuse to make one. */

@@ -12,10 +12,15 @@ const SILENT: ReadonlySet<string> = new Set([
   'xidmprecord',
 ]);
 
-/** The events of a command that changes the stream so, which cannot be told by the command's name. */
-export function streamEvents(command: string, before: Elements, edits: readonly Edit[]): readonly string[] {
+/** The events of a command that changes the stream so, which cannot be told by the command's name. `isCut`: entries go that the edits do not name. */
+export function streamEvents(
+  command: string,
+  before: Elements,
+  edits: readonly Edit[],
+  isCut: boolean,
+): readonly string[] {
   const names = edits.map((edit) => ({ name: 'name' in edit ? edit.name : '', isGone: edit.to === null }));
-  const isDeleted = names.some(({ name, isGone }) => isGone && name.startsWith(ENTRY));
+  const isDeleted = isCut || names.some(({ name, isGone }) => isGone && name.startsWith(ENTRY));
   if (command === 'xdelex' || command === 'xackdel') return isDeleted ? ['xdel'] : [];
   const own = SILENT.has(command) ? [] : [command.replace('|', '-')];
   // An entry that was sent again is not added, only counted.

@@ -34,6 +34,35 @@ export function encodeCollectionDump(type: CollectionType, elements: Elements): 
   return framed(...packed((out) => writeCollection(out, undefined, type, elements, 'oldest')));
 }
 
+/** The same in parts, none of which takes long: first its length, which takes a pass of its own, then its bytes. '': a pause. */
+export function* collectionDumpParts(type: CollectionType, elements: Elements): Iterable<string | number> {
+  let length = CHECKSUM_BYTES;
+  for (const part of unframed(type, elements)) {
+    length += part.length;
+    yield '';
+  }
+  yield length;
+  let sum: Buffer | undefined;
+  for (const part of unframed(type, elements)) {
+    sum = crc64(part, sum);
+    yield part.latin1Slice();
+  }
+  yield sum!.latin1Slice();
+}
+
+/** The value and the version of its format. */
+function* unframed(type: CollectionType, elements: Elements): Iterable<Buffer> {
+  const out = new Output();
+  const encoding = writeCollection(out, undefined, type, elements, 'oldest');
+  for (;;) {
+    const step = encoding.next();
+    yield* out.take();
+    // Low byte first.
+    yield Buffer.from(step.done ? [step.value, step.value >> 8] : []);
+    if (step.done) return;
+  }
+}
+
 /**
  * One of our dumps for a server that refuses it; undefined: there is no other way to write it. Valkey has a format of its own for hashes with
  * fields that expire. Valkey, and Redis before 8.6, know no producers of streams.

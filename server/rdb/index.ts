@@ -6,6 +6,7 @@ export { collectionOf, hasFieldExpiry } from './collection-decoder.js';
 export { crc64 } from './crc64.js';
 export {
   canDump,
+  collectionDumpParts,
   type Dumped,
   decodeDump,
   encodeCollectionDump,

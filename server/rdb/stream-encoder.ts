@@ -59,7 +59,7 @@ export function* writeStream(
   out.head(type, key);
   out.length(ends.length);
   for (const [i, end] of ends.entries()) {
-    const entries = stream.slice(ends[i - 1] ?? 0, end);
+    const entries = [...stream.walk(ends[i - 1] ?? 0, end)];
     version = Math.max(version, versionFor(entries));
     out.string(entries[0][0]);
     out.string(packedEntries(entries).latin1Slice());
@@ -83,7 +83,7 @@ export function* writeStream(
 function* nodeEnds(stream: Stream): Generator<void, number[]> {
   const ends: number[] = [];
   for (let start = 0; start < stream.length; start += NODE_ENTRIES) {
-    const entries = stream.slice(start, start + NODE_ENTRIES);
+    const entries = [...stream.walk(start, start + NODE_ENTRIES)];
     let bytes = 0;
     for (const [i, [, payload]] of entries.entries()) {
       bytes += payload.length;

@@ -1,5 +1,5 @@
 import { type CollectionType, HASH, LIST, SET, SORTED_SET, STREAM } from '../../storage/values/index.js';
-import type { Elements } from '../table/index.js';
+import { type Elements, walk } from '../table/index.js';
 import type { Audience, Encoding, Output } from './output.js';
 import type { DumpedCollection } from './reader.js';
 import { writeStream } from './stream-encoder.js';
@@ -39,7 +39,7 @@ export function* writeCollection(
   out.head(first === 0 ? RDB_TYPES[type] : EXPIRING, key);
   if (first !== 0) out.time(first);
   out.length(elements.size);
-  for (const [name, value] of elements) {
+  for (const [name, value] of walk(elements)) {
     if (first !== 0) out.length(elements.expiryOf(name) && elements.expiryOf(name) - first + 1);
     if (type !== LIST) out.string(name);
     if (type === SORTED_SET) writeScore(out, value);

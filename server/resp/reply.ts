@@ -30,6 +30,7 @@ export class ReplyWriter {
   private chunks: string[] | undefined;
   private out = '';
   private chunkBytes = 0;
+  private closedBytes = 0;
   /** False: it is no error for certain. To look at the first byte of a text that was joined makes V8 copy all of it. */
   private mayBeError = false;
 
@@ -38,6 +39,11 @@ export class ReplyWriter {
   /** True when nothing was written since the last `take`. */
   get empty(): boolean {
     return this.out === '' && this.chunks === undefined;
+  }
+
+  /** The bytes written since the last `take`. */
+  get length(): number {
+    return this.closedBytes + this.out.length;
   }
 
   /** Its line, if it is an error. */
@@ -64,6 +70,7 @@ export class ReplyWriter {
     if (chunks === undefined) return last;
     this.chunks = undefined;
     this.chunkBytes = 0;
+    this.closedBytes = 0;
     if (last !== '') chunks.push(last);
     return chunks;
   }
@@ -159,9 +166,15 @@ export class ReplyWriter {
     }
     this.chunks ??= [];
     this.chunkBytes += bytes.length + this.out.length;
-    if (this.out !== '') this.chunks.push(this.out);
+    this.closedBytes += this.out.length + (bytes.length > CHUNK_BYTES ? bytes.length : 0);
+    if (this.out !== '') this.chunks.push(flat(this.out));
     this.out = '';
     if (bytes.length > CHUNK_BYTES) this.chunks.push(bytes);
     else this.out = bytes;
   }
+}
+
+/** A text that was joined of short ones takes ten times its length, until a look at one of its bytes makes V8 copy it. */
+function flat(text: string): string {
+  return Number.isNaN(text.charCodeAt(text.length >> 1)) ? '' : text;
 }

@@ -19,7 +19,7 @@ import {
   STREAM,
   sizeOfRun,
 } from '../../storage/values/index.js';
-import type { Call, Edit } from '../table/index.js';
+import { ahead, type Call, type Edit, walk } from '../table/index.js';
 import type { Stream } from './stream.js';
 
 /** An entry that was delivered and has yet to be acknowledged. */
@@ -27,7 +27,7 @@ export interface Pending extends Delivery {
   readonly id: string;
 }
 
-/** Elements looked at together. */
+/** Most callers need no more elements, so these are read by themselves. */
 const STEP = 64;
 
 /** What a consumer group has delivered, and waits for: each delivery is an element, or a part of a run. */
@@ -59,6 +59,15 @@ export class Deliveries {
     return run === undefined ? undefined : { id, ...decodeDelivery(deliveryOfRun(elements.get(run)!)) };
   }
 
+  /** Those of these ids that are pending, each once. */
+  pendingAmong(ids: readonly string[]): string[] {
+    const names = Array.from(new Set(ids), (id) => this.prefix + id);
+    const found: string[] = [];
+    for (const name of ahead(this.stream.elements, names))
+      if (this.pending(idIn(name)) !== undefined) found.push(idIn(name));
+    return found;
+  }
+
   /** In the order of their ids, from this one on; only about as many are looked at as are taken. */
   *pendingFrom(id: string): Generator<Pending> {
     const runs = this.inRunsFrom(id);
@@ -86,8 +95,9 @@ export class Deliveries {
   private *elementsFrom(prefix: string, id: string): Generator<readonly [name: string, payload: string]> {
     const { row, elements } = this.stream;
     const end = row.countBefore(behind(prefix));
-    for (let at = row.countBefore(prefix + id); at < end; at += STEP)
-      yield* elements.slice(at, Math.min(end, at + STEP));
+    const start = row.countBefore(prefix + id);
+    yield* walk(elements, start, Math.min(end, start + STEP));
+    if (start + STEP < end) yield* walk(elements, start + STEP, end);
   }
 
   delivery(id: string, delivery: Delivery): Edit {

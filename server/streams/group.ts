@@ -14,7 +14,7 @@ import {
 } from '../../storage/values/index.js';
 import { addInt64 } from '../formats/index.js';
 import { beforeNul } from '../resp/index.js';
-import type { Call, Edit } from '../table/index.js';
+import { type Call, type Edit, walk } from '../table/index.js';
 import { Deliveries } from './deliveries.js';
 import { positionOf, readAfter } from './lag.js';
 import { type Entry, type Stream, streamOf } from './stream.js';
@@ -134,7 +134,7 @@ export function groupIn(stream: Stream, name: string): ConsumerGroup | undefined
 
 export function groupsOf(stream: Stream): readonly ConsumerGroup[] {
   const { row, elements } = stream;
-  const found = elements.slice(row.countBefore(GROUP), row.countBefore(behind(GROUP)));
+  const found = [...walk(elements, row.countBefore(GROUP), row.countBefore(behind(GROUP)))];
   return found.map(([name, payload]) => new ConsumerGroup(stream, name.slice(1), decodeGroup(payload)));
 }
 

@@ -14,7 +14,7 @@ import {
   type StreamFacts,
 } from '../../storage/values/index.js';
 import type { ReplyWriter } from '../resp/index.js';
-import type { Call, Edit, Elements } from '../table/index.js';
+import { type Call, type Edit, type Elements, walk } from '../table/index.js';
 import { idText } from './stream-id.js';
 
 /** Its id, and its fields and values as they are kept. */
@@ -57,12 +57,34 @@ export class Stream {
 
   /** Entries from one id to another, with both; the last of them where they are wanted backwards. */
   between(from: string, to: string, count = Number.POSITIVE_INFINITY, isBackwards = false): readonly Entry[] {
+    const found = this.slice(...this.placesBetween(from, to, count, isBackwards));
+    return isBackwards ? found.toReversed() : found;
+  }
+
+  /** The place of the first of those, and that behind the last. */
+  placesBetween(from: string, to: string, count: number, isBackwards: boolean): readonly [number, number] {
     const start = this.countBefore(from);
-    const end = this.countBefore(to) + (this.elements.has(ENTRY + to) ? 1 : 0);
-    if (start >= end) return [];
-    return isBackwards
-      ? this.slice(Math.max(start, end - count), end).toReversed()
-      : this.slice(start, Math.min(end, start + count));
+    const end = Math.max(start, this.countBefore(to) + (this.elements.has(ENTRY + to) ? 1 : 0));
+    return isBackwards ? [Math.max(start, end - count), end] : [start, Math.min(end, start + count)];
+  }
+
+  /** The same as `slice`, with only a few entries in memory at a time. */
+  *walk(start: number, end: number, isBackwards = false): Iterable<Entry> {
+    const { elements, firstEntry, length } = this;
+    for (const [name, payload] of walk(
+      elements,
+      firstEntry + start,
+      firstEntry + Math.min(end, length),
+      isBackwards,
+    ))
+      yield [idIn(name), payload];
+  }
+
+  /** The names of all elements but the first so many entries. */
+  namesWithout(count: number): string[] {
+    const { elements, firstEntry } = this;
+    const others = elements.slice(0, firstEntry).concat(elements.slice(firstEntry + count, elements.size));
+    return others.map(([name]) => name);
   }
 
   /** Entries by their place, as far as there are any. */
@@ -85,6 +107,11 @@ export class Stream {
   /** What trims the stream by these entries; `lastId` may be that of one that is being added. */
   trimming(ids: readonly string[], lastId = this.lastId): Edit[] {
     return this.without(ids, lastId, this.facts.maxDeleted);
+  }
+
+  /** The facts once so many entries are trimmed. */
+  trimmedBy(count: number, lastId = this.lastId): Edit {
+    return { name: FACTS, to: encodeFacts({ ...this.facts, lastId, removed: this.facts.removed + count }) };
   }
 
   private without(ids: readonly string[], lastId: string, maxDeleted: string): Edit[] {

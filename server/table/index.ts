@@ -4,7 +4,19 @@
 export { ABSENT_COMMANDS, isAbsent } from './absent-commands.js';
 export { CATEGORIES, categoriesOf } from './categories.js';
 export { countedKeys } from './counted-keys.js';
-export { ahead, among, type Elements } from './elements.js';
+export {
+  ahead,
+  among,
+  bytesIn,
+  copies,
+  countCopy,
+  type Elements,
+  expectCopies,
+  inPortions,
+  type Meter,
+  portionOf,
+  walk,
+} from './elements.js';
 export { flagsIn, type KeySpec, keySpecsOf, keysAt } from './key-specs.js';
 export {
   bucketOf,

@@ -106,9 +106,14 @@ export interface Call {
   increment(key: string, amount: Addition, db?: number): void;
   /**
    * Changes elements of a collection of this type, or begins one; it is gone with its last element. The expiry stays. Elements that are added again
-   * are named too: see `neededEdits`.
+   * are named too: see `neededEdits`. `kept`: all other elements of a large collection go first, at the cost of these alone.
    */
-  edit(key: string, type: CollectionType, edits: readonly Edit[]): void;
+  edit(key: string, type: CollectionType, edits: readonly Edit[], kept?: readonly string[]): void;
+  /**
+   * The rest of a reply that holds `count` of these elements. Each step writes some more of it. The steps of a long plain read run later, as its client
+   * takes the bytes, so they may use nothing of the call but `reply`.
+   */
+  replyInSteps(elements: Elements, count: number, steps: Iterator<void>): void;
   /** Writes a collection of these elements in the place of whatever the key holds. */
   replace(
     key: string,

@@ -11,11 +11,9 @@ import { unknownCommand, unknownSubcommand } from './unknown-command.js';
 export type RowSpec = CommandSpec<never>;
 
 const COLLECTIONS: ReadonlySet<string> = new Set(['hash', 'list', 'set', 'sorted-set', 'geo', 'stream']);
-/** Commands with a limit that Redis does not have, beside scripts, SORT and the writes of collections. */
+/** Commands with a limit that Redis does not have, beside scripts, SORT and the commands of collections. */
 const WITH_LIMITS: ReadonlySet<string> = new Set(
-  'copy move rename renamenx restore restore-asking migrate hrandfield srandmember zrandmember kv.follow|mark'.split(
-    ' ',
-  ),
+  'copy move rename renamenx restore restore-asking migrate dump kv.siblings kv.follow|mark'.split(' '),
 );
 /** Commands that look at a key without counting as a use of it, as in Redis. */
 const WITHOUT_USE = /^(exists|type|p?ttl|p?expiretime|del|unlink|watch|(object|memory|debug)\|.*)$/;
@@ -84,8 +82,7 @@ export class CommandRow {
     this.fetchesKeys = this.hasKeys && spec.alone !== true;
     this.alone = !this.fetchesKeys && !INDEPENDENT.has(spec.name);
     this.isFlush = this.isWrite && !this.hasKeys;
-    this.mayBeRefused =
-      this.reaches || WITH_LIMITS.has(spec.name) || (this.isWrite && COLLECTIONS.has(spec.group));
+    this.mayBeRefused = this.reaches || WITH_LIMITS.has(spec.name) || COLLECTIONS.has(spec.group);
     this.readsParts = !this.isWrite && (spec.tellsLittle === true || COLLECTIONS.has(spec.group));
     this.noMulti = spec.flags.includes('no_multi');
     this.answersAlike = spec.fanout !== 'sum';

@@ -44,7 +44,7 @@ export {
   type Element,
   type Place,
 } from './collections/element.js';
-export { changed, ordered } from './collections/element-draft.js';
+export { changed, gathered, ordered } from './collections/element-draft.js';
 export {
   checksumOf,
   decodeElement,

@@ -1,6 +1,6 @@
 import { parseInt64 } from '../../formats/index.js';
 import { Errors, Refusal } from '../../resp/index.js';
-import type { Elements } from '../../table/index.js';
+import { copies, type Elements, walk } from '../../table/index.js';
 
 /** Redis's bounds of a count: C's LONG_MAX, of either sign. */
 const MAX_COUNT = 2n ** 63n - 1n;
@@ -26,16 +26,25 @@ export function chosen(
   if (count >= size) return elements.slice(0, size);
   // Of a small collection each look at one takes as long as a look at all.
   const all = elements.large === undefined ? elements.slice(0, size) : undefined;
-  const one = (index: number) => (all === undefined ? elements.slice(index, index + 1)[0] : all[index]);
-  if (count < 0) return repeated(-count, () => one(Math.floor(Math.random() * size)));
+  const at = (index: number) => (all === undefined ? [...walk(elements, index, index + 1)][0] : all[index]);
+  if (count < 0 && all !== undefined) return repeated(-count, () => at(Math.floor(Math.random() * size)));
+  if (-count > MAX_REPEATED) throw new Refusal(TOO_MANY);
+  function* picks(): Iterable<readonly [string, string]> {
+    for (const index of randomIndexes(size, count)) yield at(index);
+  }
+  return copies(elements, Math.abs(count), picks());
+}
+
+function* randomIndexes(size: number, count: number): Iterable<number> {
+  for (let i = 0; i < -count; i++) yield Math.floor(Math.random() * size);
   // Of a shuffled row (Fisher, Yates) what stands elsewhere than at the beginning.
   const moved = new Map<number, number>();
-  return Array.from({ length: count }, (_, i) => {
+  for (let i = 0; i < count; i++) {
     const at = i + Math.floor(Math.random() * (size - i));
     const found = moved.get(at) ?? at;
     moved.set(at, moved.get(i) ?? i);
-    return one(found);
-  });
+    yield found;
+  }
 }
 
 function repeated<Element extends readonly [string, string]>(count: number, one: () => Element): Element[] {

@@ -1,7 +1,10 @@
 import { type CollectionType, SORTED_SET, textOf } from '../../../storage/values/index.js';
 import { scoreText } from '../../formats/index.js';
-import type { Elements } from '../../table/index.js';
+import { type Elements, portionOf } from '../../table/index.js';
 import { membersIn } from '../sorted-sets/members.js';
+
+/** Of the portions in which a collection is read a page has so many at most. COUNT is a hint, as in Redis. */
+const PORTIONS = 64;
 
 interface Page {
   readonly found: readonly (readonly [name: string, value: string])[];
@@ -10,7 +13,7 @@ interface Page {
 }
 
 /**
- * All of a small collection; of a large one the next elements, at least `count` while there are so many. They come in the order of their names' hashes,
+ * All of a small collection; of a large one the next elements, `count` of them or as many as are quick to read. They come in the order of their names' hashes,
  * and those of one hash together: so a cursor is a hash, and what was there all the time is returned once, whatever comes and goes meanwhile.
  */
 export function scanPage(elements: Elements, type: CollectionType, cursor: number, count: number): Page {
@@ -18,7 +21,7 @@ export function scanPage(elements: Elements, type: CollectionType, cursor: numbe
   if (large === undefined) return { found: inOrder(elements, type), next: 0 };
   const { tree } = large;
   const start = tree.countBefore({ hash: cursor, name: '' });
-  let end = Math.min(size, start + count);
+  let end = Math.min(size, start + Math.min(count, PORTIONS * portionOf(elements)));
   while (end > 0 && end < size && tree.at(end)!.hash === tree.at(end - 1)!.hash) end++;
   // What two sides of a partition have added to a score may have more digits than a score has. A stored whole number may have an exponent.
   const shown = (text: string): string =>

@@ -1,12 +1,27 @@
-import { isCollection, STRING } from '../../../storage/values/index.js';
+import {
+  type CollectionType,
+  ELEMENT_OVERHEAD,
+  isCollection,
+  STREAM,
+} from '../../../storage/values/index.js';
 import { parseInt64 } from '../../formats/index.js';
-import { canDump, decodeDump, encodeCollectionDump, encodeDump } from '../../rdb/index.js';
+import {
+  canDump,
+  collectionDumpParts,
+  decodeDump,
+  encodeCollectionDump,
+  encodeDump,
+} from '../../rdb/index.js';
 import { Errors } from '../../resp/index.js';
-import { type Call, type CommandSpec, ONE_KEY } from '../../table/index.js';
+import { groupsOf, Stream } from '../../streams/index.js';
+import { bytesIn, type Call, type CommandSpec, ONE_KEY } from '../../table/index.js';
 import { maxValueBytes, TOO_LONG } from '../strings/limits.js';
 
 /** An error shows so much of a key. */
 const NAMED_BYTES = 128;
+
+/** The dump of a collection of no more bytes is made in one pass. */
+const AT_ONCE_BYTES = 256 * 1024;
 
 const RESTORE = {
   arity: -4,
@@ -30,11 +45,11 @@ export const dumpCommands: readonly CommandSpec[] = [
     syntax: 'DUMP key',
     run(call) {
       const key = call.argv[1];
-      const { type = STRING, payload } = call.look(key) ?? {};
-      if (payload === undefined) call.reply.null();
-      else if (isCollection(type)) call.reply.bulk(encodeCollectionDump(type, call.elements(key, type)));
-      else if (!canDump(payload.length)) call.reply.error(TOO_LONG);
-      else call.reply.bulk(encodeDump(payload));
+      const value = call.look(key);
+      if (value === undefined) call.reply.null();
+      else if (isCollection(value.type)) dumpCollection(call, value.type);
+      else if (!canDump(value.payload.length)) call.reply.error(TOO_LONG);
+      else call.reply.bulk(encodeDump(value.payload));
     },
   },
   {
@@ -60,6 +75,25 @@ export const dumpCommands: readonly CommandSpec[] = [
     syntax: 'RESTORE-ASKING key ttl serialized-value [REPLACE] [ABSTTL] [IDLETIME seconds] [FREQ frequency]',
   },
 ];
+
+function dumpCollection(call: Call, type: CollectionType): void {
+  const { reply } = call;
+  const elements = call.elements(call.argv[1], type);
+  if (bytesIn(elements, elements.size) <= AT_ONCE_BYTES)
+    return reply.bulk(encodeCollectionDump(type, elements));
+  // The encoder holds the deliveries of one group at a time.
+  if (type === STREAM)
+    for (const group of groupsOf(new Stream(elements)))
+      elements.meter?.expect(group.pendingCount * ELEMENT_OVERHEAD);
+  function* steps(): Iterator<void> {
+    for (const part of collectionDumpParts(type, elements)) {
+      reply.raw(typeof part === 'number' ? `$${part}\r\n` : part);
+      yield;
+    }
+    reply.raw('\r\n');
+  }
+  call.replyInSteps(elements, elements.size, steps());
+}
 
 /** Redis's order of errors: options, an existing key, the time, the dump. */
 function restore(call: Call) {

@@ -19,6 +19,8 @@ const EMBSTR_BYTES = 44;
 const INTSET_MEMBERS = 512;
 const LISTPACK_ELEMENTS = 128;
 const LISTPACK_BYTES = 64;
+/** No collection that is stored in more bytes has a compact encoding, so it need not be read. */
+const HUGE_BYTES = 1 << 20;
 const LIST_BYTES = 8192;
 /** What an element of a listpack takes beside its text, if that is short. */
 const LIST_ENTRY_BYTES = 2;
@@ -141,8 +143,9 @@ function encodingOf(payload: string): string {
 function encodingOfElements(call: Call, type: CollectionType): string {
   if (type === STREAM) return 'stream';
   const elements = call.elements(call.argv[2], type);
-  if (type === LIST) return isShortList(elements) ? 'listpack' : 'quicklist';
-  if (elements.size > INTSET_MEMBERS) return type === SORTED_SET ? 'skiplist' : 'hashtable';
+  const isHuge = (elements.large?.bytes ?? 0) > HUGE_BYTES;
+  if (type === LIST) return !isHuge && isShortList(elements) ? 'listpack' : 'quicklist';
+  if (isHuge || elements.size > INTSET_MEMBERS) return type === SORTED_SET ? 'skiplist' : 'hashtable';
   const names = [...elements.names()];
   if (type === SET && names.length <= INTSET_MEMBERS && names.every((name) => parseInt64(name) !== undefined))
     return 'intset';

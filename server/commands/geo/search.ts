@@ -1,6 +1,7 @@
 import { SORTED_SET } from '../../../storage/values/index.js';
 import type { Scored } from '../../formats/index.js';
-import type { Call, KeyRef } from '../../table/index.js';
+import { type Call, countCopy, type Elements, type KeyRef } from '../../table/index.js';
+import { leading } from '../collections/many-elements.js';
 import { type Members, membersIn } from '../sorted-sets/members.js';
 import { scoreOf, storeScored } from '../sorted-sets/sorted-set.js';
 import { firstScore, type Position, positionOf, scoresIn } from './cell.js';
@@ -16,8 +17,8 @@ interface Found {
   readonly away: number;
 }
 
-/** Members are looked at by so many. */
-const PAGE = 256;
+/** The memory of a position and a distance. */
+const FOUND_BYTES = 100;
 
 /** GEOSEARCH, GEORADIUS and their kin. */
 export function search(call: Call, variant: Variant): void {
@@ -29,7 +30,7 @@ export function search(call: Call, variant: Variant): void {
   };
   const wanted = new SearchParser(argv, variant, set.size === 0 ? undefined : find).parse();
   if (typeof wanted === 'string') return reply.error(wanted);
-  const found = set.size === 0 ? [] : chosen(membersIn(set), wanted);
+  const found = set.size === 0 ? [] : chosen(set, wanted);
   if (wanted.storeKey === undefined) return writeFound(call, found, wanted);
   const { metres } = wanted.sized ?? { metres: 1 };
   storeScored(
@@ -39,15 +40,17 @@ export function search(call: Call, variant: Variant): void {
   );
 }
 
-function chosen(members: Members, { centre, sized, order, count, any }: Search): readonly Found[] {
+function chosen(set: Elements, { centre, sized, order, count, any }: Search): readonly Found[] {
+  const all = within(membersIn(set), centre!, sized!.shape);
+  const keep = ({ member }: Found): void => countCopy(set, FOUND_BYTES + member.length);
+  const compare = (a: Found, b: Found): number => (order === 'desc' ? b.away - a.away : a.away - b.away);
+  if (count > 0 && !any) return leading(all, count, compare, keep);
   const found: Found[] = [];
-  for (const one of within(members, centre!, sized!.shape)) {
-    found.push(one);
-    if (any && found.length === count) break;
+  for (const one of all) {
+    keep(one);
+    if (found.push(one) === count) break;
   }
-  if (order === 'desc') found.sort((a, b) => b.away - a.away);
-  else if (order === 'asc' || (count > 0 && !any)) found.sort((a, b) => a.away - b.away);
-  return count > 0 ? found.slice(0, count) : found;
+  return order === 'desc' || order === 'asc' ? found.sort(compare) : found;
 }
 
 function* within(members: Members, centre: Position, shape: Shape): Generator<Found> {
@@ -62,10 +65,12 @@ function* within(members: Members, centre: Position, shape: Shape): Generator<Fo
 }
 
 /** Those with scores from `least` on and below `end`. */
-function* between(members: Members, least: number, end: number): Generator<Scored> {
+function between(members: Members, least: number, end: number): Iterable<Scored> {
   const last = members.rankWhere(([, score]) => score >= end);
-  for (let rank = members.rankWhere(([, score]) => score >= least); rank < last; rank += PAGE)
-    yield* members.slice(rank, Math.min(rank + PAGE, last));
+  return members.walk(
+    members.rankWhere(([, score]) => score >= least),
+    last,
+  );
 }
 
 function writeFound(

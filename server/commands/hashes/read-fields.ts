@@ -1,5 +1,6 @@
 import { HASH } from '../../../storage/values/index.js';
-import { ahead, type Call, type CommandSpec, type Elements, ONE_KEY } from '../../table/index.js';
+import { ahead, type Call, type CommandSpec, type Elements, ONE_KEY, walk } from '../../table/index.js';
+import { replyEach } from '../collections/many-elements.js';
 
 const WHOLE = 'O(N) for a hash of N fields';
 
@@ -41,9 +42,10 @@ export const readFieldCommands: readonly CommandSpec[] = [
       complexity: 'O(N) for N named fields',
       syntax: 'HMGET key field [field ...]',
     },
-    (hash, { argv, reply }) => {
-      reply.array(argv.length - 2);
-      for (const name of ahead(hash, argv.slice(2))) reply.bulk(hash.get(name));
+    (hash, call) => {
+      const names = call.argv.slice(2);
+      call.reply.array(names.length);
+      replyEach(call, hash, names.length, ahead(hash, names), (name) => call.reply.bulk(hash.get(name)));
     },
   ),
   readRow(
@@ -88,9 +90,10 @@ export const readFieldCommands: readonly CommandSpec[] = [
       complexity: WHOLE,
       syntax: 'HKEYS key',
     },
-    (hash, { reply }) => {
+    (hash, call) => {
+      const { reply } = call;
       reply.array(hash.size);
-      for (const name of hash.names()) reply.bulk(name);
+      replyEach(call, hash, hash.size, walk(hash), ([name]) => reply.bulk(name));
     },
   ),
   readRow(
@@ -102,9 +105,10 @@ export const readFieldCommands: readonly CommandSpec[] = [
       complexity: WHOLE,
       syntax: 'HVALS key',
     },
-    (hash, { reply }) => {
+    (hash, call) => {
+      const { reply } = call;
       reply.array(hash.size);
-      for (const [, value] of hash) reply.bulk(value);
+      replyEach(call, hash, hash.size, walk(hash), ([, value]) => reply.bulk(value));
     },
   ),
   readRow(
@@ -116,12 +120,13 @@ export const readFieldCommands: readonly CommandSpec[] = [
       complexity: WHOLE,
       syntax: 'HGETALL key',
     },
-    (hash, { reply }) => {
+    (hash, call) => {
+      const { reply } = call;
       reply.map(hash.size);
-      for (const [name, value] of hash) {
+      replyEach(call, hash, hash.size, walk(hash), ([name, value]) => {
         reply.bulk(name);
         reply.bulk(value);
-      }
+      });
     },
   ),
 ];

@@ -2,7 +2,8 @@ import { LIST } from '../../../storage/values/index.js';
 import type { ServerCommandSpec } from '../../call/index.js';
 import { parseInteger } from '../../formats/index.js';
 import { Errors } from '../../resp/index.js';
-import { type CommandSpec, type Elements, ONE_KEY } from '../../table/index.js';
+import { type CommandSpec, countCopy, type Elements, ONE_KEY, walk } from '../../table/index.js';
+import { keepsFew, namesOf, replyEach } from '../collections/many-elements.js';
 import { blockingListCommands } from './blocking.js';
 import { lposCommand } from './lpos.js';
 import { popCommands } from './pop.js';
@@ -52,9 +53,9 @@ const indexCommands: readonly CommandSpec[] = [
       const [start, stop] = [parseInteger(argv[2]), parseInteger(argv[3])];
       if (start === undefined || stop === undefined) return reply.error(Errors.notInteger);
       const list = call.elements(argv[1], LIST);
-      const found = list.slice(...between(list, start, stop));
-      reply.array(found.length);
-      for (const [, value] of found) reply.bulk(value);
+      const [from, to] = between(list, start, stop);
+      reply.array(to - from);
+      replyEach(call, list, to - from, walk(list, from, to), ([, value]) => reply.bulk(value));
     },
   },
   {
@@ -73,6 +74,10 @@ const indexCommands: readonly CommandSpec[] = [
       if (start === undefined || stop === undefined) return reply.error(Errors.notInteger);
       const list = call.elements(argv[1], LIST);
       const [from, to] = between(list, start, stop);
+      if (keepsFew(list, list.size - (to - from))) {
+        call.edit(argv[1], LIST, [], namesOf(list.slice(from, to)));
+        return reply.ok();
+      }
       const others = [...list.slice(0, from), ...list.slice(to, list.size)];
       const edits = others.map(([name]) => ({ name, to: null }));
       if (edits.length > 0) call.edit(argv[1], LIST, edits);
@@ -136,14 +141,14 @@ const indexCommands: readonly CommandSpec[] = [
       const count = parseInteger(argv[2]);
       if (count === undefined) return reply.error(Errors.notInteger);
       if (argv[2] === LEAST_INTEGER) return reply.error(Errors.outside(-MOST_REMOVED, MOST_REMOVED));
-      const same = [...call.elements(argv[1], LIST)].filter(([, value]) => value === argv[3]);
-      const found = count === 0 ? same : count > 0 ? same.slice(0, count) : same.slice(count);
-      if (found.length > 0)
-        call.edit(
-          argv[1],
-          LIST,
-          found.map(([name]) => ({ name, to: null })),
-        );
+      const list = call.elements(argv[1], LIST);
+      const found: { readonly name: string; readonly to: null }[] = [];
+      for (const [name, value] of walk(list, 0, list.size, count < 0)) {
+        if (value !== argv[3]) continue;
+        countCopy(list, name.length);
+        if (found.push({ name, to: null }) === Math.abs(count)) break;
+      }
+      if (found.length > 0) call.edit(argv[1], LIST, found);
       reply.integer(found.length);
     },
   },

@@ -1,7 +1,7 @@
 import { LIST } from '../../../storage/values/index.js';
 import { parseInt64 } from '../../formats/index.js';
 import { Errors } from '../../resp/index.js';
-import { type CommandSpec, ONE_KEY } from '../../table/index.js';
+import { type CommandSpec, ONE_KEY, walk } from '../../table/index.js';
 
 interface Options {
   /** The first match that counts, from the end when negative. */
@@ -12,6 +12,8 @@ interface Options {
   readonly most: number;
 }
 
+/** The memory of a position in the reply. */
+const INDEX_BYTES = 64;
 /** C's LONG_MAX. */
 const MOST = 2n ** 63n - 1n;
 
@@ -47,16 +49,20 @@ export const lposCommand: CommandSpec = {
     const options = parse(argv);
     if (typeof options === 'string') return reply.error(options);
     const { rank, count, most } = options;
-    const all = Array.from(call.elements(argv[1], LIST), ([, value], index) => ({ value, index }));
-    const looked = (rank < 0 ? all.reverse() : all).slice(0, most === 0 ? undefined : most);
-    const found = looked.filter(({ value }) => value === argv[2]).slice(Math.abs(rank) - 1);
-    if (count === undefined) {
-      if (found.length === 0) reply.null();
-      else reply.integer(found[0].index);
-      return;
+    const list = call.elements(argv[1], LIST);
+    const { size } = list;
+    const looks = most === 0 ? size : Math.min(most, size);
+    const found: number[] = [];
+    let looked = 0;
+    let passed = 0;
+    for (const [, value] of rank < 0 ? walk(list, size - looks, size, true) : walk(list, 0, looks)) {
+      looked++;
+      if (value !== argv[2] || ++passed < Math.abs(rank)) continue;
+      list.meter?.take(INDEX_BYTES);
+      if (found.push(rank < 0 ? size - looked : looked - 1) === (count ?? 1)) break;
     }
-    const told = count === 0 ? found : found.slice(0, count);
-    reply.array(told.length);
-    for (const { index } of told) reply.integer(index);
+    if (count === undefined) return found.length === 0 ? reply.null() : reply.integer(found[0]);
+    reply.array(found.length);
+    for (const index of found) reply.integer(index);
   },
 };

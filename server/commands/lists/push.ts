@@ -1,6 +1,6 @@
 import { LIST } from '../../../storage/values/index.js';
 import { Errors } from '../../resp/index.js';
-import { type Call, type CommandSpec, ONE_KEY } from '../../table/index.js';
+import { type Call, type CommandSpec, ONE_KEY, walk } from '../../table/index.js';
 
 export type End = 'first' | 'last';
 
@@ -55,14 +55,20 @@ export const pushCommands: readonly CommandSpec[] = [
       const [, key, word, pivot, to] = call.argv;
       const where = word.toLowerCase();
       if (where !== 'before' && where !== 'after') return call.reply.error(Errors.syntax);
-      const list = [...call.elements(key, LIST)];
-      if (list.length === 0) return call.reply.integer(0);
-      const found = list.findIndex(([, value]) => value === pivot);
-      if (found < 0) return call.reply.integer(-1);
+      const list = call.elements(key, LIST);
+      if (list.size === 0) return call.reply.integer(0);
+      let found = 0;
+      for (const [, value] of walk(list)) {
+        if (value === pivot) break;
+        found++;
+      }
+      if (found === list.size) return call.reply.integer(-1);
       const neighbour = where === 'after' ? found : found - 1;
-      const at = neighbour < 0 ? 'first' : { after: list[neighbour][0], before: list[neighbour + 1]?.[0] };
-      call.edit(key, LIST, [{ at, to }]);
-      call.reply.integer(list.length + 1);
+      const [after, before] = neighbour < 0 ? [] : list.slice(neighbour, neighbour + 2);
+      call.edit(key, LIST, [
+        { at: after === undefined ? 'first' : { after: after[0], before: before?.[0] }, to },
+      ]);
+      call.reply.integer(list.size + 1);
     },
   },
 ];

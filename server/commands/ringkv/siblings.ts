@@ -5,13 +5,11 @@ import {
   type KeyRecord,
   textOf,
   type Version,
-  type WriterTable,
   writerName,
   written,
 } from '../../../storage/values/index.js';
 import type { ServerCall, ServerCommandSpec } from '../../call/index.js';
 import { isLive } from '../../policies/index.js';
-import type { ReplyWriter } from '../../resp/index.js';
 import { ALL_KEYS, ONE_KEY } from '../../table/index.js';
 import { encodeToken } from './context-token.js';
 import { dotText, versionText } from './dots.js';
@@ -48,7 +46,7 @@ const siblings: ServerCommandSpec = {
     reply.array(versions.length);
     for (const version of versions) {
       reply.array(4);
-      writeValue(reply, isLive(version, now) ? version : undefined, writers);
+      writeValue(call, isLive(version, now) ? version : undefined);
       reply.bulk(dotText(version, writers));
       reply.bulk(writerName(writers.id(version.writer)));
       reply.integer(hlcToMs(version.hlc));
@@ -57,14 +55,15 @@ const siblings: ServerCommandSpec = {
 };
 
 /** Of a collection its elements: names and values in turn. */
-function writeValue(reply: ReplyWriter, version: Version | undefined, writers: WriterTable): void {
+function writeValue(call: ServerCall, version: Version | undefined): void {
+  const { reply, argv, server } = call;
   if (version === undefined || !isCollection(version.type))
     return reply.bulk(version === undefined ? null : textOf(version));
-  const { elements } = collectionOf(version, writers);
+  const elements = call.viewOf(argv[1], collectionOf(version, server.writers).elements);
   reply.array(elements.size * 2);
-  for (const [name, element] of elements) {
+  for (const [name, value] of elements) {
     reply.bulk(name);
-    reply.bulk(textOf(element));
+    reply.bulk(value);
   }
 }
 

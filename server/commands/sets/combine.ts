@@ -1,9 +1,23 @@
 import { SET } from '../../../storage/values/index.js';
 import { parseInt64 } from '../../formats/index.js';
 import { Errors } from '../../resp/index.js';
-import { ALL_KEYS, type Call, type CommandSpec, type Elements, NO_KEYS } from '../../table/index.js';
+import {
+  ALL_KEYS,
+  type Call,
+  type CommandSpec,
+  type Elements,
+  expectCopies,
+  NO_KEYS,
+  walk,
+} from '../../table/index.js';
+import { replyEach } from '../collections/many-elements.js';
 
-type Combine = (sets: readonly Elements[]) => readonly string[];
+type Combine = (sets: readonly Elements[]) => Iterable<string>;
+
+/** The memory of a member in a list or `Set`, beside its text. */
+const NAME_BYTES = 64;
+/** A union looks members up in its first so many sets with more members than this, and remembers those of all others. */
+const LOOKED_UP = { sets: 8, above: 10_000 };
 
 const COMBINE: readonly {
   readonly name: string;
@@ -21,20 +35,68 @@ const COMBINE: readonly {
     name: 'sunion',
     operation: 'union',
     complexity: 'O(N) for N members in all sets',
-    combine: (sets) => [...new Set(sets.flatMap((set) => [...set.names()]))],
+    combine: united,
   },
   {
     name: 'sdiff',
     operation: 'difference',
     complexity: 'O(N) for N members in all sets',
-    combine: ([first, ...rest]) =>
-      [...first.names()].filter((member) => !rest.some((set) => set.has(member))),
+    combine: ([first, ...rest]) => membersWhere(first, (member) => !rest.some((set) => set.has(member))),
   },
 ];
 
-function common(sets: readonly Elements[]): readonly string[] {
-  const [smallest] = sets.toSorted((a, b) => a.size - b.size);
-  return [...smallest.names()].filter((member) => sets.every((set) => set.has(member)));
+function* membersWhere(set: Elements, isWanted: (member: string) => boolean): Iterable<string> {
+  for (const [member] of walk(set)) if (isWanted(member)) yield member;
+}
+
+function common(sets: readonly Elements[]): Iterable<string> {
+  const [smallest, ...others] = sets.toSorted((a, b) => a.size - b.size);
+  return membersWhere(smallest, (member) => others.every((set) => set.has(member)));
+}
+
+function* united(sets: readonly Elements[]): Iterable<string> {
+  for (const set of sets) expectCopies(set, set.size);
+  const seen = new Set<string>();
+  const earlier: Elements[] = [];
+  for (const set of sets) {
+    const isLookedUp = set.size > LOOKED_UP.above && earlier.length < LOOKED_UP.sets;
+    for (const [member] of walk(set)) {
+      if (seen.has(member) || earlier.some((other) => other.has(member))) continue;
+      yield member;
+      if (isLookedUp) continue;
+      set.meter?.take(NAME_BYTES);
+      seen.add(member);
+    }
+    if (isLookedUp) earlier.push(set);
+  }
+}
+
+function answer(call: Call, combine: Combine, sets: readonly Elements[]): void {
+  const write = (member: string): void => call.reply.bulk(member);
+  const largest = sets.reduce((a, b) => (b.size > a.size ? b : a));
+  if (sets.length === 1) {
+    call.reply.set(largest.size);
+    return replyEach(call, largest, largest.size, walk(largest), ([member]) => write(member));
+  }
+  const members = Array.from(combine(sets), (member) => {
+    largest.meter?.take(NAME_BYTES + 2 * member.length);
+    return member;
+  });
+  call.reply.set(members.length);
+  members.forEach(write);
+}
+
+/** The members go into the new set as they are found. */
+function store(call: Call, key: string, members: Iterable<string>): void {
+  const rest = members[Symbol.iterator]();
+  let next = rest.next();
+  let count = 0;
+  function* elements(): Iterable<readonly [string, string]> {
+    for (; !next.done; next = rest.next(), count++) yield [next.value, ''];
+  }
+  if (next.done) call.remove(key);
+  else call.replace(key, SET, elements(), 0);
+  call.reply.integer(count);
 }
 
 function setsOf(call: Call, keys: readonly string[]): readonly Elements[] {
@@ -66,8 +128,9 @@ const sintercard: CommandSpec = {
       if (most === undefined || most < 0) return reply.error("ERR LIMIT can't be negative");
       limit = most;
     }
-    const found = common(setsOf(call, argv.slice(2, end))).length;
-    reply.integer(limit > 0 && limit < found ? limit : found);
+    let found = 0;
+    for (const _ of common(setsOf(call, argv.slice(2, end)))) if (++found === Number(limit)) break;
+    reply.integer(found);
   },
 };
 
@@ -84,11 +147,7 @@ export const combineCommands: readonly CommandSpec[] = [
       summary: `Computes the ${operation} of sets`,
       complexity,
       syntax: `${name.toUpperCase()} key [key ...]`,
-      run(call) {
-        const members = combine(setsOf(call, call.argv.slice(1)));
-        call.reply.set(members.length);
-        for (const member of members) call.reply.bulk(member);
-      },
+      run: (call) => answer(call, combine, setsOf(call, call.argv.slice(1))),
     },
     {
       name: `${name}store`,
@@ -102,16 +161,7 @@ export const combineCommands: readonly CommandSpec[] = [
       syntax: `${name.toUpperCase()}STORE destination key [key ...]`,
       run(call) {
         const [, to, ...keys] = call.argv;
-        const members = combine(setsOf(call, keys));
-        if (members.length === 0) call.remove(to);
-        else
-          call.replace(
-            to,
-            SET,
-            members.map((member) => [member, '']),
-            0,
-          );
-        call.reply.integer(members.length);
+        store(call, to, combine(setsOf(call, keys)));
       },
     },
   ]),

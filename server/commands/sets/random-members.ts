@@ -1,9 +1,20 @@
 import { SET } from '../../../storage/values/index.js';
 import { parseInt64 } from '../../formats/index.js';
 import { Errors } from '../../resp/index.js';
-import { type CommandSpec, ONE_KEY } from '../../table/index.js';
+import { type Call, type CommandSpec, type Elements, ONE_KEY, walk } from '../../table/index.js';
+import { keepsFew, namesOf, replyEach } from '../collections/many-elements.js';
 import { chosen, parseRandomCount } from '../collections/random-elements.js';
 import { removeMembers } from './members.js';
+
+/** Chooses the members that stay. */
+function popMost(call: Call, set: Elements, count: number): void {
+  const kept = new Set(namesOf(chosen(set, Math.max(0, set.size - count))));
+  call.reply.set(set.size - kept.size);
+  replyEach(call, set, set.size, walk(set), ([member]) => {
+    if (!kept.has(member)) call.reply.bulk(member);
+  });
+  call.edit(call.argv[1], SET, [], [...kept]);
+}
 
 /** SPOP, SRANDMEMBER. */
 export const randomMemberCommands: readonly CommandSpec[] = [
@@ -22,7 +33,9 @@ export const randomMemberCommands: readonly CommandSpec[] = [
       if (argv.length > 3) return reply.error(Errors.syntax);
       const count = argv.length === 3 ? parseInt64(argv[2]) : 1;
       if (count === undefined || count < 0) return reply.error('ERR value is out of range, must be positive');
-      const members = chosen(call.elements(argv[1], SET), Number(count)).map(([member]) => member);
+      const set = call.elements(argv[1], SET);
+      if (keepsFew(set, Math.min(Number(count), set.size))) return popMost(call, set, Number(count));
+      const members = chosen(set, Number(count)).map(([member]) => member);
       removeMembers(call, argv[1], members);
       if (argv.length === 2) return reply.bulk(members[0]);
       reply.set(members.length);

@@ -1,6 +1,7 @@
 import { SET } from '../../../storage/values/index.js';
-import { type CommandSpec, ONE_KEY } from '../../table/index.js';
+import { type CommandSpec, ONE_KEY, walk } from '../../table/index.js';
 import { elementScanRow } from '../collections/element-scan.js';
+import { replyEach } from '../collections/many-elements.js';
 import { combineCommands } from './combine.js';
 import { memberCommands } from './members.js';
 import { randomMemberCommands } from './random-members.js';
@@ -18,7 +19,7 @@ const smembers: CommandSpec = {
   run(call) {
     const set = call.elements(call.argv[1], SET);
     call.reply.set(set.size);
-    for (const member of set.names()) call.reply.bulk(member);
+    replyEach(call, set, set.size, walk(set), ([member]) => call.reply.bulk(member));
   },
 };
 

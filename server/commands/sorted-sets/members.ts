@@ -1,12 +1,14 @@
-import type { LargeElements, Ranked } from '../../../storage/values/index.js';
+import type { Ranked, ScoreTree } from '../../../storage/values/index.js';
 import { byScore, type Scored, strtod } from '../../formats/index.js';
-import type { Elements } from '../../table/index.js';
+import { copies, type Elements, inPortions } from '../../table/index.js';
 
 /** The members of a sorted set by their ranks, lowest score first. */
 export interface Members {
   readonly size: number;
   /** Those from one rank up to another. */
   slice(start: number, end: number): readonly Scored[];
+  /** The same with only a few of them in memory at a time. */
+  walk(start: number, end: number, isBackwards?: boolean): Iterable<Scored>;
   /** The first rank at which `fits` is true; it is so from there on. `size`: it never is. */
   rankWhere(fits: (one: Scored) => boolean): number;
   /** How many come before this one, which is among them. */
@@ -14,7 +16,7 @@ export interface Members {
 }
 
 export function membersIn(set: Elements): Members {
-  return set.large === undefined ? new FewMembers(set) : new ManyMembers(set.large);
+  return set.large === undefined ? new FewMembers(set) : new ManyMembers(set);
 }
 
 class FewMembers implements Members {
@@ -32,6 +34,10 @@ class FewMembers implements Members {
     return this.all.slice(start, end);
   }
 
+  walk(start: number, end: number, isBackwards = false): Iterable<Scored> {
+    return isBackwards ? this.slice(start, end).toReversed() : this.slice(start, end);
+  }
+
   rankWhere(fits: (one: Scored) => boolean): number {
     const at = this.all.findIndex(fits);
     return at < 0 ? this.size : at;
@@ -44,22 +50,33 @@ class FewMembers implements Members {
 
 /** Goes by the set's second tree. */
 class ManyMembers implements Members {
-  constructor(private readonly elements: LargeElements) {}
+  constructor(private readonly elements: Elements) {}
+
+  private get scores(): ScoreTree {
+    return this.elements.large!.scores;
+  }
 
   get size(): number {
     return this.elements.size;
   }
 
   slice(start: number, end: number): readonly Scored[] {
-    return this.elements.scores.slice(start, end).map(scored);
+    return copies(this.elements, Math.min(end, this.size) - start, this.walk(start, end));
+  }
+
+  walk(start: number, end: number, isBackwards = false): Iterable<Scored> {
+    const { scores } = this;
+    return inPortions(this.elements, start, end, isBackwards, (from, to) =>
+      scores.slice(from, to).map(scored),
+    );
   }
 
   rankWhere(fits: (one: Scored) => boolean): number {
-    return this.elements.scores.countUntil((one) => fits(scored(one)));
+    return this.scores.countUntil((one) => fits(scored(one)));
   }
 
   rankOf([name, score]: Scored): number {
-    return this.elements.scores.countBefore({ score, name });
+    return this.scores.countBefore({ score, name });
   }
 }
 

@@ -37,11 +37,16 @@ export function storeScored(call: Call, key: string, members: readonly Scored[])
 
 /** Members, with their scores in pairs of their own where the protocol is RESP3. */
 export function writeMembers(reply: ReplyWriter, members: readonly Scored[], withScores: boolean): void {
+  members.forEach(beginMembers(reply, members.length, withScores));
+}
+
+/** Writes what stands before so many members, and returns what writes one. */
+export function beginMembers(reply: ReplyWriter, count: number, withScores: boolean): (one: Scored) => void {
   const isNested = withScores && reply.resp === 3;
-  reply.array(withScores && !isNested ? members.length * 2 : members.length);
-  for (const [member, score] of members) {
+  reply.array(withScores && !isNested ? count * 2 : count);
+  return ([member, score]) => {
     if (isNested) reply.array(2);
     reply.bulk(member);
     if (withScores) reply.double(scoreText(score));
-  }
+  };
 }

@@ -1,10 +1,23 @@
 import { SET, SORTED_SET } from '../../../storage/values/index.js';
 import { byScore, parseInt64, parseScore, type Scored, strtod } from '../../formats/index.js';
 import { Errors } from '../../resp/index.js';
-import { type Call, type CommandSpec, NO_KEYS, ONE_KEY } from '../../table/index.js';
+import {
+  type Call,
+  type CommandSpec,
+  countCopy,
+  type Elements,
+  expectCopies,
+  NO_KEYS,
+  ONE_KEY,
+  walk,
+} from '../../table/index.js';
 import { storeScored, writeMembers } from './sorted-set.js';
 
-type Scores = ReadonlyMap<string, number>;
+/** A sorted set, or a set whose members all count 1. */
+interface Scores {
+  readonly set: Elements;
+  readonly scoreOf: (text: string) => number;
+}
 type Aggregate = (a: number, b: number) => number;
 type Way = 'union' | 'inter' | 'diff';
 
@@ -23,11 +36,12 @@ function orZero(score: number): number {
   return Number.isNaN(score) ? 0 : score;
 }
 
-/** A sorted set, or a set whose members all count 1. */
 function scoresOf(call: Call, key: string): Scores {
   const isSet = call.typeOf(key) === SET;
-  const elements = call.elements(key, isSet ? SET : SORTED_SET);
-  return new Map(Array.from(elements, ([member, text]) => [member, isSet ? 1 : strtod(text)!]));
+  return {
+    set: call.elements(key, isSet ? SET : SORTED_SET),
+    scoreOf: (text) => (isSet ? 1 : strtod(text)!),
+  };
 }
 
 interface Options {
@@ -66,23 +80,38 @@ function parseOptions(left: readonly string[], keys: number, way: Way, answer: A
   return { weights, aggregate, withScores, limit };
 }
 
-function combined(sets: readonly Scores[], way: Way, { weights, aggregate }: Options): Scored[] {
+/** In no order. Only a union keeps members in memory. */
+function* combined(sets: readonly Scores[], way: Way, { weights, aggregate }: Options): Iterable<Scored> {
   if (way === 'diff') {
     const [first, ...rest] = sets;
-    return [...first].filter(([member]) => !rest.some((set) => set.has(member))).sort(byScore);
+    for (const [member, text] of walk(first.set))
+      if (!rest.some(({ set }) => set.has(member))) yield [member, first.scoreOf(text)];
+    return;
   }
+  const weighed = sets.map(({ set, scoreOf }, i) => ({
+    set,
+    weigh: (text: string): number => (aggregate === count ? weights[i] : orZero(scoreOf(text) * weights[i])),
+  }));
   // Smallest first, since sums of floats depend on their order.
-  const weighed = sets.map((set, i) => ({ set, weight: weights[i] })).sort((a, b) => a.set.size - b.set.size);
+  const [smallest, ...others] = weighed.sort((a, b) => a.set.size - b.set.size);
+  if (way === 'inter') {
+    for (const [member, text] of walk(smallest.set)) {
+      if (!others.every(({ set }) => set.has(member))) continue;
+      const values = others.map(({ set, weigh }) => weigh(set.get(member)!));
+      yield [member, values.reduce((all, value) => aggregate(all, value), smallest.weigh(text))];
+    }
+    return;
+  }
+  for (const { set } of weighed) expectCopies(set, set.size);
   const found = new Map<string, number>();
-  for (const { set, weight } of weighed) {
-    for (const [member, score] of set) {
-      const value = aggregate === count ? weight : orZero(score * weight);
+  for (const { set, weigh } of weighed) {
+    for (const [member, text] of walk(set)) {
       const before = found.get(member);
-      found.set(member, before === undefined ? value : aggregate(before, value));
+      if (before === undefined) countCopy(set, member.length);
+      found.set(member, before === undefined ? weigh(text) : aggregate(before, weigh(text)));
     }
   }
-  const isWanted = ([member]: Scored): boolean => way === 'union' || sets.every((set) => set.has(member));
-  return [...found].filter(isWanted).sort(byScore);
+  yield* found;
 }
 
 type Answer = 'members' | 'count' | 'store';
@@ -98,10 +127,19 @@ function combine(call: Call, at: number, name: string, way: Way, answer: Answer)
   const sets = argv.slice(at + 1, end).map((key) => scoresOf(call, key));
   const options = parseOptions(argv.slice(end), Number(keys), way, answer);
   if (typeof options === 'string') return reply.error(options);
-  const members = combined(sets, way, options);
-  if (answer === 'store') return storeScored(call, argv[1], members);
-  if (answer === 'members') return writeMembers(reply, members, options.withScores);
-  reply.integer(options.limit > 0 ? Math.min(options.limit, members.length) : members.length);
+  const members: Scored[] = [];
+  const largest = sets.reduce((a, b) => (b.set.size > a.set.size ? b : a)).set;
+  let found = 0;
+  for (const one of combined(sets, way, options)) {
+    if (++found === options.limit) break;
+    if (answer === 'count') continue;
+    if (way !== 'union') countCopy(largest, one[0].length);
+    members.push(one);
+  }
+  if (answer === 'count') return reply.integer(found);
+  members.sort(byScore);
+  if (answer === 'store') storeScored(call, argv[1], members);
+  else writeMembers(reply, members, options.withScores);
 }
 
 const WAYS: readonly {

@@ -1,9 +1,11 @@
+import { SORTED_SET } from '../../../storage/values/index.js';
 import { parseInteger, type Scored } from '../../formats/index.js';
 import { Errors } from '../../resp/index.js';
 import { type Call, type CommandSpec, ONE_KEY } from '../../table/index.js';
-import type { Members } from './members.js';
+import { replyEach } from '../collections/many-elements.js';
+import { type Members, membersIn } from './members.js';
 import { type Choose, limited, parseRange, type RangeKind } from './ranges.js';
-import { membersOf, storeScored, writeMembers } from './sorted-set.js';
+import { beginMembers, membersOf, storeScored } from './sorted-set.js';
 
 /** What is fixed by the command's name; ZRANGE lets its options say it. */
 interface Fixed {
@@ -80,7 +82,12 @@ function rangeRow(
     run(call: Call) {
       const wanted = parse(call.argv, 2, fixed);
       if (typeof wanted === 'string') return call.reply.error(wanted);
-      writeMembers(call.reply, chosen(wanted, membersOf(call, call.argv[1])), wanted.withScores);
+      const { choose, offset, count, isReverse, withScores } = wanted;
+      const set = call.elements(call.argv[1], SORTED_SET);
+      const members = membersIn(set);
+      const [from, to] = limited(choose(members), offset, count, isReverse);
+      const write = beginMembers(call.reply, to - from, withScores);
+      replyEach(call, set, to - from, members.walk(from, to, isReverse), write);
     },
   };
 }

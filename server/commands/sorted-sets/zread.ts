@@ -2,6 +2,7 @@ import { SORTED_SET } from '../../../storage/values/index.js';
 import { scoreText } from '../../formats/index.js';
 import { Errors } from '../../resp/index.js';
 import { ahead, among, type Call, type CommandSpec, type Elements, ONE_KEY } from '../../table/index.js';
+import { keepsFew, namesOf } from '../collections/many-elements.js';
 import { membersIn } from './members.js';
 import { parseRange, type RangeKind } from './ranges.js';
 import { membersOf, removeScored, scoreOf } from './sorted-set.js';
@@ -99,10 +100,14 @@ function removeRangeRow(
     run(call) {
       const choose = parseRange(kind, call.argv[2], call.argv[3]);
       if (typeof choose === 'string') return call.reply.error(choose);
-      const members = membersOf(call, call.argv[1]);
-      const found = members.slice(...choose(members));
-      removeScored(call, call.argv[1], found);
-      call.reply.integer(found.length);
+      const [, key] = call.argv;
+      const set = call.elements(key, SORTED_SET);
+      const members = membersIn(set);
+      const [from, to] = choose(members);
+      if (keepsFew(set, to - from))
+        call.edit(key, SORTED_SET, [], namesOf(members.slice(0, from).concat(members.slice(to, set.size))));
+      else removeScored(call, key, members.slice(from, to));
+      call.reply.integer(to - from);
     },
   };
 }

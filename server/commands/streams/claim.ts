@@ -13,7 +13,7 @@ import {
   parseInterval,
   writeEntries,
 } from '../../streams/index.js';
-import { type Call, type CommandSpec, type Edit, ONE_KEY } from '../../table/index.js';
+import { type Call, type CommandSpec, countCopy, type Edit, ONE_KEY } from '../../table/index.js';
 import { seen } from './xreadgroup.js';
 
 function writeClaimed({ reply }: Call, entries: readonly Entry[], onlyIds: boolean): void {
@@ -159,9 +159,11 @@ function sweep(call: Call, group: ConsumerGroup, options: AutoClaimOptions): Swe
     if (tries-- === 0 || claimed.length + gone.length === count) return { edits, claimed, gone, next: id };
     const payload = group.stream.entry(id);
     if (payload === undefined) {
+      countCopy(group.stream.elements, id.length);
       gone.push(id);
       edits.push(group.done(id));
     } else if (idle === 0 || now - time >= idle) {
+      countCopy(group.stream.elements, payload.length);
       edits.push(
         group.delivery(id, { consumer: argv[3], time: now, count: onlyIds ? before : oneMore(before) }),
       );

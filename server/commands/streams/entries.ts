@@ -1,21 +1,18 @@
-import { encodeFacts, FACTS, FIRST_ID, STREAM } from '../../../storage/values/index.js';
+import { ENTRY, encodeFacts, FACTS, FIRST_ID, idIn, STREAM } from '../../../storage/values/index.js';
 import { parseInt64 } from '../../formats/index.js';
 import { Errors } from '../../resp/index.js';
-import {
-  editStream,
-  INVALID_ID,
-  parseId,
-  parseInterval,
-  streamOf,
-  writeEntries,
-} from '../../streams/index.js';
-import { type Call, type CommandSpec, ONE_KEY } from '../../table/index.js';
-import { parseTrimOptions, trimmed, trimming } from './trim.js';
+import { editStream, INVALID_ID, parseId, parseInterval, streamOf, writeEntry } from '../../streams/index.js';
+import { among, type Call, type CommandSpec, ONE_KEY } from '../../table/index.js';
+import { replyEach } from '../collections/many-elements.js';
+import { cutCount, parseTrimOptions, trimmed, trimming } from './trim.js';
 
 /** Removes those of the entries that are there, and says how many they were. */
 function remove(call: Call, key: string, ids: readonly string[]): void {
   const stream = streamOf(call, key);
-  const found = [...new Set(ids)].filter((id) => stream.entry(id) !== undefined);
+  const found = among(
+    stream.elements,
+    ids.map((id) => ENTRY + id),
+  ).map(idIn);
   if (found.length > 0) call.edit(key, STREAM, stream.deletion(found));
   call.reply.integer(found.length);
 }
@@ -35,7 +32,11 @@ function range(call: Call, isBackwards: boolean): void {
   const stream = streamOf(call, argv[1]);
   if (!stream.exists) return reply.array(0);
   if (count === 0) return reply.nullArray();
-  writeEntries(reply, stream.between(interval.from, interval.to, count, isBackwards));
+  const [from, to] = stream.placesBetween(interval.from, interval.to, count, isBackwards);
+  reply.array(to - from);
+  replyEach(call, stream.elements, to - from, stream.walk(from, to, isBackwards), (entry) =>
+    writeEntry(reply, entry),
+  );
 }
 
 interface SetIdOptions {
@@ -159,6 +160,11 @@ export const entryCommands: readonly CommandSpec[] = [
       const options = parseTrimOptions(argv, false);
       if (typeof options === 'string') return reply.error(options);
       const stream = streamOf(call, argv[1]);
+      const cut = cutCount(options.trim, stream);
+      if (cut > 0) {
+        call.edit(argv[1], STREAM, [stream.trimmedBy(cut)], stream.namesWithout(cut));
+        return reply.integer(cut);
+      }
       const gone = trimmed(options.trim, stream);
       if (gone.length > 0) editStream(call, argv[1], stream, trimming(options.trim, stream, gone));
       reply.integer(gone.length);

@@ -12,7 +12,7 @@ import {
   parseId,
   parseInterval,
 } from '../../streams/index.js';
-import { type Call, type CommandSpec, ONE_KEY } from '../../table/index.js';
+import { type Call, type CommandSpec, countCopy, ONE_KEY } from '../../table/index.js';
 
 function summary({ reply }: Call, group: ConsumerGroup): void {
   let count = 0;
@@ -65,7 +65,9 @@ function xpending(call: Call): void {
     for (const one of group.pendingFrom(interval.from)) {
       if (one.id > interval.to || found.length >= count) break;
       const isOther = consumer !== undefined && one.consumer !== consumer;
-      if (!isOther && (least === 0 || now - one.time >= least)) found.push(one);
+      if (isOther || (least !== 0 && now - one.time < least)) continue;
+      countCopy(group.stream.elements, one.id.length);
+      found.push(one);
     }
   reply.array(found.length);
   for (const one of found) {
@@ -83,7 +85,7 @@ function xack(call: Call): void {
   if (group === undefined) return call.reply.integer(0);
   const ids = texts.map((text) => parseId(text));
   if (ids.includes(undefined)) return call.reply.error(INVALID_ID);
-  const done = [...new Set(ids as string[])].filter((id) => group.pending(id) !== undefined);
+  const done = group.pendingAmong(ids as string[]);
   editStream(
     call,
     key,

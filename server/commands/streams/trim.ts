@@ -8,7 +8,8 @@ import {
   parseOpenId,
   type Stream,
 } from '../../streams/index.js';
-import type { Edit } from '../../table/index.js';
+import { countCopy, type Edit } from '../../table/index.js';
+import { keepsFew } from '../collections/many-elements.js';
 import { forgetting, isAwaited, parseReferences, type References } from './references.js';
 
 /** Redis removes whole nodes of its tree with `~`, which hold this many entries by default. */
@@ -146,6 +147,13 @@ function countOf(
   return limit === 0 || touched <= limit ? goes : limit - (limit % BLOCK);
 }
 
+/** How many entries go, `added` among them, where it is cheaper to name what stays; otherwise 0. */
+export function cutCount(trim: Trim | undefined, stream: Stream, added?: string): number {
+  if (trim?.references !== 'keepref') return 0;
+  const count = countOf(trim, stream, added);
+  return keepsFew(stream.elements, count) ? count : 0;
+}
+
 /** The ids of the entries that go, `added` among them if it does not even stay itself. */
 export function trimmed(trim: Trim | undefined, stream: Stream, added?: string): readonly string[] {
   if (trim === undefined) return [];
@@ -164,11 +172,12 @@ export function trimmed(trim: Trim | undefined, stream: Stream, added?: string):
 /** The first that no group waits for; those behind them go instead of what has to stay. */
 function acknowledged({ minId }: Trim, stream: Stream, count: number): readonly string[] {
   const found: string[] = [];
-  for (let at = 0; at < stream.length && found.length < count; at += BLOCK)
-    for (const [id] of stream.slice(at, at + BLOCK)) {
-      if (found.length === count || (minId !== undefined && id >= minId)) return found;
-      if (!isAwaited(stream, id)) found.push(id);
-    }
+  for (const [id] of stream.walk(0, stream.length)) {
+    if (found.length === count || (minId !== undefined && id >= minId)) return found;
+    if (isAwaited(stream, id)) continue;
+    countCopy(stream.elements, id.length);
+    found.push(id);
+  }
   return found;
 }
 

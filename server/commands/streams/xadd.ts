@@ -1,5 +1,5 @@
 import { createHash } from 'node:crypto';
-import { ENTRY, encodeEntry, FIRST_ID, ID_BYTES, LAST_ID } from '../../../storage/values/index.js';
+import { ENTRY, encodeEntry, FIRST_ID, ID_BYTES, LAST_ID, STREAM } from '../../../storage/values/index.js';
 import { hasPeers, type ServerCall, type ServerCommandSpec } from '../../call/index.js';
 import { Errors } from '../../resp/index.js';
 import {
@@ -16,7 +16,7 @@ import {
 } from '../../streams/index.js';
 import { ONE_KEY } from '../../table/index.js';
 import { TOO_LONG } from '../strings/limits.js';
-import { parseTrimOptions, trimmed, trimming } from './trim.js';
+import { cutCount, parseTrimOptions, trimmed, trimming } from './trim.js';
 
 const EXHAUSTED = 'ERR The stream has exhausted the last possible ID, unable to add more items';
 const TOO_SMALL = 'ERR The ID specified in XADD is equal or smaller than the target stream top item';
@@ -96,6 +96,17 @@ export const xaddCommand: ServerCommandSpec = {
     if (id === undefined || id <= stream.lastId) return reply.error(TOO_SMALL);
     const payload = encodeEntry(texts);
     if (payload === undefined) return reply.error(TOO_LONG);
+    const cut = origin === undefined ? cutCount(options.trim, stream, id) : 0;
+    if (cut > 0) {
+      const added = cut > stream.length ? [] : [{ name: ENTRY + id, to: payload }];
+      call.edit(
+        key,
+        STREAM,
+        [...added, stream.trimmedBy(cut, id)],
+        stream.namesWithout(Math.min(cut, stream.length)),
+      );
+      return reply.bulk(idText(id));
+    }
     const gone = trimmed(options.trim, stream, id);
     // An entry that goes at once was never there, but for the facts.
     const edits =

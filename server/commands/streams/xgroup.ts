@@ -13,7 +13,7 @@ import {
   parseId,
   streamOf,
 } from '../../streams/index.js';
-import type { Call, CommandSpec, KeyPositions } from '../../table/index.js';
+import { type Call, type CommandSpec, countCopy, type KeyPositions } from '../../table/index.js';
 import { container, helpRow, otherArguments } from '../container.js';
 
 const NO_KEY =
@@ -94,12 +94,14 @@ const createConsumer = withGroup((call, key, group) => {
 
 const deleteConsumer = withGroup((call, key, group) => {
   const [, , , , name] = call.argv;
-  const own = [...group.pendingFrom(FIRST_ID)].filter(({ consumer }) => consumer === name);
+  const own: string[] = [];
+  for (const { id, consumer } of group.pendingFrom(FIRST_ID)) {
+    if (consumer !== name) continue;
+    countCopy(group.stream.elements, id.length);
+    own.push(id);
+  }
   if (group.consumer(name) !== undefined)
-    editStream(call, key, group.stream, [
-      group.withoutConsumer(name),
-      ...own.map(({ id }) => group.done(id)),
-    ]);
+    editStream(call, key, group.stream, [group.withoutConsumer(name), ...own.map((id) => group.done(id))]);
   call.reply.integer(own.length);
 });
 

@@ -16,7 +16,7 @@ import {
   writeEntries,
   writeEntry,
 } from '../../streams/index.js';
-import type { CommandSpec, KeyPositions } from '../../table/index.js';
+import { type CommandSpec, countCopy, type KeyPositions } from '../../table/index.js';
 import { container, helpRow, otherArguments } from '../container.js';
 
 const SECOND: KeyPositions = { first: 2, last: 2, step: 1 };
@@ -75,8 +75,23 @@ function writeDeliveries(reply: ReplyWriter, deliveries: readonly Pending[], wit
   }
 }
 
+/** How many deliveries there are, and those that are shown. */
+interface Tally {
+  count: number;
+  readonly first: Pending[];
+}
+
 function writeFullGroup(reply: ReplyWriter, group: ConsumerGroup, most: number): void {
-  const pending = [...group.pendingFrom(FIRST_ID)];
+  const all: Tally = { count: 0, first: [] };
+  const byConsumer = new Map<string | undefined, Tally>();
+  for (const one of group.pendingFrom(FIRST_ID)) {
+    if (!byConsumer.has(one.consumer)) byConsumer.set(one.consumer, { count: 0, first: [] });
+    for (const tally of [all, byConsumer.get(one.consumer)!]) {
+      if (tally.count++ >= most) continue;
+      countCopy(group.stream.elements, one.id.length);
+      tally.first.push(one);
+    }
+  }
   reply.map(8);
   reply.bulk('name');
   reply.bulk(group.name);
@@ -84,16 +99,16 @@ function writeFullGroup(reply: ReplyWriter, group: ConsumerGroup, most: number):
   reply.bulk(idText(group.state.lastId));
   writeLag(reply, group);
   reply.bulk('pel-count');
-  reply.integer(pending.length);
+  reply.integer(all.count);
   reply.bulk('nacked-count');
-  reply.integer(pending.filter(({ consumer }) => consumer === undefined).length);
+  reply.integer(byConsumer.get(undefined)?.count ?? 0);
   reply.bulk('pending');
-  writeDeliveries(reply, pending.slice(0, most), true);
+  writeDeliveries(reply, all.first, true);
   const { consumers } = group;
   reply.bulk('consumers');
   reply.array(consumers.length);
   for (const { name, seen, active } of consumers) {
-    const own = pending.filter(({ consumer }) => consumer === name);
+    const own = byConsumer.get(name);
     reply.map(5);
     reply.bulk('name');
     reply.bulk(name);
@@ -102,9 +117,9 @@ function writeFullGroup(reply: ReplyWriter, group: ConsumerGroup, most: number):
     reply.bulk('active-time');
     reply.integer(active);
     reply.bulk('pel-count');
-    reply.integer(own.length);
+    reply.integer(own?.count ?? 0);
     reply.bulk('pending');
-    writeDeliveries(reply, own.slice(0, most), false);
+    writeDeliveries(reply, own?.first ?? [], false);
   }
 }
 

@@ -15,8 +15,9 @@ import {
   writeEntry,
   writeIdAndTexts,
 } from '../../streams/index.js';
-import type { Call, Edit } from '../../table/index.js';
+import { type Call, countCopy, type Edit } from '../../table/index.js';
 import { nullArray, readingRow } from '../collections/blocking.js';
+import { leading } from '../collections/many-elements.js';
 import { parseRead, type ReadRequest, streamKeys } from './read-request.js';
 import { type Found, writeStreams } from './xread.js';
 
@@ -50,8 +51,11 @@ function hasClaimable(call: Call, key: string, name: string, claim: number): boo
 /** Deliveries that have waited for so long, those first that have waited longest. */
 function waiting(call: Call, group: ConsumerGroup, { claim, count }: ReadRequest): readonly Pending[] {
   if (claim === undefined) return [];
-  const found = [...group.pendingFrom(FIRST_ID)].filter((one) => isClaimable(call, group, one, claim));
-  return found.sort((a, b) => a.time - b.time).slice(0, count);
+  function* claimable(idleMs: number): Iterable<Pending> {
+    for (const one of group.pendingFrom(FIRST_ID)) if (isClaimable(call, group, one, idleMs)) yield one;
+  }
+  const keep = ({ id }: Pending): void => countCopy(group.stream.elements, group.stream.entry(id)!.length);
+  return leading(claimable(claim), count, (a, b) => a.time - b.time, keep);
 }
 
 /** `>`: entries that nobody of the group has got, behind those that are claimed. */
@@ -107,6 +111,7 @@ function takeAgain(after: string): Take {
       if (found.length >= count) break;
       if (one.consumer !== consumer) continue;
       const payload = stream.entry(one.id);
+      countCopy(stream.elements, payload?.length ?? 0);
       found.push([one.id, payload]);
       if (payload !== undefined)
         edits.push(group.delivery(one.id, { consumer, time: now, count: oneMore(one.count) }));

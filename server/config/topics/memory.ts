@@ -13,13 +13,19 @@ export const MEMORY = {
   'cache-size': row(
     memory(MB, 64 * GB),
     '128mb',
-    'Cache of decoded records, capped below half of the heap. Up to an eighth of it is a filter that saves disk reads for new keys. One collection may take half of it, and at least 64 MB unless you set less than 128 MB.',
+    'Cache of decoded records, capped below half of the heap. Up to an eighth of it is a filter that saves disk reads for new keys.',
     mutableBytes,
   ),
   'row-cache-size': row(
     memoryOrAuto(0, 64 * GB),
     'auto',
     'Cache of short records that do not fit into `cache-size`, in their disk format. Each takes 55 bytes more than its key and value. auto = an eighth of `memory-limit` above 1 GB.',
+    mutableBytes,
+  ),
+  'max-command-memory': row(
+    memoryOrAuto(MB, 64 * GB),
+    'auto',
+    'Memory that one command, script or transaction may need for elements of collections; beyond it, it is refused. auto = two thirds of `memory-limit` above 256 MB, as far as the heap allows, and at least 128 MB.',
     mutableBytes,
   ),
   'hot-key-cache-ms': row(

@@ -2,11 +2,19 @@ import type { AwaitedKey, Visit } from '../../../cluster/blocking/index.js';
 import type { Operation } from '../../../cluster/replication/index.js';
 import { slotOf } from '../../../cluster/ring/index.js';
 import type { PeerId } from '../../../cluster/rpc/index.js';
-import { available, isForGroup, rowOf, STREAM, TOMBSTONE } from '../../../storage/values/index.js';
+import {
+  available,
+  isForGroup,
+  rowOf,
+  STREAM,
+  TOMBSTONE,
+  UnreadablePage,
+} from '../../../storage/values/index.js';
 import type { Awaited } from '../../call/index.js';
 import { encodeCommand } from '../call-codec.js';
 import { type CallOwner, CommandCall } from '../command-call.js';
 import type { ExecHost } from '../exec-host.js';
+import { withPagesExplained } from '../working-set.js';
 
 /** The answer to a client that has to wait: no reply begins so. What follows is its ticket. */
 export const WAITS = '@';
@@ -40,6 +48,17 @@ export class BlockingAttempt extends CommandCall {
   }
 
   override run(operation: Operation | null): void {
+    try {
+      this.takeOrWait(operation);
+    } catch (error) {
+      if (!(error instanceof UnreadablePage) || operation?.wrote) throw error;
+      this.queues.leave({ peer: this.peer, id: this.visit.id });
+      this.reply.take();
+      this.reply.error((withPagesExplained(error) as Error).message);
+    }
+  }
+
+  private takeOrWait(operation: Operation | null): void {
     // Who arrives may change the key without taking anything: the first `XREADGROUP` of a consumer makes that one.
     this.operation = operation;
     const { visit, awaited, queues, peer } = this;

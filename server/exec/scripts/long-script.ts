@@ -112,17 +112,21 @@ class LongScriptRun implements LongScript {
     for (let tries = 0; tries < MOST_TRIES; ) {
       if (long.isBusy) tries++;
       const run = new OptimisticRun(first);
-      await run.fetch(run.declared);
-      if (run.hasWatchedChange) return null;
-      const replies: ReplyBytes[] = [];
-      for (const command of first.withKeys) replies.push(await this.runCommand(run, command));
-      this.endIfKilled();
-      const outcome = run.hasExpiredFields ? null : await this.apply(run);
-      if (outcome === null) continue;
-      if (typeof outcome === 'string') return outcome;
-      run.countCalls();
-      this.reports = run.reports;
-      return replies;
+      try {
+        await run.fetch(run.declared);
+        if (run.hasWatchedChange) return null;
+        const replies: ReplyBytes[] = [];
+        for (const command of first.withKeys) replies.push(await this.runCommand(run, command));
+        this.endIfKilled();
+        const outcome = run.hasExpiredFields ? null : await this.apply(run);
+        if (outcome === null) continue;
+        if (typeof outcome === 'string') return outcome;
+        run.countCalls();
+        this.reports = run.reports;
+        return replies;
+      } finally {
+        run.release();
+      }
     }
     throw new RunAborted(SPOILED);
   }

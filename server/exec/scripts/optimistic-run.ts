@@ -41,6 +41,7 @@ export class OptimisticRun extends DryRun {
   /** When the first field expires that it has found, Unix ms: a watch does not notice that. */
   private fieldsLastUntil = Number.POSITIVE_INFINITY;
   private bytes = 0;
+  private readonly releases: (() => void)[] = [];
   override readonly draftReads = { add: (place: number): void => this.remember(place) };
   /** By place: the draft that a tracking client has read last. */
   private readonly draftsRead = new Map<number, KeyRecord | null>();
@@ -75,11 +76,17 @@ export class OptimisticRun extends DryRun {
       if (this.has(refs[i])) continue;
       this.keep([key]);
       this.add(this.physical[db], key, record);
+      this.releases.push(this.executor.coordinator.hold(record));
       this.reads.push({ db, key, state: fingerprint(record, this.now, writers) });
       const elements = visibleCollection(record, this.now, writers)?.collection.elements;
       if (elements !== undefined)
         this.fieldsLastUntil = Math.min(this.fieldsLastUntil, firstExpiry(elements));
     }
+  }
+
+  /** Until then the pages of the collections that it has read stay on the disk. */
+  release(): void {
+    for (const release of this.releases.splice(0)) release();
   }
 
   /** Whether its keys hold what they held when it read them. Then there was a moment at which all did. */

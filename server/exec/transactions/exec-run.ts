@@ -17,6 +17,7 @@ import { objectionToOlder, travelling } from '../scripts/script-caller.js';
 import { endOfScript, runScript, TOO_LONG } from '../scripts/script-run.js';
 import { guessedReport } from '../scripts/script-trace.js';
 import { Step, type StepInput } from '../step.js';
+import { WorkingSet } from '../working-set.js';
 import { Trial } from './trial.js';
 
 /** After so many runs that lacked something the next keys are guessed. Most scripts lack a key or two. */
@@ -211,6 +212,8 @@ export class ExecRun extends Step implements Routable {
   /** Writes at once only where no command can be refused, or a trial has shown that none is. */
   private runWhole(): ExecOutcome | NotAtHand {
     const { queued } = this.input;
+    const { server } = this.executor;
+    this.workingSet.clear();
     if (this.isTrial) return this.runTrial(this.trial ?? new Trial());
     const mayBeRefused = queued.some(({ row }) => row.mayBeRefused);
     // A draft runs as often as the register asks. So it leaves out what has no keys: that may not be done twice.
@@ -218,6 +221,7 @@ export class ExecRun extends Step implements Routable {
       return this.runAsDraft(() => this.withKeys.map((command) => this.replyTo(command)));
     // A piece of a long EXEC has been tried already.
     const outcome = mayBeRefused && this.hold === undefined ? this.runTrial(new Trial()) : NO_REPLIES;
+    this.workingSet = new WorkingSet(server, false);
     if (outcome === NO_REPLIES) this.runAll();
     return outcome;
   }
@@ -236,6 +240,8 @@ export class ExecRun extends Step implements Routable {
     const operation = this.operation!;
     const { stats } = this.executor.server;
     const { hits, misses } = stats;
+    trial.workingSet ??= this.workingSet;
+    this.workingSet = trial.workingSet;
     const outcome = this.runAsDraft(() => {
       trial.show(operation);
       for (const command of this.input.queued) {

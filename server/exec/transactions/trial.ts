@@ -1,11 +1,14 @@
 import type { Operation } from '../../../cluster/replication/index.js';
 import type { KeyRecord } from '../../../storage/values/index.js';
+import type { WorkingSet } from '../working-set.js';
 
 /**
  * The records of a transaction that is tried before it runs, to see whether RingKV would refuse one of its commands. Transactions that cannot be one
  * draft need that: those that run in pieces, and those with commands without keys, which act at once and see what came before them.
  */
 export class Trial {
+  /** Of all its pieces together. */
+  workingSet: WorkingSet | undefined;
   /** By stored database and key. */
   private readonly records = new Map<number, Map<string, KeyRecord | null>>();
   private readonly flushed = new Set<number>();

@@ -1,7 +1,13 @@
 import { type Operation, RequestKeys, type Route } from '../../../cluster/replication/index.js';
 import { DEFAULT, type Level, slotOf } from '../../../cluster/ring/index.js';
 import { ofRead } from '../../../cluster/rpc/index.js';
-import { type KeyRecord, visible, type WriterTable, written } from '../../../storage/values/index.js';
+import {
+  type KeyRecord,
+  UnreadablePage,
+  visible,
+  type WriterTable,
+  written,
+} from '../../../storage/values/index.js';
 import { hasPeers } from '../../call/index.js';
 import type { KeyRef } from '../../table/index.js';
 import { decodeOutcome, encodeWatch, GARBLED, type RemoteSettings } from '../call-codec.js';
@@ -16,7 +22,13 @@ export function fingerprint(record: KeyRecord | null, now: number, writers: Writ
     .join();
   // A transaction has looked at a key that was not there: none of Redis's changes.
   if (dots === '') return '';
-  return (visible(record, now, writers) === undefined ? GONE : ALIVE) + dots;
+  try {
+    return (visible(record, now, writers) === undefined ? GONE : ALIVE) + dots;
+  } catch (error) {
+    // The command that reads the page will tell of it.
+    if (error instanceof UnreadablePage) return ALIVE + dots;
+    throw error;
+  }
 }
 
 const ALIVE = '+';

@@ -1,6 +1,7 @@
 import type { Version } from '../key-record.js';
 import { liesByName, type VersionType } from '../version-type.js';
 import { type ElementMap, inNameOrder } from './collection.js';
+import { LARGE } from './collection-version.js';
 import { LargeElements } from './large-elements.js';
 
 /** Elements that are being changed; those of before stay as they are. */
@@ -56,4 +57,19 @@ export function changed(before: ElementMap, change: (draft: Draft) => void): Ele
 /** In the order that a collection of the type has. */
 export function ordered(elements: ElementMap, type: VersionType): ElementMap {
   return liesByName(type) && !(elements instanceof LargeElements) ? inNameOrder(elements) : elements;
+}
+
+/** Of elements with the same name the last counts. Many go straight into a tree, so that they are in memory once. */
+export function gathered(elements: Iterator<readonly [string, Version]>, type: VersionType): ElementMap {
+  const first = new Map<string, Version>();
+  while (first.size <= LARGE.above) {
+    const next = elements.next();
+    if (next.done) return ordered(first, type);
+    first.set(...next.value);
+  }
+  function* all(): Iterable<readonly [string, Version]> {
+    yield* first;
+    yield* { [Symbol.iterator]: () => elements };
+  }
+  return LargeElements.of(all(), liesByName(type));
 }

@@ -66,9 +66,11 @@ export class LargeElements implements ElementMap {
     private origin?: LargeElements,
   ) {}
 
+  /** Of elements with the same name the last counts. */
   static of(elements: Iterable<readonly [string, Version]>, areByName: boolean): LargeElements {
     const all = Array.from(elements, ([name, version]) => elementOf(name, areByName, version));
-    return LargeElements.inOrder(all.sort(byPlace), areByName);
+    const distinct = all.sort(byPlace).filter(({ name }, i) => name !== all[i + 1]?.name);
+    return LargeElements.inOrder(distinct, areByName);
   }
 
   static inOrder(elements: readonly Element[], areByName: boolean): LargeElements {
@@ -186,6 +188,16 @@ export class LargeElements implements ElementMap {
       void differences.push({ name: (element ?? before!).name, element });
     this.tree.compareWith(later.tree, isSame, visit, visitNode);
     return differences;
+  }
+
+  /** These elements alone, which are there, with their dots. They get a new body. */
+  only(names: readonly string[]): LargeElements {
+    const places = names.map((name) => this.placeOf(name)).sort(byPlace);
+    const kept = places.map((place, at) => {
+      if (at % AT_ONCE === 0 && this.home !== undefined) this.tree.fetch(places.slice(at, at + AT_ONCE));
+      return this.tree.get(place)!;
+    });
+    return LargeElements.inOrder(kept, this.areByName);
   }
 
   without(name: string): LargeElements {

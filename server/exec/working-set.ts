@@ -1,0 +1,102 @@
+import { ELEMENT_OVERHEAD, type LargeElements, UnreadablePage } from '../../storage/values/index.js';
+import { quoted, type ServerContext } from '../call/index.js';
+import { commandBytes } from '../config/index.js';
+import { Refusal } from '../resp/index.js';
+import type { Edit, Meter } from '../table/index.js';
+
+/** `max-command-memory` is never less. */
+const ALWAYS_BYTES = 1 << 20;
+
+/**
+ * Counts the memory that a command, script or transaction needs for elements of collections: those that it has copied out of pages, and those that it
+ * has written. The page cache can take neither back. At `max-command-memory` it throws a `Refusal`.
+ */
+export class WorkingSet {
+  private read = 0;
+  private written = 0;
+  private writtenByKey: Map<string, number> | undefined;
+
+  constructor(
+    private readonly server: ServerContext,
+    /** False: a trial has found room, and other parts of the transaction may be applied already. */
+    private readonly refuses = true,
+  ) {}
+
+  clear(): void {
+    this.read = 0;
+    this.written = 0;
+    this.writtenByKey = undefined;
+  }
+
+  /** A command of a script has ended: its reply is in Lua's memory, which has its own bound. */
+  releaseReads(): void {
+    this.read = 0;
+  }
+
+  meterOf(key: string): Meter {
+    return {
+      expect: (bytes) => this.expect(key, bytes),
+      take: (bytes) => {
+        this.expect(key, bytes);
+        this.read += bytes;
+      },
+    };
+  }
+
+  expect(key: string, bytes: number): void {
+    const needed = Math.ceil(this.read + this.written + bytes);
+    if (needed <= ALWAYS_BYTES || !this.refuses) return;
+    const most = commandBytes(this.server.settings.values);
+    if (needed <= most) return;
+    throw new Refusal(
+      `ERR this needs at least ${needed} bytes of memory with the elements of ${quoted(key)}, and max-command-memory is ${most}: read, write or remove them in smaller steps`,
+    );
+  }
+
+  /** Counts the new elements, and the pages that are copied for a change. However often a key changes, it counts with no more than it holds. */
+  edit(key: string, large: LargeElements | undefined, edits: readonly Edit[]): void {
+    const overhead = large === undefined && edits.length === 1 ? 0 : ELEMENT_OVERHEAD;
+    let added = 0;
+    for (const edit of edits)
+      if (typeof edit.to === 'string')
+        added += overhead + edit.to.length + ('name' in edit ? edit.name.length : 0);
+    const before = this.writtenByKey?.get(key) ?? 0;
+    const old = large === undefined ? 0 : Math.min(before + pagesOf(large, edits), memoryOfAll(large));
+    this.wrote(key, old + added);
+  }
+
+  /** All that was written of the key takes so much. */
+  wrote(key: string, bytes: number): void {
+    this.writtenByKey ??= new Map();
+    const more = bytes - (this.writtenByKey.get(key) ?? 0);
+    this.expect(key, more);
+    this.written += more;
+    this.writtenByKey.set(key, bytes);
+  }
+}
+
+export function memoryOfAll({ bytes, size }: LargeElements): number {
+  return bytes + size * ELEMENT_OVERHEAD;
+}
+
+/** The memory of the saved leaves in which the edits lie. It reads no leaf. */
+function pagesOf(large: LargeElements, edits: readonly Edit[]): number {
+  if (large.home === undefined) return 0;
+  const pages = new Set<number>();
+  let bytes = 0;
+  for (const edit of edits) {
+    if (!('name' in edit)) continue;
+    const { home, page, weight, size } = large.tree.nodeFor(large.placeOf(edit.name), 0);
+    if (home === undefined || pages.has(page)) continue;
+    pages.add(page);
+    bytes += weight + size * ELEMENT_OVERHEAD;
+  }
+  return bytes;
+}
+
+/** What a client is told where a page of a collection cannot be read. Any other error stays as it is. */
+export function withPagesExplained(error: unknown): unknown {
+  if (!(error instanceof UnreadablePage)) return error;
+  const why = error.isDamage ? 'is damaged or gone' : 'could not be read';
+  return new Refusal(`ERR a part of the stored value of this key ${why} (${error.message})`);
+}
