@@ -3,27 +3,39 @@ import {
   available,
   type CollectionType,
   type ElementMap,
+  type KeyRecord,
   rowOf,
   STREAM,
   visibleCollection,
+  type WriterTable,
 } from '../../storage/values/index.js';
 import type { ChangeFeed } from '../change-feed/index.js';
 import type { Clock } from '../environment.js';
 import type { NodePart } from '../node-part.js';
+import { ifReadable } from '../replication/index.js';
 import type { Topology } from '../ring/index.js';
 import { type FrameReader, Message, type PeerId, SELF, type Transport } from '../rpc/index.js';
 import type { Turn } from '../turn.js';
 import { BlockedClients } from './blocked-clients.js';
-import { WaitQueues } from './wait-queues.js';
+import { type Stock, WaitQueues } from './wait-queues.js';
 
 /** Instead of a client's number: all of them. */
 const ALL = 0;
 
 const NOTHING: ElementMap = new Map();
+const UNREAD: Stock = { type: null, count: 0 };
 
+/** Where a page cannot be read, or is freed by now, a client is called: its own command finds out what there is. */
 function availableIn(elements: ElementMap): (of: string) => number {
   const parts = { row: rowOf(elements), textOf: (name: string) => elements.get(name)?.payload };
-  return (of) => available(parts, of);
+  return (of) => ifReadable(() => available(parts, of)) ?? 1;
+}
+
+function stockOf(record: KeyRecord | null, now: number, writers: WriterTable): Stock {
+  const shown = visibleCollection(record, now, writers);
+  const type = (shown?.newest.type ?? null) as CollectionType | null;
+  const elements = shown?.collection.elements ?? NOTHING;
+  return { type, count: elements.size, available: availableIn(type === STREAM ? elements : NOTHING) };
 }
 
 /** The parts of a node that it stands on. */
@@ -58,13 +70,8 @@ export class Blocking implements NodePart {
       (resume) => regrouping.delays(resume),
     );
     this.queues = new WaitQueues({
-      stockOf: (record) => {
-        const shown = visibleCollection(record, clock.now(), store.writers);
-        const type = (shown?.newest.type ?? null) as CollectionType | null;
-        const elements = shown?.collection.elements ?? NOTHING;
-        const stream = type === STREAM ? elements : NOTHING;
-        return { type, count: elements.size, available: availableIn(stream) };
-      },
+      // A record that cannot be read changes again when it is mended.
+      stockOf: (record) => ifReadable(() => stockOf(record, clock.now(), store.writers)) ?? UNREAD,
       call: ({ peer, id }, slot) => this.call(peer, id, slot),
       now: () => clock.now(),
       elapsedMs: () => clock.elapsed(),

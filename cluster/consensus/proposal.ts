@@ -69,7 +69,7 @@ const IS_CHANGE = 0x80000000;
  *     u32 keys, then of each: u8 db, u32 length, key, 18 bytes writer, f64 hlc, u32 length, record
  *
  * Records carry checksums of their own; slot and ballot stand beside the proposal, in the row's key or in the message. `withChanges`: of a record that
- * has a base only the change to it (`replication/large/collection-change.ts`).
+ * has a base only the change to it (`replication/large/collection-change.ts`). Throws `UnreadablePage`.
  */
 export function encodeProposal({ keys }: Proposal, writers: WriterTable, withChanges = false): Buffer {
   const changes = keys.map(({ base, record, key }) =>

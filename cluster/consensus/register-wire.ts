@@ -9,6 +9,7 @@ import {
   payloadBytes,
   type WriterTable,
 } from '../../storage/values/index.js';
+import { ifReadable } from '../replication/index.js';
 import { mayBeIn } from '../ring/index.js';
 import { type FrameReader, type FrameWriter, Message, type Transport } from '../rpc/index.js';
 import { digestA, digestB, type RecordDots, readDots, writeDots } from '../versions/index.js';
@@ -151,8 +152,13 @@ export class RegisterWire {
     isBrief = false,
   ): void {
     // Before the frame's buffer is asked for.
-    const encoded = proposals.map((proposal) => encodeProposal(proposal, this.writers, isBrief));
+    const encoded = proposals.flatMap(
+      (proposal) => ifReadable(() => encodeProposal(proposal, this.writers, isBrief)) ?? [],
+    );
     const records = entries.map((entry, i) => this.differing(entry, keys[i], isBrief));
+    // A recovery takes a record that is told as damaged for one that is lost for good.
+    if (encoded.length < proposals.length || records.includes(null))
+      return this.sendPromise(peer, request, { vote: 'none', promised }, [], [], []);
     const parts = [...encoded, ...records].filter((part) => Buffer.isBuffer(part));
     const isShort = parts.reduce((sum, { length }) => sum + length, 0) <= SHORT_PROMISE;
     const out = this.transport.writer(peer, isShort);
@@ -169,7 +175,7 @@ export class RegisterWire {
       out.bytes(encoded[i], 0, encoded[i].length);
     });
     out.u32(records.length);
-    for (const record of records) this.writeRecord(out, record);
+    for (const record of records) this.writeRecord(out, record as Differing);
     out.end();
   }
 
@@ -251,8 +257,8 @@ export class RegisterWire {
     return body.finished && ballot !== undefined ? { slot, ballot } : undefined;
   }
 
-  /** The entry's record, encoded, if it is another than the one with these digests; empty when there is none. Not encoded: its dots suffice. */
-  private differing({ record, hash }: KeyTold, { a, b }: AskedKey, isBrief: boolean): Differing {
+  /** The entry's record, encoded, if it is another than the one with these digests; empty when there is none. Not encoded: its dots suffice. null: a page cannot be read. */
+  private differing({ record, hash }: KeyTold, { a, b }: AskedKey, isBrief: boolean): Differing | null {
     const { writers } = this;
     if (record === undefined) return CORRUPT;
     if (digestA(record, writers) === a && digestB(record, writers) === b) return undefined;
@@ -264,8 +270,7 @@ export class RegisterWire {
     )
       return record;
     const bytes = Buffer.allocUnsafe(encodedBytes(record));
-    encodeRecord(record, hash, writers, bytes);
-    return bytes;
+    return ifReadable(() => encodeRecord(record, hash, writers, bytes)) === undefined ? null : bytes;
   }
 
   private writeRecord(out: FrameWriter, record: Differing): void {

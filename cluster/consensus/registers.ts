@@ -1,7 +1,7 @@
 import { loadAll, type RecordEntry } from '../../storage/records/index.js';
 import { CORRUPT, type KeyRecord } from '../../storage/values/index.js';
 import type { NodeContext } from '../node-part.js';
-import type { Operation, SerialOperations, WritePause } from '../replication/index.js';
+import { ifReadable, type Operation, type SerialOperations, type WritePause } from '../replication/index.js';
 import { ONLY_GROUP, slotOf, type Topology } from '../ring/index.js';
 import { type FrameReader, Message } from '../rpc/index.js';
 import type { HybridClock } from '../versions/index.js';
@@ -383,7 +383,7 @@ export class Registers implements SerialOperations {
       load: (entries, done) => loadLogged(store, entries, done),
       pinAll: (proposals) =>
         proposals.flatMap(({ keys }) => keys.map(({ db, key }) => store.pin(db, slotOf(key), key))),
-      encode: (proposal) => encodeProposal(proposal, store.writers, true),
+      encode: (proposal) => ifReadable(() => encodeProposal(proposal, store.writers, true)),
       fetchFrom: options.fetchFrom,
       sendPrepare: (peer, id, slot, ballot, entries, since) => {
         this.counters.asks++;
@@ -391,8 +391,8 @@ export class Registers implements SerialOperations {
       },
       sendAccept: (peer, id, proposal, bytes) => {
         this.counters.proposals++;
-        const sent = bytes ?? encodeProposal(proposal, store.writers);
-        return this.wire.sendAccept(peer, id, options.topology().epoch, proposal, sent);
+        const sent = bytes ?? ifReadable(() => encodeProposal(proposal, store.writers));
+        return sent !== undefined && this.wire.sendAccept(peer, id, options.topology().epoch, proposal, sent);
       },
       sendAgain: (peers, id, proposal) => {
         const bytes = peers.length === 0 ? undefined : this.world.encode(proposal);

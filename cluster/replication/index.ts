@@ -8,6 +8,7 @@ export { HintAnswer, type Hints } from './hints.js';
 export type { Hold } from './holds.js';
 export { type CollectionChange, decodeChange, encodeChange, withChange } from './large/collection-change.js';
 export type { Pace, Resume } from './large/missing-bases.js';
+export { ifReadable } from './large/readable.js';
 export { RecordSender } from './large/record-sender.js';
 export { mayHaveSides, sidesOf } from './large/sides.js';
 export { WholeRecords } from './large/whole-records.js';

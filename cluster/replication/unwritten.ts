@@ -6,6 +6,9 @@ import type { Operation } from './operation.js';
 /** So much is kept at most, bytes as the record cache counts them. */
 const MAX_KEPT_BYTES = 4 * 1024 * 1024;
 
+/** By entry: what ends the hold on the pages of its unwritten record. */
+const releases = new WeakMap<RecordEntry, () => void>();
+
 /**
  * What this node has made and could not write, while other replicas may have taken it. A version claims to have seen all
  * earlier ones of its writer: so the next of the same key must know these, or an acknowledged one would be covered unseen.
@@ -34,6 +37,9 @@ export class Unwritten {
     if (record === null || !this.own.madeAnyOf(record) || this.isAlone()) return;
     if (entry.unwritten === null) entry.pins++;
     entry.unwritten = entry.unwritten === null ? record : merge(entry.unwritten, record, store.writers);
+    const release = store.bodies.hold(entry.unwritten);
+    releases.get(entry)?.();
+    releases.set(entry, release);
     this.kept.set(entry, entry.bytes);
     this.bytes += entry.bytes;
     // Versions of others may be all that the disk has not taken.
@@ -61,8 +67,7 @@ export class Unwritten {
   }
 
   private release(entry: RecordEntry): void {
-    entry.unwritten = null;
-    this.store.unpin(entry);
+    letGo(this.store, entry);
   }
 }
 
@@ -83,7 +88,13 @@ export function recallUnwritten(store: RecordStore, operation: Operation): void 
 export function recall(store: RecordStore, entry: RecordEntry): boolean {
   if (entry.unwritten === null) return false;
   applyRecord(store, entry, entry.unwritten);
+  letGo(store, entry);
+  return true;
+}
+
+function letGo(store: RecordStore, entry: RecordEntry): void {
+  releases.get(entry)?.();
+  releases.delete(entry);
   entry.unwritten = null;
   store.unpin(entry);
-  return true;
 }

@@ -118,7 +118,9 @@ export class WriteGroups {
       for (const entry of group.entries) {
         // What is written from here on is another group's.
         entry.replicate = null;
-        this.sendRecord(group, entry, this.sender.whole(entry.record!, entry.hash));
+        const bytes = this.sender.whole(entry.record!, entry.hash);
+        if (bytes !== undefined) this.sendRecord(group, entry, bytes);
+        else for (const peer of participants(group)) group.cutOff.add(peer);
       }
       this.sendEnds(group);
     }

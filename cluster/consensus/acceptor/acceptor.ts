@@ -1,4 +1,5 @@
 import { checked, type RecordStore } from '../../../storage/records/index.js';
+import { ifReadable } from '../../replication/index.js';
 import { slotOf } from '../../ring/index.js';
 import { type Ballot, compareBallots, NO_BALLOT, nextBallot } from '../ballot.js';
 import { NO_VOTE, refusal } from '../paxos.js';
@@ -126,15 +127,16 @@ export class Acceptor {
     const refused = refusal(ballot, promised.ballot);
     if (refused !== undefined) return done(refused);
     if (this.held.of(slot).length >= MAX_PROPOSALS && !this.held.knows(proposal)) return done(NO_VOTE);
+    const hasChanges = changedKeys(encoded).length > 0;
+    const isChange = hasChanges && this.bases.areSafe(proposal);
+    const row =
+      hasChanges && !isChange ? ifReadable(() => encodeProposal(proposal, this.store.writers)) : encoded;
+    if (row === undefined) return done(NO_VOTE);
     promised.ballot = nextBallot(ballot);
     promised.accepted = ballot;
     promised.kept = false;
     const waiting = [done];
     promised.waiting = waiting;
-    const { writers } = this.store;
-    const hasChanges = changedKeys(encoded).length > 0;
-    const isChange = hasChanges && this.bases.areSafe(proposal);
-    const row = hasChanges && !isChange ? encodeProposal(proposal, writers) : encoded;
     // The row first: the proposal may be put away, and its row be deleted, before `hold` returns.
     this.store.putSynced(proposalRow(proposal), checked(row));
     const held = this.held.hold(proposal, isChange);

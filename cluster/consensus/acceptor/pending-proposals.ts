@@ -6,8 +6,8 @@ import {
   type RecordStore,
   whenLogged,
 } from '../../../storage/records/index.js';
-import type { KeyRecord } from '../../../storage/values/index.js';
-import { applyRecord } from '../../replication/index.js';
+import { type KeyRecord, SingleRecord } from '../../../storage/values/index.js';
+import { applyRecord, ifReadable } from '../../replication/index.js';
 import { slotOf } from '../../ring/index.js';
 import { contextDominates, hlcIn, sameRecord } from '../../versions/index.js';
 import { compareBallots } from '../ballot.js';
@@ -33,6 +33,8 @@ export interface Pending {
   spreads: boolean;
   /** It was dropped as one that will never be chosen. */
   orphan: boolean;
+  /** End the holds on the pages of its records. */
+  readonly releases: (() => void)[];
 }
 
 /** What came of a proposal: it was chosen, or will never be. */
@@ -117,7 +119,7 @@ export class PendingProposals {
     if (same === undefined) return this.holdNew(proposal, isChange);
     const order = compareBallots(same.proposal.ballot, proposal.ballot);
     if (order !== 0) this.deleteRow(order < 0 ? same.proposal : proposal, same);
-    if (order < 0) Object.assign(same, { proposal, isChange });
+    if (order < 0) Object.assign(same, { proposal, isChange }).releases.push(...this.holdPages(proposal));
     this.look(same);
     return same;
   }
@@ -144,6 +146,7 @@ export class PendingProposals {
       chosen: false,
       spreads: false,
       orphan: false,
+      releases: this.holdPages(proposal),
     };
     this.taken++;
     append(this.bySlot, proposal.slot, held);
@@ -153,6 +156,11 @@ export class PendingProposals {
     }
     this.look(held);
     return held;
+  }
+
+  private holdPages({ keys }: Proposal): (() => void)[] {
+    const large = keys.filter(({ record }) => !(record instanceof SingleRecord));
+    return large.map(({ record }) => this.store.bodies.hold(record));
   }
 
   /** Nothing is told of these entries before `letGo`. */
@@ -229,8 +237,11 @@ export class PendingProposals {
 
   private writeWhole(held: Pending): void {
     const { proposal } = held;
+    const row = ifReadable(() => encodeProposal(proposal, this.store.writers));
+    // The next start would find a row that it cannot read, and recover its votes from the others.
+    if (row === undefined) return;
     held.isChange = false;
-    this.store.putRow(proposalRow(proposal), checked(encodeProposal(proposal, this.store.writers)));
+    this.store.putRow(proposalRow(proposal), checked(row));
   }
 
   /** What its proposals wait for may be known. */
@@ -340,6 +351,7 @@ export class PendingProposals {
   private putAway(held: Pending): void {
     const { proposal, entries } = held;
     this.deleteRow(proposal, held);
+    for (const release of held.releases) release();
     takeOut(this.bySlot, proposal.slot, held);
     for (const entry of entries) {
       takeOut(this.byEntry, entry, held);

@@ -35,8 +35,8 @@ export interface LeaderWorld {
   load(entries: readonly RecordEntry[], done: (failure: string | null) => void): void;
   /** The entries of all keys of the proposals, in their order, pinned. */
   pinAll(proposals: readonly Proposal[]): RecordEntry[];
-  /** Of large collections only what has changed. */
-  encode(proposal: Proposal): Buffer;
+  /** Of large collections only what has changed. undefined: a page cannot be read. */
+  encode(proposal: Proposal): Buffer | undefined;
   /** Merges into the entry what the peer's data rows have of it; of a large collection only the parts that differ travel. */
   fetchFrom(peer: number, entry: RecordEntry, done: (isThere: boolean) => void): void;
   // Each false: it cannot be sent.

@@ -2,7 +2,7 @@ import type { RecordEntry } from '../../../storage/records/index.js';
 import { IN_DOUBT } from '../../rpc/index.js';
 import type { Vote } from '../acceptor/acceptor.js';
 import { type Ballot, compareBallots, NO_BALLOT, nextBallot } from '../ballot.js';
-import { Backoff } from '../paxos.js';
+import { Backoff, NO_VOTE } from '../paxos.js';
 import { type Proposal, resendMs, sameProposal } from '../proposal.js';
 import { DAMAGED, NO_VOTES, NOT_VOTING } from '../refusals.js';
 import {
@@ -288,6 +288,7 @@ export abstract class Leader {
     let refused: Vote | null = null;
     let isNow = true;
     const bytes = world.encode(proposal);
+    if (bytes === undefined) return this.refusedHere(round, NO_VOTE);
     world.acceptor.accept(proposal, bytes, (vote) => {
       if (isNow && vote.vote !== 'yes') refused = vote;
       else this.voted(round, world.self(), vote);

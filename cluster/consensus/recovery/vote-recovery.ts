@@ -1,5 +1,6 @@
 import { SLOTS } from '../../../storage/values/index.js';
 import type { NodeContext } from '../../node-part.js';
+import { ifReadable } from '../../replication/index.js';
 import { type FrameReader, Message } from '../../rpc/index.js';
 import type { Acceptor } from '../acceptor/acceptor.js';
 import { MEMORY_ROW, type SavedRegisters, WHOLE } from '../acceptor/register-rows.js';
@@ -157,11 +158,14 @@ export class VoteRecovery {
   private onAsk(peer: number, body: FrameReader): boolean {
     const ask = readAsk(body);
     if (ask === undefined) return false;
+    const remembered = ifReadable(() => this.remembered(peer, ask.from));
+    // The peer asks again.
+    if (remembered === undefined) return true;
     sendTold(this.options.transport, peer, {
       request: ask.request,
       fresh: !this.whole || this.knownEmpty.has(peer),
       whole: this.complete,
-      ...this.remembered(peer, ask.from),
+      ...remembered,
     });
     return true;
   }

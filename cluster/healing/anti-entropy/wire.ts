@@ -129,7 +129,8 @@ export class Wire {
   }
 
   sendRecord(peer: PeerId, sent: SentRecord): number {
-    return this.sendKeyed(peer, Message.RepairRecord, sent, this.sender.whole(sent.record, fnv1a(sent.key)));
+    const encoded = this.sender.whole(sent.record, fnv1a(sent.key));
+    return encoded === undefined ? 0 : this.sendKeyed(peer, Message.RepairRecord, sent, encoded);
   }
 
   /** The record holds a large collection, or the head of one. */

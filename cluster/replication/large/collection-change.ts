@@ -25,6 +25,7 @@ import {
   writeStamps,
 } from '../../../storage/values/index.js';
 import { contextDominates, digestA, digestB } from '../../versions/index.js';
+import { ifReadable } from './readable.js';
 
 /**
  * What a large collection has become, told to a replica that has what it was: so the bytes on the wire do not grow with the collection. It can
@@ -70,7 +71,8 @@ export function encodeChange(
   if (before === undefined || after === undefined) return undefined;
   const [old, young] = [before.collection.elements, after.collection.elements];
   if (old.areByName !== young.areByName || old.size > 2 * young.size) return undefined;
-  const differences = old.differencesTo(young);
+  const differences = ifReadable(() => old.differencesTo(young));
+  if (differences === undefined) return undefined;
   const builtOn = { a: digestA(base, writers), b: digestB(base, writers) };
   return encodeDifferences(builtOn, next, differences, keyHash, writers);
 }
@@ -179,7 +181,7 @@ export function coversChange(record: KeyRecord | null, { context }: CollectionCh
   return record !== null && contextDominates(record.context, context);
 }
 
-/** The record as the change leaves it; undefined: it builds on another one. */
+/** The record as the change leaves it; undefined: it builds on another one, or a page cannot be read. */
 export function withChange(
   record: KeyRecord | null,
   change: CollectionChange,
@@ -193,7 +195,9 @@ export function withChange(
   if (!isCollection(version.type) || liesByName(version.type) !== liesByName(type)) return undefined;
   const before = collectionOf(version, writers).elements;
   const large = before instanceof LargeElements ? before : LargeElements.of(before, liesByName(type));
-  const elements = large.withDifferences(change.differences);
-  const next = collectionVersion(change, type, expireAt, { context, elements }, writers);
-  return makeRecord(change.context, [next]);
+  return ifReadable(() => {
+    const elements = large.withDifferences(change.differences);
+    const next = collectionVersion(change, type, expireAt, { context, elements }, writers);
+    return makeRecord(change.context, [next]);
+  });
 }

@@ -4,6 +4,7 @@ import { type FrameReader, Message, type Transport } from '../../rpc/index.js';
 import { digestA, digestB } from '../../versions/index.js';
 import { type CollectionChange, decodeChange, withChange } from './collection-change.js';
 import { elementsIn, finerOutline, outlineOf, type Part, readParts, writeOutline } from './outline.js';
+import { ifReadable } from './readable.js';
 import { ReceivedPieces } from './record-pieces.js';
 import { sidesOf } from './sides.js';
 
@@ -27,6 +28,8 @@ interface Missing {
   pieces: ReceivedPieces | undefined;
   /** This node's record, or the newest of its sides; null if there is nothing to build on. */
   base: KeyRecord | null;
+  /** Ends the hold on the pages of `base`. */
+  release: () => void;
   /** The outline of `base` that the peer was sent; empty if it was asked for everything. */
   outline: readonly Part[];
   /** How often the peer was asked. */
@@ -74,6 +77,7 @@ export class MissingBases {
       pace,
       pieces: undefined,
       base: null,
+      release: () => {},
       outline: [],
       asked: 0,
       bytes: 0,
@@ -85,10 +89,13 @@ export class MissingBases {
   private send(missing: Missing): void {
     const record = missing.entry.record ?? null;
     missing.base = sidesOf(record).at(0) ?? record;
+    missing.release();
+    missing.release = this.store.bodies.hold(missing.base);
     const own = largeOf(missing.base);
     const isShort = missing.asked++ < MOST_ASKED;
     const isKnown = own !== undefined && isShort;
-    this.sendOutline(missing, isKnown ? outlineOf(own.collection.elements, this.store.writers) : []);
+    const outline = isKnown ? ifReadable(() => outlineOf(own.collection.elements, this.store.writers)) : [];
+    this.sendOutline(missing, outline ?? []);
   }
 
   private sendOutline(missing: Missing, outline: readonly Part[], isFinest = false): void {
@@ -188,8 +195,10 @@ export class MissingBases {
     const own = largeOf(found.base);
     if (own === undefined) this.send(found);
     else {
-      const finer = finerOutline(own.collection.elements, found.outline, parts, this.store.writers);
-      if (finer.length > found.outline.length) this.sendOutline(found, finer);
+      const { elements } = own.collection;
+      const finer = ifReadable(() => finerOutline(elements, found.outline, parts, this.store.writers));
+      if (finer === undefined) this.send(found);
+      else if (finer.length > found.outline.length) this.sendOutline(found, finer);
       // The parts cannot be split: many elements were added to a few of them, as at the end of a queue.
       else this.sendOutline(found, finer, true);
     }
@@ -208,7 +217,7 @@ export class MissingBases {
     const name = nameOf(peer, db, key);
     const found = this.count(name, left);
     if (found === undefined) return true;
-    const record = this.rebuilt(found, parts, change);
+    const record = ifReadable(() => this.rebuilt(found, parts, change));
     if (!isLast) this.take(found, record ?? null);
     else if (record === undefined) this.send(found);
     else this.answered(name, record);
@@ -266,7 +275,8 @@ export class MissingBases {
     }
   }
 
-  private end({ waiting, entry, bytes, pieces }: Missing, isThere: boolean): void {
+  private end({ waiting, entry, bytes, pieces, release }: Missing, isThere: boolean): void {
+    release();
     pieces?.abandon();
     for (const resume of waiting) resume(isThere, bytes);
     this.store.unpin(entry);

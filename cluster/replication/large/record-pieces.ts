@@ -3,6 +3,7 @@ import { collectionVersion, type KeyRecord, makeRecord } from '../../../storage/
 import type { NodeContext } from '../../node-part.js';
 import { Message, type PeerCall, PeerCalls } from '../../rpc/index.js';
 import { type CollectionChange, encodeDifferences } from './collection-change.js';
+import { ifReadable } from './readable.js';
 
 /** The approximate size of a piece, bytes: as much of a collection as one turn of the event loop reads or writes. */
 const PIECE_BYTES = 256 * 1024;
@@ -21,6 +22,8 @@ interface Sending extends PeerCall {
   readonly entry: Pick<RecordEntry, 'db' | 'key' | 'hash'>;
   /** The record at the time of the first piece. Later changes are sent separately. */
   readonly record: KeyRecord;
+  /** Ends the hold on its pages. */
+  readonly release: () => void;
 }
 
 /** Sends large collections piece by piece, each when it is asked for. */
@@ -28,7 +31,7 @@ export class SentPieces {
   readonly open: PeerCalls<Sending>;
 
   constructor(private readonly context: NodeContext) {
-    this.open = new PeerCalls(context.requests);
+    this.open = new PeerCalls(context.requests, ({ release }) => release());
   }
 
   /** Returns false if the record fits into one message. */
@@ -36,7 +39,8 @@ export class SentPieces {
     const version = largeOf(record);
     if (version === undefined || version.bytes <= PIECE_BYTES) return false;
     if (this.open.size >= MOST_AT_ONCE) return true;
-    this.send(peer, this.open.add({ peer, entry: { db, key, hash }, record: record! }), 0);
+    const release = this.context.store.bodies.hold(record);
+    this.send(peer, this.open.add({ peer, entry: { db, key, hash }, record: record!, release }), 0);
     return true;
   }
 
@@ -49,9 +53,10 @@ export class SentPieces {
     const { bytes, collection } = largeOf(record)!;
     const { tree } = collection.elements;
     const each = bytes / tree.size + ELEMENT_BYTES;
-    const some = tree.slice(from, from + Math.max(1, Math.floor(PIECE_BYTES / each)));
+    const some = ifReadable(() => tree.slice(from, from + Math.max(1, Math.floor(PIECE_BYTES / each))));
+    if (some === undefined || from + some.length >= tree.size) this.open.take(peer, number)!.release();
+    if (some === undefined) return;
     const differences = some.map((element) => ({ name: element.name, element }));
-    if (from + some.length >= tree.size) this.open.take(peer, number);
     const change = encodeDifferences(
       { a: 0, b: 0 },
       record,

@@ -1,5 +1,11 @@
-import { type KeyRecord, RecordScratch, type WriterTable } from '../../../storage/values/index.js';
+import {
+  type KeyRecord,
+  RecordScratch,
+  SingleRecord,
+  type WriterTable,
+} from '../../../storage/values/index.js';
 import { encodeOffer, encodeSide } from './collection-change.js';
+import { ifReadable } from './readable.js';
 import { comesInParts, sidesOf } from './sides.js';
 
 /** A record as it travels. */
@@ -31,9 +37,10 @@ export class RecordSender {
     this.scratch = new RecordScratch(writers);
   }
 
-  /** For a peer that has asked for the whole record, or must have it at once. */
-  whole(record: KeyRecord, keyHash: number): Buffer {
-    return this.scratch.encode(record, keyHash);
+  /** For a peer that has asked for the whole record, or must have it at once. undefined: a page cannot be read. */
+  whole(record: KeyRecord, keyHash: number): Buffer | undefined {
+    if (record instanceof SingleRecord) return this.scratch.encode(record, keyHash);
+    return ifReadable(() => this.scratch.encode(record, keyHash));
   }
 
   /** `record` is a large collection, or only its head as stored on the disk. */
@@ -43,9 +50,8 @@ export class RecordSender {
 
   /** For peers that have missed some unknown write of the record. */
   hinted(record: KeyRecord, keyHash: number): Travelling {
-    return comesInParts(record)
-      ? { form: 'offer', bytes: this.offer(record, keyHash) }
-      : { form: 'whole', bytes: this.whole(record, keyHash) };
+    const bytes = comesInParts(record) ? undefined : this.whole(record, keyHash);
+    return bytes ? { form: 'whole', bytes } : { form: 'offer', bytes: this.offer(record, keyHash) };
   }
 
   /**
@@ -61,7 +67,13 @@ export class RecordSender {
     const [sides, before] = [sidesOf(record), sidesOf(base)];
     for (const side of sides.length === 0 ? [record] : sides) {
       const change = sides.length === 0 ? undefined : encodeSide(before, side, keyHash, this.writers);
-      send(change ? { form: 'change', bytes: change } : { form: 'whole', bytes: this.whole(side, keyHash) });
+      const whole = change ? undefined : this.whole(side, keyHash);
+      // An offer is a change that builds on nothing.
+      send(
+        whole
+          ? { form: 'whole', bytes: whole }
+          : { form: 'change', bytes: change ?? this.offer(side, keyHash) },
+      );
     }
   }
 }

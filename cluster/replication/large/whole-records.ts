@@ -4,6 +4,7 @@ import type { NodeContext, NodePart } from '../../node-part.js';
 import { type FrameReader, Message, type Transport } from '../../rpc/index.js';
 import { encodeDifferences } from './collection-change.js';
 import { areCoarse, differingParts, elementsIn, type Part, readOutline, writeParts } from './outline.js';
+import { ifReadable } from './readable.js';
 import { SentPieces } from './record-pieces.js';
 import { NO_RECORD, RecordSender } from './record-sender.js';
 import { sidesOf } from './sides.js';
@@ -64,7 +65,9 @@ export class WholeRecords implements NodePart {
     if (!body.finished || slot >= SLOTS) return false;
     const entry = this.store.pin(db, slot, key);
     const loaded = (): void => {
-      if (has === undefined || !this.sendParts(peer, entry, has)) this.send(peer, entry);
+      // Without an answer the peer gives up. "No record" would tell it that it has all there is here.
+      if (entry.record !== undefined)
+        ifReadable(() => (has !== undefined && this.sendParts(peer, entry, has)) || this.send(peer, entry));
       this.store.unpin(entry);
     };
     if (entry.record !== undefined) loaded();
@@ -118,15 +121,16 @@ export class WholeRecords implements NodePart {
     const { db, slot, key, hash } = entry;
     const last = lastSent(entry);
     if (this.pieces.begin(peer, entry, last)) return void this.counters.sent++;
+    const bytes = last === null ? NO_RECORD : this.sender.whole(last, hash);
     const out = this.transport.writer(peer, true);
-    if (out === undefined) return;
+    if (out === undefined || bytes === undefined) return;
     this.counters.sent++;
     out.begin();
     out.u8(Message.Whole);
     out.u8(db);
     out.u16(slot);
     out.latin1(key);
-    out.bytes(last === null ? NO_RECORD : this.sender.whole(last, hash));
+    out.bytes(bytes);
     out.end();
   }
 }

@@ -219,13 +219,14 @@ export class QuorumReads implements ReadEffects<KeyRead> {
     }
     const { transport } = this.context;
     const out = transport.queuedBytes(replica) > REPAIR_BEHIND_BYTES ? undefined : transport.writer(replica);
-    if (out === undefined) return;
+    const bytes = out && this.sender.whole(record, fnv1a(read.key));
+    if (out === undefined || bytes === undefined) return;
     out.begin();
     out.u8(Message.Repair);
     out.u8(read.db);
     out.u16(read.slot);
     out.latin1(read.key);
-    out.bytes(this.sender.whole(record, fnv1a(read.key)));
+    out.bytes(bytes);
     out.end();
   }
 
@@ -247,7 +248,8 @@ export class QuorumReads implements ReadEffects<KeyRead> {
   private sendGroup(read: KeyRead, replica: number, record: KeyRecord, id: number): boolean {
     const { transport } = this.context;
     let out = transport.writer(replica);
-    if (out === undefined) return false;
+    const bytes = out && this.sender.whole(record, fnv1a(read.key));
+    if (out === undefined || bytes === undefined) return false;
     out.begin();
     out.u8(Message.Write);
     out.u32(id);
@@ -255,7 +257,7 @@ export class QuorumReads implements ReadEffects<KeyRead> {
     out.u8(read.db);
     out.u16(read.slot);
     out.latin1(read.key);
-    out.bytes(this.sender.whole(record, fnv1a(read.key)));
+    out.bytes(bytes);
     if (!out.end()) return false;
     out = transport.writer(replica, true);
     if (out === undefined) return false;

@@ -132,13 +132,15 @@ export class ReplicaReads {
   ): void {
     const isWhole = want === Want.Record && record !== null;
     if (isWhole && this.transport.isFull(peer)) return this.wait(peer, request, entry, record);
+    const bytes = isWhole ? this.sender.whole(record, entry.hash) : NO_RECORD;
     const out = this.transport.writer(peer, true);
-    if (out !== undefined) {
+    if (bytes === undefined) this.failRead(peer, request, false);
+    else if (out !== undefined) {
       out.begin();
       if (want === Want.Record) {
         out.u8(Message.ReadRecord);
         out.u32(request);
-        out.bytes(record === null ? NO_RECORD : this.sender.whole(record, entry.hash));
+        out.bytes(bytes);
       } else if (want === Want.Dots) {
         out.u8(Message.ReadDots);
         out.u32(request);
