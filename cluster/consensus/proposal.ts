@@ -1,3 +1,4 @@
+import type { RecordStore } from '../../storage/records/index.js';
 import {
   CORRUPT,
   decodeRecord,
@@ -8,7 +9,15 @@ import {
   WRITER_BYTES,
   type WriterTable,
 } from '../../storage/values/index.js';
-import { type CollectionChange, decodeChange, encodeChange } from '../replication/index.js';
+import {
+  type CollectionChange,
+  canBuildOn,
+  decodeChange,
+  encodeChange,
+  encodeOnVersion,
+  isHuge,
+  isNeverWhole,
+} from '../replication/index.js';
 import { mayBeIn } from '../ring/index.js';
 import { hlcIn } from '../versions/index.js';
 import type { Ballot } from './ballot.js';
@@ -75,6 +84,40 @@ export function encodeProposal({ keys }: Proposal, writers: WriterTable, withCha
   const changes = keys.map(({ base, record, key }) =>
     withChanges && base !== undefined ? encodeChange(base, record, fnv1a(key), writers) : undefined,
   );
+  return encodeKeys(keys, changes, writers);
+}
+
+/**
+ * The proposal for a reader that may lack what it was made from: a peer, or this node after a restart. Only huge records travel as changes, and these
+ * build on what the data rows have now, which a peer can fetch. Where the key holds nothing to build on, the record goes whole if it can. Throws
+ * `UnreadablePage`.
+ */
+export function rebased(proposal: Proposal, store: RecordStore): { proposal: Proposal; bytes: Buffer } {
+  const { writers } = store;
+  const changes: (Buffer | undefined)[] = [];
+  const keys = proposal.keys.map((one, i) => {
+    const { db, key, record } = one;
+    if (!isHuge(record)) return one;
+    const present = store.peek(db, key)?.record;
+    const fallback = present === undefined || isNeverWhole(record) ? one.base : undefined;
+    const base = present != null && canBuildOn(present, record) ? present : fallback;
+    changes[i] = base && encodeOnVersion(base, record, fnv1a(key), writers);
+    return base === undefined ? one : { ...one, base };
+  });
+  return { proposal: { ...proposal, keys }, bytes: encodeKeys(keys, changes, writers) };
+}
+
+/** A proposal that has changes, as it came. */
+export interface ToldChanges {
+  readonly ballot: Ballot;
+  readonly bytes: Buffer;
+}
+
+function encodeKeys(
+  keys: readonly ProposalKey[],
+  changes: readonly (Buffer | undefined)[],
+  writers: WriterTable,
+): Buffer {
   let bytes = COUNT_BYTES;
   keys.forEach(({ key, record }, i) => {
     bytes += KEY_HEAD_BYTES + key.length + (changes[i]?.length ?? encodedBytes(record));

@@ -1,4 +1,4 @@
-import type { RecordEntry } from '../../storage/records/index.js';
+import type { RecordEntry, RecordStore } from '../../storage/records/index.js';
 import {
   CORRUPT,
   decodeRecord,
@@ -9,13 +9,21 @@ import {
   payloadBytes,
   type WriterTable,
 } from '../../storage/values/index.js';
-import { ifReadable } from '../replication/index.js';
+import { ifReadable, isHuge } from '../replication/index.js';
 import { mayBeIn } from '../ring/index.js';
 import { type FrameReader, type FrameWriter, Message, type Transport } from '../rpc/index.js';
 import { digestA, digestB, type RecordDots, readDots, writeDots } from '../versions/index.js';
 import type { Vote } from './acceptor/acceptor.js';
 import { type Ballot, readBallot, writeBallot } from './ballot.js';
-import { changedKeys, decodeProposal, encodeProposal, type Proposal, type Rebuild } from './proposal.js';
+import {
+  changedKeys,
+  decodeProposal,
+  encodeProposal,
+  type Proposal,
+  type Rebuild,
+  rebased,
+  type ToldChanges,
+} from './proposal.js';
 
 /**
  * What an acceptor says to a question: its vote, the proposals it holds, and of each key asked for its record if it is not ours. `damaged` only to
@@ -29,6 +37,8 @@ export interface AskAnswer {
   readonly records: readonly ToldRecord[];
   /** By the places of their keys: collections of which a brief answer tells only the versions. In `records` they are null. */
   readonly dots?: ReadonlyMap<number, RecordDots>;
+  /** Proposals beside `proposals`, whose changes build on what the reader does not have. */
+  readonly changes?: readonly ToldChanges[];
 }
 
 /** undefined: the same as ours. CORRUPT: it is damaged there, so that replica has no say in what there is of the key. */
@@ -93,7 +103,15 @@ export class RegisterWire {
   constructor(
     private readonly transport: Transport,
     private readonly writers: WriterTable,
+    /** The store, from cluster level 6 on: then nobody is sent a huge record, even if it has asked for whole ones. */
+    private readonly withCopies: () => RecordStore | undefined = () => undefined,
   ) {}
+
+  /** For a peer that may lack what the proposal builds on. Throws `UnreadablePage`. */
+  encodeAnew(proposal: Proposal): Buffer {
+    const store = this.withCopies();
+    return store === undefined ? encodeProposal(proposal, this.writers) : rebased(proposal, store).bytes;
+  }
 
   sendPrepare(
     peer: number,
@@ -153,7 +171,10 @@ export class RegisterWire {
   ): void {
     // Before the frame's buffer is asked for.
     const encoded = proposals.flatMap(
-      (proposal) => ifReadable(() => encodeProposal(proposal, this.writers, isBrief)) ?? [],
+      (proposal) =>
+        ifReadable(() =>
+          isBrief ? encodeProposal(proposal, this.writers, true) : this.encodeAnew(proposal),
+        ) ?? [],
     );
     const records = entries.map((entry, i) => this.differing(entry, keys[i], isBrief));
     // A recovery takes a record that is told as damaged for one that is lost for good.
@@ -188,14 +209,15 @@ export class RegisterWire {
   ): AskAnswer | undefined {
     const vote = ANSWERS[body.u8()];
     const promised = readBallot(body);
-    const proposals = this.readProposals(body, slot, rebuild);
+    const changes: ToldChanges[] = [];
+    const proposals = this.readProposals(body, slot, changes, rebuild);
     const dots = new Map<number, RecordDots>();
     const records = this.readRecords(body, entries, rebuild && dots);
     if (vote === undefined || promised === undefined || proposals === undefined || records === undefined)
       return undefined;
     if (!body.finished || (vote === 'yes' && records.length !== entries.length)) return undefined;
-    if (proposals === 'lacks') return { vote: 'lacks', promised, proposals: [], records: [] };
-    return { vote, promised, proposals, records, ...(dots.size > 0 && { dots }) };
+    const answer = { vote, promised, proposals, records, ...(dots.size > 0 && { dots }) };
+    return changes.length === 0 ? answer : { ...answer, vote: vote === 'yes' ? 'lacks' : vote, changes };
   }
 
   sendAccept(peer: number, id: number, epoch: number, { slot, ballot }: Proposal, bytes: Buffer): boolean {
@@ -263,6 +285,7 @@ export class RegisterWire {
     if (record === undefined) return CORRUPT;
     if (digestA(record, writers) === a && digestB(record, writers) === b) return undefined;
     if (record === null) return Buffer.alloc(0);
+    if (isHuge(record) && this.withCopies() !== undefined) return record;
     if (
       isBrief &&
       payloadBytes(record) > SHORT_COLLECTION &&
@@ -290,9 +313,9 @@ export class RegisterWire {
   private readProposals(
     body: FrameReader,
     slot: number,
+    changes: ToldChanges[],
     rebuild?: Rebuild,
-  ): Proposal[] | 'lacks' | undefined {
-    let lacks = false;
+  ): Proposal[] | undefined {
     const proposals: Proposal[] = [];
     const count = body.u16();
     for (let i = 0; i < count; i++) {
@@ -300,10 +323,11 @@ export class RegisterWire {
       const bytes = body.bytes(body.u32());
       const proposal = ballot && decodeProposal(bytes, slot, ballot, this.writers, rebuild);
       if (proposal !== undefined) proposals.push(proposal);
-      else if (rebuild !== undefined && changedKeys(bytes).length > 0) lacks = true;
+      else if (ballot !== undefined && rebuild !== undefined && changedKeys(bytes).length > 0)
+        changes.push({ ballot, bytes: Buffer.from(bytes) });
       else return undefined;
     }
-    return lacks ? 'lacks' : proposals;
+    return proposals;
   }
 
   private readRecords(

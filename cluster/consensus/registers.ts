@@ -1,7 +1,13 @@
 import { loadAll, type RecordEntry } from '../../storage/records/index.js';
 import { CORRUPT, type KeyRecord } from '../../storage/values/index.js';
 import type { NodeContext } from '../node-part.js';
-import { ifReadable, type Operation, type SerialOperations, type WritePause } from '../replication/index.js';
+import {
+  hasCopies,
+  ifReadable,
+  type Operation,
+  type SerialOperations,
+  type WritePause,
+} from '../replication/index.js';
 import { ONLY_GROUP, slotOf, type Topology } from '../ring/index.js';
 import { type FrameReader, Message } from '../rpc/index.js';
 import type { HybridClock } from '../versions/index.js';
@@ -80,7 +86,9 @@ export class Registers implements SerialOperations {
 
   constructor(private readonly options: RegistersOptions) {
     const { store, clock, saved } = options;
-    this.wire = new RegisterWire(options.transport, store.writers);
+    this.wire = new RegisterWire(options.transport, store.writers, () =>
+      hasCopies(options.topology()) ? store : undefined,
+    );
     this.held = new PendingProposals(
       store,
       () => clock.elapsed(),
@@ -91,6 +99,7 @@ export class Registers implements SerialOperations {
     store.onUnsettledPut = (entry) => this.held.changed(entry);
     store.whenRecordSettles = (entry, run) => this.held.whenSettled(entry, run);
     this.acceptor = new Acceptor(store, this.held, (slot) => !this.isClosed && options.mayVote(slot));
+    this.acceptor.bases.fetchFrom = options.fetchFrom;
     this.voter = new Voter(options, this.wire, this.acceptor, (proposal) => this.admits([proposal], []));
     this.messages = [Message.Promise, Message.Accepted, ...this.voter.messages];
     this.world = this.makeWorld();
@@ -391,7 +400,7 @@ export class Registers implements SerialOperations {
       },
       sendAccept: (peer, id, proposal, bytes) => {
         this.counters.proposals++;
-        const sent = bytes ?? ifReadable(() => encodeProposal(proposal, store.writers));
+        const sent = bytes ?? ifReadable(() => this.wire.encodeAnew(proposal));
         return sent !== undefined && this.wire.sendAccept(peer, id, options.topology().epoch, proposal, sent);
       },
       sendAgain: (peers, id, proposal) => {

@@ -11,6 +11,8 @@ const MAX_REPAIRS = 64;
 /** After a repair that came to nothing, ms: longer each time. */
 const RETRY_MS = 500;
 const MAX_RETRY_MS = 5000;
+/** A huge collection takes minutes to mend. After so long, ms, requests are answered as they are when a record cannot be mended. */
+const PATIENCE_MS = 5000;
 /** How often damage is spoken of in the log. */
 const SAY_EVERY_MS = 10_000;
 /** Of a key, in the log. */
@@ -57,7 +59,10 @@ export class DamagedRecords {
   readonly counters = { found: 0, repaired: 0 };
   private readonly listed = new Map<string, Damaged>();
   /** Who waits for what comes of the repairs under way. */
-  private readonly mending = new Map<RecordEntry, (() => void)[]>();
+  private readonly mending = new Map<
+    RecordEntry,
+    { readonly sinceMs: number; readonly waiting: (() => void)[] }
+  >();
   private readonly damage: Complaint;
   private readonly loss: Complaint;
 
@@ -93,6 +98,8 @@ export class DamagedRecords {
   tick(_nowMs: number, elapsedMs: number): void {
     this.damage.say(elapsedMs);
     this.loss.say(elapsedMs);
+    for (const { sinceMs, waiting } of this.mending.values())
+      if (elapsedMs - sinceMs > PATIENCE_MS) for (const done of waiting.splice(0)) done();
     let looked = Math.min(this.listed.size, MAX_REPAIRS);
     for (const [name, damaged] of this.listed) {
       if (looked-- === 0) return;
@@ -165,10 +172,10 @@ export class DamagedRecords {
   }
 
   private mend(entry: RecordEntry, done: () => void): void {
-    const waiting = this.mending.get(entry);
+    const waiting = this.mending.get(entry)?.waiting;
     if (waiting !== undefined) return void waiting.push(done);
     if (!this.canAsk(entry.slot)) return done();
-    this.mending.set(entry, [done]);
+    this.mending.set(entry, { sinceMs: this.context.clock.elapsed(), waiting: [done] });
     entry.pins++;
     // It may only have been misread, and be all there is of an acknowledged write.
     this.context.store.load(entry, { loaded: () => this.replace(entry) });
@@ -203,7 +210,7 @@ export class DamagedRecords {
   }
 
   private mended(entry: RecordEntry): void {
-    const waiting = this.mending.get(entry)!;
+    const { waiting } = this.mending.get(entry)!;
     this.mending.delete(entry);
     for (const done of waiting) done();
     this.context.store.unpin(entry);

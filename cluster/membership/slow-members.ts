@@ -32,6 +32,7 @@ export interface SlowMembersOptions extends NodeContext {
       readonly reads: Waiting & { peerSlow(peer: PeerId): void };
       readonly groups: Waiting;
     };
+    readonly replica: { readonly bases: { readonly copies: { isBehind(): boolean } } };
     readonly calls: Pick<Calls, 'isServedBy' | 'peerSlow' | 'peerDown'>;
     readonly forwarder: Pick<Forwarder, 'changed'>;
   };
@@ -62,7 +63,8 @@ interface Sign {
  * A peer is measured by what is asked of it for clients anyway. How long a command takes says nothing about who runs it: so while the peer runs some, it
  * is asked for signs of life besides; and so is everybody once one of them lets wait, since only he is slow who is slower than the others.
  *
- * A node whose disk refuses writes answers at once, so nobody finds it slow: it names itself.
+ * A node whose disk refuses writes answers at once, so nobody finds it slow: it names itself. So does one that is copying a huge collection, whose
+ * commands would wait there for minutes.
  */
 export class SlowMembers implements NodePart {
   private readonly health = new PeerHealth((peer) => this.options.loads.isBusy(peer));
@@ -71,6 +73,7 @@ export class SlowMembers implements NodePart {
   /** Whom this node itself finds slow. */
   private found: readonly PeerId[] = [];
   private isDiskFailing = false;
+  private isCopying = false;
   private tickedMs = 0;
   /** The last group commit that is known to have failed, and from when on that is forgiven. */
   private failedSeq = 0;
@@ -84,7 +87,7 @@ export class SlowMembers implements NodePart {
   }
 
   private get named(): readonly PeerId[] {
-    return this.isDiskFailing ? [this.options.topology().self, ...this.found] : this.found;
+    return this.isDiskFailing || this.isCopying ? [this.options.topology().self, ...this.found] : this.found;
   }
 
   answered(peer: PeerId, number: number): void {
@@ -106,6 +109,7 @@ export class SlowMembers implements NodePart {
       if (transport.isUp(peer)) waits.set(peer, this.waitOf(peer, elapsedMs));
     if (!isLate && this.health.tick(waits, elapsedMs)) this.find([...waits.keys()]);
     this.lookAtDisk(topology(), elapsedMs);
+    this.lookAtCopies();
     this.doWithout(this.weighed(topology()), topology());
     if (topology().anySlow) this.leaveSilent(topology(), elapsedMs);
   }
@@ -120,6 +124,15 @@ export class SlowMembers implements NodePart {
     this.isDiskFailing = isFailing;
     if (isFailing) log.warn({}, 'the disk refuses writes: other replicas coordinate in place of this node');
     else log.info({}, 'the disk takes writes again: this node coordinates its slots');
+    tell();
+  }
+
+  private lookAtCopies(): void {
+    const { node, log, tell } = this.options;
+    if (node.replica.bases.copies.isBehind() === this.isCopying) return;
+    this.isCopying = !this.isCopying;
+    if (this.isCopying)
+      log.info({}, 'a large collection is being copied: other replicas coordinate meanwhile');
     tell();
   }
 

@@ -177,6 +177,7 @@ export class Assembly {
   private makeDamaged(): DamagedRecords {
     const { own, lostSome } = this.records;
     const askOthers: AskOthers = (entry, done) => this.registers.recoveries.ask(entry, done);
+    this.registers.recoveries.copy = (order) => this.node.replica.bases.copies.start(order);
     new Unwritten(this.store, own, () => this.node.ready && this.node.topology.alone, lostSome);
     return new DamagedRecords(this.context, this.records.quarantine, askOthers, {
       forgot: () => own.forgot(null),

@@ -286,14 +286,12 @@ export class Node {
       case Message.WriteChange:
         return this.replica.onWriteChange(peer, body);
       case Message.Whole:
-        return this.replica.bases.onWhole(peer, body);
       case Message.SideParts:
       case Message.WholeParts:
-        return this.replica.bases.onParts(peer, body, type === Message.WholeParts);
       case Message.Piece:
-        return this.replica.bases.onPiece(peer, body);
       case Message.PartsDiffer:
-        return this.replica.bases.onPartsDiffer(peer, body);
+      case Message.CopyTold:
+        return this.replica.bases.onMessage(type, peer, body);
       case Message.WriteEnd:
         return this.replica.onWriteEnd(peer, body);
       case Message.WriteAnswer:

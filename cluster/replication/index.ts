@@ -6,8 +6,17 @@ export { Coordinator } from './coordinator.js';
 export type { CoordinatorOptions } from './coordinator-options.js';
 export { HintAnswer, type Hints } from './hints.js';
 export type { Hold } from './holds.js';
-export { type CollectionChange, decodeChange, encodeChange, withChange } from './large/collection-change.js';
-export type { Pace, Resume } from './large/missing-bases.js';
+export {
+  type CollectionChange,
+  canBuildOn,
+  decodeChange,
+  encodeChange,
+  encodeOnVersion,
+  withChange,
+} from './large/collection-change.js';
+export type { CopyOrder, Pace } from './large/copies.js';
+export { hasCopies, isHuge, isNeverWhole } from './large/huge.js';
+export type { Resume } from './large/missing-bases.js';
 export { ifReadable } from './large/readable.js';
 export { RecordSender } from './large/record-sender.js';
 export { mayHaveSides, sidesOf } from './large/sides.js';

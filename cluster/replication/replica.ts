@@ -6,7 +6,7 @@ import { type HybridClock, highestOf } from '../versions/index.js';
 import { applyRecord } from './apply.js';
 import { HintAnswer, type Hints } from './hints.js';
 import { IncomingGroup } from './incoming-group.js';
-import { type CollectionChange, coversChange, decodeChange } from './large/collection-change.js';
+import { type CollectionChange, coversChange, decodeChange, isOffer } from './large/collection-change.js';
 import { MissingBases } from './large/missing-bases.js';
 import { RecentBases } from './large/recent-bases.js';
 import { ReplicaReads } from './reads/replica-reads.js';
@@ -58,9 +58,7 @@ export class Replica {
     const { store, transport, topology, clock } = context;
     this.store = store;
     this.bases = new MissingBases(
-      store,
-      transport,
-      () => clock.elapsed(),
+      context,
       (entry, record) => this.admitClock(record) && applyRecord(store, entry, record),
     );
     this.recent = new RecentBases(store.writers);
@@ -172,7 +170,7 @@ export class Replica {
       const next = coversChange(record, change) ? record : this.recent.changed(entry, change);
       if (next === undefined && !isLast) {
         const again = () => this.takeChange(peer, groupId, group, entry, change, hintFor, true);
-        return this.bases.ask(peer, entry, again);
+        return this.bases.wait(peer, entry, { resume: again, follows: !isOffer(change) });
       }
       if (next !== undefined) this.takeIn(entry, next!, group, hintFor);
       else {

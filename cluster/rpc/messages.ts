@@ -144,7 +144,7 @@ export const Message = {
   WholeAsk: 55,
   /** db:u8 slot:u16 key record (empty: none) -- as changes to come build on it. */
   Whole: 56,
-  /** request:u32 dots (`versions/record-dots.ts`) -- the versions that this replica has. */
+  /** request:u32 dots (`versions/record-dots.ts`) -- the versions that this replica has. From level 6 on also in the place of a huge record. */
   ReadDots: 57,
   /** db:u8 key parts:u16, then of each number:u16, then a change (`replication/large/collection-change.ts`) -- all that is in these parts of your outline. */
   WholeParts: 58,
@@ -193,4 +193,8 @@ export const Message = {
   OldFolderAsk: 80,
   /** request:u32 nodeId mark:f64 json count:u16, then of each key verdict:u8 */
   OldFolderAnswer: 81,
+  /** A step of a copy of your record (`replication/large/copy-wire.ts`). From level 6 on in the place of `WholeAsk` and `PieceAsk`. */
+  CopyAsk: 82,
+  /** The answer to each `CopyAsk` but the last. */
+  CopyTold: 83,
 } as const;

@@ -242,11 +242,13 @@ export class Executor implements ExecHost {
     call.readLevel = THIS_REPLICA;
   }
 
-  /** A part of a collection that this node has no copy of: all of it would have to come here. */
+  /** A part of a collection that this node has no copy of: all of it would have to come here. Or its copy is still on the way. */
   private isFarAway({ row, keys, serial }: CommandCall): boolean {
     // Only replicas know how often a key is used.
     const needsReplica =
       row.readsParts || (this.server.memory.uses.areCounted && row.spec.name === 'object|freq');
-    return needsReplica && !serial && keys.inOneSlot && this.node.topology.isReplica[keys.slot] === 0;
+    if (!needsReplica || serial || !keys.inOneSlot) return false;
+    const { topology, replica } = this.node;
+    return topology.isReplica[keys.slot] === 0 || replica.bases.copies.isBehind(keys.at(0).key);
   }
 }

@@ -33,7 +33,7 @@ export type { RecordObserver } from './record-observer.js';
 export { RecordStore } from './record-store.js';
 export { behindRow, type RowReader, RowView } from './row-view.js';
 export { SnapshotBodies } from './snapshot-bodies.js';
-export { StagedBody } from './staged-body.js';
+export { PIECES, StagedBody } from './staged-body.js';
 export { useTinyPages } from './tiny-pages.js';
 export { visitRecords } from './visit-records.js';
 export { whenLogged } from './when-logged.js';

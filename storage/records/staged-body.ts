@@ -1,9 +1,35 @@
 import type { Done } from '../engine/index.js';
-import { type CollectionType, type Element, LargeElements, liesByName, SORTED_SET } from '../values/index.js';
+import {
+  type CollectionType,
+  type Difference,
+  type Element,
+  LargeElements,
+  liesByName,
+  SORTED_SET,
+} from '../values/index.js';
 import { type DataKey, droppedKey } from './key-layout.js';
 import type { PagedBody } from './paged-body.js';
 import { markValue } from './reclaimer.js';
 import type { RecordStore } from './record-store.js';
+
+/** How a large collection goes from node to node (`cluster/replication/large`). Tests make them smaller. */
+export const PIECES = {
+  /** About the size of a piece: as much of a collection as one turn of the event loop reads or writes. */
+  bytes: 256 * 1024,
+  /** Members of a sorted set that are staged together. Each rewrites a page, and so many take some 50 ms. */
+  scattered: 512,
+  /** Ranges in one question. Each costs both nodes a page or two. */
+  ranges: 128,
+  /** A range that differs is split into at most so many, until it has no more than `fine` elements. */
+  splits: 16,
+  fine: 16,
+  /** The differences of a copy may take so much memory. Beyond it the whole collection is staged. */
+  unsavedBytes: 32 << 20,
+  /** With nothing to build on, a copy is staged once so much has come. */
+  newBytes: 2 << 20,
+  /** A longer collection is never sent in one message or written into one row, even where there is no other way. */
+  mostWholeBytes: 32 << 20,
+};
 
 /**
  * A large collection that comes in pieces, written as they come, so that it never is in memory whole. Until a record names the body it is marked as
@@ -26,20 +52,31 @@ export class StagedBody {
 
   /** One call at a time, with one element at least. After an error only `end` may follow. */
   add(some: readonly Element[], done: Done): void {
+    this.change(
+      some.map((element) => ({ name: element.name, element })),
+      done,
+    );
+  }
+
+  /** The same for elements that come, change or go. */
+  change(differences: readonly Difference[], done: Done): void {
     const { store, paged } = this;
     const sink = { put: (key: Buffer, value: Buffer): void => void store.putRow(key, Buffer.from(value)) };
     if (paged.saved === undefined) sink.put(droppedKey(paged.file.prefix), markValue());
-    let logged: () => void;
+    let logged: (() => void) | undefined;
     try {
-      this.elements = this.elements.withDifferences(some.map((element) => ({ name: element.name, element })));
-      logged = store.bodies.free(
-        sink,
-        paged,
-        paged.checkpoint(sink, this.elements, this.type === SORTED_SET),
-      );
+      this.elements = this.elements.withDifferences(differences);
+      // A tree without elements has no page.
+      if (this.elements.size > 0)
+        logged = store.bodies.free(
+          sink,
+          paged,
+          paged.checkpoint(sink, this.elements, this.type === SORTED_SET),
+        );
     } catch (error) {
       return done(error as Error);
     }
+    if (logged === undefined) return done(null);
     store.whenOver(store.rowsSeq, (error) => {
       if (error === null) logged();
       done(error);

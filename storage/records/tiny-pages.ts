@@ -4,6 +4,7 @@ import { PAGE_CACHE } from './page-cache.js';
 import { JOURNAL } from './paged-body.js';
 import { GRACE } from './reclaimer.js';
 import { SNAPSHOT_BODIES } from './snapshot-bodies.js';
+import { PIECES } from './staged-body.js';
 
 /**
  * For tests and the simulator: a few elements make a collection large, its tree is deep, checkpoints are frequent, and only a few pages stay in memory.
@@ -17,6 +18,7 @@ export function useTinyPages(): () => void {
     [UNSAVED, { leastBytes: 2000, mostBytes: 20_000, restingBytes: 3000 }],
     [PAGE_CACHE, { mostBytes: 4000 }],
     [SNAPSHOT_BODIES, { wholeBytes: 250, checkedBytes: 200 }],
+    [PIECES, { bytes: 400, scattered: 3, ranges: 4, splits: 3, fine: 2, unsavedBytes: 6000, newBytes: 600 }],
     [GRACE, { ticks: 100 }],
   ];
   const usual = bounds.map(([bound]) => ({ ...bound }));

@@ -39,9 +39,11 @@ export {
 } from './collections/delivery-runs.js';
 export {
   BY_PLACE,
+  byPlace,
   type Difference,
   ELEMENT_OVERHEAD,
-  type Element,
+  Element,
+  isSame,
   type Place,
 } from './collections/element.js';
 export { changed, gathered, ordered } from './collections/element-draft.js';
@@ -93,7 +95,16 @@ export {
   type StreamFacts,
 } from './collections/stream-layout.js';
 export { NODES } from './collections/tree-edit.js';
-export { firstOf, type Node, type PageSource, readAhead, UnreadablePage } from './collections/tree-nodes.js';
+export {
+  childrenOf,
+  firstOf,
+  isShared,
+  itemsOf,
+  type Node,
+  type PageSource,
+  readAhead,
+  UnreadablePage,
+} from './collections/tree-nodes.js';
 export {
   advanced,
   type Context,

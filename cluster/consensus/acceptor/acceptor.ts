@@ -3,7 +3,7 @@ import { ifReadable } from '../../replication/index.js';
 import { slotOf } from '../../ring/index.js';
 import { type Ballot, compareBallots, NO_BALLOT, nextBallot } from '../ballot.js';
 import { NO_VOTE, refusal } from '../paxos.js';
-import { changedKeys, decodeProposal, encodeProposal, type Proposal } from '../proposal.js';
+import { changedKeys, decodeProposal, type Proposal, rebased } from '../proposal.js';
 import type { PendingProposals } from './pending-proposals.js';
 import { ProposalBases } from './proposal-bases.js';
 import {
@@ -128,9 +128,8 @@ export class Acceptor {
     if (refused !== undefined) return done(refused);
     if (this.held.of(slot).length >= MAX_PROPOSALS && !this.held.knows(proposal)) return done(NO_VOTE);
     const hasChanges = changedKeys(encoded).length > 0;
-    const isChange = hasChanges && this.bases.areSafe(proposal);
-    const row =
-      hasChanges && !isChange ? ifReadable(() => encodeProposal(proposal, this.store.writers)) : encoded;
+    const isSafe = !hasChanges || this.bases.areSafe(proposal);
+    const row = isSafe ? { proposal, bytes: encoded } : ifReadable(() => rebased(proposal, this.store));
     if (row === undefined) return done(NO_VOTE);
     promised.ballot = nextBallot(ballot);
     promised.accepted = ballot;
@@ -138,8 +137,8 @@ export class Acceptor {
     const waiting = [done];
     promised.waiting = waiting;
     // The row first: the proposal may be put away, and its row be deleted, before `hold` returns.
-    this.store.putSynced(proposalRow(proposal), checked(row));
-    const held = this.held.hold(proposal, isChange);
+    this.store.putSynced(proposalRow(proposal), checked(row.bytes));
+    const held = this.held.hold(row.proposal, isSafe ? hasChanges : changedKeys(row.bytes).length > 0);
     this.persist(slot, promised, (kept) =>
       this.held.whenLooked(held, () => {
         // Thrown away it is no vote: our records may know of what its proposer knows to be flushed.
@@ -161,14 +160,15 @@ export class Acceptor {
 
   /**
    * Nothing below this is promised or accepted any more, and the proposals are kept: another acceptor's memory in place of one that was lost.
-   * Returns the number of the group commit that carries it. May be repeated, if that fails.
+   * Returns the number of the group commit that carries it. May be repeated, if that fails. Throws `UnreadablePage`.
    */
   adopt(slot: number, ballot: Ballot, proposals: readonly Proposal[]): number {
     const promised = this.promiseOf(slot);
     if (compareBallots(ballot, promised.ballot) > 0) promised.ballot = ballot;
     for (const proposal of proposals) {
-      this.store.putSynced(proposalRow(proposal), checked(encodeProposal(proposal, this.store.writers)));
-      if (!this.held.has(proposal)) this.held.hold(proposal);
+      const row = rebased(proposal, this.store);
+      this.store.putSynced(proposalRow(proposal), checked(row.bytes));
+      if (!this.held.has(proposal)) this.held.hold(row.proposal, changedKeys(row.bytes).length > 0);
     }
     return this.store.putSynced(promiseRow(slot), promiseValue(promised.ballot));
   }

@@ -11,7 +11,7 @@ import { applyRecord, ifReadable } from '../../replication/index.js';
 import { slotOf } from '../../ring/index.js';
 import { contextDominates, hlcIn, sameRecord } from '../../versions/index.js';
 import { compareBallots } from '../ballot.js';
-import { encodeProposal, type Proposal, type ProposalKey, sameProposal } from '../proposal.js';
+import { changedKeys, type Proposal, type ProposalKey, rebased, sameProposal } from '../proposal.js';
 import { knowsMoreSerial } from '../serial-names.js';
 import { proposalRow } from './register-rows.js';
 
@@ -237,11 +237,12 @@ export class PendingProposals {
 
   private writeWhole(held: Pending): void {
     const { proposal } = held;
-    const row = ifReadable(() => encodeProposal(proposal, this.store.writers));
+    const row = ifReadable(() => rebased(proposal, this.store));
     // The next start would find a row that it cannot read, and recover its votes from the others.
     if (row === undefined) return;
-    held.isChange = false;
-    this.store.putRow(proposalRow(proposal), checked(row));
+    held.proposal = row.proposal;
+    held.isChange = changedKeys(row.bytes).length > 0;
+    this.store.putRow(proposalRow(proposal), checked(row.bytes));
   }
 
   /** What its proposals wait for may be known. */

@@ -1,22 +1,29 @@
 import { loadAll, type RecordEntry, type RecordStore, whenLogged } from '../../../storage/records/index.js';
-import { UNKNOWN } from '../../../storage/values/index.js';
-import { withChange } from '../../replication/index.js';
+import { type KeyRecord, UNKNOWN, type WriterTable } from '../../../storage/values/index.js';
+import { type CollectionChange, isHuge, withChange } from '../../replication/index.js';
 import { slotOf } from '../../ring/index.js';
 import { contextDominates, hlcIn, sameRecord } from '../../versions/index.js';
 import type { Ballot } from '../ballot.js';
-import { changedKeys, decodeProposal, type Proposal, type Rebuild } from '../proposal.js';
+import { changedKeys, decodeProposal, type Proposal, type Rebuild, type ToldChanges } from '../proposal.js';
 import type { PendingProposals } from './pending-proposals.js';
 
 /**
  * Of a large collection a proposal holds only what has changed, on the wire and in its row on the disk. What it builds on is in the data rows, or in
  * another proposal that this node holds. A replica that is behind first fetches the differences from the leader. Only a replica with a version
- * that the leader has not seen is sent the whole proposal.
+ * that the leader has not seen is sent the whole proposal, or of a huge collection a change against one version (`rebased`).
  *
  * Promise: a row that holds only changes can be read at the next start. Its base is on the disk before it, in a data row or in the row of a
- * chosen proposal, and it is written anew, whole, with whatever takes
+ * chosen proposal, and it is written anew, whole or `rebased`, with whatever takes
  * the base's place before the proposal is settled (`PendingProposals.changed`).
  */
 export class ProposalBases {
+  /** See `LeaderWorld`. */
+  fetchFrom: (peer: number, entry: RecordEntry, done: (isThere: boolean) => void) => void = (
+    _peer,
+    _entry,
+    done,
+  ) => done(false);
+
   constructor(
     private readonly store: RecordStore,
     private readonly held: PendingProposals,
@@ -24,7 +31,7 @@ export class ProposalBases {
 
   /**
    * The proposal, once what it builds on is there and safe; undefined: this node has something else, or the bytes are garbled.
-   * `behind`: entries that lack their base and have seen nothing that the proposal has not. They are pinned during the call.
+   * `behind`: entries that lack their base and are huge or have seen nothing that the proposal has not. They are pinned during the call.
    */
   complete(
     bytes: Buffer,
@@ -47,7 +54,10 @@ export class ProposalBases {
         if (found !== undefined) return found;
         isWhole = false;
         const entry = store.peek(key.db, key.key);
-        if (entry !== undefined && contextDominates(change.context, entry.record?.context ?? []))
+        if (
+          entry !== undefined &&
+          (isHuge(entry.record) || contextDominates(change.context, entry.record?.context ?? []))
+        )
           behind.push(entry);
         return { record: UNKNOWN };
       };
@@ -58,10 +68,43 @@ export class ProposalBases {
     });
   }
 
+  /** The same for a proposal that a peer has told of. What it builds on is fetched from that peer, once. */
+  obtain(
+    peer: number,
+    slot: number,
+    { ballot, bytes }: ToldChanges,
+    done: (proposal: Proposal | undefined) => void,
+  ): void {
+    this.complete(bytes, slot, ballot, (proposal) => {
+      if (proposal !== undefined) done(proposal);
+      else this.fetchBases(peer, [{ ballot, bytes }], () => this.complete(bytes, slot, ballot, done));
+    });
+  }
+
+  /** Fetches the peer's records of the keys that have changes. Their entries are pinned until `done` returns. */
+  fetchBases(
+    peer: number,
+    told: readonly ToldChanges[],
+    done: (entries: readonly RecordEntry[]) => void,
+  ): void {
+    const { store } = this;
+    const keys = told.flatMap(({ bytes }) => changedKeys(bytes));
+    const entries = keys.map(({ db, key }) => store.pin(db, slotOf(key), key));
+    let left = entries.length;
+    const fetched = (): void => {
+      if (--left > 0) return;
+      done(entries);
+      for (const entry of entries) store.unpin(entry);
+    };
+    loadAll(store, entries, () => {
+      for (const entry of entries) this.fetchFrom(peer, entry, fetched);
+    });
+  }
+
   /** Whether a row of changes alone could be read again after a crash. */
   areSafe({ keys }: Proposal): boolean {
-    return keys.every(({ db, key, base }) => {
-      if (base === undefined) return true;
+    return keys.every(({ db, key, base, record: made }) => {
+      if (base === undefined || base === made) return true;
       const entry = this.store.pin(db, slotOf(key), key);
       const isSame = entry.record !== undefined && sameRecord(entry.record, base);
       const isLogged = entry.dirtySeq <= this.store.committedSeq;
@@ -73,17 +116,27 @@ export class ProposalBases {
   }
 
   /** From what the cache has of the key. */
-  readonly rebuild: Rebuild = ({ db, key, writer, hlc }, change) => {
-    const entry = this.store.peek(db, key);
+  readonly rebuild: Rebuild = (told, change) => {
+    const entry = this.store.peek(told.db, told.key);
     if (entry === undefined) return undefined;
-    const { record: own } = entry;
-    // The data row has it already, or what came after it.
-    const upTo = hlcIn(own?.context ?? [], writer);
-    if (upTo >= hlc) return { record: own!, hlc: upTo };
-    for (const base of [own ?? null, ...this.held.recordsOf(entry)]) {
-      const record = withChange(base, change, this.store.writers);
-      if (record !== undefined) return { record, base: base! };
-    }
-    return undefined;
+    return rebuilt(told, change, entry.record ?? null, this.held.recordsOf(entry), this.store.writers);
   };
+}
+
+/** What a change makes of `own`, which is a data row's record, or of one of the `proposed` records. */
+export function rebuilt(
+  { writer, hlc }: Parameters<Rebuild>[0],
+  change: CollectionChange,
+  own: KeyRecord | null,
+  proposed: readonly KeyRecord[],
+  writers: WriterTable,
+): ReturnType<Rebuild> {
+  // The data row has it already, or what came after it.
+  const upTo = hlcIn(own?.context ?? [], writer);
+  if (upTo >= hlc) return { record: own!, hlc: upTo, ...(isHuge(own) && { base: own! }) };
+  for (const base of [own, ...proposed]) {
+    const record = withChange(base, change, writers);
+    if (record !== undefined) return { record, base: base! };
+  }
+  return undefined;
 }

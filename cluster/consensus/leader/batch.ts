@@ -1,6 +1,6 @@
 import { isLarge, type RecordEntry } from '../../../storage/records/index.js';
 import { type KeyRecord, NEVER_WRITTEN, STRING, TOMBSTONE, visible } from '../../../storage/values/index.js';
-import type { Operation } from '../../replication/index.js';
+import { canBuildOn, isHuge, type Operation } from '../../replication/index.js';
 import { JOURNAL_OPEN_MS, type StepId } from '../../rpc/index.js';
 import { highestHlc, hlcIn, supersede, witnessed } from '../../versions/index.js';
 import { Journal } from '../journal.js';
@@ -161,7 +161,10 @@ export abstract class Batch<State extends Journals = Journals> {
   }
 
   protected propose(entry: RecordEntry, proposed: ProposalKey): void {
-    const isChange = isLarge(entry.record ?? null) && isLarge(proposed.record);
+    const own = entry.record ?? null;
+    const isChange = isHuge(proposed.record)
+      ? own !== null && canBuildOn(own, proposed.record)
+      : isLarge(own) && isLarge(proposed.record);
     const proposalKey = isChange ? { ...proposed, base: entry.record! } : proposed;
     const before = this.written.get(entry);
     this.written.set(entry, proposalKey);

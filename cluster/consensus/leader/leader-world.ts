@@ -49,7 +49,7 @@ export interface LeaderWorld {
     entries: readonly KeyHeld[],
     since?: number,
   ): boolean;
-  /** `bytes`: from `encode`; without them all of it goes. */
+  /** `bytes`: from `encode`; without them it goes whole, or `rebased`. */
   sendAccept(peer: number, id: number, proposal: Proposal, bytes?: Buffer): boolean;
   sendAgain(peers: readonly number[], id: number, proposal: Proposal): void;
   /** See `Transport`. */

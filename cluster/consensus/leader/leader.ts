@@ -30,6 +30,7 @@ import {
   endIfUnknowable,
   isHopeless,
   isUnsent,
+  mayResend,
   NOT_REPLICA,
   type Round,
   unknownOf,
@@ -319,7 +320,8 @@ export abstract class Leader {
     if (this.round !== round) return;
     if (vote === 'no') return this.lose(promised);
     if (!round.time.admits(peer)) return this.lose(NO_BALLOT);
-    if (vote === 'lacks' && this.world.sendAccept(peer, round.id, round.proposal)) return;
+    if (vote === 'lacks' && mayResend(round, peer) && this.world.sendAccept(peer, round.id, round.proposal))
+      return;
     if (vote === 'none' || vote === 'lacks') {
       round.failed.add(peer);
       // Whether our own disk has it nobody knows.

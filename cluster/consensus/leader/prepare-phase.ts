@@ -1,8 +1,9 @@
 import type { RecordEntry } from '../../../storage/records/index.js';
+import { hasCopies } from '../../replication/index.js';
 import { ClusterLevel } from '../../ring/index.js';
 import { hasAllOf, NO_DOTS } from '../../versions/index.js';
 import { type Ballot, NO_BALLOT } from '../ballot.js';
-import type { Rebuild } from '../proposal.js';
+import type { Rebuild, ToldChanges } from '../proposal.js';
 import type { AskAnswer } from '../register-wire.js';
 import type { Task } from '../task.js';
 import type { LeaderWorld } from './leader-world.js';
@@ -13,7 +14,7 @@ import { type Ask, awaited, isAwaited, isHopeless, tellersOf } from './rounds.js
 const PATIENT_MS = 50;
 /** Where a record is damaged another replica is waited for so long, ms, before its key is given up. */
 const SOUND_MS = 1000;
-/** What a replica has more of is fetched so often in one question. Then the replica is asked for whole records. */
+/** What a replica has more of is fetched so often in one question. Then the replica is asked for whole records; huge ones are fetched again. */
 const MAX_FETCHES = 2;
 
 /** What a leader hears of its questions; not called from inside `start` but for `lost` and `hopeless`. */
@@ -52,6 +53,8 @@ export class PreparePhase implements Question {
   private since = 0;
   private readonly fetching = new Set<number>();
   private readonly fetches = new Map<number, number>();
+  /** Pinned: the entries that told changes build on. */
+  private readonly bases: RecordEntry[] = [];
 
   constructor(
     readonly slot: number,
@@ -147,7 +150,8 @@ export class PreparePhase implements Question {
     if (this.ask !== ask || ask.answers.has(peer)) return;
     if (!ask.time.admits(peer)) return this.events.lost(NO_BALLOT);
     if (answer.vote === 'no') return this.events.lost(answer.promised);
-    if (answer.vote === 'lacks') this.askWhole(ask, peer);
+    if (answer.vote === 'lacks' && this.staysBrief(peer)) this.fetchBases(ask, peer, answer.changes!);
+    else if (answer.vote === 'lacks') this.askWhole(ask, peer);
     else if (answer.vote === 'yes') {
       ask.failed.delete(peer);
       if (answer.dots === undefined) ask.answers.set(peer, answer);
@@ -171,17 +175,38 @@ export class PreparePhase implements Question {
 
   private catchUp(ask: Ask, peer: number, entries: readonly RecordEntry[]): void {
     const fetches = (this.fetches.get(peer) ?? 0) + 1;
-    if (fetches > MAX_FETCHES) return this.askWhole(ask, peer);
+    if (fetches > MAX_FETCHES && !this.staysBrief(peer)) return this.askWhole(ask, peer);
     this.fetches.set(peer, fetches);
     this.fetching.add(peer);
     let left = entries.length;
     for (const entry of entries)
       this.world.fetchFrom(peer, entry, () => {
-        if (--left > 0 || this.ask !== ask) return;
-        this.fetching.delete(peer);
-        this.send(ask, peer);
-        this.mayEnd(ask);
+        if (--left === 0 && this.ask === ask) this.fetched(ask, peer);
       });
+  }
+
+  /** The replica was asked for whole records, and tells of huge ones as briefly as before. */
+  private staysBrief(peer: number): boolean {
+    return (this.fetches.get(peer) ?? 0) > MAX_FETCHES && hasCopies(this.world.topology());
+  }
+
+  private fetchBases(ask: Ask, peer: number, changes: readonly ToldChanges[]): void {
+    if (this.fetching.has(peer)) return;
+    this.fetching.add(peer);
+    this.world.acceptor.bases.fetchBases(peer, changes, (entries) => {
+      if (this.ask !== ask) return;
+      for (const entry of entries.filter((one) => !this.bases.includes(one))) {
+        entry.pins++;
+        this.bases.push(entry);
+      }
+      this.fetched(ask, peer);
+    });
+  }
+
+  private fetched(ask: Ask, peer: number): void {
+    this.fetching.delete(peer);
+    this.send(ask, peer);
+    this.mayEnd(ask);
   }
 
   private askWhole(ask: Ask, peer: number): void {
@@ -216,6 +241,6 @@ export class PreparePhase implements Question {
   private release(ask: Ask): void {
     this.ask = null;
     this.world.over(ask.id);
-    for (const entry of ask.entries) this.world.store.unpin(entry);
+    for (const entry of [...ask.entries, ...this.bases.splice(0)]) this.world.store.unpin(entry);
   }
 }

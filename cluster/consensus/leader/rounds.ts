@@ -1,6 +1,6 @@
 import { isLarge, type RecordEntry } from '../../../storage/records/index.js';
 import { CORRUPT, type KeyRecord } from '../../../storage/values/index.js';
-import { applyRecord } from '../../replication/index.js';
+import { applyRecord, isHuge } from '../../replication/index.js';
 import type { Topology } from '../../ring/index.js';
 import { hasAllOf, type RecordDots, sameRecord } from '../../versions/index.js';
 import type { Ballot } from '../ballot.js';
@@ -9,6 +9,9 @@ import type { AskAnswer } from '../register-wire.js';
 import { isStep, type Task, takeLate } from '../task.js';
 import type { LeaderWorld } from './leader-world.js';
 import { otherReplicas, type RoundTime } from './round-time.js';
+
+/** After so many tries in one round a replica that lacks a huge collection has no vote. */
+const MAX_RESENDS = 2;
 
 /** A question to all replicas. */
 export interface Ask {
@@ -67,8 +70,18 @@ export interface Round {
   readonly proposal: Proposal;
   tasks: Task[];
   readonly yes: Set<number>;
+  /** How often each replica has said that it lacks what the proposal builds on. */
+  lacking?: Map<number, number>;
   readonly failed: Set<number>;
   readonly time: RoundTime;
+}
+
+/** Notes that the replica lacks the base. Returns whether it is sent the proposal in another form: of a huge collection that is a change too. */
+export function mayResend(round: Round, peer: number): boolean {
+  round.lacking ??= new Map();
+  const times = (round.lacking.get(peer) ?? 0) + 1;
+  round.lacking.set(peer, times);
+  return times <= MAX_RESENDS || !round.proposal.keys.some(({ record }) => isHuge(record));
 }
 
 /** Replicas that can be asked and may still answer. */

@@ -1,21 +1,25 @@
-import type { RecordEntry } from '../../../storage/records/index.js';
+import { loadAll, type RecordEntry } from '../../../storage/records/index.js';
 import { CORRUPT, type KeyRecord } from '../../../storage/values/index.js';
 import { type AskOthers, LOST } from '../../healing/index.js';
+import { type CopyOrder, ifReadable } from '../../replication/index.js';
+import { slotOf } from '../../ring/index.js';
 import { type PeerCall, PeerCalls, type RequestNumbers } from '../../rpc/index.js';
-import { merge } from '../../versions/index.js';
+import { hasAllOf, merge, NO_DOTS } from '../../versions/index.js';
 import type { Acceptor } from '../acceptor/acceptor.js';
+import { rebuilt } from '../acceptor/proposal-bases.js';
 import { NO_BALLOT } from '../ballot.js';
 import { InheritedProposals } from '../leader/inherited-proposals.js';
 import type { LeaderWorld } from '../leader/leader-world.js';
 import type { Question } from '../leader/prepare-phase.js';
 import { otherReplicas } from '../leader/round-time.js';
+import { changedKeys, decodeProposal, type Rebuild } from '../proposal.js';
 import type { AskAnswer } from '../register-wire.js';
 
 /** What is asked of all other replicas of a key. */
 interface Recovery {
   readonly entry: RecordEntry;
   readonly needed: number;
-  readonly answers: AskAnswer[];
+  readonly answers: (AskAnswer & { readonly peer: number })[];
   readonly done: Parameters<AskOthers>[1];
   isFailed: boolean;
 }
@@ -34,6 +38,8 @@ interface Asked extends PeerCall, Question {
  */
 export class DamagedKeyRecovery {
   readonly calls: PeerCalls<Asked>;
+  /** See `Copies`. */
+  copy: (order: CopyOrder) => void = ({ done }) => done(undefined, 0);
 
   constructor(
     private readonly world: Pick<
@@ -59,6 +65,8 @@ export class DamagedKeyRecovery {
         deadline,
         slot,
         entries: [entry],
+        // Changes are rebuilt once all records are there.
+        rebuild: () => undefined,
         answered: this.answered,
         recovery,
       });
@@ -68,10 +76,8 @@ export class DamagedKeyRecovery {
 
   private readonly answered: Question['answered'] = (peer, id, answer) => {
     const { recovery } = this.calls.take(peer, id)!;
-    if (answer.vote !== 'yes' && answer.vote !== 'damaged') return this.fail(recovery);
-    const { entry, needed, answers, done } = recovery;
-    if (answers.push(answer) < needed) return;
-    this.keepProposals(entry, answers, (isKept) => done(isKept ? this.together(answers) : undefined));
+    if (answer.vote === 'no' || answer.vote === 'none') return this.fail(recovery);
+    if (recovery.answers.push({ ...answer, peer }) === recovery.needed) this.gather(recovery, 0, null);
   };
 
   private fail(recovery: Recovery): void {
@@ -81,29 +87,64 @@ export class DamagedKeyRecovery {
     recovery.done(undefined);
   }
 
+  /** Merges the records of the answers from `at` on into `all`. A huge one is copied, as the peer has it by then. */
+  private gather(recovery: Recovery, at: number, all: KeyRecord | null): void {
+    const { entry, answers, done } = recovery;
+    const { store } = this.world;
+    // Until the record is put.
+    const release = store.bodies.hold(all);
+    const end: Recovery['done'] = (found) => {
+      done(found);
+      release();
+    };
+    if (at === answers.length) {
+      const isLost = answers.every(({ vote }) => vote === 'damaged');
+      return this.keepProposals(recovery, all, (isKept) => end(isKept ? (isLost ? LOST : all) : undefined));
+    }
+    const { peer, records, dots } = answers[at];
+    const told = dots?.get(0);
+    const take = (record: KeyRecord | null | undefined): void => {
+      const merged =
+        all === null || record == null ? (all ?? record ?? null) : merge(all, record, store.writers);
+      // The peer lends what it has handed to its disk, which may be less than it has told of.
+      if (record === undefined || !hasAllOf(merged ?? NO_DOTS, told ?? NO_DOTS)) return end(undefined);
+      this.gather(recovery, at + 1, merged);
+      release();
+    };
+    if (told !== undefined && !hasAllOf(all ?? NO_DOTS, told))
+      this.copy({ peer, key: entry, base: all, done: take });
+    else take(records[0] === CORRUPT ? null : (records[0] ?? null));
+  }
+
+  /** Changes of the damaged key build on `all`, and those of other keys on this node's own records. */
   private keepProposals(
-    entry: RecordEntry,
-    answers: readonly AskAnswer[],
+    { entry, answers }: Recovery,
+    all: KeyRecord | null,
     done: (isKept: boolean) => void,
   ): void {
     const { acceptor, world } = this;
-    const told = new InheritedProposals();
-    for (const { proposals } of answers)
-      for (const proposal of proposals) if (!acceptor.held.knows(proposal)) told.add(proposal);
-    if (!told.any) return done(true);
-    const seq = acceptor.adopt(world.topology().groupOf(entry.slot), NO_BALLOT, told.inOrder());
-    world.store.whenOver(seq, (error) => done(error === null));
-  }
-
-  private together(answers: readonly AskAnswer[]): KeyRecord | null | typeof LOST {
-    const sound = answers.filter(({ vote }) => vote === 'yes');
-    if (sound.length === 0) return LOST;
-    let all: KeyRecord | null = null;
-    for (const { records } of sound) {
-      const record = records[0] ?? null;
-      if (record !== null && record !== CORRUPT)
-        all = all === null ? record : merge(all, record, this.world.store.writers);
-    }
-    return all;
+    const { store } = world;
+    const slot = world.topology().groupOf(entry.slot);
+    const isDamaged = ({ db, key }: { db: number; key: string }): boolean =>
+      db === entry.db && key === entry.key;
+    const rebuild: Rebuild = (key, change) =>
+      isDamaged(key) ? rebuilt(key, change, all, [], store.writers) : acceptor.bases.rebuild(key, change);
+    const changes = answers.flatMap(({ changes = [] }) => changes);
+    const keys = changes.flatMap(({ bytes }) => changedKeys(bytes)).filter((key) => !isDamaged(key));
+    const others = keys.map(({ db, key }) => store.pin(db, slotOf(key), key));
+    loadAll(store, others, () => {
+      const made = changes.flatMap(
+        ({ ballot, bytes }) => decodeProposal(bytes, slot, ballot, store.writers, rebuild) ?? [],
+      );
+      const told = new InheritedProposals();
+      for (const proposal of [...answers.flatMap(({ proposals }) => proposals), ...made])
+        if (!acceptor.held.knows(proposal)) told.add(proposal);
+      const isWhole = made.length === changes.length;
+      const seq =
+        isWhole && told.any ? ifReadable(() => acceptor.adopt(slot, NO_BALLOT, told.inOrder())) : undefined;
+      for (const other of others) store.unpin(other);
+      if (seq === undefined) done(isWhole && !told.any);
+      else store.whenOver(seq, (error) => done(error === null));
+    });
   }
 }

@@ -1,5 +1,6 @@
 import type { RecordStore } from '../../../storage/records/index.js';
 import { SLOTS } from '../../../storage/values/index.js';
+import { ifReadable } from '../../replication/index.js';
 import type { RequestNumbers, Transport } from '../../rpc/index.js';
 import type { Acceptor } from '../acceptor/acceptor.js';
 import { sendAsk, type Told, type ToldSlot } from './vote-recovery-wire.js';
@@ -23,6 +24,8 @@ export class TakeOver {
   /** Of the present question; 0: it is yet to be asked. */
   private request = 0;
   private askedMs = Number.NEGATIVE_INFINITY;
+  /** What the proposals of an answer build on is being fetched. */
+  private isFetching = false;
   /** The peer has all its memory, by its last word. */
   isWhole = false;
 
@@ -39,7 +42,7 @@ export class TakeOver {
   }
 
   tick(now: number): void {
-    if (this.complete || now - this.askedMs < ASK_AGAIN_MS) return;
+    if (this.complete || this.isFetching || now - this.askedMs < ASK_AGAIN_MS) return;
     // It may be the answer that takes so long.
     if (this.request === 0 || !this.world.transport.isHeldUp(this.peer)) this.ask(now);
   }
@@ -57,7 +60,32 @@ export class TakeOver {
     this.askedMs = Number.NEGATIVE_INFINITY;
   }
 
-  take({ slots, next }: Told): void {
+  take(told: Told): void {
+    if (this.isFetching) return;
+    this.isFetching = true;
+    const { store, acceptor } = this.world;
+    const { failedSeq } = store;
+    const changes = told.slots
+      .filter(({ slot }) => this.wants(slot))
+      .flatMap(({ slot, promised, changes = [] }) => changes.map((one) => ({ slot, promised, one })));
+    const next = (): void => {
+      const change = changes.shift();
+      if (change === undefined) {
+        this.isFetching = false;
+        return store.failedSeq === failedSeq ? this.takeRest(told) : undefined;
+      }
+      const { slot, promised, one } = change;
+      acceptor().bases.obtain(this.peer, slot, one, (proposal) => {
+        const seq = proposal && ifReadable(() => acceptor().adopt(slot, promised, [proposal]));
+        // The peer is asked again, and may have put the proposal away by then.
+        if (seq === undefined) this.isFetching = false;
+        else store.whenOver(seq, next);
+      });
+    };
+    next();
+  }
+
+  private takeRest({ slots, next }: Told): void {
     const seq = this.adopt(slots);
     const taken = (error: Error | null): void => {
       if (error !== null || next <= this.from) return;

@@ -1,7 +1,7 @@
 import { SLOTS, type WriterTable } from '../../../storage/values/index.js';
 import { type FrameReader, Message, type Transport } from '../../rpc/index.js';
 import { type Ballot, readBallot, writeBallot } from '../ballot.js';
-import { decodeProposal, type Proposal } from '../proposal.js';
+import { changedKeys, decodeProposal, type Proposal, type ToldChanges } from '../proposal.js';
 
 /** What a node remembers of one slot, as it is told: proposals are encoded. */
 export interface Remembered {
@@ -14,6 +14,8 @@ export interface ToldSlot {
   readonly slot: number;
   readonly promised: Ballot;
   readonly proposals: readonly Proposal[];
+  /** Further proposals, of huge collections: they build on the teller's data rows. */
+  readonly changes?: readonly ToldChanges[];
 }
 
 /** One part of what a peer remembers. */
@@ -89,15 +91,18 @@ function readSlots(body: FrameReader, writers: WriterTable): ToldSlot[] | undefi
     const slot = body.u16();
     const promised = readBallot(body);
     const proposals: Proposal[] = [];
+    const changes: ToldChanges[] = [];
     for (let left = body.u16(); left > 0; left--) {
       const ballot = readBallot(body);
       const bytes = body.bytes(body.u32());
       const proposal = ballot && decodeProposal(bytes, slot, ballot, writers);
-      if (proposal === undefined) return undefined;
-      proposals.push(proposal);
+      if (proposal !== undefined) proposals.push(proposal);
+      else if (ballot !== undefined && changedKeys(bytes).length > 0)
+        changes.push({ ballot, bytes: Buffer.from(bytes) });
+      else return undefined;
     }
     if (promised === undefined || slot >= SLOTS) return undefined;
-    slots.push({ slot, promised, proposals });
+    slots.push({ slot, promised, proposals, ...(changes.length > 0 && { changes }) });
   }
   return slots;
 }

@@ -1,4 +1,4 @@
-import { largeOf } from '../../../storage/records/index.js';
+import { largeOf, largeSiblings, type RecordEntry } from '../../../storage/records/index.js';
 import {
   type CollectionType,
   type Context,
@@ -20,11 +20,13 @@ import {
   type Stamps,
   stampsBytes,
   unpackDifferences,
+  type Version,
   WRITER_BYTES,
   type WriterTable,
   writeStamps,
 } from '../../../storage/values/index.js';
 import { contextDominates, digestA, digestB } from '../../versions/index.js';
+import { areNear, isHuge } from './huge.js';
 import { ifReadable } from './readable.js';
 
 /**
@@ -51,6 +53,9 @@ interface Digests {
   readonly b: number;
 }
 
+/** In the place of the digests of a base. */
+export const NO_BASE: Digests = { a: 0, b: 0 };
+
 const CONTEXT_ENTRY_BYTES = WRITER_BYTES + 8;
 const HEAD_BYTES = 4 + 8 + 1 + 2 + 8 + 8 + 2 + 2;
 
@@ -67,17 +72,60 @@ export function encodeChange(
   keyHash: number,
   writers: WriterTable,
 ): Buffer | undefined {
+  if (base !== null && base.siblings.length > 1) return encodeOnVersion(base, next, keyHash, writers);
   const [before, after] = [largeOf(base), largeOf(next)];
   if (before === undefined || after === undefined) return undefined;
   const [old, young] = [before.collection.elements, after.collection.elements];
-  if (old.areByName !== young.areByName || old.size > 2 * young.size) return undefined;
+  if (isHuge(next) ? !areNear(before, after) : old.areByName !== young.areByName || old.size > 2 * young.size)
+    return undefined;
   const differences = ifReadable(() => old.differencesTo(young));
   if (differences === undefined) return undefined;
   const builtOn = { a: digestA(base, writers), b: digestB(base, writers) };
   return encodeDifferences(builtOn, next, differences, keyHash, writers);
 }
 
-/** The same for a side of a record (`sides.ts`), from the side of the record before that is nearest to it. */
+/**
+ * The same for a replica that has a certain version of `base`, whatever else its record holds. A record that only has a longer context than `base`
+ * needs all of that. Older builds take such a change for one whose base they lack.
+ */
+export function encodeOnVersion(
+  base: KeyRecord,
+  next: KeyRecord,
+  keyHash: number,
+  writers: WriterTable,
+): Buffer | undefined {
+  const version = versionToBuildOn(base, next);
+  if (version !== undefined) return encodeChange(alone(version), next, keyHash, writers);
+  if (!haveSameVersions(base, next)) return undefined;
+  return encode({ a: digestA(base, writers), b: digestB(base, writers) }, next, [], [], keyHash, writers);
+}
+
+/** Whether `encodeOnVersion` has a change for them. */
+export function canBuildOn(base: KeyRecord, next: KeyRecord): boolean {
+  return versionToBuildOn(base, next) !== undefined || haveSameVersions(base, next);
+}
+
+function versionToBuildOn(base: KeyRecord, next: KeyRecord): Version | undefined {
+  const after = largeOf(next);
+  return after && largeSiblings(base)?.find((version) => areNear(version, after));
+}
+
+function haveSameVersions({ siblings }: KeyRecord, other: KeyRecord): boolean {
+  const isSame = ({ writer, hlc }: Version, i: number): boolean =>
+    writer === other.siblings[i].writer && hlc === other.siblings[i].hlc;
+  return siblings.length > 1 && siblings.length === other.siblings.length && siblings.every(isSame);
+}
+
+function alone(version: Version): KeyRecord {
+  return makeRecord([version.writer, version.hlc], [version]);
+}
+
+/** The entry's record as it was handed to the replicas last: the next change builds on that, and not on what gathers now. */
+export function lastSent({ body, record }: RecordEntry): KeyRecord | null {
+  return body?.record ?? record ?? null;
+}
+
+/** The change of a side of a record (`sides.ts`), from the side of the record before that is nearest to it. */
 export function encodeSide(
   before: readonly KeyRecord[],
   side: KeyRecord,
@@ -105,7 +153,7 @@ export function encodeDifferences(
  * these.
  */
 export function encodeOffer(record: KeyRecord, keyHash: number, writers: WriterTable): Buffer {
-  return encode({ a: 0, b: 0 }, record, [], [], keyHash, writers);
+  return encode(NO_BASE, record, [], [], keyHash, writers);
 }
 
 function encode(
@@ -176,6 +224,10 @@ export function decodeChange(
   };
 }
 
+export function isOffer({ baseA, baseB }: CollectionChange): boolean {
+  return baseA === NO_BASE.a && baseB === NO_BASE.b;
+}
+
 /** Whether a replica's record has seen all that the change would make of it. */
 export function coversChange(record: KeyRecord | null, { context }: CollectionChange): boolean {
   return record !== null && contextDominates(record.context, context);
@@ -187,10 +239,13 @@ export function withChange(
   change: CollectionChange,
   writers: WriterTable,
 ): KeyRecord | undefined {
-  if (record === null || record.siblings.length !== 1) return undefined;
-  if (digestA(record, writers) !== change.baseA || digestB(record, writers) !== change.baseB)
-    return undefined;
-  const [version] = record.siblings;
+  if (record === null) return undefined;
+  const isBase = (one: KeyRecord): boolean =>
+    digestA(one, writers) === change.baseA && digestB(one, writers) === change.baseB;
+  const { siblings } = record;
+  if (siblings.length > 1 && isBase(record)) return makeRecord(change.context, siblings);
+  const version = isBase(record) ? siblings.at(0) : siblings.find((one) => isBase(alone(one)));
+  if (version === undefined) return undefined;
   const { type, expireAt, collectionContext: context } = change;
   if (!isCollection(version.type) || liesByName(version.type) !== liesByName(type)) return undefined;
   const before = collectionOf(version, writers).elements;

@@ -1,8 +1,11 @@
 import { largeOf, type RecordEntry, type RecordStore } from '../../../storage/records/index.js';
 import { CORRUPT, decodeRecord, fnv1a, type KeyRecord, SLOTS } from '../../../storage/values/index.js';
+import type { NodeContext } from '../../node-part.js';
 import { type FrameReader, Message, type Transport } from '../../rpc/index.js';
 import { digestA, digestB } from '../../versions/index.js';
 import { type CollectionChange, decodeChange, withChange } from './collection-change.js';
+import { AT_ONCE, Copies, type Copy, type Pace } from './copies.js';
+import { hasCopies } from './huge.js';
 import { elementsIn, finerOutline, outlineOf, type Part, readParts, writeOutline } from './outline.js';
 import { ifReadable } from './readable.js';
 import { ReceivedPieces } from './record-pieces.js';
@@ -11,18 +14,27 @@ import { sidesOf } from './sides.js';
 /** Called once the peer's record is merged into ours, with the bytes exchanged. `isThere` is false if it never came. */
 export type Resume = (isThere: boolean, bytes: number) => void;
 
-/** Gets the size of each piece, and calls `next` when the following one may be requested. */
-export type Pace = (bytes: number, next: () => void) => void;
-
-const AT_ONCE: Pace = (_, next) => next();
+/** Who waits for a fetch. */
+export interface Waiter {
+  readonly resume: Resume;
+  /** That of a repair. A repair waits however long it takes; all others are sent away from a fetch that has outlasted their requests. */
+  readonly pace?: Pace | undefined;
+  /** It has a change, which builds on the peer's record also if that was chosen before. Others need a record from after they came. */
+  readonly follows?: boolean;
+}
 
 interface Missing {
   readonly peer: number;
   /** Pinned. */
   readonly entry: RecordEntry;
-  /** By `Clock.elapsed`. */
+  /** Both by `Clock.elapsed`. */
+  readonly sinceMs: number;
   askedMs: number;
-  readonly waiting: Resume[];
+  waiting: Waiter[];
+  /** They came after `copy` had begun, and get a fetch of their own. */
+  later: Waiter[];
+  /** From cluster level 6 on. It needs none of the fields about pieces and outlines. */
+  copy: Copy | undefined;
   readonly pace: Pace;
   /** The pieces received so far. */
   pieces: ReceivedPieces | undefined;
@@ -49,32 +61,46 @@ const MOST_ASKED = 3;
  * once for all changes that arrive before its answer. Messages between two nodes keep their order, so the answer
  * includes them all.
  *
- * The request carries an outline of this node's copy, and the peer sends only the parts that differ (as rsync does:
- * Tridgell and Mackerras 1996).
+ * From cluster level 6 on the record is copied (`copies.ts`). Below it the request carries an outline of this node's copy, and the peer sends the
+ * parts that differ (as rsync does: Tridgell and Mackerras 1996), or all of it in pieces.
  */
 export class MissingBases {
   private readonly missing = new Map<string, Missing>();
+  readonly copies: Copies;
+  private readonly store: RecordStore;
+  private readonly transport: Transport;
 
   constructor(
-    private readonly store: RecordStore,
-    private readonly transport: Transport,
-    private readonly elapsedMs: () => number,
+    private readonly context: NodeContext,
     /** Puts what the peer has sent into the entry. */
     private readonly merge: (entry: RecordEntry, record: KeyRecord) => void,
-  ) {}
+  ) {
+    this.store = context.store;
+    this.transport = context.transport;
+    this.copies = new Copies(context);
+  }
 
   /** `resume` is called once the peer's record was merged into ours, which has been read. */
-  ask(peer: number, { db, slot, key }: RecordEntry, resume: Resume, pace = AT_ONCE): void {
+  ask(peer: number, entry: RecordEntry, resume: Resume, pace?: Pace): void {
+    this.wait(peer, entry, { resume, pace });
+  }
+
+  wait(peer: number, { db, slot, key }: RecordEntry, waiter: Waiter): void {
     const name = nameOf(peer, db, key);
     const known = this.missing.get(name);
-    if (known !== undefined) return void known.waiting.push(resume);
+    if (known !== undefined)
+      return void (known.copy?.isBegun && !waiter.follows ? known.later : known.waiting).push(waiter);
     const entry = this.store.pin(db, slot, key);
+    const now = this.context.clock.elapsed();
     const missing = {
       peer,
       entry,
-      askedMs: this.elapsedMs(),
-      waiting: [resume],
-      pace,
+      sinceMs: now,
+      askedMs: now,
+      waiting: [waiter],
+      later: [],
+      copy: undefined,
+      pace: waiter.pace ?? AT_ONCE,
       pieces: undefined,
       base: null,
       release: () => {},
@@ -83,7 +109,22 @@ export class MissingBases {
       bytes: 0,
     };
     this.missing.set(name, missing);
-    this.send(missing);
+    if (hasCopies(this.context.topology())) this.copy(name, missing);
+    else this.send(missing);
+  }
+
+  private copy(name: string, missing: Missing): void {
+    const { peer, entry, pace } = missing;
+    const done = (record: KeyRecord | null | undefined, bytes: number): void => {
+      if (this.missing.get(name) !== missing) return;
+      missing.bytes += bytes;
+      if (record === undefined) this.giveUp((one) => one === missing);
+      else this.answered(name, record);
+    };
+    const again = (): void => {
+      if (this.missing.get(name) === missing) this.copy(name, missing);
+    };
+    missing.copy = this.copies.start({ peer, key: entry, base: entry.record ?? null, pace, done, again });
   }
 
   private send(missing: Missing): void {
@@ -121,10 +162,17 @@ export class MissingBases {
     missing.bytes += out.length - before;
   }
 
-  // The handlers return false for a garbled message. They ignore an answer that nobody waits for.
+  /** Returns false for a garbled message, and ignores an answer that nobody waits for. */
+  onMessage(type: number, peer: number, body: FrameReader): boolean {
+    if (type === Message.CopyTold) return this.copies.onTold(peer, body);
+    if (type === Message.Whole) return this.onWhole(peer, body);
+    if (type === Message.Piece) return this.onPiece(peer, body);
+    if (type === Message.PartsDiffer) return this.onPartsDiffer(peer, body);
+    return this.onParts(peer, body, type === Message.WholeParts);
+  }
 
   /** The peer's whole record. */
-  onWhole(peer: number, body: FrameReader): boolean {
+  private onWhole(peer: number, body: FrameReader): boolean {
     const { left } = body;
     const db = body.u8();
     const slot = body.u16();
@@ -141,7 +189,7 @@ export class MissingBases {
   }
 
   /** One piece. The next is requested once this one is written. */
-  onPiece(peer: number, body: FrameReader): boolean {
+  private onPiece(peer: number, body: FrameReader): boolean {
     const { left } = body;
     const db = body.u8();
     const key = body.latin1();
@@ -168,7 +216,7 @@ export class MissingBases {
 
   private askPiece(name: string, found: Missing, { number, count }: ReceivedPieces): void {
     if (this.missing.get(name) !== found) return;
-    found.askedMs = this.elapsedMs();
+    found.askedMs = this.context.clock.elapsed();
     const out = this.transport.writer(found.peer, true);
     if (out === undefined) return;
     out.begin();
@@ -184,7 +232,7 @@ export class MissingBases {
   }
 
   /** The peer wants a finer outline of these parts before it sends anything. */
-  onPartsDiffer(peer: number, body: FrameReader): boolean {
+  private onPartsDiffer(peer: number, body: FrameReader): boolean {
     const { left } = body;
     const db = body.u8();
     const key = body.latin1();
@@ -206,7 +254,7 @@ export class MissingBases {
   }
 
   /** The parts in which one side of the peer's record differs from ours. */
-  onParts(peer: number, body: FrameReader, isLast: boolean): boolean {
+  private onParts(peer: number, body: FrameReader, isLast: boolean): boolean {
     const { left } = body;
     const db = body.u8();
     const key = body.latin1();
@@ -260,25 +308,41 @@ export class MissingBases {
 
   peerDown(peer: number): void {
     this.giveUp((one) => one.peer === peer);
+    this.copies.peerDown(peer);
   }
 
   /** Gives up on what was asked for at `limitMs` or before. */
   expire(limitMs: number): void {
-    this.giveUp(({ askedMs }) => askedMs <= limitMs);
+    this.giveUp(({ askedMs, copy }) => copy === undefined && askedMs <= limitMs);
+    this.copies.expire(limitMs);
+    for (const one of [...this.missing.values()]) if (one.sinceMs <= limitMs) this.sendAway(one);
+  }
+
+  /** The fetch goes on. So little waits for it, however long it takes. */
+  private sendAway(missing: Missing): void {
+    const isPatient = ({ pace }: Waiter): boolean => pace !== undefined;
+    const all = [...missing.waiting, ...missing.later];
+    missing.waiting = missing.waiting.filter(isPatient);
+    missing.later = missing.later.filter(isPatient);
+    for (const waiter of all) if (!isPatient(waiter)) waiter.resume(false, 0);
   }
 
   private giveUp(isOver: (one: Missing) => boolean): void {
-    for (const [name, one] of this.missing) {
-      if (!isOver(one)) continue;
+    for (const [name, one] of [...this.missing]) {
+      if (!isOver(one) || this.missing.get(name) !== one) continue;
       this.missing.delete(name);
       this.end(one, false);
     }
   }
 
-  private end({ waiting, entry, bytes, pieces, release }: Missing, isThere: boolean): void {
+  private end({ peer, waiting, later, entry, bytes, pieces, release }: Missing, isThere: boolean): void {
     release();
     pieces?.abandon();
-    for (const resume of waiting) resume(isThere, bytes);
+    for (const { resume } of waiting) resume(isThere, bytes);
+    for (const waiter of later) {
+      if (isThere) this.wait(peer, entry, waiter);
+      else waiter.resume(false, 0);
+    }
     this.store.unpin(entry);
   }
 }

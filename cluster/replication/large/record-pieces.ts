@@ -1,14 +1,17 @@
-import { largeOf, type RecordEntry, type RecordStore, StagedBody } from '../../../storage/records/index.js';
+import {
+  largeOf,
+  PIECES,
+  type RecordEntry,
+  type RecordStore,
+  StagedBody,
+} from '../../../storage/records/index.js';
 import { collectionVersion, type KeyRecord, makeRecord } from '../../../storage/values/index.js';
 import type { NodeContext } from '../../node-part.js';
 import { Message, type PeerCall, PeerCalls } from '../../rpc/index.js';
-import { type CollectionChange, encodeDifferences } from './collection-change.js';
+import { type CollectionChange, encodeDifferences, NO_BASE } from './collection-change.js';
+import { pieceOf } from './ranges.js';
 import { ifReadable } from './readable.js';
 
-/** The approximate size of a piece, bytes: as much of a collection as one turn of the event loop reads or writes. */
-const PIECE_BYTES = 256 * 1024;
-/** The size of an element without its name and value. */
-const ELEMENT_BYTES = 60;
 /**
  * The most collections sent at once, to all peers together. A further request is ignored, and its peer asks again
  * later.
@@ -37,7 +40,7 @@ export class SentPieces {
   /** Returns false if the record fits into one message. */
   begin(peer: number, { db, key, hash }: RecordEntry, record: KeyRecord | null): boolean {
     const version = largeOf(record);
-    if (version === undefined || version.bytes <= PIECE_BYTES) return false;
+    if (version === undefined || version.bytes <= PIECES.bytes) return false;
     if (this.open.size >= MOST_AT_ONCE) return true;
     const release = this.context.store.bodies.hold(record);
     this.send(peer, this.open.add({ peer, entry: { db, key, hash }, record: record!, release }), 0);
@@ -50,20 +53,13 @@ export class SentPieces {
     if (sending === undefined) return;
     sending.deadline = this.context.clock.elapsed() + GIVEN_UP_MS;
     const { entry, record } = sending;
-    const { bytes, collection } = largeOf(record)!;
-    const { tree } = collection.elements;
-    const each = bytes / tree.size + ELEMENT_BYTES;
-    const some = ifReadable(() => tree.slice(from, from + Math.max(1, Math.floor(PIECE_BYTES / each))));
+    const { elements } = largeOf(record)!.collection;
+    const { tree } = elements;
+    const some = ifReadable(() => pieceOf(elements, from, tree.size, PIECES.bytes));
     if (some === undefined || from + some.length >= tree.size) this.open.take(peer, number)!.release();
     if (some === undefined) return;
     const differences = some.map((element) => ({ name: element.name, element }));
-    const change = encodeDifferences(
-      { a: 0, b: 0 },
-      record,
-      differences,
-      entry.hash,
-      this.context.store.writers,
-    );
+    const change = encodeDifferences(NO_BASE, record, differences, entry.hash, this.context.store.writers);
     const out = this.context.transport.writer(peer, true);
     if (out === undefined) return;
     out.begin();

@@ -5,6 +5,7 @@ import {
   type WriterTable,
 } from '../../../storage/values/index.js';
 import { encodeOffer, encodeSide } from './collection-change.js';
+import { isHuge, isNeverWhole, largestOf } from './huge.js';
 import { ifReadable } from './readable.js';
 import { comesInParts, sidesOf } from './sides.js';
 
@@ -24,9 +25,8 @@ export const NO_RECORD = Buffer.alloc(0);
  *
  * - a *change* against the record before, when it is written;
  * - an *offer* of its versions, in hints and read repair, where the sender does not know what the peer has;
- * - the *parts* that differ, when a peer cannot apply a change or lacks an offer (`MissingBases` asks, `WholeRecords`
- *   answers);
- * - *pieces* of the whole, when that peer has nothing to build on, or most parts differ (`record-pieces.ts`).
+ * - a *copy* of what differs, when a peer cannot apply a change or lacks an offer (`MissingBases` asks, `WholeRecords`
+ *   answers). Below cluster level 6 that is the *parts* of an outline, or *pieces* of the whole.
  *
  * The bytes of a whole record are valid until the next call.
  */
@@ -56,7 +56,7 @@ export class RecordSender {
 
   /**
    * A write of a large collection whose replicas were last sent `base`. `send` is called for each side (`sides.ts`):
-   * with its change, or with the whole side if no change can be encoded.
+   * with its change. If no change can be encoded, with the whole side or with an offer.
    */
   written(
     record: KeyRecord,
@@ -67,7 +67,7 @@ export class RecordSender {
     const [sides, before] = [sidesOf(record), sidesOf(base)];
     for (const side of sides.length === 0 ? [record] : sides) {
       const change = sides.length === 0 ? undefined : encodeSide(before, side, keyHash, this.writers);
-      const whole = change ? undefined : this.whole(side, keyHash);
+      const whole = change || !goesWhole(side) ? undefined : this.whole(side, keyHash);
       // An offer is a change that builds on nothing.
       send(
         whole
@@ -76,4 +76,10 @@ export class RecordSender {
       );
     }
   }
+}
+
+/** A collection that a command has just made is in memory whole, and its client waits for the replicas. A copy would take several times as long. */
+function goesWhole(side: KeyRecord): boolean {
+  if (!isHuge(side)) return true;
+  return largestOf(side)!.collection.elements.home?.saved === undefined && !isNeverWhole(side);
 }

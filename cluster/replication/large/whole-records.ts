@@ -1,8 +1,9 @@
 import { largeOf, type RecordEntry, type RecordStore } from '../../../storage/records/index.js';
-import { type KeyRecord, SLOTS } from '../../../storage/values/index.js';
+import { SLOTS } from '../../../storage/values/index.js';
 import type { NodeContext, NodePart } from '../../node-part.js';
 import { type FrameReader, Message, type Transport } from '../../rpc/index.js';
-import { encodeDifferences } from './collection-change.js';
+import { encodeDifferences, lastSent } from './collection-change.js';
+import { CopySource } from './copy-source.js';
 import { areCoarse, differingParts, elementsIn, type Part, readOutline, writeParts } from './outline.js';
 import { ifReadable } from './readable.js';
 import { SentPieces } from './record-pieces.js';
@@ -21,12 +22,13 @@ interface Held {
 /** Where more elements differ they are too many for one turn of the event loop: the collection goes in pieces. */
 const MOST_AT_ONCE = 50_000;
 
-/** Sends whole records to replicas that lack what a change of a large collection builds on: see `MissingBases`. */
+/** Sends whole records to replicas that lack what a change of a large collection builds on: see `MissingBases`. All but `copies` serves clusters below level 6. */
 export class WholeRecords implements NodePart {
-  readonly messages = [Message.WholeAsk, Message.PieceAsk];
+  readonly messages = [Message.WholeAsk, Message.PieceAsk, Message.CopyAsk];
   readonly counters = { sent: 0 };
   private readonly sender: RecordSender;
   private readonly pieces: SentPieces;
+  private readonly copies: CopySource;
   private readonly store: RecordStore;
   private readonly transport: Transport;
 
@@ -35,17 +37,21 @@ export class WholeRecords implements NodePart {
     this.transport = context.transport;
     this.sender = new RecordSender(context.store.writers);
     this.pieces = new SentPieces(context);
+    this.copies = new CopySource(context, this.counters);
   }
 
   tick(_nowMs: number, elapsedMs: number): void {
     this.pieces.open.expire(elapsedMs);
+    this.copies.tick(elapsedMs);
   }
 
   peerDown(peer: number): void {
     this.pieces.open.peerDown(peer);
+    this.copies.peerDown(peer);
   }
 
   onMessage(type: number, peer: number, body: FrameReader): boolean {
+    if (type === Message.CopyAsk) return this.copies.onAsk(peer, body);
     return type === Message.PieceAsk ? this.onPieceAsk(peer, body) : this.onWholeAsk(peer, body);
   }
 
@@ -142,9 +148,4 @@ function readHeld(body: FrameReader): Held {
     outline: readOutline(body),
     isFinest: body.left > 0 && body.u8() === 1,
   };
-}
-
-/** As it was handed to the replicas last: the next change builds on that, and not on what gathers now. */
-function lastSent({ body, record }: RecordEntry): KeyRecord | null {
-  return body?.record ?? record ?? null;
 }

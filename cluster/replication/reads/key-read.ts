@@ -3,7 +3,7 @@ import type { KeyRecord } from '../../../storage/values/index.js';
 import { DEFAULT, type Level } from '../../ring/index.js';
 import { type RecordDots, sameRecord } from '../../versions/index.js';
 import { comesInParts } from '../large/sides.js';
-import { join, ReadAnswer, Want } from './read-answer.js';
+import { join, ReadAnswer, TOO_FAR, Want } from './read-answer.js';
 import type { ReadEffects } from './read-effects.js';
 import { WriteBack } from './write-back.js';
 
@@ -128,10 +128,8 @@ export class KeyRead implements LoadWaiter {
   dots(replica: number, dots: RecordDots): void {
     if (this.writeBack?.isWaitingFor(replica)) return this.writeBack.heard(replica, dots);
     const answer = this.find(replica);
-    if (answer === undefined || answer.answered || answer.want !== Want.Dots) return;
-    answer.answered = true;
-    answer.wanted ??= dots;
-    answer.dots = dots;
+    if (answer === undefined || answer.answered || answer.want === Want.Digest) return;
+    answer.hear(dots);
     this.proceed(answer);
   }
 
@@ -323,7 +321,8 @@ export class KeyRead implements LoadWaiter {
     const { writers } = effects;
     if (!answer.full) {
       if (comesInParts(told) && !answer.hasAll(told!)) effects.offerLate(this, answer.replica, told!);
-      if (comesInParts(told) || answer.isWithin(told, writers)) this.closeIfComplete();
+      if (comesInParts(told) || answer.refused !== undefined || answer.isWithin(told, writers))
+        this.closeIfComplete();
       else this.askFull(answer);
       return;
     }
@@ -351,7 +350,7 @@ export class KeyRead implements LoadWaiter {
     this.effects.beginAgain(this);
   }
 
-  private fail(): void {
+  private fail(failure?: string): void {
     this.finished = true;
     this.concluded = true;
     const answered = this.answers.filter((answer) => answer.answered).length;
@@ -360,7 +359,7 @@ export class KeyRead implements LoadWaiter {
     const text = this.crowded
       ? `OVERLOADED try again, too much is queued for the other replicas; ${answered} of ${this.needed} needed answered, nothing was read or written`
       : `NOQUORUM ${answered} of ${this.needed} needed replicas answered; nothing was read or written`;
-    this.owner.readDone(this, null, text);
+    this.owner.readDone(this, null, failure ?? text);
   }
 
   private closeIfComplete(): void {
@@ -413,10 +412,12 @@ export class KeyRead implements LoadWaiter {
 
   private askFull(answer: ReadAnswer): void {
     answer.answered = false;
-    if (answer.mayComplete && this.entry?.record != null && this.effects.complete(this, answer.replica))
-      return;
-    answer.want = Want.Record;
-    if (!this.effects.ask(this, answer.replica, Want.Record)) this.lost(answer.replica);
+    const hasOwn =
+      answer.refused === undefined ? this.entry?.record != null : this.entry?.record !== undefined;
+    if (answer.mayComplete && hasOwn && this.effects.complete(this, answer.replica)) return;
+    if (answer.refused === Want.Whole) return this.fail(TOO_FAR);
+    answer.want = answer.refused === undefined ? Want.Record : Want.Whole;
+    if (!this.effects.ask(this, answer.replica, answer.want)) this.lost(answer.replica);
   }
 
   private recordOf(answer: ReadAnswer): KeyRecord | null {

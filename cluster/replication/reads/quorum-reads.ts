@@ -5,6 +5,7 @@ import { Message, PeerCalls } from '../../rpc/index.js';
 import { applyRecord } from '../apply.js';
 import type { CoordinatorContext } from '../coordinator-options.js';
 import { DelayedRepair } from '../large/delayed-repair.js';
+import { isHuge, isNeverWhole } from '../large/huge.js';
 import { RecordSender } from '../large/record-sender.js';
 import { comesInParts } from '../large/sides.js';
 import { KeyRead, type ReadOwner } from './key-read.js';
@@ -217,6 +218,7 @@ export class QuorumReads implements ReadEffects<KeyRead> {
       if (read.entry?.record !== undefined) applyRecord(this.context.store, read.entry, record);
       return;
     }
+    if (isHuge(record) && comesInParts(record)) return this.offerLate(read, replica, record);
     const { transport } = this.context;
     const out = transport.queuedBytes(replica) > REPAIR_BEHIND_BYTES ? undefined : transport.writer(replica);
     const bytes = out && this.sender.whole(record, fnv1a(read.key));
@@ -248,12 +250,18 @@ export class QuorumReads implements ReadEffects<KeyRead> {
   private sendGroup(read: KeyRead, replica: number, record: KeyRecord, id: number): boolean {
     const { transport } = this.context;
     let out = transport.writer(replica);
-    const bytes = out && this.sender.whole(record, fnv1a(read.key));
-    if (out === undefined || bytes === undefined) return false;
+    // The replica fetches from this node's own copy.
+    const isOffer = isHuge(record) && read.entry?.record != null;
+    if (out === undefined || (!isOffer && isNeverWhole(record))) return false;
+    const bytes = isOffer
+      ? this.sender.offer(record, fnv1a(read.key))
+      : this.sender.whole(record, fnv1a(read.key));
+    if (bytes === undefined) return false;
     out.begin();
-    out.u8(Message.Write);
+    out.u8(isOffer ? Message.WriteChange : Message.Write);
     out.u32(id);
     out.u32(read.ringEpoch);
+    if (isOffer) out.latin1('');
     out.u8(read.db);
     out.u16(read.slot);
     out.latin1(read.key);

@@ -2,10 +2,15 @@ import type { KeyRecord, WriterTable } from '../../../storage/values/index.js';
 import { digestA, digestB, hasAllOf, merge, NO_DOTS, type RecordDots } from '../../versions/index.js';
 
 /**
- * What a replica is asked to tell of its record. On the wire: frozen. Nodes that do not know `Dots` answer with a digest.
+ * What a replica is asked to tell of its record. On the wire: frozen. Nodes that do not know `Dots` answer with a digest. From cluster level 6 on a
+ * replica answers `Record` with its dots if the record is huge. `Whole` then asks for it all the same, and gets dots if it is too long for that.
  */
-export const Want = { Digest: 0, Record: 1, Dots: 2 } as const;
+export const Want = { Digest: 0, Record: 1, Dots: 2, Whole: 3 } as const;
 export type Want = (typeof Want)[keyof typeof Want];
+
+/** The failure of a read that needs a collection which this node lacks, and which is too long to be sent. */
+export const TOO_FAR =
+  'NOQUORUM the collection is too large to be read through a node that has no copy of it; nothing was read or written';
 
 /** How often a replica is asked which versions it has, before it has to send the record: what it has, and the reader has not, is on its way. */
 const PATIENCE = 3;
@@ -24,6 +29,8 @@ export class ReadAnswer {
   asked = 0;
   /** What it has was fetched into the reader's own copy. */
   isCompleted = false;
+  /** It has told its versions when it was asked for this. */
+  refused: Want | undefined;
 
   constructor(
     readonly replica: number,
@@ -31,7 +38,19 @@ export class ReadAnswer {
   ) {}
 
   get full(): boolean {
-    return this.want === Want.Record;
+    return this.want === Want.Record || this.want === Want.Whole;
+  }
+
+  /** It has told which versions it has. */
+  hear(dots: RecordDots): void {
+    if (this.full) {
+      this.refused = this.want;
+      this.want = Want.Dots;
+      this.asked = PATIENCE;
+    }
+    this.answered = true;
+    this.wanted ??= dots;
+    this.dots = dots;
   }
 
   /** It has told its versions, so the parts that differ can be fetched. */

@@ -4,6 +4,7 @@ import type { Clock } from '../../environment.js';
 import type { Topology } from '../../ring/index.js';
 import { type FrameReader, Message, type Transport } from '../../rpc/index.js';
 import { digestA, digestB, writeDots } from '../../versions/index.js';
+import { hasCopies, isHuge, isNeverWhole } from '../large/huge.js';
 import { NO_RECORD, RecordSender } from '../large/record-sender.js';
 import { Want } from './read-answer.js';
 
@@ -63,7 +64,7 @@ export class ReplicaReads {
     for (const one of due) {
       if (one.sinceMs <= limitMs) this.store.unpin(one.entry);
       else if (this.transport.isFull(one.peer)) this.waiting.push(one);
-      else this.tell(one.peer, one.request, Want.Record, one.entry, one.record);
+      else this.tell(one.peer, one.request, Want.Whole, one.entry, one.record);
     }
   }
 
@@ -122,14 +123,21 @@ export class ReplicaReads {
     });
   }
 
+  private formOf(asked: number, record: KeyRecord | null): number {
+    if (asked === Want.Record) return isHuge(record) && hasCopies(this.topology()) ? Want.Dots : asked;
+    if (asked !== Want.Whole) return asked;
+    return record !== null && isNeverWhole(record) && hasCopies(this.topology()) ? Want.Dots : Want.Record;
+  }
+
   /** `record`: what the entry holds, or has held a moment ago. */
   private tell(
     peer: number,
     request: number,
-    want: number,
+    asked: number,
     entry: RecordEntry,
     record: KeyRecord | null,
   ): void {
+    const want = this.formOf(asked, record);
     const isWhole = want === Want.Record && record !== null;
     if (isWhole && this.transport.isFull(peer)) return this.wait(peer, request, entry, record);
     const bytes = isWhole ? this.sender.whole(record, entry.hash) : NO_RECORD;

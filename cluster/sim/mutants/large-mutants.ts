@@ -4,6 +4,7 @@ import type { KeyRecord } from '../../../storage/values/record.js';
 import type { WriterTable } from '../../../storage/values/writers.js';
 import { Intake } from '../../healing/anti-entropy/intake.js';
 import { MissingBases } from '../../replication/large/missing-bases.js';
+import { OpenRanges } from '../../replication/large/ranges.js';
 import { RecentBases } from '../../replication/large/recent-bases.js';
 import { contextDominates, digestA, digestB } from '../../versions/version.js';
 import { playLargeSets } from '../scenarios/values/play-sets.js';
@@ -24,12 +25,12 @@ export const largeMutants: readonly Mutant[] = [
     'who gets the parts of a large collection that differ keeps what is no longer in them',
     SLOPPY,
     () =>
-      replace<object, [unknown, readonly number[], unknown], KeyRecord | undefined>(
-        MissingBases.prototype,
-        'rebuilt',
+      replace<OpenRanges, Parameters<OpenRanges['take']>, ReturnType<OpenRanges['take']>>(
+        OpenRanges.prototype,
+        'take',
         (original) =>
-          function (missing, _parts, change) {
-            return original.call(this, missing, [], change);
+          function (judged) {
+            return original.call(this, judged).filter(({ element }) => element !== undefined);
           },
       ),
   ),

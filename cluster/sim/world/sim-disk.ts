@@ -147,11 +147,16 @@ export class SimDisk {
   }
 
   /** Some of the values on it are damaged from now on. */
-  rot(share: number): void {
+  rot(share: number, isOpen: (key: Buffer) => boolean = isData): void {
     const { engine, random } = this;
     if (engine === undefined) return;
     for (const { key, value } of rowsOf(engine.disk(Number.POSITIVE_INFINITY)))
-      if (isData(key) && random.chance(share)) this.damaged.set(value, flipped(value, random));
+      if (isOpen(key) && random.chance(share)) this.damaged.set(value, flipped(value, random));
+  }
+
+  /** The same for the pages and journals of large collections. */
+  rotPages(share: number): void {
+    this.rot(share, (key) => key[0] === 'e'.charCodeAt(0));
   }
 
   /** The process is gone; of what nobody was told is safe, a part chosen by chance remains. */

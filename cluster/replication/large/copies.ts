@@ -1,0 +1,288 @@
+import { type DataKey, PIECES } from '../../../storage/records/index.js';
+import {
+  CORRUPT,
+  collectionVersion,
+  type Difference,
+  decodeRecord,
+  type KeyRecord,
+  LargeElements,
+  liesByName,
+  makeRecord,
+  type Version,
+} from '../../../storage/values/index.js';
+import type { NodeContext } from '../../node-part.js';
+import type { FrameReader } from '../../rpc/index.js';
+import { type CollectionChange, decodeChange } from './collection-change.js';
+import { CopiedElements } from './copied-elements.js';
+import { type CopyTold, Form, readCopyTold, Step, type ToldVersion, writeCopyAsk } from './copy-wire.js';
+import { largestOf } from './huge.js';
+import { OpenRanges, type Range } from './ranges.js';
+import { ifReadable } from './readable.js';
+
+/** Gets the size of each piece, and calls `next` when the following one may be requested. */
+export type Pace = (bytes: number, next: () => void) => void;
+
+export const AT_ONCE: Pace = (_, next) => next();
+
+/** A copy whose peer has begun to answer is given up after so long a silence, ms. */
+const SILENCE_MS = 30_000;
+/** While this node stages its own elements it asks nothing so often, so that the peer keeps its record, ms. */
+const ALIVE_MS = 10_000;
+/** Requests do not wait for a copy that has taken so long, ms: other replicas serve them. */
+const LONG_MS = 500;
+/** A staged copy fetches what has changed meanwhile at most so often: clients may write faster than it catches up. */
+const MOST_PASSES = 16;
+
+export interface CopyOrder {
+  readonly peer: number;
+  readonly key: DataKey;
+  /** What this node has, and need not be sent. */
+  readonly base: KeyRecord | null;
+  readonly pace?: Pace;
+  /**
+   * With the peer's record; undefined: it did not come. Never before `start` returns. The record has to be put, or held, at once. `bytes` were
+   * exchanged.
+   */
+  done(record: KeyRecord | null | undefined, bytes: number): void;
+  /** Another copy of the key is being staged. This one has ended without `done`, and `again` is called when that one has. */
+  again?(): void;
+}
+
+export interface Copy {
+  /** The peer has chosen the record: what it writes from here on may not be in it. */
+  readonly isBegun: boolean;
+}
+
+interface Running extends Copy {
+  readonly order: CopyOrder;
+  readonly number: number;
+  /** Ends the hold on the pages of the base. */
+  readonly release: () => void;
+  isBegun: boolean;
+  own: LargeElements;
+  ranges: OpenRanges;
+  copied: CopiedElements | undefined;
+  /** Both by `Clock.elapsed`. */
+  readonly sinceMs: number;
+  askedMs: number;
+  /** Questions without an answer, */
+  open: number;
+  /** and how many of them only keep the peer waiting. */
+  idle: number;
+  /** How often it has asked for what is newer, and the differences since. */
+  passes: number;
+  differences: number;
+  bytes: number;
+  /** Copies of the same key that wait for this one. */
+  readonly parked: CopyOrder[];
+}
+
+/**
+ * Copies a peer's record, whatever the size of its collection. The peer keeps the record as it was (`copy-source.ts`). This node finds the differences
+ * to what it has (`ranges.ts`), in questions and answers of bounded size, and gathers them (`copied-elements.ts`). With nothing to build on, all
+ * elements are differences.
+ *
+ * A copy that had to be staged may have taken minutes. It then fetches what has changed meanwhile, again and again, until that is little.
+ */
+export class Copies {
+  private readonly running = new Map<number, Running>();
+
+  constructor(private readonly context: Pick<NodeContext, 'store' | 'transport' | 'clock' | 'requests'>) {}
+
+  /** Whether a copy has been staged for a while: this node lacks much of a collection, or of the one with this key. */
+  isBehind(key?: string): boolean {
+    if (this.running.size === 0) return false;
+    const limitMs = this.context.clock.elapsed() - LONG_MS;
+    for (const { copied, order, sinceMs } of this.running.values())
+      if (copied?.isStaged && sinceMs <= limitMs && (key ?? order.key.key) === order.key.key) return true;
+    return false;
+  }
+
+  start(order: CopyOrder): Copy {
+    if (this.parks(order)) return { isBegun: false };
+    const { store, requests } = this.context;
+    const own = largestOf(order.base)?.collection.elements ?? LargeElements.inOrder([], false);
+    const copy: Running = {
+      order,
+      number: requests.next(),
+      release: store.bodies.hold(order.base),
+      isBegun: false,
+      own,
+      ranges: new OpenRanges(own, store.writers),
+      copied: undefined,
+      sinceMs: this.context.clock.elapsed(),
+      askedMs: 0,
+      open: 0,
+      idle: 0,
+      passes: 0,
+      differences: 0,
+      bytes: 0,
+      parked: [],
+    };
+    this.running.set(copy.number, copy);
+    const ranges = ifReadable(() => copy.ranges.next()) ?? this.withoutBase(copy, false).next();
+    this.ask(copy, Step.Begin, ranges);
+    return copy;
+  }
+
+  /** False: the message is garbled. */
+  onTold(peer: number, body: FrameReader): boolean {
+    const { left } = body;
+    const told = readCopyTold(body);
+    if (told === undefined) return false;
+    const copy = this.running.get(told.number);
+    if (copy?.order.peer !== peer || copy.open === 0) return true;
+    copy.open--;
+    copy.bytes += left;
+    copy.isBegun = true;
+    if (told.isFailed) this.end(copy, undefined);
+    else if (copy.idle > 0) copy.idle--;
+    else if (told.change.length === 0) this.end(copy, this.recordOf(copy, undefined, told.versions ?? []));
+    else {
+      const change = decodeChange(told.change, copy.order.key.hash, this.context.store.writers);
+      if (change === undefined) return false;
+      this.take(copy, told, change, left);
+    }
+    return true;
+  }
+
+  /** Gives up on copies that were asked for at `limitMs` or before and have not begun, and on those whose peer has fallen silent. */
+  expire(limitMs: number): void {
+    const silentMs = Math.min(limitMs, this.context.clock.elapsed() - SILENCE_MS);
+    for (const copy of [...this.running.values()])
+      if (copy.open > 0 && copy.askedMs <= (copy.isBegun ? silentMs : limitMs)) this.end(copy, undefined);
+  }
+
+  peerDown(peer: number): void {
+    for (const copy of [...this.running.values()]) if (copy.order.peer === peer) this.end(copy, undefined);
+  }
+
+  private take(copy: Running, told: CopyTold, change: CollectionChange, bytes: number): void {
+    const { order } = copy;
+    const areByName = liesByName(change.type);
+    if (copy.own.areByName !== areByName) {
+      const hadBase = copy.own.size > 0;
+      this.withoutBase(copy, areByName);
+      if (hadBase) return this.goOn(copy);
+      copy.ranges.next();
+    }
+    const keepAlive = (): void => this.keepAlive(copy);
+    copy.copied ??= new CopiedElements(this.context.store, order.key, change.type, copy.own, keepAlive);
+    const { copied } = copy;
+    const differences = copy.passes > 0 ? change.differences : this.differencesIn(copy, told, change);
+    if (differences === undefined) return this.end(copy, undefined);
+    copy.differences += differences.length;
+    const pace = (isDone: boolean): void =>
+      isDone ? (order.pace ?? AT_ONCE)(bytes, () => this.goOn(copy)) : this.end(copy, undefined);
+    copied.change(differences, (isDone) => {
+      if (isDone && told.versions !== undefined) this.passEnds(copy, change, told.versions);
+      else if (!isDone || !copied.isFull) pace(isDone);
+      else if (this.parks(order)) this.close(copy);
+      else copied.stage(pace);
+    });
+  }
+
+  private differencesIn(
+    { ranges }: Running,
+    { verdicts, next }: CopyTold,
+    { differences }: CollectionChange,
+  ): Difference[] | undefined {
+    const elements = differences.flatMap(({ element }) => element ?? []);
+    return ifReadable(() => ranges.take({ verdicts, next, elements }));
+  }
+
+  private goOn(copy: Running): void {
+    if (!this.running.has(copy.number)) return;
+    if (copy.passes > 0) return this.ask(copy, Step.More);
+    const ranges = ifReadable(() => copy.ranges.next());
+    if (ranges === undefined) this.end(copy, undefined);
+    else this.ask(copy, Step.Ranges, ranges);
+  }
+
+  private passEnds(copy: Running, change: CollectionChange, versions: readonly ToldVersion[]): void {
+    const isBehind = copy.passes === 0 || copy.differences > PIECES.scattered;
+    if (!copy.copied!.isStaged || !isBehind || copy.passes === MOST_PASSES)
+      return this.end(
+        copy,
+        ifReadable(() => this.recordOf(copy, change, versions)),
+      );
+    copy.passes++;
+    copy.differences = 0;
+    this.ask(copy, Step.Newer);
+  }
+
+  /** undefined: a version is garbled. */
+  private recordOf(
+    { order, copied }: Running,
+    head: CollectionChange | undefined,
+    told: readonly ToldVersion[],
+  ): KeyRecord | null | undefined {
+    const { writers } = this.context.store;
+    const { hash } = order.key;
+    const versions: Version[] = [];
+    let context = head?.context;
+    for (const { form, bytes } of told) {
+      if (form === Form.Whole) {
+        const record = decodeRecord(hash, writers, bytes, 0, bytes.length);
+        if (record === CORRUPT) return undefined;
+        versions.push(...record.siblings);
+        context = record.context;
+        continue;
+      }
+      const change = form === Form.Copied ? head : decodeChange(bytes, hash, writers);
+      if (change === undefined || copied === undefined) return undefined;
+      const elements = copied.elements.withDifferences(change === head ? [] : change.differences);
+      const collection = { context: change.collectionContext, elements };
+      versions.push(collectionVersion(change, change.type, change.expireAt, collection, writers));
+    }
+    return context === undefined ? null : makeRecord(context, versions);
+  }
+
+  private withoutBase(copy: Running, areByName: boolean): OpenRanges {
+    copy.own = LargeElements.inOrder([], areByName);
+    copy.ranges = new OpenRanges(copy.own, this.context.store.writers);
+    return copy.ranges;
+  }
+
+  /** Two peers would send the same elements. Afterwards the second one sends only what differs. */
+  private parks(order: CopyOrder): boolean {
+    if (order.again === undefined) return false;
+    for (const { order: other, copied, parked } of this.running.values())
+      if (copied?.isStaged && other.key.key === order.key.key && other.key.db === order.key.db)
+        return parked.push(order) > 0;
+    return false;
+  }
+
+  private keepAlive(copy: Running): void {
+    if (this.context.clock.elapsed() - copy.askedMs < ALIVE_MS) return;
+    copy.idle++;
+    this.ask(copy, Step.Ranges);
+  }
+
+  private ask(copy: Running, step: number, ranges: readonly Range[] = []): void {
+    const { order, number } = copy;
+    copy.askedMs = this.context.clock.elapsed();
+    copy.open++;
+    const out = this.context.transport.writer(order.peer, true);
+    if (out === undefined) return;
+    const before = out.length;
+    const isLast = ranges.length > 0 && copy.ranges.areAllAsked;
+    writeCopyAsk(out, { number, step, key: order.key, isLast, ranges });
+    copy.bytes += out.length - before;
+  }
+
+  private end(copy: Running, record: KeyRecord | null | undefined): void {
+    if (!this.close(copy)) return;
+    copy.order.done(record, copy.bytes);
+    for (const order of copy.parked) order.again!();
+  }
+
+  /** Returns false if it has ended before. The pages of its base stay until the reclaimer's next turn. */
+  private close(copy: Running): boolean {
+    if (!this.running.delete(copy.number)) return false;
+    this.ask(copy, Step.End);
+    copy.copied?.end();
+    copy.release();
+    return true;
+  }
+}

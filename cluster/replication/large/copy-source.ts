@@ -1,0 +1,191 @@
+import { PIECES } from '../../../storage/records/index.js';
+import {
+  type Difference,
+  encodedBytes,
+  encodeRecord,
+  type KeyRecord,
+  LargeVersion,
+  makeRecord,
+  type Version,
+} from '../../../storage/values/index.js';
+import type { NodeContext } from '../../node-part.js';
+import type { FrameReader } from '../../rpc/index.js';
+import { encodeDifferences, lastSent, NO_BASE } from './collection-change.js';
+import {
+  type CopyAsk,
+  type CopyTold,
+  Form,
+  readCopyAsk,
+  Step,
+  type ToldVersion,
+  writeCopyTold,
+} from './copy-wire.js';
+import { areNear, largestOf } from './huge.js';
+import { bytesOnWire, judge, Verdict } from './ranges.js';
+import { ifReadable } from './readable.js';
+import { stepwiseDifferences } from './stepwise-differences.js';
+
+/** Copies that all peers together may have under way. A further one fails, and its peer asks again later. */
+const MOST_AT_ONCE = 4096;
+/** A copy is dropped when its peer has not asked for so long, ms. */
+const GIVEN_UP_MS = 30_000;
+const NOTHING = Buffer.alloc(0);
+const EMPTY = { isFailed: false, verdicts: [], next: undefined, change: NOTHING, versions: undefined };
+const FAILED = { ...EMPTY, isFailed: true };
+
+type Answer = Omit<CopyTold, 'number'>;
+
+/** A record as it was when a peer began to copy it, or asked for what is newer. */
+interface Lent {
+  readonly peer: number;
+  readonly hash: number;
+  /** Its entry stays pinned, so that later versions share pages with it. */
+  readonly present: () => KeyRecord | null;
+  readonly unpin: () => void;
+  record: KeyRecord;
+  /** End the holds on the pages of the record, and of the one before while `changes` reads it. */
+  readonly releases: (() => void)[];
+  changes: Iterator<Difference | undefined, void> | undefined;
+  /** By `Clock.elapsed`. */
+  askedMs: number;
+}
+
+/** Answers peers that copy a record from this node: see `copies.ts`. */
+export class CopySource {
+  private readonly lent = new Map<string, Lent>();
+  /** Copies whose records are being loaded, with their peers. */
+  private readonly loading = new Map<string, number>();
+
+  constructor(
+    private readonly context: Pick<NodeContext, 'store' | 'transport' | 'clock'>,
+    private readonly counters: { sent: number },
+  ) {}
+
+  /** False: the message is garbled. */
+  onAsk(peer: number, body: FrameReader): boolean {
+    const ask = readCopyAsk(body);
+    if (ask === undefined) return false;
+    const name = `${peer} ${ask.number}`;
+    if (ask.step === Step.End || ask.step === Step.Begin) this.drop(name);
+    if (ask.step === Step.Begin) this.begin(peer, name, ask);
+    else if (ask.step !== Step.End) this.answer(peer, name, ask);
+    return true;
+  }
+
+  tick(elapsedMs: number): void {
+    for (const [name, { askedMs }] of this.lent) if (elapsedMs - askedMs > GIVEN_UP_MS) this.drop(name);
+  }
+
+  peerDown(peer: number): void {
+    for (const [name, one] of this.lent) if (one.peer === peer) this.drop(name);
+    for (const [name, asker] of this.loading) if (asker === peer) this.drop(name);
+  }
+
+  private begin(peer: number, name: string, ask: CopyAsk): void {
+    const { store } = this.context;
+    const { db, slot, key, hash } = ask.key;
+    const entry = store.pin(db, slot, key);
+    const unpin = (): void => store.unpin(entry);
+    const loaded = (): void => {
+      if (!this.loading.delete(name)) return unpin();
+      const isRefused = entry.record === undefined || this.lent.size >= MOST_AT_ONCE;
+      const record = isRefused ? null : lastSent(entry);
+      if (!isRefused) this.counters.sent++;
+      if (record === null || largestOf(record) === undefined) {
+        const versions = record?.siblings.map((one) => this.whole(record, one, hash)) ?? [];
+        // A record may have a context and no version.
+        if (record?.siblings.length === 0) versions.push(this.whole(record, undefined, hash));
+        this.send(peer, ask, isRefused ? FAILED : { ...EMPTY, versions });
+        return unpin();
+      }
+      const present = (): KeyRecord | null => lastSent(entry);
+      const releases = [store.bodies.hold(record)];
+      this.lent.set(name, { peer, hash, present, unpin, record, releases, changes: undefined, askedMs: 0 });
+      this.answer(peer, name, ask);
+    };
+    this.loading.set(name, peer);
+    if (entry.record !== undefined) loaded();
+    else store.load(entry, { loaded });
+  }
+
+  private answer(peer: number, name: string, ask: CopyAsk): void {
+    const lent = this.lent.get(name);
+    if (lent === undefined) return this.send(peer, ask, FAILED);
+    lent.askedMs = this.context.clock.elapsed();
+    if (ask.step === Step.Newer) this.renew(lent);
+    const answer = ifReadable(() => (ask.step < Step.Newer ? this.judged(lent, ask) : this.changed(lent)));
+    if (answer === undefined) this.drop(name);
+    this.send(peer, ask, answer ?? FAILED);
+  }
+
+  private judged(lent: Lent, { ranges, isLast }: CopyAsk): Answer {
+    const { elements: own } = largestOf(lent.record)!.collection;
+    const { verdicts, elements, next } = judge(own, ranges, this.context.store.writers);
+    const isAll = verdicts.length === ranges.length && next === undefined;
+    const differences = elements.map((element) => ({ name: element.name, element }));
+    const isEnd = isLast && isAll && !verdicts.includes(Verdict.Differs);
+    return { ...this.carrying(lent, differences, isEnd), verdicts, next };
+  }
+
+  /** Where the key holds another collection by now, the peer gets no changes, and keeps what it has. */
+  private renew(lent: Lent): void {
+    const present = lent.present();
+    const [before, later] = [largestOf(lent.record)!, largestOf(present)];
+    lent.changes = undefined;
+    if (later?.type !== before.type || !areNear(before, later)) return;
+    lent.record = present!;
+    lent.releases.push(this.context.store.bodies.hold(present));
+    if (lent.releases.length > 2) lent.releases.shift()!();
+    lent.changes = stepwiseDifferences(before.collection.elements, later.collection.elements);
+  }
+
+  private changed(lent: Lent): Answer {
+    const differences: Difference[] = [];
+    for (let room = PIECES.bytes, pages = 2 * PIECES.ranges; room > 0 && pages > 0; ) {
+      const step = lent.changes?.next();
+      if (step === undefined || step.done === true) return this.carrying(lent, differences, true);
+      if (step.value === undefined) pages--;
+      else {
+        differences.push(step.value);
+        room -= bytesOnWire(step.value);
+      }
+    }
+    return this.carrying(lent, differences, false);
+  }
+
+  private carrying({ record, hash }: Lent, differences: readonly Difference[], isEnd: boolean): Answer {
+    const largest = largestOf(record)!;
+    const encode = (version: LargeVersion, some: readonly Difference[]): Buffer =>
+      encodeDifferences(NO_BASE, makeRecord(record.context, [version]), some, hash, version.writers);
+    const told = (version: Version): ToldVersion => {
+      if (version === largest) return { form: Form.Copied, bytes: NOTHING };
+      if (!(version instanceof LargeVersion && areNear(largest, version)))
+        return this.whole(record, version, hash);
+      const some = largest.collection.elements.differencesTo(version.collection.elements);
+      return { form: Form.Change, bytes: encode(version, some) };
+    };
+    const versions = isEnd ? record.siblings.map(told) : undefined;
+    return { ...EMPTY, change: encode(largest, differences), versions };
+  }
+
+  private whole({ context }: KeyRecord, version: Version | undefined, hash: number): ToldVersion {
+    const record = makeRecord(context, version === undefined ? [] : [version]);
+    const bytes = Buffer.allocUnsafe(encodedBytes(record));
+    encodeRecord(record, hash, this.context.store.writers, bytes);
+    return { form: Form.Whole, bytes };
+  }
+
+  private send(peer: number, { number }: CopyAsk, answer: Answer): void {
+    const out = this.context.transport.writer(peer, true);
+    if (out !== undefined) writeCopyTold(out, { ...answer, number });
+  }
+
+  private drop(name: string): void {
+    this.loading.delete(name);
+    const lent = this.lent.get(name);
+    if (lent === undefined) return;
+    this.lent.delete(name);
+    for (const release of lent.releases) release();
+    lent.unpin();
+  }
+}

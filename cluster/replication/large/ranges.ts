@@ -1,0 +1,155 @@
+import { PIECES } from '../../../storage/records/index.js';
+import {
+  byPlace,
+  type Difference,
+  type Element,
+  isSame,
+  type LargeElements,
+  type WriterTable,
+} from '../../../storage/values/index.js';
+
+/** The elements from one name up to another, and two sums over those that the asker has there. Without a name the range is open at that end. */
+export interface Range {
+  readonly from: string | undefined;
+  readonly to: string | undefined;
+  readonly a: number;
+  readonly b: number;
+  /** The asker has so few there that it wants the peer's elements if they differ. */
+  readonly isFine: boolean;
+}
+
+/** What a peer says of a range. The numbers are on the wire: frozen. */
+export const Verdict = { Same: 0, Differs: 1, Sent: 2 } as const;
+
+/** The answer to some ranges. It may end before the last of them. */
+export interface Judged {
+  readonly verdicts: readonly number[];
+  /** Those of all ranges that are `Sent`, in order. */
+  readonly elements: readonly Element[];
+  /** The last range was sent only up to this name. */
+  readonly next: string | undefined;
+}
+
+/** A range by the indexes of the asker's elements. */
+interface Span {
+  readonly start: number;
+  readonly end: number;
+  /** Where the peer has sent a part of it: the name with which the rest begins. */
+  readonly from?: string;
+}
+
+/** The size of an element in a message, without its name and value. */
+const ELEMENT_BYTES = 50;
+/** Elements that are read together, at most. */
+const MOST_AT_ONCE = 1024;
+
+export function bytesOnWire({ name, element }: Difference): number {
+  return ELEMENT_BYTES + name.length + (element?.payload.length ?? 0);
+}
+
+/** The elements from one index towards another that take about `room` bytes, and one at least. */
+export function pieceOf(elements: LargeElements, start: number, end: number, room: number): Element[] {
+  const usual = ELEMENT_BYTES + elements.bytes / elements.size;
+  const piece: Element[] = [];
+  for (let left = room, at = start; at < end; at = start + piece.length) {
+    const count = Math.min(MOST_AT_ONCE, Math.max(1, Math.ceil(left / usual)));
+    for (const element of elements.tree.slice(at, Math.min(end, at + count))) {
+      piece.push(element);
+      left -= bytesOnWire({ name: element.name, element });
+      if (left <= 0) return piece;
+    }
+  }
+  return piece;
+}
+
+/** Compares the ranges with these elements, until about a piece has to be sent. */
+export function judge(own: LargeElements, ranges: readonly Range[], writers: WriterTable): Judged {
+  own.fetch(ranges.flatMap(({ from, to }) => [from ?? [], to ?? []].flat()));
+  const indexOf = (name: string): number => own.tree.countBefore(own.placeOf(name));
+  const verdicts: number[] = [];
+  const elements: Element[] = [];
+  let room = PIECES.bytes;
+  for (const { from, to, a, b, isFine } of ranges) {
+    if (room <= 0) break;
+    const start = from === undefined ? 0 : indexOf(from);
+    const end = Math.max(start, to === undefined ? own.size : indexOf(to));
+    const [ownA, ownB] = own.signature(start, end, writers);
+    const isEqual = ownA === a && ownB === b;
+    verdicts.push(isEqual ? Verdict.Same : isFine ? Verdict.Sent : Verdict.Differs);
+    if (isEqual || !isFine) continue;
+    const piece = pieceOf(own, start, end, room);
+    for (const element of piece) {
+      elements.push(element);
+      room -= bytesOnWire({ name: element.name, element });
+    }
+    if (start + piece.length < end)
+      return { verdicts, elements, next: own.tree.at(start + piece.length)!.name };
+  }
+  return { verdicts, elements, next: undefined };
+}
+
+/**
+ * The asker's side of finding what a peer's collection differs in: ranges that differ are split until they are fine, and then sent (range-based set
+ * reconciliation: Meyer 2023). Each question and answer is bounded, and their number grows with the difference.
+ */
+export class OpenRanges {
+  /** The first in the collection's order is the last. */
+  private readonly open: Span[];
+  private asked: Span[] = [];
+
+  constructor(
+    private readonly own: LargeElements,
+    private readonly writers: WriterTable,
+  ) {
+    this.open = this.split({ start: 0, end: own.size }).reverse();
+  }
+
+  /** No range is left beside those of the last question. */
+  get areAllAsked(): boolean {
+    return this.open.length === 0;
+  }
+
+  /** The next question. */
+  next(): Range[] {
+    const { own } = this;
+    this.asked = this.open.splice(-PIECES.ranges).reverse();
+    return this.asked.map(({ start, end, from }) => {
+      const [a, b] = own.signature(start, end, this.writers);
+      const first = from ?? (start === 0 ? undefined : own.tree.at(start)!.name);
+      return { from: first, to: own.tree.at(end)?.name, a, b, isFine: end - start <= PIECES.fine };
+    });
+  }
+
+  /** Takes the answer, and returns the differences that it shows. */
+  take({ verdicts, elements, next }: Judged): Difference[] {
+    const { own } = this;
+    const again: Span[] = [];
+    const before = new Map<string, Element>();
+    for (const [i, span] of this.asked.entries()) {
+      if (i >= verdicts.length) again.push(span);
+      else if (verdicts[i] === Verdict.Differs) again.push(...this.split(span));
+      else if (verdicts[i] === Verdict.Sent) {
+        const rest = i === verdicts.length - 1 && next !== undefined ? own.placeOf(next) : undefined;
+        const some = own.tree.slice(span.start, span.end).filter((one) => !rest || byPlace(one, rest) < 0);
+        for (const element of some) before.set(element.name, element);
+        if (rest !== undefined)
+          again.push({ start: span.start + some.length, end: span.end, from: rest.name });
+      }
+    }
+    this.open.push(...again.reverse());
+    const differences: Difference[] = [];
+    for (const element of elements) {
+      const old = before.get(element.name);
+      before.delete(element.name);
+      if (old === undefined || !isSame(old, element)) differences.push({ name: element.name, element });
+    }
+    for (const name of before.keys()) differences.push({ name, element: undefined });
+    return differences;
+  }
+
+  private split({ start, end }: Span): Span[] {
+    const parts = Math.max(1, Math.min(PIECES.splits, Math.ceil((end - start) / PIECES.fine)));
+    const cut = (part: number): number => start + Math.floor(((end - start) * part) / parts);
+    return Array.from({ length: parts }, (_, part) => ({ start: cut(part), end: cut(part + 1) }));
+  }
+}

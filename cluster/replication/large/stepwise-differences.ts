@@ -1,0 +1,65 @@
+import {
+  byPlace,
+  childrenOf,
+  type Difference,
+  Element,
+  isSame,
+  isShared,
+  itemsOf,
+  type LargeElements,
+  type Node,
+  type Place,
+} from '../../../storage/values/index.js';
+
+type Part = Node<Place, Element> | Element;
+
+/**
+ * The differences of two versions of a collection, in order, for a caller that pauses in between. It yields undefined for each node that it opens, and
+ * opens none that both share.
+ */
+export function* stepwiseDifferences(
+  before: LargeElements,
+  later: LargeElements,
+): Generator<Difference | undefined, void> {
+  // The next part is the last.
+  const old: Part[] = before.size === 0 ? [] : [before.tree.root];
+  const young: Part[] = later.size === 0 ? [] : [later.tree.root];
+  while (old.length + young.length > 0) {
+    const [a, b] = [old.at(-1), young.at(-1)];
+    const order = a === undefined ? 1 : b === undefined ? -1 : byPlace(firstIn(a), firstIn(b));
+    if (order === 0 && areEqual(a!, b!)) {
+      old.pop();
+      young.pop();
+      continue;
+    }
+    const oldHeight = order <= 0 ? heightOf(a!) : -1;
+    const youngHeight = order >= 0 ? heightOf(b!) : -1;
+    if (oldHeight >= 0 || youngHeight >= 0) {
+      open(oldHeight >= youngHeight ? old : young);
+      yield undefined;
+      continue;
+    }
+    const gone = order <= 0 ? (old.pop() as Element) : undefined;
+    const element = order >= 0 ? (young.pop() as Element) : undefined;
+    yield { name: (element ?? gone!).name, element };
+  }
+}
+
+function firstIn(part: Part): Place {
+  return part instanceof Element ? part : part.first;
+}
+
+function heightOf(part: Part): number {
+  return part instanceof Element ? -1 : part.height;
+}
+
+function areEqual(a: Part, b: Part): boolean {
+  if (a instanceof Element) return b instanceof Element && isSame(a, b);
+  return !(b instanceof Element) && isShared(a, b);
+}
+
+function open(parts: Part[]): void {
+  const node = parts.pop() as Node<Place, Element>;
+  const inside: readonly Part[] = node.height === 0 ? itemsOf(node) : childrenOf(node);
+  for (let i = inside.length; i-- > 0; ) parts.push(inside[i]);
+}

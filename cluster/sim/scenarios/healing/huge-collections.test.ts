@@ -1,0 +1,168 @@
+import { afterAll, describe, expect, it } from 'vitest';
+import { useTinyPages } from '../../../../storage/records/tiny-pages.js';
+import { visibleCollection } from '../../../../storage/values/visible.js';
+import { slotOf } from '../../../ring/slot.js';
+import { LENGTH_BYTES } from '../../../rpc/frame-writer.js';
+import { Message } from '../../../rpc/messages.js';
+import { ClientLink } from '../../commands/client-link.js';
+import { COMMANDS_DB } from '../../commands/sim-server.js';
+import type { SimSettings } from '../../world/sim-instance.js';
+import type { SimNode } from '../../world/sim-node.js';
+import type { SimWorld } from '../../world/sim-world.js';
+import { cluster, send } from '../modes.test-support.js';
+
+afterAll(useTinyPages());
+
+const KEY = 'board';
+const MEMBERS = 400;
+const AT_ONCE = 10;
+/** A quarter of the sorted set. */
+const SHORT_BYTES = 4000;
+const NOTICED_MS = 4000;
+const WRITE_EVERY_MS = 200;
+/** Those that may carry a record. */
+const CARRIERS: readonly number[] = [
+  ...[Message.Write, Message.WriteHinted, Message.WriteChange, Message.Hint, Message.Repair],
+  ...[Message.ReadRecord, Message.Promise, Message.Accept, Message.RegistersTold, Message.RepairRecord],
+  ...[Message.Whole, Message.WholeParts, Message.SideParts, Message.Piece, Message.CopyAsk, Message.CopyTold],
+];
+
+/** Three nodes with a sorted set of many pieces. */
+class Scene {
+  readonly world: SimWorld;
+  /** The first one coordinates. */
+  readonly replicas: SimNode[];
+  readonly acknowledged: string[] = [];
+  longest = 0;
+  /** Of the answers to copies. */
+  copiedBytes = 0;
+  private written = 0;
+
+  constructor(settings: Partial<SimSettings>) {
+    this.world = cluster(1, 3, { cacheBytes: 1 << 20, repairIntervalSeconds: 0, ...settings });
+    this.replicas = this.world.replicasOf(KEY);
+    while (this.written < MEMBERS) this.add(this.replicas[0], AT_ONCE);
+    this.world.runFor(1000);
+    this.world.network.observe = (_from, _to, parcel) => {
+      if (parcel.kind === 'frame') this.count(parcel.bytes);
+    };
+  }
+
+  add(node: SimNode, count: number): void {
+    const names = Array.from({ length: count }, () => `member ${this.written++}`);
+    expect(send(this.world, node, ['ZADD', KEY, ...names.flatMap((name) => ['1', name])])).toEqual([count]);
+    this.acknowledged.push(...names);
+  }
+
+  /** A client adds members until `isOver`, whatever it is told. */
+  writeUntil(node: SimNode, isOver: () => boolean): void {
+    const link = new ClientLink(node);
+    for (let left = 300; !isOver(); left--) {
+      expect(left).toBeGreaterThan(0);
+      const name = `member ${this.written++}`;
+      link.send([['ZADD', KEY, String(left), name]], ([reply]) => {
+        if (reply === 1) this.acknowledged.push(name);
+      });
+      this.world.runFor(WRITE_EVERY_MS);
+    }
+  }
+
+  /** Whether the node's own copy has all that was acknowledged before the last write. */
+  has(node: SimNode): boolean {
+    const store = node.instance?.assembly.store;
+    const record = store?.peek(COMMANDS_DB, KEY)?.record ?? null;
+    const size = store && visibleCollection(record, 0, store.writers)?.collection.elements.size;
+    return (size ?? 0) >= this.acknowledged.length - 1;
+  }
+
+  /** Each replica's disk has every acknowledged member, and no message has carried the set. */
+  expectWhole(nodes: readonly SimNode[] = this.replicas): void {
+    const { world } = this;
+    world.runFor(NOTICED_MS);
+    for (const node of nodes) {
+      node.crash();
+      node.start();
+      world.runUntil(() => node.instance?.node.ready === true);
+      const { store } = node.instance!.assembly;
+      const entry = store.pin(COMMANDS_DB, slotOf(KEY), KEY);
+      node.serve(
+        () => store.load(entry, { loaded: () => {} }),
+        () => {},
+      );
+      expect(world.runUntil(() => entry.record !== undefined)).toBe(true);
+      const { elements } = visibleCollection(entry.record!, 0, store.writers)!.collection;
+      expect(this.acknowledged.filter((name) => !elements.has(name))).toEqual([]);
+      store.unpin(entry);
+    }
+    expect(this.longest).toBeLessThan(SHORT_BYTES);
+    expect(world.checker.violations).toEqual([]);
+  }
+
+  private count(frame: Buffer): void {
+    for (let at = 0; at < frame.length; at += LENGTH_BYTES + frame.readUInt32BE(at)) {
+      const length = frame.readUInt32BE(at);
+      const type = length === 0 ? 0 : frame[at + LENGTH_BYTES];
+      if (CARRIERS.includes(type)) this.longest = Math.max(this.longest, length);
+      if (type === Message.CopyTold) this.copiedBytes += length;
+    }
+  }
+}
+
+describe.each([
+  ['a sharded', {}],
+  ['an unsharded', { sharding: 'auto' }],
+] as const)('in %s cluster a huge sorted set that is being written to', (_, settings) => {
+  it('reaches an emptied coordinator over a slow wire, while the others serve it', () => {
+    const scene = new Scene(settings);
+    const { world, replicas } = scene;
+    const [first, second] = replicas;
+    first.crash();
+    first.loseDisk();
+    world.runFor(NOTICED_MS);
+    // The copy outlasts every timeout.
+    world.network.delay = () => 40;
+    first.start();
+    const isBehind = (): boolean => first.instance?.node.replica.bases.copies.isBehind() === true;
+    scene.writeUntil(second, isBehind);
+    world.runFor(2500);
+    scene.add(first, 1);
+    expect(send(world, first, ['ZSCORE', KEY, 'member 7'])).toEqual(['1']);
+    expect(isBehind()).toBe(true);
+    scene.writeUntil(second, () => scene.has(first) && first.instance!.assembly.voteRecovery.complete);
+    scene.expectWhole([first]);
+  });
+
+  it('is caught up with by a coordinator that has missed many writes, which are all that it is sent', () => {
+    const scene = new Scene(settings);
+    const [first, second] = scene.replicas;
+    first.crash();
+    scene.world.runFor(NOTICED_MS);
+    for (let i = 0; i < 4; i++) scene.add(second, AT_ONCE);
+    first.start();
+    scene.writeUntil(second, () => scene.has(first));
+    // All of it takes 35 KB.
+    expect(scene.copiedBytes).toBeLessThan(25_000);
+    scene.expectWhole();
+  });
+
+  it('is mended on a replica whose pages are damaged', () => {
+    const scene = new Scene(settings);
+    const [first, , third] = scene.replicas;
+    const { counters } = third.instance!.assembly.damaged;
+    third.disk.rotPages(0.3);
+    scene.writeUntil(first, () => counters.repaired > 0 && scene.has(third));
+    scene.expectWhole([third]);
+  });
+});
+
+it('a huge sorted set that is being written to reaches the node that replaces a dead one', () => {
+  const scene = new Scene({ sharding: 'auto' });
+  const { world, replicas } = scene;
+  const [first, second, third] = replicas;
+  first.crash();
+  world.retire(first);
+  const node = world.addNode({ replaces: first.address, seeds: [second.address, third.address] });
+  node.start();
+  scene.writeUntil(second, () => world.settled && scene.has(node));
+  scene.expectWhole([node]);
+});
