@@ -139,6 +139,7 @@ export class Assembly {
     this.ownClock = this.add(this.makeOwnClock());
     this.registers = this.add(this.makeRegisters());
     this.node.coordinator.registers = this.registers;
+    this.registers.recoveries.copy = (order) => this.node.replica.bases.copies.start(order);
     const sweepWrites = new SweepWrites(clock, this.node.coordinator);
     this.fieldSweeper = new FieldSweeper(this.context, sweepWrites);
     this.sweeper = new Sweeper(
@@ -177,7 +178,6 @@ export class Assembly {
   private makeDamaged(): DamagedRecords {
     const { own, lostSome } = this.records;
     const askOthers: AskOthers = (entry, done) => this.registers.recoveries.ask(entry, done);
-    this.registers.recoveries.copy = (order) => this.node.replica.bases.copies.start(order);
     new Unwritten(this.store, own, () => this.node.ready && this.node.topology.alone, lostSome);
     return new DamagedRecords(this.context, this.records.quarantine, askOthers, {
       forgot: () => own.forgot(null),

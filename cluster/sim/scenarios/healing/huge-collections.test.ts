@@ -58,6 +58,7 @@ class Scene {
   writeUntil(node: SimNode, isOver: () => boolean): void {
     const link = new ClientLink(node);
     for (let left = 300; !isOver(); left--) {
+      expect(this.world.checker.violations).toEqual([]);
       expect(left).toBeGreaterThan(0);
       const name = `member ${this.written++}`;
       link.send([['ZADD', KEY, String(left), name]], ([reply]) => {
