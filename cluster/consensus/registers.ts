@@ -1,4 +1,4 @@
-import { loadAll, type RecordEntry } from '../../storage/records/index.js';
+import type { RecordEntry } from '../../storage/records/index.js';
 import { CORRUPT, type KeyRecord } from '../../storage/values/index.js';
 import type { NodeContext } from '../node-part.js';
 import {
@@ -28,6 +28,7 @@ import { encodeProposal, type Proposal, travelMs } from './proposal.js';
 import { DamagedKeyRecovery } from './recovery/damaged-key-recovery.js';
 import { RegisterWire, type ToldRecord } from './register-wire.js';
 import type { SerialNames } from './serial-names.js';
+import { spreadProposal } from './spread-proposal.js';
 import { MAX_OPERATION_KEYS, notApplied, type Task, TOO_MANY_KEYS } from './task.js';
 
 const CROSS_SLOT = "CROSSSLOT Keys in request don't hash to the same slot";
@@ -409,7 +410,7 @@ export class Registers implements SerialOperations {
       },
       isHeldUp: (peer) => options.transport.isHeldUp(peer),
       sendSettled: (peer, proposal) => this.wire.sendSettled(peer, proposal),
-      spread: (proposal) => this.spread(proposal),
+      spread: (proposal) => spreadProposal(this.world, proposal, options.spread),
       runs: (batch, operation) => this.run(batch, operation),
       end: (task, failure) => this.end(task, failure),
       repairWith: options.repairWith,
@@ -418,23 +419,6 @@ export class Registers implements SerialOperations {
         operation.move(reason, bounce);
       },
     };
-  }
-
-  private spread(proposal: Proposal): void {
-    const { store, spread } = this.options;
-    // What this node's disk has yet to take of it follows when it does.
-    this.held.chosen(proposal, true);
-    const entries = this.world.pinAll([proposal]);
-    loadAll(store, entries, () => {
-      for (const entry of entries) {
-        // It is long on the disk, perhaps, and travels with what is put.
-        if (entry.record != null) {
-          store.put(entry, entry.record);
-          spread(entry);
-        }
-        store.unpin(entry);
-      }
-    });
   }
 
   private run(batch: Batch, operation: Operation): void {

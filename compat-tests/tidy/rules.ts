@@ -103,7 +103,8 @@ const BANNED_IN_CLUSTER: readonly (readonly [what: RegExp, instead: string])[] =
   [/\bMath\.random\b/, 'Random'],
   [/\bset(Timeout|Interval|Immediate)\b|\bqueueMicrotask\b/, 'Clock.setTimer or Clock.defer'],
   [/\bprocess\./, 'what the composition root hands in'],
-  [/\bfetch\(|from 'node:(net|tls|fs|os|child_process)/, 'Transport or the storage engine'],
+  // `elements.fetch` reads pages of a collection.
+  [/(?<!elements\.)\bfetch\(|from 'node:(net|tls|fs|os|child_process)/, 'Transport or the storage engine'],
 ];
 
 const MAX_LINES = 450;

@@ -63,29 +63,29 @@ export function pieceOf(elements: LargeElements, start: number, end: number, roo
 }
 
 /** Compares the ranges with these elements, until about a piece has to be sent. */
-export function judge(own: LargeElements, ranges: readonly Range[], writers: WriterTable): Judged {
-  own.fetch(ranges.flatMap(({ from, to }) => [from ?? [], to ?? []].flat()));
-  const indexOf = (name: string): number => own.tree.countBefore(own.placeOf(name));
+export function judge(elements: LargeElements, ranges: readonly Range[], writers: WriterTable): Judged {
+  elements.fetch(ranges.flatMap(({ from, to }) => [from ?? [], to ?? []].flat()));
+  const indexOf = (name: string): number => elements.tree.countBefore(elements.placeOf(name));
   const verdicts: number[] = [];
-  const elements: Element[] = [];
+  const sent: Element[] = [];
   let room = PIECES.bytes;
   for (const { from, to, a, b, isFine } of ranges) {
     if (room <= 0) break;
     const start = from === undefined ? 0 : indexOf(from);
-    const end = Math.max(start, to === undefined ? own.size : indexOf(to));
-    const [ownA, ownB] = own.signature(start, end, writers);
+    const end = Math.max(start, to === undefined ? elements.size : indexOf(to));
+    const [ownA, ownB] = elements.signature(start, end, writers);
     const isEqual = ownA === a && ownB === b;
     verdicts.push(isEqual ? Verdict.Same : isFine ? Verdict.Sent : Verdict.Differs);
     if (isEqual || !isFine) continue;
-    const piece = pieceOf(own, start, end, room);
+    const piece = pieceOf(elements, start, end, room);
     for (const element of piece) {
-      elements.push(element);
+      sent.push(element);
       room -= bytesOnWire({ name: element.name, element });
     }
     if (start + piece.length < end)
-      return { verdicts, elements, next: own.tree.at(start + piece.length)!.name };
+      return { verdicts, elements: sent, next: elements.tree.at(start + piece.length)!.name };
   }
-  return { verdicts, elements, next: undefined };
+  return { verdicts, elements: sent, next: undefined };
 }
 
 /**
