@@ -1,4 +1,5 @@
 import type { RecordEntry } from '../../storage/records/index.js';
+import { UnreadablePage } from '../../storage/values/index.js';
 import type { Clock } from '../environment.js';
 import { type Coordinator, type Operation, type Request, RequestKeys } from '../replication/index.js';
 import { DEFAULT, type Level } from '../ring/index.js';
@@ -17,13 +18,17 @@ export class SweepWrites {
     readonly coordinator: Coordinator,
   ) {}
 
-  /** False: there is too much to do. `succeeded` is called when the write is acknowledged. */
-  begin({ db, slot, key }: RecordEntry, write: Write, succeeded?: () => void): boolean {
+  /** False: there is too much to do. `ended` is told whether the write was made and acknowledged. */
+  begin(
+    { db, slot, key }: Pick<RecordEntry, 'db' | 'slot' | 'key'>,
+    write: Write,
+    ended?: (isDone: boolean) => void,
+  ): boolean {
     if (this.underWay === MOST_UNDER_WAY) return false;
     this.underWay++;
-    const request = new SweepWrite(this.clock.now(), write, (failure) => {
+    const request: SweepWrite = new SweepWrite(this.clock.now(), write, (failure) => {
       this.underWay--;
-      if (failure === null) succeeded?.();
+      ended?.(failure === null && request.isMade);
     });
     request.keys.add(db, slot, key);
     this.coordinator.begin(request);
@@ -37,6 +42,7 @@ class SweepWrite implements Request {
   readonly serial = false;
   readonly readLevel: Level = DEFAULT;
   readonly writeLevel: Level = DEFAULT;
+  isMade = false;
 
   constructor(
     public now: number,
@@ -45,6 +51,12 @@ class SweepWrite implements Request {
   ) {}
 
   run(operation: Operation): void {
-    this.write(operation, this.now);
+    try {
+      this.write(operation, this.now);
+      this.isMade = true;
+    } catch (error) {
+      // Nothing has changed. The record is mended, and its row in the expiry index leads here again.
+      if (!(error instanceof UnreadablePage)) throw error;
+    }
   }
 }

@@ -5,6 +5,7 @@ import {
   expiryKey,
   expiryRange,
   INTERNAL_DB,
+  isPartlyFlushed,
   jsonRow,
   metaKey,
   parseDataKey,
@@ -19,10 +20,8 @@ import {
   encodedBytes,
   expiriesOf,
   firstFieldExpiry,
-  isHead,
   type KeyRecord,
   makeRecord,
-  oldestIn,
   SLOTS,
   swept,
   TOMBSTONE,
@@ -247,7 +246,7 @@ export class Sweeper {
     if (record === CORRUPT) this.dropDamaged(row);
     if (record === CORRUPT) return;
     const isWhole = record !== null && encodedBytes(record) === value.length;
-    if (isWhole && !this.isPartlyFlushed(row, record)) return;
+    if (isWhole && !isPartlyFlushed(record, this.store.flushedUpTo(row.db))) return;
     this.foundFlushed = true;
     if (record !== null) return this.whenLoaded(row, (entry) => this.writeWhatIsLeft(entry));
     const expiries = this.expiriesOf(row, key, value);
@@ -258,11 +257,6 @@ export class Sweeper {
       for (const one of expiries) this.store.dropIndexRow(one);
       this.store.put(entry, null);
     });
-  }
-
-  /** Of a large collection its head alone was read. */
-  private isPartlyFlushed({ db }: DataKey, record: KeyRecord): boolean {
-    return record.siblings.some((one) => isHead(one) && oldestIn(one) <= this.store.flushedUpTo(db));
   }
 
   /** Of a record only a part was flushed: see `FlushMarks.admit`, through which it came from the disk. */

@@ -1,6 +1,6 @@
 import type { LiveCounts } from '../../storage/indexes/index.js';
 import type { RecordEntry, RecordStore } from '../../storage/records/index.js';
-import { type KeyRecord, SLOTS, STRING, type VersionType, visible } from '../../storage/values/index.js';
+import { type KeyRecord, presence, SLOTS, STRING, type VersionType } from '../../storage/values/index.js';
 import type { Clock } from '../environment.js';
 import { ENOUGH_BYTES, type IsThere, scanLocal } from '../healing/index.js';
 import { LongWork } from '../long-work.js';
@@ -139,7 +139,7 @@ export class LocalKeyspace {
     const now = this.clock.now();
     return (key, record) => {
       if (record === null) return false;
-      const shown = visible(record, now, store.writers);
+      const shown = presence(record, now, store.writers);
       if (shown !== undefined) return type === undefined || shown.type === type;
       return type !== undefined && type !== STRING ? false : byPolicy?.isShown(db, key, record, now) === true;
     };

@@ -203,7 +203,9 @@ export class KeyReader {
         this.sources.fail(source, error.message);
         this.restartAt(copy.key);
       } else if (whole === undefined) this.damaged(row, copy);
-      done(whole);
+      // Concurrent versions may have a body each.
+      if (whole !== undefined && headOf(whole) !== undefined) this.readBody(row, copy, whole, done);
+      else done(whole);
     };
     this.bodies.read(source.rows, source.isOwn, row, stored, read);
   }

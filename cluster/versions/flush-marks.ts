@@ -2,13 +2,16 @@ import {
   ageOf,
   collectionOf,
   collectionVersion,
+  type ElementMap,
   encodeCollection,
   isCollection,
   isHead,
   type KeyRecord,
+  LargeElements,
   LargeVersion,
   makeRecord,
   oldestIn,
+  sifted,
   TOMBSTONE,
   type Version,
   WriterTable,
@@ -62,7 +65,7 @@ function newerPart(version: Version, mark: number): readonly Version[] {
   if (isHead(version)) return [version];
   const writers = version instanceof LargeVersion ? version.writers : new WriterTable();
   const { context, elements } = collectionOf(version, writers);
-  const left = new Map([...elements].filter(([, element]) => isNewer(element, mark)));
+  const left = newerElements(elements, mark);
   if (left.size > 0 && version instanceof LargeVersion)
     return [collectionVersion(version, type, expireAt, { context, elements: left }, writers)];
   const payload = encodeCollection({ context, elements: left }, writers, type);
@@ -72,4 +75,14 @@ function newerPart(version: Version, mark: number): readonly Version[] {
       ? { writer, hlc, type: TOMBSTONE, expireAt: 0, payload }
       : withStamps({ writer, hlc, type, expireAt, payload }, version.stamps),
   ];
+}
+
+function newerElements(elements: ElementMap, mark: number): ElementMap {
+  const stays = (element: Version): boolean => isNewer(element, mark);
+  if (!(elements instanceof LargeElements)) return new Map([...elements].filter(([, one]) => stays(one)));
+  return sifted(elements, {
+    stays,
+    mayStay: ({ newest }) => newest > mark,
+    mayGo: ({ oldest }) => oldest <= mark,
+  });
 }

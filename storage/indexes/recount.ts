@@ -3,6 +3,7 @@ import {
   DATABASES,
   type DataKey,
   dataKeyFrom,
+  isPartlyFlushed,
   type RecordEntry,
   type RecordStore,
 } from '../records/index.js';
@@ -170,7 +171,11 @@ export class Recounter {
       if (record === null || newer.has(`${row.db} ${row.key}`)) return true;
       found.changed(row.db, row.slot, row.hash, null, record, row.key);
       const head = headOf(record);
-      if (head === undefined || bytesByHead(head) !== undefined) return true;
+      if (head === undefined) return true;
+      // The head tells of flushed elements too, until the sweeper has written what is left.
+      if (bodies === undefined && isPartlyFlushed(record, this.store.flushedUpTo(row.db)))
+        found.counts.isMeasured = false;
+      if (bytesByHead(head) !== undefined) return true;
       if (bodies === undefined) found.counts.isMeasured = false;
       else bodies.add(row, head);
       return true;

@@ -1,7 +1,11 @@
 import type { StorageEngine, WriteBatch } from '../engine/index.js';
 import {
+  type Difference,
   decodeHead,
+  emptiedType,
   encodeHead,
+  headOf,
+  isHead,
   type KeyRecord,
   LargeElements,
   LargeVersion,
@@ -11,10 +15,7 @@ import {
   type PageFormat,
   type Pages,
   PageWriter,
-  SingleRecord,
   SORTED_SET,
-  standing,
-  TOMBSTONE,
   UnreadablePage,
   type Version,
   type WriterTable,
@@ -28,13 +29,37 @@ import { type PageDisk, PageFile, type RowSink } from './page-file.js';
 import { type BodyWrite, PagedBody } from './paged-body.js';
 import { type Mark, markValue, type Reclaimer } from './reclaimer.js';
 
-/** What a key has on the disk beside its record: the elements of a large collection. */
-export interface StoredBody {
+/** The rows that hold the elements of a large collection. */
+export interface Body {
   readonly id: number;
-  /** The record as it was handed to the disk last, and to the other replicas; null: it is not known. */
-  readonly record: KeyRecord | null;
   /** undefined: it is damaged, flushed, or of a format before pages. It can only be dropped. */
   readonly paged: PagedBody | undefined;
+}
+
+/** What a key has on the disk beside its record. */
+export interface StoredBody extends Body {
+  /** The record as it was handed to the disk last, and to the other replicas; null: it is not known. */
+  readonly record: KeyRecord | null;
+  /** Of concurrent versions that were not made of each other. */
+  readonly others: readonly Body[];
+}
+
+/** All bodies of a key. */
+export function bodiesOf(stored: StoredBody | null): readonly Body[] {
+  return stored === null ? NO_BODIES : [stored, ...stored.others];
+}
+
+/** The bodies that the heads of a record name, unread. */
+export function unreadBodies({ siblings }: KeyRecord, writers: WriterTable): StoredBody {
+  const ids = new Set(siblings.filter(isHead).map((head) => decodeHead(head, writers).body));
+  return storedBody(
+    Array.from(ids, (id) => ({ id, paged: undefined })),
+    null,
+  );
+}
+
+function storedBody([{ id, paged }, ...others]: readonly Body[], record: KeyRecord | null): StoredBody {
+  return { id, paged, record, others: others.length === 0 ? NO_BODIES : others };
 }
 
 /** A record's entry in the cache, as far as its body is concerned. */
@@ -51,6 +76,14 @@ interface Written {
   over(error: Error | null): void;
 }
 
+/** The elements that a body holds after a write. */
+interface HeldVersion extends Body {
+  readonly paged: PagedBody;
+  readonly elements: LargeElements;
+  readonly write: BodyWrite;
+  logged(): void;
+}
+
 /** The record store, as bodies know it. */
 export interface BodyHost {
   /** The cached entry of the key. */
@@ -63,6 +96,7 @@ export interface BodyHost {
 
 /** The rows of a body with no more are listed in its mark, which spares a walk. */
 const FEW_ROWS = 64;
+const NO_BODIES: readonly Body[] = [];
 
 /**
  * Writes large collections as bodies of pages (`paged-body.ts`), and reads them. A body has a number of its own, which is never used again for the same
@@ -90,7 +124,7 @@ export class Bodies implements PageDisk {
 
   /** Keeps the record's large collections readable until the returned function is called. Who keeps an old record for more than seconds needs it. */
   hold(record: KeyRecord | null): () => void {
-    const homes = largeVersionsOf(record).flatMap(({ collection }) => collection.elements.home ?? []);
+    const homes = (largeSiblings(record) ?? []).flatMap(({ collection }) => collection.elements.home ?? []);
     const releases = homes.map((home) => this.reclaimer.hold((home as PagedBody).file.id));
     return () => {
       for (const release of releases) release();
@@ -109,27 +143,49 @@ export class Bodies implements PageDisk {
     return new PageFile(this, key, this.newId(), original);
   }
 
-  /** Puts what changes of the owner's body into the batch that carries its record. */
+  /** Puts what changes of the owner's bodies into the batch that carries its record. */
   write(batch: WriteBatch, owner: BodyOwner, record: KeyRecord | null): Written {
-    const { body: before } = owner;
-    const versions = largeSiblings(record);
-    // Whoever reads heads alone takes the key to be there: but each of two versions may have removed what the other has left.
-    if (versions === undefined || standing(record, this.writers)!.type === TOMBSTONE) {
-      for (const { collection } of largeVersionsOf(record)) detach(collection.elements);
+    if (record === null || largeSiblings(record) === undefined)
       return this.replaced(batch, owner, null, { stored: record, bytes: 0, over: () => {} });
-    }
-    const [{ type, collection }] = versions;
-    const paged = this.bodyFor(owner, collection.elements);
-    const { id, prefix } = paged.file;
-    if (paged.isInDoubt || (id !== before?.id && paged.saved !== undefined)) batch.del(droppedKey(prefix));
-    const write = paged.write(batch, collection.elements, type === SORTED_SET, this.host.mostUnsaved(owner));
-    const logged = this.free(batch, paged, write);
+    const emptied = emptiedType(record, this.writers);
+    const mostUnsaved = this.host.mostUnsaved(owner);
+    const writes: HeldVersion[] = [];
+    const siblings = record.siblings.map((version) => {
+      if (!(version instanceof LargeVersion)) return version;
+      const { elements } = version.collection;
+      const shared = writes.find(({ id }) => id === (elements.home as PagedBody | undefined)?.file.id);
+      const own = shared ?? this.writeBody(batch, owner, version, mostUnsaved);
+      if (shared === undefined) writes.push(own);
+      const rest = shared === undefined ? own.write.pages : sharing(shared.elements, elements);
+      const { writer, hlc, type, expireAt, stamps } = version;
+      const payload = encodeHead(own.id, version, rest, type === emptied);
+      return withStamps({ writer, hlc, type, expireAt, payload }, stamps);
+    });
     const over = (error: Error | null): void => {
-      if (error === null) logged();
-      else paged.isInDoubt = true;
+      for (const { paged, logged } of writes) {
+        if (error === null) logged();
+        else paged.isInDoubt = true;
+      }
     };
-    const stored = withHeads(record!, versions, id, write.pages);
-    return this.replaced(batch, owner, { id, record, paged }, { stored, bytes: write.bytes, over });
+    const bytes = writes.reduce((sum, { write }) => sum + write.bytes, 0);
+    const bodies = writes.map(({ id, paged }) => ({ id, paged }));
+    const stored = new NewRecord(record.context, siblings);
+    return this.replaced(batch, owner, storedBody(bodies, record), { stored, bytes, over });
+  }
+
+  private writeBody(
+    batch: WriteBatch,
+    owner: BodyOwner,
+    version: LargeVersion,
+    mostUnsaved: number,
+  ): HeldVersion {
+    const { elements } = version.collection;
+    const paged = this.bodyFor(owner, elements);
+    const { id, prefix } = paged.file;
+    const isTakenOver = paged.saved !== undefined && bodyWith(owner.body, id) === undefined;
+    if (paged.isInDoubt || isTakenOver) batch.del(droppedKey(prefix));
+    const write = paged.write(batch, elements, version.type === SORTED_SET, mostUnsaved);
+    return { id, paged, elements, write, logged: this.free(batch, paged, write) };
   }
 
   /** Adds the mark for the rows that a write frees. Returns what is to be called once all of it is in the log. */
@@ -149,16 +205,34 @@ export class Bodies implements PageDisk {
     this.marks.set(paged, this.reclaimer.add(droppedKey(paged.file.prefix), paged.file.id));
   }
 
-  /** Reads what is needed of the body of a record that came from the disk with heads alone. `whole` undefined: it is damaged. */
+  /** Reads what is needed of the bodies of a record that came from the disk with heads. `whole` undefined: it is damaged. */
   read(
     key: DataKey,
     record: KeyRecord,
-    head: Version,
     done: (error: Error | null, whole: KeyRecord | undefined, body: StoredBody) => void,
+  ): void {
+    const bodies: Body[] = [];
+    const goOn = (partly: KeyRecord): void => {
+      const head = headOf(partly);
+      if (head === undefined) return done(null, partly, storedBody(bodies, partly));
+      this.readBody(key, partly, head, (error, whole, body) => {
+        if (whole === undefined) return done(error, undefined, unreadBodies(record, this.writers));
+        bodies.push(body);
+        goOn(whole);
+      });
+    };
+    goOn(record);
+  }
+
+  private readBody(
+    key: DataKey,
+    record: KeyRecord,
+    head: Version,
+    done: (error: Error | null, whole: KeyRecord | undefined, body: Body) => void,
   ): void {
     const { body: id, pages } = decodeHead(head, this.writers);
     const end = (error: Error | null, whole: KeyRecord | undefined, paged?: PagedBody): void =>
-      done(error, whole, { id, record: whole ?? null, paged: whole && paged });
+      done(error, whole, { id, paged });
     if (pages === undefined) return readWholeBody(this.engine, key, record, head, this.writers, end);
     this.open(new PageFile(this, key, id), record, head, pages, end);
   }
@@ -194,7 +268,7 @@ export class Bodies implements PageDisk {
   /** It is damage only if the body still has that page: an old version may have outlived its own. */
   missing<K, E extends K>(file: PageFile, node: Node<K, E>, format: PageFormat<K, E>): void {
     const owner = this.host.ownerOf(file.key);
-    if (owner?.body?.id !== file.id || owner.body.paged?.has(node, format) !== true) return;
+    if (owner === undefined || bodyWith(owner.body, file.id)?.paged?.has(node, format) !== true) return;
     this.damage.set(file.id, node.page);
     this.host.damaged(owner);
   }
@@ -202,8 +276,8 @@ export class Bodies implements PageDisk {
   /** The body in which these elements have their pages, if it can go on; otherwise a new one. */
   private bodyFor(owner: BodyOwner, elements: LargeElements): PagedBody {
     const home = elements.home as PagedBody | undefined;
-    const current = owner.body?.paged;
-    if (current !== undefined && current.file.id === home?.file.id) return current;
+    const current = home && bodyWith(owner.body, home.file.id)?.paged;
+    if (current !== undefined) return current;
     const mark = home && this.marks.get(home);
     const isOfKey = home?.file.key.key === owner.key && home.file.key.db === owner.db;
     if (isOfKey && home.isCurrent && mark?.state !== 'begun') {
@@ -214,39 +288,40 @@ export class Bodies implements PageDisk {
     return this.create(owner, elements.areByName);
   }
 
-  /** Gives the owner its next body, and drops the former one if that is another. */
+  /** Gives the owner its next bodies, and drops the former ones that are not among them. */
   private replaced(batch: WriteBatch, owner: BodyOwner, next: StoredBody | null, written: Written): Written {
     const { body: before } = owner;
     owner.body = next;
-    if (before === null || before.id === next?.id) return written;
+    const dropped = bodiesOf(before).filter(({ id }) => bodyWith(next, id) === undefined);
+    if (dropped.length === 0) return written;
     this.reclaimer.scan();
-    const mark = droppedKey(bodyKey(owner, before.id));
-    const { paged } = before;
-    const rows = paged === undefined || paged.isInDoubt ? Number.POSITIVE_INFINITY : paged.pages.next;
-    batch.put(
-      mark,
-      markValue(rows > FEW_ROWS ? undefined : Array.from({ length: rows - 1 }, (_, i) => i + 1)),
-    );
+    const markOf = (id: number): Buffer => droppedKey(bodyKey(owner, id));
+    for (const { id, paged } of dropped) {
+      const rows = paged === undefined || paged.isInDoubt ? Number.POSITIVE_INFINITY : paged.pages.next;
+      const list = rows > FEW_ROWS ? undefined : Array.from({ length: rows - 1 }, (_, i) => i + 1);
+      batch.put(markOf(id), markValue(list));
+    }
     const over = (error: Error | null): void => {
       written.over(error);
       if (error !== null) {
-        // The next write drops it again, or goes on with it.
-        if (paged !== undefined) paged.isInDoubt = true;
-        owner.body = { ...before, record: next?.record ?? null };
+        // The next write drops them again, or goes on with them.
+        for (const { paged } of dropped) if (paged !== undefined) paged.isInDoubt = true;
+        owner.body = { ...before!, record: next?.record ?? null };
         return;
       }
-      this.damage.delete(before.id);
-      paged?.unload();
-      if (paged === undefined) this.reclaimer.add(mark, before.id);
-      else this.abandon(paged);
+      for (const { id, paged } of dropped) {
+        this.damage.delete(id);
+        paged?.unload();
+        if (paged === undefined) this.reclaimer.add(markOf(id), id);
+        else this.abandon(paged);
+      }
     };
     return { ...written, over };
   }
 }
 
-function largeVersionsOf(record: KeyRecord | null): LargeVersion[] {
-  if (record === null || record instanceof SingleRecord) return [];
-  return record.siblings.filter((version) => version instanceof LargeVersion);
+function bodyWith(stored: StoredBody | null, id: number): Body | undefined {
+  return stored?.id === id ? stored : stored?.others.find((body) => body.id === id);
 }
 
 /** Brings all elements into memory, because their pages are going away. */
@@ -255,20 +330,9 @@ function detach(elements: LargeElements): void {
     elements.shareWith(LargeElements.inOrder([...elements.tree], elements.areByName));
 }
 
-/** The record as it is stored when this body holds the first of its versions. The others are made to share that one's pages. */
-function withHeads(
-  { context }: KeyRecord,
-  versions: readonly LargeVersion[],
-  body: number,
-  pages: Pages,
-): KeyRecord {
-  const inBody = versions[0].collection.elements;
-  const heads = versions.map((version, i) => {
-    const { writer, hlc, type, expireAt, collection } = version;
-    const differences = i === 0 ? undefined : inBody.differencesTo(collection.elements);
-    if (differences !== undefined) collection.elements.shareWith(inBody.withDifferences(differences));
-    const payload = encodeHead(body, version, differences === undefined ? pages : differences);
-    return withStamps({ writer, hlc, type, expireAt, payload }, version.stamps);
-  });
-  return new NewRecord(context, heads);
+/** What differs in a sibling from the elements in the body. It is made to share their pages, since its own may be freed. */
+function sharing(inBody: LargeElements, sibling: LargeElements): readonly Difference[] {
+  const differences = inBody.differencesTo(sibling);
+  sibling.shareWith(inBody.withDifferences(differences));
+  return differences;
 }

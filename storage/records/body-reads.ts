@@ -5,6 +5,8 @@ import {
   decodeHead,
   type Element,
   type Head,
+  headOf,
+  isHead,
   type KeyRecord,
   LargeElements,
   LargeVersion,
@@ -76,15 +78,20 @@ export function readWholeBody(
   });
 }
 
-/** The record that heads stand for; undefined: they tell of other elements than the body has. */
+/** The record with versions in the place of the heads that name the body of `headOf`; undefined: they tell of other elements than it has. */
 export function withBody(
   record: KeyRecord,
   inBody: LargeElements,
   writers: WriterTable,
 ): KeyRecord | undefined {
   const versions: Version[] = [];
+  const { body } = decodeHead(headOf(record)!, writers);
   for (const version of record.siblings) {
-    const head = decodeHead(version, writers);
+    const head = isHead(version) ? decodeHead(version, writers) : undefined;
+    if (head?.body !== body) {
+      versions.push(version);
+      continue;
+    }
     const elements = elementsOf(head, inBody, writers);
     if (elements === undefined) return undefined;
     const { writer, hlc, type, expireAt, stamps } = version;

@@ -1,4 +1,5 @@
-import type { BodyHost, BodyOwner } from './bodies.js';
+import { type KeyRecord, UnreadablePage } from '../values/index.js';
+import { type BodyHost, type BodyOwner, bodiesOf } from './bodies.js';
 import type { DataKey } from './key-layout.js';
 import type { LoadWaiter, RecordCache, RecordEntry } from './record-cache.js';
 
@@ -20,6 +21,8 @@ interface UpkeepHost {
   readonly committedSeq: number;
   readonly writeError: Error | null;
   load(entry: RecordEntry, waiter: LoadWaiter): void;
+  admit(db: number, record: KeyRecord): KeyRecord | null;
+  doubt(key: DataKey): void;
 }
 
 /** Decides when bodies get their checkpoints, and has a record with a damaged page loaded again, which reports it. */
@@ -53,6 +56,19 @@ export class BodyUpkeep implements BodyHost {
     this.suspects.set(owner as RecordEntry, owner.body!.id);
   }
 
+  /** What a flush has left of a loaded entry's record. undefined: a page could not be read, and the entry is loaded again. */
+  admitted(entry: RecordEntry): KeyRecord | null | undefined {
+    try {
+      return this.store.admit(entry.db, entry.record!);
+    } catch (error) {
+      // What is not in the log cannot be loaded. The process ends then, and the next load reports the page.
+      if (!(error instanceof UnreadablePage) || entry.dirtySeq > this.store.committedSeq) throw error;
+      this.store.doubt(entry);
+      this.reload(entry);
+      return undefined;
+    }
+  }
+
   /** The entry's body was read or written. */
   changed(entry: RecordEntry): void {
     this.cache.resize(entry);
@@ -68,8 +84,7 @@ export class BodyUpkeep implements BodyHost {
       if (entry.dirtySeq > this.store.committedSeq) continue;
       this.suspects.delete(entry);
       if (entry.body?.id !== body || entry.record === undefined) continue;
-      this.cache.forget(entry);
-      this.store.load(entry, { loaded: () => {} });
+      this.reload(entry);
     }
     for (const entry of this.unsaved) {
       const paged = entry.body?.paged;
@@ -93,11 +108,16 @@ export class BodyUpkeep implements BodyHost {
     return true;
   }
 
+  private reload(entry: RecordEntry): void {
+    this.cache.forget(entry);
+    this.store.load(entry, { loaded: () => {} });
+  }
+
   private rewrite(entry: RecordEntry): void {
     if (entry.dirtySeq <= this.store.committedSeq && this.store.writeError === null) this.commit(entry);
   }
 }
 
 function unsavedBytesOf({ body }: RecordEntry): number {
-  return body?.paged?.unsavedBytes ?? 0;
+  return bodiesOf(body).reduce((sum, { paged }) => sum + (paged?.unsavedBytes ?? 0), 0);
 }

@@ -26,7 +26,7 @@ export {
   tombstoneKey,
   tombstoneRange,
 } from './key-layout.js';
-export { isLarge, largeOf, largeSiblings } from './large-records.js';
+export { isLarge, isPartlyFlushed, largeOf, largeSiblings } from './large-records.js';
 export { loadAll } from './load-all.js';
 export { LOST_TEXT, type LoadWaiter, type RecordEntry } from './record-cache.js';
 export type { RecordObserver } from './record-observer.js';

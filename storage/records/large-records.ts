@@ -1,9 +1,11 @@
 import {
   inLargeForm,
+  isHead,
   isLongCollection,
   type KeyRecord,
   LargeVersion,
   makeRecord,
+  oldestIn,
   SingleRecord,
   type Version,
   type WriterTable,
@@ -17,18 +19,25 @@ export function largeOf(record: KeyRecord | null): LargeVersion | undefined {
   return version instanceof LargeVersion ? version : undefined;
 }
 
-/** The versions of the record, if all are large collections of one type. */
+/** The versions of the record that are large collections; undefined: it has none. */
 export function largeSiblings(record: KeyRecord | null): readonly LargeVersion[] | undefined {
   if (record === null || record instanceof SingleRecord) return undefined;
   const { siblings } = record;
-  const isAlike = (one: Version): one is LargeVersion =>
-    one instanceof LargeVersion && one.type === siblings[0].type;
-  return siblings.length > 0 && siblings.every(isAlike) ? siblings : undefined;
+  return siblings.some(isLargeVersion) ? siblings.filter(isLargeVersion) : undefined;
+}
+
+function isLargeVersion(version: Version): version is LargeVersion {
+  return version instanceof LargeVersion;
 }
 
 /** A change of it travels without the rest, and so replicas of it differ nearly all the time while it is written to. */
 export function isLarge(record: KeyRecord | null): boolean {
   return largeOf(record) !== undefined;
+}
+
+/** Whether the heads of a record, as it lies on the disk, stand for some elements from before a flush's mark. */
+export function isPartlyFlushed({ siblings }: KeyRecord, mark: number): boolean {
+  return siblings.some((one) => isHead(one) && oldestIn(one) <= mark);
 }
 
 /** A record as it is kept in memory: large collections decoded. */

@@ -1,5 +1,5 @@
 import { copyOf, fnv1a, type KeyRecord, LargeVersion, SingleRecord } from '../values/index.js';
-import type { StoredBody } from './bodies.js';
+import { bodiesOf, type StoredBody } from './bodies.js';
 import { PageCache } from './page-cache.js';
 import type { RowCache } from './row-cache.js';
 import type { Uncached } from './uncached.js';
@@ -324,9 +324,10 @@ export class RecordCache {
 
 /** The next load makes another object for the body. */
 function leaveBody(entry: RecordEntry): void {
-  const paged = entry.body?.paged;
+  for (const { paged } of bodiesOf(entry.body)) {
+    if (paged === undefined) continue;
+    paged.isCurrent = false;
+    paged.unload();
+  }
   entry.body = null;
-  if (paged === undefined) return;
-  paged.isCurrent = false;
-  paged.unload();
 }

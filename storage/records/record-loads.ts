@@ -1,14 +1,6 @@
 import { isCorruption, type StorageEngine } from '../engine/index.js';
-import {
-  CORRUPT,
-  decodeHead,
-  decodeRecord,
-  headOf,
-  type KeyRecord,
-  UnreadablePage,
-  type Version,
-} from '../values/index.js';
-import type { Bodies } from './bodies.js';
+import { CORRUPT, decodeRecord, headOf, type KeyRecord, UnreadablePage } from '../values/index.js';
+import { type Bodies, unreadBodies } from './bodies.js';
 import { dataKey } from './key-layout.js';
 import type { LoadWaiter, RecordEntry } from './record-cache.js';
 
@@ -96,24 +88,23 @@ export class RecordLoads {
         if (value === undefined) this.host.counters.loadsInVain++;
         const record =
           value === undefined ? null : decodeRecord(entry.hash, writers, value, 0, value.length, true);
-        const head = record === null || record === CORRUPT ? undefined : headOf(record);
-        if (head !== undefined) return this.readBody(entry, record as KeyRecord, head, value!);
+        if (record !== null && record !== CORRUPT && headOf(record) !== undefined)
+          return this.readBody(entry, record, value!);
         this.host.install(entry, record, value);
       }
     }
     this.loaded(entry);
   }
 
-  private readBody(entry: RecordEntry, record: KeyRecord, head: Version, value: Buffer): void {
+  private readBody(entry: RecordEntry, record: KeyRecord, value: Buffer): void {
     if (this.host.admit(entry.db, record) === null) {
       // It was flushed: nobody needs to know what there was.
-      const { body: id } = decodeHead(head, this.stored.writers);
-      entry.body = { id, record: null, paged: undefined };
+      entry.body = unreadBodies(record, this.stored.writers);
       this.host.install(entry, null, undefined);
       return this.loaded(entry);
     }
     this.bodies++;
-    this.stored.read(entry, record, head, (error, whole, body) => {
+    this.stored.read(entry, record, (error, whole, body) => {
       this.bodies--;
       if (entry.record === undefined) {
         // What is missing here the others have.

@@ -330,7 +330,8 @@ export class RecordStore implements CommitHost {
     this.observer.cleared(db, this.uncached.isVoid(db, mark));
     this.cache.forEach((entry) => {
       if (entry.record == null || entry.db !== db) return;
-      const left = this.options.admit(db, entry.record);
+      const left = this.upkeep.admitted(entry);
+      if (left === undefined) return;
       this.cache.replace(entry, left);
       // Newer than the mark: written while the flush was on its way. It is so new that it is cached.
       if (left !== null) this.observer.changed(db, entry.slot, entry.hash, null, left, entry.key);

@@ -4,6 +4,7 @@ import type { Difference } from './collections/element.js';
 import { packDifferences } from './collections/element-row.js';
 import type { Context } from './context.js';
 import type { KeyRecord, Version } from './key-record.js';
+import { SingleRecord } from './single-record.js';
 import { isCollection } from './version-type.js';
 import { WRITER_BYTES, type WriterTable } from './writers.js';
 
@@ -13,9 +14,12 @@ import { WRITER_BYTES, type WriterTable } from './writers.js';
  *
  *     u8 layout | f64 oldest reading | f64 first expiry, or 0 | u48 body | u32 elements | u32 checksum | u16 writers, per writer: 18 bytes id, f64 hlc
  *
- * Concurrent versions share one body, which holds the newest. Behind the head of that one follow five u48: the four numbers of `Pages`, and the length of
+ * The layout has `EMPTIED` added if the key's versions together leave no element of this type.
+ *
+ * Concurrent versions that were made of each other share one body, which holds the newest. Behind the head of that one follow five u48: the four numbers of `Pages`, and the length of
  * the payload that the head stands for. Behind the head of each other one follows what differs in it (`element-row.ts`).
  */
+const EMPTIED = 0x80;
 const BODY_AT = 1 + 8 + 8;
 const HEAD_BYTES = BODY_AT + 6 + 4 + 4 + 2;
 const NUMBER_BYTES = 6;
@@ -51,26 +55,42 @@ export function isHead(version: Version): boolean {
 }
 
 export function isHeadLayout(first: number): boolean {
+  const layout = first & ~EMPTIED;
   return (
-    first === HEAD || first === HEAD_OF_NEWER_STREAM || first === HEAD_OF_SIBLING || first === HEAD_OF_PAGES
+    layout === HEAD_OF_SIBLING || layout === HEAD_OF_PAGES || first === HEAD || first === HEAD_OF_NEWER_STREAM
   );
 }
 
-/** The version whose body is elsewhere, if the record holds such a one; all its versions are heads then. */
+function layoutOf({ payload }: Version): number {
+  return payload.charCodeAt(0) & ~EMPTIED;
+}
+
+/** Whether it is a head, and its siblings have removed all that it holds, and it all that they hold. */
+export function isEmptiedHead(version: Version): boolean {
+  return isHead(version) && version.payload.charCodeAt(0) >= EMPTIED;
+}
+
+/** A version whose body is elsewhere, if the record has any: preferably one that its body holds. Small versions beside it are whole. */
 export function headOf(record: KeyRecord): Version | undefined {
-  const [version] = record.siblings;
-  return version !== undefined && isHead(version) ? version : undefined;
+  if (record instanceof SingleRecord) return isHead(record) ? record.siblings[0] : undefined;
+  const { siblings } = record;
+  return siblings.find((one) => isHead(one) && layoutOf(one) !== HEAD_OF_SIBLING) ?? siblings.find(isHead);
 }
 
 /** `rest`: the pages of the body if that holds this version; otherwise what differs in it. */
-export function encodeHead(body: number, version: LargeVersion, rest: Pages | readonly Difference[]): string {
+export function encodeHead(
+  body: number,
+  version: LargeVersion,
+  rest: Pages | readonly Difference[],
+  isEmptied = false,
+): string {
   const { writers } = version;
   const { elements, context } = version.collection;
   const room = HEAD_BYTES + (context.length >> 1) * (WRITER_BYTES + 8);
   const isInBody = 'root' in rest;
   const out = isInBody ? Buffer.allocUnsafe(room + PAGES_BYTES) : packDifferences(room, rest, writers);
   const { oldest, firstExpiry, checksum } = elements.sum;
-  out[0] = isInBody ? HEAD_OF_PAGES : HEAD_OF_SIBLING;
+  out[0] = (isInBody ? HEAD_OF_PAGES : HEAD_OF_SIBLING) | (isEmptied ? EMPTIED : 0);
   let at = out.writeDoubleBE(firstExpiry, out.writeDoubleBE(oldest, 1));
   at = out.writeInt32BE(checksum, out.writeUInt32BE(elements.size, out.writeUIntBE(body, at, 6)));
   at = out.writeUInt16BE(context.length >> 1, at);
@@ -85,9 +105,9 @@ export function encodeHead(body: number, version: LargeVersion, rest: Pages | re
 }
 
 /** The length of the payload that a head stands for; undefined: it does not tell. */
-export function bytesByHead({ payload }: Version): number | undefined {
-  if (payload.charCodeAt(0) !== HEAD_OF_PAGES) return undefined;
-  return Buffer.from(payload.slice(-NUMBER_BYTES), 'latin1').readUIntBE(0, NUMBER_BYTES);
+export function bytesByHead(head: Version): number | undefined {
+  if (layoutOf(head) !== HEAD_OF_PAGES) return undefined;
+  return Buffer.from(head.payload.slice(-NUMBER_BYTES), 'latin1').readUIntBE(0, NUMBER_BYTES);
 }
 
 export function decodeHead({ payload }: Version, writers: WriterTable): Head {
@@ -96,7 +116,7 @@ export function decodeHead({ payload }: Version, writers: WriterTable): Head {
   const end = HEAD_BYTES + bytes.readUInt16BE(HEAD_BYTES - 2) * (WRITER_BYTES + 8);
   for (let at = HEAD_BYTES; at < end; at += WRITER_BYTES + 8)
     context.push(writers.indexAt(bytes, at), bytes.readDoubleBE(at + WRITER_BYTES));
-  const isPaged = bytes[0] === HEAD_OF_PAGES;
+  const isPaged = (bytes[0] & ~EMPTIED) === HEAD_OF_PAGES;
   const number = (i: number): number => bytes.readUIntBE(end + i * NUMBER_BYTES, NUMBER_BYTES);
   return {
     body: bytes.readUIntBE(BODY_AT, 6),

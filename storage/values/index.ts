@@ -53,6 +53,8 @@ export {
   packDifferences,
   unpackDifferences,
 } from './collections/element-row.js';
+export { sifted } from './collections/element-search.js';
+export { isUnexpiredKnown, someExpired } from './collections/expired-fields.js';
 export { type Home, LargeElements } from './collections/large-elements.js';
 export { BY_SCORE, type Ranked, type ScoreTree } from './collections/score-order.js';
 export { SortedTree } from './collections/sorted-tree.js';
@@ -183,9 +185,11 @@ export {
 } from './version-type.js';
 export {
   countedFrom,
+  emptiedType,
   hasExpired,
   haveFieldsExpired,
   isCounted,
+  presence,
   standing,
   together,
   visible,

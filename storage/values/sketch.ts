@@ -19,14 +19,11 @@ const ESTIMATE_END = 16;
 const STALE = 0x80;
 
 /** Whether a version's bytes begin as those of a HyperLogLog, and are as long. */
-export function isSketch({
-  type,
-  payload,
-}: {
-  readonly type: VersionType;
-  readonly payload: string;
-}): boolean {
-  if (type !== STRING || payload.length < HEADER_BYTES || !payload.startsWith(MAGIC)) return false;
+export function isSketch(version: { readonly type: VersionType; readonly payload: string }): boolean {
+  // The type comes first: reading the payload of a large collection would encode it.
+  if (version.type !== STRING) return false;
+  const { payload } = version;
+  if (payload.length < HEADER_BYTES || !payload.startsWith(MAGIC)) return false;
   const encoding = payload.charCodeAt(MAGIC.length);
   return encoding === SPARSE || (encoding === DENSE && payload.length === DENSE_BYTES);
 }

@@ -1,6 +1,20 @@
-import { isHead } from './body-head.js';
-import { earliestExpiry, hasCollections, type United, unite } from './collections/collection-merge.js';
-import { collectionOf, collectionVersion, firstFieldExpiry } from './collections/collection-version.js';
+import { isEmptiedHead, isHead } from './body-head.js';
+import {
+  earliestExpiry,
+  hasCollections,
+  leavesAnything,
+  partiesOf,
+  type United,
+  unite,
+} from './collections/collection-merge.js';
+import {
+  collectionOf,
+  collectionVersion,
+  firstFieldExpiry,
+  LargeVersion,
+} from './collections/collection-version.js';
+import { unexpired } from './collections/expired-fields.js';
+import { UnreadablePage } from './collections/tree-nodes.js';
 import {
   type Base,
   type Counter,
@@ -36,7 +50,15 @@ export function visible(record: KeyRecord | null, now: number, writers: WriterTa
   const version = firstVersion(record);
   if (version === undefined || version.type === TOMBSTONE || hasExpired(version, now)) return undefined;
   if (version.type === COUNTER) return shownAs(version, counterText(version.payload), version.expireAt);
-  return haveFieldsExpired(version, now) ? visibleOfAll([version], now, writers) : version;
+  return haveFieldsExpired(version, now) ? withoutExpiredFields(version, now, writers) : version;
+}
+
+function withoutExpiredFields(hash: Version, now: number, writers: WriterTable): Version | undefined {
+  if (!(hash instanceof LargeVersion)) return visibleOfAll([hash], now, writers);
+  const { context, elements: all } = hash.collection;
+  const elements = unexpired(all, now);
+  if (elements.size === 0) return undefined;
+  return collectionVersion(hash, hash.type, hash.expireAt, { context, elements }, writers);
 }
 
 /** Whether a hash holds fields that nobody sees any more. */
@@ -46,13 +68,30 @@ export function haveFieldsExpired(version: Version, now: number): boolean {
   return first !== 0 && first <= now && !isHead(version);
 }
 
-/** The version that decides whether the key is there, and when it expires; that its time is up is not looked at. */
+/** As `visible`, for who asks only for the type and the expiry: no collection is put together. If a page cannot be read, its key is there. */
+export function presence(record: KeyRecord | null, now: number, writers: WriterTable): Version | undefined {
+  if (record === null) return undefined;
+  const isOfAll =
+    mayBeTogether(record) || (record.siblings.length > 0 && haveFieldsExpired(record.siblings[0], now));
+  return isOfAll ? presenceOfAll(record.siblings, now, writers) : visible(record, now, writers);
+}
+
+/** The type of the key's newest collection, if its versions together leave no element of it. */
+export function emptiedType(record: KeyRecord, writers: WriterTable): CollectionType | undefined {
+  if (record.siblings.length < 2) return undefined;
+  const siblings = reconciled(record.siblings, writers);
+  const newest = siblings.find(({ type }) => isCollection(type));
+  if (newest === undefined || hasElements(siblings, newest, BEFORE_ALL_EXPIRIES, writers)) return undefined;
+  return newest.type as CollectionType;
+}
+
+/** As `presence`, but that the key's time is up is not looked at. */
 export function standing(record: KeyRecord | null, writers: WriterTable): Version | undefined {
   if (record === null) return undefined;
   if (!mayBeTogether(record)) return firstVersion(record);
   if (hasCollections(record.siblings)) {
-    const shown = visibleOfAll(record.siblings, BEFORE_ALL_EXPIRIES, writers);
-    return shown ?? { ...record.siblings[0], type: TOMBSTONE, expireAt: 0 };
+    const shown = presenceOfAll(record.siblings, BEFORE_ALL_EXPIRIES, writers);
+    return shown ?? { ...withoutPayload(record.siblings[0], 0), type: TOMBSTONE };
   }
   const { version, expireAt } = together(record.siblings, BEFORE_ALL_EXPIRIES, writers);
   return { ...version, expireAt };
@@ -113,6 +152,7 @@ export function countedFrom(
   const { version, base, counter } = shown;
   if (counter !== undefined) return { ...shown, counter };
   if (isGone(version, now)) return { ...shown, counter: { value: 0, base, shares: [] }, expireAt: 0 };
+  if (isCollection(version.type)) return undefined;
   const value = countable(version.payload) ?? (mayBeFraction ? plainDecimal(version.payload) : undefined);
   return value === undefined ? undefined : { ...shown, counter: { value, base, shares: [] } };
 }
@@ -177,6 +217,20 @@ function visibleOfAll(siblings: readonly Version[], now: number, writers: Writer
   return collectionVersion(newest, newest.type as CollectionType, expireAt, collection, writers);
 }
 
+/** The newest collection, if it is newer than all texts; and what these make together, which shows if the collections leave nothing. */
+function contenders(
+  siblings: readonly Version[],
+  now: number,
+  writers: WriterTable,
+): { readonly text: Version | undefined; readonly newest: Version | undefined } {
+  // With all that is gone: that hides older texts, whatever it was.
+  const texts = siblings.filter((version) => !isCollection(version.type) || hasExpired(version, now));
+  const text = texts.length === 0 ? undefined : visibleTogether(texts, now, writers);
+  const newest = siblings.find((version) => isCollection(version.type) && !hasExpired(version, now));
+  const isHidden = newest !== undefined && text !== undefined && writtenAt(text) > writtenAt(newest);
+  return { text, newest: isHidden ? undefined : newest };
+}
+
 /** Among texts and collections the newer counts: of all that are texts, or of all collections of the newest one's type. */
 function ofAll(
   versions: readonly Version[],
@@ -185,19 +239,44 @@ function ofAll(
 ): Version | United | undefined {
   const siblings = reconciled(versions, writers);
   if (!hasCollections(siblings)) return visibleTogether(siblings, now, writers);
-  if (isHead(siblings[0])) return ofHeads(siblings, now);
-  // With all that is gone: that hides older texts, whatever it was.
-  const texts = siblings.filter((version) => !isCollection(version.type) || hasExpired(version, now));
-  const text = texts.length === 0 ? undefined : visibleTogether(texts, now, writers);
-  const newest = siblings.find((version) => isCollection(version.type) && !hasExpired(version, now));
-  if (newest === undefined || (text !== undefined && writtenAt(text) > writtenAt(newest))) return text;
-  return unite(siblings, newest, now, writers, (some) => oneOf(some, now, writers)) ?? text;
+  if (siblings.some(isHead)) return presenceOfAll(siblings, now, writers);
+  const { text, newest } = contenders(siblings, now, writers);
+  return (newest && unite(siblings, newest, now, writers, (some) => oneOf(some, now, writers))) ?? text;
 }
 
-/** Who walks over the disk learns of large collections only that they are there, and until when. */
-function ofHeads(heads: readonly Version[], now: number): Version | undefined {
-  const alive = heads.filter((head) => !hasExpired(head, now));
-  return alive.length === 0 ? undefined : { ...alive[0], expireAt: earliestExpiry(alive) };
+function presenceOfAll(versions: readonly Version[], now: number, writers: WriterTable): Version | undefined {
+  const siblings = reconciled(versions, writers);
+  const { text, newest } = contenders(siblings, now, writers);
+  if (newest === undefined || !hasElements(siblings, newest, now, writers)) return text;
+  return withoutPayload(newest, earliestExpiry(partiesOf(siblings, newest, now).alive));
+}
+
+/** By the siblings, before all expiries. Counts need the same answer when a record comes and when it goes, even if a page fails in between. */
+const haveElements = new WeakMap<readonly Version[], boolean>();
+
+function hasElements(
+  siblings: readonly Version[],
+  newest: Version,
+  now: number,
+  writers: WriterTable,
+): boolean {
+  const { alive, cut } = partiesOf(siblings, newest, now);
+  // Who walks over the disk does not see which fields have expired, nor what an expiry has ended since the heads were written.
+  if (alive.some(isHead)) return !alive.some(isEmptiedHead) && alive.some(({ hlc }) => hlc >= cut);
+  let isSo = now === BEFORE_ALL_EXPIRIES ? haveElements.get(siblings) : undefined;
+  try {
+    isSo ??= leavesAnything(siblings, newest, now, writers, (some) => oneOf(some, now, writers));
+  } catch (error) {
+    // The store has noted the damage.
+    if (!(error instanceof UnreadablePage)) throw error;
+    isSo = true;
+  }
+  if (now === BEFORE_ALL_EXPIRIES) haveElements.set(siblings, isSo);
+  return isSo;
+}
+
+function withoutPayload({ writer, hlc, type, stamps }: Version, expireAt: number): Version {
+  return withStamps<Version>({ writer, hlc, type, expireAt, payload: '' }, stamps);
 }
 
 /** Of one element's versions: what each has added counts, otherwise the newest. */

@@ -1,5 +1,5 @@
 import { type HashRange, LEAVES, listRange, type RangeList } from '../../../storage/indexes/index.js';
-import { loadAll, type RecordEntry } from '../../../storage/records/index.js';
+import { isLarge, loadAll, type RecordEntry } from '../../../storage/records/index.js';
 import { fnv1a, headOf, UNKNOWN } from '../../../storage/values/index.js';
 import { mayHaveSides, sidesOf } from '../../replication/index.js';
 import { EmptyLeaf } from './empty-leaf.js';
@@ -235,7 +235,7 @@ export class RangeRepair {
           ground.store.unpin(entry);
           if (record == null || this.session.closed) continue;
           const offered = sidesOf(record);
-          for (const one of offered) send({ key, record: one }, true);
+          for (const one of offered) send({ key, record: one }, isLarge(one));
           if (offered.length === 0) send({ key, record });
         }
         jobDone(bytes, records);

@@ -1,5 +1,11 @@
 import { type HashRange, LEAVES, listRange, type Summaries } from '../../../storage/indexes/index.js';
-import { INTERNAL_DB, loadAll, type RecordEntry, type RecordStore } from '../../../storage/records/index.js';
+import {
+  INTERNAL_DB,
+  isLarge,
+  loadAll,
+  type RecordEntry,
+  type RecordStore,
+} from '../../../storage/records/index.js';
 import { headOf, type KeyRecord, SLOTS, UNKNOWN } from '../../../storage/values/index.js';
 import { mayHaveSides, sidesOf } from '../../replication/index.js';
 import type { FrameReader, PeerId, PeerTime } from '../../rpc/index.js';
@@ -355,7 +361,7 @@ export class Responder {
         for (const { at, entry } of unloaded) {
           const { key, record } = entry;
           const offered = record != null ? sidesOf(record) : [];
-          for (const one of offered) send(at, key, one, true);
+          for (const one of offered) send(at, key, one, isLarge(one));
           if (record != null && offered.length === 0) send(at, key, record);
           // The peer misses it, and knows that this was not all.
           if (record === undefined) counts[at]++;

@@ -133,7 +133,7 @@ export function encodeSide(
   writers: WriterTable,
 ): Buffer | undefined {
   const [{ writer }] = side.siblings;
-  const base = before.find(({ siblings }) => siblings[0].writer === writer) ?? before.at(0);
+  const base = before.find((one) => largeOf(one)?.writer === writer) ?? before.at(0);
   return encodeChange(base ?? null, side, keyHash, writers);
 }
 
@@ -164,7 +164,7 @@ function encode(
   keyHash: number,
   writers: WriterTable,
 ): Buffer {
-  const [after] = next.siblings;
+  const after = next.siblings.find(({ type }) => isCollection(type))!;
   const contexts = ((next.context.length + collectionContext.length) >> 1) * CONTEXT_ENTRY_BYTES;
   const room = HEAD_BYTES + contexts + stampsBytes(after);
   const bytes = packDifferences(room, differences, writers);

@@ -1,4 +1,4 @@
-import { largeOf, type RecordEntry, type RecordStore } from '../../../storage/records/index.js';
+import { isLarge, largeOf, type RecordEntry, type RecordStore } from '../../../storage/records/index.js';
 import { SLOTS } from '../../../storage/values/index.js';
 import type { NodeContext, NodePart } from '../../node-part.js';
 import { type FrameReader, Message, type Transport } from '../../rpc/index.js';
@@ -85,30 +85,34 @@ export class WholeRecords implements NodePart {
   private sendParts(peer: number, entry: RecordEntry, held: Held): boolean {
     const { outline, isFinest } = held;
     const { writers } = this.store;
-    const sides = sidesOf(lastSent(entry)).map((record) => {
+    const all = sidesOf(lastSent(entry));
+    const small = all.find((side) => !isLarge(side));
+    const sides = all.filter(isLarge).map((record) => {
       const { elements } = largeOf(record)!.collection;
       return { record, elements, parts: differingParts(elements, outline, writers) };
     });
     if (sides.length === 0) return false;
     if (!isFinest && sides.some(({ elements, parts }) => areCoarse(elements, outline, parts)))
       return this.wantFiner(peer, entry, [...new Set(sides.flatMap(({ parts }) => parts))]);
-    return sides.every(({ record, elements, parts }, i) => {
+    const isSent = sides.every(({ record, elements, parts }, i) => {
       const there = elementsIn(elements, outline, parts);
       // Several sides cannot go in pieces.
-      if (sides.length === 1 && there.length > Math.min(MOST_AT_ONCE, elements.size / 2)) return false;
+      if (all.length === 1 && there.length > Math.min(MOST_AT_ONCE, elements.size / 2)) return false;
       const differences = there.map((element) => ({ name: element.name, element }));
       const change = encodeDifferences(held, record, differences, entry.hash, writers);
       const out = this.transport.writer(peer, true);
       if (out === undefined) return true;
       this.counters.sent++;
       out.begin();
-      out.u8(i === sides.length - 1 ? Message.WholeParts : Message.SideParts);
+      out.u8(i === all.length - 1 ? Message.WholeParts : Message.SideParts);
       out.u8(entry.db);
       out.latin1(entry.key);
       writeParts(out, parts);
       out.bytes(change);
       return out.end();
     });
+    if (isSent && small !== undefined) this.send(peer, entry, small);
+    return isSent;
   }
 
   /** What differs lies in large parts: the peer is to say more of these. */
@@ -123,9 +127,8 @@ export class WholeRecords implements NodePart {
     return out.end();
   }
 
-  private send(peer: number, entry: RecordEntry): void {
+  private send(peer: number, entry: RecordEntry, last = lastSent(entry)): void {
     const { db, slot, key, hash } = entry;
-    const last = lastSent(entry);
     if (this.pieces.begin(peer, entry, last)) return void this.counters.sent++;
     const bytes = last === null ? NO_RECORD : this.sender.whole(last, hash);
     const out = this.transport.writer(peer, true);

@@ -55,9 +55,10 @@ export function holdings(nodes: readonly SimNode[]): Map<string, Holding> {
 /** In which form a large collection lies on the disk, and under which number, is each replica's own affair; its elements are not. */
 function comparable(record: KeyRecord, value: Buffer, writers: WriterTable): Buffer {
   const { siblings } = record;
-  if (siblings.length === 0 || !siblings.every(({ type }) => isCollection(type))) return value;
-  if (!isHead(siblings[0]) && value.length < LARGE.downTo) return value;
+  if (!siblings.some(({ type }) => isCollection(type))) return value;
+  if (!siblings.some(isHead) && value.length < LARGE.downTo) return value;
   const facts = siblings.map((version) => {
+    if (!isCollection(version.type)) return [version.type, version.expireAt, version.payload, version.stamps];
     const { elements, checksum, context } = isHead(version)
       ? decodeHead(version, writers)
       : summed(collectionOf(version, writers), liesByName(version.type));
@@ -67,7 +68,10 @@ function comparable(record: KeyRecord, value: Buffer, writers: WriterTable): Buf
   return Buffer.from(JSON.stringify(facts));
 }
 
-function summed({ context, elements }: Collection, areByName: boolean): Omit<Head, 'body' | 'differences' | 'pages'> {
+function summed(
+  { context, elements }: Collection,
+  areByName: boolean,
+): Omit<Head, 'body' | 'differences' | 'pages'> {
   const { size, sum } = LargeElements.of(elements, areByName);
   return { elements: size, checksum: sum.checksum, context };
 }

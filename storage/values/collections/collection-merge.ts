@@ -1,15 +1,18 @@
-import { type Context, covers, joinContexts, newestFirst } from '../context.js';
+import { type Context, joinContexts, newestFirst } from '../context.js';
 import { hlcFromMs } from '../hlc-time.js';
 import type { Version } from '../key-record.js';
 import { typeBefore, withStamps, writtenAt } from '../stamps.js';
-import { isCollection, STREAM, TOMBSTONE } from '../version-type.js';
+import { isCollection, liesByName, STREAM, TOMBSTONE } from '../version-type.js';
 import type { WriterTable } from '../writers.js';
-import { ageOf, type Collection, type ElementMap } from './collection.js';
-import { collectionOf } from './collection-version.js';
+import { type Collection, type ElementMap, elementBytes } from './collection.js';
+import { collectionOf, LARGE } from './collection-version.js';
 import { withoutRuns } from './delivery-runs.js';
 import { changed, ordered } from './element-draft.js';
 import { LargeElements } from './large-elements.js';
+import { Span } from './span.js';
+import { behind, RUN } from './stream-layout.js';
 import { uniteStreams } from './stream-merge.js';
+import { differingNames, Survivors } from './survivors.js';
 
 /** Makes one version of several that did not know of each other, newest first. */
 export type Resolve = (versions: readonly Version[]) => Version;
@@ -31,10 +34,28 @@ export interface United {
   readonly resolved: readonly string[];
 }
 
+/** The versions of a key that count for its collection at some moment. */
+export interface Parties {
+  /** Collections of the type of the newest one. */
+  readonly alive: readonly Version[];
+  /** Elements older than this reading have ended; 0: none has. */
+  readonly cut: number;
+}
+
+/** What expired takes with it all that is older than the moment, whether its writer knew of the expiry or not; a string only if it was newer. */
+export function partiesOf(siblings: readonly Version[], newest: Version, now: number): Parties {
+  const endsIt = (version: Version): boolean =>
+    writtenAt(version) > writtenAt(newest) || typeBefore(version) === newest.type;
+  const expired = siblings.filter((version) => hasEnded(version, now) && endsIt(version));
+  return {
+    alive: siblings.filter((version) => version.type === newest.type && !hasEnded(version, now)),
+    cut: hlcFromMs(Math.max(0, ...expired.map(({ expireAt }) => expireAt))),
+  };
+}
+
 /**
  * All collections of the type of `newest` among a key's versions as one, without what was removed by who had seen it; undefined where nothing
- * is left. What expired takes with it all that is older than the moment, whether its writer knew of the expiry or not; a string only if
- * it was newer.
+ * is left. With large collections the cost grows with the result, or with its difference from one of them, whichever is less.
  */
 export function unite(
   siblings: readonly Version[],
@@ -43,69 +64,129 @@ export function unite(
   writers: WriterTable,
   resolve: Resolve,
 ): United | undefined {
-  const endsIt = (version: Version): boolean =>
-    writtenAt(version) > writtenAt(newest) || typeBefore(version) === newest.type;
-  const expired = siblings.filter((version) => hasEnded(version, now) && endsIt(version));
-  const cut = hlcFromMs(Math.max(0, ...expired.map(({ expireAt }) => expireAt)));
-  const isLeft = (element: Version): boolean => expired.length === 0 || ageOf(element) >= cut;
-  const alive = siblings.filter((version) => version.type === newest.type && !hasEnded(version, now));
-  const stored = alive.concat(siblings.filter(isRemoval)).map((version) => collectionOf(version, writers));
-  const areLarge = expired.length === 0 && stored.every(({ elements }) => isLargeAndLasting(elements, now));
-  const known = areLarge ? unitedLarge.get(siblings) : undefined;
-  if (known?.newest === newest) return known;
-  const collections = newest.type === STREAM ? stored.map(withoutRuns) : stored;
-  const names = areLarge ? differingNames(collections) : allNames(collections);
-  const resolved: string[] = [];
-  let elements = changed(areLarge ? collections[0].elements : new Map(), (draft) => {
-    for (const name of names) {
-      const left = survivors(collections, name).filter(isLeft);
-      const element = left.length > 1 ? resolve(newestFirst(left, writers)) : left.at(0);
-      if (element === undefined || hasEnded(element, now)) draft.delete(name);
-      else if (element !== draft.get(name)) draft.set(name, element);
-      if (left.length > 1) resolved.push(name);
-    }
-  });
-  if (elements.size === 0) return undefined;
-  elements = ordered(elements, newest.type);
-  if (newest.type === STREAM) {
-    const isStamped = alive.some(({ stamps }) => stamps !== undefined);
-    const streams = { collections, survivors: elements, differing: names, isLeft, isStamped, writers };
-    elements = ordered(uniteStreams(streams, resolved), STREAM);
-  }
-  const context = collections.reduce<Context>((all, one) => joinContexts(all, one.context, writers), []);
-  const united = {
-    newest,
-    expireAt: earliestExpiry(alive),
-    collection: { context, elements },
-    // What is made of several may have turned out to be done with.
-    resolved: resolved.filter((name) => elements.has(name)),
-  };
-  if (areLarge) unitedLarge.set(siblings, united);
+  const known = unitedLarge.get(siblings);
+  if (known?.newest === newest && known.span.includes(now)) return known.united;
+  const merge = new Merge(siblings, newest, now, writers, resolve);
+  const united = merge.united();
+  if (merge.isLarge) unitedLarge.set(siblings, { newest, span: merge.span, united });
   return united;
 }
 
-/** By the versions they were made of: each command, and whoever counts keys, asks again. */
-const unitedLarge = new WeakMap<readonly Version[], United>();
-
-/** None of its elements has expired. */
-function isLargeAndLasting(elements: ElementMap, now: number): boolean {
-  if (!(elements instanceof LargeElements)) return false;
-  const { firstExpiry } = elements.sum;
-  return firstExpiry === 0 || firstExpiry > now;
+/** Whether `unite` would give anything. It stops at the first element, and keeps none. */
+export function leavesAnything(
+  siblings: readonly Version[],
+  newest: Version,
+  now: number,
+  writers: WriterTable,
+  resolve: Resolve,
+): boolean {
+  return new Merge(siblings, newest, now, writers, resolve).leavesAnything();
 }
 
-/** Of large collections only these are looked at: what all have in the same version survives. */
-function differingNames(collections: readonly Collection[]): ReadonlySet<string> {
-  const [first, ...others] = collections.map(({ elements }) => elements as LargeElements);
-  const names = new Set<string>();
-  for (const other of others) first.changesTo(other, ({ name }) => void names.add(name));
-  return names;
-}
+/** By the versions they were made of: each command asks again. */
+const unitedLarge = new WeakMap<
+  readonly Version[],
+  { readonly newest: Version; readonly span: Span; readonly united: United | undefined }
+>();
 
-function allNames(collections: readonly Collection[]): ReadonlySet<string> {
-  const names = new Set<string>();
-  for (const { elements } of collections) for (const name of elements.keys()) names.add(name);
-  return names;
+class Merge {
+  readonly isLarge: boolean;
+  readonly span: Span;
+  private readonly alive: readonly Version[];
+  private readonly survivors: Survivors;
+
+  constructor(
+    siblings: readonly Version[],
+    private readonly newest: Version,
+    private readonly now: number,
+    private readonly writers: WriterTable,
+    private readonly resolve: Resolve,
+  ) {
+    const { alive, cut } = partiesOf(siblings, newest, now);
+    const stored = alive.concat(siblings.filter(isRemoval)).map((one) => collectionOf(one, writers));
+    const large = stored.flatMap(({ elements }) => (elements instanceof LargeElements ? [elements] : []));
+    this.alive = alive;
+    this.isLarge = large.length > 0;
+    this.span = new Span(large);
+    for (const version of siblings) this.hasExpired(version);
+    const collections = newest.type === STREAM ? this.withoutRuns(stored) : stored;
+    this.survivors = new Survivors(collections, cut, (one) => this.hasExpired(one), now, writers);
+  }
+
+  leavesAnything(): boolean {
+    for (const name of this.survivors.beyond())
+      if (name !== undefined && this.elementOf(name, []) !== undefined) return true;
+    return false;
+  }
+
+  united(): United | undefined {
+    const { newest, alive, survivors, writers } = this;
+    const { collections, isLeft } = survivors;
+    const { base, names } = survivors.start();
+    const resolved: string[] = [];
+    let elements = changed(base, (draft) => {
+      for (const name of names) {
+        const element = this.elementOf(name, resolved);
+        if (element === undefined) draft.delete(name);
+        else if (element !== draft.get(name)) draft.set(name, element);
+      }
+    });
+    if (elements.size === 0) return undefined;
+    elements = this.inForm(elements);
+    if (elements instanceof LargeElements) this.hasExpired({ expireAt: elements.firstExpiry });
+    const context = collections.reduce<Context>((all, one) => joinContexts(all, one.context, writers), []);
+    if (newest.type === STREAM) {
+      const isStamped = alive.some(({ stamps }) => stamps !== undefined);
+      const streams = { collections, survivors: elements, context, isLeft, isStamped, writers };
+      elements = ordered(uniteStreams(streams, resolved), STREAM);
+    }
+    return {
+      newest,
+      expireAt: earliestExpiry(alive),
+      collection: { context, elements },
+      // What is made of several may have turned out to be done with.
+      resolved: resolved.filter((name) => elements.has(name)),
+    };
+  }
+
+  /** The result holds only while the answer stays the same. */
+  private hasExpired({ expireAt }: Pick<Version, 'expireAt'>): boolean {
+    if (expireAt === 0) return false;
+    if (expireAt <= this.now) this.span.beginsAt(expireAt);
+    else this.span.endsAt(expireAt);
+    return expireAt <= this.now;
+  }
+
+  /** Adds the name to `resolved` if the element is made of several. */
+  private elementOf(name: string, resolved: string[]): Version | undefined {
+    const left = this.survivors.of(name);
+    for (const version of left) this.hasExpired(version);
+    if (left.length > 1) resolved.push(name);
+    const element = left.length > 1 ? this.resolve(newestFirst(left, this.writers)) : left.at(0);
+    return element === undefined || this.hasExpired(element) ? undefined : element;
+  }
+
+  /** Much that is left of large collections goes into a tree here, or each command would build one. */
+  private inForm(elements: ElementMap): ElementMap {
+    const { type } = this.newest;
+    if (!this.isLarge || elements instanceof LargeElements) return ordered(elements, type);
+    let bytes = 0;
+    for (const [name, element] of elements) bytes += elementBytes(name, element);
+    return bytes > LARGE.aboveOfFew ? LargeElements.of(elements, liesByName(type)) : ordered(elements, type);
+  }
+
+  /** Of large streams, a run that all hold alike stays whole. Beside a DEL it may have to be brought back delivery by delivery. */
+  private withoutRuns(stored: readonly Collection[]): readonly Collection[] {
+    const { length } = this.alive;
+    if (!this.isLarge || (length > 1 && stored.length > length)) return stored.map((one) => withoutRuns(one));
+    const runs = [...new Set(differingNames(stored.slice(0, length), RUN, behind(RUN), this.writers))];
+    return stored.map((one) =>
+      withoutRuns(
+        one,
+        runs.filter((name) => one.elements.has(name)),
+      ),
+    );
+  }
 }
 
 /** 0 = never. */
@@ -126,28 +207,6 @@ export function swept(version: Version): Version {
 
 function hasEnded({ type, expireAt }: Version, now: number): boolean {
   return expireAt !== 0 && (expireAt <= now || type === TOMBSTONE);
-}
-
-/** The versions of an element that nobody has replaced or removed. */
-function survivors(collections: readonly Collection[], name: string): Version[] {
-  const found: Version[] = [];
-  for (const { elements } of collections) {
-    const version = elements.get(name);
-    if (version === undefined || found.some((other) => isSame(other, version))) continue;
-    if (collections.every((collection) => leaves(collection, name, version))) found.push(version);
-  }
-  return found;
-}
-
-/** Whether the writer of the collection had not seen the version, or has kept it. */
-function leaves({ context, elements }: Collection, name: string, version: Version): boolean {
-  if (!covers(context, version)) return true;
-  const own = elements.get(name);
-  return own !== undefined && isSame(own, version);
-}
-
-function isSame(a: Version, b: Version): boolean {
-  return a.hlc === b.hlc && a.writer === b.writer;
 }
 
 /** Whether what a key holds depends on more than its newest version because there are collections among them. */

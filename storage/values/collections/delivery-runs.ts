@@ -1,7 +1,7 @@
 import { STREAM } from '../version-type.js';
-import type { Collection } from './collection.js';
+import type { Collection, ElementMap } from './collection.js';
 import { changed, ordered } from './element-draft.js';
-import { ID_BYTES, namesFrom, PENDING, RUN, rowOf } from './stream-layout.js';
+import { ID_BYTES, idIn, namesFrom, PENDING, type Row, RUN, rowOf } from './stream-layout.js';
 
 /**
  * A run: what one XREADGROUP has delivered, in one element instead of one for each entry. Named by its first id. The payload is on disk: frozen.
@@ -61,10 +61,21 @@ export function runFrom(delivery: string): string {
   return RUN + delivery.slice(1);
 }
 
-/** The same stream as if there had never been a run. */
-export function withoutRuns(stream: Collection): Collection {
+/** Whether the stream holds the delivery of this name, by itself or in a run. */
+export function isDelivered(elements: ElementMap, row: Row, delivery: string): boolean {
+  if (elements.has(delivery)) return true;
+  const run = runFrom(delivery);
+  const before = row.nameAt(row.countBefore(`${run}\0`) - 1);
+  if (before?.startsWith(run.slice(0, -ID_BYTES)) !== true) return false;
+  return isInRun(elements.get(before)!.payload, idIn(delivery));
+}
+
+/** The same stream as if there had never been these runs; by default, any. */
+export function withoutRuns(
+  stream: Collection,
+  runs: readonly string[] = namesFrom(rowOf(stream.elements), RUN),
+): Collection {
   const { context, elements } = stream;
-  const runs = namesFrom(rowOf(elements), RUN);
   if (runs.length === 0) return stream;
   const single = changed(elements, (draft) => {
     for (const name of runs) {

@@ -1,6 +1,7 @@
 import { expect, it } from 'vitest';
 import { isHead } from '../body-head.js';
 import { isTombstone, makeRecord } from '../record.js';
+import { isSketch } from '../sketch.js';
 import { unitedSketch } from '../sketch-siblings.js';
 import { LIST, STRING } from '../version-type.js';
 import { haveFieldsExpired, isCounted, standing, visible, written } from '../visible.js';
@@ -27,6 +28,6 @@ it('nobody encodes a large collection to see whether it is there', () => {
   expect(standing(record, writers)).toBe(version);
   expect(written(record.siblings)).toEqual([version]);
   expect(unitedSketch(record.siblings)).toBe(undefined);
-  for (const isMeant of [isHead, isCounted]) expect(isMeant(version)).toBe(false);
+  for (const isMeant of [isHead, isCounted, isSketch]) expect(isMeant(version)).toBe(false);
   expect(isTombstone(record) || haveFieldsExpired(version, 0)).toBe(false);
 });

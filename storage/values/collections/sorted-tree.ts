@@ -107,9 +107,13 @@ export class SortedTree<K, E extends K> {
   }
 
   /** The items of all leaves but those in a node for which `mayHold` is false. These are not read. */
-  *where<M>(how: Measure<E, M>, mayHold: (measured: M) => boolean): Iterable<E> {
-    if (!mayHold(this.measure(how))) return;
-    for (const one of leavesWhere(this.root, (node) => mayHold(measured(node, how)))) yield* itemsOf(one);
+  where<M>(how: Measure<E, M>, mayHold: (measured: M) => boolean): Iterable<E> {
+    return this.itemsIn((node) => mayHold(measured(node, how)));
+  }
+
+  /** The same by the nodes themselves, which may be stubs. */
+  *itemsIn(isWanted: (node: Node<K, E>) => boolean): Iterable<E> {
+    if (isWanted(this.root)) for (const one of leavesWhere(this.root, isWanted)) yield* itemsOf(one);
   }
 
   /** Reads the pages of these keys, which are in order, with a few reads for each level instead of one for each key. */

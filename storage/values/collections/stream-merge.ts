@@ -1,9 +1,12 @@
-import { covers, newestFirst } from '../context.js';
+import { type Context, covers, newestFirst } from '../context.js';
 import type { Version } from '../key-record.js';
 import type { WriterTable } from '../writers.js';
 import type { Collection, ElementMap } from './collection.js';
+import { deliveryOfRun, idsOfRun, isDelivered } from './delivery-runs.js';
 import { changed, type Draft } from './element-draft.js';
+import { mayBeUnseen, within } from './element-search.js';
 import {
+  behind,
   CONSUMER,
   decodeDelivery,
   decodeFacts,
@@ -21,16 +24,19 @@ import {
   ofGroup,
   PENDING,
   type Row,
+  RUN,
   rowOf,
 } from './stream-layout.js';
+import { differingNames } from './survivors.js';
 
 /** Streams that did not know of each other. */
 interface Streams {
+  /** Their only runs are those that all hold alike. */
   readonly collections: readonly Collection[];
   /** The elements of all that nobody has removed, in their order. */
   readonly survivors: ElementMap;
-  /** Elements of other names are the same in all. */
-  readonly differing: ReadonlySet<string>;
+  /** Of all together. */
+  readonly context: Context;
   /** False: the element has expired. */
   readonly isLeft: (element: Version) => boolean;
   /** A version has stamps: the cluster's level has risen, and no node merges by the rules of 0.7.1. */
@@ -41,12 +47,13 @@ interface Streams {
 /** A consumer group as one side of a partition has it. */
 interface Holder {
   readonly collection: Collection;
+  readonly row: Row;
   readonly group: Group;
 }
 
 /**
  * What is more to streams that did not know of each other than that the elements of all are there. The names of elements that are made of several are
- * added to `resolved`. The work grows with what differs and with what is pending, not with the entries.
+ * added to `resolved`. The work grows with what differs, not with the entries.
  *
  * A group has passed entries that only the other side knew: those are marked as missed, and are delivered next. What one side has acknowledged, the
  * other does not deliver again: it has passed the entry, knows it, and does not wait for it any more.
@@ -59,8 +66,6 @@ export function uniteStreams(streams: Streams, resolved: string[]): ElementMap {
 
 class StreamMerge {
   private readonly row: Row;
-  /** Names of the entries that some side may not know. */
-  private readonly newEntries: readonly string[];
 
   constructor(
     private readonly streams: Streams,
@@ -68,9 +73,7 @@ class StreamMerge {
     private readonly draft: Draft,
     private readonly resolved: string[],
   ) {
-    const { survivors, differing } = streams;
-    this.row = rowOf(survivors);
-    this.newEntries = [...differing].filter((name) => name.startsWith(ENTRY) && survivors.has(name));
+    this.row = rowOf(streams.survivors);
   }
 
   run(): void {
@@ -86,14 +89,25 @@ class StreamMerge {
 
   /** All entries that were ever added: a side tells how many it knew, and what it did not know can be seen. */
   private everAdded({ context, elements }: Collection): number {
-    const unknown = this.newEntries.filter((name) => !covers(context, this.draft.get(name)!)).length;
+    let unknown = 0;
+    for (const _ of this.entriesUnknownTo(context)) unknown++;
     return entriesIn(rowOf(elements)) + decodeFacts(elements.get(FACTS)?.payload).removed + unknown;
+  }
+
+  /** Their names, in order. */
+  private *entriesUnknownTo(side: Context): Iterable<string> {
+    const { survivors, context } = this.streams;
+    for (const [name, element] of within(survivors, { mayHold: mayBeUnseen(context, side) })) {
+      if (name >= GROUP) return;
+      if (name >= ENTRY && !covers(side, element)) yield name;
+    }
   }
 
   private uniteGroup(name: string, added: number): void {
     const holders = this.sides.flatMap((collection): Holder[] => {
       const own = collection.elements.get(name);
-      return own === undefined ? [] : [{ collection, group: decodeGroup(own.payload) }];
+      if (own === undefined) return [];
+      return [{ collection, row: rowOf(collection.elements), group: decodeGroup(own.payload) }];
     });
     const setAt = Math.max(...holders.map(({ group }) => group.setAt));
     const latest = holders.flatMap(({ group }) => (group.setAt === setAt ? [group] : []));
@@ -108,50 +122,78 @@ class StreamMerge {
   /** Marks what nobody has delivered of the entries that the group has passed. Returns how many there are. */
   private markMissed(group: string, holders: readonly Holder[], lastId: string): number {
     const prefix = ofGroup(MISSED, group);
-    const starts = holders.map((one) => one.group.startId).sort();
-    const skippedBySome = namesFrom(this.row, afterEntry(starts[0]), afterEntry(starts.at(-1)!));
-    // Any other entry was delivered by the side that has come furthest, or skipped by all.
-    const doubtful = [...this.newEntries, ...skippedBySome, ...namesOf(this.sides, prefix)];
-    let count = 0;
-    for (const id of new Set(doubtful.map(idIn))) {
+    const missed = new Set<string>();
+    for (const name of this.doubtful(prefix, holders, lastId)) {
+      const id = idIn(name);
       const entry = this.draft.get(ENTRY + id);
       if (entry !== undefined && id > lastId) continue;
       if (entry === undefined || stateOf(entry, id, group, holders) !== 'missed')
         this.draft.delete(prefix + id);
       else {
-        count++;
+        missed.add(id);
         this.set(prefix + id, entry, '');
       }
     }
-    return count;
+    return missed.size;
+  }
+
+  /** Names that end with the ids of entries that may be missed. Any other was delivered by the side that has come furthest, or skipped by all. */
+  private *doubtful(prefix: string, holders: readonly Holder[], lastId: string): Iterable<string> {
+    for (const { context, elements } of this.sides) {
+      for (const name of this.entriesUnknownTo(context)) {
+        if (idIn(name) > lastId) break;
+        yield name;
+      }
+      yield* namesIn(elements, prefix);
+    }
+    const starts = holders.map((one) => one.group.startId).sort();
+    yield* namesIn(this.streams.survivors, afterEntry(starts[0]), afterEntry(starts.at(-1)!));
   }
 
   /** Of deliveries those stay that no side has seen acknowledged. */
   private keepDeliveries(group: string, holders: readonly Holder[]): void {
-    const { isLeft, isStamped, writers } = this.streams;
+    const { collections: all, writers } = this.streams;
     const collections = holders.map(({ collection }) => collection);
-    const versionsOf = (name: string): Version[] =>
-      collections.flatMap(({ elements }) => elements.get(name) ?? []);
-    for (const name of namesOf(collections, ofGroup(PENDING, group))) {
-      const id = idIn(name);
-      const entry = this.draft.get(ENTRY + id);
-      if (entry === undefined) {
-        // It was deleted. The dot, which tells who knew it, is left only on a side that has not heard of that.
-        const [deleted] = isStamped ? this.sides.flatMap((side) => side.elements.get(ENTRY + id) ?? []) : [];
-        if (deleted !== undefined && stateOf(deleted, id, group, holders) === 'done') this.draft.delete(name);
-        continue;
+    const prefix = ofGroup(PENDING, group);
+    const isConsumerGone = collections.some(({ elements }) =>
+      [...namesIn(elements, ofGroup(CONSUMER, group))].some((name) => this.draft.get(name) === undefined),
+    );
+    // Otherwise a delivery that all hold alike has survived, and so has its consumer.
+    if (isConsumerGone || all.length > holders.length) {
+      for (const { elements } of collections)
+        for (const name of namesIn(elements, prefix)) this.keepDelivery(name, group, holders);
+      for (const name of namesIn(this.streams.survivors, ofGroup(RUN, group))) {
+        const { payload } = this.draft.get(name)!;
+        if (idsOfRun(payload).some((id) => this.draft.get(ENTRY + id) !== undefined))
+          this.keepConsumer(deliveryOfRun(payload), group, holders);
       }
-      const [newest] = newestFirst(versionsOf(name).filter(isLeft), writers);
-      if (newest === undefined || stateOf(entry, id, group, holders) === 'done') {
-        this.draft.delete(name);
-        continue;
-      }
-      this.keep(name, newest);
-      const { consumer } = decodeDelivery(newest.payload);
-      if (consumer === undefined) continue;
-      const consumerName = ofGroup(CONSUMER, group) + consumer;
-      this.keep(consumerName, versionsOf(consumerName).at(0));
+      return;
     }
+    for (const name of differingNames(collections, prefix, behind(prefix), writers))
+      this.keepDelivery(name, group, holders);
+  }
+
+  private keepDelivery(name: string, group: string, holders: readonly Holder[]): void {
+    const { isLeft, isStamped, writers } = this.streams;
+    const id = idIn(name);
+    const entry = this.draft.get(ENTRY + id);
+    if (entry === undefined) {
+      // It was deleted. The dot, which tells who knew it, is left only on a side that has not heard of that.
+      const [deleted] = isStamped ? this.sides.flatMap((side) => side.elements.get(ENTRY + id) ?? []) : [];
+      if (deleted !== undefined && stateOf(deleted, id, group, holders) === 'done') this.draft.delete(name);
+      return;
+    }
+    const [newest] = newestFirst(versionsOf(name, holders).filter(isLeft), writers);
+    if (newest === undefined || stateOf(entry, id, group, holders) === 'done') return this.draft.delete(name);
+    this.keep(name, newest);
+    this.keepConsumer(newest.payload, group, holders);
+  }
+
+  private keepConsumer(delivery: string, group: string, holders: readonly Holder[]): void {
+    const { consumer } = decodeDelivery(delivery);
+    if (consumer === undefined) return;
+    const name = ofGroup(CONSUMER, group) + consumer;
+    this.keep(name, versionsOf(name, holders).at(0));
   }
 
   /** Brings an element back that one side has removed. */
@@ -187,8 +229,8 @@ function stateOf(
   holders: readonly Holder[],
 ): 'done' | 'delivered' | 'missed' {
   const knowing = holders.filter(({ collection }) => covers(collection.context, entry));
-  const isPending = ({ collection }: Holder): boolean =>
-    collection.elements.has(ofGroup(PENDING, group) + id);
+  const isPending = ({ collection, row }: Holder): boolean =>
+    isDelivered(collection.elements, row, ofGroup(PENDING, group) + id);
   // Where one side began behind the entry, and the other before it, the entry is still to come.
   const isSkipped = knowing.every((one) => id <= one.group.startId);
   const isPast = (one: Holder): boolean =>
@@ -200,6 +242,15 @@ function stateOf(
   return knowing.some(isPending) ? 'delivered' : 'missed';
 }
 
-function namesOf(collections: readonly Collection[], prefix: string): ReadonlySet<string> {
-  return new Set(collections.flatMap(({ elements }) => namesFrom(rowOf(elements), prefix)));
+function versionsOf(name: string, holders: readonly Holder[]): Version[] {
+  return holders.flatMap(({ collection }) => collection.elements.get(name) ?? []);
+}
+
+/** As `namesFrom`, one by one. */
+function* namesIn(elements: ElementMap, from: string, end = behind(from)): Iterable<string> {
+  if (from >= end) return;
+  for (const [name] of within(elements, { from })) {
+    if (name >= end) return;
+    if (name >= from) yield name;
+  }
 }

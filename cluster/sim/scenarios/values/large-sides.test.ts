@@ -45,6 +45,41 @@ it.each([
   expect(frames.longest).toBeLessThan(WHOLE_BYTES);
 });
 
+it.each([
+  ['hints', 1 << 20],
+  ['anti-entropy', 0],
+])(
+  'a large set beside a concurrent string reaches a replica that has an older one in parts, by %s',
+  (_, maxHintsBytes) => {
+    const world = withLargeSet({ readQuorum: 1, writeQuorum: 1, sloppy: true, maxHintsBytes });
+    const [here, there, apart] = world.nodes;
+    const names = world.nodes.map(({ address }) => address);
+    for (const [i, name] of names.entries()) world.network.cutBoth(name, names[(i + 1) % 3]);
+    world.runFor(FOUND_OUT_MS);
+    expect(world.ask(there, { kind: 'set', keys: [KEY], value: 'text' }).failure).toBe(null);
+    world.runFor(10);
+    expect(world.ask(here, { kind: 'join', keys: [KEY], value: 'late' }).failure).toBe(null);
+    // These two come together first: the one with the string needs all of the set.
+    world.network.healAll();
+    for (const { address } of [here, there]) world.network.cutBoth(address, apart.address);
+    world.runFor(FOUND_OUT_MS);
+    expect(world.ask(here, { kind: 'get', keys: [KEY], level: QUORUM }).failure).toBe(null);
+    world.runFor(FOUND_OUT_MS);
+    for (const node of [here, there])
+      expect(node.instance!.store.peek(0, KEY)!.record!.siblings).toHaveLength(2);
+    const frames = watchFrames(world);
+    world.network.healAll();
+    expect(world.runUntil(() => world.whole)).toBe(true);
+    world.runFor(FOUND_OUT_MS);
+    if (maxHintsBytes === 0) for (const node of world.nodes) expect(repair(world, node)).toEqual([]);
+    expect(differingSlots(world)).toEqual([]);
+    expect(frames.longest).toBeLessThan(WHOLE_BYTES);
+    for (const node of world.nodes) node.crash();
+    world.form();
+    for (const node of world.nodes) expect(membersOf(world, node)).toEqual(new Set([...BEFORE, 'late']));
+  },
+);
+
 /** The longest frame from here on. */
 function watchFrames(world: SimWorld): { longest: number } {
   const seen = { longest: 0 };

@@ -1,0 +1,307 @@
+import fc from 'fast-check';
+import { afterAll, describe, expect, it } from 'vitest';
+import { liveBytes } from '../../storage/indexes/live-bytes.js';
+import { Recounter } from '../../storage/indexes/recount.js';
+import { BodyBench } from '../../storage/records/bodies.test-support.js';
+import { parseDataKey } from '../../storage/records/key-layout.js';
+import { useTinyPages } from '../../storage/records/tiny-pages.js';
+import { collectionOf, LargeVersion } from '../../storage/values/collections/collection-version.js';
+import { hlcFromMs } from '../../storage/values/hlc-time.js';
+import { swept } from '../../storage/values/index.js';
+import { encodedBytes, type KeyRecord, makeRecord, STRING, TOMBSTONE } from '../../storage/values/record.js';
+import { type CollectionType, HASH, isCollection, SORTED_SET } from '../../storage/values/version-type.js';
+import { presence, standing, visible, visibleCollection } from '../../storage/values/visible.js';
+import { writerId } from '../../storage/values/writers.js';
+import { sidesOf } from '../replication/large/sides.js';
+import { type Edit, edited, removed } from './collection-edit.js';
+import { FlushMarks } from './flush-marks.js';
+import { merge, sameRecord, succeeded } from './version.js';
+
+const START = 1_700_000_000_000;
+const KEY = 'key';
+
+/** Writes of three nodes, a millisecond apart, and one store. */
+class Bench extends BodyBench {
+  override now = START;
+  readonly nodes = ['a', 'b', 'c'].map((digit) => this.writers.index(writerId(digit.repeat(32), 0)));
+
+  edit(
+    record: KeyRecord | null,
+    node: number,
+    edits: readonly Edit[],
+    type: CollectionType = HASH,
+    expireAt?: number,
+  ): KeyRecord {
+    const dot = this.dot(node);
+    const content = edited(record, this.now, dot, type, edits, this.writers, expireAt);
+    return succeeded(record, dot, content, this.writers);
+  }
+
+  del(record: KeyRecord, node: number): KeyRecord {
+    const dot = this.dot(node);
+    const shown = visibleCollection(record, this.now, this.writers)?.collection;
+    const content = shown
+      ? removed(record, shown, dot, this.writers)
+      : ({ type: TOMBSTONE, payload: '', expireAt: 0 } as const);
+    return succeeded(record, dot, content, this.writers);
+  }
+
+  set(record: KeyRecord, node: number): KeyRecord {
+    return succeeded(record, this.dot(node), { type: STRING, payload: 'text', expireAt: 0 }, this.writers);
+  }
+
+  /** All that a client, or the next write, learns of the record. */
+  shown(record: KeyRecord | null | undefined, now = this.now): unknown {
+    const version = visible(record!, now, this.writers);
+    if (version === undefined || !isCollection(version.type)) return version?.payload;
+    const { expireAt, collection, resolved } = visibleCollection(record!, now, this.writers)!;
+    const elements = Array.from(collection.elements, ([name, one]) =>
+      [name, one.writer, one.hlc, one.expireAt, one.payload].join(),
+    );
+    return [version.type, expireAt, collection.context, elements.sort(), resolved.toSorted()];
+  }
+
+  /** The record's own row. */
+  heads(): KeyRecord {
+    let record: KeyRecord | null = null;
+    const iterator = this.store.iterate({ from: Buffer.from('d'), to: Buffer.from('e') });
+    iterator.next(1, (_, [{ key, value }]) => {
+      record = this.store.readRow(parseDataKey(key), value);
+    });
+    this.settle();
+    iterator.close(() => {});
+    return record!;
+  }
+
+  private dot(node: number) {
+    return { writer: this.nodes[node], hlc: hlcFromMs(++this.now), mayStamp: true };
+  }
+}
+
+function fields(from: number, count: number, expireAt = 0): Edit[] {
+  return Array.from({ length: count }, (_, i) => ({ name: `field ${from + i}`, to: '1', expireAt }));
+}
+
+/** Copied, a version is an ordinary one, which is merged element by element. */
+function plain({ context, siblings }: KeyRecord): KeyRecord {
+  return makeRecord(
+    context,
+    siblings.map((version) => ({ ...version })),
+  );
+}
+
+const step = fc.record({
+  node: fc.nat(2),
+  kind: fc.constantFrom(
+    ...([
+      'write',
+      'write',
+      'remove',
+      'add',
+      'fade',
+      'del',
+      'set',
+      'rank',
+      'expire',
+      'sweep',
+      'hear',
+      'hear',
+    ] as const),
+  ),
+  from: fc.nat(40),
+  count: fc.oneof(fc.integer({ min: 1, max: 3 }), fc.integer({ min: 1, max: 40 })),
+});
+type Step = typeof step extends fc.Arbitrary<infer T> ? T : never;
+
+function after(bench: Bench, records: readonly KeyRecord[], { node, kind, from, count }: Step): KeyRecord {
+  const record = records[node];
+  const { now, writers } = bench;
+  if (kind === 'hear') return merge(record, records[from % 3], writers);
+  if (kind === 'del') return bench.del(record, node);
+  if (kind === 'set') return bench.set(record, node);
+  if (kind === 'rank') return bench.edit(bench.del(record, node), node, fields(from, count), SORTED_SET);
+  if (kind === 'sweep') {
+    const siblings = record.siblings.map((one) =>
+      one.type !== TOMBSTONE && one.expireAt !== 0 && one.expireAt <= now ? swept(one) : one,
+    );
+    return makeRecord(record.context, siblings);
+  }
+  const own = (visible(record, now + 1, writers)?.type ?? HASH) === HASH ? record : bench.del(record, node);
+  if (kind === 'expire') return bench.edit(own, node, fields(from, 1), HASH, now + 3 + (count % 8));
+  const to = kind === 'remove' ? null : kind === 'add' ? { add: 2 } : '3';
+  const edits = fields(from, count).map(
+    (one, i): Edit => ({
+      name: (one as { name: string }).name,
+      to,
+      ...(kind === 'fade' && { expireAt: now + 3 + (i % 5) }),
+    }),
+  );
+  return bench.edit(own, node, edits);
+}
+
+describe('with tiny pages', () => {
+  let restore = (): void => {};
+  afterAll(() => restore());
+
+  it('large versions beside any others merge, lie on the disk, travel and are flushed as small ones do', () => {
+    restore = useTinyPages();
+    fc.assert(
+      fc.property(fc.array(step, { minLength: 3, maxLength: 12 }), fc.nat(12), (steps, flushedAt) => {
+        const bench = new Bench();
+        const { writers } = bench;
+        const first = bench.edit(null, 0, fields(0, 40));
+        bench.write(KEY, first);
+        const records = [first, first, first];
+        for (const one of steps) {
+          records[one.node] = after(bench, records, one);
+          const all = records.reduce((a, b) => merge(a, b, writers));
+          const expected = plain(all);
+          bench.write(KEY, all);
+          // Back in time too: what is remembered of one moment must not be told of another.
+          for (const now of [0, 1, 2, 4, 9, 3, 0].map((ms) => bench.now + ms)) {
+            expect(bench.shown(all, now)).toEqual(bench.shown(expected, now));
+            const [told, real] = [presence(all, now, writers), visible(expected, now, writers)];
+            expect([told?.type, told?.expireAt]).toEqual([real?.type, real?.expireAt]);
+          }
+          const { type, expireAt } = standing(expected, writers) ?? {};
+          expect(standing(bench.heads(), writers)).toMatchObject({ type, expireAt });
+          if (!all.siblings.some((version) => version instanceof LargeVersion)) continue;
+          const sides = sidesOf(all);
+          expect(
+            sameRecord(
+              sides.reduceRight((a, b) => merge(a, b, writers)),
+              all,
+            ),
+          ).toBe(true);
+          // A side that comes alone hides nothing of what will be left.
+          for (const held of records)
+            for (const side of sides)
+              expect(sameRecord(merge(merge(held, side, writers), all, writers), all)).toBe(true);
+        }
+        const all = records.reduce((a, b) => merge(a, b, writers));
+        const [expected, copy] = [bench.shown(all), plain(all)];
+        bench.reclaim();
+        const stored = bench.stored(KEY)!;
+        expect(bench.shown(stored)).toEqual(expected);
+        const marks = new FlushMarks(1, [hlcFromMs(START + flushedAt)]);
+        expect(bench.shown(marks.admit(0, stored))).toEqual(bench.shown(marks.admit(0, copy)));
+        bench.write(KEY, null);
+        bench.reclaim();
+        expect(bench.rows()).toEqual([]);
+      }),
+      { numRuns: 30 },
+    );
+    restore();
+  });
+});
+
+describe('of a hash of many pages', () => {
+  const FIELDS = 20_000;
+  /** It has more than 300. */
+  const FEW_PAGES = 100;
+
+  function withHash(): { bench: Bench; hash: KeyRecord } {
+    const bench = new Bench();
+    bench.write(KEY, bench.edit(null, 0, fields(0, FIELDS)));
+    return { bench, hash: bench.stored(KEY)! };
+  }
+
+  it.each<[string, (bench: Bench, hash: KeyRecord) => KeyRecord, number]>([
+    ['a DEL', (bench, hash) => bench.del(hash, 1), 1],
+    ['a string', (bench, hash) => bench.set(hash, 1), FIELDS + 1],
+    ['a new hash', (bench, hash) => bench.edit(bench.del(hash, 1), 1, fields(0, 3)), 4],
+    ['a new large hash', (bench, hash) => bench.edit(bench.del(hash, 1), 1, fields(0, 300)), 301],
+    ['a hash that knows nothing of it', (bench) => bench.edit(null, 1, fields(-3, 3)), FIELDS + 4],
+    ['a large sorted set', (bench) => bench.edit(null, 1, fields(0, 300), SORTED_SET), FIELDS + 1],
+    [
+      'a swept version',
+      (bench, hash) => {
+        const { context, siblings } = bench.edit(hash, 1, [], HASH, bench.now + 2);
+        return makeRecord(context, siblings.map(swept));
+      },
+      1,
+    ],
+  ])('few are read or written beside %s', (_, other, size) => {
+    const { bench, hash } = withHash();
+    const before = { ...bench.pages };
+    const theirs = other(bench, hash);
+    bench.write(KEY, merge(theirs, bench.edit(hash, 2, fields(FIELDS, 1)), bench.writers));
+    expect(encodedBytes(bench.heads())).toBeLessThan(1000);
+    const both = bench.stored(KEY)!;
+    expect(sidesOf(both)).toHaveLength(2);
+    const united = bench.edit(both, 0, []);
+    bench.write(KEY, united);
+    expect(collectionOf(bench.stored(KEY)!.siblings[0], bench.writers).elements.size).toBe(size);
+    expect(bench.pages.pagesRead - before.pagesRead).toBeLessThan(2 * FEW_PAGES);
+    expect(bench.pages.pagesWritten - before.pagesWritten).toBeLessThan(FEW_PAGES);
+  });
+
+  it('a record whose pages cannot be read is put whole, and counts as a key', () => {
+    const { bench, hash } = withHash();
+    const all = merge(bench.set(hash, 1), bench.edit(hash, 2, []), bench.writers);
+    const entry = bench.pinLoaded(KEY);
+    bench.readFailure = new Error('EIO');
+    bench.store.put(entry, all);
+    expect([entry.record, bench.counts.total(0)]).toEqual([all, 1]);
+  });
+
+  it('a flush that cannot read a page has the record loaded again', () => {
+    let marks = new FlushMarks(1);
+    const bench = new Bench((db, record) => marks.admit(db, record));
+    const old = bench.edit(null, 0, fields(0, FIELDS));
+    const mark = hlcFromMs(bench.now);
+    bench.write(KEY, bench.edit(old, 0, fields(FIELDS, 500)));
+    bench.stored(KEY);
+    const entry = bench.pinLoaded(KEY);
+    marks = new FlushMarks(1, [mark]);
+    bench.readFailure = new Error('EIO');
+    bench.store.readmit(0, mark);
+    expect(entry.record).toBeUndefined();
+    bench.readFailure = null;
+    bench.settle();
+    expect(collectionOf(entry.record!.siblings[0], bench.writers).elements.size).toBe(500);
+  });
+
+  it('a count that meets a partly flushed head is made again after the sweep', () => {
+    let marks = new FlushMarks(1);
+    const bench = new Bench((db, record) => marks.admit(db, record));
+    const old = bench.edit(null, 0, fields(0, 1000));
+    const mark = hlcFromMs(bench.now);
+    bench.write(KEY, bench.edit(old, 0, fields(1000, 2)));
+    bench.evict();
+    marks = new FlushMarks(1, [mark]);
+    bench.flushedUpTo = () => mark;
+    const recounter = new Recounter(bench.store, bench.summaries, () => {});
+    recounter.start(undefined);
+    bench.settle();
+    const left = bench.stored(KEY)!;
+    bench.write(KEY, left);
+    expect(bench.counts.bytes).toBeGreaterThan(liveBytes(KEY.length, left));
+    recounter.tick(1, true);
+    bench.settle();
+    expect([bench.counts.bytes, bench.counts.isMeasured]).toEqual([liveBytes(KEY.length, left), true]);
+  });
+
+  it('few are read to hide an expired field, and none for the next command', () => {
+    const { bench, hash } = withHash();
+    bench.write(KEY, bench.edit(hash, 0, fields(7, 1, bench.now + 5)));
+    const stored = bench.stored(KEY)!;
+    const before = bench.pages.pagesRead;
+    const [first, second] = [5, 6].map(
+      (ms) => visibleCollection(stored, bench.now + ms, bench.writers)!.collection.elements,
+    );
+    expect([first.size, first.has('field 7')]).toEqual([FIELDS - 1, false]);
+    expect(second).toBe(first);
+    expect(bench.pages.pagesRead - before).toBeLessThan(FEW_PAGES);
+  });
+
+  it('few are read to find what a flush has left', () => {
+    const { bench, hash } = withHash();
+    const marks = new FlushMarks(1, [hlcFromMs(bench.now)]);
+    bench.write(KEY, bench.edit(hash, 0, fields(FIELDS, 2)));
+    const stored = bench.stored(KEY)!;
+    const before = bench.pages.pagesRead;
+    expect(collectionOf(marks.admit(0, stored)!.siblings[0], bench.writers).elements.size).toBe(2);
+    expect(bench.pages.pagesRead - before).toBeLessThan(FEW_PAGES);
+  });
+});

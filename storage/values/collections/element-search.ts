@@ -1,0 +1,109 @@
+import { type Context, hlcIn } from '../context.js';
+import type { Version } from '../key-record.js';
+import type { WriterTable } from '../writers.js';
+import type { ElementMap } from './collection.js';
+import { byPlace, type Element, type Place } from './element.js';
+import { SUM, type Sum, signing } from './element-sum.js';
+import { LargeElements } from './large-elements.js';
+import { measured, signed } from './sorted-tree.js';
+import { isShared, type Node, UnreadablePage } from './tree-nodes.js';
+
+/** Yields for each element that it looks at: what it has found, or undefined. So several searches can take turns. */
+export type Search<T> = Iterator<T | undefined>;
+
+/** Narrows a walk. Only large collections heed it, so the caller still tests each element. */
+export interface Scope {
+  /** False: the part of the tree with this sum holds nothing of interest. */
+  readonly mayHold?: (sum: Sum) => boolean;
+  /** What this collection holds in the same version is of no interest. */
+  readonly apartFrom?: { readonly elements: ElementMap; readonly writers: WriterTable };
+  /** In a collection that lies by name, earlier names are of no interest. */
+  readonly from?: string;
+}
+
+/** Finding an element counts as much as looking at so many: a find takes memory, and changes a page. */
+const COST_OF_FIND = 64;
+/** After a search has met an unreadable page, the others may go on for so much. */
+const COST_OF_FAILURE = 1 << 20;
+
+/** The elements that may be in scope. It reads no leaf that the sums rule out. */
+export function* within(elements: ElementMap, scope: Scope): Iterable<readonly [string, Version]> {
+  if (!(elements instanceof LargeElements)) return yield* elements;
+  const { tree } = elements;
+  const { mayHold, apartFrom, from } = scope;
+  const start = from === undefined ? undefined : elements.placeOf(from);
+  const isWanted = (node: Node<Place, Element>): boolean => {
+    if (mayHold?.(measured(node, SUM)) === false) return false;
+    if (start && byPlace(node.first, start) < 0 && !isShared(node, tree.nodeFor(start, node.height)))
+      return false;
+    return apartFrom === undefined || !holdsAll(apartFrom.elements, node, elements, apartFrom.writers);
+  };
+  if (tree.size > 0) for (const element of tree.itemsIn(isWanted)) yield [element.name, element];
+}
+
+/** Whether `other` is known to hold all elements of the node. Trees in different bodies share no node, and are compared by signatures. */
+function holdsAll(
+  other: ElementMap,
+  node: Node<Place, Element>,
+  own: LargeElements,
+  writers: WriterTable,
+): boolean {
+  if (!(other instanceof LargeElements) || other.size < node.size) return false;
+  if (isShared(node, other.tree.nodeFor(node.first, node.height))) return true;
+  if (node.height === 0 || other.home === own.home) return false;
+  const start = other.tree.countBefore(node.first);
+  if (start + node.size > other.size) return false;
+  const [a, b] = signed(node, 0, node.size, signing(writers));
+  const theirs = other.signature(start, start + node.size, writers);
+  return a === theirs[0] && b === theirs[1];
+}
+
+/** Whether a part of a collection with the context `own` may hold an element that `other` does not cover. */
+export function mayBeUnseen(own: Context, other: Context): (sum: Sum) => boolean {
+  return ({ writers, newest }) =>
+    writers.some((writer) => hlcIn(other, writer) < Math.min(newest, hlcIn(own, writer)));
+}
+
+/** Whether a part of a collection may hold an element that the context covers. */
+export function mayBeSeen(context: Context): (sum: Sum) => boolean {
+  return ({ writers, oldest }) => writers.some((writer) => hlcIn(context, writer) >= oldest);
+}
+
+/** Runs the searches side by side until one ends. So time and memory grow with the cheapest of them, which nobody knows beforehand. */
+export function cheapest<T>(searches: readonly Search<T>[]): { index: number; found: readonly T[] } {
+  const costs = searches.map(() => 0);
+  const finds = searches.map((): T[] => []);
+  const failures: (UnreadablePage | undefined)[] = [];
+  for (;;) {
+    let index = 0;
+    for (let i = 1; i < costs.length; i++) if (costs[i] < costs[index]) index = i;
+    if (failures[index] !== undefined) throw failures[index];
+    try {
+      const { done, value } = searches[index].next();
+      if (done === true) return { index, found: finds[index] };
+      if (value !== undefined) finds[index].push(value);
+      costs[index] += value === undefined ? 1 : COST_OF_FIND;
+    } catch (error) {
+      if (!(error instanceof UnreadablePage)) throw error;
+      failures[index] = error;
+      costs[index] += COST_OF_FAILURE;
+    }
+  }
+}
+
+/** Tells the elements that stay from those that go. */
+export interface Sieve {
+  stays(element: Version): boolean;
+  mayStay(sum: Sum): boolean;
+  mayGo(sum: Sum): boolean;
+}
+
+/** The elements that stay. The cost grows with these or with the others, whichever are fewer. */
+export function sifted(elements: LargeElements, { stays, mayStay, mayGo }: Sieve): LargeElements {
+  function* search(mayHold: (sum: Sum) => boolean, isStaying: boolean): Search<Element> {
+    for (const element of elements.where(mayHold)) yield stays(element) === isStaying ? element : undefined;
+  }
+  const { index, found } = cheapest([search(mayGo, false), search(mayStay, true)]);
+  if (index === 1) return LargeElements.inOrder(found, elements.areByName);
+  return elements.withoutAll(found.map(({ name }) => name));
+}

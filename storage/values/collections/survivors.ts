@@ -1,0 +1,130 @@
+import { type Context, covers, joinContexts } from '../context.js';
+import type { Version } from '../key-record.js';
+import type { WriterTable } from '../writers.js';
+import { ageOf, type Collection, type ElementMap } from './collection.js';
+import { cheapest, mayBeSeen, mayBeUnseen, type Search, within } from './element-search.js';
+import type { Sum } from './element-sum.js';
+import { hasExpiredIn } from './expired-fields.js';
+import { LargeElements } from './large-elements.js';
+
+/** The result of a merge is `base`, but for the elements of these names. */
+export interface Start {
+  readonly base: ElementMap;
+  readonly names: ReadonlySet<string>;
+}
+
+/**
+ * Finds the elements that are left of collections which did not know of each other. An element survives unless another collection's writer had seen it
+ * and does not hold it, or it is older than the `cut`. A DEL is a collection without elements.
+ */
+export class Survivors {
+  constructor(
+    readonly collections: readonly Collection[],
+    /** A reading; 0: there is no cut. */
+    private readonly cut: number,
+    private readonly hasExpired: (element: Version) => boolean,
+    /** Unix ms. */
+    private readonly now: number,
+    private readonly writers: WriterTable,
+  ) {}
+
+  readonly isLeft = (element: Version): boolean => this.cut === 0 || ageOf(element) >= this.cut;
+
+  /** The versions of an element that nobody has replaced or removed. They may have expired. */
+  of(name: string): Version[] {
+    const found: Version[] = [];
+    for (const { elements } of this.collections) {
+      const version = elements.get(name);
+      if (version === undefined || found.some((other) => hasSameDot(other, version))) continue;
+      if (this.survives(name, version, elements)) found.push(version);
+    }
+    return found;
+  }
+
+  /** From nothing, or from one of the large collections: whichever is nearest to the result. */
+  start(): Start {
+    const large = this.collections.filter(({ elements }) => elements instanceof LargeElements);
+    if (large.length === 0) {
+      const names = new Set<string>();
+      for (const { elements } of this.collections) for (const name of elements.keys()) names.add(name);
+      return { base: new Map(), names };
+    }
+    const { index, found } = cheapest([...large.map((base) => this.changesOf(base)), this.beyond()]);
+    return { base: large[index]?.elements ?? new Map(), names: new Set(found) };
+  }
+
+  /** Finds the names of the survivors that `base` lacks; without it, of all. A name may come twice. */
+  *beyond(base?: Collection): Generator<string | undefined> {
+    const { collections, cut, writers } = this;
+    for (const one of collections) {
+      if (one === base) continue;
+      // What a smaller collection has seen survives only if that one holds it, and is found there.
+      const seen = collections
+        .filter((other) => other === base || other.elements.size < one.elements.size)
+        .reduce<Context>((all, { context }) => joinContexts(all, context, writers), []);
+      const isUnseen = mayBeUnseen(one.context, seen);
+      const mayHold = (sum: Sum): boolean => sum.newest >= cut && isUnseen(sum);
+      const apartFrom = base && { elements: base.elements, writers };
+      for (const [name, version] of within(one.elements, { mayHold, apartFrom })) {
+        const isFound = !covers(seen, version) && this.survives(name, version, one.elements);
+        // An expired version may still hide the one in `base`.
+        yield isFound && (!this.hasExpired(version) || base?.elements.has(name)) ? name : undefined;
+      }
+    }
+  }
+
+  /** Finds the names in which the result may differ from `base`. */
+  private *changesOf(base: Collection): Search<string> {
+    const { cut, now, writers } = this;
+    const mayEnd = (sum: Sum): boolean => sum.oldest < cut || hasExpiredIn(sum, now);
+    for (const [name, version] of within(base.elements, { mayHold: mayEnd }))
+      yield this.isLeft(version) && !this.hasExpired(version) ? undefined : name;
+    for (const other of this.collections) {
+      if (other === base) continue;
+      const { context, elements } = other;
+      const scope = { mayHold: mayBeSeen(context), apartFrom: { elements, writers } };
+      for (const [name, version] of within(base.elements, scope))
+        yield leaves(other, name, version) ? undefined : name;
+    }
+    yield* this.beyond(base);
+  }
+
+  private survives(name: string, version: Version, holder: ElementMap): boolean {
+    return (
+      this.isLeft(version) &&
+      this.collections.every((one) => one.elements === holder || leaves(one, name, version))
+    );
+  }
+}
+
+/** Whether the writer of the collection had not seen the version, or has kept it. */
+function leaves({ context, elements }: Collection, name: string, version: Version): boolean {
+  return !covers(context, version) || holds(elements, name, version);
+}
+
+function holds(elements: ElementMap, name: string, version: Version): boolean {
+  const own = elements.get(name);
+  return own !== undefined && hasSameDot(own, version);
+}
+
+function hasSameDot(a: Version, b: Version): boolean {
+  return a.hlc === b.hlc && a.writer === b.writer;
+}
+
+/** The names from one up to another, of collections that lie by name, whose element is not the same in all. A name may come twice. */
+export function* differingNames(
+  collections: readonly Collection[],
+  from: string,
+  end: string,
+  writers: WriterTable,
+): Iterable<string> {
+  if (collections.length < 2) return;
+  // If each holds what the one before it holds, all around, then all hold the same.
+  for (const [i, { elements }] of collections.entries()) {
+    const next = collections[(i + 1) % collections.length].elements;
+    for (const [name, version] of within(elements, { from, apartFrom: { elements: next, writers } })) {
+      if (name >= end) break;
+      if (name >= from && !holds(next, name, version)) yield name;
+    }
+  }
+}
