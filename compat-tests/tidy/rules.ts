@@ -44,7 +44,7 @@ const MAY_IMPORT: readonly (readonly [room: RegExp, allowed: RegExp])[] = [
   [/^storage\/values\//, /^(storage\/values\/|murmurhash$|node:(zlib|buffer)$)/],
   [
     /^storage\//,
-    /^(storage\/|rocksdb$|detect-libc$|murmurhash$|node:(fs|fs\/promises|path|zlib|buffer|module|os|url|v8|worker_threads)$)/,
+    /^(storage\/|rocksdb$|detect-libc$|murmurhash$|node:(fs|fs\/promises|path|zlib|buffer|module|os|url|worker_threads)$)/,
   ],
   [
     /^cluster\/transport\//,

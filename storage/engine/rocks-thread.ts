@@ -1,7 +1,6 @@
 import { createRequire } from 'node:module';
 import { dirname, join } from 'node:path';
-import { setFlagsFromString } from 'node:v8';
-import { MessageChannel, receiveMessageOnPort, SHARE_ENV, Worker } from 'node:worker_threads';
+import { MessageChannel, receiveMessageOnPort, Worker } from 'node:worker_threads';
 import { unpack } from './packed-buffers.js';
 import { type Answer, BY_PORT, type Call, GONE, type Reply, type Shared, Signal } from './rocks-calls.js';
 
@@ -44,13 +43,12 @@ export class RocksThread {
     private readonly patienceMs = PATIENCE_MS,
   ) {
     const workerData: Shared = { signals: this.signals, room: this.room, port: this.channel.port2 };
-    // Gives `gc` to threads that start from here on.
-    setFlagsFromString('--expose-gc');
     this.worker = new Worker(file, {
       workerData,
       transferList: [workerData.port],
       execArgv: [],
-      env: SHARE_ENV,
+      // Without NODE_OPTIONS: what that preloads is meant for the main thread.
+      env: {},
       // It prints nothing, and to pipe its streams would open those of the process.
       stdout: true,
       stderr: true,

@@ -1,8 +1,11 @@
 // RocksDB's thread. The binding reads only with callbacks, so a thread that blocks for a row needs another one to take them.
+import { createRequire } from 'node:module';
 import { parentPort, workerData } from 'node:worker_threads';
 import { memoryOf, pack, packInto } from './packed-buffers.js';
 import { BY_PORT, GONE, type Reply, type Request, type Shared, Signal } from './rocks-calls.js';
 import { type Outcome, RocksDatabase } from './rocks-database.js';
+
+type Collect = (options?: { type: 'minor' }) => void;
 
 /** Dead buffers and batches may take so much memory. V8 would let them reach 32 MB and more, as this thread makes few objects. */
 const GARBAGE_BYTES = 2 << 20;
@@ -14,7 +17,7 @@ const LARGE_BYTES = 4 << 20;
 const { signals, port, room: sharedRoom } = workerData as Shared;
 const room = Buffer.from(sharedRoom);
 const databases = new Map<number, RocksDatabase>();
-const collect = globalThis.gc as ((options?: { type: 'minor' }) => void) | undefined;
+let gc: Collect | undefined;
 let garbage = 0;
 let oldGarbage = 0;
 
@@ -55,5 +58,13 @@ function dropped(bytes: number): void {
   const isOld = bytes >= LARGE_BYTES || oldGarbage >= OLD_GARBAGE_BYTES;
   garbage = 0;
   if (isOld) oldGarbage = 0;
-  setImmediate(() => (isOld ? collect?.() : collect?.({ type: 'minor' })));
+  gc ??= exposeGc();
+  setImmediate(() => (isOld ? gc!() : gc!({ type: 'minor' })));
+}
+
+/** Not at the start: with a changed flag V8 refuses the compiled code that Node.js brings for its modules. */
+function exposeGc(): Collect {
+  const require = createRequire(import.meta.url);
+  require('node:v8').setFlagsFromString('--expose-gc');
+  return require('node:vm').runInNewContext('gc');
 }
