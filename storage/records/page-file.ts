@@ -135,11 +135,12 @@ export class TreeFile<K, E extends K> implements PageSource<K, E> {
     for (const [i, node] of fresh.entries()) {
       readAhead(fresh, i, fresh.length);
       bytes += file.put(sink, next + i, (out) => writePage(node, format, pageOf, out));
+      format.sum?.(node, file.disk.writers);
     }
     const logged = (): void => {
       const { cache } = file.disk;
       for (const node of freed) cache.remove(node);
-      for (let i = fresh.length; i-- > 0; ) this.saved(fresh[i], next + i);
+      for (const [i, node] of fresh.entries()) this.saved(node, next + i);
       cache.counters.pagesWritten += fresh.length;
     };
     const root = later === undefined ? 0 : pageOf(later);

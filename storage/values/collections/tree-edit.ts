@@ -106,6 +106,8 @@ export function merged<K, E extends K>(
   items: readonly E[],
   order: Order<K, E>,
 ): readonly Node<K, E>[] {
+  // That way the sums follow from those of before, and the other items are not looked at.
+  if (items.length === 1) return inserted(node, items[0], order);
   if (node.height === 0) return leavesOf(mergedItems(itemsOf(node), items, order), order);
   const children = childrenOf(node);
   const { firsts } = node;

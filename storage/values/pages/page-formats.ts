@@ -12,6 +12,7 @@ import { measured, signed } from '../collections/sorted-tree.js';
 import type { Order } from '../collections/tree-edit.js';
 import type { Node } from '../collections/tree-nodes.js';
 import { COUNTER, STRING } from '../version-type.js';
+import type { WriterTable } from '../writers.js';
 import type { PageReader, PageWriter } from './page-bytes.js';
 
 /** How the nodes of one kind of tree lie in pages: see `tree-pages.ts`. */
@@ -24,6 +25,8 @@ export interface PageFormat<K, E extends K> {
   keyOf(key: K): K & { readonly name: string };
   writeItem(item: E, out: PageWriter): void;
   readItem(from: PageReader): E;
+  /** Works out what its stub will tell. Right after a node was written, its items are in the processor's cache. */
+  sum?(node: Node<K, E>, writers: WriterTable): void;
   /** What the stub of a child knows beside its size. */
   writeStub(child: Node<K, E>, out: PageWriter): void;
   readStub(child: Node<K, E>, from: PageReader): void;
@@ -52,6 +55,7 @@ function elementPages(areByName: boolean): PageFormat<Place, Element> {
     keyOf: ({ name, hash }) => ({ name, hash }),
     writeItem: writeElement,
     readItem: (from) => readElement(from, areByName),
+    sum: (node, writers) => void signed(node, 0, node.size, signing(writers)),
     writeStub(child, out) {
       out.text(child.first.name);
       writeSum(measured(child, SUM), out);

@@ -93,7 +93,7 @@ export function unsavedBytesIn<K, E extends K>(node: Node<K, E>, format: PageFor
 
 /** What takes a body's pages from one tree to another. */
 export interface PageChanges<K, E extends K> {
-  /** The nodes that need a page, each before its children. */
+  /** The nodes that need a page, each behind its children. */
   readonly fresh: readonly Node<K, E>[];
   /** The nodes whose pages are of no use any more. */
   readonly freed: readonly Node<K, E>[];
@@ -122,7 +122,7 @@ export function pageChanges<K, E extends K>(
     old = height === 0 ? [] : below([...unused.values()]);
     young = height === 0 ? [] : below(unsaved);
   }
-  return { fresh, freed };
+  return { fresh: fresh.reverse(), freed };
 }
 
 function below<K, E extends K>(branches: readonly Node<K, E>[]): Node<K, E>[] {
