@@ -84,6 +84,7 @@ export class Coordinator extends Versioning {
       store,
       this.reads,
       elapsedMs,
+      (operation) => this.setDeadline(operation),
       topology,
       (operation) => this.fetched(operation),
       this.counters,
@@ -326,7 +327,6 @@ export class Coordinator extends Versioning {
       const entry = this.store.pin(place.db, slot, place.key);
       place.entry = entry;
       if (!entry.gated && this.mayWrite(entry, slot, topology)) continue;
-      if (operation.deadline === 0) operation.deadline = this.elapsedMs() + this.options.requestTimeout();
       // Before the gate opens: it may pass at once.
       operation.pending++;
       this.freshnessGates.wait(entry, operation, topology);
@@ -382,9 +382,14 @@ export class Coordinator extends Versioning {
       if (dirtySeq < from) from = dirtySeq;
     }
     if (seq === 0) return operation.end(null);
-    if (operation.deadline === 0) operation.deadline = this.elapsedMs() + this.options.requestTimeout();
+    this.setDeadline(operation);
     this.store.hurry();
     this.commitWaiters.add(from, seq, operation);
+  }
+
+  /** Its time counts from its first wait for a disk or a peer. */
+  private setDeadline(operation: Operation): void {
+    if (operation.deadline === 0) operation.deadline = this.elapsedMs() + this.options.requestTimeout();
   }
 
   private release(operation: Operation): void {

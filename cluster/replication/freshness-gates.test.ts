@@ -100,6 +100,35 @@ it('a write of two keys does not run on one that a failed commit has taken back 
   expect(write.found).toEqual(['new']);
 });
 
+describe('a write that found its key verified, and has waited for a flush since', () => {
+  let write: TestOperation;
+
+  beforeEach(() => {
+    verified('k', 'old');
+    bench.coordinator.pause.isOn = true;
+    write = bench.begin('k', '+');
+  });
+
+  it('has all its time for a copy that must be verified again', () => {
+    bench.topology.membershipVersion++;
+    bench.coordinator.pause.end('flush');
+    bench.coordinator.tick();
+    answer('new');
+    expect(write.found).toEqual(['new']);
+  });
+
+  it('has all its time for a round that has begun', () => {
+    const entry = bench.store.pin(0, bench.slot, 'k');
+    let settle = (_: boolean) => {};
+    bench.store.whenRecordSettles = (_, run) => (settle = run);
+    entry.unsettled = true;
+    bench.coordinator.pause.end('flush');
+    entry.unsettled = false;
+    settle(true);
+    expect(write.found).toEqual(['old']);
+  });
+});
+
 describe('very many writes that have waited for one key', () => {
   const MANY = 1000;
   let writes: TestOperation[];

@@ -32,6 +32,8 @@ export class FreshnessGates {
     private readonly store: RecordStore,
     private readonly reads: QuorumReads,
     private readonly elapsedMs: () => number,
+    /** Gives a deadline to an operation that has none. */
+    private readonly setDeadline: (operation: Operation) => void,
     private readonly topology: () => Topology,
     /** One of the fetches an operation waited for has ended. */
     private readonly fetched: (operation: Operation) => void,
@@ -48,6 +50,7 @@ export class FreshnessGates {
 
   /** The operation goes on when the entry may be written; perhaps before this returns. */
   wait(entry: RecordEntry, operation: Operation, topology: Topology): void {
+    this.setDeadline(operation);
     const gate = this.open.get(entry);
     if (gate === undefined) this.begin(entry, operation, topology);
     else gate.operations.push(operation);
@@ -90,6 +93,7 @@ export class FreshnessGates {
    * is settled, before the next one can begin: a key that is swapped all the time would let it wait for ever.
    */
   private waitForRound(entry: RecordEntry, operation: Operation): void {
+    this.setDeadline(operation);
     this.store.whenRecordSettles(entry, (settled) => {
       this.noticeAbsence();
       if (!settled || operation.deadline <= this.elapsedMs()) operation.failure ??= GAVE_UP;
