@@ -168,7 +168,9 @@ class Exporter {
     const pipeline = this.redis.pipeline();
     for (const key of keys) pipeline[this.expiry](key).dumpBuffer(key);
     const replies = (await pipeline.exec()) ?? [];
-    for (const [error] of replies) {
+    for (const [i, [refusal]] of replies.entries()) {
+      if (refusal?.message.includes('max-command-memory')) replies[i] = await this.dumpAlone(keys[i >> 1]);
+      const [error] = replies[i];
       if (error === null) continue;
       if (/^MOVED /.test(error.message))
         throw new Error(
@@ -177,5 +179,13 @@ class Exporter {
       if (isPassing(error) || !(error instanceof ReplyError)) throw error;
     }
     return replies;
+  }
+
+  /** Outside a pipeline a RingKV sends the dump in parts, whatever its size. */
+  private dumpAlone(key: Buffer): Promise<Reply> {
+    return this.redis.dumpBuffer(key).then(
+      (dump) => [null, dump],
+      (error: Error) => [error, null],
+    );
   }
 }

@@ -1,0 +1,61 @@
+// @module-tag redis
+// Replies that are larger than `max-command-memory`, from three unsharded nodes.
+import { exec } from 'node:child_process';
+import { once } from 'node:events';
+import { connect } from 'node:net';
+import { promisify } from 'node:util';
+import { afterAll, beforeAll, expect, it } from 'vitest';
+import { MAIN, RedisServer, RingCluster } from './harness/servers.js';
+
+const SIZE = 20_000;
+const PIECE = 250;
+/** The whole list is more than the sockets between a node and its client hold. */
+const itemOf = (i: number): string => String(i).padStart(1000, '0');
+
+let ring: RingCluster;
+let redis: RedisServer;
+let expected: string;
+
+/** The bytes of the reply. `meanwhile` runs when the first have come, and nothing is read until it ends. */
+async function listAt(port: number, meanwhile = async () => {}): Promise<string> {
+  const socket = connect(port, '127.0.0.1');
+  socket.write('LRANGE list 0 -1\r\n');
+  await once(socket, 'readable');
+  await meanwhile();
+  socket.write('QUIT\r\n');
+  return Buffer.concat(await socket.toArray()).toString('latin1');
+}
+
+beforeAll(async () => {
+  const settings = { sharding: 'no', 'max-command-memory': '4mb', 'request-timeout': '20000' };
+  [ring, redis] = await Promise.all([RingCluster.start(3, settings), RedisServer.start()]);
+  const connections = await Promise.all([ring.nodes[0].connect(), redis.connect()]);
+  for (let at = 0; at < SIZE; at += PIECE) {
+    const items = Array.from({ length: PIECE }, (_, i) => itemOf(at + i));
+    for (const one of connections)
+      expect(await one.command('RPUSH', 'list', ...items)).toBe(`:${at + PIECE}\r\n`);
+  }
+  expected = await listAt(redis.port);
+}, 60_000);
+afterAll(() => Promise.all([ring.stop(), redis.stop()]));
+
+it('come whole from each node', async () => {
+  for (const node of ring.nodes) expect((await listAt(node.port)) === expected).toBe(true);
+});
+
+it('do not stop an export', async () => {
+  await redis.command('FLUSHALL');
+  const exporting = `${process.execPath} ${MAIN} export --port ${ring.nodes[1].port}`;
+  const { stdout } = await promisify(exec)(`${exporting} | redis-cli -p ${redis.port} --pipe`);
+  expect(stdout).toMatch(/errors: 0,/);
+  expect((await listAt(redis.port)) === expected).toBe(true);
+});
+
+it('show a client that stalls the list as it was, though that is deleted meanwhile', async () => {
+  const [node] = ring.nodes;
+  const reply = await listAt(node.port, async () => {
+    expect(await node.command('DEL', 'list')).toBe(':1\r\n');
+    expect(await node.command('RPUSH', 'list', 'other')).toBe(':1\r\n');
+  });
+  expect(reply === expected).toBe(true);
+});
