@@ -1,4 +1,4 @@
-import { beforeEach, expect, it } from 'vitest';
+import { beforeEach, expect, it, vi } from 'vitest';
 import { dataKey, parseExpiryKey } from '../../storage/records/key-layout.js';
 import { StoreBench } from '../../storage/records/record-store.test-support.js';
 import { encodeCollection } from '../../storage/values/collections/collection.js';
@@ -100,6 +100,19 @@ it('comes back to a version that came while an older one of the same time was sw
   bench.settle();
   sweep();
   expect([bench.read('k'), bench.counts.total(0)]).toEqual(['', 0]);
+});
+
+it('comes back to an expired version that was on its way to the disk when it looked', () => {
+  sweep();
+  bench.put('k', 'v', 1, NOW - 5000);
+  bench.endTurn();
+  // A look that overtakes the write finds nothing.
+  vi.spyOn(bench.store, 'iterate').mockImplementationOnce(({ to }) =>
+    bench.engine.iterate({ from: to!, to }),
+  );
+  sweep();
+  sweep();
+  expect(sweeper.counters.expired).toBe(1);
 });
 
 it('is through with all that has expired before the next timer', () => {

@@ -94,7 +94,7 @@ export class Sweeper {
     this.timer = this.clock.setTimer(SWEEP_EVERY_MS, this.sweep);
   }
 
-  /** A version with this expiry (Unix ms) is being written: it may be over already. */
+  /** A version with this expiry (Unix ms) has been written: it may be over already. */
   expects(expireAt: number): void {
     if (expireAt < this.nothingBefore) this.nothingBefore = expireAt;
   }

@@ -13,45 +13,10 @@ import {
   type WriterTable,
 } from '../values/index.js';
 import type { Bodies } from './bodies.js';
+import type { CommitHost, GroupCommitOptions } from './commit-host.js';
 import { DataKeyScratch, expiryKey, tombstoneKey } from './key-layout.js';
 import { largeSiblings } from './large-records.js';
 import type { RecordEntry } from './record-cache.js';
-
-export type SyncMode = 'always' | 'everysec' | 'no';
-
-export interface GroupCommitOptions {
-  readonly syncMode: () => SyncMode;
-  /** Bytes of records that are handed over in one turn; the rest of their group follows in the next ones. */
-  readonly turnBytes: () => number;
-  /** Since when what can be collected as of now could be, Unix ms: its place in the tombstone index. See `tombstone-collector.ts`. */
-  readonly tombstoneSince: () => number;
-  /** Whether the entry's tombstone is of no use once the value is off the disk. Then neither it nor a row of the index is written. */
-  readonly forgetsAtOnce?: (entry: RecordEntry) => boolean;
-  /** Records durably that the data folder has pages, before the first are written. */
-  readonly markPaged?: ((done: Done) => void) | undefined;
-  /** A row of this time (Unix ms) is put in the expiry index. */
-  readonly expires: (expireAt: number) => void;
-}
-
-/**
- * Sees each record of a group commit with its encoded bytes, valid only during the call. None are given for a record that came encoded
- * and that nobody else is to be sent (`entry.replicate` is null), and for a large collection. `base`: that one's record as it was handed over before.
- */
-export type CommitVisitor = (entry: RecordEntry, bytes: Buffer, base: KeyRecord | null) => void;
-
-/** Sees the course of each group. */
-export interface CommitHost {
-  /** `flush` has to be called at the end of this turn. */
-  plan(): void;
-  onCommitBegin(seq: number): void;
-  /** See `CommitVisitor`. */
-  onCommitRecord(entry: RecordEntry, bytes: Buffer, base: KeyRecord | null): void;
-  onCommitSent(seq: number): void;
-  /** See `forgetsAtOnce`; before `committed`. */
-  vanished(entry: RecordEntry): void;
-  /** In the log, or failed; `committedSeq` is `seq` already, and nothing is being written. */
-  committed(seq: number, entries: readonly RecordEntry[], error: Error | null): void;
-}
 
 /** A group whose records are handed over or being written. */
 interface Group {
@@ -122,6 +87,8 @@ export class GroupCommit {
   private writing = false;
   private unsynced = false;
   private isMarked = false;
+  /** Of the rows for the expiry index that are not being written yet. */
+  private firstExpiry = Number.POSITIVE_INFINITY;
   /** Who waits for the last sync that was begun. */
   private syncing: Done[] | null = null;
   private readonly settledWaiters: { seq: number; run: Done }[] = [];
@@ -383,7 +350,7 @@ export class GroupCommit {
   private putExpiry(batch: WriteBatch, key: Buffer, version: Version): void {
     for (const expireAt of expiriesOf(version)) {
       batch.put(expiryKey(expireAt, key), EMPTY);
-      this.options.expires(expireAt);
+      this.firstExpiry = Math.min(this.firstExpiry, expireAt);
     }
   }
 
@@ -401,7 +368,10 @@ export class GroupCommit {
       else batch.put(row.key, row.value);
     }
     const sync = synced || this.options.syncMode() === 'always';
+    const { firstExpiry } = this;
+    if (this.gatheringBatch === null) this.firstExpiry = Number.POSITIVE_INFINITY;
     const written = (error: Error | null): void => {
+      if (firstExpiry < Number.POSITIVE_INFINITY) this.options.expires(firstExpiry);
       for (const over of overs) over(error);
       // Not before: a sync asked for while this group is being written may reach the log first.
       if (!sync) this.unsynced = true;

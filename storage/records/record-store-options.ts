@@ -1,5 +1,5 @@
 import type { KeyRecord } from '../values/index.js';
-import type { GroupCommitOptions } from './group-commit.js';
+import type { GroupCommitOptions } from './commit-host.js';
 
 export interface RecordStoreOptions extends GroupCommitOptions {
   /** Bound of the record cache, in bytes. Entries in use may go over it for as long as they are. */

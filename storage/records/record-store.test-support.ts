@@ -5,7 +5,7 @@ import { SlotTrees } from '../indexes/slot-trees.js';
 import { Summaries } from '../indexes/summaries.js';
 import { type KeyRecord, STRING, TOMBSTONE } from '../values/record.js';
 import { fnv1a, WriterTable, writerId } from '../values/writers.js';
-import type { SyncMode } from './group-commit.js';
+import type { SyncMode } from './commit-host.js';
 import { dataKey } from './key-layout.js';
 import type { RecordEntry } from './record-cache.js';
 import { RecordStore } from './record-store.js';

@@ -10,8 +10,9 @@ import {
 } from '../values/index.js';
 import { Bodies } from './bodies.js';
 import { BodyUpkeep } from './body-upkeep.js';
+import type { CommitHost, CommitVisitor } from './commit-host.js';
 import { ForgottenDots } from './forgotten-dots.js';
-import { type CommitHost, type CommitVisitor, GroupCommit } from './group-commit.js';
+import { GroupCommit } from './group-commit.js';
 import type { DataKey } from './key-layout.js';
 import { inMemory } from './large-records.js';
 import { Reclaimer } from './reclaimer.js';

@@ -1,6 +1,6 @@
 import type { CommitLogOptions } from '../../../storage/engine/commit-log.js';
 import type { StorageEngine } from '../../../storage/engine/engine.js';
-import type { SyncMode } from '../../../storage/records/group-commit.js';
+import type { SyncMode } from '../../../storage/records/commit-host.js';
 import type { RecordStore } from '../../../storage/records/record-store.js';
 import { STRING } from '../../../storage/values/record.js';
 import { Blocking } from '../../blocking/blocking.js';
