@@ -115,6 +115,27 @@ describe('collections that no command can copy', { tags: ['redis'] }, () => {
     await expectAlike(['EXISTS other']);
   });
 
+  it('count in each database that a transaction copies them to', async () => {
+    const names = Array.from({ length: 2500 }, (_, i) => nameOf(i));
+    expect(await ours.command('SADD', 'half', ...names)).toBe(':2500\r\n');
+    expect(await ours.command('COPY', 'half', 'half', 'DB', '1')).toBe(':1\r\n');
+    const copies = [2, 3, 4, 5].map((db) => words(`COPY half half DB ${db}`));
+    const replies = await ours.pipeline([['MULTI'], ...copies, ['EXEC']]);
+    expect(replies.at(-1)).toMatch(/'half', and max-command-memory/);
+  });
+
+  it('are not copied for the sake of fields that expire together', async () => {
+    const half = Array.from({ length: SIZE / 2 }, (_, i) => nameOf(2 * i));
+    const replies = await ours.pipeline([
+      words('CONFIG SET max-command-memory 64mb'),
+      ['HPEXPIRE', 'hash', '1', 'FIELDS', String(half.length), ...half],
+      words('CONFIG SET max-command-memory 1mb'),
+      ...Array.from({ length: 20 }, () => words('HLEN hash')),
+    ]);
+    expect(replies.slice(3).join()).toMatch(/-TRYAGAIN so many fields .* max-command-memory/);
+    await expect.poll(() => ours.command('HLEN', 'hash'), { timeout: 20_000 }).toBe(`:${SIZE / 2}\r\n`);
+  });
+
   it('are trimmed to a few elements', async () => {
     await expectAlike([
       ...['LTRIM list 5000 5300', 'RPUSH list last', 'LRANGE list 0 -1'],

@@ -10,10 +10,11 @@ import {
 import { RateLimitedLog } from '../cluster/transport/index.js';
 import { hlcFromMs } from '../cluster/versions/index.js';
 import { DamagedRow } from '../storage/records/index.js';
+import { boundExpiredFields } from '../storage/values/index.js';
 import { configuredUsers } from './acl/index.js';
 import { ServerAssembly } from './assembly.js';
 import { commandTable, wrongRenames } from './commands/index.js';
-import { SettingError, type Settings } from './config/index.js';
+import { commandBytes, SettingError, type Settings } from './config/index.js';
 import { clientsThatFit } from './net/index.js';
 import { readRows } from './node/index.js';
 import { BackoffLog } from './observe/index.js';
@@ -48,6 +49,7 @@ export async function startServer(
   const { values } = settings;
   const beganAt = performance.now();
   settings.protect();
+  boundExpiredFields(() => commandBytes(settings.values));
   // A wrong user ends the start before anything is opened.
   configuredUsers(settings, commandTable());
   const wrong = wrongRenames(values.renameCommand);

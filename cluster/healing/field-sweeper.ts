@@ -3,6 +3,7 @@ import {
   HASH,
   hasExpired,
   haveFieldsExpired,
+  haveTooManyExpired,
   isGone,
   isUnexpiredKnown,
   someExpired,
@@ -64,15 +65,18 @@ export class FieldSweeper {
     // What else two sides of a partition have made of the key only a client may replace.
     if (!isDue || !siblings.every(({ type }) => type === HASH || type === TOMBSTONE)) return undefined;
     const all = largeOf(operation.record(0))?.collection.elements;
+    const areTooMany = all !== undefined && haveTooManyExpired(all, now);
     // Once a command has taken them all out, each step would make the next command do that again.
-    const some = all && !isUnexpiredKnown(all) ? someExpired(all, now, FIELDS_PER_STEP) : undefined;
-    if (some === undefined || some.areAll) {
+    const isStepped = all !== undefined && (areTooMany || !isUnexpiredKnown(all));
+    const some = isStepped ? someExpired(all, now, FIELDS_PER_STEP) : undefined;
+    if (some === undefined || (some.areAll && !areTooMany)) {
       coordinator.change(operation, 0, (record, dot) => edited(record, now, dot, HASH, [], writers));
       return isGone(operation.record(0)!) ? 'nothing' : 'live fields';
     }
     const removals = some.names.map((name) => ({ name, to: null }));
     // At time 0 the other expired fields stay.
     coordinator.change(operation, 0, (record, dot) => edited(record, 0, dot, HASH, removals, writers));
-    return 'expired fields';
+    if (isGone(operation.record(0)!)) return 'nothing';
+    return some.areAll ? 'live fields' : 'expired fields';
   }
 }

@@ -33,7 +33,7 @@ export interface RingVoteRecoveryOptions {
 /**
  * How a node that has lost its votes (an empty disk, or one set back to a backup) comes to vote on the ring again: it takes over what the
  * others remember. Whatever was chosen, or promised to a majority, with its lost vote is known to all but one of a majority of the others;
- * so it is met by n - majority + 1 of them, if they have their memory, or by all others, if not. A majority of rounds may still count on
+ * so it is met by n - majority + 1 of them, if they have their memory, or by all others, if not. Rounds that were under way may still count on
  * lost votes; it waits until they are over.
  *
  * Where one of them has accepted something, that may be decided, and there may have been votes on the epoch behind it: then this memory is

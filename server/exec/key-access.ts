@@ -205,7 +205,7 @@ export abstract class KeyAccess implements Whole {
     const adds = isBounded && edits.some(({ to }) => to !== null);
     if (this.whole !== this || edits.length > FEW_EDITS) {
       const before = visibleCollection(this.record(index), now, writers)?.collection.elements;
-      this.whole.workingSet.edit(key, before instanceof LargeElements ? before : undefined, edits);
+      this.whole.workingSet.edit(this.db, key, before instanceof LargeElements ? before : undefined, edits);
     }
     this.changeAt(index, (record, dot) => {
       const content = edited(record, now, dot, type, edits, writers, undefined, kept);
@@ -230,7 +230,7 @@ export abstract class KeyAccess implements Whole {
     db = this.db,
   ): void {
     const { writers } = this.coordinatorOfRecords;
-    const all = counted(this.whole.workingSet, key, elements);
+    const all = counted(this.whole.workingSet, db, key, elements);
     this.changeAt(this.placeOf(key, db), (record, dot) =>
       this.allowed(key, begun(record, dot, type, all, expireAt, writers)),
     );
@@ -314,19 +314,32 @@ export abstract class KeyAccess implements Whole {
   }
 }
 
+/** Counting each element by itself would take longer than making it. */
+const UNCOUNTED_BYTES = 16 * 1024;
+
 type NewElement = readonly [name: string, value: string, expireAt?: number];
 
 function* textsOf(elements: ElementMap): Iterable<NewElement> {
   for (const [name, one] of elements) yield [name, textOf(one)!, one.expireAt];
 }
 
-function* counted(workingSet: WorkingSet, key: string, elements: Iterable<NewElement>): Iterable<NewElement> {
+function* counted(
+  workingSet: WorkingSet,
+  db: number,
+  key: string,
+  elements: Iterable<NewElement>,
+): Iterable<NewElement> {
   let bytes = 0;
+  let told = 0;
   for (const element of elements) {
     bytes += element[0].length + element[1].length + ELEMENT_OVERHEAD;
-    workingSet.wrote(key, bytes);
+    if (bytes - told > UNCOUNTED_BYTES) {
+      workingSet.wrote(db, key, bytes);
+      told = bytes;
+    }
     yield element;
   }
+  workingSet.wrote(db, key, bytes);
 }
 
 /** Whether a command has keys, all in databases that there are: if not, its own handler knows what is wrong with the arguments. */

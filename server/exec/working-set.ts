@@ -1,4 +1,9 @@
-import { ELEMENT_OVERHEAD, type LargeElements, UnreadablePage } from '../../storage/values/index.js';
+import {
+  ELEMENT_OVERHEAD,
+  type LargeElements,
+  TooManyExpired,
+  UnreadablePage,
+} from '../../storage/values/index.js';
 import { quoted, type ServerContext } from '../call/index.js';
 import { commandBytes } from '../config/index.js';
 import { Refusal } from '../resp/index.js';
@@ -14,6 +19,7 @@ const ALWAYS_BYTES = 1 << 20;
 export class WorkingSet {
   private read = 0;
   private written = 0;
+  /** By database and key. */
   private writtenByKey: Map<string, number> | undefined;
 
   constructor(
@@ -54,24 +60,25 @@ export class WorkingSet {
   }
 
   /** Counts the new elements, and the pages that are copied for a change. However often a key changes, it counts with no more than it holds. */
-  edit(key: string, large: LargeElements | undefined, edits: readonly Edit[]): void {
+  edit(db: number, key: string, large: LargeElements | undefined, edits: readonly Edit[]): void {
     const overhead = large === undefined && edits.length === 1 ? 0 : ELEMENT_OVERHEAD;
     let added = 0;
     for (const edit of edits)
       if (typeof edit.to === 'string')
         added += overhead + edit.to.length + ('name' in edit ? edit.name.length : 0);
-    const before = this.writtenByKey?.get(key) ?? 0;
+    const before = this.writtenByKey?.get(`${db} ${key}`) ?? 0;
     const old = large === undefined ? 0 : Math.min(before + pagesOf(large, edits), memoryOfAll(large));
-    this.wrote(key, old + added);
+    this.wrote(db, key, old + added);
   }
 
   /** All that was written of the key takes so much. */
-  wrote(key: string, bytes: number): void {
+  wrote(db: number, key: string, bytes: number): void {
+    const name = `${db} ${key}`;
     this.writtenByKey ??= new Map();
-    const more = bytes - (this.writtenByKey.get(key) ?? 0);
+    const more = bytes - (this.writtenByKey.get(name) ?? 0);
     this.expect(key, more);
     this.written += more;
-    this.writtenByKey.set(key, bytes);
+    this.writtenByKey.set(name, bytes);
   }
 }
 
@@ -96,6 +103,7 @@ function pagesOf(large: LargeElements, edits: readonly Edit[]): number {
 
 /** What a client is told where a page of a collection cannot be read. Any other error stays as it is. */
 export function withPagesExplained(error: unknown): unknown {
+  if (error instanceof TooManyExpired) return new Refusal(`TRYAGAIN ${error.message}`);
   if (!(error instanceof UnreadablePage)) return error;
   const why = error.isDamage ? 'is damaged or gone' : 'could not be read';
   return new Refusal(`ERR a part of the stored value of this key ${why} (${error.message})`);

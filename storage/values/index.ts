@@ -54,7 +54,13 @@ export {
   unpackDifferences,
 } from './collections/element-row.js';
 export { sifted } from './collections/element-search.js';
-export { isUnexpiredKnown, someExpired } from './collections/expired-fields.js';
+export {
+  boundExpiredFields,
+  haveTooManyExpired,
+  isUnexpiredKnown,
+  someExpired,
+  TooManyExpired,
+} from './collections/expired-fields.js';
 export { type Home, LargeElements } from './collections/large-elements.js';
 export { BY_SCORE, type Ranked, type ScoreTree } from './collections/score-order.js';
 export { SortedTree } from './collections/sorted-tree.js';

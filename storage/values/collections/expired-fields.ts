@@ -1,18 +1,56 @@
 import type { Version } from '../key-record.js';
+import { ELEMENT_OVERHEAD } from './element.js';
 import { sifted } from './element-search.js';
-import type { Sum } from './element-sum.js';
+import { SUM, type Sum } from './element-sum.js';
 import type { LargeElements } from './large-elements.js';
+import { measured } from './sorted-tree.js';
 import { Span } from './span.js';
+import { UnreadablePage } from './tree-nodes.js';
+
+/** A step of the sweeper counts a field as one more for so many bytes of its value. */
+const BYTES_OF_FIELD = 1024;
+
+/** The memory that leaving out expired fields may take, bytes. */
+let mostBytes = (): number => Number.POSITIVE_INFINITY;
+
+/** The hash can be read again when the sweeper has taken some of its fields out. */
+export class TooManyExpired extends UnreadablePage {
+  constructor() {
+    super(
+      `so many fields of this hash have just expired that leaving them out takes more than max-command-memory (${mostBytes()} bytes); they are being removed`,
+      false,
+    );
+  }
+}
+
+/** For the whole process. */
+export function boundExpiredFields(bytes: () => number): void {
+  mostBytes = bytes;
+}
+
+/** Whether copies of the leaves with an expired field would exceed the bound. It reads no leaf. */
+export function haveTooManyExpired(all: LargeElements, now: number): boolean {
+  let room = mostBytes();
+  if (all.bytes + all.size * ELEMENT_OVERHEAD <= room) return false;
+  const none = all.tree.itemsIn((node) => {
+    if (room < 0 || !hasExpiredIn(measured(node, SUM), now)) return false;
+    if (node.height === 0) room -= node.weight + node.size * ELEMENT_OVERHEAD;
+    return node.height > 0;
+  });
+  Array.from(none);
+  return room < 0;
+}
 
 /** By the elements they were made of: each command asks again until the sweeper has come. */
 const known = new WeakMap<LargeElements, { readonly span: Span; readonly left: LargeElements }>();
 
-/** The fields of a large hash that have not expired at `now`, Unix ms. Only leaves with an expired field are read, and only once. */
+/** The fields of a large hash that have not expired at `now`, Unix ms. Only leaves with an expired field are read, and only once. Throws `TooManyExpired`. */
 export function unexpired(all: LargeElements, now: number): LargeElements {
   const last = known.get(all);
   const isUsable = last?.span.includes(now) === true;
   const before = isUsable ? last.left : all;
   if (!hasExpiredIn(before.sum, now)) return before;
+  if (haveTooManyExpired(before, now)) throw new TooManyExpired();
   const span = isUsable ? last.span : new Span([all]);
   const stays = ({ expireAt }: Version): boolean => {
     if (expireAt === 0 || expireAt > now) return true;
@@ -37,8 +75,9 @@ export function someExpired(
 ): { names: string[]; areAll: boolean } {
   const names: string[] = [];
   let looked = 0;
-  for (const { name, expireAt } of all.where((sum) => hasExpiredIn(sum, now))) {
-    if (looked++ >= most && names.length > 0) return { names, areAll: false };
+  for (const { name, expireAt, payload } of all.where((sum) => hasExpiredIn(sum, now))) {
+    if (looked >= most && names.length > 0) return { names, areAll: false };
+    looked += 1 + Math.floor(payload.length / BYTES_OF_FIELD);
     if (expireAt !== 0 && expireAt <= now) names.push(name);
   }
   return { names, areAll: true };

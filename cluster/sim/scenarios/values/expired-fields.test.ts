@@ -1,5 +1,6 @@
-import { expect, it, vi } from 'vitest';
+import { expect, it, onTestFinished, vi } from 'vitest';
 import { largeOf } from '../../../../storage/records/large-records.js';
+import { boundExpiredFields } from '../../../../storage/values/collections/expired-fields.js';
 import { HASH } from '../../../../storage/values/version-type.js';
 import { writerId } from '../../../../storage/values/writers.js';
 import { FIELDS_PER_STEP } from '../../../healing/field-sweeper.js';
@@ -14,7 +15,10 @@ const KEY = 'hash';
 const LASTING = 1000;
 const FIELDS = 3 * FIELDS_PER_STEP;
 
-it('very many fields that expire at once are swept in steps, on all replicas', () => {
+// With no room at all, not even the last step may leave the expired fields out at once.
+it.each([Infinity, 0])('very many fields that expire at once are swept in steps, with %d bytes', (bytes) => {
+  boundExpiredFields(() => bytes);
+  onTestFinished(() => boundExpiredFields(() => Infinity));
   const world = formed(1, 3, { ...MANUAL, cacheBytes: 64 << 20 });
   const edits = Array.from({ length: FIELDS }, (_, i) => ({
     name: `field ${i}`,
