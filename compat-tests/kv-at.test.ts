@@ -3,7 +3,7 @@ import { RingCluster } from './harness/servers.js';
 
 let ring: RingCluster;
 beforeAll(async () => {
-  ring = await RingCluster.start(1);
+  ring = await RingCluster.start(1, { 'slowlog-log-slower-than': '0' });
 });
 afterAll(() => ring.stop());
 

@@ -53,8 +53,9 @@ export function shownCommand(
 }
 
 function redacted(argv: readonly string[]): readonly string[] {
-  if (argv[0].toLowerCase() === 'kv.at' && argv.length > 2)
-    return [...argv.slice(0, 2), ...redacted(argv.slice(2))];
+  let inner = 0;
+  while (inner + 2 < argv.length && argv[inner].toLowerCase() === 'kv.at') inner += 2;
+  if (inner > 0) return argv.slice(0, inner).concat(redacted(argv.slice(inner)));
   const shown = [...argv];
   const hide = (i: number): void => {
     if (i < shown.length) shown[i] = '(redacted)';
