@@ -297,12 +297,13 @@ export const registerMutants: readonly Mutant[] = [
     'what one other replica has takes the place of a damaged record',
     ['lost disk beside one that missed something'],
     () =>
-      replace<object, [readonly AskAnswer[]], unknown>(
+      replace<object, [{ readonly answers: AskAnswer[] }, number, unknown], void>(
         DamagedKeyRecovery.prototype,
-        'together',
+        'gather',
         (original) =>
-          function (answers) {
-            return original.call(this, answers.slice(0, 1));
+          function (recovery, at, all) {
+            recovery.answers.length = 1;
+            original.call(this, recovery, at, all);
           },
       ),
     { nodes: 3, settings: { cacheBytes: 1000, maxHintsBytes: 0, repairIntervalSeconds: 0 } },
