@@ -1,4 +1,4 @@
-import { expect, it } from 'vitest';
+import { beforeEach, describe, expect, it } from 'vitest';
 import { collectionVersion, type LargeVersion } from '../values/collections/collection-version.js';
 import { UnreadablePage } from '../values/collections/tree-nodes.js';
 import { type KeyRecord, makeRecord, visible } from '../values/record.js';
@@ -60,6 +60,64 @@ it('a collection that rests gets a checkpoint, so that a load has no journal to 
   bench.tick(30);
   expect(elementsOf(bench.stored('set'))!.size).toBe(20_500);
   expect(bench.pages).toMatchObject({ checkpoints: 2, pagesRead: 0 });
+});
+
+describe('a sorted set that is changed all over, and fits into the cache', () => {
+  const SIZE = 30_000;
+  let bench: Bench;
+  let record: KeyRecord;
+  let changed: number;
+  const paged = () => bench.store.peek(0, 'scores')!.body!.paged!;
+
+  function change(members: number): void {
+    const names = Array.from({ length: members }, () => `member ${changed++ % SIZE}`);
+    record = bench.changed(record, Object.fromEntries(names.map((name) => [name, `${-changed}`])));
+    bench.write('scores', record);
+  }
+
+  function expectStored(from: Bench): void {
+    const elements = elementsOf(from.stored('scores'))!;
+    expect(elementsOf(record)!.differencesTo(elements)).toEqual([]);
+    expect([...elements.scores]).toEqual([...elementsOf(record)!.scores]);
+  }
+
+  beforeEach(() => {
+    bench = new Bench();
+    bench.type = SORTED_SET;
+    bench.syncMode = 'always';
+    bench.cacheBytes = 1 << 26;
+    changed = 0;
+    record = bench.many('scores', SIZE);
+    while (!paged().isCheckpointing) change(10);
+  });
+
+  it('gets a checkpoint only after very many changes, and no commit writes much of it', () => {
+    expect(changed).toBeGreaterThan(SIZE / 2);
+    while (paged().isCheckpointing) change(10);
+    expect(bench.pages.checkpoints).toBe(2);
+    const pages = bench.pages.pagesWritten / 2;
+    expect(Math.max(...bench.batches.slice(-20).map(({ rows }) => rows))).toBeLessThan(pages / 3);
+    bench.reclaim();
+    expect(bench.rows()).toHaveLength(bench.rowsNeeded('scores'));
+    expectStored(bench);
+  });
+
+  it('is whole after a crash in the middle of that, and loads in several turns', () => {
+    change(10);
+    expect(paged().isCheckpointing).toBe(true);
+    const restarted = new Bench(undefined, bench.diskAfterPowerLoss());
+    restarted.cacheBytes = bench.cacheBytes;
+    restarted.recordAt(0, 'scores');
+    expect(Math.max(...restarted.reads)).toBeLessThan(changed / 10 / 3);
+    restarted.reclaim();
+    expectStored(restarted);
+  });
+
+  it('has its checkpoint ended by the ticks when no more changes come', () => {
+    bench.tick(15);
+    expect(bench.pages.checkpoints).toBe(2);
+    expectStored(bench);
+  });
 });
 
 it('nothing is left of what was deleted, or has become small', () => {

@@ -26,7 +26,7 @@ import { bodyKey, type DataKey, droppedKey, freedKey } from './key-layout.js';
 import { largeSiblings } from './large-records.js';
 import type { PageCache } from './page-cache.js';
 import { type PageDisk, PageFile, type RowSink } from './page-file.js';
-import { type BodyWrite, PagedBody } from './paged-body.js';
+import { type BodyWrite, FEW_ROWS, PagedBody } from './paged-body.js';
 import { type Mark, markValue, type Reclaimer } from './reclaimer.js';
 
 /** The rows that hold the elements of a large collection. */
@@ -94,8 +94,8 @@ export interface BodyHost {
   damaged(owner: BodyOwner): void;
 }
 
-/** The rows of a body with no more are listed in its mark, which spares a walk. */
-const FEW_ROWS = 64;
+/** Rows of a journal that are read together. */
+const ROWS_AT_ONCE = 512;
 const NO_BODIES: readonly Body[] = [];
 
 /**
@@ -246,23 +246,28 @@ export class Bodies implements PageDisk {
     done: (error: Error | null, whole: KeyRecord | undefined, paged: PagedBody) => void,
   ): void {
     const paged = new PagedBody(file, liesByName(head.type));
-    const rows = PagedBody.rowsOf(pages);
-    const suspect = this.damage.get(file.id);
-    const keys = (suspect === undefined ? rows : [...rows, suspect]).map((row) => file.rowKey(row));
-    this.engine.getMany(keys, (error, values) => {
-      if (error !== null || (suspect !== undefined && file.reader(suspect, values.pop()) === undefined))
-        return done(error, undefined, paged);
-      this.damage.delete(file.id);
-      let whole: KeyRecord | undefined;
-      try {
-        const elements = paged.open(pages, values);
-        whole = elements && withBody(record, elements, this.writers);
-      } catch (failure) {
-        if (!(failure instanceof UnreadablePage)) throw failure;
-        return done(failure.isDamage ? null : failure, undefined, paged);
-      }
-      done(null, whole, paged);
-    });
+    const step = (from: number, most: number): void => {
+      const rows = PagedBody.rowsOf(pages, from, most);
+      const suspect = this.damage.get(file.id);
+      const keys = (suspect === undefined ? rows : [...rows, suspect]).map((row) => file.rowKey(row));
+      this.engine.getMany(keys, (error, values) => {
+        if (error !== null || (suspect !== undefined && file.reader(suspect, values.pop()) === undefined))
+          return done(error, undefined, paged);
+        this.damage.delete(file.id);
+        let whole: KeyRecord | undefined;
+        try {
+          const taken = paged.replay(pages, from, values);
+          if (taken !== undefined && PagedBody.rowsOf(pages, from + taken, 1).length > 0)
+            return step(from + taken, Math.min(ROWS_AT_ONCE, 2 * taken));
+          if (taken !== undefined) whole = withBody(record, paged.opened(), this.writers);
+        } catch (failure) {
+          if (!(failure instanceof UnreadablePage)) throw failure;
+          return done(failure.isDamage ? null : failure, undefined, paged);
+        }
+        done(null, whole, paged);
+      });
+    };
+    step(0, ROWS_AT_ONCE);
   }
 
   /** It is damage only if the body still has that page: an old version may have outlived its own. */
@@ -298,6 +303,7 @@ export class Bodies implements PageDisk {
     const markOf = (id: number): Buffer => droppedKey(bodyKey(owner, id));
     for (const { id, paged } of dropped) {
       const rows = paged === undefined || paged.isInDoubt ? Number.POSITIVE_INFINITY : paged.pages.next;
+      // A list spares a walk.
       const list = rows > FEW_ROWS ? undefined : Array.from({ length: rows - 1 }, (_, i) => i + 1);
       batch.put(markOf(id), markValue(list));
     }

@@ -7,14 +7,14 @@ import type { LoadWaiter, RecordCache, RecordEntry } from './record-cache.js';
 export const UNSAVED = {
   /** A body whose nodes without a page take less is left alone: they go with its entry, and a load makes them anew from the journal. */
   leastBytes: 64 * 1024,
-  /** The node does nothing else during a checkpoint, so this bounds a pause. */
-  mostBytes: 32 << 20,
+  /** The first and the last commit of a checkpoint look at all its nodes, so this bounds a pause. */
+  mostBytes: 256 << 20,
   /** A body that rests gets a checkpoint if a load would have to make so much anew. */
   restingBytes: 1 << 20,
 };
 const RESTING_TICKS = 20;
-/** Such nodes of all bodies together may take this share of the cache. */
-const SHARE_OF_CACHE = 1 / 4;
+/** Such nodes of all bodies together may take this share of the cache. They count as records, which may have no more than half. */
+const SHARE_OF_CACHE = 0.4;
 
 /** The record store, as the upkeep knows it. */
 interface UpkeepHost {
@@ -29,7 +29,7 @@ interface UpkeepHost {
 export class BodyUpkeep implements BodyHost {
   /** The entries whose bodies have more than `UNSAVED.leastBytes` without a page. */
   private readonly unsaved = new Set<RecordEntry>();
-  /** Their next write is a checkpoint. */
+  /** Their next write begins a checkpoint. */
   private readonly due = new WeakSet<BodyOwner>();
   /** With the number of the damaged body. */
   private readonly suspects = new Map<RecordEntry, number>();
@@ -72,7 +72,7 @@ export class BodyUpkeep implements BodyHost {
   /** The entry's body was read or written. */
   changed(entry: RecordEntry): void {
     this.cache.resize(entry);
-    if (unsavedBytesOf(entry) > UNSAVED.leastBytes) this.unsaved.add(entry);
+    if (unsavedBytesOf(entry) > UNSAVED.leastBytes || isCheckpointing(entry)) this.unsaved.add(entry);
     else this.unsaved.delete(entry);
     // A body of a format before pages had to be read whole.
     if (entry.record != null && entry.body?.record != null && entry.body.paged === undefined)
@@ -88,7 +88,9 @@ export class BodyUpkeep implements BodyHost {
     }
     for (const entry of this.unsaved) {
       const paged = entry.body?.paged;
-      if (paged !== undefined && ++paged.idleTicks < RESTING_TICKS) continue;
+      // A checkpoint under way gets commits of its own.
+      const patience = isCheckpointing(entry) ? 1 : RESTING_TICKS;
+      if (paged !== undefined && ++paged.idleTicks < patience) continue;
       // One in a tick: each takes its time.
       if (this.rest(entry)) return;
     }
@@ -96,13 +98,17 @@ export class BodyUpkeep implements BodyHost {
 
   /** Before a clean stop. */
   restAll(): void {
-    for (const entry of this.unsaved) this.rest(entry);
+    for (const entry of this.unsaved) {
+      for (const { paged } of bodiesOf(entry.body)) if (paged !== undefined) paged.isClosing = true;
+      this.rest(entry);
+    }
   }
 
   /** Returns whether it gets a checkpoint. */
   private rest(entry: RecordEntry): boolean {
     this.unsaved.delete(entry);
-    if (entry.record == null || unsavedBytesOf(entry) < UNSAVED.restingBytes) return false;
+    if (entry.record == null) return false;
+    if (unsavedBytesOf(entry) < UNSAVED.restingBytes && !isCheckpointing(entry)) return false;
     this.due.add(entry);
     this.rewrite(entry);
     return true;
@@ -120,4 +126,8 @@ export class BodyUpkeep implements BodyHost {
 
 function unsavedBytesOf({ body }: RecordEntry): number {
   return bodiesOf(body).reduce((sum, { paged }) => sum + (paged?.unsavedBytes ?? 0), 0);
+}
+
+function isCheckpointing({ body }: RecordEntry): boolean {
+  return bodiesOf(body).some(({ paged }) => paged?.isCheckpointing === true);
 }

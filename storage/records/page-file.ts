@@ -32,15 +32,16 @@ export interface RowSink {
   put(key: Buffer, value: Buffer): void;
 }
 
-/** The pages of a tree, as they were handed to the disk. */
-export interface WrittenTree {
+/** The pages that a tree needs on the disk. */
+export interface TreeWrite {
   /** The root's page; 0: there is no tree. */
   readonly root: number;
   /** The first number that is still free. */
   readonly next: number;
-  readonly bytes: number;
   readonly freed: readonly number[];
-  /** The rows are in the log: the new nodes may become stubs. */
+  /** Hands over the next page, and returns its bytes; 0: none is left. */
+  put(sink: RowSink): number;
+  /** All rows are in the log: the new nodes may become stubs. */
   logged(): void;
 }
 
@@ -118,25 +119,24 @@ export class TreeFile<K, E extends K> implements PageSource<K, E> {
     throw new UnreadablePage(error?.message ?? 'a page of the collection is damaged or gone', isDamage);
   }
 
-  /** Writes the pages that `later` needs beside those of `saved`, numbered from `next` on. */
-  write(
-    sink: RowSink,
-    saved: Node<K, E> | undefined,
-    later: Node<K, E> | undefined,
-    next: number,
-  ): WrittenTree {
+  /** The pages that `later` needs beside those of `saved`, numbered from `next` on. */
+  plan(saved: Node<K, E> | undefined, later: Node<K, E> | undefined, next: number): TreeWrite {
     const { file, format } = this;
     const { fresh, freed } = pageChanges(saved, later, file.id);
     // A node with a freed page may be evicted meanwhile, and come back as another object.
     const nameOf = (node: Node<K, E>): unknown => (node.home === undefined ? node : node.page);
     const numbers = new Map(fresh.map((node, i) => [nameOf(node), next + i]));
     const pageOf = (node: Node<K, E>): number => numbers.get(nameOf(node)) ?? node.page;
-    let bytes = 0;
-    for (const [i, node] of fresh.entries()) {
-      readAhead(fresh, i, fresh.length);
-      bytes += file.put(sink, next + i, (out) => writePage(node, format, pageOf, out));
+    let done = 0;
+    const put = (sink: RowSink): number => {
+      if (done === fresh.length) return 0;
+      const node = fresh[done];
+      readAhead(fresh, done, fresh.length);
+      const bytes = file.put(sink, next + done, (out) => writePage(node, format, pageOf, out));
       format.sum?.(node, file.disk.writers);
-    }
+      done++;
+      return bytes;
+    };
     const logged = (): void => {
       const { cache } = file.disk;
       for (const node of freed) cache.remove(node);
@@ -144,7 +144,7 @@ export class TreeFile<K, E extends K> implements PageSource<K, E> {
       cache.counters.pagesWritten += fresh.length;
     };
     const root = later === undefined ? 0 : pageOf(later);
-    return { root, next: next + fresh.length, bytes, freed: freed.map(({ page }) => page), logged };
+    return { root, next: next + fresh.length, freed: freed.map(({ page }) => page), put, logged };
   }
 
   /** Takes the tree's saved nodes out of the cache. */

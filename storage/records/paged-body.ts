@@ -21,15 +21,28 @@ import {
   unsavedBytesIn,
   writeJournal,
 } from '../values/index.js';
-import { type PageFile, type RowSink, TreeFile } from './page-file.js';
+import { type PageFile, type RowSink, TreeFile, type TreeWrite } from './page-file.js';
 
 /** Tests make them smaller, so that checkpoints are frequent. */
 export const JOURNAL = {
-  /** A journal may have as many changes as half the collection has elements, within these bounds. The upper one bounds the time of a cold load. */
+  /** A journal may have as many changes as half the collection has elements, within these bounds, and so many rows. */
   leastChanges: 64,
   mostChanges: 50_000,
   mostRows: 4096,
+  /** Beyond that it may have a change and a row for so much memory that a checkpoint would have to write: that spreads its cost. */
+  bytesPerChange: 300,
+  bytesPerRow: 1024,
+  /** A load applies about so many changes in one turn. */
+  replayedAtOnce: 2048,
+  /** A commit writes at least so many bytes of a checkpoint that is under way: some hundred pages. */
+  sliceBytes: 256 * 1024,
 };
+/** A body with no more rows never has a checkpoint under way, so none of its rows lies beyond `Pages.next`. */
+export const FEW_ROWS = 64;
+/** A node takes about so many times the bytes of its page in memory. */
+const MEMORY_PER_BYTE = 4;
+/** A checkpoint proceeds so many times as fast as commits change nodes. */
+const SLICE_FACTOR = 2;
 /** A sorted set's tree by score follows after so many changes, so that no checkpoint has long to wait for it. */
 const UNRANKED_CHANGES = 1024;
 /** About the memory of that tree, for each member and for the pages that one change touches, bytes. */
@@ -54,6 +67,16 @@ interface Journal {
   readonly unsavedBytes: number;
 }
 
+/** The new pages of one version of the collection. */
+interface Checkpoint {
+  readonly elements: LargeElements;
+  readonly scores: ScoreTree | undefined;
+  readonly names: TreeWrite;
+  readonly ranks: TreeWrite;
+  /** Its first page. The journal goes on below it. */
+  readonly start: number;
+}
+
 const NO_PAGES: Pages = { root: 0, scoreRoot: 0, journal: 1, next: 1 };
 const NO_JOURNAL: Journal = { changes: 0, bytes: 0, unsavedBytes: 0 };
 const NO_ROWS: readonly number[] = [];
@@ -61,6 +84,9 @@ const NO_ROWS: readonly number[] = [];
 /**
  * A large collection on the disk: the pages of its tree at the last *checkpoint*, and a *journal* with a row for each commit since. A commit writes
  * only its differences. A checkpoint writes the changed nodes as new pages, and frees the pages they replace and the journal.
+ *
+ * A long checkpoint is written in *slices*, one with each commit, to rows ahead of the journal. Only the last commit names them. After a crash later rows
+ * overwrite them.
  *
  * Invariant: the pages that the collection's stubs name belong to the last checkpoint. So every other row may be freed.
  */
@@ -73,6 +99,8 @@ export class PagedBody implements Home {
   isCurrent = true;
   /** Ticks since its last write. */
   idleTicks = 0;
+  /** The node stops: a checkpoint is written whole. */
+  isClosing = false;
   private readonly format: PageFormat<Place, Element>;
   private readonly byName: TreeFile<Place, Element>;
   private readonly byScore: TreeFile<Ranked, Ranked>;
@@ -83,6 +111,7 @@ export class PagedBody implements Home {
   /** The last version whose tree by score was made here, and the journal's changes then. */
   private ranked: LargeElements | undefined = undefined;
   private rankedAt = 0;
+  private underWay: Checkpoint | undefined = undefined;
 
   constructor(
     readonly file: PageFile,
@@ -97,86 +126,101 @@ export class PagedBody implements Home {
     return this.memoryOf(this.journal);
   }
 
-  /** The rows that `open` needs. */
-  static rowsOf({ root, scoreRoot, journal, next }: Pages): number[] {
-    const rows = scoreRoot === 0 ? [root] : [root, scoreRoot];
-    for (let row = journal; row < next; row++) rows.push(row);
+  /** Further commits have to follow, with or without changes. */
+  get isCheckpointing(): boolean {
+    return this.underWay !== undefined;
+  }
+
+  /** The rows that a load needs, in the order for `replay`. `from`: so many are done. */
+  static rowsOf(
+    { root, scoreRoot, journal, next }: Pages,
+    from = 0,
+    most = Number.POSITIVE_INFINITY,
+  ): number[] {
+    const roots = scoreRoot === 0 ? [root] : [root, scoreRoot];
+    const rows = roots.slice(from);
+    const first = journal + Math.max(0, from - roots.length);
+    for (let row = first; row < Math.min(next, first + most); row++) rows.push(row);
     return rows;
   }
 
-  /** The elements of a body on the disk, from the values of `rowsOf`; undefined: one is damaged. Throws `UnreadablePage`. */
+  /** The elements of a body on the disk, from the values of all `rowsOf`; undefined: one is damaged. Throws `UnreadablePage`. */
   open(pages: Pages, values: readonly (Buffer | undefined)[]): LargeElements | undefined {
-    const isScored = pages.scoreRoot !== 0;
-    const root = this.byName.root(pages.root, values[0]);
-    const scoreRoot = isScored ? this.byScore.root(pages.scoreRoot, values[1]) : undefined;
-    if (root === undefined || (isScored && scoreRoot === undefined)) return undefined;
-    const elements = new LargeElements(new SortedTree(root, BY_PLACE), this.areByName);
-    elements.home = this;
-    this.checkpointed(pages, elements, scoreRoot && new SortedTree(scoreRoot, BY_SCORE));
-    const last = new Map<string, Difference>();
-    let changes = 0;
-    let bytes = 0;
-    for (const [i, value] of values.slice(isScored ? 2 : 1).entries()) {
-      const from = this.file.reader(pages.journal + i, value);
-      if (from === undefined) return undefined;
-      const differences = readJournal(from, this.areByName);
-      for (const one of differences) last.set(one.name, one);
-      changes += differences.length;
-      bytes += value!.length;
-    }
-    const logged = elements.withDifferences(last.values());
-    this.logged = logged.copy();
-    this.journal = { changes, bytes, unsavedBytes: unsavedBytesIn(logged.tree.root, this.format) };
-    return logged;
+    return this.replay(pages, 0, values, Number.POSITIVE_INFINITY) === undefined ? undefined : this.opened();
   }
 
-  /** Writes what has changed: to the journal, or as a checkpoint if the nodes without a page would take more than `mostUnsaved` bytes. */
+  /** A step of a load. It takes the values of `rowsOf` from `from` on, up to about `most` changes, and returns how many; undefined: one is damaged. */
+  replay(
+    pages: Pages,
+    from: number,
+    values: readonly (Buffer | undefined)[],
+    most = JOURNAL.replayedAtOnce,
+  ): number | undefined {
+    const roots = pages.scoreRoot === 0 ? 1 : 2;
+    if (from === 0 && !this.openRoots(pages, values)) return undefined;
+    const last = new Map<string, Difference>();
+    let { changes, bytes } = this.journal;
+    let at = from === 0 ? roots : 0;
+    for (const limit = changes + most; at < values.length && changes < limit; at++) {
+      const row = this.file.reader(pages.journal + from + at - roots, values[at]);
+      if (row === undefined) return undefined;
+      const differences = readJournal(row, this.areByName);
+      for (const one of differences) last.set(one.name, one);
+      changes += differences.length;
+      bytes += values[at]!.length;
+    }
+    this.logged = this.logged!.withDifferences(last.values());
+    this.journal = { changes, bytes, unsavedBytes: 0 };
+    if (roots === 2 && from > 0) this.rank(this.logged, changes);
+    return at;
+  }
+
+  /** The elements, once all rows are replayed. */
+  opened(): LargeElements {
+    const elements = this.logged!;
+    this.logged = elements.copy();
+    this.journal = { ...this.journal, unsavedBytes: unsavedBytesIn(elements.tree.root, this.format) };
+    // Commands may change the object that they get.
+    return elements === this.saved ? elements.copy() : elements;
+  }
+
+  /** Writes what has changed to the journal. A checkpoint begins if the nodes without a page would take more than `mostUnsaved` bytes. */
   write(sink: RowSink, elements: LargeElements, isScored: boolean, mostUnsaved: number): BodyWrite {
     elements.home = this;
     this.idleTicks = 0;
     const { logged, journal } = this;
     if (logged === undefined || this.isInDoubt) return this.checkpoint(sink, elements, isScored);
-    let { unsavedBytes } = journal;
+    let made = 0;
+    let gone = 0;
     // A version that does not descend from the logged one may name pages that are freed.
     let hasOtherPages = false;
     const differences = logged.differencesTo(elements, (node, isOfLater) => {
       if (node.home !== undefined) hasOtherPages ||= isOfLater;
-      else unsavedBytes += (isOfLater ? 1 : -1) * memoryOfUnsaved(node, this.format);
+      else if (isOfLater) made += memoryOfUnsaved(node, this.format);
+      else gone += memoryOfUnsaved(node, this.format);
     });
-    const next = { changes: journal.changes + differences.length, bytes: journal.bytes, unsavedBytes };
     if (hasOtherPages || (isScored && this.savedScores === undefined))
       return this.checkpoint(sink, elements, isScored);
+    const unsavedBytes = journal.unsavedBytes + made - gone;
+    const next = { changes: journal.changes + differences.length, bytes: journal.bytes, unsavedBytes };
+    const slice = Math.max(JOURNAL.sliceBytes, (SLICE_FACTOR * made) / MEMORY_PER_BYTE);
     try {
-      if (this.isDue(next, elements) || this.memoryOf(next) > mostUnsaved)
-        return this.checkpoint(sink, elements, isScored);
+      const isDue = this.isCheckpointing || this.isDue(next, elements) || this.memoryOf(next) > mostUnsaved;
+      const ended = isDue ? this.goOn(sink, elements, isScored, next, slice) : undefined;
+      if (ended !== undefined) return ended;
       if (isScored && next.changes - this.rankedAt >= UNRANKED_CHANGES) this.rank(elements, next.changes);
     } catch (error) {
       // The journal needs no other page, and the damage has been reported.
       if (!(error instanceof UnreadablePage)) throw error;
+      this.underWay = undefined;
     }
     return this.append(sink, elements, differences, next);
   }
 
+  /** In one commit. The pages of a checkpoint that is under way are freed with it. */
   checkpoint(sink: RowSink, elements: LargeElements, isScored: boolean): BodyWrite {
-    const scores = isScored ? elements.scoresFrom(this.ranked) : undefined;
-    const { journal, next } = this.pages;
-    const names = this.byName.write(sink, this.saved?.tree.root, elements.tree.root, next);
-    const ranks = this.byScore.write(sink, this.savedScores?.root, scores?.root, names.next);
-    const pages = { root: names.root, scoreRoot: ranks.root, journal: ranks.next, next: ranks.next };
-    const freed = names.freed.concat(ranks.freed);
-    for (let row = journal; row < next; row++) freed.push(row);
-    // The root's sums are in no page, and its stub needs them.
-    const written = elements.copy();
-    void written.sum;
-    const logged = (): void => {
-      names.logged();
-      ranks.logged();
-      this.checkpointed(pages, written, scores);
-      const { cache } = this.file.disk;
-      cache.counters.checkpoints++;
-      cache.trim();
-    };
-    return { pages, bytes: names.bytes + ranks.bytes, freed, logged };
+    const checkpoint = this.plan(elements, isScored, this.underWay?.ranks.next ?? this.pages.next);
+    return this.end(sink, checkpoint, putSlice(sink, checkpoint, Number.POSITIVE_INFINITY));
   }
 
   /** Whether the last checkpoint has this page. */
@@ -193,6 +237,77 @@ export class PagedBody implements Home {
     if (this.savedScores !== undefined) this.byScore.unload(this.savedScores.root);
   }
 
+  private openRoots(pages: Pages, values: readonly (Buffer | undefined)[]): boolean {
+    const isScored = pages.scoreRoot !== 0;
+    const root = this.byName.root(pages.root, values[0]);
+    const scoreRoot = isScored ? this.byScore.root(pages.scoreRoot, values[1]) : undefined;
+    if (root === undefined || (isScored && scoreRoot === undefined)) return false;
+    const elements = new LargeElements(new SortedTree(root, BY_PLACE), this.areByName);
+    elements.home = this;
+    this.checkpointed(pages, elements, scoreRoot && new SortedTree(scoreRoot, BY_SCORE));
+    return true;
+  }
+
+  /** Begins a checkpoint, or writes a slice of it. undefined: it is still under way. */
+  private goOn(
+    sink: RowSink,
+    elements: LargeElements,
+    isScored: boolean,
+    journal: Journal,
+    slice: number,
+  ): BodyWrite | undefined {
+    const { next } = this.pages;
+    const memory = this.memoryOf(journal);
+    const isShort = !this.isCheckpointing && (memory <= slice * MEMORY_PER_BYTE || next <= FEW_ROWS);
+    if (isShort || this.isClosing) return this.checkpoint(sink, elements, isScored);
+    // A row of the journal for each slice, were the pages as long as their nodes.
+    this.underWay ??= this.plan(elements, isScored, next + 1 + Math.ceil(memory / JOURNAL.sliceBytes));
+    const { underWay } = this;
+    const most = next < underWay.start ? slice : Number.POSITIVE_INFINITY;
+    const bytes = putSlice(sink, underWay, most);
+    return bytes < most ? this.end(sink, underWay, bytes, elements) : undefined;
+  }
+
+  private plan(elements: LargeElements, isScored: boolean, start: number): Checkpoint {
+    const scores = isScored ? elements.scoresFrom(this.ranked) : undefined;
+    const names = this.byName.plan(this.saved?.tree.root, elements.tree.root, start);
+    const ranks = this.byScore.plan(this.savedScores?.root, scores?.root, names.next);
+    // The root's sums are in no page, and its stub needs them.
+    void elements.sum;
+    return { elements: elements.copy(), scores, names, ranks, start };
+  }
+
+  /** Names the checkpoint, whose pages are handed over. What has changed up to `later` begins its journal. */
+  private end(sink: RowSink, checkpoint: Checkpoint, bytes: number, later?: LargeElements): BodyWrite {
+    const { elements, scores, names, ranks, start } = checkpoint;
+    const written = later?.copy();
+    const changes = written === undefined ? [] : elements.differencesTo(written);
+    const rowBytes = this.putJournal(sink, ranks.next, changes);
+    const next = ranks.next + Math.min(1, changes.length);
+    const pages = { root: names.root, scoreRoot: ranks.root, journal: ranks.next, next };
+    const freed = names.freed.concat(ranks.freed);
+    for (let row = this.pages.journal; row < start; row++) freed.push(row);
+    const logged = (): void => {
+      names.logged();
+      ranks.logged();
+      this.checkpointed(pages, elements, scores);
+      if (written !== undefined) {
+        this.logged = written;
+        const unsavedBytes = unsavedBytesIn(written.tree.root, this.format);
+        this.journal = { changes: changes.length, bytes: rowBytes, unsavedBytes };
+      }
+      const { cache } = this.file.disk;
+      cache.counters.checkpoints++;
+      cache.trim();
+    };
+    return { pages, bytes: bytes + rowBytes, freed, logged };
+  }
+
+  /** Returns its bytes. No differences take no row. */
+  private putJournal(sink: RowSink, row: number, differences: readonly Difference[]): number {
+    return differences.length === 0 ? 0 : this.file.put(sink, row, (out) => writeJournal(differences, out));
+  }
+
   private append(
     sink: RowSink,
     elements: LargeElements,
@@ -200,9 +315,8 @@ export class PagedBody implements Home {
     journal: Journal,
   ): BodyWrite {
     const { next } = this.pages;
-    const isSame = differences.length === 0;
-    const bytes = isSame ? 0 : this.file.put(sink, next, (out) => writeJournal(differences, out));
-    const pages = isSame ? this.pages : { ...this.pages, next: next + 1 };
+    const bytes = this.putJournal(sink, next, differences);
+    const pages = bytes === 0 ? this.pages : { ...this.pages, next: next + 1 };
     const written = elements.copy();
     const logged = (): void => {
       this.pages = pages;
@@ -212,9 +326,13 @@ export class PagedBody implements Home {
     return { pages, bytes, freed: NO_ROWS, logged };
   }
 
-  private isDue({ changes, bytes }: Journal, elements: LargeElements): boolean {
+  private isDue(journal: Journal, elements: LargeElements): boolean {
+    const { changes, bytes } = journal;
+    const memory = this.memoryOf(journal);
     const most = Math.min(JOURNAL.mostChanges, Math.max(JOURNAL.leastChanges, elements.size / 2));
-    if (changes > most || this.pages.next - this.pages.journal >= JOURNAL.mostRows) return true;
+    if (changes > Math.max(most, memory / JOURNAL.bytesPerChange)) return true;
+    const rows = this.pages.next - this.pages.journal;
+    if (rows >= Math.max(JOURNAL.mostRows, memory / JOURNAL.bytesPerRow)) return true;
     // Long values that are overwritten again and again.
     return bytes > 2 * Math.min(elements.bytes, this.journal.unsavedBytes);
   }
@@ -240,5 +358,17 @@ export class PagedBody implements Home {
     this.ranked = undefined;
     this.rankedAt = 0;
     this.isInDoubt = false;
+    this.underWay = undefined;
   }
+}
+
+/** Hands over pages up to about `most` bytes, and returns their bytes: fewer only if none is left. */
+function putSlice(sink: RowSink, { names, ranks }: Checkpoint, most: number): number {
+  let bytes = 0;
+  while (bytes < most) {
+    const page = names.put(sink) || ranks.put(sink);
+    if (page === 0) break;
+    bytes += page;
+  }
+  return bytes;
 }

@@ -14,7 +14,18 @@ export function useTinyPages(): () => void {
   const bounds: readonly (readonly [object, object])[] = [
     [LARGE, { above: 150, aboveOfFew: 150, downTo: 60 }],
     [NODES, { most: 4, leafBytes: 200 }],
-    [JOURNAL, { leastChanges: 3, mostChanges: 12, mostRows: 8 }],
+    [
+      JOURNAL,
+      {
+        leastChanges: 3,
+        mostChanges: 12,
+        mostRows: 8,
+        bytesPerChange: 1500,
+        bytesPerRow: 2500,
+        replayedAtOnce: 3,
+        sliceBytes: 300,
+      },
+    ],
     [UNSAVED, { leastBytes: 2000, mostBytes: 20_000, restingBytes: 3000 }],
     [PAGE_CACHE, { mostBytes: 4000 }],
     [SNAPSHOT_BODIES, { wholeBytes: 250, checkedBytes: 200 }],

@@ -7,7 +7,7 @@ import { LargeElements } from '../../../storage/values/collections/large-element
 import { DEFAULT } from '../../ring/levels.js';
 import { mutantsOf, replace } from './mutant.js';
 
-type TreeWrite = TreeFile<unknown, unknown>['write'];
+type Plan = TreeFile<unknown, unknown>['plan'];
 
 const mutant = mutantsOf(
   (own) => ({
@@ -24,12 +24,12 @@ const mutant = mutantsOf(
 /** Mistakes in how large collections are kept in pages. */
 export const pageMutants = [
   mutant('live page freed', 'a checkpoint frees a page that the new tree still has', ['crash'], () =>
-    replace<unknown, Parameters<TreeWrite>, ReturnType<TreeWrite>>(
+    replace<unknown, Parameters<Plan>, ReturnType<Plan>>(
       TreeFile.prototype,
-      'write',
+      'plan',
       (original) =>
-        function (sink, saved, later, next) {
-          const written = original.call(this, sink, saved, later, next);
+        function (saved, later, next) {
+          const written = original.call(this, saved, later, next);
           return later === undefined ? written : { ...written, freed: [...written.freed, written.next - 1] };
         },
     ),
@@ -56,12 +56,27 @@ export const pageMutants = [
     () =>
       replace<unknown, unknown[], BodyWrite>(
         PagedBody.prototype,
-        'checkpoint',
+        'end',
         (original) =>
           function (...args) {
             const write = original.apply(this, args);
             write.logged();
             return { ...write, logged: () => {} };
+          },
+      ),
+  ),
+  mutant(
+    'changes beside a checkpoint lost',
+    'the journal after a checkpoint in slices lacks what changed meanwhile',
+    ['crash'],
+    () =>
+      replace<unknown, unknown[], BodyWrite>(
+        PagedBody.prototype,
+        'end',
+        (original) =>
+          function (...args) {
+            const write = original.apply(this, args);
+            return { ...write, pages: { ...write.pages, next: write.pages.journal } };
           },
       ),
   ),
