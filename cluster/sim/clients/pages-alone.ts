@@ -12,7 +12,8 @@ export function pagesAlone(plan: Plan, random: SimRandom): Plan {
     clients: 1,
     mix: { get: 1 },
     collections: {
-      levels: [DEFAULT],
+      // The disks that may be lost are counted by these.
+      levels: levels ?? [DEFAULT],
       ...collections,
       clients: 2,
       thinkMs: random.pick([20, 60, 150]),
