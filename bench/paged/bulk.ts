@@ -4,7 +4,7 @@ import { join } from 'node:path';
 import { TestProcess } from '../../compat-tests/harness/process.js';
 import { DIST_MAIN, RedisServer, temporaryFolder } from '../../compat-tests/harness/servers.js';
 import { whole } from '../report.js';
-import { besideGets, elapsed, fill, inBatches, nameOf, timeOf, valueFor } from './collections.js';
+import { besideGets, elapsed, fill, inBatches, nameOf, scoreOf, timeOf, valueFor } from './collections.js';
 import { inMs, type Part } from './part.js';
 
 const WHOLE_COMMANDS = [
@@ -63,7 +63,9 @@ export const move: Part = {
     const folder = temporaryFolder();
     const redis = await RedisServer.start('--dir', folder.path);
     try {
-      await fill(redis.port, 'zset', 'board', members);
+      await inBatches(redis.port, members, (some) => [
+        ['ZADD', 'board', ...some.flatMap((i) => [scoreOf(i), nameOf(i)])],
+      ]);
       const expected = await redis.command(...rank);
       await redis.command('SAVE');
       await redis.stop();

@@ -1,6 +1,7 @@
 // One large collection of each type: filled, read cold, changed, trimmed and deleted.
 import { RespConnection } from '../../compat-tests/harness/connection.js';
 import { until } from '../../compat-tests/harness/waiting.js';
+import { pageOrder } from '../../storage/values/index.js';
 import { whole } from '../report.js';
 import {
   besideGets,
@@ -90,7 +91,8 @@ async function firstCommands({ store, cell }: Trial, way: Way, probes: readonly 
 
 async function trim({ port, size, cell }: Trial): Promise<void> {
   const tenth = Math.floor(size / 10);
-  const spread = (some: readonly number[]): string[] => some.map((i) => nameOf(i * 10));
+  const order = pageOrder(tenth, (i) => nameOf(i * 10));
+  const spread = (some: readonly number[]): string[] => some.map((i) => nameOf(order[i] * 10));
   const trims: Record<Type, (key: string) => Promise<unknown>> = {
     hash: (key) => inBatches(port, tenth, (some) => [['HDEL', key, ...spread(some)]]),
     list: (key) => timeOf(port, ['LTRIM', key, String(tenth - size), '-1']),
@@ -98,10 +100,10 @@ async function trim({ port, size, cell }: Trial): Promise<void> {
     zset: (key) => timeOf(port, ['ZREMRANGEBYRANK', key, '0', String(tenth - 1)]),
     stream: (key) => timeOf(port, ['XTRIM', key, 'MAXLEN', String(size - tenth)]),
   };
-  await cell(`change ${whole(size / 100)} fields of the hash`, () =>
+  await cell(`change ${whole(size / 200)} random fields of the hash`, () =>
     besideGets(port, () =>
-      inBatches(port, size / 100, (some) => [
-        ['HSET', keyOf('hash'), ...some.flatMap((i) => [nameOf(i * 100), valueFor(i)])],
+      inBatches(port, size / 200, (some) => [
+        ['HSET', keyOf('hash'), ...some.flatMap((i) => [nameOf(i * 200), valueFor(i)])],
       ]),
     ),
   );

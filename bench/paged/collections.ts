@@ -1,5 +1,6 @@
 import { setTimeout as pause } from 'node:timers/promises';
 import { RespConnection } from '../../compat-tests/harness/connection.js';
+import { pageOrder } from '../../storage/values/index.js';
 
 export const TYPES = ['hash', 'list', 'set', 'zset', 'stream'] as const;
 export type Type = (typeof TYPES)[number];
@@ -20,12 +21,12 @@ export function scoreOf(i: number): string {
   return String((i * 7919) % 1_000_003);
 }
 
-/** The commands that add these elements: one, or for a stream a pipeline. Strings are keys of their own. */
-const ADD: Record<Type | 'strings', (key: string, some: readonly number[]) => Command[]> = {
+/** The commands that add these elements: one, or for a stream a pipeline. Strings are keys of their own. Scores rise from `at`. */
+const ADD: Record<Type | 'strings', (key: string, some: readonly number[], at: number) => Command[]> = {
   hash: (key, some) => [['HSET', key, ...some.flatMap((i) => [nameOf(i), valueFor(i)])]],
   list: (key, some) => [['RPUSH', key, ...some.map(nameOf)]],
   set: (key, some) => [['SADD', key, ...some.map(nameOf)]],
-  zset: (key, some) => [['ZADD', key, ...some.flatMap((i) => [scoreOf(i), nameOf(i)])]],
+  zset: (key, some, at) => [['ZADD', key, ...some.flatMap((i, place) => [String(at + place), nameOf(i)])]],
   stream: (key, some) => some.map((i) => ['XADD', key, `${i + 1}-0`, 'name', nameOf(i)]),
   strings: (key, some) => some.map((i) => ['SET', `${key}:${nameOf(i)}`, valueFor(i)]),
 };
@@ -38,8 +39,15 @@ export const LENGTH: Record<Type, string> = {
   stream: 'XLEN',
 };
 
+let lastOrder: Uint32Array = new Uint32Array(0);
+
+/** In the order of the pages, as an import writes: in a random one, ten million elements take hours. */
 export function fill(port: number, type: keyof typeof ADD, key: string, elements: number): Promise<void> {
-  return inBatches(port, elements, (some) => ADD[type](key, some));
+  const isHashed = type === 'hash' || type === 'set' || type === 'zset';
+  if (isHashed && lastOrder.length !== elements) lastOrder = pageOrder(elements, nameOf);
+  return inBatches(port, elements, (some) =>
+    ADD[type](key, isHashed ? some.map((i) => lastOrder[i]) : some, some[0]),
+  );
 }
 
 /** Sends the commands for the numbers below `count`, a thousand numbers at a time. Rejects at an error. */

@@ -1,5 +1,5 @@
 import { parseArgs } from 'node:util';
-import { savePart, say, table } from '../report.js';
+import { say, table } from '../report.js';
 import { beside, move, start, string } from './bulk.js';
 import { cold } from './cold.js';
 import { refill, repair } from './healing.js';
@@ -7,9 +7,9 @@ import type { Part } from './part.js';
 import { cached, rates } from './rates.js';
 import { kvrocksStore, ringStore, type Store } from './stores.js';
 
-const HELP = `npm run bench -- paged [--size 10000000] [--nodes 1,3] [--only PART,...] [--seconds 10] [--build ../other] [--dry]
+const HELP = `npm run bench -- paged [--size 10000000] [--nodes 1,3] [--only PART,...] [--seconds 10] [--build ../other]
 Large collections with memory-limit 512mb, and the peak resident size of each process. KVROCKS=/path/to/kvrocks adds Kvrocks, and --build
-another built checkout. A run of all parts that does not fail writes bench/RESULTS.md (not with --dry). The parts:
+another built checkout. All parts together take hours. It only prints. The parts:
   cold    one collection of each type with SIZE elements: filled, the first commands after a start, trimmed, deleted
   rates   random commands of 50 clients over 200 collections of SIZE/100: rate (share of GET or SET), processor time of each
   cached  the same over 2 collections of SIZE/200
@@ -37,7 +37,6 @@ const { values: options } = parseArgs({
     only: { type: 'string', default: Object.keys(PARTS).join() },
     seconds: { type: 'string', default: '10' },
     build: { type: 'string' },
-    dry: { type: 'boolean', default: false },
     help: { type: 'boolean', default: false },
   },
 });
@@ -60,10 +59,7 @@ async function main(parts: readonly string[]): Promise<void> {
   }
   const names = columns.map(({ name }) => name);
   const rows = [...cells].map(([row, figures]) => [row, ...names.map((name) => figures[name] ?? '')]);
-  const figures = table(['work', ...names], rows);
-  say(`\n${figures}`);
-  const isWhole = parts.length === Object.keys(PARTS).length;
-  if (isWhole && !options.dry && process.exitCode === undefined) savePart('paged', figures);
+  say(`\n${table(['work', ...names], rows)}`);
 }
 
 function columnsOf(counts: readonly number[]): Column[] {

@@ -1,4 +1,4 @@
-import { LIST, STREAM } from '../../storage/values/index.js';
+import { LIST, pageOrder, STREAM } from '../../storage/values/index.js';
 import {
   type Dumped,
   type DumpedCollection,
@@ -75,7 +75,7 @@ export function* inPieces(
   const before = part?.before ?? 0;
   const { add, argumentsOf, count } = TYPE_COMMANDS[value.type];
   const stream = value.type === STREAM ? streamParts(value) : undefined;
-  const elements = stream?.entries ?? value.elements;
+  const elements = stream?.entries ?? inPageOrder(value);
   if (before === 0)
     yield { commands: [stream ? ['RESTORE', key, '0', dumpOf(stream.rest), 'REPLACE'] : ['DEL', key]] };
   for (const [start, piece] of piecesOf(elements, stream ? PIECE_ENTRIES : PIECE_ELEMENTS)) {
@@ -92,6 +92,15 @@ export function* inPieces(
   for (const [, piece] of piecesOf(elements.filter(([, , endsAt]) => endsAt)))
     yield { commands: fieldExpiryCommands(key, piece) };
   if (expireAt !== 0) yield { commands: [['PEXPIREAT', key, timeText(expireAt)]] };
+}
+
+/** Then each piece changes a few pages of the target. In another order each element would rewrite one. */
+function inPageOrder({ type, elements }: DumpedCollection): Elements {
+  if (type === LIST) return elements;
+  return Array.from(
+    pageOrder(elements.length, (i) => elements[i][0]),
+    (i) => elements[i],
+  );
 }
 
 /** Takes back what an earlier try of the piece has pushed. */

@@ -28,8 +28,10 @@ import type { Writer } from './writer.js';
 const POSITION_BYTES = 16;
 /** A collection of so many bytes is taken whatever the limit is. */
 const ALWAYS_BYTES = 1 << 20;
-/** A collection that takes more memory is written in parts of this size. */
+/** A collection that takes more memory is written in parts. */
 const PART_BYTES = 2 << 20;
+/** A part may be as large as all before it, up to this: the target rewrites most pages of the collection for each. */
+const MOST_PART_BYTES = Math.min(96 << 20, getHeapStatistics().heap_size_limit / 8);
 /** A stream cannot be: its groups are written first, and come last. */
 const MOST_STREAM_BYTES = getHeapStatistics().heap_size_limit / 2;
 /** Of so many keys that are left out, later commands are left out too. Commands on further ones may fail. */
@@ -145,7 +147,9 @@ export class Loader {
     if (fits) for (const element of value.elements) this.elements.push(element);
     const { written, elements } = this;
     const mayCut = fits && value.type !== STREAM && collectionBytes === Number.MAX_SAFE_INTEGER;
-    if (!isLast && !(mayCut && memory - (written?.memory ?? 0) > PART_BYTES)) return undefined;
+    const before = written?.memory ?? 0;
+    const isFull = memory - before > Math.max(PART_BYTES, Math.min(before, MOST_PART_BYTES));
+    if (!isLast && !(mayCut && isFull)) return undefined;
     const held = { type: value.type, elements };
     this.elements = [];
     if (!isLast) {

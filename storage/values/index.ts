@@ -45,6 +45,7 @@ export {
   Element,
   isSame,
   type Place,
+  pageOrder,
 } from './collections/element.js';
 export { changed, gathered, ordered } from './collections/element-draft.js';
 export {

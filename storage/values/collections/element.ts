@@ -54,6 +54,13 @@ export function hashOf(name: string, areByName: boolean): number {
   return areByName ? 0 : fnv1a(name) >>> 1;
 }
 
+/** The indexes of so many names of a hash, set or sorted set, in the order in which they lie in its pages. */
+export function pageOrder(count: number, nameAt: (index: number) => string): Uint32Array {
+  const sorted = new BigUint64Array(count);
+  for (let i = 0; i < count; i++) sorted[i] = (BigInt(hashOf(nameAt(i), false)) << 32n) | BigInt(i);
+  return Uint32Array.from(sorted.sort(), (both) => Number(BigInt.asUintN(32, both)));
+}
+
 /** A dot names one version for ever; but what readers make of concurrent versions has the dot of one of them. */
 export function isSame(a: Element, b: Element): boolean {
   return a.hlc === b.hlc && a.writer === b.writer && a.payload === b.payload;
