@@ -65,7 +65,11 @@ interface Running extends Copy {
   /** Both by `Clock.elapsed`. */
   readonly sinceMs: number;
   askedMs: number;
-  /** Questions without an answer, */
+  /** See `CopyTold`; undefined: no answer has come. */
+  loan: number | undefined;
+  /** Questions that were asked, */
+  asked: number;
+  /** those without an answer, */
   open: number;
   /** and how many of them only keep the peer waiting. */
   idle: number;
@@ -112,6 +116,8 @@ export class Copies {
       copied: undefined,
       sinceMs: this.context.clock.elapsed(),
       askedMs: 0,
+      loan: undefined,
+      asked: 0,
       open: 0,
       idle: 0,
       passes: 0,
@@ -132,10 +138,13 @@ export class Copies {
     if (told === undefined) return false;
     const copy = this.running.get(told.number);
     if (copy?.order.peer !== peer || copy.open === 0) return true;
+    const turn = copy.asked - copy.open;
+    if (told.turn < turn) return true;
+    copy.loan ??= told.loan;
     copy.open--;
     copy.bytes += left;
     copy.isBegun = true;
-    if (told.isFailed) this.end(copy, undefined);
+    if (told.isFailed || told.turn > turn || told.loan !== copy.loan) this.end(copy, undefined);
     else if (copy.idle > 0) copy.idle--;
     else if (told.change.length === 0) this.end(copy, this.recordOf(copy, undefined, told.versions ?? []));
     else {
@@ -263,11 +272,12 @@ export class Copies {
     const { order, number } = copy;
     copy.askedMs = this.context.clock.elapsed();
     copy.open++;
+    const turn = copy.asked++;
     const out = this.context.transport.writer(order.peer, true);
     if (out === undefined) return;
     const before = out.length;
     const isLast = ranges.length > 0 && copy.ranges.areAllAsked;
-    writeCopyAsk(out, { number, step, key: order.key, isLast, ranges });
+    writeCopyAsk(out, { number, turn, step, key: order.key, isLast, ranges });
     copy.bytes += out.length - before;
   }
 

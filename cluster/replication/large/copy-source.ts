@@ -33,11 +33,14 @@ const NOTHING = Buffer.alloc(0);
 const EMPTY = { isFailed: false, verdicts: [], next: undefined, change: NOTHING, versions: undefined };
 const FAILED = { ...EMPTY, isFailed: true };
 
-type Answer = Omit<CopyTold, 'number'>;
+type Answer = Omit<CopyTold, 'number' | 'turn' | 'loan'>;
 
 /** A record as it was when a peer began to copy it, or asked for what is newer. */
 interface Lent {
   readonly peer: number;
+  readonly loan: number;
+  /** The question that comes next. */
+  turn: number;
   readonly hash: number;
   /** Its entry stays pinned, so that later versions share pages with it. */
   readonly present: () => KeyRecord | null;
@@ -55,6 +58,7 @@ export class CopySource {
   private readonly lent = new Map<string, Lent>();
   /** Copies whose records are being loaded, with their peers. */
   private readonly loading = new Map<string, number>();
+  private loans = 0;
 
   constructor(
     private readonly context: Pick<NodeContext, 'store' | 'transport' | 'clock'>,
@@ -66,9 +70,11 @@ export class CopySource {
     const ask = readCopyAsk(body);
     if (ask === undefined) return false;
     const name = `${peer} ${ask.number}`;
-    if (ask.step === Step.End || ask.step === Step.Begin) this.drop(name);
-    if (ask.step === Step.Begin) this.begin(peer, name, ask);
-    else if (ask.step !== Step.End) this.answer(peer, name, ask);
+    const isRepeated = this.loading.has(name) || ask.turn < (this.lent.get(name)?.turn ?? 0);
+    if (ask.step === Step.End) this.drop(name);
+    else if (isRepeated) return true;
+    else if (ask.step === Step.Begin) this.begin(peer, name, ask);
+    else this.answer(peer, name, ask);
     return true;
   }
 
@@ -100,7 +106,9 @@ export class CopySource {
       }
       const present = (): KeyRecord | null => lastSent(entry);
       const releases = [store.bodies.hold(record)];
-      this.lent.set(name, { peer, hash, present, unpin, record, releases, changes: undefined, askedMs: 0 });
+      this.loans = (this.loans + 1) >>> 0;
+      const begun = { loan: this.loans, turn: 0, changes: undefined, askedMs: 0 };
+      this.lent.set(name, { peer, hash, present, unpin, record, releases, ...begun });
       this.answer(peer, name, ask);
     };
     this.loading.set(name, peer);
@@ -110,12 +118,13 @@ export class CopySource {
 
   private answer(peer: number, name: string, ask: CopyAsk): void {
     const lent = this.lent.get(name);
-    if (lent === undefined) return this.send(peer, ask, FAILED);
+    if (lent?.turn !== ask.turn) return this.send(peer, ask, FAILED);
+    lent.turn++;
     lent.askedMs = this.context.clock.elapsed();
     if (ask.step === Step.Newer) this.renew(lent);
     const answer = ifReadable(() => (ask.step < Step.Newer ? this.judged(lent, ask) : this.changed(lent)));
     if (answer === undefined) this.drop(name);
-    this.send(peer, ask, answer ?? FAILED);
+    this.send(peer, ask, answer ?? FAILED, lent.loan);
   }
 
   private judged(lent: Lent, { ranges, isLast }: CopyAsk): Answer {
@@ -175,9 +184,9 @@ export class CopySource {
     return { form: Form.Whole, bytes };
   }
 
-  private send(peer: number, { number }: CopyAsk, answer: Answer): void {
+  private send(peer: number, { number, turn }: CopyAsk, answer: Answer, loan = 0): void {
     const out = this.context.transport.writer(peer, true);
-    if (out !== undefined) writeCopyTold(out, { ...answer, number });
+    if (out !== undefined) writeCopyTold(out, { ...answer, number, turn, loan });
   }
 
   private drop(name: string): void {

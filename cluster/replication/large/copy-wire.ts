@@ -18,10 +18,12 @@ export const Step = {
 /** How a version of the record is told in a `CopyTold`. The numbers are on the wire: frozen. */
 export const Form = { Copied: 0, Change: 1, Whole: 2 } as const;
 
-/** number:u32 step:u8 db:u8 slot:u16 key isLast:u8 ranges:u16, then of each flags:u8 from? to? a:u32 b:u32 */
+/** number:u32 turn:u32 step:u8 db:u8 slot:u16 key isLast:u8 ranges:u16, then of each flags:u8 from? to? a:u32 b:u32 */
 export interface CopyAsk {
   /** The asker's number for the copy. */
   readonly number: number;
+  /** The questions before this one. Each builds on their answers, so none may be taken twice or be missing. */
+  readonly turn: number;
   readonly step: number;
   readonly key: DataKey;
   /** The asker has no other open range. */
@@ -35,9 +37,12 @@ export interface ToldVersion {
   readonly bytes: Buffer;
 }
 
-/** number:u32 isFailed:u8 verdicts:u16, then each:u8; hasNext:u8 next? length:u32 change isEnd:u8 versions:u16, then of each form:u8 length:u32 bytes */
+/** number:u32 turn:u32 loan:u32 isFailed:u8 verdicts:u16, then each:u8; hasNext:u8 next? length:u32 change isEnd:u8 versions:u16, then of each form:u8 length:u32 bytes */
 export interface CopyTold {
   readonly number: number;
+  readonly turn: number;
+  /** The source's number for the record that it keeps. All answers of a copy have the same. */
+  readonly loan: number;
   readonly isFailed: boolean;
   /** See `Judged`. */
   readonly verdicts: readonly number[];
@@ -54,10 +59,11 @@ const FOLLOWS = 2;
 const HAS_TO = 4;
 const IS_FINE = 8;
 
-export function writeCopyAsk(out: FrameWriter, { number, step, key, isLast, ranges }: CopyAsk): void {
+export function writeCopyAsk(out: FrameWriter, { number, turn, step, key, isLast, ranges }: CopyAsk): void {
   out.begin();
   out.u8(Message.CopyAsk);
   out.u32(number);
+  out.u32(turn);
   out.u8(step);
   out.u8(key.db);
   out.u16(key.slot);
@@ -77,7 +83,8 @@ export function writeCopyAsk(out: FrameWriter, { number, step, key, isLast, rang
 
 /** undefined: it is garbled. */
 export function readCopyAsk(body: FrameReader): CopyAsk | undefined {
-  const [number, step, db, slot, key] = [body.u32(), body.u8(), body.u8(), body.u16(), body.latin1()];
+  const [number, turn] = [body.u32(), body.u32()];
+  const [step, db, slot, key] = [body.u8(), body.u8(), body.u16(), body.latin1()];
   const isLast = body.u8() === 1;
   const ranges: Range[] = [];
   for (let left = body.u16(); left > 0 && body.ok; left--) {
@@ -87,14 +94,16 @@ export function readCopyAsk(body: FrameReader): CopyAsk | undefined {
     ranges.push({ from, to, a: body.u32(), b: body.u32(), isFine: (flags & IS_FINE) !== 0 });
   }
   if (!body.finished || slot >= SLOTS || step > Step.End) return undefined;
-  return { number, step, key: { db, slot, key, hash: fnv1a(key) }, isLast, ranges };
+  return { number, turn, step, key: { db, slot, key, hash: fnv1a(key) }, isLast, ranges };
 }
 
 export function writeCopyTold(out: FrameWriter, told: CopyTold): void {
-  const { number, isFailed, verdicts, next, change, versions } = told;
+  const { number, turn, loan, isFailed, verdicts, next, change, versions } = told;
   out.begin();
   out.u8(Message.CopyTold);
   out.u32(number);
+  out.u32(turn);
+  out.u32(loan);
   out.u8(Number(isFailed));
   out.u16(verdicts.length);
   for (const verdict of verdicts) out.u8(verdict);
@@ -114,7 +123,7 @@ export function writeCopyTold(out: FrameWriter, told: CopyTold): void {
 
 /** undefined: it is garbled. Its `change` is valid only as long as the message. */
 export function readCopyTold(body: FrameReader): CopyTold | undefined {
-  const number = body.u32();
+  const [number, turn, loan] = [body.u32(), body.u32(), body.u32()];
   const isFailed = body.u8() === 1;
   const verdicts = [...body.bytes(body.u16())];
   const next = body.u8() === 1 ? body.latin1() : undefined;
@@ -124,5 +133,5 @@ export function readCopyTold(body: FrameReader): CopyTold | undefined {
   for (let left = body.u16(); left > 0 && body.ok; left--)
     versions.push({ form: body.u8(), bytes: Buffer.from(body.bytes(body.u32())) });
   if (!body.finished) return undefined;
-  return { number, isFailed, verdicts, next, change, versions: isEnd ? versions : undefined };
+  return { number, turn, loan, isFailed, verdicts, next, change, versions: isEnd ? versions : undefined };
 }

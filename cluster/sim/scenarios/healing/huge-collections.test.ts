@@ -146,6 +146,20 @@ describe.each([
     scene.expectWhole();
   });
 
+  // Seeds 5256, 5302 and 5366 of --pages: a repeated answer was taken for the next one.
+  it('reaches an emptied replica whole though messages come twice', () => {
+    const scene = new Scene(settings);
+    const { world, replicas } = scene;
+    const [first, , third] = replicas;
+    third.crash();
+    third.loseDisk();
+    world.runFor(NOTICED_MS);
+    world.network.roughness = { lose: 0, twice: 0.3, late: 0 };
+    third.start();
+    scene.writeUntil(first, () => scene.has(third));
+    scene.expectWhole([third]);
+  });
+
   it('is mended on a replica whose pages are damaged', () => {
     const scene = new Scene(settings);
     const [first, , third] = scene.replicas;
