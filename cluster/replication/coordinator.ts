@@ -206,6 +206,9 @@ export class Coordinator extends Versioning {
     if (hasDiskTrouble && request.overwrites) hideDamaged(operation);
     if (operation.wrote) {
       this.counters.writes++;
+      // A single node waits only for its disk. The time that a long command has run says nothing of that.
+      if (operation.deadline !== 0 && this.topology().n === 1 && request.incoming === undefined)
+        operation.deadline = 0;
       operation.group!.add(operation);
     } else if (operation.isWrite && !this.topology().sloppy) return this.confirmSeen(operation);
     else this.finishRead(operation);

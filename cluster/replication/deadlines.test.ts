@@ -158,3 +158,22 @@ describe('peers that are up but have too much to take', () => {
     expect([...bench.hints.kept]).toEqual(['1 k']);
   });
 });
+
+it('on a single node a write that had to load its key, and then ran for long, is acknowledged', () => {
+  bench = new CoreBench(1);
+  bench.onDisk('k', bench.record('a', 1));
+  const operation = new TestOperation(bench, 'b');
+  operation.keys.add(0, bench.slot, 'k');
+  const run = operation.run.bind(operation);
+  operation.run = (...args) => {
+    run(...args);
+    bench.now += 2 * TIMEOUT_MS;
+  };
+  bench.coordinator.begin(operation);
+  bench.disk.endTurn();
+  bench.disk.answer();
+  expect([operation.found, operation.ends]).toEqual([['a'], []]);
+  wait(0);
+  bench.disk.settle();
+  expect(operation.ends).toEqual([null]);
+});

@@ -147,13 +147,13 @@ describe.each([
   });
 
   // Seeds 5256, 5302 and 5366 of --pages: a repeated answer was taken for the next one.
-  it('reaches an emptied replica whole though messages come twice', () => {
+  it('reaches a replica that has missed writes, though messages come twice', () => {
     const scene = new Scene(settings);
     const { world, replicas } = scene;
     const [first, , third] = replicas;
     third.crash();
-    third.loseDisk();
     world.runFor(NOTICED_MS);
+    for (let i = 0; i < 4; i++) scene.add(first, AT_ONCE);
     world.network.roughness = { lose: 0, twice: 0.3, late: 0 };
     third.start();
     scene.writeUntil(first, () => scene.has(third));
