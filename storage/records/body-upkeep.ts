@@ -1,7 +1,7 @@
 import { type KeyRecord, UnreadablePage } from '../values/index.js';
 import { type BodyHost, type BodyOwner, bodiesOf } from './bodies.js';
 import type { DataKey } from './key-layout.js';
-import type { LoadWaiter, RecordCache, RecordEntry } from './record-cache.js';
+import { type LoadWaiter, RESTING_BYTES, type RecordCache, type RecordEntry } from './record-cache.js';
 
 /** Tests make them smaller. */
 export const UNSAVED = {
@@ -10,7 +10,7 @@ export const UNSAVED = {
   /** The first and the last commit of a checkpoint look at all its nodes, so this bounds a pause. */
   mostBytes: 256 << 20,
   /** A body that rests gets a checkpoint if a load would have to make so much anew. */
-  restingBytes: 1 << 20,
+  restingBytes: RESTING_BYTES,
 };
 const RESTING_TICKS = 20;
 /** Such nodes of all bodies together may take this share of the cache. They count as records, which may have no more than half. */
