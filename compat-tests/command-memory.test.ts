@@ -58,6 +58,15 @@ describe('collections that no command can copy', { tags: ['redis'] }, () => {
     await expectAlike(['HGETALL hash', 'SMEMBERS set'], sorted);
   });
 
+  it('have the pages of pipelined reads loaded together, in the order of the pipeline', async () => {
+    await expectAlike(['HGETALL hash', 'SMEMBERS set', 'LRANGE list 0 -1'], sorted);
+    const before = await Promise.all(['page_reads', 'pages_read'].map((name) => ours.figure(name, 'memory')));
+    const reads = Array.from({ length: 100 }, (_, i) => `ZSCORE zset #${i * 100}`);
+    await expectAlike([...reads, 'ZADD zset 0.5 #0', 'ZSCORE zset #0', 'ZADD zset 0 #0']);
+    const after = await Promise.all(['page_reads', 'pages_read'].map((name) => ours.figure(name, 'memory')));
+    expect(after[0] - before[0]).toBeLessThan((after[1] - before[1]) / 3);
+  });
+
   it('are read as they were, whatever the pipeline does next', () =>
     expectAlike(['LRANGE list 0 -1', 'LSET list 11999 changed', 'LINDEX list -1']));
 

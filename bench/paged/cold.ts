@@ -95,10 +95,12 @@ async function trim({ port, size, cell }: Trial): Promise<void> {
   const spread = (some: readonly number[]): string[] => some.map((i) => nameOf(order[i] * 10));
   const trims: Record<Type, (key: string) => Promise<unknown>> = {
     hash: (key) => inBatches(port, tenth, (some) => [['HDEL', key, ...spread(some)]]),
-    list: (key) => timeOf(port, ['LTRIM', key, String(tenth - size), '-1']),
+    list: (key) => inBatches(port, tenth, ({ length }) => [['LTRIM', key, String(length), '-1']]),
     set: (key) => inBatches(port, tenth, (some) => [['SREM', key, ...spread(some)]]),
-    zset: (key) => timeOf(port, ['ZREMRANGEBYRANK', key, '0', String(tenth - 1)]),
-    stream: (key) => timeOf(port, ['XTRIM', key, 'MAXLEN', String(size - tenth)]),
+    zset: (key) =>
+      inBatches(port, tenth, ({ length }) => [['ZREMRANGEBYRANK', key, '0', String(length - 1)]]),
+    stream: (key) =>
+      inBatches(port, tenth, (some) => [['XTRIM', key, 'MAXLEN', String(size - some.at(-1)! - 1)]]),
   };
   await cell(`change ${whole(size / 200)} random fields of the hash`, () =>
     besideGets(port, () =>

@@ -24,7 +24,7 @@ import type { SerialOperations } from './serial-operations.js';
 export abstract class Versioning {
   /** Runs what is linearizable. */
   registers: SerialOperations | null = null;
-  protected readonly store: RecordStore;
+  readonly store: RecordStore;
   protected readonly topology: () => Topology;
   protected readonly clock: Clock;
 

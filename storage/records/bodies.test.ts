@@ -6,6 +6,7 @@ import { SET, SORTED_SET } from '../values/version-type.js';
 import { writerId } from '../values/writers.js';
 import { BodyBench as Bench, elementsOf, MEMBERS, payloadOf } from './bodies.test-support.js';
 import { parseDataKey } from './key-layout.js';
+import { loadPaths } from './page-file.js';
 import { GRACE } from './reclaimer.js';
 import { StagedBody } from './staged-body.js';
 
@@ -60,6 +61,38 @@ it('a collection that rests gets a checkpoint, so that a load has no journal to 
   bench.tick(30);
   expect(elementsOf(bench.stored('set'))!.size).toBe(20_500);
   expect(bench.pages).toMatchObject({ checkpoints: 2, pagesRead: 0 });
+});
+
+it('a collection with a long journal stays in a cache that others fill, until it has rested', () => {
+  const bench = new Bench();
+  bench.cacheBytes = 1 << 26;
+  const changes = Object.fromEntries(Array.from({ length: 500 }, (_, i) => [`new ${i}`, 'x']));
+  bench.write('set', bench.changed(bench.many('set', 20_000), changes));
+  bench.cacheBytes = 1000;
+  const crowd = (): void => {
+    for (let i = 0; i < 20; i++) bench.write(`other ${i}`, bench.record('x'.repeat(500)));
+  };
+  crowd();
+  expect(bench.store.peek(0, 'set')).toBeDefined();
+  bench.tick(30);
+  crowd();
+  expect(bench.store.peek(0, 'set')).toBeUndefined();
+});
+
+it('paths in several collections are read together, level by level', () => {
+  const bench = new Bench();
+  bench.cacheBytes = 1 << 26;
+  const keys = ['a', 'b', 'c'];
+  for (const key of keys) bench.many(key, 5000);
+  bench.evict();
+  const all = keys.map((key) => elementsOf(bench.recordAt(0, key))!);
+  const paths = all.flatMap((one) =>
+    [1, 2, 3].map((i) => ({ tree: one.tree, key: one.placeOf(`member ${i}`) })),
+  );
+  const before = bench.pages.reads;
+  loadPaths(bench.store.bodies, paths);
+  expect(paths.map(({ tree, key }) => tree.get(key)?.payload).join('')).toBe('123123123');
+  expect(bench.pages.reads - before).toBe(all[0].tree.root.height);
 });
 
 describe('a sorted set that is changed all over, and fits into the cache', () => {

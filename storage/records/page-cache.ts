@@ -1,5 +1,6 @@
 /** Tests lower it. */
 export const PAGE_CACHE = { mostBytes: Number.POSITIVE_INFINITY };
+const FULL_SHARE = 0.8;
 
 /** A saved node of some tree that is in memory. */
 export interface CachedPage {
@@ -19,6 +20,11 @@ export class PageCache {
   private hand = this.pages.keys();
 
   constructor(private readonly limit: () => number) {}
+
+  /** Pages are being evicted, or soon will be. */
+  get isFull(): boolean {
+    return this.bytes > FULL_SHARE * Math.min(this.limit(), PAGE_CACHE.mostBytes);
+  }
 
   add(page: CachedPage, bytes: number): void {
     this.bytes += bytes - (this.pages.get(page) ?? 0);

@@ -10,6 +10,7 @@ import {
   pageChanges,
   readAhead,
   readPage,
+  type SortedTree,
   UnreadablePage,
   type WriterTable,
   writePage,
@@ -111,8 +112,8 @@ export class TreeFile<K, E extends K> implements PageSource<K, E> {
     const [first] = stubs;
     const { disk } = this.file;
     disk.cache.trim();
-    let error = this.fill(stubs);
-    if (first.parts === undefined) error = this.fill([first]);
+    let error = TreeFile.fill(disk, stubs);
+    if (first.parts === undefined) error = TreeFile.fill(disk, [first]);
     if (first.parts !== undefined) return;
     const isDamage = error === null || isCorruption(error);
     if (isDamage) disk.missing(this.file, first, this.format);
@@ -170,26 +171,40 @@ export class TreeFile<K, E extends K> implements PageSource<K, E> {
     this.file.disk.cache.add(node, memoryOfNode(node, this.format));
   }
 
-  private fill(stubs: readonly Node<K, E>[]): Error | null {
-    const { file } = this;
-    const { counters } = file.disk.cache;
-    counters.reads++;
-    counters.pagesRead += stubs.length;
+  /** With one read, whichever files of the disk they are of. What is damaged stays a stub. */
+  static fill<K, E extends K>({ cache, engine }: PageDisk, stubs: readonly Node<K, E>[]): Error | null {
+    const homes = stubs.map(({ home }) => home as TreeFile<K, E>);
+    cache.counters.reads++;
+    cache.counters.pagesRead += stubs.length;
     let values: (Buffer | undefined)[];
     try {
-      values = file.disk.engine.getManyNow(stubs.map(({ page }) => file.rowKey(page)));
+      values = engine.getManyNow(stubs.map(({ page }, i) => homes[i].file.rowKey(page)));
     } catch (error) {
       return error as Error;
     }
-    for (const [i, stub] of stubs.entries()) {
-      const from = file.reader(stub.page, values[i]);
-      const node = from && readPage(from, this.format, this);
-      if (node?.height !== stub.height || node.size !== stub.size) continue;
-      stub.parts = node.parts;
-      stub.firsts = node.firsts;
-      stub.sizes = node.sizes;
-      this.own(stub, stub.page);
-    }
+    for (const [i, stub] of stubs.entries()) homes[i].take(stub, values[i]);
     return null;
+  }
+
+  private take(stub: Node<K, E>, value: Buffer | undefined): void {
+    const from = this.file.reader(stub.page, value);
+    const node = from && readPage(from, this.format, this);
+    if (node?.height !== stub.height || node.size !== stub.size) return;
+    stub.parts = node.parts;
+    stub.firsts = node.firsts;
+    stub.sizes = node.sizes;
+    this.own(stub, stub.page);
+  }
+}
+
+/** Reads the pages on the way to each key in its tree, with one read for each level. Who needs a page that has failed reads it again, and reports it. */
+export function loadPaths<K, E extends K>(
+  disk: PageDisk,
+  paths: readonly { readonly tree: SortedTree<K, E>; readonly key: K }[],
+): void {
+  disk.cache.trim();
+  for (let levels = Math.max(...paths.map(({ tree }) => tree.root.height)); levels >= 0; levels--) {
+    const stubs = new Set(paths.flatMap(({ tree, key }) => tree.firstStubFor(key) ?? []));
+    if (stubs.size === 0 || TreeFile.fill(disk, [...stubs]) !== null) return;
   }
 }

@@ -107,6 +107,7 @@ export const memberCommands: readonly CommandSpec[] = [
   {
     name: 'sismember',
     arity: 3,
+    readsElement: true,
     flags: ['readonly', 'fast'],
     keys: ONE_KEY,
     since: '1.0.0',

@@ -7,7 +7,7 @@ import { membersIn } from './members.js';
 import { parseRange, type RangeKind } from './ranges.js';
 import { membersOf, removeScored, scoreOf } from './sorted-set.js';
 
-type Facts = Pick<CommandSpec, 'arity' | 'since' | 'summary' | 'complexity' | 'syntax'>;
+type Facts = Pick<CommandSpec, 'arity' | 'since' | 'summary' | 'complexity' | 'syntax' | 'readsElement'>;
 
 function readRow(name: string, facts: Facts, answer: (set: Elements, call: Call) => void): CommandSpec {
   return {
@@ -118,6 +118,7 @@ export const memberCommands: readonly CommandSpec[] = [
     'zscore',
     {
       arity: 3,
+      readsElement: true,
       since: '1.2.0',
       summary: 'Reads the score of a member',
       complexity: 'O(1)',

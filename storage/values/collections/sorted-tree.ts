@@ -62,6 +62,14 @@ export class SortedTree<K, E extends K> {
     return node;
   }
 
+  /** The first node on the way to the key that would have to be read. */
+  firstStubFor(key: K): Node<K, E> | undefined {
+    let node = this.root;
+    while (node.parts !== undefined && node.height > 0)
+      node = childrenOf(node)[childFor(node.firsts, key, this.order)];
+    return node.parts === undefined ? node : undefined;
+  }
+
   at(index: number): E | undefined {
     if (index < 0 || index >= this.size) return undefined;
     let node = this.root;
