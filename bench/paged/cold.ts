@@ -111,8 +111,9 @@ async function trim({ port, size, cell }: Trial): Promise<void> {
   );
   for (const type of TYPES)
     await cell(`take a tenth out of the ${type}`, async () => {
+      const before = Number((await RespConnection.once(port, [LENGTH[type], keyOf(type)])).slice(1));
       const figure = await besideGets(port, () => trims[type](keyOf(type)));
-      await timeOf(port, [LENGTH[type], keyOf(type)], `:${size - tenth}\r\n`);
+      await timeOf(port, [LENGTH[type], keyOf(type)], `:${(type === 'stream' ? size : before) - tenth}\r\n`);
       return figure;
     });
 }
