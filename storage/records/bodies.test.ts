@@ -79,6 +79,19 @@ it('a collection with a long journal stays in a cache that others fill, until it
   expect(bench.store.peek(0, 'set')).toBeUndefined();
 });
 
+it('many collections with journals get checkpoints before they leave the cache', () => {
+  const bench = new Bench();
+  bench.cacheBytes = 1 << 26;
+  const keys = Array.from({ length: 10 }, (_, i) => `set ${i}`);
+  const changes = Object.fromEntries(Array.from({ length: 50 }, (_, i) => [`new ${i}`, 'x']));
+  for (const key of keys) bench.write(key, bench.changed(bench.many(key, 3000), changes));
+  expect(bench.pages.checkpoints).toBe(keys.length);
+  bench.cacheBytes = 100_000;
+  bench.tick(3);
+  for (const key of keys) expect(elementsOf(bench.stored(key))!.size).toBe(3050);
+  expect(bench.pages.pagesRead).toBe(0);
+});
+
 it('paths in several collections are read together, level by level', () => {
   const bench = new Bench();
   bench.cacheBytes = 1 << 26;

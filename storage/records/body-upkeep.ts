@@ -1,7 +1,7 @@
 import { type KeyRecord, UnreadablePage } from '../values/index.js';
 import { type BodyHost, type BodyOwner, bodiesOf } from './bodies.js';
 import type { DataKey } from './key-layout.js';
-import { type LoadWaiter, RESTING_BYTES, type RecordCache, type RecordEntry } from './record-cache.js';
+import type { LoadWaiter, RecordCache, RecordEntry } from './record-cache.js';
 
 /** Tests make them smaller. */
 export const UNSAVED = {
@@ -9,10 +9,13 @@ export const UNSAVED = {
   leastBytes: 64 * 1024,
   /** The first and the last commit of a checkpoint look at all its nodes, so this bounds a pause. */
   mostBytes: 256 << 20,
-  /** A body that rests gets a checkpoint if a load would have to make so much anew. */
-  restingBytes: RESTING_BYTES,
+  /** A body that rests gets a checkpoint soon if a load would have to make so much anew, and otherwise later. */
+  restingBytes: 1 << 20,
 };
 const RESTING_TICKS = 20;
+const LONG_RESTING_TICKS = 200;
+/** Checkpoints that one tick begins, by the memory of their nodes. */
+const BYTES_PER_TICK = 2 << 20;
 /** Such nodes of all bodies together may take this share of the cache. They count as records, which may have no more than half. */
 const SHARE_OF_CACHE = 0.4;
 
@@ -28,7 +31,7 @@ interface UpkeepHost {
 /** Decides when bodies get their checkpoints, and has a record with a damaged page loaded again, which reports it. */
 export class BodyUpkeep implements BodyHost {
   /** The entries whose bodies have more than `UNSAVED.leastBytes` without a page. */
-  private readonly unsaved = new Set<RecordEntry>();
+  private readonly unsaved: Set<RecordEntry>;
   /** Their next write begins a checkpoint. */
   private readonly due = new WeakSet<BodyOwner>();
   /** With the number of the damaged body. */
@@ -40,7 +43,9 @@ export class BodyUpkeep implements BodyHost {
     private readonly cacheBytes: () => number,
     /** Adds the entry's record to the next group commit. */
     private readonly commit: (entry: RecordEntry) => void,
-  ) {}
+  ) {
+    this.unsaved = cache.unsaved;
+  }
 
   ownerOf({ db, key }: DataKey): BodyOwner | undefined {
     return this.cache.get(db, key);
@@ -86,14 +91,7 @@ export class BodyUpkeep implements BodyHost {
       if (entry.body?.id !== body || entry.record === undefined) continue;
       this.reload(entry);
     }
-    for (const entry of this.unsaved) {
-      const paged = entry.body?.paged;
-      // A checkpoint under way gets commits of its own.
-      const patience = isCheckpointing(entry) ? 1 : RESTING_TICKS;
-      if (paged !== undefined && ++paged.idleTicks < patience) continue;
-      // One in a tick: each takes its time.
-      if (this.rest(entry)) return;
-    }
+    if (this.unsaved.size > 0) this.restSome();
   }
 
   /** Before a clean stop. */
@@ -104,14 +102,30 @@ export class BodyUpkeep implements BodyHost {
     }
   }
 
-  /** Returns whether it gets a checkpoint. */
-  private rest(entry: RecordEntry): boolean {
-    this.unsaved.delete(entry);
-    if (entry.record == null) return false;
-    if (unsavedBytesOf(entry) < UNSAVED.restingBytes && !isCheckpointing(entry)) return false;
+  /** Those that have rested, and the oldest while all together exceed their share. A checkpoint under way gets commits of its own. */
+  private restSome(): void {
+    let excess = -this.cacheBytes() * SHARE_OF_CACHE;
+    for (const entry of this.unsaved) excess += unsavedBytesOf(entry);
+    let room = BYTES_PER_TICK;
+    for (const entry of this.unsaved) {
+      const paged = entry.body?.paged;
+      const bytes = unsavedBytesOf(entry);
+      const patience = bytes >= UNSAVED.restingBytes ? RESTING_TICKS : LONG_RESTING_TICKS;
+      const hasRested = paged === undefined || ++paged.idleTicks >= patience;
+      if (room <= 0 || !(hasRested || excess > 0 || isCheckpointing(entry))) continue;
+      this.rest(entry);
+      excess -= bytes;
+      room -= bytes;
+    }
+  }
+
+  private rest(entry: RecordEntry): void {
+    if (entry.record == null || entry.body === null || this.store.writeError !== null) {
+      this.unsaved.delete(entry);
+      return;
+    }
     this.due.add(entry);
     this.rewrite(entry);
-    return true;
   }
 
   private reload(entry: RecordEntry): void {

@@ -177,9 +177,6 @@ const LARGE_OVERHEAD = 1500;
 /** And each number of its context: nodes that come and go make it long. */
 const CONTEXT_BYTES = 8;
 
-/** A body with so much memory in nodes without a page gets a checkpoint once it rests. */
-export const RESTING_BYTES = 1 << 20;
-
 /** Entries in use that are met before a trim gives up. */
 const MOST_IN_VAIN = 32;
 
@@ -191,6 +188,8 @@ const MOST_IN_VAIN = 32;
 export class RecordCache {
   bytes = 0;
   size = 0;
+  /** `BodyUpkeep`'s entries with a long journal. They stay until their checkpoint: each load would have to replay it. */
+  readonly unsaved = new Set<RecordEntry>();
   private readonly dbs: Map<string, RecordEntry>[] = [];
   private hand: Iterator<RecordEntry> = [].values();
   /** Whose entries the hand goes over. */
@@ -298,7 +297,7 @@ export class RecordCache {
     const limit = bound - this.pages.bytes;
     for (let left = this.size, inVain = 0; left > 0 && inVain < MOST_IN_VAIN && this.bytes > limit; left--) {
       const entry = this.next();
-      const isKept = entry.pins > 0 || (entry.body !== null && bound > 0 && awaitsCheckpoint(entry));
+      const isKept = entry.pins > 0 || (entry.body !== null && bound > 0 && this.unsaved.has(entry));
       if (isKept) inVain++;
       if (entry.hot || isKept) entry.hot = false;
       else this.remove(entry);
@@ -324,11 +323,6 @@ export class RecordCache {
       this.hand = (this.dbs[this.handDb] ?? new Map<string, RecordEntry>()).values();
     }
   }
-}
-
-/** Each load would have to replay its long journal: the commands on it would take seconds. */
-function awaitsCheckpoint({ body }: RecordEntry): boolean {
-  return bodiesOf(body).some(({ paged }) => (paged?.unsavedBytes ?? 0) >= RESTING_BYTES);
 }
 
 /** The next load makes another object for the body. */
