@@ -5,7 +5,7 @@ import { Rehearsal } from './rehearsal.js';
 import type { Argv, Target } from './target.js';
 import { TargetWriter } from './writer.js';
 
-export interface SavedOptions extends Pick<LoaderOptions, 'leftOut'> {
+export interface SavedOptions extends Pick<LoaderOptions, 'leftOut' | 'partBytes'> {
   /** Told of an AOF whose last command or transaction is unfinished. Without it, that is an error. */
   readonly cutTail?: ((error: ReadError) => void) | undefined;
   /** Called after each batch of items. */
@@ -29,7 +29,7 @@ export async function checkSaved(
   options: SavedOptions = {},
 ): Promise<Checked> {
   const rehearsal = new Rehearsal(target.limits);
-  const loader = new Loader(rehearsal, { ...options, expiry: (expireAt) => expireAt });
+  const loader = new Loader(rehearsal, { ...options, expiry: (expireAt) => expireAt, partBytes: 0 });
   await feed(data, loader, options);
   const { loaded, users } = loader;
   if (loaded.commands > 0 && loaded.hasExpiries)

@@ -42,6 +42,8 @@ export interface LoaderOptions {
   readonly expiry?: ExpiryMap | undefined;
   /** Told of what the target cannot take, in a sentence. Without it, the first such thing fails the load. */
   readonly leftOut?: ((problem: string) => void) | undefined;
+  /** The memory for a part of a collection, where it is scarce. The process takes about three times as much. */
+  readonly partBytes?: number;
 }
 
 /** What was handed to the writer so far. */
@@ -148,7 +150,8 @@ export class Loader {
     const { written, elements } = this;
     const mayCut = fits && value.type !== STREAM && collectionBytes === Number.MAX_SAFE_INTEGER;
     const before = written?.memory ?? 0;
-    const isFull = memory - before > Math.max(PART_BYTES, Math.min(before, MOST_PART_BYTES));
+    const { partBytes = MOST_PART_BYTES } = this.options;
+    const isFull = memory - before > Math.max(PART_BYTES, Math.min(before, partBytes, MOST_PART_BYTES));
     if (!isLast && !(mayCut && isFull)) return undefined;
     const held = { type: value.type, elements };
     this.elements = [];

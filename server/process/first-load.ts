@@ -6,6 +6,7 @@ import type { Node } from '../../cluster/node/index.js';
 import type { DataFolder } from '../../storage/folder/index.js';
 import { userFrom } from '../acl/index.js';
 import type { OriginFacts, ServerContext } from '../call/index.js';
+import { commandBytes } from '../config/index.js';
 import {
   type Checked,
   checkSaved,
@@ -21,6 +22,8 @@ import { openSaved, type SavedData } from '../rdb/index.js';
 import { EXIT_FAILED, EXIT_SETTINGS } from './exit-codes.js';
 import { dumpStamp, fileToLoad, loadFolder } from './files-to-load.js';
 
+/** Of `max-command-memory`, for the elements that the load holds. */
+const PART_SHARE = 1 / 8;
 const LOOK_EVERY_MS = 50;
 const PROGRESS_EVERY_MS = 5000;
 /** So many things that cannot be taken are named, unless they are left out. */
@@ -138,6 +141,7 @@ export class FirstLoad {
       {
         ...(server.settings.values.loadPartial && { leftOut: () => {} }),
         cutTail: () => {},
+        partBytes: commandBytes(server.settings.values) * PART_SHARE,
         progress: this.progressOf('loading', data),
       },
     );
