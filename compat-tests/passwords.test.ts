@@ -84,7 +84,8 @@ it('are asked for before much is answered: a stranger who does not read is cut o
   stranger.pause();
   // The error repeats the word. Megabytes of it fit into the kernel's buffers.
   const command = encode(['HELLO', '2', 'x'.repeat(16_000)]);
-  const ask = setInterval(() => stranger.write(command.repeat(50)), 1);
+  // What waits in this process counts as written too, however slow the node is.
+  const ask = setInterval(() => stranger.writableLength === 0 && stranger.write(command.repeat(50)), 1);
   await gone;
   clearInterval(ask);
   expect(stranger.bytesWritten).toBeLessThan(64 * 1024 * 1024);

@@ -2,6 +2,8 @@ import { connect, createServer, type Server, type Socket } from 'node:net';
 
 /** A TCP load balancer of a test's own: each new connection goes to the first node that takes it, as behind HAProxy or a Kubernetes Service. */
 export class Balancer<Node = number> {
+  /** A connection to a node has ended. */
+  onCut: () => void = () => {};
   private readonly server: Server;
   private readonly clients = new Set<Socket>();
 
@@ -42,7 +44,11 @@ export class Balancer<Node = number> {
       client.pipe(node).pipe(client);
     });
     node.on('error', () => (isOpen ? client.destroy() : this.lead(client, choices.slice(1))));
-    node.on('close', () => isOpen && client.destroy());
+    node.on('close', () => {
+      if (!isOpen) return;
+      client.destroy();
+      this.onCut();
+    });
     client.on('close', () => node.destroy());
   }
 }

@@ -24,7 +24,7 @@ const CUT = /connection is closed|ECONNRESET|EPIPE/i;
 
 /**
  * A queue and a worker of BullMQ behind a load balancer. Some jobs are delayed, and some fail at their first attempt. Every job that was accepted
- * must end as completed, with its result, and is worked on a second time only if the library met an error while the job was open.
+ * must end as completed, with its result, and is worked on a second time only if the library met an error or an outage while the job was open.
  */
 export class Jobs implements Activity {
   readonly name = 'BullMQ';
@@ -44,6 +44,7 @@ export class Jobs implements Activity {
     tagged: Tagged,
     private readonly nodes: Nodes,
     private readonly referee: Referee,
+    isOutage: () => boolean,
   ) {
     this.prefix = tagged(prefix);
     let turn = 0;
@@ -53,6 +54,10 @@ export class Jobs implements Activity {
       return [...serving.slice(first), ...serving.slice(0, first)];
     };
     this.balancer = new Balancer(inTurn, (address) => nodes.dial(address));
+    // A killed node's connection may end without an error. The library then sends its commands again, and says nothing of the lost replies.
+    this.balancer.onCut = () => {
+      if (isOutage()) this.mayHaveLostReplies();
+    };
   }
 
   async begin(): Promise<void> {
@@ -145,8 +150,12 @@ export class Jobs implements Activity {
     return number ** 2;
   }
 
-  private failed({ message }: Error): void {
+  private mayHaveLostReplies(): void {
     for (const id of this.unconfirmed) this.mayRepeat.add(id);
+  }
+
+  private failed({ message }: Error): void {
+    this.mayHaveLostReplies();
     if (CUT.test(message)) this.referee.lost(`BullMQ: ${message}`);
     else this.referee.failed(`BullMQ: ${message}`);
   }

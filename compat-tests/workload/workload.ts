@@ -165,7 +165,7 @@ export class Workload implements Referee {
       ...[counters, debits, lock, pipelines, expiry].map((make) => make(name, tagged)),
       ...Array.from({ length: KINDS_OF_WAITS }, (_, kind) => blocking(name, tagged, kind)),
       new Messages(name, open),
-      new Jobs(name, tagged, nodes, this),
+      new Jobs(name, tagged, nodes, this, () => this.weather === 'outage'),
       ...(withBenchmark ? [benchmark(nodes.target, this)] : []),
     ];
     await this.waitFor(
