@@ -153,7 +153,7 @@ export class Assembly {
     this.tombstoneCollector = this.forgetting.collector;
     this.add(this.damaged);
     this.add({
-      tick: () => this.records.tick(clock.elapsed(), this.sweeper.calm),
+      tick: () => this.records.tick(clock.elapsed(), this.sweeper.calm, this.damaged.open === 0),
     });
     this.pace = this.add(this.makePace());
     this.repair = this.add(this.makeRepair());

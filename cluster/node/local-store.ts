@@ -1,4 +1,11 @@
-import { LiveCounts, Quarantine, Recounter, SlotTrees, Summaries } from '../../storage/indexes/index.js';
+import {
+  LiveCounts,
+  Quarantine,
+  Recounter,
+  Scrub,
+  SlotTrees,
+  Summaries,
+} from '../../storage/indexes/index.js';
 import { type RecordEntry, RecordStore } from '../../storage/records/index.js';
 import { SLOTS, WriterTable, writerId } from '../../storage/values/index.js';
 import { Grace } from '../healing/index.js';
@@ -35,6 +42,7 @@ export class LocalStore {
   readonly store: RecordStore;
   readonly quarantine: Quarantine;
   readonly recounter: Recounter;
+  readonly scrub: Scrub;
   readonly grace: Grace;
   readonly folderMarks: FolderMarks;
 
@@ -71,12 +79,14 @@ export class LocalStore {
       events.unreadable(error);
     });
     this.recounter.start(saved.summaries);
+    this.scrub = new Scrub(this.store, saved.isScrubDue);
     turn.addStage('disk', () => this.store.flush());
   }
 
-  tick(elapsedMs: number, isCalm: boolean): void {
+  tick(elapsedMs: number, isCalm: boolean, isMended: boolean): void {
     this.recounter.tick(elapsedMs, isCalm);
     this.store.upkeep.tick();
+    this.scrub.tick(isMended);
     this.store.bodies.reclaimer.tick();
   }
 

@@ -1,5 +1,5 @@
 import type { Done, StorageEngine } from '../../storage/engine/index.js';
-import type { SavedSummaries } from '../../storage/indexes/index.js';
+import { type SavedSummaries, SCRUB_ROW } from '../../storage/indexes/index.js';
 import {
   checked,
   DamagedRow,
@@ -63,6 +63,8 @@ export interface SavedFacts {
   /** None if the row is damaged: the other members tell them again. */
   readonly crossSlot: readonly CrossSlotUse[];
   readonly users: SavedVoted;
+  /** See `Scrub`. */
+  readonly isScrubDue: boolean;
   /** Only after a clean stop. */
   readonly summaries: SavedSummaries | undefined;
 }
@@ -80,6 +82,7 @@ export function readFacts(
     MARKS_ROW,
     USERS_ROW,
     CAUGHT_UP_ROW,
+    SCRUB_ROW,
     CLOCK_ROW,
     FLUSH_ROW,
     MEMBERS_ROW,
@@ -94,7 +97,7 @@ export function readFacts(
   ];
   engine.getMany(rows, (error, values) => {
     if (error) return done(error, undefined);
-    const [marksRow, users, caughtUp, ...own] = values;
+    const [marksRow, users, caughtUp, scrub, ...own] = values;
     const [clock, marks, members, votes, starts, counts, trees, flushing, abandoned, keys, uses] = own;
     const folderMarks = marksRow && (parseJsonRow(marksRow) as SavedMarks | undefined);
     readRegisters(engine, (failed, registers) => {
@@ -127,6 +130,7 @@ export function readFacts(
           registers: isOld ? { ...registers, proposals: [] } : registers,
           users: readVoted(users, caughtUp),
           crossSlot: (uses && (parseJsonRow(uses) as CrossSlotUse[] | undefined)) ?? [],
+          isScrubDue: scrub !== undefined,
           summaries:
             counts === undefined || trees === undefined
               ? undefined
@@ -150,6 +154,7 @@ export function forgetFacts(engine: StorageEngine, done: Done): void {
   const batch = engine.batch();
   batch.del(COUNTS_ROW);
   batch.del(TREES_ROW);
+  batch.put(SCRUB_ROW, Buffer.alloc(0));
   batch.write(false, (error) => (error === null ? forgetMemory(engine, done) : done(error)));
 }
 

@@ -10,5 +10,6 @@ export { Quarantine } from './quarantine.js';
 export { type HashRange, listRange, type RangeList, rowsOf } from './range-list.js';
 export { Recounter } from './recount.js';
 export { walkRows } from './row-walk.js';
+export { SCRUB_ROW, Scrub } from './scrub.js';
 export { LEAVES, leafOf, leafRange, SlotTrees } from './slot-trees.js';
 export { type SavedSummaries, Summaries } from './summaries.js';

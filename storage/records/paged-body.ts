@@ -131,6 +131,11 @@ export class PagedBody implements Home {
     return this.underWay !== undefined;
   }
 
+  /** A walk over these reads every page of the last checkpoint. */
+  get savedTrees(): Iterable<unknown>[] {
+    return [this.saved?.tree ?? [], this.savedScores ?? []];
+  }
+
   /** The rows that a load needs, in the order for `replay`. `from`: so many are done. */
   static rowsOf(
     { root, scoreRoot, journal, next }: Pages,

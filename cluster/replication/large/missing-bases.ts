@@ -118,7 +118,7 @@ export class MissingBases {
     const done = (record: KeyRecord | null | undefined, bytes: number): void => {
       if (this.missing.get(name) !== missing) return;
       missing.bytes += bytes;
-      if (record === undefined) this.giveUp((one) => one === missing);
+      if (record === undefined) this.giveUp((one) => one === missing, true);
       else this.answered(name, record);
     };
     const again = (): void => {
@@ -327,20 +327,22 @@ export class MissingBases {
     for (const waiter of all) if (!isPatient(waiter)) waiter.resume(false, 0);
   }
 
-  private giveUp(isOver: (one: Missing) => boolean): void {
+  /** `isWorthAnother`: those who came later get their own fetch all the same. This one may have lost a message long before they came. */
+  private giveUp(isOver: (one: Missing) => boolean, isWorthAnother = false): void {
     for (const [name, one] of [...this.missing]) {
       if (!isOver(one) || this.missing.get(name) !== one) continue;
       this.missing.delete(name);
-      this.end(one, false);
+      this.end(one, false, isWorthAnother);
     }
   }
 
-  private end({ peer, waiting, later, entry, bytes, pieces, release }: Missing, isThere: boolean): void {
+  private end(missing: Missing, isThere: boolean, isWorthAnother = isThere): void {
+    const { peer, waiting, later, entry, bytes, pieces, release } = missing;
     release();
     pieces?.abandon();
     for (const { resume } of waiting) resume(isThere, bytes);
     for (const waiter of later) {
-      if (isThere) this.wait(peer, entry, waiter);
+      if (isWorthAnother) this.wait(peer, entry, waiter);
       else waiter.resume(false, 0);
     }
     this.store.unpin(entry);

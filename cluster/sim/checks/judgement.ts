@@ -41,6 +41,8 @@ export function judge(world: SimWorld, repairedBy: 'trees' | 'reads' = 'trees'):
   if (!settles(world, () => votersLack(world).length === 0))
     for (const text of votersLack(world)) checker.violation(text);
   if (!settles(world, () => hintsLeft(world) === 0)) checker.violation(`${hintsLeft(world)} hints are left`);
+  if (!settles(world, () => nodes.every(({ instance }) => !instance!.assembly.records.scrub.isReading)))
+    checker.violation('a scrub does not end');
   const repairs = world.settings.gcGraceMs < LONG_GRACE_MS ? REPAIRS_OF_THE_FORGETFUL : 1;
   for (let repaired = 0; repaired < repairs; repaired++) {
     if (repairedBy === 'trees') repairAll(world);

@@ -1,9 +1,12 @@
 import { afterAll, describe, expect, it } from 'vitest';
+import { SCRUB_ROW } from '../../../../storage/indexes/scrub.js';
 import { useTinyPages } from '../../../../storage/records/tiny-pages.js';
 import { visibleCollection } from '../../../../storage/values/visible.js';
+import { forgetFacts } from '../../../node/saved-facts.js';
 import { slotOf } from '../../../ring/slot.js';
 import { LENGTH_BYTES } from '../../../rpc/frame-writer.js';
 import { Message } from '../../../rpc/messages.js';
+import { brokenBodies } from '../../checks/bodies.js';
 import { ClientLink } from '../../commands/client-link.js';
 import { COMMANDS_DB } from '../../commands/sim-server.js';
 import type { SimSettings } from '../../world/sim-instance.js';
@@ -166,6 +169,57 @@ describe.each([
     const { counters } = third.instance!.assembly.damaged;
     third.disk.rotPages(0.3);
     scene.writeUntil(first, () => counters.repaired > 0 && scene.has(third));
+    scene.expectWhole([third]);
+  });
+
+  // Seed 1435 of --pages.
+  it.each([0, 0.3, 0.6, 0.99])(
+    'is mended, though nobody reads it, where a log has lost the row at %f',
+    (share) => {
+      const scene = new Scene(settings);
+      const { world, replicas } = scene;
+      const [, , third] = replicas;
+      // Until the replaced pages are deleted.
+      world.runFor(20_000);
+      const rows = third.disk.rowsOfKind('e'.charCodeAt(0));
+      const { engine } = third.instance!.assembly.store.bodies;
+      const batch = engine.batch();
+      batch.del(rows[Math.floor(share * rows.length)]);
+      const hole = (done: () => void) => batch.write(true, () => forgetFacts(engine, done));
+      let isMade = false;
+      third.serve(
+        () => hole(() => (isMade = true)),
+        () => {},
+      );
+      world.runUntil(() => isMade);
+      third.crash();
+      expect(third.disk.rowsOfKind('e'.charCodeAt(0))).toHaveLength(rows.length - 1);
+      third.start();
+      expect(world.runUntil(() => third.instance?.assembly.records.scrub.isDue === false)).toBe(true);
+      world.runFor(1000);
+      expect(brokenBodies(world.nodes)).toEqual([]);
+      expect(third.disk.rowsOfKind('m'.charCodeAt(0))).not.toContainEqual(SCRUB_ROW);
+    },
+  );
+
+  // Seed 5165 of --pages.
+  it('is repaired at the first try, though an earlier copy has lost a message', () => {
+    const scene = new Scene(settings);
+    const { world, replicas } = scene;
+    const [first, , third] = replicas;
+    third.crash();
+    world.runFor(NOTICED_MS);
+    for (let i = 0; i < 4; i++) scene.add(first, AT_ONCE);
+    third.start();
+    world.runUntil(() => scene.copiedBytes > 2000);
+    world.network.roughness = { lose: 1, twice: 0, late: 0 };
+    world.runFor(100);
+    world.healFaults();
+    world.runFor(NOTICED_MS);
+    let failures: readonly string[] | undefined;
+    third.instance!.assembly.repair.repair(null, (all) => (failures = all));
+    world.runUntil(() => failures !== undefined, 120_000);
+    expect(failures).toEqual([]);
     scene.expectWhole([third]);
   });
 });
