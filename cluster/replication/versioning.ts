@@ -78,9 +78,9 @@ export abstract class Versioning {
     operation: Operation,
     index: number,
     contentOf: (record: KeyRecord | null, dot: NewDot) => Content,
+    dot = this.nextDot(operation, index),
   ): void {
     const record = operation.record(index);
-    const dot = this.nextDot(operation, index);
     this.replace(operation, index, succeeded(record, dot, contentOf(record, dot), this.writers));
   }
 

@@ -7,6 +7,7 @@ import {
   collectionVersion,
   contextDominates,
   type Dot,
+  type ElementMap,
   encodeCollection,
   gathered,
   joinContexts,
@@ -155,25 +156,55 @@ export function removed(
   return tombstone(contextOf(record, shown, dot, writers), writers);
 }
 
-/** A new collection of these elements in the place of all that `record` holds; those of a list get new positions. */
+export type NewElement = readonly [name: string, payload: string, expireAt?: number];
+
+/** A new collection of these elements in the place of all that `record` holds. */
 export function begun(
   record: KeyRecord | null,
   dot: NewDot,
   type: CollectionType,
-  elements: Iterable<readonly [name: string, payload: string, expireAt?: number]>,
+  elements: Iterable<NewElement>,
+  expireAt: number,
+  writers: WriterTable,
+): Content {
+  return begunWith(
+    record,
+    dot,
+    type,
+    gathered(versionsOf<never>(dot, type, elements, writers), type),
+    expireAt,
+    writers,
+  );
+}
+
+/** The elements of a new collection with their dots; those of a list get new positions. A gap stays a gap. */
+export function* versionsOf<Gap extends undefined>(
+  dot: NewDot,
+  type: CollectionType,
+  elements: Iterable<NewElement | Gap>,
+  writers: WriterTable,
+): Generator<readonly [string, Version] | Gap, void> {
+  const { writer, hlc } = dot;
+  const positions = new ListPositions(dot, writers);
+  for (const element of elements) {
+    if (element === undefined) yield element;
+    else {
+      const version = { writer, hlc, type: STRING, expireAt: element[2] ?? 0, payload: element[1] } as const;
+      yield [type === LIST ? positions.next('last') : element[0], version];
+    }
+  }
+}
+
+/** The same as `begun` for elements that have the dot already. */
+export function begunWith(
+  record: KeyRecord | null,
+  dot: NewDot,
+  type: CollectionType,
+  own: ElementMap,
   expireAt: number,
   writers: WriterTable,
 ): Content {
   const { writer, hlc } = dot;
-  const positions = new ListPositions(dot, writers);
-  function* versions(): Generator<readonly [string, Version]> {
-    for (const [name, payload, endsAt = 0] of elements)
-      yield [
-        type === LIST ? positions.next('last') : name,
-        { writer, hlc, type: STRING, expireAt: endsAt, payload },
-      ];
-  }
-  const own = gathered(versions(), type);
   const before = visibleCollection(record, 0, writers)?.collection ?? EMPTY;
   const context = contextOf(record, before, dot, writers);
   const stamps = newStamps(record, 0, dot, { type, expireAt, payload: '' }, 'all', writers);

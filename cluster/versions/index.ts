@@ -2,7 +2,16 @@
 // made and merged.
 
 export { admitContext } from './admit-context.js';
-export { begun, type Edit, edited, neededEdits, removed } from './collection-edit.js';
+export {
+  begun,
+  begunWith,
+  type Edit,
+  edited,
+  type NewElement,
+  neededEdits,
+  removed,
+  versionsOf,
+} from './collection-edit.js';
 export { keptUntil, outliving, renewed } from './expiry-edit.js';
 export { FlushMarks } from './flush-marks.js';
 export { HybridClock, hlcFromMs, hlcToMs } from './hlc.js';

@@ -58,6 +58,7 @@ export class TestBench {
       look: read,
       typeOf: (key) => read(key)?.type ?? TOMBSTONE,
       elements: noCollections,
+      staged: noCollections,
       edit: noCollections,
       replace: noCollections,
       write,

@@ -10,6 +10,7 @@ import { encodeCommand, encodeReply, type RemoteSettings } from './call-codec.js
 import { readsApart } from './joint.js';
 import { KeyAccess } from './key-access.js';
 import type { Routable } from './routable.js';
+import { NOT_BEGUN, STAGE_FIRST } from './staging.js';
 import { withPagesExplained } from './working-set.js';
 
 /** Who is told how a call goes on: a session, a fan-out, a transaction or another node's request. */
@@ -83,6 +84,9 @@ export class CommandCall extends KeyAccess implements Routable, ServerCall {
   mayReplyInSteps = false;
   /** The steps that write what follows `reply`, from the record of its one key. Its session runs them. */
   restOfReply: { readonly steps: Iterator<void>; readonly record: KeyRecord | null } | null = null;
+  /** Takes it over if its run has ended with `STAGE_FIRST`. */
+  storeLong: ((call: CommandCall) => void) | undefined;
+  private mustStage = false;
   private isLate = false;
   init(argv: readonly string[], row: CommandRow, client: ClientState, owner: CallOwner, now: number): void {
     this.argv = argv;
@@ -105,6 +109,7 @@ export class CommandCall extends KeyAccess implements Routable, ServerCall {
     this.mayReplyInSteps = false;
     this.restOfReply = null;
     this.isLate = false;
+    this.staging = NOT_BEGUN;
     this.whole = this;
     this.placesThere = null;
     this.notices = null;
@@ -230,7 +235,7 @@ export class CommandCall extends KeyAccess implements Routable, ServerCall {
     if (this.client.tracking === null) this.runHandler();
     else this.runTracked();
     // What goes through a register takes effect when the register says so.
-    if (!this.serial) this.markRun();
+    if (!this.serial && !this.mustStage) this.markRun();
   }
 
   /** A piece of a long command has none: it would wait for writes that wait for the command's end. */
@@ -279,6 +284,10 @@ export class CommandCall extends KeyAccess implements Routable, ServerCall {
   }
 
   finish(failure: string | null): void {
+    if (this.mustStage) {
+      this.mustStage = false;
+      if (failure === null && this.hold === undefined) return this.storeLong!(this);
+    }
     if (failure !== null) {
       this.reply.take();
       this.restOfReply = null;
@@ -318,6 +327,8 @@ export class CommandCall extends KeyAccess implements Routable, ServerCall {
       if (this.placesThere === null && this.operation?.wrote) throw thrown;
       this.reply.take();
       this.restOfReply = null;
+      this.mustStage = thrown === STAGE_FIRST;
+      if (this.mustStage) return;
       const error = withPagesExplained(thrown);
       const told = error instanceof CommandError ? error : this.failed(error as Error);
       if (told instanceof Refusal && this.operation?.isDraft) throw told;
@@ -340,6 +351,13 @@ export class CommandCall extends KeyAccess implements Routable, ServerCall {
       if (record !== null && !(record instanceof SingleRecord) && record.siblings.some(isLarge)) return true;
     }
     return false;
+  }
+
+  protected get mayGiveWay(): boolean {
+    const isAlone = this.server.topology()?.alone === true && !this.serial && this.incoming === undefined;
+    // A piece of a long transaction cannot wait for the end of that.
+    const isFree = this.staging !== NOT_BEGUN || (this.hold === undefined && this.storeLong !== undefined);
+    return isAlone && isFree && !this.isInner && this.operation?.isDraft === true;
   }
 
   private noteUses(): void {

@@ -17,6 +17,7 @@ import { isJoint } from './joint.js';
 import { haveDatabases } from './key-access.js';
 import { Fanout } from './pieces/fanout.js';
 import { isLong, LongCommand } from './pieces/long-command.js';
+import { LongStore } from './pieces/long-store.js';
 import { becomesStep, Forwarded, route } from './router.js';
 import { startScript } from './scripts/script-request.js';
 
@@ -64,8 +65,12 @@ export class Executor implements ExecHost {
   }
 
   newCall(): CommandCall {
-    return new CommandCall(this.server, this.coordinator);
+    const call = new CommandCall(this.server, this.coordinator);
+    call.storeLong = this.storeLong;
+    return call;
   }
+
+  private readonly storeLong = (call: CommandCall): void => new LongStore(this, call).start();
 
   partOf(
     whole: CommandCall,

@@ -3,6 +3,7 @@ import { slotOf } from '../../cluster/ring/index.js';
 import {
   type Addition,
   begun,
+  begunWith,
   type Content,
   edited,
   KEEP_EXPIRY,
@@ -12,6 +13,7 @@ import {
   removed,
   rewritten,
 } from '../../cluster/versions/index.js';
+import { PIECES } from '../../storage/records/index.js';
 import {
   type CollectionType,
   type Context,
@@ -22,6 +24,7 @@ import {
   type KeyRecord,
   LargeElements,
   NEVER_WRITTEN,
+  SORTED_SET,
   STREAM,
   STRING,
   TOMBSTONE,
@@ -34,9 +37,10 @@ import {
 import { allowed, type ServerContext } from '../call/index.js';
 import { type ConflictPolicy, isLive } from '../policies/index.js';
 import { Refusal, wrongType } from '../resp/index.js';
-import type { CommandRow, Edit, Elements, KeyRef, Value } from '../table/index.js';
+import type { CommandRow, Edit, Elements, KeyRef, NewElement, Staged, Value } from '../table/index.js';
 import { CollectionView, NO_ELEMENTS } from './collection-view.js';
 import type { DraftReads } from './draft-reads.js';
+import type { Staging } from './staging.js';
 import { memoryOfAll, WorkingSet } from './working-set.js';
 
 /** Keys that a command may `reach` at once. All are fetched before it runs: more would keep others waiting for longer than a second. */
@@ -78,6 +82,8 @@ export abstract class KeyAccess implements Whole {
   protected placesThere: number[] | null = null;
   /** What others are to be told of this run, once its outcome is certain. */
   notices: (() => void)[] | null = null;
+  /** Where a long new collection may be written before the command ends. */
+  staging: Staging | undefined;
 
   constructor(
     readonly server: ServerContext,
@@ -218,18 +224,63 @@ export abstract class KeyAccess implements Whole {
     const { type } = value;
     if (!isCollection(type)) return this.write(key, value.payload, expireAt, db);
     const { elements } = collectionOf(value, this.coordinatorOfRecords.writers);
-    if (elements instanceof LargeElements) this.whole.workingSet.expect(key, memoryOfAll(elements));
-    this.replace(key, type, textsOf(elements), expireAt, db);
+    const large = elements instanceof LargeElements ? elements : undefined;
+    const isLong =
+      large !== undefined && (large.size > PIECES.storedAtOnce || large.bytes > PIECES.storedBytes);
+    const staged = isLong
+      ? this.stage(key, db, type, textsOf(large), type === SORTED_SET ? large : undefined)
+      : undefined;
+    if (large !== undefined && staged === undefined) this.whole.workingSet.expect(key, memoryOfAll(large));
+    this.replace(key, type, staged ?? textsOf(elements), expireAt, db);
+  }
+
+  staged(
+    key: string,
+    type: CollectionType,
+    elements: Iterable<NewElement | undefined>,
+    count: number,
+  ): Staged | undefined {
+    return count > PIECES.storedAtOnce ? this.stage(key, this.db, type, elements) : undefined;
+  }
+
+  /** Whether it is by itself on a node alone, and has written nothing yet. */
+  protected abstract get mayGiveWay(): boolean;
+
+  private stage(
+    key: string,
+    db: number,
+    type: CollectionType,
+    elements: Iterable<NewElement | undefined>,
+    scored?: LargeElements,
+  ): Staged | undefined {
+    if (!this.mayGiveWay) return undefined;
+    const index = this.placeOf(key, db);
+    return this.staging?.take({
+      key: this.keys.at(index),
+      type,
+      elements,
+      scores: scored?.scores,
+      records: Array.from({ length: this.keys.count }, (_, i) => this.record(i)),
+      nextDot: () => this.coordinatorOfRecords.nextDot(this.operation!, index),
+    });
   }
 
   replace(
     key: string,
     type: CollectionType,
-    elements: Iterable<NewElement>,
+    elements: Iterable<NewElement> | Staged,
     expireAt: number,
     db = this.db,
   ): void {
     const { writers } = this.coordinatorOfRecords;
+    if ('dot' in elements)
+      return this.coordinatorOfRecords.change(
+        this.operation!,
+        this.placeOf(key, db),
+        (record, dot) =>
+          this.allowed(key, begunWith(record, dot, type, elements.elements, expireAt, writers)),
+        elements.dot,
+      );
     const all = counted(this.whole.workingSet, db, key, elements);
     this.changeAt(this.placeOf(key, db), (record, dot) =>
       this.allowed(key, begun(record, dot, type, all, expireAt, writers)),
@@ -316,8 +367,6 @@ export abstract class KeyAccess implements Whole {
 
 /** Counting each element by itself would take longer than making it. */
 const UNCOUNTED_BYTES = 16 * 1024;
-
-type NewElement = readonly [name: string, value: string, expireAt?: number];
 
 function* textsOf(elements: ElementMap): Iterable<NewElement> {
   for (const [name, one] of elements) yield [name, textOf(one)!, one.expireAt];

@@ -40,8 +40,10 @@ export {
   KEEP_EXPIRY,
   type KeyPositions,
   type KeyRef,
+  type NewElement,
   NO_KEYS,
   ONE_KEY,
+  type Staged,
   type Value,
 } from './spec.js';
 export { CommandRow, CommandTable, type RowSpec } from './table.js';

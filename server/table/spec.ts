@@ -1,9 +1,15 @@
-import { type Addition, type Edit, KEEP_EXPIRY } from '../../cluster/versions/index.js';
-import type { CollectionType, VersionType } from '../../storage/values/index.js';
+import {
+  type Addition,
+  type Edit,
+  KEEP_EXPIRY,
+  type NewDot,
+  type NewElement,
+} from '../../cluster/versions/index.js';
+import type { CollectionType, LargeElements, VersionType } from '../../storage/values/index.js';
 import type { ReplyWriter } from '../resp/index.js';
 import type { Elements } from './elements.js';
 
-export { type Addition, type Edit, KEEP_EXPIRY };
+export { type Addition, type Edit, KEEP_EXPIRY, type NewElement };
 
 /**
  * A command is data: its row says everything that is not its effect, and COMMAND, arity errors, key extraction, routing,
@@ -115,12 +121,17 @@ export interface Call {
    */
   replyInSteps(elements: Elements, count: number, steps: Iterator<void>): void;
   /** Writes a collection of these elements in the place of whatever the key holds. */
-  replace(
+  replace(key: string, type: CollectionType, elements: Iterable<NewElement> | Staged, expireAt: number): void;
+  /**
+   * These elements on the disk, for `replace`; undefined: they are few, or the command cannot give way to others here. The command may be run again
+   * for it. `count` elements are looked at to find them, and each one that is left out is a gap.
+   */
+  staged(
     key: string,
     type: CollectionType,
-    elements: Iterable<readonly [name: string, value: string, expireAt?: number]>,
-    expireAt: number,
-  ): void;
+    elements: Iterable<NewElement | undefined>,
+    count: number,
+  ): Staged | undefined;
   /** Writes what another key holds. */
   put(key: string, value: Value, expireAt: number, db?: number): void;
   /** Changes nothing but the expiry of a key that has a value. */
@@ -131,6 +142,12 @@ export interface Call {
   exists(key: string, db?: number): boolean;
   /** Deletes; false when there was nothing alive. */
   remove(key: string, db?: number): boolean;
+}
+
+/** See `Call.staged`. */
+export interface Staged {
+  readonly dot: NewDot;
+  readonly elements: LargeElements;
 }
 
 /** `run` for commands whose work is done by the time it returns. */

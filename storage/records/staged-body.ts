@@ -5,7 +5,10 @@ import {
   type Element,
   LargeElements,
   liesByName,
+  type Ranked,
   SORTED_SET,
+  scoreTreeOf,
+  withRanked,
 } from '../values/index.js';
 import { type DataKey, droppedKey } from './key-layout.js';
 import type { PagedBody } from './paged-body.js';
@@ -27,6 +30,9 @@ export const PIECES = {
   unsavedBytes: 32 << 20,
   /** With nothing to build on, a copy is staged once so much has come. */
   newBytes: 2 << 20,
+  /** A node alone stages a collection that a command makes out of more elements or bytes. */
+  storedAtOnce: 10_000,
+  storedBytes: 4 << 20,
   /** A longer collection is never sent in one message or written into one row, even where there is no other way. */
   mostWholeBytes: 32 << 20,
 };
@@ -50,22 +56,28 @@ export class StagedBody {
     this.elements.home = this.paged;
   }
 
-  /** One call at a time, with one element at least. After an error only `end` may follow. */
-  add(some: readonly Element[], done: Done): void {
+  /**
+   * One call at a time, with one element at least. After an error only `end` may follow. `ranks`: of a sorted set whose members are known by score
+   * too, the next of those, with every call. Both trees then grow at their ends, and agree once all is added.
+   */
+  add(some: readonly Element[], done: Done, ranks?: Ranked[]): void {
     this.change(
       some.map((element) => ({ name: element.name, element })),
       done,
+      ranks,
     );
   }
 
   /** The same for elements that come, change or go. */
-  change(differences: readonly Difference[], done: Done): void {
+  change(differences: readonly Difference[], done: Done, ranks?: Ranked[]): void {
     const { store, paged } = this;
     const sink = { put: (key: Buffer, value: Buffer): void => void store.putRow(key, Buffer.from(value)) };
     if (paged.saved === undefined) sink.put(droppedKey(paged.file.prefix), markValue());
     let logged: (() => void) | undefined;
     try {
       this.elements = this.elements.withDifferences(differences);
+      if (ranks !== undefined)
+        this.elements.rankBy(withRanked(paged.saved?.scores ?? scoreTreeOf([]), [], ranks), paged.saved);
       // A tree without elements has no page.
       if (this.elements.size > 0)
         logged = store.bodies.free(

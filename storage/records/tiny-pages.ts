@@ -29,7 +29,20 @@ export function useTinyPages(): () => void {
     [UNSAVED, { leastBytes: 2000, mostBytes: 20_000, restingBytes: 3000 }],
     [PAGE_CACHE, { mostBytes: 4000 }],
     [SNAPSHOT_BODIES, { wholeBytes: 250, checkedBytes: 200 }],
-    [PIECES, { bytes: 400, scattered: 3, ranges: 4, splits: 3, fine: 2, unsavedBytes: 6000, newBytes: 600 }],
+    [
+      PIECES,
+      {
+        bytes: 400,
+        scattered: 3,
+        ranges: 4,
+        splits: 3,
+        fine: 2,
+        unsavedBytes: 6000,
+        newBytes: 600,
+        storedAtOnce: 4,
+        storedBytes: 600,
+      },
+    ],
     [GRACE, { ticks: 100 }],
   ];
   const usual = bounds.map(([bound]) => ({ ...bound }));

@@ -7,12 +7,14 @@ import {
   type CommandSpec,
   type Elements,
   expectCopies,
+  type NewElement,
   NO_KEYS,
   walk,
 } from '../../table/index.js';
 import { replyEach } from '../collections/many-elements.js';
 
-type Combine = (sets: readonly Elements[]) => Iterable<string>;
+/** With a gap for each member that is looked at and left out. `mayRepeat`: whoever takes the members tells the same ones apart. */
+type Combine = (sets: readonly Elements[], mayRepeat?: boolean) => Iterable<string | undefined>;
 
 /** The memory of a member in a list or `Set`, beside its text. */
 const NAME_BYTES = 64;
@@ -24,32 +26,49 @@ const COMBINE: readonly {
   readonly operation: string;
   readonly complexity: string;
   readonly combine: Combine;
+  /** How many members it looks at. */
+  readonly walked: (sizes: readonly number[]) => number;
 }[] = [
   {
     name: 'sinter',
     operation: 'intersection',
     complexity: 'O(N*K) for K sets of which the smallest has N members',
     combine: common,
+    walked: (sizes) => sizes.reduce((least, size) => Math.min(least, size)),
   },
   {
     name: 'sunion',
     operation: 'union',
     complexity: 'O(N) for N members in all sets',
-    combine: united,
+    combine: (sets, mayRepeat) => (mayRepeat ? allMembers(sets) : united(sets)),
+    walked: (sizes) => sizes.reduce((sum, size) => sum + size),
   },
   {
     name: 'sdiff',
     operation: 'difference',
     complexity: 'O(N) for N members in all sets',
     combine: ([first, ...rest]) => membersWhere(first, (member) => !rest.some((set) => set.has(member))),
+    walked: ([first]) => first,
   },
 ];
 
-function* membersWhere(set: Elements, isWanted: (member: string) => boolean): Iterable<string> {
-  for (const [member] of walk(set)) if (isWanted(member)) yield member;
+function* membersWhere(set: Elements, isWanted: (member: string) => boolean): Iterable<string | undefined> {
+  for (const [member] of walk(set)) yield isWanted(member) ? member : undefined;
 }
 
-function common(sets: readonly Elements[]): Iterable<string> {
+function* allMembers(sets: readonly Elements[]): Iterable<string> {
+  for (const set of sets) for (const [member] of walk(set)) yield member;
+}
+
+function* withoutGaps(members: Iterable<string | undefined>): Iterable<string> {
+  for (const member of members) if (member !== undefined) yield member;
+}
+
+function* asElements(members: Iterable<string | undefined>): Iterable<NewElement | undefined> {
+  for (const member of members) yield member === undefined ? undefined : [member, ''];
+}
+
+function common(sets: readonly Elements[]): Iterable<string | undefined> {
   const [smallest, ...others] = sets.toSorted((a, b) => a.size - b.size);
   return membersWhere(smallest, (member) => others.every((set) => set.has(member)));
 }
@@ -78,7 +97,7 @@ function answer(call: Call, combine: Combine, sets: readonly Elements[]): void {
     call.reply.set(largest.size);
     return replyEach(call, largest, largest.size, walk(largest), ([member]) => write(member));
   }
-  const members = Array.from(combine(sets), (member) => {
+  const members = Array.from(withoutGaps(combine(sets)), (member) => {
     largest.meter?.take(NAME_BYTES + 2 * member.length);
     return member;
   });
@@ -129,14 +148,15 @@ const sintercard: CommandSpec = {
       limit = most;
     }
     let found = 0;
-    for (const _ of common(setsOf(call, argv.slice(2, end)))) if (++found === Number(limit)) break;
+    for (const _ of withoutGaps(common(setsOf(call, argv.slice(2, end)))))
+      if (++found === Number(limit)) break;
     reply.integer(found);
   },
 };
 
 /** SINTER, SUNION, SDIFF, what stores their result, and SINTERCARD. */
 export const combineCommands: readonly CommandSpec[] = [
-  ...COMBINE.flatMap<CommandSpec>(({ name, operation, complexity, combine }) => [
+  ...COMBINE.flatMap<CommandSpec>(({ name, operation, complexity, combine, walked }) => [
     {
       name,
       arity: -2,
@@ -161,7 +181,17 @@ export const combineCommands: readonly CommandSpec[] = [
       syntax: `${name.toUpperCase()}STORE destination key [key ...]`,
       run(call) {
         const [, to, ...keys] = call.argv;
-        store(call, to, combine(setsOf(call, keys)));
+        const sets = setsOf(call, keys);
+        const staged = call.staged(
+          to,
+          SET,
+          asElements(combine(sets, true)),
+          walked(sets.map(({ size }) => size)),
+        );
+        if (staged === undefined) return store(call, to, withoutGaps(combine(sets)));
+        if (staged.elements.size === 0) call.remove(to);
+        else call.replace(to, SET, staged, 0);
+        call.reply.integer(staged.elements.size);
       },
     },
   ]),

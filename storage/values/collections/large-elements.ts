@@ -285,7 +285,7 @@ export class LargeElements implements ElementMap {
   }
 }
 
-function elementOf(name: string, areByName: boolean, version: Version): Element {
+export function elementOf(name: string, areByName: boolean, version: Version): Element {
   const { writer, hlc, type, expireAt, payload, stamps } = version;
   return new Element(name, hashOf(name, areByName), writer, hlc, type, expireAt, payload, stamps);
 }
