@@ -43,6 +43,27 @@ it('come whole from each node', async () => {
   for (const node of ring.nodes) expect((await listAt(node.port)) === expected).toBe(true);
 });
 
+it('are not stored at once beyond max-stored-elements', async () => {
+  const [node] = ring.nodes;
+  const limit = (most: string) =>
+    Promise.all(ring.nodes.map((one) => one.command('CONFIG', 'SET', 'max-stored-elements', most)));
+  const members = (from: number) => Array.from({ length: 600 }, (_, i) => `member ${from + i}`);
+  await limit('1000');
+  await node.command('SADD', 'a', ...members(0));
+  await node.command('SADD', 'b', ...members(600));
+  const refusal =
+    /^-ERR this would write at least \d+ elements to 'to' at once, and max-stored-elements is 1000/;
+  expect(await node.command('RENAME', 'list', 'to')).toMatch(refusal);
+  expect(await node.command('SUNIONSTORE', 'to', 'a', 'b')).toMatch(refusal);
+  expect(await node.command('ZUNIONSTORE', 'to', '2', 'a', 'b')).toMatch(refusal);
+  const script = "redis.call('DEL', 'a') return redis.pcall('COPY', 'list', 'to')";
+  expect(await node.command('EVAL', script, '3', 'a', 'list', 'to')).toMatch(refusal);
+  expect(await node.command('EXISTS', 'list', 'a', 'to')).toBe(':2\r\n');
+  await limit('1200');
+  expect(await node.command('SUNIONSTORE', 'to', 'a', 'b')).toBe(':1200\r\n');
+  await node.command('DEL', 'a', 'b', 'to');
+});
+
 it('do not stop an export', async () => {
   await redis.command('FLUSHALL');
   const exporting = `${process.execPath} ${MAIN} export --port ${ring.nodes[1].port}`;

@@ -37,7 +37,16 @@ import {
 import { allowed, type ServerContext } from '../call/index.js';
 import { type ConflictPolicy, isLive } from '../policies/index.js';
 import { Refusal, wrongType } from '../resp/index.js';
-import type { CommandRow, Edit, Elements, KeyRef, NewElement, Staged, Value } from '../table/index.js';
+import type {
+  CommandRow,
+  Edit,
+  Elements,
+  Forecast,
+  KeyRef,
+  NewElement,
+  Staged,
+  Value,
+} from '../table/index.js';
 import { CollectionView, NO_ELEMENTS } from './collection-view.js';
 import type { DraftReads } from './draft-reads.js';
 import type { Staging } from './staging.js';
@@ -230,7 +239,10 @@ export abstract class KeyAccess implements Whole {
     const staged = isLong
       ? this.stage(key, db, type, textsOf(large), type === SORTED_SET ? large : undefined)
       : undefined;
-    if (large !== undefined && staged === undefined) this.whole.workingSet.expect(key, memoryOfAll(large));
+    if (large !== undefined && staged === undefined) {
+      this.whole.workingSet.expectStored(key, large.size);
+      this.whole.workingSet.expect(key, memoryOfAll(large));
+    }
     this.replace(key, type, staged ?? textsOf(elements), expireAt, db);
   }
 
@@ -238,9 +250,10 @@ export abstract class KeyAccess implements Whole {
     key: string,
     type: CollectionType,
     elements: Iterable<NewElement | undefined>,
-    count: number,
+    { walked, least }: Forecast,
   ): Staged | undefined {
-    return count > PIECES.storedAtOnce ? this.stage(key, this.db, type, elements) : undefined;
+    this.whole.workingSet.expectStored(key, least);
+    return walked > PIECES.storedAtOnce ? this.stage(key, this.db, type, elements) : undefined;
   }
 
   /** Whether it is by itself on a node alone, and has written nothing yet. */
@@ -281,6 +294,7 @@ export abstract class KeyAccess implements Whole {
           this.allowed(key, begunWith(record, dot, type, elements.elements, expireAt, writers)),
         elements.dot,
       );
+    if (Array.isArray(elements)) this.whole.workingSet.expectStored(key, elements.length);
     const all = counted(this.whole.workingSet, db, key, elements);
     this.changeAt(this.placeOf(key, db), (record, dot) =>
       this.allowed(key, begun(record, dot, type, all, expireAt, writers)),
@@ -380,7 +394,9 @@ function* counted(
 ): Iterable<NewElement> {
   let bytes = 0;
   let told = 0;
+  let count = 0;
   for (const element of elements) {
+    workingSet.expectStored(key, ++count);
     bytes += element[0].length + element[1].length + ELEMENT_OVERHEAD;
     if (bytes - told > UNCOUNTED_BYTES) {
       workingSet.wrote(db, key, bytes);

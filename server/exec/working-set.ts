@@ -4,7 +4,7 @@ import {
   TooManyExpired,
   UnreadablePage,
 } from '../../storage/values/index.js';
-import { quoted, type ServerContext } from '../call/index.js';
+import { hasPeers, quoted, type ServerContext } from '../call/index.js';
 import { commandBytes } from '../config/index.js';
 import { Refusal } from '../resp/index.js';
 import type { Edit, Meter } from '../table/index.js';
@@ -57,6 +57,15 @@ export class WorkingSet {
     throw new Refusal(
       `ERR this needs at least ${needed} bytes of memory with the elements of ${quoted(key)}, and max-command-memory is ${most}: read, write or remove them in smaller steps`,
     );
+  }
+
+  /** A new collection with at least so many elements is about to be written in one piece. */
+  expectStored(key: string, count: number): void {
+    const most = this.server.settings.values.maxStoredElements;
+    if (count > most && this.refuses && hasPeers(this.server))
+      throw new Refusal(
+        `ERR this would write at least ${count} elements to ${quoted(key)} at once, and max-stored-elements is ${most}: write them in smaller steps`,
+      );
   }
 
   /** Counts the new elements, and the pages that are copied for a change. However often a key changes, it counts with no more than it holds. */

@@ -36,6 +36,7 @@ export {
   type CommandGroup,
   type CommandSpec,
   type Edit,
+  type Forecast,
   type Handler,
   KEEP_EXPIRY,
   type KeyPositions,

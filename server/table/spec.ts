@@ -124,13 +124,13 @@ export interface Call {
   replace(key: string, type: CollectionType, elements: Iterable<NewElement> | Staged, expireAt: number): void;
   /**
    * These elements on the disk, for `replace`; undefined: they are few, or the command cannot give way to others here. The command may be run again
-   * for it. `count` elements are looked at to find them, and each one that is left out is a gap.
+   * for it. Each element that is looked at and left out is a gap.
    */
   staged(
     key: string,
     type: CollectionType,
     elements: Iterable<NewElement | undefined>,
-    count: number,
+    forecast: Forecast,
   ): Staged | undefined;
   /** Writes what another key holds. */
   put(key: string, value: Value, expireAt: number, db?: number): void;
@@ -142,6 +142,14 @@ export interface Call {
   exists(key: string, db?: number): boolean;
   /** Deletes; false when there was nothing alive. */
   remove(key: string, db?: number): boolean;
+}
+
+/** What is known of a new collection before its elements are found. */
+export interface Forecast {
+  /** Elements that are looked at. */
+  readonly walked: number;
+  /** It has at least so many. */
+  readonly least: number;
 }
 
 /** See `Call.staged`. */

@@ -7,6 +7,7 @@ import {
   type CommandSpec,
   type Elements,
   expectCopies,
+  type Forecast,
   type NewElement,
   NO_KEYS,
   walk,
@@ -26,31 +27,34 @@ const COMBINE: readonly {
   readonly operation: string;
   readonly complexity: string;
   readonly combine: Combine;
-  /** How many members it looks at. */
-  readonly walked: (sizes: readonly number[]) => number;
+  readonly forecast: (sizes: readonly number[]) => Forecast;
 }[] = [
   {
     name: 'sinter',
     operation: 'intersection',
     complexity: 'O(N*K) for K sets of which the smallest has N members',
     combine: common,
-    walked: (sizes) => sizes.reduce((least, size) => Math.min(least, size)),
+    forecast: (sizes) => ({ walked: sizes.reduce((a, b) => Math.min(a, b)), least: 0 }),
   },
   {
     name: 'sunion',
     operation: 'union',
     complexity: 'O(N) for N members in all sets',
     combine: (sets, mayRepeat) => (mayRepeat ? allMembers(sets) : united(sets)),
-    walked: (sizes) => sizes.reduce((sum, size) => sum + size),
+    forecast: (sizes) => ({ walked: sumOf(sizes), least: sizes.reduce((a, b) => Math.max(a, b)) }),
   },
   {
     name: 'sdiff',
     operation: 'difference',
     complexity: 'O(N) for N members in all sets',
     combine: ([first, ...rest]) => membersWhere(first, (member) => !rest.some((set) => set.has(member))),
-    walked: ([first]) => first,
+    forecast: ([first, ...rest]) => ({ walked: first, least: first - sumOf(rest) }),
   },
 ];
+
+function sumOf(sizes: readonly number[]): number {
+  return sizes.reduce((sum, size) => sum + size, 0);
+}
 
 function* membersWhere(set: Elements, isWanted: (member: string) => boolean): Iterable<string | undefined> {
   for (const [member] of walk(set)) yield isWanted(member) ? member : undefined;
@@ -156,7 +160,7 @@ const sintercard: CommandSpec = {
 
 /** SINTER, SUNION, SDIFF, what stores their result, and SINTERCARD. */
 export const combineCommands: readonly CommandSpec[] = [
-  ...COMBINE.flatMap<CommandSpec>(({ name, operation, complexity, combine, walked }) => [
+  ...COMBINE.flatMap<CommandSpec>(({ name, operation, complexity, combine, forecast }) => [
     {
       name,
       arity: -2,
@@ -186,7 +190,7 @@ export const combineCommands: readonly CommandSpec[] = [
           to,
           SET,
           asElements(combine(sets, true)),
-          walked(sets.map(({ size }) => size)),
+          forecast(sets.map(({ size }) => size)),
         );
         if (staged === undefined) return store(call, to, withoutGaps(combine(sets)));
         if (staged.elements.size === 0) call.remove(to);

@@ -28,6 +28,12 @@ export const MEMORY = {
     'Memory that one command, script or transaction may need for elements of collections; beyond it, it is refused. auto = two thirds of `memory-limit` above 256 MB, as far as the heap allows, and at least 128 MB.',
     mutableBytes,
   ),
+  'max-stored-elements': row(
+    integer(1000, 2 ** 32),
+    '400000',
+    'In a cluster, the most elements that one `RENAME`, `COPY`, `MOVE`, `RESTORE` or `...STORE` may write. Replicas stand still meanwhile, and after about a second their peers do without them.',
+    { mutable: true },
+  ),
   'hot-key-cache-ms': row(
     integer(0, 60_000),
     '0',

@@ -16,9 +16,10 @@ import {
   firstExpiry,
   headerBytes,
   oldestElement,
+  visitElements,
 } from './collection.js';
-import { ELEMENT_OVERHEAD } from './element.js';
-import { LargeElements } from './large-elements.js';
+import { ELEMENT_OVERHEAD, type Element } from './element.js';
+import { elementOf, LargeElements } from './large-elements.js';
 
 /** Tests make them smaller, so that what few collections come to happens to many. */
 export const LARGE = {
@@ -97,10 +98,18 @@ export function isLongCollection(version: Version): boolean {
 /** What came encoded, as it is kept in memory. */
 export function inLargeForm(version: Version, writers: WriterTable): Version {
   if (!isLongCollection(version)) return version;
-  const collection = decodeCollection(version.payload, writers);
-  const isOrdered = !liesByName(version.type) && collection.elements.size <= FEW_ELEMENTS;
-  if (isOrdered && version.payload.length <= LARGE.aboveOfFew) return version;
-  return largeVersion(version, collection, writers);
+  const { writer, hlc, type, expireAt, payload, stamps } = version;
+  const areByName = liesByName(type);
+  if (payload.length <= LARGE.aboveOfFew) {
+    const collection = decodeCollection(payload, writers);
+    return !areByName && collection.elements.size <= FEW_ELEMENTS
+      ? version
+      : largeVersion(version, collection, writers);
+  }
+  const all: Element[] = [];
+  const context = visitElements(payload, writers, (name, one) => all.push(elementOf(name, areByName, one)));
+  const collection = { context, elements: LargeElements.sorting(all, areByName) };
+  return new LargeVersion(writer, hlc, type as CollectionType, expireAt, collection, writers, stamps);
 }
 
 function largeVersion(

@@ -55,6 +55,8 @@ const SHORT_TEXT = 24;
 /** Small collections are encoded here. */
 const SCRATCH = Buffer.allocUnsafeSlow(32 * 1024);
 const SCRATCH_VIEW = new DataView(SCRATCH.buffer);
+/** A longer collection is not kept for the next command. */
+const REMEMBERED_BYTES = 1 << 20;
 const COUNTED = 1;
 const EXPIRES = 2;
 
@@ -108,6 +110,7 @@ export function encodeCollection(
     at = writeStamps(element, out, writeText(payload, out, at));
   }
   const encoded = out.latin1Slice(0, at);
+  if (at > REMEMBERED_BYTES) return encoded;
   previous = latest;
   latest = { encoded, writers, collection };
   return encoded;
@@ -149,11 +152,23 @@ function readContext(bytes: Buffer, start: number, writers: WriterTable): Contex
 }
 
 function decoded(encoded: string, writers: WriterTable): Collection {
+  const elements = new Map<string, Version>();
+  return {
+    context: visitElements(encoded, writers, (name, element) => elements.set(name, element)),
+    elements,
+  };
+}
+
+/** Returns the collection's context. */
+export function visitElements(
+  encoded: string,
+  writers: WriterTable,
+  visit: (name: string, element: Version) => void,
+): Context {
   const bytes = Buffer.from(encoded, 'latin1');
   const start = contextStart(bytes[0]);
   const context = readContext(bytes, start, writers);
   let at = start + 2 + (context.length >> 1) * CONTEXT_ENTRY_BYTES;
-  const elements = new Map<string, Version>();
   const text = (): string => {
     let length = bytes[at] & 0x7f;
     for (let bits = 7; bytes[at++] > 0x7f; bits += 7) length |= (bytes[at] & 0x7f) << bits;
@@ -175,13 +190,13 @@ function decoded(encoded: string, writers: WriterTable): Collection {
       expireAt,
       payload: text(),
     };
-    if ((kind & STAMPED) === 0) elements.set(name, element);
+    if ((kind & STAMPED) === 0) visit(name, element);
     else {
-      elements.set(name, { ...element, stamps: readStamps(bytes, at) });
+      visit(name, { ...element, stamps: readStamps(bytes, at) });
       at += STAMPS_BYTES;
     }
   }
-  return { context, elements };
+  return context;
 }
 
 /**

@@ -68,7 +68,15 @@ export class LargeElements implements ElementMap {
 
   /** Of elements with the same name the last counts. */
   static of(elements: Iterable<readonly [string, Version]>, areByName: boolean): LargeElements {
-    const all = Array.from(elements, ([name, version]) => elementOf(name, areByName, version));
+    const all: Element[] = [];
+    for (const one of elements) all.push(elementOf(one[0], areByName, one[1]));
+    return LargeElements.sorting(all, areByName);
+  }
+
+  /** The same from a list, which it may change. That of another large collection is in order already. */
+  static sorting(all: Element[], areByName: boolean): LargeElements {
+    if (all.every((one, i) => i === 0 || byPlace(all[i - 1], one) < 0))
+      return LargeElements.inOrder(all, areByName);
     const distinct = all.sort(byPlace).filter(({ name }, i) => name !== all[i + 1]?.name);
     return LargeElements.inOrder(distinct, areByName);
   }
