@@ -7,6 +7,7 @@ import type { CoordinatorContext, CoordinatorOptions } from './coordinator-optio
 import { FreshnessGates } from './freshness-gates.js';
 import type { Hints } from './hints.js';
 import { Holds } from './holds.js';
+import { ColdPages, type ColdPath } from './large/cold-pages.js';
 import { Operation, type ReachKey, type Request } from './operation.js';
 import { hideDamaged, lostWhileWaiting, showDamaged } from './overwrite.js';
 import { clockRefusal, othersSuffice, QuorumPrecheck } from './quorum-precheck.js';
@@ -52,6 +53,7 @@ export class Coordinator extends Versioning {
   readonly reach: ReachKey;
   private readonly freshnessGates: FreshnessGates;
   private readonly sequencer: Sequencer;
+  private readonly coldPages: ColdPages;
   private readonly commitWaiters = new CommitWaiters();
   private readonly precheck: QuorumPrecheck;
 
@@ -78,6 +80,7 @@ export class Coordinator extends Versioning {
       () => clock.now(),
     );
     this.sequencer = new Sequencer(clock, (operation) => this.fetched(operation));
+    this.coldPages = new ColdPages(store, clock);
     this.pause = new WritePause(clock);
     this.reach = reachKey(store, topology, this.holds, () => this.registers!);
     this.freshnessGates = new FreshnessGates(
@@ -103,14 +106,27 @@ export class Coordinator extends Versioning {
    * this returns: a read of cached keys that this node answers alone takes no detour.
    */
   begin(request: Request): void {
+    const path = this.coldPages.pathOf(request);
+    if (path === undefined || request.isWrite || request.serial) this.start(request, path);
+    else this.coldPages.load(path, () => this.start(request));
+  }
+
+  private start(request: Request, path?: ColdPath): void {
     const topology = this.topology();
     this.begun += request.keys.count;
     if (!request.isWrite && this.readsAtOnce(request, topology)) return;
     const operation = new Operation(request, this, this.store.committedSeq);
     this.underWay++;
     if (request.isWrite || request.serial) this.writing++;
-    if (request.step !== undefined || (request.serial && !isSingle(request, topology)))
+    if (request.step !== undefined || (request.serial && !isSingle(request, topology))) {
+      // A step takes its place at once. Mostly its pages come while the round before it is under way.
+      if (path !== undefined) this.coldPages.load(path, () => {});
       return this.agree(operation, topology);
+    }
+    if (path !== undefined) {
+      operation.pending++;
+      this.coldPages.load(path, () => this.fetched(operation));
+    }
     this.sequencer.begins(operation);
     if (request.isWrite) this.fetchForWrite(operation, topology);
     else this.fetchForRead(operation, topology);

@@ -244,6 +244,11 @@ export class CommandCall extends KeyAccess implements Routable, ServerCall {
     return isPlain && this.keys.count === 1 ? this.client.order : undefined;
   }
 
+  get element(): string | undefined {
+    const { elementAt } = this.row.spec;
+    return elementAt === undefined ? undefined : this.argv.at(elementAt);
+  }
+
   readAtOnce(record: KeyRecord | null): void {
     this.found = record;
     this.run(null);

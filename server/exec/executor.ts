@@ -10,7 +10,6 @@ import type { ClientState } from '../client/index.js';
 import { Redirects } from '../node/index.js';
 import type { ReplyBytes } from '../resp/index.js';
 import type { KeyRef } from '../table/index.js';
-import { ColdReads } from './cold-reads.js';
 import { CommandCall, replyingTo } from './command-call.js';
 import type { ExecHost } from './exec-host.js';
 import { isJoint } from './joint.js';
@@ -31,7 +30,6 @@ export class Executor implements ExecHost {
   readonly work: LongWork;
   /** The same for pieces that write. */
   readonly writeWork: Pick<LongWork, 'soon'>;
-  private readonly coldReads: ColdReads;
 
   constructor(
     readonly server: ServerContext,
@@ -45,11 +43,6 @@ export class Executor implements ExecHost {
     this.redirects = new Redirects(server);
     this.work = new LongWork({ elapsed: () => server.preciseNow(), defer });
     this.writeWork = { soon: (piece) => disk.pace(() => this.work.soon(piece)) };
-    this.coldReads = new ColdReads(
-      () => this.coordinator.store,
-      this.work,
-      (call) => route(this, call),
-    );
   }
 
   get coordinator(): Coordinator {
@@ -159,7 +152,7 @@ export class Executor implements ExecHost {
     const isCut = !topology.alone && row.isWrite && !call.serial && row.spec.fanout !== undefined;
     if (isCut && call.keys.count > 1) this.split(call);
     else if (this.isFarAway(call)) this.node.forwarder.start(new Forwarded(this, call));
-    else if (!this.coldReads.delays(call)) route(this, call, this.lanesOf(call));
+    else route(this, call, this.lanesOf(call));
   }
 
   /** Whether the call goes through the register of an unsharded cluster. Its keys need not be taken yet. */

@@ -198,8 +198,8 @@ export interface CommandSpec<C extends Call = Call> {
    * SETNX, GETSET, SET with a condition), and transactions.
    */
   readonly overwrites?: (argv: readonly string[]) => boolean;
-  /** It only reads the element that its second argument names. See `server/exec/cold-reads.ts`. */
-  readonly readsElement?: boolean;
+  /** The argument that mostly names the one element it touches; -1: the last. See `Request.element`. */
+  readonly elementAt?: number;
   /**
    * Goes through the register of its slot, and so is linearizable, at whatever level: what it does depends on what is there, and
    * its client relies on nobody else having done the same (`SET lock id NX`). All its keys are in one slot.

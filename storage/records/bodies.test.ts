@@ -6,7 +6,6 @@ import { SET, SORTED_SET } from '../values/version-type.js';
 import { writerId } from '../values/writers.js';
 import { BodyBench as Bench, elementsOf, MEMBERS, payloadOf } from './bodies.test-support.js';
 import { parseDataKey } from './key-layout.js';
-import { loadPaths } from './page-file.js';
 import { GRACE } from './reclaimer.js';
 import { StagedBody } from './staged-body.js';
 
@@ -90,22 +89,6 @@ it('many collections with journals get checkpoints before they leave the cache',
   bench.tick(3);
   for (const key of keys) expect(elementsOf(bench.stored(key))!.size).toBe(3050);
   expect(bench.pages.pagesRead).toBe(0);
-});
-
-it('paths in several collections are read together, level by level', () => {
-  const bench = new Bench();
-  bench.cacheBytes = 1 << 26;
-  const keys = ['a', 'b', 'c'];
-  for (const key of keys) bench.many(key, 5000);
-  bench.evict();
-  const all = keys.map((key) => elementsOf(bench.recordAt(0, key))!);
-  const paths = all.flatMap((one) =>
-    [1, 2, 3].map((i) => ({ tree: one.tree, key: one.placeOf(`member ${i}`) })),
-  );
-  const before = bench.pages.reads;
-  loadPaths(bench.store.bodies, paths);
-  expect(paths.map(({ tree, key }) => tree.get(key)?.payload).join('')).toBe('123123123');
-  expect(bench.pages.reads - before).toBe(all[0].tree.root.height);
 });
 
 describe('a sorted set that is changed all over, and fits into the cache', () => {

@@ -29,7 +29,7 @@ export {
 } from './key-layout.js';
 export { isLarge, isPartlyFlushed, largeOf, largeSiblings } from './large-records.js';
 export { loadAll } from './load-all.js';
-export { loadPaths } from './page-file.js';
+export { loadStubs } from './page-file.js';
 export { LOST_TEXT, type LoadWaiter, type RecordEntry } from './record-cache.js';
 export type { RecordObserver } from './record-observer.js';
 export { RecordStore } from './record-store.js';

@@ -10,7 +10,6 @@ import {
   pageChanges,
   readAhead,
   readPage,
-  type SortedTree,
   UnreadablePage,
   type WriterTable,
   writePage,
@@ -173,38 +172,48 @@ export class TreeFile<K, E extends K> implements PageSource<K, E> {
 
   /** With one read, whichever files of the disk they are of. What is damaged stays a stub. */
   static fill<K, E extends K>({ cache, engine }: PageDisk, stubs: readonly Node<K, E>[]): Error | null {
-    const homes = stubs.map(({ home }) => home as TreeFile<K, E>);
-    cache.counters.reads++;
-    cache.counters.pagesRead += stubs.length;
     let values: (Buffer | undefined)[];
     try {
-      values = engine.getManyNow(stubs.map(({ page }, i) => homes[i].file.rowKey(page)));
+      values = engine.getManyNow(TreeFile.keysOf(cache, stubs));
     } catch (error) {
       return error as Error;
     }
-    for (const [i, stub] of stubs.entries()) homes[i].take(stub, values[i]);
+    for (const [i, stub] of stubs.entries()) TreeFile.take(stub, values[i]);
     return null;
   }
 
-  private take(stub: Node<K, E>, value: Buffer | undefined): void {
-    const from = this.file.reader(stub.page, value);
-    const node = from && readPage(from, this.format, this);
+  /** For one read, which it counts. */
+  static keysOf<K, E extends K>({ counters }: PageCache, stubs: readonly Node<K, E>[]): Buffer[] {
+    counters.reads++;
+    counters.pagesRead += stubs.length;
+    return stubs.map(({ home, page }) => (home as TreeFile<K, E>).file.rowKey(page));
+  }
+
+  static take<K, E extends K>(stub: Node<K, E>, value: Buffer | undefined): void {
+    const home = stub.home as TreeFile<K, E>;
+    const from = home.file.reader(stub.page, value);
+    const node = from && readPage(from, home.format, home);
     if (node?.height !== stub.height || node.size !== stub.size) return;
     stub.parts = node.parts;
     stub.firsts = node.firsts;
     stub.sizes = node.sizes;
-    this.own(stub, stub.page);
+    home.own(stub, stub.page);
   }
 }
 
-/** Reads the pages on the way to each key in its tree, with one read for each level. Who needs a page that has failed reads it again, and reports it. */
-export function loadPaths<K, E extends K>(
-  disk: PageDisk,
-  paths: readonly { readonly tree: SortedTree<K, E>; readonly key: K }[],
+/** The same as `TreeFile.fill` without blocking. `done` comes in a later turn. Who needs a page that has failed reads it again, and reports it. */
+export function loadStubs<K, E extends K>(
+  { cache, engine }: { readonly cache: PageCache; readonly engine: StorageEngine },
+  stubs: readonly Node<K, E>[],
+  done: () => void,
 ): void {
-  disk.cache.trim();
-  for (let levels = Math.max(...paths.map(({ tree }) => tree.root.height)); levels >= 0; levels--) {
-    const stubs = new Set(paths.flatMap(({ tree, key }) => tree.firstStubFor(key) ?? []));
-    if (stubs.size === 0 || TreeFile.fill(disk, [...stubs]) !== null) return;
-  }
+  const pages = stubs.map(({ page }) => page);
+  engine.getMany(TreeFile.keysOf(cache, stubs), (error, values) => {
+    cache.trim();
+    // Meanwhile a stub may have been filled, or been given another page.
+    for (const [i, stub] of stubs.entries())
+      if (error === null && stub.parts === undefined && stub.page === pages[i])
+        TreeFile.take(stub, values[i]);
+    done();
+  });
 }

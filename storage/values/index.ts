@@ -62,7 +62,7 @@ export {
   someExpired,
   TooManyExpired,
 } from './collections/expired-fields.js';
-export { elementOf, type Home, LargeElements } from './collections/large-elements.js';
+export { type ElementTree, elementOf, type Home, LargeElements } from './collections/large-elements.js';
 export { BY_SCORE, type Ranked, type ScoreTree, scoreTreeOf, withRanked } from './collections/score-order.js';
 export { SortedTree } from './collections/sorted-tree.js';
 export {

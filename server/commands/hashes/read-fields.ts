@@ -7,7 +7,7 @@ const WHOLE = 'O(N) for a hash of N fields';
 /** A read of one hash. */
 function readRow(
   name: string,
-  facts: Pick<CommandSpec, 'arity' | 'since' | 'summary' | 'complexity' | 'syntax' | 'readsElement'>,
+  facts: Pick<CommandSpec, 'arity' | 'since' | 'summary' | 'complexity' | 'syntax' | 'elementAt'>,
   answer: (hash: Elements, call: Call) => void,
 ): CommandSpec {
   return {
@@ -26,7 +26,7 @@ export const readFieldCommands: readonly CommandSpec[] = [
     'hget',
     {
       arity: 3,
-      readsElement: true,
+      elementAt: 2,
       since: '2.0.0',
       summary: 'Reads a field of a hash',
       complexity: 'O(1)',
@@ -53,7 +53,7 @@ export const readFieldCommands: readonly CommandSpec[] = [
     'hexists',
     {
       arity: 3,
-      readsElement: true,
+      elementAt: 2,
       since: '2.0.0',
       summary: 'Tells whether a hash has a field',
       complexity: 'O(1)',

@@ -7,7 +7,7 @@ import { membersIn } from './members.js';
 import { parseRange, type RangeKind } from './ranges.js';
 import { membersOf, removeScored, scoreOf } from './sorted-set.js';
 
-type Facts = Pick<CommandSpec, 'arity' | 'since' | 'summary' | 'complexity' | 'syntax' | 'readsElement'>;
+type Facts = Pick<CommandSpec, 'arity' | 'since' | 'summary' | 'complexity' | 'syntax' | 'elementAt'>;
 
 function readRow(name: string, facts: Facts, answer: (set: Elements, call: Call) => void): CommandSpec {
   return {
@@ -118,7 +118,7 @@ export const memberCommands: readonly CommandSpec[] = [
     'zscore',
     {
       arity: 3,
-      readsElement: true,
+      elementAt: 2,
       since: '1.2.0',
       summary: 'Reads the score of a member',
       complexity: 'O(1)',
@@ -160,6 +160,7 @@ export const memberCommands: readonly CommandSpec[] = [
     arity: -3,
     flags: ['write', 'fast'],
     keys: ONE_KEY,
+    elementAt: 2,
     since: '1.2.0',
     group: 'sorted-set',
     summary: 'Takes members out of a sorted set',
