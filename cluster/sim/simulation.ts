@@ -1,6 +1,6 @@
 import { useTinyPages } from '../../storage/records/tiny-pages.js';
 import { LARGE } from '../../storage/values/collections/collection-version.js';
-import { DEFAULT, type Level, majority, replicasNeeded } from '../ring/levels.js';
+import { DEFAULT, type Level, majority, replicasNeeded, SERIAL } from '../ring/levels.js';
 import { judge } from './checks/judgement.js';
 import { isCounter } from './checks/sight.js';
 import type { BusyClient } from './clients/client-habits.js';
@@ -267,7 +267,8 @@ function makeWalkers(world: SimWorld, { walks }: Plan): WalkClient[] {
 function lossesBorne(plan: Plan): number {
   const [n] = sizesOf(plan);
   const copies = plan.clients === 0 ? n : leastOf(plan, 'writeQuorum', n);
-  return Math.min(copies, usesRegisters(plan) ? majority(n) : n) - 1;
+  const isByMajority = usesRegisters(plan) || plan.collections?.levels.includes(SERIAL);
+  return Math.min(copies, isByMajority ? majority(n) : n) - 1;
 }
 
 /**

@@ -33,9 +33,8 @@ export class ColdPages {
 
   /** undefined: there is nothing to load, or the cache has room for all pages so far. */
   pathOf(request: Request): ColdPath | undefined {
-    if (!this.store.bodies.cache.isFull) return undefined;
     const { element, keys } = request;
-    if (element === undefined || keys.count !== 1) return undefined;
+    if (element === undefined || keys.count !== 1 || !this.store.bodies.cache.isFull) return undefined;
     const { db, key } = keys.at(0);
     const elements = largeOf(this.store.peek(db, key)?.record ?? null)?.collection.elements;
     if (elements === undefined) return undefined;

@@ -33,6 +33,8 @@ interface Missing {
   waiting: Waiter[];
   /** They came after `copy` had begun, and get a fetch of their own. */
   later: Waiter[];
+  /** The repairs among both that did not begin it. A copy may have lost a message long before they came, so its failure is not theirs. */
+  readonly joined: Waiter[];
   /** From cluster level 6 on. It needs none of the fields about pieces and outlines. */
   copy: Copy | undefined;
   readonly pace: Pace;
@@ -88,8 +90,10 @@ export class MissingBases {
   wait(peer: number, { db, slot, key }: RecordEntry, waiter: Waiter): void {
     const name = nameOf(peer, db, key);
     const known = this.missing.get(name);
-    if (known !== undefined)
+    if (known !== undefined) {
+      if (waiter.pace !== undefined) known.joined.push(waiter);
       return void (known.copy?.isBegun && !waiter.follows ? known.later : known.waiting).push(waiter);
+    }
     const entry = this.store.pin(db, slot, key);
     const now = this.context.clock.elapsed();
     const missing = {
@@ -99,6 +103,7 @@ export class MissingBases {
       askedMs: now,
       waiting: [waiter],
       later: [],
+      joined: [],
       copy: undefined,
       pace: waiter.pace ?? AT_ONCE,
       pieces: undefined,
@@ -118,7 +123,7 @@ export class MissingBases {
     const done = (record: KeyRecord | null | undefined, bytes: number): void => {
       if (this.missing.get(name) !== missing) return;
       missing.bytes += bytes;
-      if (record === undefined) this.giveUp((one) => one === missing, true);
+      if (record === undefined) this.giveUp((one) => one === missing, missing.joined);
       else this.answered(name, record);
     };
     const again = (): void => {
@@ -299,7 +304,7 @@ export class MissingBases {
     if (found === undefined) return;
     this.missing.delete(name);
     this.take(found, record);
-    this.end(found, true);
+    this.end(found, true, found.later);
   }
 
   private take({ entry }: Missing, record: KeyRecord | null): void {
@@ -327,23 +332,23 @@ export class MissingBases {
     for (const waiter of all) if (!isPatient(waiter)) waiter.resume(false, 0);
   }
 
-  /** `isWorthAnother`: those who came later get their own fetch all the same. This one may have lost a message long before they came. */
-  private giveUp(isOver: (one: Missing) => boolean, isWorthAnother = false): void {
+  private giveUp(isOver: (one: Missing) => boolean, again: readonly Waiter[] = []): void {
     for (const [name, one] of [...this.missing]) {
       if (!isOver(one) || this.missing.get(name) !== one) continue;
       this.missing.delete(name);
-      this.end(one, false, isWorthAnother);
+      this.end(one, false, again);
     }
   }
 
-  private end(missing: Missing, isThere: boolean, isWorthAnother = isThere): void {
+  /** `again`: those who get a fetch of their own. */
+  private end(missing: Missing, isThere: boolean, again: readonly Waiter[]): void {
     const { peer, waiting, later, entry, bytes, pieces, release } = missing;
     release();
     pieces?.abandon();
-    for (const { resume } of waiting) resume(isThere, bytes);
-    for (const waiter of later) {
-      if (isWorthAnother) this.wait(peer, entry, waiter);
-      else waiter.resume(false, 0);
+    const retried = new Set(again);
+    for (const waiter of [...waiting, ...later]) {
+      if (retried.has(waiter)) this.wait(peer, entry, waiter);
+      else waiter.resume(isThere, bytes);
     }
     this.store.unpin(entry);
   }

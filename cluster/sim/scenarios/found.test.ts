@@ -286,3 +286,11 @@ it('swarm seed 103069: a packet that was lost again and again comes 5 s after al
 it('pipeline seed 9: a write that waits twice is not overtaken by later ones of its connection', () => {
   expect(playPipelines(9, ['coordinator stalls in a pipeline'], ['push']).violations).toEqual([]);
 });
+
+it.each([
+  [6972, 'a repair waits behind a copy whose first question was never sent'],
+  [3639, 'clients that write at SERIAL bear the loss of one disk, whatever write-quorum says'],
+])('pages seed %i: %s', async (seed) => {
+  const options = { seed, minutes: 0.1, nodes: 3, pages: true, lines: 0, twice: false };
+  expect((await runSeed(options)).violations).toEqual([]);
+});
