@@ -4,6 +4,7 @@ import { join } from 'node:path';
 import { TestProcess } from '../../compat-tests/harness/process.js';
 import { DIST_MAIN, RedisServer, temporaryFolder } from '../../compat-tests/harness/servers.js';
 import { whole } from '../report.js';
+import { UNCAPPED_NODE } from './cap.js';
 import { besideGets, elapsed, fill, inBatches, nameOf, scoreOf, timeOf, valueFor } from './collections.js';
 import { inMs, type Part } from './part.js';
 
@@ -71,7 +72,7 @@ export const move: Part = {
       await redis.stop();
       const flags = [DIST_MAIN, 'import', join(folder.path, 'dump.rdb'), '--port', String(port)];
       await cell(`\`ringkv import\` of a zset of ${whole(members)}`, async () => {
-        const ms = await elapsed(() => run(process.execPath, flags));
+        const ms = await elapsed(() => run(UNCAPPED_NODE, flags));
         await timeOf(port, ['ZCARD', 'board'], `:${members}\r\n`);
         return `${(ms / 1000).toFixed(1)} s`;
       });

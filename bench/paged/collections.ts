@@ -28,7 +28,7 @@ const ADD: Record<Type | 'strings', (key: string, some: readonly number[], at: n
   set: (key, some) => [['SADD', key, ...some.map(nameOf)]],
   zset: (key, some, at) => [['ZADD', key, ...some.flatMap((i, place) => [String(at + place), nameOf(i)])]],
   stream: (key, some) => some.map((i) => ['XADD', key, `${i + 1}-0`, 'name', nameOf(i)]),
-  strings: (key, some) => some.map((i) => ['SET', `${key}:${nameOf(i)}`, valueFor(i)]),
+  strings: (key, some) => [['MSET', ...some.flatMap((i) => [`${key}:${nameOf(i)}`, valueFor(i)])]],
 };
 
 export const LENGTH: Record<Type, string> = {

@@ -1,15 +1,17 @@
 import { parseArgs } from 'node:util';
 import { say, table } from '../report.js';
 import { beside, move, start, string } from './bulk.js';
+import { capNodes } from './cap.js';
 import { cold } from './cold.js';
 import { refill, repair } from './healing.js';
 import type { Part } from './part.js';
 import { cached, rates } from './rates.js';
-import { kvrocksStore, ringStore, type Store } from './stores.js';
+import { kvrocksStore, LIMIT_BYTES, ringStore, type Store } from './stores.js';
 
-const HELP = `npm run bench -- paged [--size 10000000] [--nodes 1,3] [--only PART,...] [--seconds 10] [--build ../other]
+const HELP = `npm run bench -- paged [--size 10000000] [--nodes 1,3] [--only PART,...] [--seconds 10] [--build ../other] [--cgroup DIR]
 Large collections with memory-limit 512mb, and the peak resident size of each process. KVROCKS=/path/to/kvrocks adds Kvrocks, and --build
-another built checkout. All parts together take hours. It only prints. The parts:
+another built checkout. --cgroup names a control group below which each node is capped at its limit.
+All parts together take hours. It only prints. The parts:
   cold    one collection of each type with SIZE elements: filled, the first commands after a start, trimmed, deleted
   rates   random commands of 50 clients over 200 collections of SIZE/100: rate (share of GET or SET), processor time of each
   cached  the same over 2 collections of SIZE/200
@@ -37,6 +39,7 @@ const { values: options } = parseArgs({
     only: { type: 'string', default: Object.keys(PARTS).join() },
     seconds: { type: 'string', default: '10' },
     build: { type: 'string' },
+    cgroup: { type: 'string' },
     help: { type: 'boolean', default: false },
   },
 });
@@ -45,7 +48,10 @@ const { values: options } = parseArgs({
 const cells = new Map<string, Record<string, string>>();
 
 if (options.help) say(HELP);
-else await main(options.only.split(','));
+else {
+  const uncap = options.cgroup === undefined ? undefined : capNodes(options.cgroup, LIMIT_BYTES);
+  await main(options.only.split(',')).finally(uncap);
+}
 
 async function main(parts: readonly string[]): Promise<void> {
   const unknown = parts.find((name) => !Object.hasOwn(PARTS, name));

@@ -6,7 +6,8 @@ import { RingCluster, temporaryFolder } from '../../compat-tests/harness/servers
 import { until } from '../../compat-tests/harness/waiting.js';
 import { residentMB } from '../measure.js';
 
-export const SETTINGS = { 'memory-limit': '512mb' };
+export const LIMIT_BYTES = 512 << 20;
+export const SETTINGS = { 'memory-limit': String(LIMIT_BYTES) };
 /** Kvrocks has no limit for its process. Its cache and memtables get about as much together. */
 const KVROCKS_MEMORY = { 'rocksdb.block_cache_size': '256', 'rocksdb.write_buffer_size': '32' };
 
