@@ -86,6 +86,12 @@ it.each([
   await alikeSorted(['SMEMBERS', 'result']);
 });
 
+it('a union of few long members', async () => {
+  for (let i = 0; i < 10; i++)
+    await alike(['SADD', 'long', ...Array.from({ length: 150 }, (_, j) => `${i} ${j}`.padEnd(4000))]);
+  await alike(['SUNIONSTORE', 'result', 'long'], ['SINTERCARD', '2', 'result', 'long']);
+});
+
 it('others are served meanwhile, and those who want its keys see all of it or nothing', async () => {
   const [reader, writer] = await Promise.all([ring.nodes[0].connect(), ring.nodes[0].connect()]);
   let isOver = false;

@@ -234,13 +234,12 @@ export abstract class KeyAccess implements Whole {
     if (!isCollection(type)) return this.write(key, value.payload, expireAt, db);
     const { elements } = collectionOf(value, this.coordinatorOfRecords.writers);
     const large = elements instanceof LargeElements ? elements : undefined;
-    const isLong =
-      large !== undefined && (large.size > PIECES.storedAtOnce || large.bytes > PIECES.storedBytes);
+    const isLong = large !== undefined && isLongToStore(large.size, large.bytes);
     const staged = isLong
       ? this.stage(key, db, type, textsOf(large), type === SORTED_SET ? large : undefined)
       : undefined;
     if (large !== undefined && staged === undefined) {
-      this.whole.workingSet.expectStored(key, large.size);
+      this.expectStored(key, large.size);
       this.whole.workingSet.expect(key, memoryOfAll(large));
     }
     this.replace(key, type, staged ?? textsOf(elements), expireAt, db);
@@ -250,10 +249,15 @@ export abstract class KeyAccess implements Whole {
     key: string,
     type: CollectionType,
     elements: Iterable<NewElement | undefined>,
-    { walked, least }: Forecast,
+    { walked, least, bytes }: Forecast,
   ): Staged | undefined {
-    this.whole.workingSet.expectStored(key, least);
-    return walked > PIECES.storedAtOnce ? this.stage(key, this.db, type, elements) : undefined;
+    this.expectStored(key, least);
+    return isLongToStore(walked, bytes) ? this.stage(key, this.db, type, elements) : undefined;
+  }
+
+  /** Nobody could send the write of a followed Redis in smaller steps. */
+  private expectStored(key: string, count: number): void {
+    if (!this.isFollower) this.whole.workingSet.expectStored(key, count);
   }
 
   /** Whether it is by itself on a node alone, and has written nothing yet. */
@@ -294,8 +298,8 @@ export abstract class KeyAccess implements Whole {
           this.allowed(key, begunWith(record, dot, type, elements.elements, expireAt, writers)),
         elements.dot,
       );
-    if (Array.isArray(elements)) this.whole.workingSet.expectStored(key, elements.length);
-    const all = counted(this.whole.workingSet, db, key, elements);
+    if (Array.isArray(elements)) this.expectStored(key, elements.length);
+    const all = counted(this.whole.workingSet, db, key, elements, (count) => this.expectStored(key, count));
     this.changeAt(this.placeOf(key, db), (record, dot) =>
       this.allowed(key, begun(record, dot, type, all, expireAt, writers)),
     );
@@ -382,6 +386,10 @@ export abstract class KeyAccess implements Whole {
 /** Counting each element by itself would take longer than making it. */
 const UNCOUNTED_BYTES = 16 * 1024;
 
+function isLongToStore(elements: number, bytes: number): boolean {
+  return elements > PIECES.storedAtOnce || bytes > PIECES.storedBytes;
+}
+
 function* textsOf(elements: ElementMap): Iterable<NewElement> {
   for (const [name, one] of elements) yield [name, textOf(one)!, one.expireAt];
 }
@@ -391,12 +399,13 @@ function* counted(
   db: number,
   key: string,
   elements: Iterable<NewElement>,
+  expect: (count: number) => void,
 ): Iterable<NewElement> {
   let bytes = 0;
   let told = 0;
   let count = 0;
   for (const element of elements) {
-    workingSet.expectStored(key, ++count);
+    expect(++count);
     bytes += element[0].length + element[1].length + ELEMENT_OVERHEAD;
     if (bytes - told > UNCOUNTED_BYTES) {
       workingSet.wrote(db, key, bytes);

@@ -146,8 +146,9 @@ export interface Call {
 
 /** What is known of a new collection before its elements are found. */
 export interface Forecast {
-  /** Elements that are looked at. */
+  /** Elements that are looked at, and about their bytes. */
   readonly walked: number;
+  readonly bytes: number;
   /** It has at least so many. */
   readonly least: number;
 }

@@ -13,14 +13,17 @@ import { walkRows } from './row-walk.js';
 
 /** While this row is there, each start begins a scrub. */
 export const SCRUB_ROW = metaKey('scrub');
-/** What one tick looks at: records, or elements of one collection. */
-const ROWS_PER_TICK = 2048;
-const ELEMENTS_PER_TICK = 8192;
+/** What one tick reads, bytes. An item or a record counts with some more than it has, and so does a load. */
+const BYTES_PER_TICK = 1 << 20;
+const ITEM_BYTES = 128;
+const LOAD_BYTES = 16 * 1024;
+/** A collection that the disk does not give at so many tries is left to the next start. */
+const MOST_TRIES = 3;
 
 interface Reading {
   /** Pinned, so that damage is reported for it. */
   readonly entry: RecordEntry;
-  readonly items: Iterator<unknown>;
+  readonly items: Iterator<number>;
   readonly release: () => void;
 }
 
@@ -35,6 +38,10 @@ export class Scrub {
   private cursor: Buffer | undefined = dataKeyFrom(0);
   private reading: Reading | undefined;
   private isWaiting = false;
+  /** What is left of this tick's bytes. */
+  private room = 0;
+  private tries = 0;
+  private hasSkipped = false;
 
   constructor(
     private readonly store: RecordStore,
@@ -47,24 +54,30 @@ export class Scrub {
 
   /** `isMended`: no record is known to be damaged. A restart forgets those, so it has to scrub again. */
   tick(isMended: boolean): void {
-    if (!this.isDue || this.isWaiting) return;
-    if (this.reading !== undefined) this.readSome(this.reading);
-    else if (this.cursor !== undefined) this.findNext(this.cursor);
-    else if (isMended) {
+    if (!this.isDue) return;
+    this.room = BYTES_PER_TICK;
+    if (this.isReading) this.goOn();
+    else if (isMended && !this.hasSkipped) {
       this.isDue = false;
       this.store.putRow(SCRUB_ROW, null);
     }
   }
 
+  private goOn(): void {
+    if (this.isWaiting || this.room <= 0) return;
+    if (this.reading !== undefined) this.readSome(this.reading);
+    else if (this.cursor !== undefined) this.findNext(this.cursor);
+  }
+
   private findNext(from: Buffer): void {
     let found: DataKey | undefined;
     let next: Buffer | undefined;
-    let rows = 0;
     const visit = (row: DataKey, value: Buffer): boolean => {
       const record = this.store.decodeRow(row, value);
+      this.room -= value.length + ITEM_BYTES;
       if (record !== null && record !== CORRUPT && headOf(record) !== undefined) found = row;
-      else if (++rows < ROWS_PER_TICK) return true;
-      next = keyOf(row);
+      else if (this.room > 0) return true;
+      next = found === undefined ? behindRow(keyOf(row)) : keyOf(row);
       return false;
     };
     this.isWaiting = true;
@@ -83,10 +96,10 @@ export class Scrub {
     const loaded = (): void => {
       this.isWaiting = false;
       if (entry.record === undefined) return this.close(entry, entry.corrupt);
-      const trees = bodiesOf(entry.body).flatMap(({ paged }) => paged?.savedTrees ?? []);
-      this.reading = { entry, items: itemsIn(trees), release: store.bodies.hold(entry.record) };
-      this.readSome(this.reading);
+      this.reading = { entry, items: itemsOf(entry), release: store.bodies.hold(entry.record) };
+      this.goOn();
     };
+    this.room -= LOAD_BYTES;
     this.isWaiting = true;
     if (entry.record !== undefined) loaded();
     else store.load(entry, { loaded });
@@ -94,7 +107,11 @@ export class Scrub {
 
   private readSome({ entry, items }: Reading): void {
     try {
-      for (let i = 0; i < ELEMENTS_PER_TICK; i++) if (items.next().done) return this.close(entry, true);
+      while (this.room > 0) {
+        const item = items.next();
+        if (item.done) return this.close(entry, true);
+        this.room -= item.value + ITEM_BYTES;
+      }
     } catch (error) {
       if (!(error instanceof UnreadablePage)) throw error;
       // The next load of the record tells whether it is damaged.
@@ -103,10 +120,13 @@ export class Scrub {
   }
 
   private close(entry: RecordEntry, isDone: boolean): void {
-    if (isDone) this.cursor = behindRow(keyOf(entry));
+    this.tries = isDone ? 0 : (this.tries + 1) % MOST_TRIES;
+    this.hasSkipped ||= !isDone && this.tries === 0;
+    if (this.tries === 0) this.cursor = behindRow(keyOf(entry));
     this.reading?.release();
     this.reading = undefined;
     this.store.unpin(entry);
+    if (isDone) this.goOn();
   }
 }
 
@@ -114,6 +134,6 @@ function keyOf({ slot, db, hash, key }: DataKey): Buffer {
   return dataKey(slot, db, hash, key);
 }
 
-function* itemsIn(trees: readonly Iterable<unknown>[]): Iterator<unknown> {
-  for (const tree of trees) yield* tree;
+function* itemsOf({ body }: RecordEntry): Iterator<number> {
+  for (const { paged } of bodiesOf(body)) yield* paged?.readAll() ?? [];
 }

@@ -202,6 +202,9 @@ export class Bodies implements PageDisk {
 
   /** The body's mark is in the log. It is deleted after the grace, unless a record names it before. */
   abandon(paged: PagedBody): void {
+    // That of a staged body would cut the grace short.
+    const earlier = this.marks.get(paged);
+    if (earlier?.state === 'waiting') earlier.state = 'taken back';
     this.marks.set(paged, this.reclaimer.add(droppedKey(paged.file.prefix), paged.file.id));
   }
 

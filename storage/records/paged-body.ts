@@ -131,9 +131,11 @@ export class PagedBody implements Home {
     return this.underWay !== undefined;
   }
 
-  /** A walk over these reads every page of the last checkpoint. */
-  get savedTrees(): Iterable<unknown>[] {
-    return [this.saved?.tree ?? [], this.savedScores ?? []];
+  /** Reads every page of the last checkpoint, and yields the bytes of each item. */
+  *readAll(): Iterable<number> {
+    const { saved, savedScores } = this;
+    for (const element of saved?.tree ?? []) yield BY_PLACE.weigh(element);
+    for (const member of savedScores ?? []) yield BY_SCORE.weigh(member);
   }
 
   /** The rows that a load needs, in the order for `replay`. `from`: so many are done. */

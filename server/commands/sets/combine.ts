@@ -3,6 +3,7 @@ import { parseInt64 } from '../../formats/index.js';
 import { Errors } from '../../resp/index.js';
 import {
   ALL_KEYS,
+  bytesIn,
   type Call,
   type CommandSpec,
   type Elements,
@@ -27,7 +28,7 @@ const COMBINE: readonly {
   readonly operation: string;
   readonly complexity: string;
   readonly combine: Combine;
-  readonly forecast: (sizes: readonly number[]) => Forecast;
+  readonly forecast: (sizes: readonly number[]) => Omit<Forecast, 'bytes'>;
 }[] = [
   {
     name: 'sinter',
@@ -186,12 +187,9 @@ export const combineCommands: readonly CommandSpec[] = [
       run(call) {
         const [, to, ...keys] = call.argv;
         const sets = setsOf(call, keys);
-        const staged = call.staged(
-          to,
-          SET,
-          asElements(combine(sets, true)),
-          forecast(sets.map(({ size }) => size)),
-        );
+        const counts = forecast(sets.map(({ size }) => size));
+        const bytes = sets.reduce((most, set) => Math.max(most, bytesIn(set, counts.walked)), 0);
+        const staged = call.staged(to, SET, asElements(combine(sets, true)), { ...counts, bytes });
         if (staged === undefined) return store(call, to, withoutGaps(combine(sets)));
         if (staged.elements.size === 0) call.remove(to);
         else call.replace(to, SET, staged, 0);

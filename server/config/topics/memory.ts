@@ -31,7 +31,7 @@ export const MEMORY = {
   'max-stored-elements': row(
     integer(1000, 2 ** 32),
     '400000',
-    'In a cluster, the most elements that one `RENAME`, `COPY`, `MOVE`, `RESTORE` or `...STORE` may write. Replicas stand still meanwhile, and after about a second their peers do without them.',
+    'In a cluster, the most elements that one `RENAME`, `COPY`, `MOVE`, `RESTORE` or `...STORE` may write. Replicas stand still meanwhile, and after about a second their peers do without them. It does not bound `ringkv import --follow`.',
     { mutable: true },
   ),
   'hot-key-cache-ms': row(

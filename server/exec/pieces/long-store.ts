@@ -4,9 +4,11 @@ import {
   type Element,
   elementOf,
   fnv1a,
+  type KeyRecord,
   liesByName,
   type Ranked,
   type Version,
+  visible,
 } from '../../../storage/values/index.js';
 import type { ReplyBytes } from '../../resp/index.js';
 import type { Staged } from '../../table/index.js';
@@ -17,6 +19,8 @@ import { withPagesExplained } from '../working-set.js';
 import { Pieces } from './pieces.js';
 
 const NOT_APPLIED = 'the write was not applied';
+/** After so many in vain the command runs in one piece. */
+const MOST_TRIES = 3;
 
 /** A new collection on its way to the disk. */
 interface Filling {
@@ -38,6 +42,7 @@ interface Filling {
 export class LongStore extends Pieces implements Staging {
   private filling: Filling | undefined;
   private isFilled = false;
+  private tries = 0;
   private reply: ReplyBytes = '';
 
   constructor(
@@ -49,10 +54,10 @@ export class LongStore extends Pieces implements Staging {
 
   take(order: StagingOrder): Staged | undefined {
     const { filling } = this;
-    if (filling !== undefined)
-      return this.isUnchanged(filling, order)
-        ? { dot: filling.dot, elements: filling.body.elements }
-        : undefined;
+    if (filling !== undefined && this.isUnchanged(filling, order))
+      return { dot: filling.dot, elements: filling.body.elements };
+    if (this.tries++ === MOST_TRIES) return undefined;
+    this.letGo();
     const { coordinator } = this.executor;
     const { key, type, elements, scores, records } = order;
     const dot = order.nextDot();
@@ -69,25 +74,29 @@ export class LongStore extends Pieces implements Staging {
 
   protected begin(_ran: () => void, ended: () => void): boolean {
     this.at = this.length;
-    this.run(() =>
-      this.filling === undefined || this.reply !== '' ? ended() : this.fill(this.filling, ended),
-    );
+    this.run(ended);
     return true;
   }
 
   protected answer(): void {
-    const { whole, filling, failure } = this;
-    filling?.body.end();
-    for (const release of filling?.releases ?? []) release();
+    const { whole, failure } = this;
+    this.letGo();
     if (failure === null) whole.reply.raw(this.reply);
     whole.finish(failure);
   }
 
-  private run(done: () => void): void {
+  private letGo(): void {
+    this.filling?.body.end();
+    for (const release of this.filling?.releases ?? []) release();
+  }
+
+  /** A run that ends with `STAGE_FIRST` has no reply. */
+  private run(ended: () => void): void {
     const { executor, whole, hold } = this;
     const part = executor.partOf(whole, whole.argv, (reply) => {
       this.reply = reply;
-      done();
+      if (reply === '') this.fill(this.filling!, ended);
+      else ended();
     });
     part.now = hold?.now ?? whole.now;
     part.physical = whole.physical;
@@ -136,13 +145,18 @@ export class LongStore extends Pieces implements Staging {
     return some;
   }
 
-  /** No command has touched the keys, but a flush may have come between, or a second node. Then the command runs in one piece. */
+  /** No command has touched the keys. But one may have expired or been flushed, or this node may write under another name by now. */
   private isUnchanged({ order: first, dot }: Filling, { records, key, nextDot }: StagingOrder): boolean {
-    return (
-      records.every((record, i) => record === first.records[i]) &&
-      this.executor.coordinator.store.flushedUpTo(key.db) < dot.hlc &&
-      nextDot().writer === dot.writer
-    );
+    const { store, writers } = this.executor.coordinator;
+    const isSame = (record: KeyRecord | null, i: number): boolean => {
+      const before = first.records[i];
+      // What had expired may have been swept, and a tombstone forgotten.
+      return (
+        record === before ||
+        [before, record].every((one) => visible(one, this.hold!.now, writers) === undefined)
+      );
+    };
+    return records.every(isSame) && store.flushedUpTo(key.db) < dot.hlc && nextDot().writer === dot.writer;
   }
 }
 

@@ -1,4 +1,6 @@
-import { afterAll, expect, it } from 'vitest';
+import { afterAll, afterEach, expect, it, vi } from 'vitest';
+import { WorkingSet } from '../../../../server/exec/working-set.js';
+import { StagedBody } from '../../../../storage/records/staged-body.js';
 import { useTinyPages } from '../../../../storage/records/tiny-pages.js';
 import { brokenBodies } from '../../checks/bodies.js';
 import { ClientLink, type Command, type Reply } from '../../commands/client-link.js';
@@ -6,6 +8,7 @@ import { SECOND_DB } from '../../commands/sim-server.js';
 import { cluster, send } from '../modes.test-support.js';
 
 afterAll(useTinyPages());
+afterEach(() => void vi.restoreAllMocks());
 
 const MEMBERS = 60;
 /** Longer than the command takes, ms. */
@@ -16,11 +19,13 @@ const OTHER_DB = String(SECOND_DB);
 const PAGE = 'e'.charCodeAt(0);
 
 /** A node alone, so many ms after it was sent the command. */
-function during(command: Command, ms: number) {
+function during(command: Command, ms: number, before: Command[] = []) {
   const world = cluster(ms, 1, { cacheBytes: 1 << 20 });
   const [node] = world.nodes;
   for (const [score, name] of ALL.entries()) send(world, node, ['ZADD', 'from', String(score), name]);
   world.runFor(2000);
+  if (before.length > 0) send(world, node, ...before);
+  world.runFor(2);
   const told: Reply[] = [];
   new ClientLink(node).send([command], (replies) => told.push(...replies));
   world.runFor(ms);
@@ -58,10 +63,23 @@ it.each(MOMENTS)('a crash %i ms into a long RENAME leaves all of it or nothing',
 
 it('a flush of the target database during a long COPY takes no element of it', () => {
   const { told, ask, expectNoLeftovers } = during(['COPY', 'from', 'to', 'DB', OTHER_DB], 10);
+  const inOnePiece = vi.spyOn(WorkingSet.prototype, 'expectStored');
   ask(['SELECT', OTHER_DB], ['FLUSHDB']);
   expect(told).toEqual([]);
   expect(ask(['SELECT', OTHER_DB], ['ZRANGE', 'to', '0', '-1'])[1]).toEqual(ALL);
+  expect(inOnePiece).not.toHaveBeenCalled();
   expectNoLeftovers();
+});
+
+it('the sweep of its expired target does not make a long COPY begin again', () => {
+  const begun = vi.spyOn(StagedBody.prototype, 'end');
+  const { world, node, told, ask } = during(['COPY', 'from', 'to'], 1, [['SET', 'to', 'old', 'PX', '1']]);
+  const { counters } = node.instance!.assembly.sweeper;
+  node.disk.delay = () => 100;
+  expect(counters.expired).toBe(0);
+  world.runUntil(() => told.length > 0);
+  expect([counters.expired, begun.mock.calls.length]).toEqual([1, 1]);
+  expect(ask(['ZRANGE', 'to', '0', '-1'])).toEqual([ALL]);
 });
 
 it('a long RENAME does not bring back what was flushed meanwhile', () => {
