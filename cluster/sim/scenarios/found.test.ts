@@ -288,6 +288,7 @@ it('pipeline seed 9: a write that waits twice is not overtaken by later ones of 
 });
 
 it.each([
+  [6715, 'a repair waits behind a copy that has lost an answer'],
   [6972, 'a repair waits behind a copy whose first question was never sent'],
   [3639, 'clients that write at SERIAL bear the loss of one disk, whatever write-quorum says'],
 ])('pages seed %i: %s', async (seed) => {

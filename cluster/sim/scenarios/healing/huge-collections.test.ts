@@ -201,27 +201,6 @@ describe.each([
       expect(third.disk.rowsOfKind('m'.charCodeAt(0))).not.toContainEqual(SCRUB_ROW);
     },
   );
-
-  // Seed 5165 of --pages.
-  it('is repaired at the first try, though an earlier copy has lost a message', () => {
-    const scene = new Scene(settings);
-    const { world, replicas } = scene;
-    const [first, , third] = replicas;
-    third.crash();
-    world.runFor(NOTICED_MS);
-    for (let i = 0; i < 4; i++) scene.add(first, AT_ONCE);
-    third.start();
-    world.runUntil(() => scene.copiedBytes > 2000);
-    world.network.roughness = { lose: 1, twice: 0, late: 0 };
-    world.runFor(100);
-    world.healFaults();
-    world.runFor(NOTICED_MS);
-    let failures: readonly string[] | undefined;
-    third.instance!.assembly.repair.repair(null, (all) => (failures = all));
-    world.runUntil(() => failures !== undefined, 120_000);
-    expect(failures).toEqual([]);
-    scene.expectWhole([third]);
-  });
 });
 
 it('a huge sorted set that is being written to reaches the node that replaces a dead one', () => {
