@@ -7,7 +7,7 @@ import {
 import { hasPeers, quoted, type ServerContext } from '../call/index.js';
 import { commandBytes } from '../config/index.js';
 import { Refusal } from '../resp/index.js';
-import type { Edit, Meter } from '../table/index.js';
+import { ahead, type Edit, type Meter } from '../table/index.js';
 
 /** `max-command-memory` is never less. */
 const ALWAYS_BYTES = 1 << 20;
@@ -95,14 +95,16 @@ export function memoryOfAll({ bytes, size }: LargeElements): number {
   return bytes + size * ELEMENT_OVERHEAD;
 }
 
-/** The memory of the saved leaves in which the edits lie. It reads no leaf. */
+/** The memory of the saved leaves in which the edits lie. */
 function pagesOf(large: LargeElements, edits: readonly Edit[]): number {
   if (large.home === undefined) return 0;
   const pages = new Set<number>();
   let bytes = 0;
-  for (const edit of edits) {
-    if (!('name' in edit)) continue;
-    const { home, page, weight, size } = large.tree.nodeFor(large.placeOf(edit.name), 0);
+  for (const name of ahead(
+    { large },
+    edits.flatMap((edit) => ('name' in edit ? edit.name : [])),
+  )) {
+    const { home, page, weight, size } = large.tree.nodeFor(large.placeOf(name), 0);
     if (home === undefined || pages.has(page)) continue;
     pages.add(page);
     bytes += weight + size * ELEMENT_OVERHEAD;

@@ -34,7 +34,7 @@ const BYTES_AT_ONCE = 1 << 20;
 const MANY = 10_000;
 
 /** The same names, for a loop that looks each one up: their pages are read ahead, many at a time. */
-export function ahead({ large }: Elements, names: readonly string[]): Iterable<string> {
+export function ahead({ large }: Pick<Elements, 'large'>, names: readonly string[]): Iterable<string> {
   return names.length <= FEW || large === undefined ? names : fetched(large, names);
 }
 

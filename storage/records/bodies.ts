@@ -124,8 +124,9 @@ export class Bodies implements PageDisk {
 
   /** Keeps the record's large collections readable until the returned function is called. Who keeps an old record for more than seconds needs it. */
   hold(record: KeyRecord | null): () => void {
-    const homes = (largeSiblings(record) ?? []).flatMap(({ collection }) => collection.elements.home ?? []);
-    const releases = homes.map((home) => this.reclaimer.hold((home as PagedBody).file.id));
+    const homes = (largeSiblings(record) ?? []).map(({ collection }) => collection.elements.home);
+    // One without a body may get any, and its nodes may then become stubs.
+    const releases = homes.map((home) => this.reclaimer.hold((home as PagedBody | undefined)?.file.id));
     return () => {
       for (const release of releases) release();
     };

@@ -1,4 +1,5 @@
 import type { ElementMap } from '../../../storage/values/collections/collection.js';
+import type { Version } from '../../../storage/values/key-record.js';
 import { textOf } from '../../../storage/values/record.js';
 import { type CollectionType, HASH, LIST } from '../../../storage/values/version-type.js';
 import type { Edit } from '../../versions/collection-edit.js';
@@ -88,15 +89,15 @@ export class Queue implements Game {
   }
 
   private pop(): Move {
-    const firstOf = (elements: Elements) => elements[Symbol.iterator]().next().value;
+    // Its page may be gone when the answer comes (seed 7384 of --pages).
+    let first: readonly [string, Version] | undefined;
     return {
       name: 'pop',
       edits: (elements) => {
-        const first = firstOf(elements);
+        first = elements[Symbol.iterator]().next().value;
         return first === undefined ? [] : [{ name: first[0], to: null }];
       },
-      answered: (fate, elements) => {
-        const first = firstOf(elements);
+      answered: (fate) => {
         if (fate === 'unknown') this.unknownPops++;
         else if (fate === 'done' && first !== undefined) this.popped.add(textOf(first[1])!);
       },

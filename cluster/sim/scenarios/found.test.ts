@@ -290,6 +290,7 @@ it('pipeline seed 9: a write that waits twice is not overtaken by later ones of 
 it.each([
   [6715, 'a repair waits behind a copy that has lost an answer'],
   [6972, 'a repair waits behind a copy whose first question was never sent'],
+  [7330, 'a proposal of a collection without a body keeps the pages that it gets later'],
   [3639, 'clients that write at SERIAL bear the loss of one disk, whatever write-quorum says'],
 ])('pages seed %i: %s', async (seed) => {
   const options = { seed, minutes: 0.1, nodes: 3, pages: true, lines: 0, twice: false };

@@ -45,7 +45,7 @@ const MOST_CHANGES = 100_000;
 /** So many elements are put in one by one. */
 const FEW = 4;
 /** Elements whose pages are read together, and then changed before the cache lets go of them. */
-const AT_ONCE = 1024;
+const AT_ONCE = 512;
 
 /**
  * The elements of a large collection: immutable, and in a tree, so that a change and its cost do not depend on how many there are. Once they have a

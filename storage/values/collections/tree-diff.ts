@@ -10,8 +10,16 @@ interface Level<K, E extends K> {
   readonly firsts: readonly K[];
 }
 
+type Pair<K, E extends K> = readonly [old: readonly Node<K, E>[], young: readonly Node<K, E>[]];
+
+/** Places that differ whose pages are read together. */
+const PAIRS_AT_ONCE = 128;
+
 /** Finds the items in which two sorted trees differ. It touches no node that both share: each would be a miss of some cache. */
 export class TreeDiff<K, E extends K> {
+  /** In their order, from the first one that begins with a stub. */
+  private readonly waiting: Pair<K, E>[] = [];
+
   constructor(
     private readonly order: Order<K, E>,
     private readonly isSame: (before: E, after: E) => boolean,
@@ -22,6 +30,22 @@ export class TreeDiff<K, E extends K> {
 
   ofRoots(old: Node<K, E>, young: Node<K, E>): void {
     if (!isShared(old, young)) this.ofNodes([old], [young]);
+    this.ofWaiting();
+  }
+
+  /** Scattered changes would otherwise cost a page fault each, on every level. */
+  private ofPair(old: readonly Node<K, E>[], young: readonly Node<K, E>[]): void {
+    if (this.waiting.length === 0 && !beginsWithStub(old) && !beginsWithStub(young)) this.ofNodes(old, young);
+    else if (this.waiting.push([old, young]) === PAIRS_AT_ONCE) this.ofWaiting();
+  }
+
+  private ofWaiting(): void {
+    while (this.waiting.length > 0) {
+      const pairs = this.waiting.splice(0);
+      const stubs = pairs.flat().flatMap((nodes) => (beginsWithStub(nodes) ? nodes[0] : []));
+      if (stubs.length > 0) readAhead(stubs, 0, stubs.length);
+      for (const [old, young] of pairs) this.ofNodes(old, young);
+    }
   }
 
   /** Nodes side by side, of one height on each side, that cover the same range. */
@@ -30,6 +54,7 @@ export class TreeDiff<K, E extends K> {
     const youngHeight = young.length === 0 ? 0 : young[0].height;
     if (oldHeight > youngHeight) this.ofNodes(this.below(old, false).nodes, young);
     else if (oldHeight < youngHeight) this.ofNodes(old, this.below(young, true).nodes);
+    else if (oldHeight === 0 && this.waiting.length > 0) this.ofPair(old, young);
     else if (oldHeight === 0) this.ofItems(this.items(old, false), this.items(young, true));
     else this.ofLevels(this.below(old, false), this.below(young, true));
   }
@@ -54,7 +79,7 @@ export class TreeDiff<K, E extends K> {
         if (order >= 0) j++;
         order = this.orderAt(oldFirsts, i, youngFirsts, j);
       } while (order !== 0);
-      this.ofNodes(old.slice(oldStart, i), young.slice(youngStart, j));
+      this.ofPair(old.slice(oldStart, i), young.slice(youngStart, j));
     }
   }
 
@@ -97,4 +122,8 @@ export class TreeDiff<K, E extends K> {
     }
     return all;
   }
+}
+
+function beginsWithStub<K, E extends K>(nodes: readonly Node<K, E>[]): boolean {
+  return nodes.length > 0 && nodes[0].parts === undefined;
 }
