@@ -319,3 +319,29 @@ it.each([
     expect(found).toEqual([isThere]);
   },
 );
+
+it('the pages of scattered differences, and those at scattered indexes, are read together', () => {
+  const bench = new Bench();
+  bench.cacheBytes = 1 << 26;
+  bench.many('set', 50_000);
+  bench.evict();
+  const record = bench.recordAt(0, 'set')!;
+  const names = Array.from({ length: 200 }, (_, i) => `member ${i * 250}`);
+  const before = elementsOf(record)!;
+  const after = before.withoutAll(names);
+  const readsOf = (work: () => void): number => {
+    bench.store.peek(0, 'set')!.body!.paged!.unload();
+    const { reads } = bench.pages;
+    work();
+    return bench.pages.reads - reads;
+  };
+  const inOrder = [...before.keys()].filter((name) => !after.has(name));
+  const compare = () => expect(before.differencesTo(after).map(({ name }) => name)).toEqual(inOrder);
+  expect(readsOf(compare)).toBeLessThan(10);
+  const indexes = names.map((_, i) => i * 250);
+  const look = (): void => {
+    before.tree.fetchAt(indexes);
+    for (const index of indexes) before.tree.at(index);
+  };
+  expect(readsOf(look)).toBeLessThan(10);
+});

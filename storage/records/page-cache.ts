@@ -19,7 +19,7 @@ export class PageCache {
   private readonly pages = new Map<CachedPage, number>();
   private hand = this.pages.keys();
 
-  constructor(private readonly limit: () => number) {}
+  constructor(readonly limit: () => number) {}
 
   /** Pages are being evicted, or soon will be. */
   get isFull(): boolean {

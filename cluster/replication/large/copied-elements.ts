@@ -11,6 +11,10 @@ import {
 import { bytesOnWire, pieceOf } from './ranges.js';
 import { ifReadable } from './readable.js';
 
+/** With a larger page cache, differences may take as many times more: staging costs as much as the whole collection. */
+const SMALL_CACHE_BYTES = 64 << 20;
+const MOST_TIMES = 4;
+
 /** `isDone` false: a page could not be read or written. */
 type Done = (isDone: boolean) => void;
 
@@ -50,7 +54,8 @@ export class CopiedElements {
   get isFull(): boolean {
     if (this.isStaged) return false;
     if (this.isNew) return this.bytes > PIECES.newBytes;
-    return this.unsavedBytes - this.unsavedBefore > PIECES.unsavedBytes;
+    const times = Math.min(MOST_TIMES, Math.max(1, this.store.bodies.cache.limit() / SMALL_CACHE_BYTES));
+    return this.unsavedBytes - this.unsavedBefore > times * PIECES.unsavedBytes;
   }
 
   stage(done: Done): void {

@@ -113,6 +113,7 @@ export class OpenRanges {
   next(): Range[] {
     const { own } = this;
     this.asked = this.open.splice(-PIECES.ranges).reverse();
+    own.tree.fetchAt(this.asked.flatMap(({ start, end }) => [start, end]));
     return this.asked.map(({ start, end, from }) => {
       const [a, b] = own.signature(start, end, this.writers);
       const first = from ?? (start === 0 ? undefined : own.tree.at(start)!.name);

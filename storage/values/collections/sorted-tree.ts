@@ -148,6 +148,15 @@ export class SortedTree<K, E extends K> {
     }
   }
 
+  /** The same for the items at these indexes. */
+  fetchAt(indexes: readonly number[]): void {
+    const there = indexes.filter((index) => index < this.size);
+    for (let levels = this.root.height; levels >= 0; levels--) {
+      const stubs = [...new Set(there.flatMap((index) => firstStubAt(this.root, index) ?? []))];
+      for (let i = 0; i < stubs.length; i++) readAhead(stubs, i, stubs.length);
+    }
+  }
+
   /** The tree with this item, in the place of the one that is the same. */
   with(item: E): SortedTree<K, E> {
     return new SortedTree(rootOf(inserted(this.root, item, this.order)), this.order);
@@ -252,6 +261,16 @@ export function signed<K, E extends K, M>(node: Node<K, E>, from: number, to: nu
   }
   if (isWhole) node.signed = sum;
   return sum;
+}
+
+function firstStubAt<K, E extends K>(root: Node<K, E>, index: number): Node<K, E> | undefined {
+  let node = root;
+  for (let left = index; node.parts !== undefined && node.height > 0; ) {
+    let i = 0;
+    while (left >= node.sizes[i]) left -= node.sizes[i++];
+    node = childrenOf(node)[i];
+  }
+  return node.parts === undefined ? node : undefined;
 }
 
 function* leavesWhere<K, E extends K>(
