@@ -90,8 +90,9 @@ export function cpuSeconds(pids: readonly number[]): number {
 
 /** Resident memory in MB: now, or at its peak. */
 export function residentMB(pid: number, when: 'VmRSS' | 'VmHWM' = 'VmRSS'): number {
-  const kb = new RegExp(`${when}:\\s+(\\d+)`).exec(readFileSync(`/proc/${pid}/status`, 'latin1'))![1];
-  return Number(kb) / 1024;
+  const kb = new RegExp(`${when}:\\s+(\\d+)`).exec(readFileSync(`/proc/${pid}/status`, 'latin1'))?.[1];
+  // A process that has just been killed has none.
+  return Number(kb ?? 0) / 1024;
 }
 
 /** The runs of each system. They take turns, forwards and backwards, so that a noisy minute hurts all of them. */
