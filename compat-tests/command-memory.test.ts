@@ -103,8 +103,8 @@ describe('collections that no command can copy', { tags: ['redis'] }, () => {
     ));
 
   it.each([
-    'RENAME hash other',
-    'SUNIONSTORE other set few',
+    `EVAL return(redis.call('RENAME',KEYS[1],KEYS[2])) 2 hash other`,
+    `EVAL return(redis.call('SUNIONSTORE',unpack(KEYS))) 3 other set few`,
     'ZUNION 1 zset',
     'SORT list ALPHA',
     'LPOP list 12000',
