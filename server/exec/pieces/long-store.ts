@@ -34,10 +34,10 @@ interface Filling {
 }
 
 /**
- * A command of a node alone that makes a long collection out of others: `RENAME`, `COPY`, `SUNIONSTORE` and their like. It runs twice. The first run
+ * A command of a node alone that makes a long collection out of others: `RENAME`, `COPY`, `SUNIONSTORE` and their like. With its keys held, a first run
  * only tells of the elements, which are then written piece by piece to a body that no record names. The second run gives that body to the key.
  *
- * So the command needs little memory and holds up only those who want its keys. A crash leaves all of it or nothing.
+ * So the command needs little memory and holds up only other long commands and those who want its keys. A crash leaves all of it or nothing.
  */
 export class LongStore extends Pieces implements Staging {
   private filling: Filling | undefined;
