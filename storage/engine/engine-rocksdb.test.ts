@@ -33,6 +33,25 @@ it('keeps as many tables open as the memory allows', async () => {
   expect(await readFile(join(folder, options.at(-1)!), 'utf8')).toContain('max_open_files=77\n');
 });
 
+it('keeps no memory for rows without a value, such as those of the expiry index', async () => {
+  const engine = new RocksEngine(folder, { memtableBytes: 1 << 20 });
+  await engine.open();
+  const [key, empty] = [bytes('key'), bytes('')];
+  const memoryAfter = async (thousands: number): Promise<number> => {
+    for (let left = thousands; left > 0; left--) {
+      const batch = engine.batch();
+      for (let i = 0; i < 1000; i++) batch.put(key, empty);
+      await new Promise((resolve) => batch.write(false, resolve));
+    }
+    return process.memoryUsage.rss();
+  };
+  const before = await memoryAfter(300);
+  // At 32 bytes each they would take 48 MB.
+  expect((await memoryAfter(1500)) - before).toBeLessThan(24e6);
+  expect(engine.getManyNow([key])).toEqual([empty]);
+  await engine.close();
+}, 60_000);
+
 it('does not open a damaged database, and names its folder', async () => {
   const engine = new RocksEngine(folder);
   await engine.open();

@@ -140,7 +140,7 @@ export class RocksDatabase {
     for (let i = from; i < to; i += 2) {
       const value = parts[i + 1];
       if (value === undefined) rocks.batch_del(batch, parts[i]!);
-      else rocks.batch_put(batch, parts[i]!, value);
+      else rocks.batch_put(batch, parts[i]!, value.length === 0 ? null : value);
     }
     if (to === parts.length) done(true);
     else setImmediate(() => this.fill(batch, parts, to, done));

@@ -21,7 +21,8 @@ export interface RocksBinding {
   db_get_property(db: unknown, name: string): string;
   db_compact_range(db: unknown, from: Buffer, to: Buffer, done: (error: Error | null) => void): void;
   batch_init(db: unknown): unknown;
-  batch_put(batch: unknown, key: Buffer, value: Buffer): void;
+  /** An empty value has to be null: the binding never frees its copy of an empty buffer, which takes 32 bytes. */
+  batch_put(batch: unknown, key: Buffer, value: Buffer | null): void;
   batch_del(batch: unknown, key: Buffer): void;
   batch_clear(batch: unknown): void;
   batch_write(batch: unknown, options: object, done: (error: Error | null) => void): void;
