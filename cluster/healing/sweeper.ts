@@ -201,7 +201,7 @@ export class Sweeper {
       }
     }
     // What is lost never comes back.
-    if (record !== undefined || entry.lost) this.store.dropIndexRow(row);
+    if (record !== undefined || entry.lost) this.store.putFirst(row, null);
     else this.expects(expireAt);
   }
 
@@ -254,7 +254,7 @@ export class Sweeper {
       if (entry.record !== null) return;
       this.counters.flushed++;
       this.unswept--;
-      for (const one of expiries) this.store.dropIndexRow(one);
+      for (const one of expiries) this.store.putFirst(one, null);
       this.store.put(entry, null);
     });
   }

@@ -286,7 +286,7 @@ export class Bodies implements PageDisk {
   private bodyFor(owner: BodyOwner, elements: LargeElements): PagedBody {
     const home = elements.home as PagedBody | undefined;
     const current = home && bodyWith(owner.body, home.file.id)?.paged;
-    if (current !== undefined) return current;
+    if (current !== undefined) return current.successor(home!);
     const mark = home && this.marks.get(home);
     const isOfKey = home?.file.key.key === owner.key && home.file.key.db === owner.db;
     if (isOfKey && home.isCurrent && mark?.state !== 'begun') {

@@ -109,6 +109,7 @@ export class BodyUpkeep implements BodyHost {
     let room = BYTES_PER_TICK;
     for (const entry of this.unsaved) {
       const paged = entry.body?.paged;
+      if (paged?.fork?.state === 'open') continue;
       const bytes = unsavedBytesOf(entry);
       const patience = bytes >= UNSAVED.restingBytes ? RESTING_TICKS : LONG_RESTING_TICKS;
       const hasRested = paged === undefined || ++paged.idleTicks >= patience;
@@ -119,7 +120,8 @@ export class BodyUpkeep implements BodyHost {
     }
   }
 
-  private rest(entry: RecordEntry): void {
+  /** Has its body write a checkpoint. */
+  rest(entry: RecordEntry): void {
     if (entry.record == null || entry.body === null || this.store.writeError !== null) {
       this.unsaved.delete(entry);
       return;

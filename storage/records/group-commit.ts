@@ -152,7 +152,7 @@ export class GroupCommit {
   private dropExpiry(entry: RecordEntry, before: Version, record: KeyRecord | null): void {
     for (const expireAt of expiriesOf(before)) {
       if (record?.siblings.some((version) => expiriesOf(version).includes(expireAt))) continue;
-      this.dropIndexRow(expiryKey(expireAt, this.keyOf(entry)));
+      this.putFirst(expiryKey(expireAt, this.keyOf(entry)), null);
     }
   }
 
@@ -195,10 +195,11 @@ export class GroupCommit {
     return this.rowsSeq;
   }
 
-  /** See `RecordStore.dropIndexRow`. */
-  dropIndexRow(key: Buffer): void {
+  /** See `RecordStore.putFirst`. */
+  putFirst(key: Buffer, value: Buffer | null): void {
     this.gatheringBatch ??= this.engine.batch();
-    this.gatheringBatch.del(key);
+    if (value === null) this.gatheringBatch.del(key);
+    else this.gatheringBatch.put(key, value);
     this.added();
   }
 

@@ -1,9 +1,10 @@
 import fc from 'fast-check';
 import { afterAll, expect, it } from 'vitest';
-import { collectionOf } from '../values/collections/collection-version.js';
-import type { KeyRecord } from '../values/record.js';
+import { collectionOf, collectionVersion } from '../values/collections/collection-version.js';
+import { type KeyRecord, makeRecord } from '../values/record.js';
 import { LIST, SET, SORTED_SET } from '../values/version-type.js';
 import { BodyBench, elementsOf } from './bodies.test-support.js';
+import { StagedBody } from './staged-body.js';
 import { useTinyPages } from './tiny-pages.js';
 
 afterAll(useTinyPages());
@@ -14,6 +15,9 @@ interface Known {
   readonly twin: ReadonlyMap<string, string>;
 }
 
+const FORK_ENDS = ['taken', 'taken, but fails', 'given up', 'overtaken'] as const;
+type Pairs = readonly (readonly [number, number | null])[];
+
 const changes = fc.array(fc.tuple(fc.nat(150), fc.option(fc.nat(20), { freq: 3 })), { maxLength: 12 });
 const steps = fc.array(
   fc.oneof(
@@ -21,6 +25,14 @@ const steps = fc.array(
     {
       weight: 8,
       arbitrary: fc.record({ do: fc.constant('change'), changes, back: fc.constantFrom(0, 0, 0, 1, 4) }),
+    },
+    {
+      weight: 2,
+      arbitrary: fc.record({
+        do: fc.constant('fork'),
+        pieces: fc.array(changes, { maxLength: 4 }),
+        end: fc.constantFrom(...FORK_ENDS),
+      }),
     },
     { weight: 6, arbitrary: fc.record({ do: fc.constantFrom('turn', 'answer', 'settle', 'rank') }) },
     {
@@ -49,18 +61,49 @@ class Play {
     if (next !== null) this.known.push(next);
   }
 
-  change(pairs: readonly (readonly [number, number | null])[], back: number): void {
-    const from = this.known.at(-1 - back) ?? this.known.at(-1)!;
+  change(pairs: Pairs, back: number): void {
+    this.put(this.changed(this.known.at(-1 - back) ?? this.known.at(-1)!, pairs));
+  }
+
+  changed(from: Known, pairs: Pairs): Known {
     const edits = Object.fromEntries(pairs.map(([name, to]) => [`m${name}`, to === null ? null : `${to}`]));
     const twin = new Map(from.twin);
     for (const [name, to] of Object.entries(edits)) to === null ? twin.delete(name) : twin.set(name, to);
-    this.put({ record: this.bench.changed(from.record, edits), twin });
+    return { record: this.bench.changed(from.record, edits), twin };
+  }
+
+  /** The changes go into a fork, a piece with each commit. False: the body cannot have one. */
+  fork(pieces: readonly Pairs[], end: (typeof FORK_ENDS)[number]): boolean {
+    const { bench } = this;
+    bench.settle();
+    const entry = bench.pinLoaded('key');
+    let last = this.known.at(-1)!;
+    const own = elementsOf(entry.record);
+    const fork = own && StagedBody.forkOf(bench.store, entry, own);
+    if (fork !== undefined) {
+      const staged = new StagedBody(bench.store, entry, bench.type, fork);
+      for (const pairs of [[], ...pieces]) {
+        last = this.changed(last, pairs);
+        staged.change(staged.elements.differencesTo(elementsOf(last.record)!), (error) =>
+          expect(error).toBeNull(),
+        );
+        bench.tick();
+      }
+      if (end === 'overtaken') this.change([[7, 7]], 0);
+      staged.end();
+      const { context, siblings } = last.record;
+      const collection = { context, elements: staged.elements };
+      const version = collectionVersion(siblings[0], bench.type, 0, collection, bench.writers);
+      if (end.startsWith('taken')) this.put({ ...last, record: makeRecord(context, [version]) });
+      if (end === 'taken, but fails') this.failCommit(false);
+    }
+    bench.store.unpin(entry);
+    return fork !== undefined;
   }
 
   /** A write fails, perhaps after it has reached the disk, while the next one gathers. */
   fail(isLate: boolean): void {
-    const { bench } = this;
-    bench.settle();
+    this.bench.settle();
     this.change(
       [
         [1, 1],
@@ -69,6 +112,11 @@ class Play {
       ],
       0,
     );
+    this.failCommit(isLate);
+  }
+
+  failCommit(isLate: boolean): void {
+    const { bench } = this;
     bench.writeFailure = new Error('full');
     bench.failsLate = isLate;
     bench.endTurn();
@@ -99,6 +147,7 @@ class Play {
 it.each([SET, LIST, SORTED_SET] as const)(
   'all recent versions of a paged collection hold their elements, and no row is left over: type %i',
   (type) => {
+    let forks = 0;
     fc.assert(
       fc.property(steps, (all) => {
         const play = new Play(type);
@@ -106,6 +155,7 @@ it.each([SET, LIST, SORTED_SET] as const)(
         let hasFailed = false;
         for (const step of all) {
           if (step.do === 'change') play.change(step.changes, step.back);
+          else if (step.do === 'fork') forks += Number(play.fork(step.pieces, step.end));
           else if (step.do === 'turn') bench.endTurn();
           else if (step.do === 'answer') bench.answer();
           else if (step.do === 'settle') bench.settle();
@@ -134,5 +184,6 @@ it.each([SET, LIST, SORTED_SET] as const)(
       }),
       { numRuns: 40 },
     );
+    expect(forks).toBeGreaterThan(10);
   },
 );

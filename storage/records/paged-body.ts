@@ -77,6 +77,18 @@ interface Checkpoint {
   readonly start: number;
 }
 
+/**
+ * A second body in the same file. It begins with the pages of the last checkpoint, and writes its own to later rows. So a copy that changes much costs
+ * what it changes. Nothing is freed until a record names it. After a crash later rows overwrite its rows.
+ */
+export interface Fork {
+  readonly body: PagedBody;
+  /** The rows that are of no use once it has taken over. */
+  readonly freed: number[];
+  /** `ended`: the next commit of the key takes it over or frees it. `lost`: its rows are freed. */
+  state: 'open' | 'ended' | 'lost';
+}
+
 const NO_PAGES: Pages = { root: 0, scoreRoot: 0, journal: 1, next: 1 };
 const NO_JOURNAL: Journal = { changes: 0, bytes: 0, unsavedBytes: 0 };
 const NO_ROWS: readonly number[] = [];
@@ -101,6 +113,12 @@ export class PagedBody implements Home {
   idleTicks = 0;
   /** The node stops: a checkpoint is written whole. */
   isClosing = false;
+  /** The last one since its checkpoint. */
+  fork: Fork | undefined = undefined;
+  /** Of a fork that is taking over: see `Fork.freed`. */
+  private inherited = NO_ROWS;
+  /** The row behind the last checkpoint that was handed over. */
+  private handed = 0;
   private readonly format: PageFormat<Place, Element>;
   private readonly byName: TreeFile<Place, Element>;
   private readonly byScore: TreeFile<Ranked, Ranked>;
@@ -196,7 +214,8 @@ export class PagedBody implements Home {
     elements.home = this;
     this.idleTicks = 0;
     const { logged, journal } = this;
-    if (logged === undefined || this.isInDoubt) return this.checkpoint(sink, elements, isScored);
+    if (logged === undefined || this.isInDoubt || this.inherited.length > 0)
+      return this.checkpoint(sink, elements, isScored);
     let made = 0;
     let gone = 0;
     // A version that does not descend from the logged one may name pages that are freed.
@@ -208,6 +227,11 @@ export class PagedBody implements Home {
     });
     if (hasOtherPages || (isScored && this.savedScores === undefined))
       return this.checkpoint(sink, elements, isScored);
+    if (this.fork !== undefined) {
+      // The journal cannot go on: the rows behind it are the fork's.
+      const stays = this.fork.state === 'open' && differences.length === 0 && !this.isClosing;
+      return stays ? this.append(sink, elements, [], journal) : this.checkpoint(sink, elements, isScored);
+    }
     const unsavedBytes = journal.unsavedBytes + made - gone;
     const next = { changes: journal.changes + differences.length, bytes: journal.bytes, unsavedBytes };
     const slice = Math.max(JOURNAL.sliceBytes, (SLICE_FACTOR * made) / MEMORY_PER_BYTE);
@@ -224,10 +248,38 @@ export class PagedBody implements Home {
     return this.append(sink, elements, differences, next);
   }
 
-  /** In one commit. The pages of a checkpoint that is under way are freed with it. */
+  /** In one commit. The pages of a checkpoint that is under way, or of a fork, are freed with it. */
   checkpoint(sink: RowSink, elements: LargeElements, isScored: boolean): BodyWrite {
-    const checkpoint = this.plan(elements, isScored, this.underWay?.ranks.next ?? this.pages.next);
+    if (this.fork !== undefined) this.fork.state = 'lost';
+    // A mark is named by the journal's first row, which therefore has to move on.
+    const checkpoint = this.plan(elements, isScored, this.unusedRow + Math.min(1, this.inherited.length));
     return this.end(sink, checkpoint, putSlice(sink, checkpoint, Number.POSITIVE_INFINITY));
+  }
+
+  /** While none of its writes is under way. undefined: it cannot have one. */
+  newFork(): Fork | undefined {
+    const { saved, pages, unusedRow: start } = this;
+    if (saved === undefined || this.isInDoubt || this.fork !== undefined || pages.next <= FEW_ROWS) return;
+    const body = new PagedBody(this.file, this.areByName);
+    const elements = new LargeElements(saved.tree, this.areByName);
+    elements.home = body;
+    body.checkpointed({ ...pages, journal: start, next: start }, elements, this.savedScores);
+    body.isCurrent = false;
+    body.handed = start;
+    this.underWay = undefined;
+    const freed = Array.from({ length: start - pages.journal }, (_, i) => pages.journal + i);
+    this.fork = { body, freed, state: 'open' };
+    return this.fork;
+  }
+
+  /** The body that goes on with elements whose home is in this file: this one, or its fork in its place. */
+  successor(home: PagedBody): PagedBody {
+    const { fork } = this;
+    if (fork?.body !== home || fork.state === 'lost') return this;
+    this.isCurrent = false;
+    home.isCurrent = true;
+    home.inherited = fork.freed;
+    return home;
   }
 
   /** Whether the last checkpoint has this page. */
@@ -242,6 +294,10 @@ export class PagedBody implements Home {
   unload(): void {
     if (this.saved !== undefined) this.byName.unload(this.saved.tree.root);
     if (this.savedScores !== undefined) this.byScore.unload(this.savedScores.root);
+  }
+
+  private get unusedRow(): number {
+    return this.fork?.body.handed ?? this.underWay?.ranks.next ?? this.pages.next;
   }
 
   private openRoots(pages: Pages, values: readonly (Buffer | undefined)[]): boolean {
@@ -292,7 +348,8 @@ export class PagedBody implements Home {
     const rowBytes = this.putJournal(sink, ranks.next, changes);
     const next = ranks.next + Math.min(1, changes.length);
     const pages = { root: names.root, scoreRoot: ranks.root, journal: ranks.next, next };
-    const freed = names.freed.concat(ranks.freed);
+    const freed = names.freed.concat(ranks.freed, this.inherited);
+    this.handed = next;
     for (let row = this.pages.journal; row < start; row++) freed.push(row);
     const logged = (): void => {
       names.logged();
@@ -366,6 +423,8 @@ export class PagedBody implements Home {
     this.rankedAt = 0;
     this.isInDoubt = false;
     this.underWay = undefined;
+    this.fork = undefined;
+    this.inherited = NO_ROWS;
   }
 }
 

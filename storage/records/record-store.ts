@@ -240,14 +240,14 @@ export class RecordStore implements CommitHost {
   }
 
   /**
-   * Deletes a row by which a record was found that needs it no longer, with the group that gathers now. A record that is put after it may need
-   * the very same row: unlike one of `putRow` it is there then.
+   * Like `putRow`, but before the records of the group that gathers now. One that is put later may write the very same row, such as an index row
+   * that was just deleted, and wins. The buffers are read only during the call.
    */
-  dropIndexRow(key: Buffer): void {
-    this.commits.dropIndexRow(key);
+  putFirst(key: Buffer, value: Buffer | null): void {
+    this.commits.putFirst(key, value);
   }
 
-  /** The same for a row that must outlive a loss of power: the group that carries it is synced, and so is all before it. */
+  /** `putRow` for a row that must outlive a loss of power: the group that carries it is synced, and so is all before it. */
   putSynced(key: Buffer, value: Buffer): number {
     return this.commits.putRow(key, value, true);
   }

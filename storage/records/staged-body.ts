@@ -11,7 +11,7 @@ import {
   withRanked,
 } from '../values/index.js';
 import { type DataKey, droppedKey } from './key-layout.js';
-import type { PagedBody } from './paged-body.js';
+import type { Fork, PagedBody } from './paged-body.js';
 import { markValue } from './reclaimer.js';
 import type { RecordStore } from './record-store.js';
 
@@ -26,8 +26,10 @@ export const PIECES = {
   /** A range that differs is split into at most so many, until it has no more than `fine` elements. */
   splits: 16,
   fine: 16,
-  /** The differences of a copy may take so much memory. Beyond it the whole collection is staged. */
+  /** The differences of a copy may take so much memory. Beyond it they are staged. */
   unsavedBytes: 32 << 20,
+  /** A fork remembers the rows that it frees, up to so many. Beyond them the whole collection is staged. */
+  forkedRows: 1 << 21,
   /** With nothing to build on, a copy is staged once so much has come. */
   newBytes: 2 << 20,
   /** A node alone stages a collection that a command makes out of more elements or bytes. */
@@ -39,7 +41,7 @@ export const PIECES = {
 
 /**
  * A large collection that comes in pieces, written as they come, so that it never is in memory whole. Until a record names the body it is marked as
- * one to be dropped, so a crash leaves nothing behind for good.
+ * one to be dropped, so a crash leaves nothing behind for good. It begins empty, or as a `Fork` of the body that the key has.
  */
 export class StagedBody {
   /** All that were added. A record that holds them, put before or right after `end`, takes the body over. */
@@ -48,12 +50,20 @@ export class StagedBody {
 
   constructor(
     private readonly store: RecordStore,
-    key: DataKey,
+    private readonly key: DataKey,
     private readonly type: CollectionType,
+    /** It serves only as long as the key's record stays the same. */
+    readonly fork?: Fork,
   ) {
-    this.elements = LargeElements.inOrder([], liesByName(type));
-    this.paged = store.bodies.create(key, liesByName(type));
+    this.paged = fork?.body ?? store.bodies.create(key, liesByName(type));
+    this.elements = this.paged.saved?.copy() ?? LargeElements.inOrder([], liesByName(type));
     this.elements.home = this.paged;
+  }
+
+  /** A fork of the body that these elements of the key's record lie in; undefined: it cannot have one. Only in a callback of `whenSettled`. */
+  static forkOf(store: RecordStore, key: DataKey, { home }: LargeElements): Fork | undefined {
+    const paged = store.peek(key.db, key.key)?.body?.paged;
+    return paged === home ? paged?.newFork() : undefined;
   }
 
   /**
@@ -70,8 +80,10 @@ export class StagedBody {
 
   /** The same for elements that come, change or go. */
   change(differences: readonly Difference[], done: Done, ranks?: Ranked[]): void {
-    const { store, paged } = this;
-    const sink = { put: (key: Buffer, value: Buffer): void => void store.putRow(key, Buffer.from(value)) };
+    const { store, paged, fork } = this;
+    if (fork?.state === 'lost') return done(new Error('the collection has changed'));
+    // A body that is loaded anew knows of no fork, and its rows have to win.
+    const sink = { put: (key: Buffer, value: Buffer): void => store.putFirst(key, value) };
     if (paged.saved === undefined) sink.put(droppedKey(paged.file.prefix), markValue());
     let logged: (() => void) | undefined;
     try {
@@ -79,17 +91,18 @@ export class StagedBody {
       if (ranks !== undefined)
         this.elements.rankBy(withRanked(paged.saved?.scores ?? scoreTreeOf([]), [], ranks), paged.saved);
       // A tree without elements has no page.
-      if (this.elements.size > 0)
-        logged = store.bodies.free(
-          sink,
-          paged,
-          paged.checkpoint(sink, this.elements, this.type === SORTED_SET),
-        );
+      if (this.elements.size > 0) {
+        const write = paged.checkpoint(sink, this.elements, this.type === SORTED_SET);
+        // Without rows no commit would follow.
+        if (write.bytes > 0 || write.freed.length > 0)
+          logged = fork === undefined ? store.bodies.free(sink, paged, write) : write.logged;
+        if (fork !== undefined) for (const row of write.freed) fork.freed.push(row);
+      }
     } catch (error) {
       return done(error as Error);
     }
     if (logged === undefined) return done(null);
-    store.whenOver(store.rowsSeq, (error) => {
+    store.whenOver(store.currentSeq, (error) => {
       if (error === null) logged();
       done(error);
     });
@@ -97,6 +110,10 @@ export class StagedBody {
 
   /** Nothing more is added. The rows are dropped unless a record takes them over. */
   end(): void {
-    this.store.bodies.abandon(this.paged);
+    const { store, key, fork } = this;
+    if (fork === undefined) return store.bodies.abandon(this.paged);
+    if (fork.state === 'open') fork.state = 'ended';
+    const entry = store.peek(key.db, key.key);
+    if (entry?.body?.paged?.fork === fork) store.upkeep.rest(entry);
   }
 }

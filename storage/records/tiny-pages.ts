@@ -38,6 +38,7 @@ export function useTinyPages(): () => void {
         splits: 3,
         fine: 2,
         unsavedBytes: 6000,
+        forkedRows: 400,
         newBytes: 600,
         storedAtOnce: 4,
         storedBytes: 600,

@@ -8,22 +8,21 @@ import {
   SORTED_SET,
   unsavedBytesIn,
 } from '../../../storage/values/index.js';
-import { bytesOnWire, pieceOf } from './ranges.js';
+import { bytesOnWire } from './ranges.js';
 import { ifReadable } from './readable.js';
-
-/** With a larger page cache, differences may take as many times more: staging costs as much as the whole collection. */
-const SMALL_CACHE_BYTES = 64 << 20;
-const MOST_TIMES = 4;
+import { nextPiece, stepwiseDifferences } from './stepwise-differences.js';
 
 /** `isDone` false: a page could not be read or written. */
 type Done = (isDone: boolean) => void;
 
 /**
  * The elements of a copy so far: this node's own, with the differences that have come. While the changed nodes fit into `PIECES.unsavedBytes` they stay
- * in memory, and later go into the body that the key has. Beyond that all elements go into a staged body, a piece with each group commit.
+ * in memory, and later go into the body that the key has. Beyond that they are staged, a piece with each group commit: in a fork of
+ * that body, or else with all other elements in a new one.
  */
 export class CopiedElements {
   private staged: StagedBody | undefined = undefined;
+  private isStaging = false;
   private isEnded = false;
   private readonly isNew: boolean;
   private readonly unsavedBefore: number;
@@ -35,7 +34,7 @@ export class CopiedElements {
     private readonly key: DataKey,
     private readonly type: CollectionType,
     private inMemory: LargeElements,
-    /** Called for each piece of this node's own elements that is staged. */
+    /** Called before each piece is staged. It may call `end`. */
     private readonly onPiece: () => void,
   ) {
     this.unsavedBefore = this.unsavedBytes;
@@ -47,29 +46,39 @@ export class CopiedElements {
   }
 
   get isStaged(): boolean {
-    return this.staged !== undefined;
+    return this.isStaging;
+  }
+
+  get isForked(): boolean {
+    return this.staged?.fork !== undefined;
   }
 
   /** Whether `stage` has to come before more differences. */
   get isFull(): boolean {
-    if (this.isStaged) return false;
+    if (this.staged !== undefined) return (this.staged.fork?.freed.length ?? 0) > PIECES.forkedRows;
     if (this.isNew) return this.bytes > PIECES.newBytes;
-    const times = Math.min(MOST_TIMES, Math.max(1, this.store.bodies.cache.limit() / SMALL_CACHE_BYTES));
-    return this.unsavedBytes - this.unsavedBefore > times * PIECES.unsavedBytes;
+    return this.unsavedBytes - this.unsavedBefore > PIECES.unsavedBytes;
   }
 
-  stage(done: Done): void {
-    const own = this.inMemory;
-    this.staged = new StagedBody(this.store, this.key, this.type);
-    const from = (start: number): void => {
-      if (start === own.size) return done(true);
-      const piece = ifReadable(() => pieceOf(own, start, own.size, PIECES.bytes));
-      if (piece === undefined) return done(false);
-      this.onPiece();
-      const differences = piece.map((element) => ({ name: element.name, element }));
-      this.write(differences, (isDone) => (isDone ? from(start + piece.length) : done(false)));
-    };
-    from(0);
+  /** `mayFork`: whether the copy is going to replace the record that it builds on. */
+  stage(mayFork: () => boolean, done: Done): void {
+    const { store, key, type, elements } = this;
+    this.isStaging = true;
+    store.whenSettled((error) => {
+      if (this.isEnded) return;
+      if (error !== null) return done(false);
+      const isWanted = !this.isNew && !this.isForked && mayFork();
+      const fork = isWanted ? StagedBody.forkOf(store, key, elements) : undefined;
+      this.staged?.end();
+      this.staged = new StagedBody(store, key, type, fork);
+      const steps = stepwiseDifferences(this.staged.elements, elements);
+      const goOn = (): void => {
+        const piece = ifReadable(() => nextPiece(steps));
+        if (piece === undefined) return done(false);
+        this.write(piece.differences, (isDone) => (isDone && !piece.isLast ? goOn() : done(isDone)));
+      };
+      goOn();
+    });
   }
 
   /** One call at a time. `done` may come before it returns. */
@@ -95,6 +104,8 @@ export class CopiedElements {
   /** Each member of a sorted set rewrites a page of its tree by score, so fewer of them go together. */
   private write(differences: readonly Difference[], done: Done, at = 0): void {
     if (at >= differences.length) return done(true);
+    this.onPiece();
+    if (this.isEnded) return;
     const most = this.type === SORTED_SET ? PIECES.scattered : differences.length;
     this.staged!.change(differences.slice(at, at + most), (error) => {
       if (this.isEnded) return;

@@ -1,6 +1,7 @@
 import { type DataKey, PIECES } from '../../../storage/records/index.js';
 import {
   CORRUPT,
+  type Context,
   collectionVersion,
   type Difference,
   decodeRecord,
@@ -12,6 +13,7 @@ import {
 } from '../../../storage/values/index.js';
 import type { NodeContext } from '../../node-part.js';
 import type { FrameReader } from '../../rpc/index.js';
+import { contextDominates } from '../../versions/index.js';
 import { type CollectionChange, decodeChange } from './collection-change.js';
 import { CopiedElements } from './copied-elements.js';
 import { type CopyTold, Form, readCopyTold, Step, type ToldVersion, writeCopyAsk } from './copy-wire.js';
@@ -44,8 +46,10 @@ export interface CopyOrder {
    * exchanged.
    */
   done(record: KeyRecord | null | undefined, bytes: number): void;
-  /** Another copy of the key is being staged. This one has ended without `done`, and `again` is called when that one has. */
+  /** The copy has ended without `done`, and is to be ordered anew: another one of the key was being staged, or `present` has changed. */
   again?(): void;
+  /** With `again`: the record that the copy will be merged into. */
+  present?(): KeyRecord | null | undefined;
 }
 
 export interface Copy {
@@ -62,6 +66,8 @@ interface Running extends Copy {
   own: LargeElements;
   ranges: OpenRanges;
   copied: CopiedElements | undefined;
+  /** Of the peer's record, once it has answered. */
+  told: Context;
   /** Both by `Clock.elapsed`. */
   readonly sinceMs: number;
   askedMs: number;
@@ -114,6 +120,7 @@ export class Copies {
       own,
       ranges: new OpenRanges(own, store.writers),
       copied: undefined,
+      told: [],
       sinceMs: this.context.clock.elapsed(),
       askedMs: 0,
       loan: undefined,
@@ -175,8 +182,9 @@ export class Copies {
       if (hadBase) return this.goOn(copy);
       copy.ranges.next();
     }
-    const keepAlive = (): void => this.keepAlive(copy);
-    copy.copied ??= new CopiedElements(this.context.store, order.key, change.type, copy.own, keepAlive);
+    copy.told = change.context;
+    const onPiece = (): void => (this.isOutdated(copy) ? this.restart(copy) : this.keepAlive(copy));
+    copy.copied ??= new CopiedElements(this.context.store, order.key, change.type, copy.own, onPiece);
     const { copied } = copy;
     const differences = copy.passes > 0 ? change.differences : this.differencesIn(copy, told, change);
     if (differences === undefined) return this.end(copy, undefined);
@@ -184,11 +192,30 @@ export class Copies {
     const pace = (isDone: boolean): void =>
       isDone ? (order.pace ?? AT_ONCE)(bytes, () => this.goOn(copy)) : this.end(copy, undefined);
     copied.change(differences, (isDone) => {
-      if (isDone && told.versions !== undefined) this.passEnds(copy, change, told.versions);
+      if (this.isOutdated(copy)) this.restart(copy);
+      else if (isDone && told.versions !== undefined) this.passEnds(copy, change, told.versions);
       else if (!isDone || !copied.isFull) pace(isDone);
-      else if (this.parks(order)) this.close(copy);
-      else copied.stage(pace);
+      else if (!copied.isStaged && this.parks(order)) this.close(copy);
+      else copied.stage(() => this.isReplacing(copy), pace);
     });
+  }
+
+  /** Whether the peer's record has seen all of this node's, which is still the base. */
+  private isReplacing({ order: { base, present }, told }: Running): boolean {
+    return base !== null && present?.() === base && contextDominates(told, base.context);
+  }
+
+  /** A staged copy has lost the record that it has forked from, or is of a collection that has been deleted. */
+  private isOutdated({ order: { base, present }, copied, told }: Running): boolean {
+    if (present === undefined || !copied?.isStaged) return false;
+    const record = present();
+    if (record === base) return false;
+    if (copied.isForked) return true;
+    return record != null && largestOf(record) === undefined && contextDominates(record.context, told);
+  }
+
+  private restart(copy: Running): void {
+    if (this.close(copy)) for (const order of [copy.order, ...copy.parked]) order.again!();
   }
 
   private differencesIn(

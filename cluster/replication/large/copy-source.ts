@@ -1,4 +1,3 @@
-import { PIECES } from '../../../storage/records/index.js';
 import {
   type Difference,
   encodedBytes,
@@ -21,9 +20,9 @@ import {
   writeCopyTold,
 } from './copy-wire.js';
 import { areNear, largestOf } from './huge.js';
-import { bytesOnWire, judge, Verdict } from './ranges.js';
+import { judge, Verdict } from './ranges.js';
 import { ifReadable } from './readable.js';
-import { stepwiseDifferences } from './stepwise-differences.js';
+import { nextPiece, type Steps, stepwiseDifferences } from './stepwise-differences.js';
 
 /** Copies that all peers together may have under way. A further one fails, and its peer asks again later. */
 const MOST_AT_ONCE = 4096;
@@ -48,7 +47,7 @@ interface Lent {
   record: KeyRecord;
   /** End the holds on the pages of the record, and of the one before while `changes` reads it. */
   readonly releases: (() => void)[];
-  changes: Iterator<Difference | undefined, void> | undefined;
+  changes: Steps | undefined;
   /** By `Clock.elapsed`. */
   askedMs: number;
 }
@@ -149,17 +148,8 @@ export class CopySource {
   }
 
   private changed(lent: Lent): Answer {
-    const differences: Difference[] = [];
-    for (let room = PIECES.bytes, pages = 2 * PIECES.ranges; room > 0 && pages > 0; ) {
-      const step = lent.changes?.next();
-      if (step === undefined || step.done === true) return this.carrying(lent, differences, true);
-      if (step.value === undefined) pages--;
-      else {
-        differences.push(step.value);
-        room -= bytesOnWire(step.value);
-      }
-    }
-    return this.carrying(lent, differences, false);
+    const { differences, isLast } = nextPiece(lent.changes);
+    return this.carrying(lent, differences, isLast);
   }
 
   private carrying({ record, hash }: Lent, differences: readonly Difference[], isEnd: boolean): Answer {

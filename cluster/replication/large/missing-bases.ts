@@ -129,7 +129,16 @@ export class MissingBases {
     const again = (): void => {
       if (this.missing.get(name) === missing) this.copy(name, missing);
     };
-    missing.copy = this.copies.start({ peer, key: entry, base: entry.record ?? null, pace, done, again });
+    const present = (): KeyRecord | null | undefined => entry.record;
+    missing.copy = this.copies.start({
+      peer,
+      key: entry,
+      base: present() ?? null,
+      pace,
+      done,
+      again,
+      present,
+    });
   }
 
   private send(missing: Missing): void {

@@ -1,3 +1,4 @@
+import { PIECES } from '../../../storage/records/index.js';
 import {
   byPlace,
   childrenOf,
@@ -10,7 +11,9 @@ import {
   type Node,
   type Place,
 } from '../../../storage/values/index.js';
+import { bytesOnWire } from './ranges.js';
 
+export type Steps = Iterator<Difference | undefined, void>;
 type Part = Node<Place, Element> | Element;
 
 /**
@@ -43,6 +46,21 @@ export function* stepwiseDifferences(
     const element = order >= 0 ? (young.pop() as Element) : undefined;
     yield { name: (element ?? gone!).name, element };
   }
+}
+
+/** As many of the next differences as make a piece, or are found in a bounded number of pages. */
+export function nextPiece(steps: Steps | undefined): { differences: Difference[]; isLast: boolean } {
+  const differences: Difference[] = [];
+  for (let room = PIECES.bytes, pages = 2 * PIECES.ranges; room > 0 && pages > 0; ) {
+    const step = steps?.next();
+    if (step === undefined || step.done === true) return { differences, isLast: true };
+    if (step.value === undefined) pages--;
+    else {
+      differences.push(step.value);
+      room -= bytesOnWire(step.value);
+    }
+  }
+  return { differences, isLast: false };
 }
 
 function firstIn(part: Part): Place {

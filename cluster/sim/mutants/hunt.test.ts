@@ -50,6 +50,7 @@ describe('a deliberate mistake in the protocol is found (all of them: npm run si
     'looked at and not touched',
     'live page freed',
     'scores left behind',
+    'fork frees too much',
     ...(IS_LONG ? SLOW : []),
     ...[...commandMutants, ...groupMutants, ...replicasMutants, ...userMutants].map(({ name }) => name),
     ...logMutants.filter(({ scenario }) => scenario !== undefined).map(({ name }) => name),

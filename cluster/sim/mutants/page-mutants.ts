@@ -1,6 +1,6 @@
 import { Bodies } from '../../../storage/records/bodies.js';
 import { TreeFile } from '../../../storage/records/page-file.js';
-import { type BodyWrite, PagedBody } from '../../../storage/records/paged-body.js';
+import { type BodyWrite, type Fork, PagedBody } from '../../../storage/records/paged-body.js';
 import { Reclaimer } from '../../../storage/records/reclaimer.js';
 import type { Difference } from '../../../storage/values/collections/element.js';
 import { LargeElements } from '../../../storage/values/collections/large-elements.js';
@@ -103,6 +103,18 @@ export const pageMutants = [
             return original.call(this, key, body, false);
           },
       ),
+  ),
+  mutant('fork frees too much', 'a fork that takes over frees the pages that it shares', ['partition'], () =>
+    replace<PagedBody, [], Fork | undefined>(
+      PagedBody.prototype,
+      'newFork',
+      (original) =>
+        function () {
+          const fork = original.call(this);
+          for (let row = 1; row < this.pages.journal; row++) fork?.freed.push(row);
+          return fork;
+        },
+    ),
   ),
   mutant('body dropped in use', 'a body that goes on is marked to be dropped', ['crash'], () =>
     replace<unknown, [unknown, { body: { id: number } | null }, { id: number } | null, unknown], unknown>(

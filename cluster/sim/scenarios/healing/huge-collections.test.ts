@@ -57,6 +57,15 @@ class Scene {
     this.acknowledged.push(...names);
   }
 
+  /** The node is down while members are added, and starts again. */
+  missWrites(node: SimNode): void {
+    this.world.runFor(NOTICED_MS);
+    node.crash();
+    this.world.runFor(NOTICED_MS);
+    for (let i = 0; i < 3; i++) this.add(this.replicas[0], AT_ONCE);
+    node.start();
+  }
+
   /** A client adds members until `isOver`, whatever it is told. */
   writeUntil(node: SimNode, isOver: () => boolean): void {
     const link = new ClientLink(node);
@@ -112,6 +121,10 @@ class Scene {
   }
 }
 
+function pagedOn({ instance }: SimNode) {
+  return instance?.assembly.store.peek(COMMANDS_DB, KEY)?.body?.paged;
+}
+
 describe.each([
   ['a sharded', {}],
   ['an unsharded', { sharding: 'auto' }],
@@ -161,6 +174,49 @@ describe.each([
     third.start();
     scene.writeUntil(first, () => scene.has(third));
     scene.expectWhole([third]);
+  });
+
+  it('is not written anew by a replica that has missed more changes than it keeps in memory', () => {
+    const scene = new Scene(settings);
+    const { world } = scene;
+    const [first, , third] = scene.replicas;
+    const body = pagedOn(third)!.file.id;
+    scene.missWrites(third);
+    expect(world.runUntil(() => pagedOn(third)?.fork !== undefined)).toBe(true);
+    scene.writeUntil(first, () => scene.has(third));
+    expect(pagedOn(third)!.file.id).toBe(body);
+    scene.expectWhole([third]);
+    expect(brokenBodies(world.nodes)).toEqual([]);
+  });
+
+  it('stays whole on a replica that dies while it catches up', () => {
+    const scene = new Scene(settings);
+    const { world } = scene;
+    const [first, , third] = scene.replicas;
+    scene.missWrites(third);
+    world.runUntil(() => (pagedOn(third)?.fork?.freed.length ?? 0) > 20);
+    third.crash();
+    third.start();
+    world.runUntil(() => third.instance?.node.ready === true);
+    expect(brokenBodies(world.nodes)).toEqual([]);
+    scene.writeUntil(first, () => scene.has(third));
+    scene.expectWhole([third]);
+  });
+
+  it('is not copied any further once it is deleted', () => {
+    const scene = new Scene(settings);
+    const { world } = scene;
+    const [first, , third] = scene.replicas;
+    third.crash();
+    third.loseDisk();
+    world.runFor(NOTICED_MS);
+    world.network.delay = () => 40;
+    third.start();
+    const isBehind = (): boolean => third.instance?.node.replica.bases.copies.isBehind() === true;
+    scene.writeUntil(first, isBehind);
+    expect(send(world, first, ['DEL', KEY])).toEqual([1]);
+    expect(world.runUntil(() => !isBehind())).toBe(true);
+    expect(scene.copiedBytes).toBeLessThan(25_000);
   });
 
   it('is mended on a replica whose pages are damaged', () => {
