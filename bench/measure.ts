@@ -33,7 +33,7 @@ export interface Figures {
 
 export const KEYS = 100_000;
 export const VALUE_BYTES = 100;
-const CLIENTS = 50;
+export const CLIENTS = 50;
 /** `sysconf(_SC_CLK_TCK)` on every Linux. */
 const TICKS_PER_SECOND = 100;
 

@@ -56,8 +56,8 @@ export async function doJobs(system: System, name: string, jobs: number, limitMs
   }
 }
 
-function connectionTo({ ports }: System): object {
-  return { host: '127.0.0.1', port: ports[0] };
+function connectionTo({ host = '127.0.0.1', ports }: System): object {
+  return { host, port: ports[0] };
 }
 
 function firstError(end: EventEmitter): Promise<never> {

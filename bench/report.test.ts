@@ -44,7 +44,7 @@ describe('the results page', () => {
   });
 
   it.each([
-    ['speed', speedTable(['3 nodes'], []).split('\n')[0].replace('| requests/s ', '')],
+    ['speed', speedTable(['sharded'], []).split('\n')[0].replace('| requests/s (CPU µs) ', '')],
     ['speed', factTable([])],
     ['memory', factTable([])],
     ['cas', casTable([])],
@@ -66,10 +66,10 @@ describe('the results page', () => {
   });
 });
 
-it('a row of the speed table has latency and CPU of Redis and RingKV, but not of other peers', () => {
-  const figures = [1, 2, 3, 4].map((n) => ({ throughput: 1000 * n, p50: 0, p99: n, cpu: 10 * n }));
-  const table = speedTable(['redis', 'valkey', 'one node', '3 nodes'], [{ load: { title: 'GET' }, figures }]);
+it('a row of the speed table has the latency of Redis and RingKV, and no figure of a peer that has failed', () => {
+  const [first, ...ours] = [1, 2, 3, 4].map((n) => ({ throughput: 1000 * n, p50: 0, p99: n, cpu: 4 * n }));
+  const table = speedTable([], [{ load: { title: 'GET' }, figures: [first, undefined, ...ours] }]);
   expect(table.split('\n')[2]).toBe(
-    '| GET | 1,000 | 2,000 | 3,000 | 4,000 | 1.0, 3.0, 4.0 | 10.0, 30.0, 40.0 |',
+    '| GET | 1,000 (4.0) |  | 2,000 (8.0) | 3,000 (12) | 4,000 (16) | 1.0, 2.0, 3.0, 4.0 |',
   );
 });

@@ -4,24 +4,26 @@ import { coordinators } from '../compat-tests/harness/cluster-sight.js';
 import { RespConnection } from '../compat-tests/harness/connection.js';
 import { defaultRun } from './default-run.js';
 import { warmUp } from './fill.js';
-import { FORWARDED_SET, LOADS, type Load, SCRIPT, SCRIPT_LOADS } from './loads.js';
-import { inTurn, KEYS, medianFigures, residentMB } from './measure.js';
-import { savePart } from './report.js';
+import { BULK, FORWARDED_SET, LOADS, type Load, SCRIPT, SCRIPT_LOADS } from './loads.js';
+import { type Figures, inTurn, medianFigures, residentMB } from './measure.js';
+import { savePart, say, whole } from './report.js';
 import { restartSeconds } from './restart.js';
-import { type Fact, factTable, type LoadResult, speedTable } from './speed-table.js';
+import { type Fact, factTable, type LoadResult, RING_SYSTEMS, speedTable } from './speed-table.js';
 import { measureSteps } from './steps.js';
 import { STREAM_LOADS } from './streams.js';
 import { others, type RingSystem, redis, ringkv, type System } from './systems.js';
 
 const HELP = `npm run bench -- main [--repeat 3] [--scale 1] [--skip-restart] [--only set,evalsha,default,steps] [--dry]
 Measures RingKV against redis-server on this machine and writes bench/RESULTS.md (not with --dry; with --only no table in part).
---only steps: queues, scripts and locks on three nodes, unsharded and sharded; about three minutes.
-Others are measured beside it where they are: NEWEST_REDIS=/path/to/redis-server, valkey-server on the PATH, and PEER=host:port,
-a server of any kind that speaks the Redis protocol and holds nothing of worth: it is filled with ${KEYS} keys.`;
+--only steps: long queues, and their bytes between nodes; about three minutes.
+Others are measured beside it where they are: NEWEST_REDIS=/path/to/redis-server, valkey-server on the PATH,
+KVROCKS=/path/to/kvrocks, and PEER=host:port, a server of any kind that speaks the Redis protocol and holds
+nothing of worth: it is filled with over ${whole(BULK.requests)} keys.`;
 
 const STEPS = 'steps';
 const HANDOVER = 'handover-min-writes';
 const IDLE_WAIT_MS = 3000;
+const REST_MS = 40_000;
 const RESTART_KEYS = 5_000_000;
 
 const { values: options } = parseArgs({
@@ -49,15 +51,17 @@ async function steps(): Promise<void> {
 
 async function besideRedis(): Promise<void> {
   const systems = [await redis(), ...(await others()), await ringkv(1)];
-  const cluster = await ringkv(3, { sharding: 'yes' });
-  systems.push(cluster);
+  const cluster = { ...(await ringkv(3, { sharding: 'yes' })), name: 'sharded' };
+  systems.push({ ...(await ringkv(3)), name: 'unsharded' }, cluster);
+  const alone = systems.at(-RING_SYSTEMS)!;
   const names = systems.map(({ name }) => name);
   const facts: Fact[] = [];
   const results: LoadResult[] = [];
+  const memory: string[][] = [];
   let ofDefault = '';
   try {
     await pause(IDLE_WAIT_MS);
-    const idle = residentMB(systems.at(-2)!.pids[0]);
+    const idle = residentMB(alone.pids[0]);
     facts.push(['memory of an idle node', `${idle.toFixed(0)} MB`]);
     for (const system of systems) await prepare(system);
     for (const load of LOADS.filter(isWanted)) results.push(await compare(systems, load));
@@ -69,12 +73,18 @@ async function besideRedis(): Promise<void> {
       );
     for (const load of [...SCRIPT_LOADS, ...STREAM_LOADS].filter(isWanted))
       results.push(await compare(systems, load));
-    if (isWanted({ title: 'default' })) ofDefault = await defaultRun([systems[0], ...systems.slice(-2)]);
+    if (isWanted(BULK)) {
+      results.push(await compare(systems, BULK));
+      memory.push(memoryRow('most MB of a process so far', systems, 'VmHWM'));
+      await pause(REST_MS);
+      memory.push(memoryRow(`MB after ${REST_MS / 1000} s of rest`, systems, 'VmRSS'));
+    }
+    if (isWanted({ title: 'default' })) ofDefault = await defaultRun([systems[0], alone, cluster]);
   } finally {
     for (const system of systems) await system.stop();
   }
   if (!options['skip-restart'] && options.only === '') facts.push(await restart());
-  const speed = `${speedTable(names, results)}\n\n${factTable(facts)}`;
+  const speed = `${speedTable(names, results, memory)}\n\n${factTable(facts)}`;
   process.stdout.write(`\n${speed}\n\n${ofDefault}\n`);
   if (options.dry) return;
   if (ofDefault !== '') savePart('default-run', ofDefault);
@@ -109,13 +119,30 @@ async function withoutHandover<Result>(
 }
 
 async function compare(systems: readonly System[], load: Load): Promise<LoadResult> {
-  const runs = await inTurn(systems, Number(options.repeat), async (system) => {
-    const figures = await load.run(system, load.requests * Number(options.scale));
-    const rate = `${Math.round(figures.throughput)}/s ${figures.cpu.toFixed(1)} µs`;
-    process.stdout.write(`${load.title.padEnd(32)} ${system.name.padEnd(10)} ${rate}\n`);
-    return figures;
-  });
-  return { load, figures: runs.map(medianFigures) };
+  const mayFail = systems.slice(1, -RING_SYSTEMS);
+  const play = async (system: System): Promise<Figures | undefined> => {
+    const what = `${load.title.padEnd(32)} ${system.name.padEnd(12)}`;
+    try {
+      const figures = await load.run(system, load.requests * (load.isOnce ? 1 : Number(options.scale)));
+      say(`${what} ${Math.round(figures.throughput)}/s ${figures.cpu.toFixed(1)} µs`);
+      return figures;
+    } catch (error) {
+      if (!mayFail.includes(system)) throw error;
+      say(`${what} failed: ${(error as Error).message}`);
+      return undefined;
+    }
+  };
+  const runs = await inTurn(systems, load.isOnce ? 1 : Number(options.repeat), play);
+  return {
+    load,
+    figures: runs.map((all) => (all.every((one) => one !== undefined) ? medianFigures(all) : undefined)),
+  };
+}
+
+function memoryRow(title: string, systems: readonly System[], when: 'VmRSS' | 'VmHWM'): string[] {
+  const mostOf = ({ pids }: System): string =>
+    pids.length === 0 ? '' : whole(Math.max(...pids.map((pid) => residentMB(pid, when))));
+  return [title, ...systems.map(mostOf)];
 }
 
 function isWanted({ title }: Pick<Load, 'title'>): boolean {

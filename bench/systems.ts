@@ -2,6 +2,7 @@ import { spawnSync } from 'node:child_process';
 import { resolve } from 'node:path';
 import { RespConnection } from '../compat-tests/harness/connection.js';
 import { RedisServer as Redis, RingCluster, type RingNode } from '../compat-tests/harness/servers.js';
+import { kvrocksStore } from './paged/stores.js';
 
 /** A system under measurement: where to send commands, and the processes whose CPU time it costs. */
 export interface System {
@@ -30,12 +31,16 @@ export async function redis(program = 'redis-server'): Promise<System> {
   };
 }
 
-/** Further ones to compare with: the newest Redis by `NEWEST_REDIS`, Valkey if it is installed, and a server that runs at `PEER`. */
+/** Further ones to compare with: the newest Redis by `NEWEST_REDIS`, Valkey if it is installed, Kvrocks by `KVROCKS`, and a server that runs at `PEER`. */
 export async function others(): Promise<System[]> {
-  const { NEWEST_REDIS: newest, PEER: peer } = process.env;
+  const { NEWEST_REDIS: newest, KVROCKS: kvrocks, PEER: peer } = process.env;
   const systems: System[] = [];
   if (newest !== undefined) systems.push(await redis(newest));
   if (spawnSync('valkey-server', ['--version']).status === 0) systems.push(await redis('valkey-server'));
+  if (kvrocks !== undefined) {
+    const { ports, processes, stop } = await kvrocksStore(kvrocks, {});
+    systems.push({ name: await nameOf(ports[0]), ports, pids: processes().map(({ pid }) => pid), stop });
+  }
   if (peer !== undefined) {
     const [, host, port] = /^(.+):(\d+)$/.exec(peer) ?? [];
     if (port === undefined) throw new Error(`PEER is host:port, and not ${peer}`);
@@ -73,6 +78,6 @@ async function nameOf(port: number): Promise<string> {
   const info = await connection.command('INFO', 'server');
   connection.close();
   const [, name, version] =
-    /(valkey)_version:(\d+\.\d+)/.exec(info) ?? /(redis)_version:(\d+\.\d+)/.exec(info) ?? [];
+    /(valkey|kvrocks)_version:(\d+\.\d+)/.exec(info) ?? /(redis)_version:(\d+\.\d+)/.exec(info) ?? [];
   return `${name} ${version}`;
 }

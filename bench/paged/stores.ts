@@ -59,10 +59,13 @@ export async function ringStore(nodes: number, build = '.'): Promise<Store> {
   };
 }
 
-export async function kvrocksStore(program: string): Promise<Store> {
+export async function kvrocksStore(
+  program: string,
+  memory: Record<string, string> = KVROCKS_MEMORY,
+): Promise<Store> {
   const [port] = await freePorts(1);
   const folder = temporaryFolder();
-  const settings = { port: String(port), bind: '127.0.0.1', dir: folder.path, ...KVROCKS_MEMORY };
+  const settings = { port: String(port), bind: '127.0.0.1', dir: folder.path, ...memory };
   const flags = Object.entries(settings).flatMap(([name, value]) => [`--${name}`, value]);
   let process: TestProcess;
   const start = async (): Promise<void> => {
