@@ -53,6 +53,7 @@ export abstract class Step implements Request, Whole {
   readonly publishes: Publish[] = [];
   /** One for each script that this run has begun. */
   readonly traces: ScriptTrace[] = [];
+  readonly withKeys: readonly QueuedCommand[];
   protected operation: Operation | null = null;
 
   constructor(
@@ -63,16 +64,13 @@ export abstract class Step implements Request, Whole {
     readonly needs: ScriptNeeds,
   ) {
     this.workingSet = new WorkingSet(executor.server, !this.isTried);
+    this.withKeys = input.queued.filter(({ row }) => row.hasKeys);
   }
 
   abstract run(operation: Operation): void;
   abstract finish(failure: string | null): void;
   /** Adds these keys to its own, or throws `NotAtHand`. */
   protected abstract reach(refs: readonly KeyRef[]): void;
-
-  get withKeys(): QueuedCommand[] {
-    return this.input.queued.filter(({ row }) => row.hasKeys);
-  }
 
   /** The keys that it watches, and those that its commands name. */
   get declared(): KeyRef[] {

@@ -1,3 +1,4 @@
+import { copyOf } from '../../storage/values/index.js';
 import type { Rights } from '../acl/index.js';
 import type { ReplyWriter } from '../resp/index.js';
 import { FunctionLibraries } from './functions.js';
@@ -10,6 +11,8 @@ import { readScript, type Script, sha1hex } from './script-text.js';
 
 /** Scripts known only because EVAL has run them: beyond it the one not used for the longest time is forgotten, as in Redis since 7.4. */
 const MAX_PASSING = 500;
+/** V8 hashes a longer string by its length alone. */
+const MOST_NAMED_CHARS = 16_000;
 
 /** The other members that can be reached. */
 export interface ScriptPeers {
@@ -49,6 +52,10 @@ export const YES = '1';
 export class Scripts {
   private readonly loaded = new Map<string, Script>();
   private readonly passing = new Map<string, Script>();
+  /** The last one in `passing`. */
+  private lastUsed: Script | undefined;
+  /** The names of bodies that EVAL has brought: SHA-1 takes as long as a short script. */
+  private readonly names = new Map<string, string>();
   private readonly engines: LuaEngines;
   readonly functions: FunctionLibraries;
   readonly long: LongScripts;
@@ -69,7 +76,7 @@ export class Scripts {
 
   /** The script of EVAL, or an error line. It is known from here on. */
   take(body: string, rights: Rights): Script | string {
-    const known = this.find(sha1hex(body));
+    const known = this.find(this.nameOf(body));
     if (known !== undefined) return known;
     const script = this.check(body, rights);
     if (typeof script !== 'string') this.keepPassing(script);
@@ -84,6 +91,8 @@ export class Scripts {
     const sha = name.toLowerCase();
     const passing = this.passing.get(sha);
     if (passing === undefined) return this.loaded.get(sha);
+    if (passing === this.lastUsed) return passing;
+    this.lastUsed = passing;
     this.passing.delete(sha);
     this.passing.set(sha, passing);
     return passing;
@@ -181,6 +190,17 @@ export class Scripts {
     return YES;
   }
 
+  private nameOf(body: string): string {
+    if (body.length > MOST_NAMED_CHARS) return sha1hex(body);
+    let name = this.names.get(body);
+    if (name === undefined) {
+      if (this.names.size === MAX_PASSING) this.names.clear();
+      name = sha1hex(body);
+      this.names.set(copyOf(body), name);
+    }
+    return name;
+  }
+
   private check(body: string, rights: Rights): Script | string {
     const script = readScript(body);
     return typeof script === 'string' ? script : (this.engines.of(rights).objection(script) ?? script);
@@ -188,6 +208,7 @@ export class Scripts {
 
   private keepPassing(script: Script): void {
     this.passing.set(script.sha, script);
+    this.lastUsed = script;
     if (this.passing.size <= MAX_PASSING) return;
     this.passing.delete(this.passing.keys().next().value!);
     this.evicted++;

@@ -5,5 +5,6 @@ export function countedKeys(at: number, argv: readonly string[], step = 1): read
   const count = Number(parseInt64(argv[at]) ?? 0);
   const last = at + 1 + (count - 1) * step;
   if (count < 1 || last >= argv.length) return [];
-  return Array.from({ length: count }, (_, i) => argv[at + 1 + i * step]);
+  const words = argv.slice(at + 1, last + 1);
+  return step === 1 ? words : words.filter((_, i) => i % step === 0);
 }
