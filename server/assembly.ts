@@ -1,6 +1,7 @@
 import { randomBytes } from 'node:crypto';
 import type { Socket } from 'node:net';
 import type { Duplex } from 'node:stream';
+import { getHeapStatistics } from 'node:v8';
 import { Blocking } from '../cluster/blocking/index.js';
 import type { Log } from '../cluster/environment.js';
 import { Assembly } from '../cluster/node/index.js';
@@ -8,7 +9,7 @@ import { isUnwritten } from '../cluster/replication/index.js';
 import { writesStamps } from '../cluster/ring/index.js';
 import { RateLimitedLog, SocketListener } from '../cluster/transport/index.js';
 import { Turn } from '../cluster/turn.js';
-import type { Settings } from './config/index.js';
+import { rowCacheBytes, type Settings } from './config/index.js';
 import { Frontend } from './frontend.js';
 import type { HttpPort } from './http/index.js';
 import { infoSections } from './info/index.js';
@@ -23,6 +24,8 @@ import {
   dumpStamp,
   EXIT_REMOVED,
   type OpenDatabase,
+  Rest,
+  shrinkHeap,
   systemClock,
   systemRandom,
   unloadedNote,
@@ -264,6 +267,15 @@ export class ServerAssembly {
     const { node, gossip } = cluster;
     const { engine, health, folder } = opened.database;
     const compactor = compactorOf(cluster, engine);
+    const { settings, log } = opened;
+    const rest = new Rest({
+      store: cluster.store,
+      rowBytes: () => (settings.isDefault('cache-size') ? rowCacheBytes(settings.values) : 0),
+      heapBytes: () => getHeapStatistics().total_heap_size,
+      collect: () =>
+        void shrinkHeap().catch((error) => log.warn({ err: error }, 'the heap could not be shrunk')),
+      later: (run) => void setImmediate(run),
+    });
     let hasTidied = false;
     const everySecond = (): void => {
       if (!hasTidied && node.ready && !cluster.filling.isFilling) {
@@ -275,6 +287,7 @@ export class ServerAssembly {
       this.markFormat().catch((error) => opened.log.error({ err: error }, 'the format could not be noted'));
       health.check(engine.health());
       compactor.look();
+      rest.everySecond();
       this.frontend.server.origin.look(opened.log);
       if (node.ready && !this.frontend.server.origin.isLoading)
         void this.frontend.backups.schedule.look(folder.createdMs);

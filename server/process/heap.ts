@@ -16,3 +16,11 @@ export function keepHeapSmall(growthPercent: number): void {
     mayGrow = hasRoom;
   }).observe({ entryTypes: ['gc'] });
 }
+
+/** Collects all garbage and gives the free pages back. On Node.js 20 `gc()` would not compact them. Rejects where Node.js is built without an inspector. */
+export async function shrinkHeap(): Promise<void> {
+  const session = new (await import('node:inspector/promises')).Session();
+  session.connect();
+  await session.post('HeapProfiler.collectGarbage');
+  setImmediate(() => session.disconnect());
+}

@@ -1,7 +1,7 @@
 import { copyOf, fnv1a, type KeyRecord, LargeVersion, SingleRecord } from '../values/index.js';
 import { bodiesOf, type StoredBody } from './bodies.js';
 import { PageCache } from './page-cache.js';
-import type { RowCache } from './row-cache.js';
+import { isShort, type RowCache } from './row-cache.js';
 import type { Uncached } from './uncached.js';
 
 /** Told when a record it asked for has come from the disk (or could not). */
@@ -301,6 +301,14 @@ export class RecordCache {
       if (isKept) inVain++;
       if (entry.hot || isKept) entry.hot = false;
       else this.remove(entry);
+    }
+  }
+
+  /** Looks at the next entries, and moves those that are not in use into the row cache if that takes them. */
+  pack(count: number): void {
+    for (let left = count; left > 0 && this.size > 0; left--) {
+      const entry = this.next();
+      if (entry.pins === 0 && (entry.record === null || isShort(entry))) this.remove(entry);
     }
   }
 

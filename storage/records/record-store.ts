@@ -59,7 +59,7 @@ export class RecordStore implements CommitHost {
   readonly uncached: Uncached;
   readonly rows: RowCache;
   readonly forgotten: ForgottenDots;
-  private readonly cache: RecordCache;
+  readonly cache: RecordCache;
   private readonly commits: GroupCommit;
   readonly bodies: Bodies;
   readonly upkeep: BodyUpkeep;

@@ -80,9 +80,7 @@ export class RowCache {
       if (entry.inRows && place > (this.oldest + this.next) / 2) return;
       this.segmentOf(place).words[((place % SEGMENT_BYTES) >> 2) + KIND] = GONE;
     }
-    const { record, key } = entry;
-    const isShort = record instanceof SingleRecord && Math.max(record.payload.length, key.length) <= LONGEST;
-    if (isShort && entry.body === null) this.append(entry, record);
+    if (isShort(entry)) this.append(entry, entry.record as SingleRecord);
   }
 
   private append({ db, key, hash }: Entry, record: SingleRecord): void {
@@ -158,6 +156,13 @@ export class RowCache {
   private segmentOf(place: number): Segment {
     return this.segments[Math.floor((place - this.oldest) / SEGMENT_BYTES)];
   }
+}
+
+/** Whether the row cache takes its record. */
+export function isShort({ record, key, body }: Entry): boolean {
+  return (
+    record instanceof SingleRecord && body === null && Math.max(record.payload.length, key.length) <= LONGEST
+  );
 }
 
 function newSegment(): Segment {

@@ -1,0 +1,72 @@
+import { getHeapStatistics } from 'node:v8';
+import { expect, it } from 'vitest';
+import { StoreBench } from '../../storage/records/record-store.test-support.js';
+import { SingleRecord, STRING } from '../../storage/values/index.js';
+import { shrinkHeap } from './heap.js';
+import { Rest } from './rest.js';
+
+const KEYS = 12_000;
+
+function restingNode(rowCacheBytes = 64 << 20, valueBytes = 10) {
+  const bench = new StoreBench();
+  Object.assign(bench, { cacheBytes: 1 << 30, rowCacheBytes });
+  const node = { bench, heapBytes: 0, collections: 0, turns: [] as (() => void)[] };
+  const rest = new Rest({
+    store: bench.store,
+    rowBytes: () => rowCacheBytes,
+    heapBytes: () => node.heapBytes,
+    collect: () => void node.collections++,
+    later: (run) => void node.turns.push(run),
+  });
+  for (let i = 0; i < KEYS; i++)
+    bench.putAt(0, `key ${i}`, new SingleRecord(bench.writer, 1, STRING, 0, `${i}`.padEnd(valueBytes)));
+  bench.settle();
+  node.heapBytes = 500 << 20;
+  const use = () => {
+    for (let i = 0; i < 100; i++) bench.read('key 1');
+  };
+  const wait = (seconds: number, meanwhile = () => {}) => {
+    for (let left = seconds; left > 0; left--) {
+      rest.everySecond();
+      meanwhile();
+      while (node.turns.length > 0) node.turns.shift()!();
+    }
+  };
+  return { node, bench, use, wait };
+}
+
+it('a node that nobody uses moves its records into the row cache, and collects its garbage once', () => {
+  const { node, bench, wait } = restingNode();
+  wait(100);
+  expect([bench.store.cachedRecords, node.collections]).toEqual([0, 1]);
+  const reads = bench.reads.length;
+  expect(bench.read('key 777')?.trim()).toBe('777');
+  expect(bench.reads).toHaveLength(reads);
+});
+
+it('a node in use keeps them, also when a client comes in the middle', () => {
+  const { node, bench, use, wait } = restingNode();
+  wait(100, use);
+  expect(bench.store.cachedRecords).toBe(KEYS);
+  wait(25, () => node.turns.length > 0 && use());
+  expect(bench.store.cachedRecords).toBeGreaterThan(KEYS / 2);
+  expect(bench.store.cachedRecords).toBeLessThan(KEYS);
+  expect(node.collections).toBe(0);
+});
+
+it('records stay where the row cache has no room, and a full heap is not collected', () => {
+  const { node, bench, wait } = restingNode(8 << 20, 3000);
+  wait(100);
+  expect([bench.store.cachedRecords, node.collections]).toEqual([KEYS, 0]);
+});
+
+it('a heap shrinks though some objects on each of its pages are left', async () => {
+  const size = () => getHeapStatistics().total_heap_size;
+  const objects = Array.from({ length: 2_000_000 }, (_, i) => ({ i, name: `name ${i}` }));
+  const kept = objects.filter(({ i }) => i % 20 === 0);
+  const before = size();
+  objects.length = 0;
+  await shrinkHeap();
+  expect(before - size()).toBeGreaterThan(100e6);
+  expect(kept).toHaveLength(100_000);
+});
