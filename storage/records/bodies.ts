@@ -108,6 +108,8 @@ export class Bodies implements PageDisk {
   hasPages = false;
   /** For the bodies in which a damaged page was met: its row. Each load reads it again. */
   private readonly damage = new Map<number, number>();
+  /** `PagedBody.reserved` of the bodies that had a fork, for when they are loaded anew. */
+  private readonly reserved = new Map<number, number>();
   /** The marks of bodies that no record names. */
   private readonly marks = new WeakMap<PagedBody, Mark>();
 
@@ -201,6 +203,13 @@ export class Bodies implements PageDisk {
     };
   }
 
+  /** A fork of the key's body has handed rows up to `next` to the disk. */
+  reserve({ key, id }: PageFile, next: number): void {
+    this.reserved.set(id, next);
+    const paged = bodyWith(this.host.ownerOf(key)?.body ?? null, id)?.paged;
+    if (paged !== undefined) paged.reserved = next;
+  }
+
   /** The body's mark is in the log. It is deleted after the grace, unless a record names it before. */
   abandon(paged: PagedBody): void {
     // That of a staged body would cut the grace short.
@@ -250,6 +259,7 @@ export class Bodies implements PageDisk {
     done: (error: Error | null, whole: KeyRecord | undefined, paged: PagedBody) => void,
   ): void {
     const paged = new PagedBody(file, liesByName(head.type));
+    paged.reserved = this.reserved.get(file.id) ?? 0;
     const step = (from: number, most: number): void => {
       const rows = PagedBody.rowsOf(pages, from, most);
       const suspect = this.damage.get(file.id);
@@ -321,6 +331,7 @@ export class Bodies implements PageDisk {
       }
       for (const { id, paged } of dropped) {
         this.damage.delete(id);
+        if (paged === undefined || paged.reserved <= paged.pages.next) this.reserved.delete(id);
         paged?.unload();
         if (paged === undefined) this.reclaimer.add(markOf(id), id);
         else this.abandon(paged);

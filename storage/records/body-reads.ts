@@ -18,7 +18,7 @@ import {
   type Version,
   type WriterTable,
 } from '../values/index.js';
-import { bodyKey, type DataKey, elementRange, parseElementKey } from './key-layout.js';
+import { bodyKey, type DataKey, elementRange, pageKey, parseElementKey } from './key-layout.js';
 import { PageCache } from './page-cache.js';
 import { PageFile } from './page-file.js';
 import { PagedBody } from './paged-body.js';
@@ -58,7 +58,8 @@ export function readWholeBody(
   }
   const values = new Map<string, Buffer>();
   const keep = ({ key, value }: Entry): boolean => values.set(key.latin1Slice(), value).size > 0;
-  walk(rows, range, keep, (error) => {
+  // Behind them may lie the rows of a fork.
+  walk(rows, { ...range, to: pageKey(range.from, pages.next) }, keep, (error) => {
     if (error !== null) return done(error, undefined);
     const engine = {
       getManyNow: (keys: readonly Buffer[]) => keys.map((one) => values.get(one.latin1Slice())),

@@ -117,8 +117,8 @@ export class PagedBody implements Home {
   fork: Fork | undefined = undefined;
   /** Of a fork that is taking over: see `Fork.freed`. */
   private inherited = NO_ROWS;
-  /** The row behind the last checkpoint that was handed over. */
-  private handed = 0;
+  /** Rows up to here were a fork's, and versions in memory may still name them. */
+  reserved = 0;
   private readonly format: PageFormat<Place, Element>;
   private readonly byName: TreeFile<Place, Element>;
   private readonly byScore: TreeFile<Ranked, Ranked>;
@@ -227,9 +227,9 @@ export class PagedBody implements Home {
     });
     if (hasOtherPages || (isScored && this.savedScores === undefined))
       return this.checkpoint(sink, elements, isScored);
-    if (this.fork !== undefined) {
+    if (this.fork !== undefined || this.reserved > this.pages.next) {
       // The journal cannot go on: the rows behind it are the fork's.
-      const stays = this.fork.state === 'open' && differences.length === 0 && !this.isClosing;
+      const stays = this.fork?.state === 'open' && differences.length === 0 && !this.isClosing;
       return stays ? this.append(sink, elements, [], journal) : this.checkpoint(sink, elements, isScored);
     }
     const unsavedBytes = journal.unsavedBytes + made - gone;
@@ -265,7 +265,6 @@ export class PagedBody implements Home {
     elements.home = body;
     body.checkpointed({ ...pages, journal: start, next: start }, elements, this.savedScores);
     body.isCurrent = false;
-    body.handed = start;
     this.underWay = undefined;
     const freed = Array.from({ length: start - pages.journal }, (_, i) => pages.journal + i);
     this.fork = { body, freed, state: 'open' };
@@ -297,7 +296,7 @@ export class PagedBody implements Home {
   }
 
   private get unusedRow(): number {
-    return this.fork?.body.handed ?? this.underWay?.ranks.next ?? this.pages.next;
+    return Math.max(this.reserved, this.underWay?.ranks.next ?? this.pages.next);
   }
 
   private openRoots(pages: Pages, values: readonly (Buffer | undefined)[]): boolean {
@@ -349,7 +348,6 @@ export class PagedBody implements Home {
     const next = ranks.next + Math.min(1, changes.length);
     const pages = { root: names.root, scoreRoot: ranks.root, journal: ranks.next, next };
     const freed = names.freed.concat(ranks.freed, this.inherited);
-    this.handed = next;
     for (let row = this.pages.journal; row < start; row++) freed.push(row);
     const logged = (): void => {
       names.logged();

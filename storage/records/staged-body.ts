@@ -41,7 +41,7 @@ export const PIECES = {
 
 /**
  * A large collection that comes in pieces, written as they come, so that it never is in memory whole. Until a record names the body it is marked as
- * one to be dropped, so a crash leaves nothing behind for good. It begins empty, or as a `Fork` of the body that the key has.
+ * one to be dropped, so a crash leaves nothing behind for good. Or it is a `Fork` of the body that the key has, which gets no mark.
  */
 export class StagedBody {
   /** All that were added. A record that holds them, put before or right after `end`, takes the body over. */
@@ -82,7 +82,6 @@ export class StagedBody {
   change(differences: readonly Difference[], done: Done, ranks?: Ranked[]): void {
     const { store, paged, fork } = this;
     if (fork?.state === 'lost') return done(new Error('the collection has changed'));
-    // A body that is loaded anew knows of no fork, and its rows have to win.
     const sink = { put: (key: Buffer, value: Buffer): void => store.putFirst(key, value) };
     if (paged.saved === undefined) sink.put(droppedKey(paged.file.prefix), markValue());
     let logged: (() => void) | undefined;
@@ -96,7 +95,10 @@ export class StagedBody {
         // Without rows no commit would follow.
         if (write.bytes > 0 || write.freed.length > 0)
           logged = fork === undefined ? store.bodies.free(sink, paged, write) : write.logged;
-        if (fork !== undefined) for (const row of write.freed) fork.freed.push(row);
+        if (fork !== undefined) {
+          for (const row of write.freed) fork.freed.push(row);
+          store.bodies.reserve(paged.file, write.pages.next);
+        }
       }
     } catch (error) {
       return done(error as Error);

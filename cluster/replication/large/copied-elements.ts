@@ -53,6 +53,10 @@ export class CopiedElements {
     return this.staged?.fork !== undefined;
   }
 
+  get hasLostFork(): boolean {
+    return this.staged?.fork?.state === 'lost';
+  }
+
   /** Whether `stage` has to come before more differences. */
   get isFull(): boolean {
     if (this.staged !== undefined) return (this.staged.fork?.freed.length ?? 0) > PIECES.forkedRows;

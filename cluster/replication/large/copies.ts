@@ -196,20 +196,20 @@ export class Copies {
       else if (isDone && told.versions !== undefined) this.passEnds(copy, change, told.versions);
       else if (!isDone || !copied.isFull) pace(isDone);
       else if (!copied.isStaged && this.parks(order)) this.close(copy);
-      else copied.stage(() => this.isReplacing(copy), pace);
+      else copied.stage(() => this.isReplacing(copy, change), pace);
     });
   }
 
-  /** Whether the peer's record has seen all of this node's, which is still the base. */
-  private isReplacing({ order: { base, present }, told }: Running): boolean {
-    return base !== null && present?.() === base && contextDominates(told, base.context);
+  /** Whether the peer's record has seen all of this node's, which is still the base, and is of the same type. */
+  private isReplacing({ order: { base, present } }: Running, { context, type }: CollectionChange): boolean {
+    return present?.() === base && largestOf(base)?.type === type && contextDominates(context, base!.context);
   }
 
   /** A staged copy has lost the record that it has forked from, or is of a collection that has been deleted. */
   private isOutdated({ order: { base, present }, copied, told }: Running): boolean {
     if (present === undefined || !copied?.isStaged) return false;
     const record = present();
-    if (record === base) return false;
+    if (record === base) return copied.hasLostFork;
     if (copied.isForked) return true;
     return record != null && largestOf(record) === undefined && contextDominates(record.context, told);
   }
@@ -237,14 +237,19 @@ export class Copies {
 
   private passEnds(copy: Running, change: CollectionChange, versions: readonly ToldVersion[]): void {
     const isBehind = copy.passes === 0 || copy.differences > PIECES.scattered;
-    if (!copy.copied!.isStaged || !isBehind || copy.passes === MOST_PASSES)
-      return this.end(
-        copy,
-        ifReadable(() => this.recordOf(copy, change, versions)),
-      );
-    copy.passes++;
-    copy.differences = 0;
-    this.ask(copy, Step.Newer);
+    const copied = copy.copied!;
+    if (copied.isStaged && isBehind && copy.passes < MOST_PASSES) {
+      copy.passes++;
+      copy.differences = 0;
+      return this.ask(copy, Step.Newer);
+    }
+    const record = ifReadable(() => this.recordOf(copy, change, versions));
+    if (!copied.isForked || !keepsOwn(record, copy.order.base!)) return this.end(copy, record);
+    // Siblings in one body would have all their differences in the key's row.
+    copied.stage(
+      () => false,
+      (isDone) => (isDone ? this.passEnds(copy, change, versions) : this.end(copy, undefined)),
+    );
   }
 
   /** undefined: a version is garbled. */
@@ -322,4 +327,11 @@ export class Copies {
     copy.release();
     return true;
   }
+}
+
+/** Whether a version of this node's record is also one of the peer's. */
+function keepsOwn(told: KeyRecord | null | undefined, { siblings }: KeyRecord): boolean {
+  const isOwn = ({ writer, hlc }: Version): boolean =>
+    siblings.some((own) => own.writer === writer && own.hlc === hlc);
+  return told?.siblings.some(isOwn) === true;
 }

@@ -126,9 +126,14 @@ export class MissingBases {
       if (record === undefined) this.giveUp((one) => one === missing, missing.joined);
       else this.answered(name, record);
     };
-    const again = (): void => {
+    const loaded = (): void => {
       if (this.missing.get(name) === missing) this.copy(name, missing);
     };
+    // Without its record all would be copied.
+    const again = (): void =>
+      entry.record === undefined && this.missing.get(name) === missing
+        ? this.store.load(entry, { loaded })
+        : loaded();
     const present = (): KeyRecord | null | undefined => entry.record;
     missing.copy = this.copies.start({
       peer,

@@ -1,5 +1,6 @@
-import { afterAll, describe, expect, it } from 'vitest';
+import { afterAll, describe, expect, it, vi } from 'vitest';
 import { SCRUB_ROW } from '../../../../storage/indexes/scrub.js';
+import { PIECES } from '../../../../storage/records/staged-body.js';
 import { useTinyPages } from '../../../../storage/records/tiny-pages.js';
 import { visibleCollection } from '../../../../storage/values/visible.js';
 import { forgetFacts } from '../../../node/saved-facts.js';
@@ -15,6 +16,8 @@ import type { SimWorld } from '../../world/sim-world.js';
 import { cluster, send } from '../modes.test-support.js';
 
 afterAll(useTinyPages());
+// A fork is not given up for its length.
+PIECES.forkedRows = Number.POSITIVE_INFINITY;
 
 const KEY = 'board';
 const MEMBERS = 400;
@@ -189,6 +192,26 @@ describe.each([
     expect(brokenBodies(world.nodes)).toEqual([]);
   });
 
+  it('takes the place of a set in a body of its own', () => {
+    const scene = new Scene(settings);
+    const { world, acknowledged } = scene;
+    const [first, , third] = scene.replicas;
+    const fill = (command: string, words: (name: string) => string[]): void => {
+      send(world, first, ['DEL', KEY]);
+      for (let at = 0; at < MEMBERS; at += AT_ONCE)
+        send(world, first, [command, KEY, ...acknowledged.slice(at, at + AT_ONCE).flatMap(words)]);
+    };
+    fill('SADD', (name) => [name]);
+    world.runFor(NOTICED_MS);
+    const body = pagedOn(third)!.file.id;
+    third.crash();
+    world.runFor(NOTICED_MS);
+    fill('ZADD', (name) => ['1', name]);
+    third.start();
+    scene.writeUntil(first, () => (pagedOn(third)?.pages.scoreRoot ?? 0) > 0);
+    expect(pagedOn(third)!.file.id).not.toBe(body);
+  });
+
   it('stays whole on a replica that dies while it catches up', () => {
     const scene = new Scene(settings);
     const { world } = scene;
@@ -269,4 +292,41 @@ it('a huge sorted set that is being written to reaches the node that replaces a 
   node.start();
   scene.writeUntil(second, () => world.settled && scene.has(node));
   scene.expectWhole([node]);
+});
+
+it('a huge sorted set that both sides of a partition have made does not get into the row of its key', () => {
+  const world = cluster(1, 3, {
+    sloppy: true,
+    cacheBytes: 1 << 20,
+    repairIntervalSeconds: 0,
+  });
+  const [first, second, third] = world.replicasOf(KEY);
+  const fill = (node: SimNode, name: string, members: number): void => {
+    for (let at = 0; at < members; at += AT_ONCE) {
+      const words = Array.from({ length: AT_ONCE }, (_, i) => ['1', `${name} ${at + i}`]).flat();
+      expect(send(world, node, ['KV.AT', 'ONE', 'ZADD', KEY, ...words])).toEqual([AT_ONCE]);
+    }
+  };
+  third.crash();
+  world.runFor(NOTICED_MS);
+  fill(first, 'many', MEMBERS);
+  world.runFor(NOTICED_MS);
+  for (const node of [first, second]) node.crash();
+  third.start();
+  world.runFor(NOTICED_MS);
+  fill(third, 'few', MEMBERS / 4);
+  world.runFor(NOTICED_MS);
+  // The first node gets both versions before the third gets any.
+  const hold = vi
+    .spyOn(third.instance!.node.replica.bases, 'wait')
+    .mockImplementation((_, __, { resume }) => resume(false, 0));
+  first.start();
+  const versionsOn = ({ instance }: SimNode) =>
+    instance?.assembly.store.peek(COMMANDS_DB, KEY)?.record?.siblings.length;
+  expect(world.runUntil(() => versionsOn(first) === 2)).toBe(true);
+  hold.mockRestore();
+  expect(world.runUntil(() => versionsOn(third) === 2)).toBe(true);
+  world.runFor(1000);
+  expect(Math.max(...third.disk.dataRows().map(({ value }) => value.length))).toBeLessThan(1000);
+  expect(brokenBodies([first, third])).toEqual([]);
 });
