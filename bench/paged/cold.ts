@@ -25,6 +25,8 @@ const WAYS: Record<Way, string> = { plain: '', script: ' in a script', failover:
 const SCRIPT = 'return redis.call(ARGV[1], KEYS[1], unpack(ARGV, 2))';
 /** Enough to be stored in pages. */
 const SMALL = 5000;
+/** Each costs two or three pages. A thousand on cold nodes that share their cores take so long that the nodes lose each other. */
+const SCATTERED_AT_ONCE = 100;
 
 /** All lie in one slot, so that a small one tells when the large one is served. */
 function keyOf(type: Type, kind: 'large' | 'small' = 'large'): string {
@@ -104,9 +106,12 @@ async function trim({ port, size, cell }: Trial): Promise<void> {
   };
   await cell(`change ${whole(size / 200)} random fields of the hash`, () =>
     besideGets(port, () =>
-      inBatches(port, size / 200, (some) => [
-        ['HSET', keyOf('hash'), ...some.flatMap((i) => [nameOf(i * 200), valueFor(i)])],
-      ]),
+      inBatches(
+        port,
+        size / 200,
+        (some) => [['HSET', keyOf('hash'), ...some.flatMap((i) => [nameOf(i * 200), valueFor(i)])]],
+        SCATTERED_AT_ONCE,
+      ),
     ),
   );
   for (const type of TYPES)

@@ -50,16 +50,17 @@ export function fill(port: number, type: keyof typeof ADD, key: string, elements
   );
 }
 
-/** Sends the commands for the numbers below `count`, a thousand numbers at a time. Rejects at an error. */
+/** Sends the commands for the numbers below `count`, `atOnce` numbers at a time. Rejects at an error. */
 export async function inBatches(
   port: number,
   count: number,
   commandsFor: (some: readonly number[]) => Command[],
+  atOnce = ELEMENTS_AT_ONCE,
 ): Promise<void> {
   const connection = await RespConnection.open(port);
   try {
-    for (let at = 0; at < count; at += ELEMENTS_AT_ONCE) {
-      const some = Array.from({ length: Math.min(ELEMENTS_AT_ONCE, count - at) }, (_, i) => at + i);
+    for (let at = 0; at < count; at += atOnce) {
+      const some = Array.from({ length: Math.min(atOnce, count - at) }, (_, i) => at + i);
       const refusal = (await connection.pipeline(commandsFor(some))).find((reply) => reply.startsWith('-'));
       if (refusal !== undefined) throw new Error(`after ${at}: ${refusal}`);
     }
