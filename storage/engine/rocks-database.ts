@@ -24,6 +24,9 @@ interface Walk extends Way {
 /** The binding takes a seek that has failed for one behind the last row. A walk that seeks always has a row behind it. */
 const SEEK_FAILED = 'IO error: a table cannot be read';
 const GET_OPTIONS = { asBuffer: true, fillCache: true };
+/** Threads that one read may use: the pool has four. Each gets so many keys at least. */
+const READERS = 4;
+const LEAST_SHARE = 32;
 /** Reads get their turn after so many rows of a batch, which take about 0.1 ms. */
 const ROWS_AT_ONCE = 200;
 /** The binding's batch is used again, and keeps its memory, up to this size. */
@@ -104,10 +107,22 @@ export class RocksDatabase {
     for (const run of held) run();
   }
 
-  private get(keys: Packed, tell: Tell): void {
-    rocks.db_get_many(this.db, unpack(keys) as Buffer[], GET_OPTIONS, (error, parts) =>
-      tell(error ? { error: error.message } : { parts, bytes: bytesOf(parts) }),
-    );
+  /** The binding reads one key after the other, and each may wait for the disk. So many keys are shared among threads of the pool. */
+  private get(packed: Packed, tell: Tell): void {
+    const keys = unpack(packed) as Buffer[];
+    const share = Math.max(LEAST_SHARE, Math.ceil(keys.length / READERS));
+    const found: (Buffer | undefined)[][] = [];
+    let left = Math.max(1, Math.ceil(keys.length / share));
+    let failure: string | undefined;
+    for (let i = left - 1; i >= 0; i--)
+      rocks.db_get_many(this.db, keys.slice(i * share, (i + 1) * share), GET_OPTIONS, (error, values) => {
+        failure ??= error?.message;
+        found[i] = values;
+        if (--left > 0) return;
+        if (failure !== undefined) return tell({ error: failure });
+        const parts = found.flat();
+        tell({ parts, bytes: bytesOf(parts) });
+      });
   }
 
   private write({ rows, sync, isProbe }: CallOf<'write'>, tell: Tell): void {

@@ -1,3 +1,4 @@
+import { PIECES } from '../../../storage/records/index.js';
 import { SLOTS } from '../../../storage/values/index.js';
 
 /** Messages of one leader that may wait. This node gives no vote to further ones, and catches up by other ways. */
@@ -9,9 +10,16 @@ type Handle = (done: () => void) => void;
 /**
  * Keeps the messages of each leader in their order. A proposal of changes may have to wait for the records that it builds on. If the news that it
  * was chosen overtook it, it would stay undecided here, and the next proposal would find no base. Other leaders never wait for this one.
+ *
+ * Behind a message that has read many pages the next one waits for another turn: a replica that works off a backlog would otherwise fall silent.
  */
 export class LeaderMessages {
   private readonly waiting = new Map<number, Handle[]>();
+
+  constructor(
+    private readonly pages: { readonly pagesRead: number },
+    private readonly defer: (run: () => void) => void,
+  ) {}
 
   /** Whether a message that comes now has to wait. */
   isBusy(peer: number, slot: number): boolean {
@@ -33,7 +41,9 @@ export class LeaderMessages {
 
   private work(id: number, waiting: Handle[]): void {
     const handle = waiting.shift();
-    if (handle === undefined) this.waiting.delete(id);
-    else handle(() => this.work(id, waiting));
+    if (handle === undefined) return void this.waiting.delete(id);
+    const before = this.pages.pagesRead;
+    const goOn = (): void => this.work(id, waiting);
+    handle(() => (this.pages.pagesRead - before > PIECES.ranges ? this.defer(goOn) : goOn()));
   }
 }

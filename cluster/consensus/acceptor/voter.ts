@@ -1,5 +1,6 @@
 import { loadAll, whenLogged } from '../../../storage/records/index.js';
 import { SLOTS } from '../../../storage/values/index.js';
+import type { Clock } from '../../environment.js';
 import { slotOf } from '../../ring/index.js';
 import { type FrameReader, Message } from '../../rpc/index.js';
 import { NO_BALLOT } from '../ballot.js';
@@ -16,15 +17,19 @@ const MAX_FETCHES = 2;
 /** Answers the leaders of other nodes with this node's votes and with what it holds. */
 export class Voter {
   readonly messages = [Message.Prepare, Message.Accept, Message.Settled];
-  private readonly inOrder = new LeaderMessages();
+  private readonly inOrder: LeaderMessages;
 
   constructor(
-    private readonly world: Pick<LeaderWorld, 'store' | 'topology' | 'fetchFrom'>,
+    private readonly world: Pick<LeaderWorld, 'store' | 'topology' | 'fetchFrom'> & {
+      readonly clock: Pick<Clock, 'defer'>;
+    },
     private readonly wire: RegisterWire,
     private readonly acceptor: Acceptor,
     /** Nothing in it is too far ahead of this node's clock. */
     private readonly admits: (proposal: Proposal) => boolean,
-  ) {}
+  ) {
+    this.inOrder = new LeaderMessages(world.store.bodies.cache.counters, (run) => world.clock.defer(run));
+  }
 
   onMessage(type: number, peer: number, body: FrameReader): boolean {
     if (type === Message.Prepare) return this.onPrepare(peer, body);
