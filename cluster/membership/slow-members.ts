@@ -212,22 +212,25 @@ export class SlowMembers implements NodePart {
       const accused = names.map((name) => topology.numberOf(name)).filter((member) => member !== undefined);
       accusations.set(peer, accused);
     }
-    return slowestOf(accusations);
+    return slowestOf(accusations, 1 + topology.peers.filter((peer) => topology.alive[peer] === 1).length);
   }
 }
 
 /**
  * Whom to do without, by what each member says of the others. Whom most find slow is slow, and its own word counts for nothing: a wire that loses
  * packets makes it find others slow. Where two accuse each other it is the wire between them, and both are done without: a third reaches both.
+ *
+ * Who names itself cannot coordinate at all. So where all `members` would be done without, only those are.
  */
-export function slowestOf(accusations: ReadonlyMap<PeerId, readonly PeerId[]>): Set<PeerId> {
-  const slow = new Set<PeerId>();
+export function slowestOf(accusations: ReadonlyMap<PeerId, readonly PeerId[]>, members: number): Set<PeerId> {
+  const unable = [...accusations].flatMap(([by, accused]) => (accused.includes(by) ? [by] : []));
+  const slow = new Set(unable);
   for (;;) {
     const votes = new Map<PeerId, number>();
     for (const [by, accused] of accusations)
       if (!slow.has(by))
         for (const member of accused) if (!slow.has(member)) votes.set(member, (votes.get(member) ?? 0) + 1);
-    if (votes.size === 0) return slow;
+    if (votes.size === 0) return slow.size >= members && unable.length > 0 ? new Set(unable) : slow;
     const most = Math.max(...votes.values());
     for (const [member, count] of votes) if (count === most) slow.add(member);
   }

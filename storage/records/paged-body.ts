@@ -75,6 +75,8 @@ interface Checkpoint {
   readonly ranks: TreeWrite;
   /** Its first page. The journal goes on below it. */
   readonly start: number;
+  /** What later commits have changed, by name. To find it again at the end would read their pages once more. */
+  readonly since: Map<string, Difference>;
 }
 
 /**
@@ -232,6 +234,7 @@ export class PagedBody implements Home {
       const stays = this.fork?.state === 'open' && differences.length === 0 && !this.isClosing;
       return stays ? this.append(sink, elements, [], journal) : this.checkpoint(sink, elements, isScored);
     }
+    if (this.underWay !== undefined) for (const one of differences) this.underWay.since.set(one.name, one);
     const unsavedBytes = journal.unsavedBytes + made - gone;
     const next = { changes: journal.changes + differences.length, bytes: journal.bytes, unsavedBytes };
     const slice = Math.max(JOURNAL.sliceBytes, (SLICE_FACTOR * made) / MEMORY_PER_BYTE);
@@ -336,14 +339,14 @@ export class PagedBody implements Home {
     const ranks = this.byScore.plan(this.savedScores?.root, scores?.root, names.next);
     // The root's sums are in no page, and its stub needs them.
     void elements.sum;
-    return { elements: elements.copy(), scores, names, ranks, start };
+    return { elements: elements.copy(), scores, names, ranks, start, since: new Map() };
   }
 
   /** Names the checkpoint, whose pages are handed over. What has changed up to `later` begins its journal. */
   private end(sink: RowSink, checkpoint: Checkpoint, bytes: number, later?: LargeElements): BodyWrite {
     const { elements, scores, names, ranks, start } = checkpoint;
     const written = later?.copy();
-    const changes = written === undefined ? [] : elements.differencesTo(written);
+    const changes = [...checkpoint.since.values()];
     const rowBytes = this.putJournal(sink, ranks.next, changes);
     const next = ranks.next + Math.min(1, changes.length);
     const pages = { root: names.root, scoreRoot: ranks.root, journal: ranks.next, next };

@@ -99,12 +99,14 @@ export class Copies {
 
   constructor(private readonly context: Pick<NodeContext, 'store' | 'transport' | 'clock' | 'requests'>) {}
 
-  /** Whether a copy has been staged for a while: this node lacks much of a collection, or of the one with this key. */
+  /** Whether a copy of many differences has taken a while: this node lacks much of a collection, or of the one with this key. */
   isBehind(key?: string): boolean {
     if (this.running.size === 0) return false;
     const limitMs = this.context.clock.elapsed() - LONG_MS;
-    for (const { copied, order, sinceMs } of this.running.values())
-      if (copied?.isStaged && sinceMs <= limitMs && (key ?? order.key.key) === order.key.key) return true;
+    for (const { copied, differences, order, sinceMs } of this.running.values()) {
+      const isMuch = copied?.isStaged || differences > PIECES.scattered;
+      if (isMuch && sinceMs <= limitMs && (key ?? order.key.key) === order.key.key) return true;
+    }
     return false;
   }
 
