@@ -33,7 +33,7 @@ export const JOURNAL = {
   bytesPerChange: 300,
   bytesPerRow: 1024,
   /** A load applies about so many changes in one turn. */
-  replayedAtOnce: 2048,
+  replayedAtOnce: 256,
   /** A commit writes at least so many bytes of a checkpoint that is under way: some hundred pages. */
   sliceBytes: 256 * 1024,
 };
@@ -43,8 +43,8 @@ export const FEW_ROWS = 64;
 const MEMORY_PER_BYTE = 4;
 /** A checkpoint proceeds so many times as fast as commits change nodes. */
 const SLICE_FACTOR = 2;
-/** A sorted set's tree by score follows after so many changes, so that no checkpoint has long to wait for it. */
-const UNRANKED_CHANGES = 1024;
+/** A sorted set's tree by score follows after so many changes. Each may read four pages, and the node waits for them. */
+const UNRANKED_CHANGES = 128;
 /** About the memory of that tree, for each member and for the pages that one change touches, bytes. */
 const RANKED_BYTES = 100;
 const RANKED_CHANGE_BYTES = 4096;
