@@ -2,7 +2,7 @@ import { spawnSync } from 'node:child_process';
 import { resolve } from 'node:path';
 import { RespConnection } from '../compat-tests/harness/connection.js';
 import { RedisServer as Redis, RingCluster, type RingNode } from '../compat-tests/harness/servers.js';
-import { kvrocksStore } from './paged/stores.js';
+import { Kvrocks } from './kvrocks.js';
 
 /** A system under measurement: where to send commands, and the processes whose CPU time it costs. */
 export interface System {
@@ -38,8 +38,12 @@ export async function others(): Promise<System[]> {
   if (newest !== undefined) systems.push(await redis(newest));
   if (spawnSync('valkey-server', ['--version']).status === 0) systems.push(await redis('valkey-server'));
   if (kvrocks !== undefined) {
-    const { ports, processes, stop } = await kvrocksStore(kvrocks, {});
-    systems.push({ name: await nameOf(ports[0]), ports, pids: processes().map(({ pid }) => pid), stop });
+    const server = await Kvrocks.start(kvrocks);
+    const {
+      port,
+      process: { pid },
+    } = server;
+    systems.push({ name: await nameOf(port), ports: [port], pids: [pid], stop: () => server.stop() });
   }
   if (peer !== undefined) {
     const [, host, port] = /^(.+):(\d+)$/.exec(peer) ?? [];

@@ -1,9 +1,7 @@
 import { resolve } from 'node:path';
-import { RespConnection } from '../../compat-tests/harness/connection.js';
-import { freePorts } from '../../compat-tests/harness/ports.js';
-import { TestProcess } from '../../compat-tests/harness/process.js';
-import { RingCluster, temporaryFolder } from '../../compat-tests/harness/servers.js';
-import { until } from '../../compat-tests/harness/waiting.js';
+import type { TestProcess } from '../../compat-tests/harness/process.js';
+import { RingCluster } from '../../compat-tests/harness/servers.js';
+import { Kvrocks } from '../kvrocks.js';
 import { residentMB } from '../measure.js';
 
 export const LIMIT_BYTES = 512 << 20;
@@ -59,33 +57,17 @@ export async function ringStore(nodes: number, build = '.'): Promise<Store> {
   };
 }
 
-export async function kvrocksStore(
-  program: string,
-  memory: Record<string, string> = KVROCKS_MEMORY,
-): Promise<Store> {
-  const [port] = await freePorts(1);
-  const folder = temporaryFolder();
-  const settings = { port: String(port), bind: '127.0.0.1', dir: folder.path, ...memory };
-  const flags = Object.entries(settings).flatMap(([name, value]) => [`--${name}`, value]);
-  let process: TestProcess;
-  const start = async (): Promise<void> => {
-    process = new TestProcess(program, flags);
-    await until(async () => (await RespConnection.once(port, ['PING']).catch(String)) === '+PONG\r\n');
-  };
-  await start();
+export async function kvrocksStore(program: string): Promise<Store> {
+  const server = await Kvrocks.start(program, KVROCKS_MEMORY);
   const peaks = new Peaks();
   return {
-    ports: [port],
-    processes: () => [process],
+    ports: [server.port],
+    processes: () => [server.process],
     peaks,
-    async restart() {
-      peaks.note([process]);
-      await process.stop();
-      await start();
+    restart() {
+      peaks.note([server.process]);
+      return server.restart();
     },
-    async stop() {
-      await process.stop('SIGKILL');
-      folder.remove();
-    },
+    stop: () => server.stop(),
   };
 }
