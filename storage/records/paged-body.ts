@@ -43,8 +43,8 @@ export const FEW_ROWS = 64;
 const MEMORY_PER_BYTE = 4;
 /** A checkpoint proceeds so many times as fast as commits change nodes. */
 const SLICE_FACTOR = 2;
-/** A sorted set's tree by score follows after so many changes. Each may read four pages, and the node waits for them. */
-const UNRANKED_CHANGES = 128;
+/** A sorted set's tree by score follows after so many changes. Beyond the cache each may read four pages, and the node waits for them. */
+const UNRANKED_CHANGES = { cached: 1024, cold: 128 };
 /** About the memory of that tree, for each member and for the pages that one change touches, bytes. */
 const RANKED_BYTES = 100;
 const RANKED_CHANGE_BYTES = 4096;
@@ -242,7 +242,9 @@ export class PagedBody implements Home {
       const isDue = this.isCheckpointing || this.isDue(next, elements) || this.memoryOf(next) > mostUnsaved;
       const ended = isDue ? this.goOn(sink, elements, isScored, next, slice) : undefined;
       if (ended !== undefined) return ended;
-      if (isScored && next.changes - this.rankedAt >= UNRANKED_CHANGES) this.rank(elements, next.changes);
+      const isCached = elements.size * RANKED_BYTES * MEMORY_PER_BYTE < this.file.disk.cache.limit();
+      if (isScored && next.changes - this.rankedAt >= UNRANKED_CHANGES[isCached ? 'cached' : 'cold'])
+        this.rank(elements, next.changes);
     } catch (error) {
       // The journal needs no other page, and the damage has been reported.
       if (!(error instanceof UnreadablePage)) throw error;
