@@ -85,6 +85,10 @@ export const GLOBALS = -10002;
 const MASK_COUNT = 8;
 /** Texts up to so many bytes pass through a buffer of their own. */
 const SCRATCH_BYTES = 64 * 1024;
+/** Up to so many bytes a loop is quicker than a call into Node.js. */
+const SHORT_BYTES = 48;
+/** Short texts that were read last, by their places: Lua keeps one copy of a name, and a script passes it again and again. */
+const SEEN_TEXTS = 1024;
 /** Steps of a library between two looks at the clock, about a millisecond. */
 const STEPS_PER_LOOK = 4096;
 /** An instruction that copies so many bytes takes as long as thousands of others. */
@@ -108,6 +112,7 @@ export class LuaState {
   private readonly length: Pointer;
   /** C strings that live as long as the instance. */
   private readonly names = new Map<string, Pointer>();
+  private readonly seen: string[] = Array(SEEN_TEXTS).fill('');
   private steps = 0;
   /** Has the thread that runs a script look at the clock before its next instruction. */
   private hurry = (): void => {};
@@ -303,12 +308,21 @@ export class LuaState {
   }
 
   private write(at: Pointer, text: string): void {
-    this.fresh().latin1Write(text, at);
+    const heap = this.fresh();
+    if (text.length > SHORT_BYTES) heap.latin1Write(text, at);
+    else for (let i = 0; i < text.length; i++) heap[at + i] = text.charCodeAt(i);
   }
 
   private slice(at: Pointer): string {
     const heap = this.fresh();
-    return heap.latin1Slice(at, at + heap.readUInt32LE(this.length));
+    const length = heap.readUInt32LE(this.length);
+    if (length > SHORT_BYTES) return heap.latin1Slice(at, at + length);
+    const place = (at >>> 3) % SEEN_TEXTS;
+    const known = this.seen[place];
+    let same = 0;
+    if (known.length === length) while (same < length && known.charCodeAt(same) === heap[at + same]) same++;
+    if (same < length || known.length !== length) this.seen[place] = heap.latin1Slice(at, at + length);
+    return this.seen[place];
   }
 
   /** Whenever its memory has grown it is another buffer, and the old one is empty. */
