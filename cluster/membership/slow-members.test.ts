@@ -8,9 +8,12 @@ it.each<[string, Record<number, number[]>, number[]]>([
   ['the slow one accuses all others', { 1: [2], 2: [1, 3], 3: [2] }, [2]],
   ['two accuse each other: a third reaches both', { 1: [2], 2: [1] }, [1, 2]],
   ['two are slow, of which one is found by fewer as yet', { 1: [2, 3], 4: [2], 5: [2, 3] }, [2, 3]],
-  ['one names itself, and accuses another', { 1: [1, 2] }, [1]],
-  ['one names itself, and the two others accuse each other', { 1: [1], 2: [3], 3: [2] }, [1]],
+  [
+    'one names itself, and decides between two that accuse each other',
+    { 1: [1, 3], 2: [3], 3: [1, 2] },
+    [1, 3],
+  ],
 ])('who is done without where %s', (_, accusations, expected) => {
   const list = Object.entries(accusations).map(([by, whom]) => [Number(by), whom] as const);
-  expect([...slowestOf(new Map(list), 3)].sort()).toEqual(expected);
+  expect([...slowestOf(new Map(list))].sort()).toEqual(expected);
 });

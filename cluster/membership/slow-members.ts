@@ -1,5 +1,5 @@
 import { type NodeContext, type NodePart, TICK_MS } from '../node-part.js';
-import type { Topology } from '../ring/index.js';
+import { ClusterLevel, type Topology } from '../ring/index.js';
 import type { Calls, Forwarder, PeerId } from '../rpc/index.js';
 import { PeerHealth } from './peer-health.js';
 import type { PeerLoads } from './peer-loads.js';
@@ -18,6 +18,9 @@ const SILENT_HEARTBEATS = 3.5;
 const MAX_NAMED = 16;
 /** A disk that has refused a write has to refuse none for so long, ms: one that is nearly full takes some. */
 const DISK_REST_MS = 3000;
+
+/** By member, whom it finds slow. */
+type Accusations = ReadonlyMap<PeerId, readonly PeerId[]>;
 
 /** A part that asks peers. */
 interface Waiting {
@@ -110,7 +113,7 @@ export class SlowMembers implements NodePart {
     if (!isLate && this.health.tick(waits, elapsedMs)) this.find([...waits.keys()]);
     this.lookAtDisk(topology(), elapsedMs);
     this.lookAtCopies();
-    this.doWithout(this.weighed(topology()), topology());
+    this.doWithout(this.accusations(topology()), topology());
     if (topology().anySlow) this.leaveSilent(topology(), elapsedMs);
   }
 
@@ -189,11 +192,14 @@ export class SlowMembers implements NodePart {
     tell();
   }
 
-  /** These members are slow, all others are not. What was asked of those who are news others are asked as well. */
-  private doWithout(members: ReadonlySet<PeerId>, topology: Topology): void {
+  /** Tells the topology who is slow. What was asked of those who are news others are asked as well. */
+  private doWithout(accusations: Accusations, topology: Topology): void {
     const { coordinator, calls, forwarder } = this.options.node;
+    const members = slowestOf(accusations);
+    const isUnable = (member: PeerId): boolean =>
+      topology.clusterLevel >= ClusterLevel.UnableLast && accusations.get(member)?.includes(member) === true;
     const news = [...members].filter((member) => topology.slow[member] === 0 && member !== topology.self);
-    if (!topology.setSlow(members)) return;
+    if (!topology.setSlow(members, [...members].filter(isUnable))) return;
     forwarder.changed();
     for (const member of news) {
       coordinator.reads.peerSlow(member);
@@ -201,7 +207,7 @@ export class SlowMembers implements NodePart {
     }
   }
 
-  private weighed(topology: Topology): Set<PeerId> {
+  private accusations(topology: Topology): Accusations {
     const { accusedBy } = this.options;
     const accusations = new Map<PeerId, readonly PeerId[]>();
     if (this.named.length > 0) accusations.set(topology.self, this.named);
@@ -212,25 +218,22 @@ export class SlowMembers implements NodePart {
       const accused = names.map((name) => topology.numberOf(name)).filter((member) => member !== undefined);
       accusations.set(peer, accused);
     }
-    return slowestOf(accusations, 1 + topology.peers.filter((peer) => topology.alive[peer] === 1).length);
+    return accusations;
   }
 }
 
 /**
  * Whom to do without, by what each member says of the others. Whom most find slow is slow, and its own word counts for nothing: a wire that loses
  * packets makes it find others slow. Where two accuse each other it is the wire between them, and both are done without: a third reaches both.
- *
- * Who names itself cannot coordinate at all. So where all `members` would be done without, only those are.
  */
-export function slowestOf(accusations: ReadonlyMap<PeerId, readonly PeerId[]>, members: number): Set<PeerId> {
-  const unable = [...accusations].flatMap(([by, accused]) => (accused.includes(by) ? [by] : []));
-  const slow = new Set(unable);
+export function slowestOf(accusations: Accusations): Set<PeerId> {
+  const slow = new Set<PeerId>();
   for (;;) {
     const votes = new Map<PeerId, number>();
     for (const [by, accused] of accusations)
       if (!slow.has(by))
         for (const member of accused) if (!slow.has(member)) votes.set(member, (votes.get(member) ?? 0) + 1);
-    if (votes.size === 0) return slow.size >= members && unable.length > 0 ? new Set(unable) : slow;
+    if (votes.size === 0) return slow;
     const most = Math.max(...votes.values());
     for (const [member, count] of votes) if (count === most) slow.add(member);
   }

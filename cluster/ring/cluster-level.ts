@@ -39,6 +39,8 @@ export const ClusterLevel = {
   FollowedImport: 5,
   /** Collections may have any size (`server/call/collection-bounds.ts`). An older build loads each one whole. */
   AnySize: 6,
+  /** Of slow members, those that name themselves coordinate last (`membership/slow-members.ts`). An older build would choose another coordinator. */
+  UnableLast: 7,
 } as const;
 
 /** Whether new versions get stamps. A node that is alone has no siblings to merge, and saves the bytes. */

@@ -136,6 +136,19 @@ describe('a slow member', () => {
     expect(topology.firstLive[SLOT]).toBe(order[0]);
   });
 
+  it('that is unable comes behind other slow replicas, though members that are none are well', () => {
+    const { topology, order } = topologyOf(5, true);
+    const replicas = new Set(order.slice(0, 3));
+    topology.setSlow(replicas);
+    expect([topology.setSlow(replicas, [order[0]]), topology.setSlow(replicas, [order[0]])]).toEqual([
+      true,
+      false,
+    ]);
+    expect([topology.firstLive[SLOT], topology.firstLiveReplica(SLOT)]).toEqual([order[1], order[1]]);
+    topology.setSlow(replicas, [...replicas]);
+    expect(topology.firstLive[SLOT]).toBe(order[0]);
+  });
+
   it('is slow no more when it has left the ring, whoever still says so', () => {
     const before = topologyIn(ringOf('stable', [0, 1, 2, 3], []), 0, 4);
     before.setSlow(new Set([3]));

@@ -61,6 +61,8 @@ export class Topology {
   /** By number: 1 for members that keep others waiting, or cannot write (`slow-members.ts`). They are asked last, and coordinate nothing that another replica can. */
   readonly slow: Uint8Array;
   anySlow = false;
+  /** The slow ones that say so themselves. Commands would fail there, not merely wait. */
+  private unable: readonly number[] = [];
   /** The epoch of trust in which that last changed; 0: it never did. */
   slowSince = 0;
   /** By number: 1 for members whose disk is new, and has yet to get what is theirs: see `filling.ts`. */
@@ -114,7 +116,7 @@ export class Topology {
     this.slow = new Uint8Array(members.length);
     if (before !== undefined) this.slow.set(before.slow.map((slow, member) => slow & this.inRing[member]));
     this.anySlow = this.slow.includes(1);
-    if (before !== undefined) this.slowSince = before.slowSince;
+    if (before !== undefined) [this.slowSince, this.unable] = [before.slowSince, before.unable];
     this.preferred = Uint8Array.from(this.inRing, (is, member) => is & (before?.preferred[member] ?? 0));
     this.filling = new Uint8Array(members.length);
     if (before !== undefined) this.filling.set(before.filling);
@@ -287,9 +289,11 @@ export class Topology {
    * These members of the ring are slow, all others are not. They keep their part in every quorum, so nothing is refused that they are needed for.
    * False: it was known.
    */
-  setSlow(members: ReadonlySet<number>): boolean {
+  setSlow(members: ReadonlySet<number>, unable: readonly number[] = []): boolean {
     const slow = this.slow.map((_, member) => (members.has(member) ? this.inRing[member] : 0));
-    if (slow.every((isSlow, member) => isSlow === this.slow[member])) return false;
+    const isSame = (member: number): boolean => unable.includes(member) === this.unable.includes(member);
+    if (slow.every((isSlow, member) => isSlow === this.slow[member] && isSame(member))) return false;
+    this.unable = unable;
     this.slow.set(slow);
     this.anySlow = slow.includes(1);
     this.membershipVersion++;
@@ -381,8 +385,11 @@ export class Topology {
   firstLiveOf(members: Uint16Array): number {
     const isAlive = (member: number): boolean => this.alive[member] === 1;
     const isWell = (member: number): boolean => isAlive(member) && this.slow[member] === 0;
+    const isAble = (member: number): boolean => isAlive(member) && !this.unable.includes(member);
     const others = this.retired ? members.filter((member) => member !== this.self) : members;
-    return others.find(isWell) ?? others.find(isAlive) ?? members.find(isAlive) ?? NOBODY;
+    return (
+      others.find(isWell) ?? others.find(isAble) ?? others.find(isAlive) ?? members.find(isAlive) ?? NOBODY
+    );
   }
 
   /** Whether the slot has the same replicas, in the same order and with the same quorums, in both. */
