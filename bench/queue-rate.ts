@@ -34,7 +34,7 @@ export async function addJobs(
     await within(limitMs, Promise.race([add(), firstError(queue)]));
     return progress(added, began);
   } finally {
-    await queue.disconnect();
+    await within(limitMs, queue.close());
   }
 }
 
