@@ -1,11 +1,11 @@
 /**
  * What one request, one key and one node cost: everything the planner knows of the program. The processor's part is that of the rows `GET` and `SET, forwarded`
- * with three nodes in `bench/RESULTS.md`, where it counts on all nodes together; a test holds them within a quarter of each other.
+ * with three sharded nodes in `bench/RESULTS.md`, where it counts on all nodes together; a test holds them within a quarter of each other.
  */
 export const MEASURED = {
   /** µs of one core for a read and a write of 100 bytes, */
-  readUs: 37.3,
-  writeUs: 113.3,
+  readUs: 89,
+  writeUs: 225,
   /** and for each KB more (`redis-benchmark -d 4000` beside `-d 100`). */
   readUsPerKb: 3,
   writeUsPerKb: 50,

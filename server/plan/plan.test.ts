@@ -74,7 +74,7 @@ describe('the plan', () => {
   it('goes by the figures of bench/RESULTS.md', () => {
     const results = readFileSync(new URL('../../bench/RESULTS.md', import.meta.url), 'utf8');
     const costOf = (work: string): number =>
-      Number(new RegExp(`^\\| ${work} \\|.*, ([\\d.]+) \\|$`, 'm').exec(results)![1]);
+      Number(new RegExp(`^\\| ${work} \\|.*\\(([\\d.]+)\\) \\|[^|]+\\|$`, 'm').exec(results)![1]);
     // Later runs differ a little, and need not change the plan.
     for (const [work, cost] of [
       ['GET', MEASURED.readUs],
