@@ -4,8 +4,8 @@
  */
 export const MEASURED = {
   /** µs of one core for a read and a write of 100 bytes, */
-  readUs: 89,
-  writeUs: 225,
+  readUs: 35,
+  writeUs: 174,
   /** and for each KB more (`redis-benchmark -d 4000` beside `-d 100`). */
   readUsPerKb: 3,
   writeUsPerKb: 50,
