@@ -5,7 +5,7 @@ import { afterEach, beforeEach, expect, it, vi } from 'vitest';
 import type { DroppedLog } from './dropped-log.js';
 import { isClosed, isCorruption } from './engine.js';
 import { all, bytes, close, next, text, write } from './engine.test-support.js';
-import { openTablesFor, RocksEngine } from './engine-rocksdb.js';
+import { RocksEngine } from './engine-rocksdb.js';
 import { HeldIterator } from './rocks-iterator.js';
 import { rocksThread } from './rocks-thread.js';
 
@@ -22,15 +22,6 @@ it('does not open a folder twice, and names it', async () => {
     `the database in ${join(folder, 'db')} does not open: `,
   );
   await engine.close();
-});
-
-it('keeps as many tables open as the memory allows', async () => {
-  expect([0.5, 4, 64].map((gigabytes) => openTablesFor(gigabytes * 2 ** 30))).toEqual([64, 335, 1000]);
-  const engine = new RocksEngine(folder, { openTables: 77 });
-  await engine.open();
-  await engine.close();
-  const options = (await readdir(folder)).filter((name) => name.startsWith('OPTIONS-')).sort();
-  expect(await readFile(join(folder, options.at(-1)!), 'utf8')).toContain('max_open_files=77\n');
 });
 
 it('keeps no memory for rows without a value, such as those of the expiry index', async () => {

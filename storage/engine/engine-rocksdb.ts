@@ -7,8 +7,9 @@ import { type Call, CLOSED } from './rocks-calls.js';
 import { ClosedIterator, HeldIterator, RocksIterator } from './rocks-iterator.js';
 import { type Replied, rocksThread } from './rocks-thread.js';
 import { loadRocksdb } from './rocksdb-binding.js';
-import { figuresIn } from './rocksdb-tables.js';
 import { syncFolder } from './sync-folder.js';
+import { figuresIn } from './tables/figures.js';
+import { OpenTables, openTablesFor } from './tables/open-tables.js';
 import { WriteGate } from './write-gate.js';
 
 export interface RocksOptions {
@@ -17,18 +18,6 @@ export interface RocksOptions {
   /** A memtable, bytes. It bounds the log that has to be replayed after a crash, and so the time until the first reply. */
   readonly memtableBytes: number;
   readonly openTables: number;
-}
-
-/** Index and filter of a table (64 MB) of small rows, measured. They stay in memory while the table is open. */
-const OPEN_TABLE_BYTES = 1.6e6;
-/** The binding's own choice, and the least that RocksDB's cache of tables holds to. */
-const MOST_OPEN_TABLES = 1000;
-const LEAST_OPEN_TABLES = 64;
-
-/** So many tables stay open that their indexes and filters take an eighth of the memory at most. To open another for a read costs about half a millisecond. */
-export function openTablesFor(memoryBytes: number): number {
-  const fit = Math.floor(memoryBytes / 8 / OPEN_TABLE_BYTES);
-  return Math.min(MOST_OPEN_TABLES, Math.max(LEAST_OPEN_TABLES, fit));
 }
 
 /** For a process that may take so much memory. */
@@ -86,6 +75,8 @@ export class RocksEngine implements StorageEngine {
   private readonly gate = new WriteGate((done) => this.mend(done));
 
   private readonly options: RocksOptions;
+  private readonly tables: OpenTables;
+  private compactions = 0;
 
   constructor(
     private readonly location: string,
@@ -93,6 +84,7 @@ export class RocksEngine implements StorageEngine {
     private readonly watch: EngineWatch = NOBODY,
   ) {
     this.options = { ...DEFAULTS, ...options };
+    this.tables = new OpenTables(location, this.options.openTables);
   }
 
   async open(): Promise<void> {
@@ -223,7 +215,9 @@ export class RocksEngine implements StorageEngine {
     return new Promise((resolve) => {
       const hasRoom = this.health().roomBytes > this.tableBytes + ROOM_TO_OPEN_BYTES;
       if (!hasRoom || !this.enter(() => {})) return resolve();
+      this.compactions++;
       this.call({ op: 'compact', range: pack([from, to], false) }, () => {
+        this.compactions--;
         this.leave();
         resolve();
       });
@@ -247,7 +241,8 @@ export class RocksEngine implements StorageEngine {
 
   private write(rows: Packed, sync: boolean, done: Done): void {
     if (!this.isOpen) return void process.nextTick(done, new Error(CLOSED));
-    this.gate.pass((written) => {
+    this.gate.pass((passed) => {
+      const written: Done = (error) => (error ? passed(error) : this.boundTables(passed));
       const stored = (error: Error | null): void => {
         if (error || !sync || process.platform !== 'darwin') return written(error);
         // On macOS RocksDB's sync ends in the drive's cache. That of Node.js is F_FULLFSYNC, which stores all that was synced before (fcntl(2)).
@@ -255,6 +250,13 @@ export class RocksEngine implements StorageEngine {
       };
       this.call({ op: 'write', rows, sync }, stored, memoryOf(rows));
     }, done);
+  }
+
+  /** Opens an outgrown database anew, at a moment when that ends no walk and waits for no compaction. */
+  private boundTables(done: Done): void {
+    const isFree = this.isOpen && this.iterators.size === 0 && this.compactions === 0;
+    if (isFree && this.tables.isOutgrown() && hasRoomToOpen(this.location)) this.reopen(done);
+    else done(null);
   }
 
   /** False, and `failed` is told, when the engine is closed. */
@@ -278,7 +280,7 @@ export class RocksEngine implements StorageEngine {
       cacheSize: this.options.blockCacheBytes,
       writeBufferSize: this.options.memtableBytes,
       maxFileSize: 32 << 20,
-      maxOpenFiles: this.options.openTables,
+      maxOpenFiles: this.tables.chooseLimit(),
       compression: true,
       // For `droppedLog`.
       infoLogLevel: 'warn',
@@ -316,8 +318,9 @@ export class RocksEngine implements StorageEngine {
       if (error === null) this.lookForLoss();
       const held = this.held ?? [];
       this.held = null;
-      done(error);
+      // First, or a held walk would see a later batch.
       for (const run of held) run();
+      done(error);
     };
     if (this.down !== null) return this.openDatabase(opened);
     const closed = this.watch.closing();
