@@ -1,5 +1,4 @@
-import { existsSync, mkdirSync, readdirSync, statfsSync, statSync } from 'node:fs';
-import { join } from 'node:path';
+import { existsSync, mkdirSync } from 'node:fs';
 import { type DroppedLog, droppedLog, forgetEvents } from './dropped-log.js';
 import type { Done, EngineIterator, EngineStats, Range, StorageEngine, WriteBatch } from './engine.js';
 import { memoryOf, type Packed, Packer, pack, unpack } from './packed-buffers.js';
@@ -8,6 +7,13 @@ import { ClosedIterator, HeldIterator, RocksIterator } from './rocks-iterator.js
 import { type Replied, rocksThread } from './rocks-thread.js';
 import { loadRocksdb } from './rocksdb-binding.js';
 import { syncFolder } from './sync-folder.js';
+import {
+  folderBytes,
+  hasRoomToOpen,
+  isCheapToOpen,
+  ROOM_TO_OPEN_BYTES,
+  roomBytes,
+} from './tables/disk-room.js';
 import { figuresIn } from './tables/figures.js';
 import { OpenTables, openTablesFor } from './tables/open-tables.js';
 import { WriteGate } from './write-gate.js';
@@ -213,6 +219,7 @@ export class RocksEngine implements StorageEngine {
   /** Merges the tables of this range, unless the disk lacks the room. It cannot be interrupted. */
   compact({ from, to }: Range): Promise<void> {
     return new Promise((resolve) => {
+      if (this.held !== null) return void this.held.push(() => resolve(this.compact({ from, to })));
       const hasRoom = this.health().roomBytes > this.tableBytes + ROOM_TO_OPEN_BYTES;
       if (!hasRoom || !this.enter(() => {})) return resolve();
       this.compactions++;
@@ -252,10 +259,11 @@ export class RocksEngine implements StorageEngine {
     }, done);
   }
 
-  /** Opens an outgrown database anew, at a moment when that ends no walk and waits for no compaction. */
+  /** Opens an outgrown database anew, at a moment when that ends no walk, waits for no compaction and hides no loss. */
   private boundTables(done: Done): void {
-    const isFree = this.isOpen && this.iterators.size === 0 && this.compactions === 0;
-    if (isFree && this.tables.isOutgrown() && hasRoomToOpen(this.location)) this.reopen(done);
+    const isFree =
+      this.isOpen && this.iterators.size === 0 && this.compactions === 0 && this.dropped === null;
+    if (isFree && this.tables.isOutgrown() && isCheapToOpen(this.location)) this.reopen(done);
     else done(null);
   }
 
@@ -350,23 +358,6 @@ export class RocksEngine implements StorageEngine {
 const MEND_EVERY_MS = 500;
 /** RocksDB's words for ENOSPC. */
 const NO_SPACE = /No space left on device/;
-/** For the new log, manifest and options, and what RocksDB rounds up. */
-const ROOM_TO_OPEN_BYTES = 8 << 20;
-
-/** Opening turns what is in the logs into tables before the logs are deleted. */
-function hasRoomToOpen(folder: string): boolean {
-  const logs = folderBytes(folder, '.log');
-  return logs !== null && roomBytes(folder) > logs + ROOM_TO_OPEN_BYTES;
-}
-
-function roomBytes(folder: string): number {
-  try {
-    const { bavail, bsize } = statfsSync(folder);
-    return bavail * bsize;
-  } catch {
-    return 0; // The disk itself is gone.
-  }
-}
 
 /** The backlog hands over about 1 MB at a time. */
 const BATCH_ROOM_BYTES = 2 << 20;
@@ -404,19 +395,4 @@ class RocksBatch implements WriteBatch {
   write(sync: boolean, done: Done): void {
     this.send(this.rows.packed, sync, done);
   }
-}
-
-/** null: the disk does not say. */
-function folderBytes(folder: string, ending = ''): number | null {
-  let bytes = 0;
-  try {
-    for (const name of readdirSync(folder)) {
-      if (!name.endsWith(ending)) continue;
-      // Compaction deletes files while we look.
-      bytes += statSync(join(folder, name), { throwIfNoEntry: false })?.size ?? 0;
-    }
-  } catch {
-    return null;
-  }
-  return bytes;
 }

@@ -1,5 +1,5 @@
 import { readdirSync, readFileSync } from 'node:fs';
-import { mkdtemp, rm } from 'node:fs/promises';
+import { mkdtemp, rm, truncate } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterEach, beforeEach, expect, it, vi } from 'vitest';
@@ -98,4 +98,40 @@ it('waits with that until no walk is under way', async () => {
   await close(walk);
   await write(engine, [['last', '2']]);
   expect(limit()).toBe(BOUND);
+});
+
+it('waits until the log is short', async () => {
+  await growTo(BOUND + 1);
+  await write(engine, [['last', 'x'.repeat(5 << 20)]]);
+  expect(limit()).toBe(1000);
+  await engine.compact({ from: bytes('last'), to: bytes('z') });
+  await write(engine, [['last', '2']]);
+  expect(limit()).toBe(BOUND);
+});
+
+it('waits until a loss from the log has been taken note of', async () => {
+  await growTo(BOUND);
+  for (const key of ['w1', 'w2', 'w3']) await write(engine, [[key, 'x'.repeat(20_000)]], true);
+  await engine.close();
+  await truncate(join(folder, named('.log').sort().at(-1)!), 50_000);
+  await open();
+  await write(engine, [['last', '1']]);
+  expect(engine.dropped).not.toBeNull();
+  engine.forgetDropped();
+  await write(engine, [['last', '2']]);
+  expect(limit()).toBe(BOUND);
+});
+
+it('merges tables after the opening if asked to during it', async () => {
+  await growTo(BOUND + 1);
+  let merged: Promise<void> | undefined;
+  whenClosing = () => {
+    merged ??= engine.compact(ALL);
+  };
+  await write(
+    engine,
+    Array.from({ length: BOUND + 1 }, (_, i) => [`key:${1000 + i}`, null]),
+  );
+  await merged;
+  expect(named('.sst')).toEqual([]);
 });

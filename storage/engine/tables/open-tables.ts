@@ -37,9 +37,11 @@ export class OpenTables {
 
   /** The database has grown past the bound, and RocksDB does not know of it. */
   isOutgrown(): boolean {
-    if (this.limit <= this.bound || performance.now() < this.countAfterMs) return false;
-    this.countAfterMs = performance.now() + COUNT_EVERY_MS;
-    this.wasOutgrown ||= this.areTooMany();
+    if (this.limit <= this.bound) return false;
+    if (!this.wasOutgrown && performance.now() >= this.countAfterMs) {
+      this.countAfterMs = performance.now() + COUNT_EVERY_MS;
+      this.wasOutgrown = this.areTooMany();
+    }
     return this.wasOutgrown;
   }
 
