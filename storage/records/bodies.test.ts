@@ -91,6 +91,28 @@ it('many collections with journals get checkpoints before they leave the cache',
   expect(bench.pages.pagesRead).toBe(0);
 });
 
+it.each([
+  [0.6, false],
+  [0.8, true],
+])(
+  'a set that takes %f of the cache and changes all over: checkpoints to make room, %s',
+  (share, needsRoom) => {
+    const bench = new Bench();
+    bench.cacheBytes = 1 << 26;
+    let record = bench.many('set', 30_000);
+    bench.cacheBytes = bench.store.peek(0, 'set')!.body!.paged!.wholeBytes / share;
+    for (let round = 0; round < 40; round++) {
+      const names = Array.from({ length: 100 }, (_, i) => `member ${round * 100 + i}`);
+      record = bench.changed(record, Object.fromEntries(names.map((name) => [name, 'x'])));
+      bench.write('set', record);
+      bench.tick();
+      expect(bench.store.cachedBytes).toBeLessThan(1.05 * bench.cacheBytes);
+    }
+    expect(bench.pages.checkpoints > 1).toBe(needsRoom);
+    expect(elementsOf(record)!.differencesTo(elementsOf(bench.stored('set'))!)).toEqual([]);
+  },
+);
+
 describe('a sorted set that is changed all over, and fits into the cache', () => {
   const SIZE = 30_000;
   let bench: Bench;

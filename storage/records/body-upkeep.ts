@@ -18,6 +18,8 @@ const LONG_RESTING_TICKS = 200;
 const BYTES_PER_TICK = 2 << 20;
 /** Such nodes of all bodies together may take this share of the cache. They count as records, which may have no more than half. */
 const SHARE_OF_CACHE = 0.4;
+/** Or this share, for bodies that fit into it whole. Random writes would soon change every page of their checkpoints again. */
+const SHARE_IF_WHOLE = 0.75;
 
 /** The record store, as the upkeep knows it. */
 interface UpkeepHost {
@@ -53,7 +55,7 @@ export class BodyUpkeep implements BodyHost {
 
   mostUnsaved(owner: BodyOwner): number {
     if (this.due.delete(owner)) return 0;
-    const share = (this.cacheBytes() * SHARE_OF_CACHE) / Math.max(1, this.unsaved.size);
+    const share = this.cachePerBody * this.shareOf(owner);
     return Math.max(UNSAVED.leastBytes, Math.min(UNSAVED.mostBytes, share));
   }
 
@@ -91,6 +93,7 @@ export class BodyUpkeep implements BodyHost {
       if (entry.body?.id !== body || entry.record === undefined) continue;
       this.reload(entry);
     }
+    this.cache.unsavedBytes = 0;
     if (this.unsaved.size > 0) this.restSome();
   }
 
@@ -104,8 +107,11 @@ export class BodyUpkeep implements BodyHost {
 
   /** Those that have rested, and the oldest while all together exceed their share. A checkpoint under way gets commits of its own. */
   private restSome(): void {
-    let excess = -this.cacheBytes() * SHARE_OF_CACHE;
-    for (const entry of this.unsaved) excess += unsavedBytesOf(entry);
+    let excess = 0;
+    for (const entry of this.unsaved) {
+      this.cache.unsavedBytes += unsavedBytesOf(entry);
+      excess += unsavedBytesOf(entry) - this.cachePerBody * this.shareOf(entry);
+    }
     let room = BYTES_PER_TICK;
     for (const entry of this.unsaved) {
       const paged = entry.body?.paged;
@@ -128,6 +134,15 @@ export class BodyUpkeep implements BodyHost {
     }
     this.due.add(entry);
     this.rewrite(entry);
+  }
+
+  private get cachePerBody(): number {
+    return this.cacheBytes() / Math.max(1, this.unsaved.size);
+  }
+
+  private shareOf({ body }: BodyOwner): number {
+    const whole = body?.paged?.wholeBytes ?? Number.POSITIVE_INFINITY;
+    return whole <= this.cachePerBody * SHARE_IF_WHOLE ? SHARE_IF_WHOLE : SHARE_OF_CACHE;
   }
 
   private reload(entry: RecordEntry): void {

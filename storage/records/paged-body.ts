@@ -146,6 +146,12 @@ export class PagedBody implements Home {
     return this.memoryOf(this.journal);
   }
 
+  /** The memory of all its elements: a little less than `unsavedBytes` when every node has changed. */
+  get wholeBytes(): number {
+    const { size = 0, bytes = 0 } = this.logged ?? {};
+    return bytes + size * this.format.itemOverhead + (this.savedScores?.size ?? 0) * RANKED_BYTES;
+  }
+
   /** Further commits have to follow, with or without changes. */
   get isCheckpointing(): boolean {
     return this.underWay !== undefined;

@@ -190,12 +190,18 @@ export class RecordCache {
   size = 0;
   /** `BodyUpkeep`'s entries with a long journal. They stay until their checkpoint: each load would have to replay it. */
   readonly unsaved = new Set<RecordEntry>();
+  /** What their nodes without a page took at the last tick. */
+  unsavedBytes = 0;
   private readonly dbs: Map<string, RecordEntry>[] = [];
   private hand: Iterator<RecordEntry> = [].values();
   /** Whose entries the hand goes over. */
   private handDb = -1;
-  /** It shares the bound with the records: each has half of it at least, and what the other leaves. */
-  readonly pages = new PageCache(() => Math.max(this.limit() / 2, this.limit() - this.bytes));
+  /** It shares the bound with the records: each has half of it, and what the other leaves. Only `unsaved` entries may take more. */
+  readonly pages = new PageCache(() => {
+    const limit = this.limit();
+    const ofRecords = Math.min(this.bytes, Math.max(limit / 2, this.unsavedBytes));
+    return Math.max(limit / 4, limit - ofRecords);
+  });
 
   constructor(
     private readonly limit: () => number,
