@@ -41,6 +41,8 @@ export const ClusterLevel = {
   AnySize: 6,
   /** Of slow members, those that name themselves coordinate last (`membership/slow-members.ts`). An older build would choose another coordinator. */
   UnableLast: 7,
+  /** Busy members send pulses and report their progress, so requests wait for them (`cluster/rpc/progress.ts`). */
+  Progress: 8,
 } as const;
 
 /** Whether new versions get stamps. A node that is alone has no siblings to merge, and saves the bytes. */
