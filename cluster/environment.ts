@@ -15,6 +15,18 @@ export interface Clock {
   clearTimer(timer: TimerHandle): void;
 }
 
+/** What a node knows about its own process. */
+export interface Vitals {
+  /** The main thread has ticked. */
+  tick(): void;
+  /** Processor time since the start, ms. */
+  processorMs(): number;
+  /** Time since the start in which the process was stopped rather than busy, ms. */
+  stoppedMs(): number;
+  /** Sets the bus addresses that get signs of life while the main thread is in a long task. */
+  pulseTo(addresses: readonly string[]): void;
+}
+
 export interface Random {
   /** Uniform in [0, 1). */
   next(): number;

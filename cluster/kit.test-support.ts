@@ -9,6 +9,7 @@ import type { Phase, RingState } from './ring/ring-state.js';
 import { type Member, Topology } from './ring/topology.js';
 import { FrameReader } from './rpc/frame-reader.js';
 import { FrameWriter } from './rpc/frame-writer.js';
+import { Progress } from './rpc/progress.js';
 import { RequestNumbers } from './rpc/request-numbers.js';
 import type { Transport } from './rpc/transport.js';
 
@@ -33,6 +34,13 @@ export function handClock(elapsed: () => number, startMs = 0): Clock {
   };
 }
 
+export const NEVER_STOPPED = { stoppedMs: (): number => 0 };
+
+/** A cluster that makes progress only when the test says so. */
+export function testProgress(elapsed: () => number, timeoutMs = 2000): Progress {
+  return new Progress({ elapsed }, NEVER_STOPPED, () => timeoutMs);
+}
+
 /** The context for a part that is tested alone. Anything not given is silent and stands still. */
 export function testContext(
   given: Partial<NodeContext> & Pick<NodeContext, 'store' | 'transport'>,
@@ -45,6 +53,7 @@ export function testContext(
     random: { next: () => 0.5 },
     log: QUIET,
     requests: new RequestNumbers(1),
+    progress: testProgress(() => given.clock?.elapsed() ?? 0),
     ...given,
   };
 }

@@ -1,7 +1,7 @@
 import type { RecordStore } from '../storage/records/index.js';
 import type { Clock, Log, Random } from './environment.js';
 import type { Topology } from './ring/index.js';
-import type { FrameReader, PeerId, RequestNumbers, Transport } from './rpc/index.js';
+import type { FrameReader, PeerId, Progress, RequestNumbers, Transport } from './rpc/index.js';
 
 /** What every part of a node works with. */
 export interface NodeContext {
@@ -13,6 +13,7 @@ export interface NodeContext {
   readonly random: Random;
   readonly log: Log;
   readonly requests: RequestNumbers;
+  readonly progress: Progress;
 }
 
 /** The time between two ticks of a node, ms. */

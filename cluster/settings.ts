@@ -33,6 +33,8 @@ export interface ClusterSettings {
   readonly maxClockDrift: () => number;
   /** How often a connected peer is heard that has nothing to say, ms. */
   readonly heartbeatInterval: number;
+  /** A task or a disk write that takes longer counts as hung, ms. */
+  readonly hangTimeout: number;
   readonly phiThreshold: () => number;
   /** From one round of gossip to the next, ms. */
   readonly gossipInterval: () => number;

@@ -153,7 +153,7 @@ export class ServerAssembly {
     for (const timer of this.timers) clearInterval(timer);
     cluster.stop();
     await backupsEnded;
-    await opened.bus.transport.close();
+    await Promise.all([opened.bus.pulses.close(), opened.bus.transport.close()]);
     await new Promise<void>((resolve, reject) => {
       cluster.saveFacts((error) => (error ? reject(error) : resolve()));
     });
@@ -180,6 +180,7 @@ export class ServerAssembly {
       random: systemRandom,
       log,
       turn: this.turn,
+      vitals: bus.pulses,
       busy: busyMeter(),
       nodeId: folder.nodeId,
       incarnation: folder.incarnation,

@@ -92,9 +92,6 @@ type KeyTold = Pick<RecordEntry, 'record' | 'hash'>;
 
 type Differing = Buffer | KeyRecord | undefined | typeof CORRUPT;
 
-/** A promise with no more bytes of records and proposals than this is sent however much is queued, as a vote is. */
-const SHORT_PROMISE = 4096;
-
 /**
  * The messages of registers, written and read. `send...` is false when the peer cannot be reached or the message is too long; `read...` is
  * undefined when it is garbled.
@@ -123,7 +120,7 @@ export class RegisterWire {
     since?: number,
   ): boolean {
     const { writers } = this;
-    const out = this.transport.writer(peer);
+    const out = this.transport.writer(peer, true);
     if (out === undefined) return false;
     out.begin();
     out.u8(Message.Prepare);
@@ -180,9 +177,7 @@ export class RegisterWire {
     // A recovery takes a record that is told as damaged for one that is lost for good.
     if (encoded.length < proposals.length || records.includes(null))
       return this.sendPromise(peer, request, { vote: 'none', promised }, [], [], []);
-    const parts = [...encoded, ...records].filter((part) => Buffer.isBuffer(part));
-    const isShort = parts.reduce((sum, { length }) => sum + length, 0) <= SHORT_PROMISE;
-    const out = this.transport.writer(peer, isShort);
+    const out = this.transport.writer(peer, true);
     if (out === undefined) return;
     out.begin();
     out.u8(Message.Promise);
@@ -221,7 +216,7 @@ export class RegisterWire {
   }
 
   sendAccept(peer: number, id: number, epoch: number, { slot, ballot }: Proposal, bytes: Buffer): boolean {
-    const out = this.transport.writer(peer);
+    const out = this.transport.writer(peer, true);
     if (out === undefined) return false;
     out.begin();
     out.u8(Message.Accept);

@@ -84,6 +84,8 @@ export class RegistersBench {
       hlc: this.hlc,
       names: new SerialNames(this.others.serial, () => this.others.otherSerial),
       proposer: proposerName('0'.repeat(32), 1),
+      ping: (_, done) => done(true),
+      leaseVersion: () => this.topology.membershipVersion,
       requestTimeout: () => 2000,
       saved: { promises: new Map(), proposals: [], damaged: new Set(), whole: true, blank: false },
       plan: () => {},

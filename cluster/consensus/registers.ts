@@ -9,13 +9,13 @@ import {
   type WritePause,
 } from '../replication/index.js';
 import { ONLY_GROUP, slotOf, type Topology } from '../ring/index.js';
-import { type FrameReader, Message } from '../rpc/index.js';
+import { type FrameReader, IN_DOUBT, Message } from '../rpc/index.js';
 import type { HybridClock } from '../versions/index.js';
+import { AbandonedProposals } from './abandoned-proposals.js';
 import { Acceptor } from './acceptor/acceptor.js';
-import { type Pending, PendingProposals } from './acceptor/pending-proposals.js';
+import { PendingProposals } from './acceptor/pending-proposals.js';
 import type { SavedRegisters } from './acceptor/register-rows.js';
 import { Voter } from './acceptor/voter.js';
-import { isOf } from './ballot.js';
 import { type EndWorld, endTask } from './end-task.js';
 import type { Batch } from './leader/batch.js';
 import { GroupLeader } from './leader/group-leader.js';
@@ -24,19 +24,14 @@ import { otherReplicas } from './leader/round-time.js';
 import { NOT_REPLICA } from './leader/rounds.js';
 import { SlotLeader } from './leader/slot-leader.js';
 import { loadLogged } from './load-logged.js';
-import { encodeProposal, type Proposal, travelMs } from './proposal.js';
+import { encodeProposal, type Proposal } from './proposal.js';
 import { DamagedKeyRecovery } from './recovery/damaged-key-recovery.js';
 import { RegisterWire, type ToldRecord } from './register-wire.js';
 import type { SerialNames } from './serial-names.js';
 import { spreadProposal } from './spread-proposal.js';
-import { MAX_OPERATION_KEYS, notApplied, type Task, TOO_MANY_KEYS } from './task.js';
+import { notApplied, type Task } from './task.js';
 
 const CROSS_SLOT = "CROSSSLOT Keys in request don't hash to the same slot";
-
-/** A proposal that nobody has settled for so long is settled by the replica that has waited longest for its turn, ms. */
-const SETTLE_AFTER_MS = 300;
-/** For each replica before it in the preference list, ms. */
-const SETTLE_STEP_MS = 250;
 
 export interface RegistersOptions extends NodeContext, EndWorld {
   readonly hlc: HybridClock;
@@ -51,6 +46,8 @@ export interface RegistersOptions extends NodeContext, EndWorld {
   readonly spread: (entry: RecordEntry) => void;
   readonly repairWith: LeaderHost['repairWith'];
   readonly fetchFrom: LeaderHost['fetchFrom'];
+  readonly ping: LeaderHost['ping'];
+  readonly leaseVersion: LeaderHost['leaseVersion'];
   readonly pause: WritePause;
   readonly mayVote: (slot: number) => boolean;
   /** Something that was saved of that slot cannot be read. */
@@ -76,8 +73,7 @@ export class Registers implements SerialOperations {
   private readonly active = new Set<Leader>();
   /** Who asked or proposed under a number. */
   private readonly askers = new Map<number, Leader>();
-  /** Since when each peer can be asked, by `Clock.elapsed`. */
-  private readonly upSinceMs: number[] = [];
+  private readonly abandoned: AbandonedProposals;
   private readonly world: LeaderHost;
   private readonly voter: Voter;
   private readonly wire: RegisterWire;
@@ -103,6 +99,7 @@ export class Registers implements SerialOperations {
     this.acceptor.bases.fetchFrom = options.fetchFrom;
     this.voter = new Voter(options, this.wire, this.acceptor, (proposal) => this.admits([proposal], []));
     this.messages = [Message.Promise, Message.Accepted, ...this.voter.messages];
+    this.abandoned = new AbandonedProposals(options, this.acceptor);
     this.world = this.makeWorld();
     this.recoveries = new DamagedKeyRecovery(this.world, this.acceptor, options.requests);
     this.acceptor.restore(saved, options.doubt);
@@ -130,7 +127,6 @@ export class Registers implements SerialOperations {
     if (step !== undefined && !(step.id.isOfSlot ? !unsharded : hasSteps))
       return operation.move(notApplied(NOT_REPLICA, operation));
     if (!unsharded && !keys.inOneSlot) return operation.end(CROSS_SLOT);
-    if (operation.count > MAX_OPERATION_KEYS) return operation.end(TOO_MANY_KEYS);
     const group = unsharded ? ONLY_GROUP : keys.slot;
     if (isReplica[group] === 0) return operation.move(notApplied(NOT_REPLICA, operation));
     if (operation.deadline === 0) operation.deadline = clock.elapsed() + this.options.requestTimeout();
@@ -162,8 +158,8 @@ export class Registers implements SerialOperations {
     this.running!.write(index, record);
   }
 
-  reach({ count }: Operation, db: number, slot: number, key: string): boolean {
-    return count < MAX_OPERATION_KEYS && this.running!.reach(db, slot, key);
+  reach(_: Operation, db: number, slot: number, key: string): boolean {
+    return this.running!.reach(db, slot, key);
   }
 
   /** The end of a turn: what waits goes on. */
@@ -229,7 +225,7 @@ export class Registers implements SerialOperations {
   }
 
   peerUp(peer: number): void {
-    this.upSinceMs[peer] = this.options.clock.elapsed();
+    this.abandoned.peerUp(peer);
   }
 
   peerDown(peer: number): void {
@@ -246,9 +242,10 @@ export class Registers implements SerialOperations {
   }
 
   tick(_: number, elapsedMs: number): void {
-    this.held.expire(elapsedMs - this.options.requestTimeout());
+    const cutoff = this.options.progress.cutoff();
+    this.held.expire(cutoff - this.options.requestTimeout());
     this.held.tidy();
-    this.recoveries.calls.expire(elapsedMs);
+    this.recoveries.calls.expire(cutoff);
     this.settleOld(elapsedMs);
     for (const leader of this.active) {
       leader.tick(elapsedMs);
@@ -338,18 +335,7 @@ export class Registers implements SerialOperations {
 
   /** Whoever led the round is gone, or slow: this node leads one itself, when it is its turn. */
   private settleOld(now: number): void {
-    const { topology } = this.options;
-    const due = new Set<number>();
-    this.held.forEach((held) => {
-      const { open, sinceMs, proposal } = held;
-      const { slot } = proposal;
-      if (!open || due.has(slot)) return;
-      const rank = topology().replicas(slot).indexOf(topology().self);
-      const waited = now - sinceMs - SETTLE_AFTER_MS - rank * SETTLE_STEP_MS;
-      if (rank >= 0 && waited > 0 && (waited > travelMs(proposal) || !this.isLedElsewhere(held)))
-        due.add(slot);
-    });
-    for (const slot of due) {
+    for (const slot of this.abandoned.slots(now)) {
       this.held.lookAgain(slot);
       if (!this.held.of(slot).some(({ open }) => open)) continue;
       const leader = this.leaderOf(slot);
@@ -360,21 +346,15 @@ export class Registers implements SerialOperations {
     }
   }
 
-  /** Another replica was the last to get this one's promise, and has been there ever since the proposal came: it may still be at it. */
-  private isLedElsewhere({ sinceMs, proposal: { slot } }: Pending): boolean {
-    const topology = this.options.topology();
-    const promised = this.acceptor.promised(slot);
-    return otherReplicas(topology, slot).some(
-      (replica) => isOf(promised, topology.members[replica].nodeId) && !(this.upSinceMs[replica] >= sinceMs),
-    );
-  }
-
   private makeWorld(): LeaderHost {
     const { options } = this;
     const { store, clock } = options;
     return {
       store,
       acceptor: this.acceptor,
+      progress: options.progress,
+      ping: options.ping,
+      leaseVersion: options.leaseVersion,
       hlc: options.hlc,
       names: options.names,
       proposer: options.proposer,
@@ -397,15 +377,20 @@ export class Registers implements SerialOperations {
       fetchFrom: options.fetchFrom,
       sendPrepare: (peer, id, slot, ballot, entries, since) => {
         this.counters.asks++;
-        return this.wire.sendPrepare(peer, id, options.topology().epoch, slot, ballot, entries, since);
+        return (
+          this.hasRoom(peer, slot) &&
+          this.wire.sendPrepare(peer, id, options.topology().epoch, slot, ballot, entries, since)
+        );
       },
       sendAccept: (peer, id, proposal, bytes) => {
         this.counters.proposals++;
+        if (!this.hasRoom(peer, proposal.slot)) return false;
         const sent = bytes ?? ifReadable(() => this.wire.encodeAnew(proposal));
         return sent !== undefined && this.wire.sendAccept(peer, id, options.topology().epoch, proposal, sent);
       },
       sendAgain: (peers, id, proposal) => {
-        const bytes = peers.length === 0 ? undefined : this.world.encode(proposal);
+        if (!peers.some((peer) => this.hasRoom(peer, proposal.slot))) return;
+        const bytes = this.world.encode(proposal);
         for (const peer of peers) this.world.sendAccept(peer, id, proposal, bytes);
       },
       isHeldUp: (peer) => options.transport.isHeldUp(peer),
@@ -421,6 +406,14 @@ export class Registers implements SerialOperations {
     };
   }
 
+  /** A replica with a full queue is left out of a round, unless the majority needs it. Then the round waits for it. */
+  private hasRoom(peer: number, slot: number): boolean {
+    const { transport, topology } = this.options;
+    if (!transport.isFull(peer)) return true;
+    const others = otherReplicas(topology(), slot).filter((replica) => !transport.isFull(replica));
+    return others.length + 1 < topology().majorityOf(slot);
+  }
+
   private run(batch: Batch, operation: Operation): void {
     this.running = batch;
     if (operation.mayWait) this.keysRun += operation.count;
@@ -429,7 +422,9 @@ export class Registers implements SerialOperations {
   }
 
   private end(task: Task, failure: string | null): void {
-    endTask(this.options, task, failure);
+    // A refusal would not tell the sender what came of an earlier try.
+    if (failure !== null && task.operation.request.step?.id.isRetry) this.world.move(task, failure, IN_DOUBT);
+    else endTask(this.options, task, failure);
   }
 
   private takeId(leader: Leader): number {

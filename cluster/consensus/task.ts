@@ -24,7 +24,6 @@ export interface Task {
 
 /** Keys of one operation at most: all its replicas look at all of them in one turn, and must not be taken for dead meanwhile. */
 export const MAX_OPERATION_KEYS = 20_000;
-export const TOO_MANY_KEYS = `ERR more than ${MAX_OPERATION_KEYS} keys in one linearizable operation`;
 
 /** Operations of one round at most. */
 const MAX_BATCH = 1024;
@@ -38,9 +37,8 @@ export function notApplied(reason: string, { isWrite }: Operation): string {
   return `${reason}; ${isWrite ? 'the write was not applied' : 'nothing was read or written'}`;
 }
 
-/** Pins the keys that its last run has found itself lacking, unless they are too many. */
+/** Pins the keys that its last run has found itself lacking. */
 export function pinAdded({ operation, entries }: Task, store: RecordStore): void {
-  if (operation.count > MAX_OPERATION_KEYS) return;
   for (const { db, slot, key } of operation.places.slice(entries.length))
     entries.push(store.pin(db, slot, key));
 }
@@ -59,12 +57,6 @@ export function isInOrder({ operation }: Task): boolean {
 /** A joint request that can go on as a plain one: no earlier try of it may have been applied. */
 export function hasOtherWay({ operation: { request } }: Task): boolean {
   return request.isJoint === true && request.step?.id.isRetry !== true;
-}
-
-/** A step's time counts from the end of the one before it on its connection. In Redis it would not have been read until then. */
-export function extendDeadlines(tasks: readonly Task[], deadline: number): void {
-  for (const { operation } of tasks)
-    if (operation.request.step?.id.after && operation.deadline < deadline) operation.deadline = deadline;
 }
 
 /** For one whose turn has not come. */

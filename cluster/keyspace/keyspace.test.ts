@@ -1,7 +1,7 @@
 import { describe, expect, it } from 'vitest';
 import { StoreBench } from '../../storage/records/record-store.test-support.js';
 import type { Clock } from '../environment.js';
-import { membersOf } from '../kit.test-support.js';
+import { membersOf, testProgress } from '../kit.test-support.js';
 import { TICK_MS } from '../node-part.js';
 import { WritePause } from '../replication/write-pause.js';
 import { Topology } from '../ring/topology.js';
@@ -133,6 +133,7 @@ describe('a replica that has yet to learn of the ring by which it is asked', () 
       () => {},
       () => now,
       () => 2000,
+      testProgress(() => now),
       { ofClient: () => 0 },
       { count: () => {} },
     );

@@ -16,6 +16,7 @@ export { MEMBERS_ROW, Members, type SavedStarts, STARTS_ROW } from './members.js
 export { Membership } from './membership.js';
 export { PeerLoads } from './peer-loads.js';
 export type { Outlived } from './process-starts.js';
+export { ProgressReports } from './progress-reports.js';
 export { randomId } from './random-id.js';
 export { redisId } from './redis-id.js';
 export { SlowMembers } from './slow-members.js';

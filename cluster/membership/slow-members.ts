@@ -70,7 +70,9 @@ interface Sign {
  * commands would wait there for minutes.
  */
 export class SlowMembers implements NodePart {
-  private readonly health = new PeerHealth((peer) => this.options.loads.isBusy(peer));
+  private readonly health = new PeerHealth(
+    (peer) => this.options.loads.isBusy(peer) || this.options.progress.isBusy(peer),
+  );
   /** By peer, the last that was asked for. */
   private readonly signs = new Map<PeerId, Sign>();
   /** Whom this node itself finds slow. */

@@ -26,6 +26,7 @@ import {
   GossipPart,
   type Membership,
   PeerLoads,
+  ProgressReports,
   randomId,
   SlowMembers,
 } from '../membership/index.js';
@@ -41,7 +42,7 @@ import {
   type RingRegister,
 } from '../rebalance/index.js';
 import { Unwritten, WholeRecords } from '../replication/index.js';
-import { type CallHandlers, RequestNumbers } from '../rpc/index.js';
+import { type CallHandlers, Progress, RequestNumbers } from '../rpc/index.js';
 import { SNAPSHOT_QUERY, Snapshots } from '../snapshot/index.js';
 import { OwnClock, serialWriterId } from '../versions/index.js';
 import { ForgettingParts } from './forgetting-parts.js';
@@ -110,7 +111,8 @@ export class Assembly {
     this.store = store;
     const topology = () => this.node.topology;
     const requests = new RequestNumbers(inputs.firstRequest);
-    this.context = { store, topology, transport, clock, random, log, requests };
+    const progress = new Progress(clock, inputs.vitals, settings.requestTimeout);
+    this.context = { store, topology, transport, clock, random, log, requests, progress };
     this.clocks = new ClockGuard(settings.maxClockDrift, () => clock.now(), log);
     this.damaged = this.makeDamaged();
     this.hints = new HintStore(store, settings.maxHintsBytes);
@@ -118,6 +120,7 @@ export class Assembly {
     const membership = ownMembership(inputs, this.records.folderMarks);
     this.node = this.makeNode(membership);
 
+    this.add(new ProgressReports(this.context, inputs.vitals, settings));
     this.add(new WholeRecords(this.context));
     const ring = new RingParts(inputs, this.context, this.node, membership, () => this.gossip);
     this.ring = this.add(ring.register);
@@ -199,6 +202,7 @@ export class Assembly {
     const { hlc, own } = this.records;
     return new Node(this.context, membership, hlc, own, turn, this.handoff, {
       ...settings,
+      vitals: this.inputs.vitals,
       savedStarts: saved.starts,
       clocks: this.clocks,
       marks: this.records.folderMarks,
@@ -303,6 +307,8 @@ export class Assembly {
         if (!this.repair.repairWith(peer, done)) done('too much is waiting');
       },
       fetchFrom: (peer, entry, done) => this.node.replica.bases.ask(peer, entry, done),
+      ping: (peer, done) => this.node.calls.ping(peer, done),
+      leaseVersion: () => this.node.absences.leaseVersion,
       pause: this.node.coordinator.pause,
       mayVote: (slot) => this.voteRecovery.mayVote(slot) && !this.ownClock.mayBeAhead,
       doubt: (slot) => this.voteRecovery.doubt(slot),

@@ -1,5 +1,5 @@
 import type { Done, StorageEngine } from '../../storage/engine/index.js';
-import type { Clock, Log, Random } from '../environment.js';
+import type { Clock, Log, Random, Vitals } from '../environment.js';
 import type { ShownByPolicy } from '../keyspace/index.js';
 import type { Outlived } from '../membership/index.js';
 import type { Transport } from '../rpc/index.js';
@@ -19,6 +19,7 @@ export interface NodeInputs {
   readonly random: Random;
   readonly log: Log;
   readonly turn: Turn;
+  readonly vitals: Vitals;
   /** The share of time since the last call, 0 to 1, in which this node or a process that it waits for was busy. */
   readonly busy: () => number;
   /** 32 hex digits. */

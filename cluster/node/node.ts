@@ -1,3 +1,4 @@
+import type { Vitals } from '../environment.js';
 import { Traffic } from '../handover/index.js';
 import { WatchedKeys } from '../healing/index.js';
 import {
@@ -31,16 +32,19 @@ import {
   type IncomingCall,
   Message,
   type PeerId,
+  type Progress,
   SELF,
   type TopologyWaiter,
 } from '../rpc/index.js';
 import type { ClusterSettings } from '../settings.js';
 import type { Turn } from '../turn.js';
 import type { HybridClock, OwnWriters } from '../versions/index.js';
+import { Absences } from './absences.js';
 
 type OwnSettings = 'replicas' | 'vnodes' | 'sloppy' | 'maxRequests' | 'maxLag' | 'maxPendingWriteBytes';
 
 interface NodeOptions extends CoordinatorOptions, Pick<ClusterSettings, OwnSettings> {
+  readonly vitals: Vitals;
   readonly savedStarts: SavedStarts | undefined;
   readonly clocks: ClockGuard;
   readonly marks: FolderMarks;
@@ -62,8 +66,6 @@ const NOT_REPLICA = 'NOQUORUM the write was sent to a node that does not hold it
  * fraction of it.
  */
 const TAKE_PATIENCE_MS = 100;
-/** After a pause of this length others may have taken the node for dead, ms. Suspicion takes well longer. */
-const ABSENCE_MS = 400;
 
 /**
  * The driver: it owns the timers, hands each message to its part, and flushes at the end of each turn. It decides
@@ -76,6 +78,7 @@ export class Node {
   readonly admission: Admission;
   readonly members: Members;
   readonly calls: Calls;
+  readonly progress: Progress;
   readonly traffic = new Traffic();
   readonly watched = new WatchedKeys();
   private readonly readAnswers: AnswerDispatch;
@@ -90,8 +93,7 @@ export class Node {
   /** The error line with which every request is refused, whatever the load; or null. */
   objection: () => string | null = () => null;
   private isRemoved = false;
-  /** When the node was last seen running, by `Clock.elapsed`. */
-  private awakeAt = 0;
+  readonly absences: Absences;
 
   constructor(
     private readonly context: NodeContext,
@@ -102,19 +104,22 @@ export class Node {
     hints: Hints,
     private readonly options: NodeOptions,
   ) {
-    const { store, transport, clock, log, requests, topology } = context;
+    const { store, transport, clock, log, topology, progress } = context;
+    this.progress = progress;
+    this.absences = new Absences(topology, options.vitals);
     const { requestTimeout, maxPendingWriteBytes } = options;
     this.coordinator = new Coordinator(context, hlc, own, hints, options, this.planLook, () =>
-      this.noticeAbsence(clock.elapsed()),
+      this.absences.notice(clock.elapsed()),
     );
     this.admission = new Admission(TICK_MS, options.maxRequests, options.maxLag);
-    this.calls = new Calls(transport, clock, requests, requestTimeout);
+    this.calls = new Calls(context, options.vitals, requestTimeout);
     const { forward, unread } = this.calls;
     this.forwarder = new Forwarder(
       topology,
       forward,
       () => clock.elapsed(),
       requestTimeout,
+      progress,
       unread,
       this.traffic,
       () => context.random.next(),
@@ -160,6 +165,7 @@ export class Node {
     this.context.transport.attach({
       ...this.members.handlers,
       onMessage: (peer, buffer, start, end) => this.onMessage(peer, buffer, start, end),
+      onPulse: (peer, isWorking) => this.ready && this.isUp(peer) && this.progress.heard(peer, isWorking),
       onGathered: () => this.turn.plan(),
     });
     this.members.start(this.context.clock.elapsed());
@@ -214,7 +220,7 @@ export class Node {
   /** The error line that refuses a request which arrived at `elapsedMs`, before anything is done; or null. */
   refusal(elapsedMs: number): string | null {
     // After a pause, requests that arrived meanwhile are read before the next tick.
-    this.noticeAbsence(elapsedMs);
+    this.absences.notice(elapsedMs);
     return this.objection() ?? this.admission.refusal(this.coordinator.underWay + this.calls.underWay);
   }
 
@@ -229,8 +235,10 @@ export class Node {
     request.incoming = call;
     const now = this.context.clock.elapsed();
     const isBehind = request.isWrite && this.replica.isBehind;
-    const refusal = call.deadline <= now ? TOO_LATE : isBehind ? DISK_BEHIND : this.refusal(now);
-    if (refusal !== null) return request.finish(refusal);
+    const isLate = call.deadline <= now && call.deadline <= this.progress.cutoff();
+    const refusal = isLate ? TOO_LATE : isBehind ? DISK_BEHIND : this.refusal(now);
+    // A refusal would not tell the sender what came of an earlier try.
+    if (refusal !== null) return call.step?.isRetry ? decline() : request.finish(refusal);
     // Decline after a delay: when no replica can lead, the sender asks them all in turn.
     if (request.serial)
       request.moved = (bounce = DECLINED) =>
@@ -240,7 +248,7 @@ export class Node {
     // The sender may have seen a replica die that still looks alive here, and have chosen this node as its fallback.
     const waiter: TopologyWaiter = {
       slot: null,
-      deadline: Math.min(call.deadline, now + TAKE_PATIENCE_MS),
+      deadline: now + TAKE_PATIENCE_MS,
       again: () => (this.mayCoordinate(request) ? begin() : decline()),
       giveUp: decline,
     };
@@ -415,16 +423,6 @@ export class Node {
     if (this.ready) this.forwarder.changed();
   }
 
-  /**
-   * Other nodes may have coordinated during a pause of this one, so it must verify again that its records are the
-   * newest.
-   */
-  private noticeAbsence(elapsed: number): void {
-    const absence = elapsed - this.awakeAt;
-    this.awakeAt = Math.max(this.awakeAt, elapsed);
-    if (absence >= ABSENCE_MS) this.topology.membershipVersion++;
-  }
-
   private readonly planLook = (): void => {
     if (!this.stopped) this.lookTimer = this.context.clock.setTimer(LOOK_MS, this.look);
   };
@@ -434,9 +432,11 @@ export class Node {
   private readonly tick = (): void => {
     const now = this.context.clock.now();
     const elapsed = this.context.clock.elapsed();
+    this.options.vitals.tick();
+    this.progress.tick(elapsed);
     this.members.tick(elapsed);
     if (this.ready) {
-      this.noticeAbsence(elapsed);
+      this.absences.tick(elapsed);
       this.admission.tick(elapsed);
       this.coordinator.tick();
       this.coordinator.groups.sendAhead();

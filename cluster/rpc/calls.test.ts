@@ -1,7 +1,7 @@
 import { beforeEach, expect, it } from 'vitest';
 import type { Clock } from '../environment.js';
-import { readerOf } from '../kit.test-support.js';
-import { Calls, NO_ROOM, TOO_LONG } from './calls.js';
+import { NEVER_STOPPED, readerOf, testProgress } from '../kit.test-support.js';
+import { Calls, TOO_LONG } from './calls.js';
 import { FrameWriter, LENGTH_BYTES } from './frame-writer.js';
 import { Message } from './messages.js';
 import { RequestNumbers } from './request-numbers.js';
@@ -24,21 +24,27 @@ beforeEach(() => {
 
 let timers: (() => void)[];
 
+function callsOn(transport: Transport, clock: Clock): Calls {
+  const context = { transport, clock, requests: new RequestNumbers(1), progress: testProgress(() => 0) };
+  return new Calls(context, NEVER_STOPPED, () => 2000);
+}
+
 /** What the peer is told when a command that it sent here is answered so; undefined: nothing. */
-function told(answer: string): string | undefined {
+function told(answer: string, commands = 1): string | undefined {
   const writer = (_: number, isEnd = false) => (isUp && (isEnd || !isFull) ? out : undefined);
   const transport = { writer, isUp: () => isUp } as unknown as Transport;
   const clock = {
     elapsed: () => 0,
+    defer: () => {},
     setTimer: (_: number, run: () => void) => timers.push(run),
   } as unknown as Clock;
-  const calls = new Calls(transport, clock, new RequestNumbers(1), () => 2000);
+  const calls = callsOn(transport, clock);
   calls.serve({ forwarded: (call) => call.reply(answer), query: () => {} });
   const command = new FrameWriter(LONGEST);
   for (const number of [7, 0, 2000]) command.u32(number);
   command.latin1('INCR');
   const sent = command.take();
-  expect(calls.onForward(PEER, readerOf(sent))).toBe(true);
+  for (let i = 0; i < commands; i++) expect(calls.onForward(PEER, readerOf(sent))).toBe(true);
   return heard();
 }
 
@@ -65,9 +71,13 @@ it('what was done is told also while a large message fills the queue: in few wor
   expect(told('x'.repeat(LONGEST))).toBe(TOO_LONG);
 });
 
-it('what waits for room has a bound', () => {
+it('no answer is dropped for lack of room, and no further command begins while one waits', () => {
+  out = new FrameWriter(80 << 20);
   isFull = true;
-  expect(told('x'.repeat((64 << 20) + 1))).toBe(NO_ROOM);
+  expect(told('x'.repeat(65 << 20), 2)).toBeUndefined();
+  isFull = false;
+  timers.shift()!();
+  expect(heard()?.length).toBe(65 << 20);
 });
 
 it('nobody is told anything who is gone', () => {
@@ -76,8 +86,8 @@ it('nobody is told anything who is gone', () => {
 });
 
 it('reads of a peer that is slow are given up at once; writes and those of others wait', () => {
-  const transport = { writer: () => out } as unknown as Transport;
-  const calls = new Calls(transport, { elapsed: () => 0 } as Clock, new RequestNumbers(1), () => 2000);
+  const transport = { writer: () => out, isFull: () => false } as unknown as Transport;
+  const calls = callsOn(transport, { elapsed: () => 0 } as Clock);
   const ends: string[] = [];
   calls.forward(PEER, 100, 'GET', (_, failure) => ends.push(`read ${failure}`), true);
   calls.forward(PEER, 100, 'SET', () => ends.push('write'), false);

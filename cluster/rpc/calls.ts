@@ -1,8 +1,9 @@
-import type { Clock } from '../environment.js';
+import type { Clock, Vitals } from '../environment.js';
 import type { FrameReader } from './frame-reader.js';
 import { awaited, type IncomingCall, IncomingCalls } from './incoming-calls.js';
 import { Message } from './messages.js';
 import { type CallDone, type PeerCall, PeerCalls } from './peer-calls.js';
+import type { Progress } from './progress.js';
 import type { RequestNumbers } from './request-numbers.js';
 import type { StepId } from './steps.js';
 import { TransitAges } from './transit-ages.js';
@@ -21,11 +22,9 @@ const AWAITED_QUERY = 9;
 export const TOO_LONG =
   '-ERR the command was run, but its reply is longer than a message between nodes may be: ask a node that has the keys, or for less\r\n';
 
-/** Takes the place of an answer for which too much is queued, and waits already; what it is the answer to was done. */
+/** Nodes of 0.14.0 send this in the place of an answer for which too much is queued. */
 export const NO_ROOM =
   '-ERR the command was run, but too much is queued between two nodes for its reply, which is lost\r\n';
-/** Of answers that wait for room, latin1 characters. */
-const MAX_WAITING = 64 << 20;
 
 /**
  * Answers of up to so many bytes go however much is queued: one large message may fill the queue, and who waits would not learn what was
@@ -54,6 +53,13 @@ export interface CallHandlers {
   query(kind: number, payload: string, reply: (answer: string) => void, from: PeerId): void;
 }
 
+interface CallsContext {
+  readonly transport: Transport;
+  readonly clock: Clock;
+  readonly requests: RequestNumbers;
+  readonly progress: Progress;
+}
+
 /** Commands and questions from node to node, and their answers. */
 export class Calls {
   private readonly open: PeerCalls<Call>;
@@ -65,18 +71,28 @@ export class Calls {
   private serving = 0;
   /** Answers for which too much is queued. */
   private waiting: Answer[] = [];
-  private waitingLength = 0;
+  private readonly transport: Transport;
+  private readonly clock: Clock;
+  private readonly progress: Progress;
 
   constructor(
-    private readonly transport: Transport,
-    private readonly clock: Clock,
-    requests: RequestNumbers,
+    { transport, clock, requests, progress }: CallsContext,
+    vitals: Pick<Vitals, 'stoppedMs'>,
     /** ms */
     private readonly requestTimeout: () => number,
   ) {
     this.open = new PeerCalls(requests, ({ done }, why) => done(null, why));
-    this.unread = new UnreadTime(clock);
-    this.incoming = new IncomingCalls(clock, (peer, ids, done) => this.query(peer, AWAITED_QUERY, ids, done));
+    this.transport = transport;
+    this.clock = clock;
+    this.progress = progress;
+    this.unread = new UnreadTime(clock, vitals);
+    this.incoming = new IncomingCalls({
+      clock,
+      progress,
+      requestTimeout,
+      ask: (peer, ids, done) => this.query(peer, AWAITED_QUERY, ids, done),
+      isCongested: (peer) => this.waiting.length > 0 && this.waiting.some((answer) => answer.peer === peer),
+    });
   }
 
   /** Calls without an answer. */
@@ -100,9 +116,10 @@ export class Calls {
     isRead: boolean,
     step?: StepId,
   ): void => {
+    if (this.transport.isFull(peer)) return done(null, 'crowded');
     const call = this.begin(peer, budgetMs, done, isRead);
     if (call === 0) return;
-    const out = this.transport.writer(peer)!;
+    const out = this.transport.writer(peer, true)!;
     out.begin();
     out.u8(Message.Forward);
     out.u32(call);
@@ -124,13 +141,18 @@ export class Calls {
   query(peer: PeerId, kind: number, payload: string, done: CallDone): void {
     const call = this.begin(peer, this.requestTimeout(), done);
     if (call === 0) return;
-    const out = this.transport.writer(peer)!;
+    const out = this.transport.writer(peer, true)!;
     out.begin();
     out.u8(Message.Query);
     out.u32(call);
     out.u8(kind);
     out.latin1(payload);
     if (!out.end()) this.open.take(peer, call)?.done(null, 'too-long');
+  }
+
+  /** Asks the peer's main thread for any answer. */
+  ping(peer: PeerId, done: (isAnswered: boolean) => void): void {
+    this.query(peer, AWAITED_QUERY, '', (answer) => done(answer !== null));
   }
 
   // Each false: the message is garbled.
@@ -150,8 +172,10 @@ export class Calls {
       if (!call.isAnswered) this.reply({ peer, type: Message.ForwardReply, id, text: answer });
     });
     call.step = step;
-    if (call.isDoubtful) call.confirm((isAwaited) => this.goOn(call, isAwaited));
-    else this.handlers?.forwarded(call);
+    if (!call.isDoubtful) this.handlers?.forwarded(call);
+    // A step runs only once wherever else it was tried, so an old answer is good enough.
+    else if (step !== undefined) call.askSender((isAwaited) => this.goOn(call, isAwaited));
+    else call.confirm((isAwaited) => this.goOn(call, isAwaited));
     return true;
   }
 
@@ -229,13 +253,13 @@ export class Calls {
   /** To be called some times a second. */
   tick(elapsedMs: number): void {
     this.unread.tick(elapsedMs);
-    this.open.expire(elapsedMs);
+    this.open.expire(this.progress.cutoff(2 * this.requestTimeout()));
   }
 
   /** The number of a call that can be sent now; 0: it cannot, and `done` has been told why. */
   private begin(peer: PeerId, budgetMs: number, done: CallDone, isRead = false): number {
-    if (this.transport.writer(peer) === undefined) {
-      done(null, this.transport.isUp(peer) ? 'crowded' : 'not-sent');
+    if (this.transport.writer(peer, true) === undefined) {
+      done(null, 'not-sent');
       return 0;
     }
     // The other side gives up first, so that its word on what happened can still arrive.
@@ -259,15 +283,11 @@ export class Calls {
   }
 
   private wait(answer: Answer): void {
-    if (this.waitingLength + answer.text.length > MAX_WAITING)
-      return this.reply({ ...answer, text: NO_ROOM });
-    this.waitingLength += answer.text.length;
     this.waiting.push(answer);
     if (this.waiting.length > 1) return;
     this.clock.setTimer(LOOK_MS, () => {
       const { waiting } = this;
       this.waiting = [];
-      this.waitingLength = 0;
       for (const one of waiting) this.reply(one);
     });
   }

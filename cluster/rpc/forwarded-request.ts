@@ -4,7 +4,9 @@ import type { Bounce, Step, StepWindow } from './steps.js';
 
 /** A request that has to run on the node that coordinates its slot, whichever that is. It ends exactly once. */
 export abstract class ForwardedRequest {
-  /** By `Clock.elapsed`: nobody starts it from then on. */
+  /** By `Clock.elapsed`. */
+  startedMs = 0;
+  /** See `Progress.cutoff`. */
   deadline = 0;
   /** A try of it that was never answered may have been applied. */
   doubtful = false;
@@ -23,6 +25,12 @@ export abstract class ForwardedRequest {
   number = 0;
   /** Of a step: a leader has died or fallen silent under it. Its time has begun anew then, once. */
   hasLostLeader = false;
+  /** Of a step: how many leaders were lost under it in a way that it may have caused. */
+  suspectLosses = 0;
+  /** When all live replicas had first handed it on; 0: they have not. */
+  leaderlessMs = 0;
+  /** Of a step: once it is in doubt it is tried until its outcome is known, for `MAX_WAIT_MS` at most. */
+  awaitsOutcome = false;
 
   constructor(
     readonly slot: number,

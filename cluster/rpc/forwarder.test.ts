@@ -1,7 +1,9 @@
 import { beforeEach, describe, expect, it } from 'vitest';
+import { testProgress } from '../kit.test-support.js';
 import { NOBODY, type Topology } from '../ring/topology.js';
+import { doubted, ofRead } from './failures.js';
 import { ForwardedRequest } from './forwarded-request.js';
-import { doubted, Forwarder, ofRead } from './forwarder.js';
+import { Forwarder } from './forwarder.js';
 import { Lanes } from './lanes.js';
 import type { CallDone } from './peer-calls.js';
 import { DECLINED } from './steps.js';
@@ -38,6 +40,7 @@ interface Sent {
   readonly done: CallDone;
 }
 
+let progress: ReturnType<typeof testProgress>;
 let now = 0;
 /** What begins at this moment may have waited so long. */
 let waitedMs: number;
@@ -73,6 +76,7 @@ beforeEach(() => {
   };
   sent = [];
   cut = new Set();
+  progress = testProgress(() => now, TIMEOUT_MS);
   forwarder = new Forwarder(
     () => topology as unknown as Topology,
     (peer, budgetMs, payload, done) => {
@@ -81,6 +85,7 @@ beforeEach(() => {
     },
     () => now,
     () => TIMEOUT_MS,
+    progress,
     { ofClient: () => waitedMs },
     { count: () => {} },
   );
@@ -172,13 +177,15 @@ describe('a request whose coordinator dies before it answers', () => {
     expect(request.ends).toEqual([expect.stringContaining('may have been applied')]);
   });
 
-  it('is not tried again after a timeout, and not where too much is queued', () => {
+  it('is not tried again after a timeout, and waits where too much is queued', () => {
     const late = start('yes');
     sent[0].done(null, 'timeout');
     const crowded = start('yes');
     sent[1].done(null, 'crowded');
     expect(late.ends).toEqual([expect.stringMatching(/^NOQUORUM .*may have been applied$/)]);
-    expect(crowded.ends).toEqual([expect.stringMatching(/^OVERLOADED .*was not applied$/)]);
+    expect([crowded.ends, sent.length]).toEqual([[], 2]);
+    forwarder.tick(now);
+    expect(sent).toHaveLength(3);
   });
 
   it('never denies its first try, whatever became of the second', () => {
@@ -333,10 +340,11 @@ describe('while nobody is sure yet who coordinates', () => {
     expect(start('no').ends).toHaveLength(1);
   });
 
-  it('no more than so many wait', () => {
+  it('all requests wait, and are counted', () => {
     cut.add(1);
     const requests = Array.from({ length: 5000 }, () => start('no'));
-    expect(requests.filter(({ ends }) => ends.length === 0)).toHaveLength(4096);
+    expect(requests.filter(({ ends }) => ends.length === 0)).toHaveLength(5000);
+    expect(forwarder.waitingRequests).toBe(5000);
   });
 
   it('however many a pause has held, each ends, also if it has to wait again', () => {
@@ -344,7 +352,8 @@ describe('while nobody is sure yet who coordinates', () => {
     const requests = Array.from({ length: 5000 }, () => start('no'));
     cut.add(1);
     forwarder.resume();
-    forwarder.tick(now + TIMEOUT_MS);
+    now += TIMEOUT_MS;
+    forwarder.tick(now);
     expect(requests.filter(({ ends }) => ends.length !== 1)).toHaveLength(0);
   });
 

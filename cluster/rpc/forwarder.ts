@@ -1,7 +1,19 @@
 import { NOBODY, type Topology } from '../ring/index.js';
+import {
+  doubted,
+  isNotApplied,
+  LEADERLESS,
+  NO_REPLICA,
+  NOBODYS,
+  NOT_TAKEN,
+  OVERTAKEN,
+  TEXTS,
+  TOO_OLD,
+} from './failures.js';
 import type { ForwardedRequest } from './forwarded-request.js';
 import type { Lanes } from './lanes.js';
 import type { CallDone, CallFailure } from './peer-calls.js';
+import { MAX_WAIT_MS, type Progress } from './progress.js';
 import {
   type Bounce,
   DECLINED,
@@ -17,36 +29,21 @@ import {
 import { type PeerId, SELF } from './transport.js';
 import type { UnreadTime } from './unread-time.js';
 
-/** Requests that wait for somebody to come or go; beyond it they fail at once. */
+/** The most waiters that `hold` takes. The requests of this node's clients are bounded by `max-requests`. */
 const MAX_WAITING = 4096;
 
-/** A longer step is not sent again when its leader falls silent, in bytes. It may be the cause, and would silence one node after the other. */
-const MAX_RESENT = 8 << 20;
+/**
+ * A step may be what killed its leader if it has more bytes than `LARGE_STEP`, or if the leader was busy within
+ * `LAST_SIGN_MS` of its loss. After `MAX_SUSPECT_LOSSES` such leaders it is not sent again: it would kill every node.
+ */
+const LARGE_STEP = 8 << 20;
+const LAST_SIGN_MS = 2000;
+const MAX_SUSPECT_LOSSES = 2;
 
 /** Where no replica can lead they are asked again so soon, ms, */
 const LEADER_AGAIN_MS = 100;
 /** and for so long: one may have started only now. */
 const LEADERLESS_MS = 500;
-
-const NO_REPLICA = 'NOQUORUM no replica of this key is reachable; the write was not applied';
-const LEADERLESS =
-  'NOQUORUM no home replica of this key that is reachable can lead a round; the write was not applied';
-const TOO_OLD =
-  'NOQUORUM the request waited too long before this node could begin it; the write was not applied';
-const NOBODYS = 'NOQUORUM no node that was asked holds this key; the write was not applied';
-const NOT_TAKEN = "NOQUORUM the slot's register cannot take it; the write was not applied";
-const OVERTAKEN =
-  "NOQUORUM a later command of this connection reached the key's coordinator first; the write was not applied";
-
-const TEXTS: Readonly<Record<CallFailure, string>> = {
-  'not-sent': "NOQUORUM the key's coordinator is not reachable; the write was not applied",
-  crowded: "OVERLOADED try again, too much is queued for the key's coordinator; the write was not applied",
-  'too-long': 'ERR the request is longer than bus-max-frame-bytes; the write was not applied',
-  timeout: "NOQUORUM the key's coordinator did not answer in time; the write may have been applied",
-  'connection-lost':
-    "NOQUORUM the key's coordinator was lost before it answered; the write may have been applied",
-  slow: "NOQUORUM the key's coordinator is slow; nothing was read",
-};
 
 /** In the place of the answer to a step that has run on this node, and has finished by itself. */
 const TOLD = '=';
@@ -57,6 +54,8 @@ export interface TopologyWaiter {
   readonly slot: number | null;
   /** By `Clock.elapsed`. */
   readonly deadline: number;
+  /** It waits beyond its deadline while the cluster makes progress. */
+  readonly isPatient?: boolean;
   again(): void;
   giveUp(): void;
 }
@@ -71,14 +70,16 @@ export class Forwarder {
   readonly counters = { sent: 0, retried: 0, held: 0 };
   /** Requests that were sent to another node, and are not answered. */
   underWay = 0;
+  /** Requests that wait here for a coordinator. */
+  waitingRequests = 0;
   private isPaused = false;
   private waiting: TopologyWaiter[] = [];
   private readonly waitingOfSlot = new Map<number, number>();
   private epoch = 0;
   private readonly windows: StepWindows;
   private changedMs = 0;
-  /** When those are tried again that wait for a replica that can lead: that changes without anybody coming or going. */
-  private leaderAt = Number.POSITIVE_INFINITY;
+  /** When to try again for a replica that can lead, or for room in a queue. No membership event announces these. */
+  private retryAt = Number.POSITIVE_INFINITY;
 
   constructor(
     private readonly topology: () => Topology,
@@ -93,6 +94,7 @@ export class Forwarder {
     private readonly elapsedMs: () => number,
     /** ms */
     private readonly requestTimeout: () => number,
+    private readonly progress: Pick<Progress, 'cutoff' | 'timeLeft' | 'isBusy'>,
     private readonly unread: Pick<UnreadTime, 'ofClient'>,
     /** Is told of each request, wherever it runs. */
     private readonly traffic: { count(slot: number): void },
@@ -123,6 +125,7 @@ export class Forwarder {
   start(request: ForwardedRequest, lanes?: Lanes): void {
     this.traffic.count(request.slot);
     const now = this.elapsedMs();
+    request.startedMs = now;
     request.deadline = now + this.requestTimeout();
     if (request.serial && request.repeatable !== 'reads') {
       // Its time counts from when it was sent: a client that has heard nothing asks the register afterwards what came of it, and the answer is to hold for good.
@@ -142,7 +145,7 @@ export class Forwarder {
   }
 
   private tryAgain(): void {
-    this.leaderAt = Number.POSITIVE_INFINITY;
+    this.retryAt = Number.POSITIVE_INFINITY;
     const { waiting } = this;
     this.waiting = [];
     this.waitingOfSlot.clear();
@@ -157,12 +160,12 @@ export class Forwarder {
   tick(now: number): void {
     this.expire(now);
     if (this.topology().membershipVersion !== this.epoch) this.changed();
-    else if (now >= this.leaderAt) this.tryAgain();
+    else if (now >= this.retryAt) this.tryAgain();
   }
 
   /** False: too many wait already. */
   hold(waiter: TopologyWaiter): boolean {
-    if (this.waiting.length >= MAX_WAITING && !this.isPaused) return false;
+    if (this.waiting.length - this.waitingRequests >= MAX_WAITING && !this.isPaused) return false;
     this.keep(waiter);
     return true;
   }
@@ -174,9 +177,12 @@ export class Forwarder {
   }
 
   private expire(now: number): void {
-    const late = this.waiting.filter((waiter) => waiter.deadline <= now);
+    const cutoff = this.progress.cutoff();
+    const isLate = ({ deadline, isPatient }: TopologyWaiter): boolean =>
+      deadline <= (isPatient ? cutoff : now);
+    const late = this.waiting.filter(isLate);
     if (late.length === 0) return;
-    this.waiting = this.waiting.filter((waiter) => waiter.deadline > now);
+    this.waiting = this.waiting.filter((waiter) => !isLate(waiter));
     for (const waiter of late) {
       this.count(waiter, -1);
       waiter.giveUp();
@@ -222,19 +228,21 @@ export class Forwarder {
   }
 
   /** A lone request that this node leads needs none: the node finds out by itself what became of its round, as long as it stays a replica. */
-  private needsJournal({ isOfSlot, traveller, window }: ForwardedRequest, owner: PeerId): boolean {
-    if (!isOfSlot || traveller !== null || window !== null || owner !== SELF) return true;
+  private needsJournal(
+    { isOfSlot, traveller, window, awaitsOutcome }: ForwardedRequest,
+    owner: PeerId,
+  ): boolean {
+    if (!isOfSlot || traveller !== null || window !== null || owner !== SELF || awaitsOutcome) return true;
     return this.topology().ring.phase !== 'stable';
   }
 
   /** A step stays in its lane also while it runs on this node: it may come back, as from any other. */
   private attemptStep(request: ForwardedRequest, owner: PeerId): void {
     const { traveller } = request;
-    const hasSteps = request.isOfSlot
-      ? hasSlotSteps(this.topology(), request.slot)
-      : this.topology().hasSteps;
+    const hasSteps = this.hasSteps(request);
     // The cluster has no journals any more. Without one it goes alone, and only if that is its first try.
     if (!hasSteps && request.doubtful) return this.fail(request, NOBODYS);
+    if (request.doubtful && this.mayBeForgotten(request)) return this.fail(request, TEXTS.timeout);
     const window = hasSteps ? this.windowOf(request) : null;
     if (traveller?.lane.admits(traveller, owner, window?.journal ?? -1 - traveller.place) === false) {
       traveller.goOn = () => this.again(request, TEXTS['not-sent']);
@@ -270,13 +278,15 @@ export class Forwarder {
     const { traveller } = request;
     const payload = owner === SELF ? '' : request.payload();
     if (payload === undefined) return this.fail(request, TEXTS['too-long']);
-    const mayResend = id !== undefined && payload.length <= MAX_RESENT;
+    const isLarge = payload.length > LARGE_STEP;
     this.underWay++;
     traveller?.lane.sent(owner, id?.journal);
     const done: CallDone = (answer, failure) => {
       this.underWay--;
       traveller?.lane.returned(answer !== null && !isBounce(answer));
-      if (answer === null) this.failed(request, owner, failure!, mayResend);
+      const isLost = failure === 'connection-lost' && !request.awaitsOutcome;
+      if (isLost && (isLarge || this.progress.isBusy(owner, LAST_SIGN_MS))) request.suspectLosses++;
+      if (answer === null) this.failed(request, owner, failure!, id !== undefined);
       else if (isBounce(answer)) this.declined(request, owner, answer);
       else {
         request.window?.end(request.number);
@@ -296,8 +306,8 @@ export class Forwarder {
       return request.runHere((bounce = DECLINED) => done(bounce, null), step);
     }
     this.counters.sent++;
-    const budget = Math.max(0, request.deadline - this.elapsedMs());
-    this.send(owner, budget, payload, done, request.repeatable === 'reads' || mayResend, id);
+    const budget = this.progress.timeLeft(request.deadline);
+    this.send(owner, budget, payload, done, request.repeatable === 'reads' || id !== undefined, id);
   }
 
   /** A failover may be under way; later on it is no use to keep everybody waiting. */
@@ -317,10 +327,14 @@ export class Forwarder {
         request,
         `NOQUORUM ${live} of ${needed} needed home replicas are reachable; the write was not applied`,
       );
-    const waitedMs = now - request.deadline + this.requestTimeout();
-    if (waitedMs >= LEADERLESS_MS) return this.fail(request, LEADERLESS);
+    request.leaderlessMs ||= now;
+    if (now - request.leaderlessMs >= LEADERLESS_MS) this.fail(request, LEADERLESS);
+    else this.askAllAgain(request);
+  }
+
+  private askAllAgain(request: ForwardedRequest): void {
     request.passedBy.clear();
-    this.leaderAt = Math.min(this.leaderAt, now + LEADER_AGAIN_MS);
+    this.retryAt = Math.min(this.retryAt, this.elapsedMs() + LEADER_AGAIN_MS);
     // Of no slot: plain requests need no leader, and go past it.
     this.wait(request, LEADERLESS, null);
   }
@@ -335,15 +349,20 @@ export class Forwarder {
     if (isRefused || bounce === NOT_JOINT) return this.fail(request, NOT_TAKEN);
     if (bounce === IN_DOUBT && request.repeatable !== 'reads') request.doubtful = true;
     if (request.serial && bounce !== OUT_OF_TURN) request.passedBy.add(owner);
-    if (request.deadline > this.elapsedMs()) this.counters.retried++;
-    this.again(request, NOBODYS);
+    if (!this.isLate(request)) this.counters.retried++;
+    this.again(request, bounce === IN_DOUBT ? TEXTS.timeout : NOBODYS);
   }
 
   private isLate(request: ForwardedRequest): boolean {
     const lane = request.traveller?.lane;
     if (lane !== undefined)
       request.deadline = Math.max(request.deadline, lane.answeredMs + this.requestTimeout());
-    return request.deadline <= this.elapsedMs();
+    return request.deadline <= this.progress.cutoff();
+  }
+
+  /** Whether the journal of an earlier try may expire before another try runs. */
+  private mayBeForgotten({ startedMs }: ForwardedRequest): boolean {
+    return this.elapsedMs() - startedMs >= MAX_WAIT_MS;
   }
 
   /** `failure` is what it is told if its time runs out. */
@@ -353,14 +372,19 @@ export class Forwarder {
     else this.attempt(request);
   }
 
-  private failed(request: ForwardedRequest, owner: PeerId, failure: CallFailure, mayResend: boolean): void {
+  private failed(request: ForwardedRequest, owner: PeerId, failure: CallFailure, isStep: boolean): void {
+    if (failure === 'crowded') {
+      this.retryAt = 0;
+      return this.wait(request, TEXTS[failure]);
+    }
+    const mayResend = isStep && request.suspectLosses < MAX_SUSPECT_LOSSES;
     if (mayResend && (failure === 'connection-lost' || failure === 'slow' || failure === 'timeout')) {
       request.doubtful ||= request.repeatable !== 'reads';
       // Most of its time has gone into noticing that the leader is silent.
       if (!request.hasLostLeader && failure !== 'timeout')
         request.deadline = this.elapsedMs() + this.requestTimeout();
       request.hasLostLeader = true;
-    } else if (failure === 'connection-lost' && request.repeatable !== 'no') {
+    } else if (!isStep && failure === 'connection-lost' && request.repeatable !== 'no') {
       if (request.repeatable === 'yes') request.doubtful = true;
     } else if (failure !== 'not-sent' && failure !== 'slow') return this.fail(request, TEXTS[failure]);
     if (this.isLate(request)) return this.fail(request, TEXTS[failure]);
@@ -372,16 +396,32 @@ export class Forwarder {
   }
 
   private wait(request: ForwardedRequest, failure: string, slot: number | null = request.slot): void {
-    const waiter: TopologyWaiter = {
+    this.waitingRequests++;
+    this.keep({
       slot,
       deadline: request.deadline,
-      again: () => this.attempt(request),
-      giveUp: () => this.fail(request, failure),
-    };
-    if (!this.hold(waiter)) waiter.giveUp();
+      isPatient: failure !== NO_REPLICA,
+      again: () => {
+        this.waitingRequests--;
+        this.attempt(request);
+      },
+      giveUp: () => {
+        this.waitingRequests--;
+        this.fail(request, failure);
+      },
+    });
+  }
+
+  private hasSteps({ isOfSlot, slot }: ForwardedRequest): boolean {
+    return isOfSlot ? hasSlotSteps(this.topology(), slot) : this.topology().hasSteps;
   }
 
   private fail(request: ForwardedRequest, failure: string): void {
+    const { awaitsOutcome, doubtful, isStep } = request;
+    if (awaitsOutcome && doubtful && isStep && this.hasSteps(request) && !this.mayBeForgotten(request)) {
+      request.deadline = this.elapsedMs() + this.requestTimeout();
+      return this.askAllAgain(request);
+    }
     const { traveller } = request;
     request.window?.end(request.number);
     const line = request.doubtful ? doubted(failure) : failure;
@@ -389,25 +429,4 @@ export class Forwarder {
     request.failed(line);
     traveller?.lane.move();
   }
-}
-
-/** Whether the failure of a write says that it has left nothing. */
-export function isNotApplied(failure: string): boolean {
-  return failure.endsWith('not applied');
-}
-
-/** A failure of a read, told as such: it changes nothing. */
-export function ofRead(failure: string): string {
-  return failure.replace(
-    /(?:the write|it) (?:was not|may have been) applied|nothing was applied/,
-    'nothing was read',
-  );
-}
-
-/** What is certain of the last try of a write is not of those before it. Takes an error line or the reply made of it. */
-export function doubted(failure: string, what = 'the write'): string {
-  return failure.replace(
-    /(?:the write|it) was not applied|nothing was (?:applied|read or written|read)/,
-    `${what} may have been applied`,
-  );
 }

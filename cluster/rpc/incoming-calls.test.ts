@@ -20,8 +20,12 @@ beforeEach(() => {
   asked = [];
   log = [];
   const clock = { elapsed: () => now, defer: (run: () => void) => deferred.push(run) };
-  calls = new IncomingCalls(clock as unknown as Clock, (peer, ids, done) => {
-    asked.push({ peer, ids, done });
+  calls = new IncomingCalls({
+    clock: clock as unknown as Clock,
+    progress: { cutoff: () => now },
+    requestTimeout: () => BUDGET_MS,
+    ask: (peer, ids, done) => void asked.push({ peer, ids, done }),
+    isCongested: () => false,
   });
 });
 

@@ -1,5 +1,6 @@
 import type { Clock } from '../environment.js';
 import type { CallDone } from './peer-calls.js';
+import type { Progress } from './progress.js';
 import { DECLINED, type StepId } from './steps.js';
 import type { PeerId } from './transport.js';
 
@@ -23,9 +24,10 @@ export class IncomingCall {
     /** It goes by this number there. */
     readonly id: number,
     readonly payload: string,
-    /** By `Clock.elapsed`, as all times here: nobody waits for the answer any more from then on. It may be past already. */
+    /** See `Progress.cutoff`. All times here are by `Clock.elapsed`. */
     readonly deadline: number,
-    public awaitedUntil: number,
+    /** The latest time at which its sender is known to have waited for it. */
+    public awaitedAt: number,
     /** To be called once. */
     readonly reply: (answer: string) => void,
   ) {}
@@ -40,22 +42,44 @@ export class IncomingCall {
     return this.calls.doubts(this);
   }
 
-  /** Goes on once its sender has said whether it still waits. */
+  /** Whether a register must ask the sender before it runs the call: see `SenderCheck`. */
+  isStale(now: number): boolean {
+    return this.calls.isStale(this, now);
+  }
+
+  /** Asks whether its sender still waits, and asks again until an answer comes promptly. */
   confirm(goOn: (isAwaited: boolean) => void): void {
-    this.calls.confirm(this, goOn);
+    this.calls.confirm({ call: this, goOn, needsPromptAnswer: true });
+  }
+
+  /** Asks once whether its sender still waits. The answer may be old when it arrives. */
+  askSender(goOn: (isAwaited: boolean) => void): void {
+    this.calls.confirm({ call: this, goOn, needsPromptAnswer: false });
   }
 }
 
 interface Doubt {
   readonly call: IncomingCall;
   readonly goOn: (isAwaited: boolean) => void;
+  readonly needsPromptAnswer: boolean;
+}
+
+export interface IncomingWorld {
+  readonly clock: Clock;
+  readonly progress: Pick<Progress, 'cutoff'>;
+  /** ms */
+  requestTimeout(): number;
+  /** Asks the peer about its calls with these numbers. */
+  ask(peer: PeerId, ids: string, done: CallDone): void;
+  /** Answers to the peer wait for room. A question queues behind them, so asking keeps further answers from piling up. */
+  isCongested(peer: PeerId): boolean;
 }
 
 /**
  * Commands that have lain unread here, while this node stood still or the wire did, may have been tried elsewhere meanwhile, and newer ones have
  * taken effect. So their senders are asked first, whose clocks say nothing about ours: an answer is as old as its question at most.
  *
- * Promises: nothing is begun that its sender gave up more than `SURE_MS` ago, or with a connection that is known to have ended; what a peer has sent
+ * Promises: no plain write is begun that its sender gave up more than `SURE_MS` ago, or with a connection that is known to have ended; what a peer has sent
  * stays in its order.
  */
 export class IncomingCalls {
@@ -64,11 +88,7 @@ export class IncomingCalls {
   /** By peer: how many connections with it have ended. */
   private readonly links: number[] = [];
 
-  constructor(
-    private readonly clock: Clock,
-    /** Asks the peer about its calls with these numbers. */
-    private readonly ask: (peer: PeerId, ids: string, done: CallDone) => void,
-  ) {}
+  constructor(private readonly world: IncomingWorld) {}
 
   /** A call that was sent so long ago. */
   take(
@@ -79,8 +99,8 @@ export class IncomingCalls {
     budgetMs: number,
     reply: IncomingCall['reply'],
   ): IncomingCall {
-    const sentAt = this.clock.elapsed() - ageMs;
-    const call = new IncomingCall(this, from, id, payload, sentAt + budgetMs, sentAt + SURE_MS, reply);
+    const sentAt = this.world.clock.elapsed() - ageMs;
+    const call = new IncomingCall(this, from, id, payload, sentAt + budgetMs, sentAt, reply);
     call.link = this.linkOf(from);
     return call;
   }
@@ -94,38 +114,47 @@ export class IncomingCalls {
     return this.links[peer] ?? 0;
   }
 
-  doubts({ from, awaitedUntil, link }: IncomingCall): boolean {
-    return this.clock.elapsed() >= awaitedUntil || link !== this.linkOf(from) || this.doubtful.has(from);
+  doubts({ from, awaitedAt, link }: IncomingCall): boolean {
+    if (link !== this.linkOf(from) || this.doubtful.has(from) || this.world.isCongested(from)) return true;
+    return this.world.clock.elapsed() >= awaitedAt + SURE_MS;
   }
 
-  confirm(call: IncomingCall, goOn: (isAwaited: boolean) => void): void {
-    const { from } = call;
+  isStale({ from, awaitedAt }: IncomingCall, now: number): boolean {
+    return now >= awaitedAt + this.world.requestTimeout() || this.world.isCongested(from);
+  }
+
+  confirm(doubt: Doubt): void {
+    const { from } = doubt.call;
     const before = this.doubtful.get(from);
-    if (before !== undefined) return void before.push({ call, goOn });
-    this.doubtful.set(from, [{ call, goOn }]);
+    if (before !== undefined) return void before.push(doubt);
+    this.doubtful.set(from, [doubt]);
     // Together with what came at the same time.
-    this.clock.defer(() => this.askAbout(from));
+    this.world.clock.defer(() => this.askAbout(from));
   }
 
   private askAbout(peer: PeerId): void {
-    const asked = this.doubtful.get(peer)!.length;
-    const askedAt = this.clock.elapsed();
     const ids = this.doubtful.get(peer)!.map(({ call }) => call.id);
-    this.ask(peer, ids.join(), (answer) => this.answered(peer, asked, askedAt, answer));
+    const askedAt = this.world.clock.elapsed();
+    this.world.ask(peer, ids.join(), (answer) => this.answered(peer, ids.length, askedAt, answer));
   }
 
   private answered(peer: PeerId, asked: number, askedAt: number, answer: string | null): void {
     const doubts = this.doubtful.get(peer)!;
     this.doubtful.delete(peer);
-    for (const [i, { call, goOn }] of doubts.entries()) {
+    for (const [i, doubt] of doubts.entries()) {
+      const { call, goOn, needsPromptAnswer } = doubt;
+      if (i < asked && (answer === null || answer[i] === GIVEN_UP)) {
+        goOn(false);
+        continue;
+      }
       if (i < asked) {
-        call.awaitedUntil = askedAt + SURE_MS;
+        call.awaitedAt = askedAt;
         call.link = this.linkOf(peer);
       }
-      const isGivenUp = i < asked && (answer === null || answer[i] === GIVEN_UP);
-      // This node has stood still once more, or the call came behind those that were asked about.
-      if (!isGivenUp && call.isDoubtful && this.clock.elapsed() < call.deadline) this.confirm(call, goOn);
-      else goOn(!isGivenUp);
+      // A call that came behind the question may go on if it is fresh. Otherwise the next question covers it.
+      if (!call.isDoubtful || (i < asked && !needsPromptAnswer)) goOn(true);
+      else if (call.deadline > this.world.progress.cutoff()) this.confirm(doubt);
+      else goOn(false);
     }
   }
 }

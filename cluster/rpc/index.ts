@@ -2,10 +2,11 @@
 // forwarded to their coordinator. The connections are handed in as a `Transport`.
 
 export { type CallHandlers, Calls, NO_ROOM, TOO_LONG } from './calls.js';
+export { doubted, isNotApplied, ofRead } from './failures.js';
 export { ForwardedRequest } from './forwarded-request.js';
-export { doubted, Forwarder, isNotApplied, ofRead, type TopologyWaiter } from './forwarder.js';
+export { Forwarder, type TopologyWaiter } from './forwarder.js';
 export { FrameReader } from './frame-reader.js';
-export { FrameWriter, LENGTH_BYTES } from './frame-writer.js';
+export { FrameWriter } from './frame-writer.js';
 export { grown } from './grow-array.js';
 export type { IncomingCall } from './incoming-calls.js';
 export { Lanes } from './lanes.js';
@@ -13,6 +14,7 @@ export { Message } from './messages.js';
 export { type CallDone, type CallFailure, type PeerCall, PeerCalls } from './peer-calls.js';
 export { PeerTime } from './peer-time.js';
 export type { Peers } from './peers.js';
+export { MAX_WAIT_MS, Progress } from './progress.js';
 export { renewed } from './renew-map.js';
 export { RequestNumbers } from './request-numbers.js';
 export { sample } from './sample.js';
@@ -21,7 +23,6 @@ export {
   DECLINED,
   hasSlotSteps,
   IN_DOUBT,
-  JOURNAL_OPEN_MS,
   NOT_JOINT,
   OUT_OF_TURN,
   type Step,

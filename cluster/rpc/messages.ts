@@ -197,4 +197,6 @@ export const Message = {
   CopyAsk: 82,
   /** The answer to each `CopyAsk` but the last. */
   CopyTold: 83,
+  /** isBusy:u8 -- the sender has made progress on a backlog (`progress.ts`). */
+  Progress: 84,
 } as const;

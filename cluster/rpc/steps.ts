@@ -52,7 +52,7 @@ export function isBounce(answer: string): answer is Bounce {
 }
 
 /** A journal takes new steps for so long, ms. Then it can expire, and the names that it was written under go with it. */
-export const JOURNAL_OPEN_MS = 300_000;
+const JOURNAL_OPEN_MS = 300_000;
 /** The same for the journal of a slot. There may be one for each slot, and each leaves a tombstone. */
 const SLOT_JOURNAL_OPEN_MS = 24 * 3_600_000;
 /** Steps that have ended above one that has not: their answers would travel with every round. */

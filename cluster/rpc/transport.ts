@@ -47,6 +47,8 @@ export interface TransportHandlers {
    * false: it makes no sense, close the connection.
    */
   onMessage(peer: PeerId, buffer: Buffer, start: number, end: number): boolean;
+  /** The peer's main thread is in a long task. `isWorking`: it uses the processor, and does not merely wait. */
+  onPulse?(peer: PeerId, isWorking: boolean): void;
   onDial(address: string, outcome: DialOutcome): void;
   /** The first message since the last `flush` was begun: `flush` has to be called at the end of this turn. */
   onGathered(): void;

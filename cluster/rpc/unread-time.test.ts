@@ -4,13 +4,18 @@ import { UnreadTime } from './unread-time.js';
 
 const TICK_MS = 50;
 
+/** All other time counts as stopped. */
+let busyMs: number;
 let now: number;
 let deferred: (() => void)[];
 let unread: UnreadTime;
 beforeEach(() => {
   now = 1000;
+  busyMs = 0;
   deferred = [];
-  unread = new UnreadTime({ defer: (run: () => void) => deferred.push(run) } as unknown as Clock);
+  unread = new UnreadTime({ defer: (run: () => void) => deferred.push(run) } as unknown as Clock, {
+    stoppedMs: () => now - busyMs,
+  });
 });
 
 function readSockets(): void {
@@ -23,6 +28,13 @@ function tickFor(ms: number, everyMs = TICK_MS): void {
     readSockets();
   }
 }
+
+it('a long task ages the messages of peers, but not the commands of clients', () => {
+  tickFor(500);
+  now += 5000;
+  busyMs += 5000 + TICK_MS;
+  expect([unread.ofPeer(now), unread.ofClient(now)]).toEqual([5000 + TICK_MS, 0]);
+});
 
 it('a node that starts, idles or works in short turns finds nothing old', () => {
   expect([unread.ofPeer(now), unread.ofClient(now)]).toEqual([0, 0]);

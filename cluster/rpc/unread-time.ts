@@ -1,4 +1,4 @@
-import type { Clock } from '../environment.js';
+import type { Clock, Vitals } from '../environment.js';
 
 /** Less is ordinary work and no pause, ms: longer than the time between two ticks. */
 const WORTH_MS = 100;
@@ -13,23 +13,33 @@ export class UnreadTime {
   // By `Clock.elapsed`. Infinity: it has yet to look for the first time.
   private lookedAt = Number.POSITIVE_INFINITY;
   private metAllAt = Number.POSITIVE_INFINITY;
+  /** `Vitals.stoppedMs` at these two times. */
+  private stoppedAtLook = 0;
+  private stoppedAtMetAll = 0;
   private acceptingUntil = 0;
   /** Of the command that begins just now. */
   private waitedMs = 0;
 
-  constructor(private readonly clock: Clock) {}
+  constructor(
+    private readonly clock: Clock,
+    private readonly vitals: Pick<Vitals, 'stoppedMs'>,
+  ) {}
 
   /** To be called some times a second. */
   tick(elapsed: number): void {
+    const stoppedMs = this.vitals.stoppedMs();
     // After a pause this may come before the sockets: they are read before what is put off.
     this.clock.defer(() => {
       if (elapsed - this.lookedAt >= WORTH_MS) {
         this.metAllAt = this.lookedAt;
+        this.stoppedAtMetAll = this.stoppedAtLook;
         this.acceptingUntil = elapsed + ACCEPTING_MS;
       } else if (elapsed >= this.acceptingUntil) {
         this.metAllAt = elapsed;
+        this.stoppedAtMetAll = stoppedMs;
       }
       this.lookedAt = elapsed;
+      this.stoppedAtLook = stoppedMs;
     });
   }
 
@@ -38,9 +48,14 @@ export class UnreadTime {
     return worth(elapsed - this.lookedAt);
   }
 
-  /** What a client has sent, who may have connected during a pause; or how long its command has waited since it was read, if that is longer. */
+  /**
+   * For how long a client's command may have waited while this process was stopped, ms. The client may have connected
+   * during the stop. Time in which the node was busy does not count, because clients wait for a busy Redis too.
+   */
   ofClient(elapsed: number): number {
-    return Math.max(this.waitedMs, worth(elapsed - this.metAllAt));
+    const unreadMs = worth(elapsed - this.metAllAt);
+    if (unreadMs === 0 || this.vitals.stoppedMs() === this.stoppedAtMetAll) return this.waitedMs;
+    return Math.max(this.waitedMs, Math.min(unreadMs, this.vitals.stoppedMs() - this.stoppedAtMetAll));
   }
 
   /** Begins a command that was read earlier, and had waited for this node so long. */

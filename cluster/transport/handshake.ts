@@ -19,7 +19,7 @@
  * the proofs on from one session to another. Without TLS it is empty.
  */
 import { createHmac, timingSafeEqual } from 'node:crypto';
-import { LENGTH_BYTES } from '../rpc/index.js';
+import { LENGTH_BYTES } from '../rpc/frame-writer.js';
 import { OLDEST_HANDSHAKE, PROTOCOL } from './versions.js';
 
 const NOTHING = Buffer.alloc(0);
@@ -48,6 +48,8 @@ export const Control = {
   Refuse: 3,
   /** We have another connection. */
   Duplicate: 4,
+  /** In the place of a greeting: this connection carries only pulses (`pulse-thread.ts`). */
+  Pulses: 5,
 } as const;
 
 export interface Opening {

@@ -1,6 +1,7 @@
 import type { Socket } from 'node:net';
 import { TLSSocket } from 'node:tls';
-import { FrameWriter, type NodeIdHex, type PeerId } from '../rpc/index.js';
+import { FrameWriter } from '../rpc/frame-writer.js';
+import type { NodeIdHex, PeerId } from '../rpc/index.js';
 import type { Counters } from './counters.js';
 import { type Control, controlFrame, Handshake, type HandshakeHost, type Opening } from './handshake.js';
 import { MOST_FRAME_BYTES, type TransportLimits } from './limits.js';
@@ -149,6 +150,12 @@ export class Link implements HandshakeHost {
     this.sentSinceTick = false;
   }
 
+  /** The peer has given a sign of life. */
+  countSign(): void {
+    this.silentTicks = 0;
+    this.signs++;
+  }
+
   pause(): void {
     this.paused = true;
     this.socket.pause();
@@ -236,8 +243,7 @@ export class Link implements HandshakeHost {
 
   private receive(chunk: Buffer): void {
     if (this.phase === 'closed') return;
-    this.silentTicks = 0;
-    this.signs++;
+    this.countSign();
     let rest = chunk;
     if (this.phase === 'handshake') {
       rest = this.handshake.feed(chunk);

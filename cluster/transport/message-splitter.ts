@@ -1,4 +1,4 @@
-import { LENGTH_BYTES } from '../rpc/index.js';
+import { LENGTH_BYTES } from '../rpc/frame-writer.js';
 
 /** false: deliver nothing more. */
 type Deliver = (buffer: Buffer, start: number, end: number) => boolean;

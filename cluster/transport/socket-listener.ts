@@ -228,8 +228,13 @@ export class SocketListener {
  * compared, as nodes are known by addresses and prove who they are by the cluster secret, for this very session (`bindingOf`).
  */
 export function dial(to: Address, tls: ListenerTls | undefined): Socket {
-  if (tls === undefined || tls.optional) return dialTcp(to);
-  return dialTls({ ...to, secureContext: tls.identity().context, checkServerIdentity: () => undefined });
+  return dialWith(to, tls === undefined || tls.optional ? undefined : tls.identity().context);
+}
+
+/** Without a context it dials plain TCP. */
+export function dialWith(to: Address, secureContext: SecureContext | undefined): Socket {
+  if (secureContext === undefined) return dialTcp(to);
+  return dialTls({ ...to, secureContext, checkServerIdentity: () => undefined });
 }
 
 /** What both ends of a TLS session have in common and nobody else (RFC 5705); empty without TLS, and once the connection has ended. */

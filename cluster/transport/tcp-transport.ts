@@ -16,6 +16,7 @@ import { Control, NONCE_BYTES, type Opening } from './handshake.js';
 import { limitsWith, type TransportLimits } from './limits.js';
 import { Link, type LinkOwner } from './link.js';
 import { settle, wants } from './pairing.js';
+import { PulseReceiver } from './pulse-receiver.js';
 import { RateLimitedLog } from './rate-limited-log.js';
 import { dial, type ListenerTls, SocketListener } from './socket-listener.js';
 import { PROTOCOL, TOO_OLD } from './versions.js';
@@ -47,7 +48,7 @@ export class TcpTransport implements Transport, LinkOwner, DialHost {
   readonly counters: Counters = newCounters();
   readonly secret: string;
   private readonly nodeId: NodeIdHex;
-  private readonly boot = randomBytes(BOOT_BYTES).toString('hex');
+  readonly boot = randomBytes(BOOT_BYTES).toString('hex');
   private readonly clock: Clock;
   private readonly log: Log;
   private readonly limitedLog: RateLimitedLog;
@@ -63,6 +64,8 @@ export class TcpTransport implements Transport, LinkOwner, DialHost {
   private readonly strangers = new Set<Link>();
   private readonly byNode = new Map<NodeIdHex, Link>();
   private readonly byPeer: (Link | undefined)[] = [];
+  /** Links that the peers' pulse threads have dialled. */
+  private readonly pulses = new Map<Link, PulseReceiver>();
   /** Links we want and the other side, whose id is smaller, has yet to settle. */
   private readonly wished = new Map<NodeIdHex, Link>();
   private wishes = 0;
@@ -252,20 +255,38 @@ export class TcpTransport implements Transport, LinkOwner, DialHost {
     else if (type === Control.Accept && link.accepted && payload.length === 4) this.wanted(link, payload);
     else if (type === Control.Refuse) this.refused(link, payload.toString('latin1', 0, MAX_REASON));
     else if (type === Control.Duplicate) this.duplicate(link);
+    else if (type === Control.Pulses && !link.accepted && !link.dialler) this.takePulses(link);
     else link.close(`control frame ${type} out of place`);
   }
 
   onMessage(link: Link, buffer: Buffer, start: number, end: number): boolean {
+    if (!link.accepted) return this.pulses.get(link)!.receive(buffer, start, end);
     return this.handlers.onMessage(link.peer, buffer, start, end);
   }
 
   onClosed(link: Link, wasUp: boolean, reason: string): void {
     this.links.delete(link);
     this.ownNonces.delete(link.opening.nonce);
+    if (this.pulses.delete(link)) return;
     if (this.wished.get(link.nodeId) === link) this.wished.delete(link.nodeId);
     if (wasUp) this.wentDown(link, reason);
     else if (link.dialler) this.dialler.onFailed(link, this.outcomes.get(link) ?? { kind: 'failed', reason });
     else if (this.strangers.delete(link)) this.turnedAway(link.remote, reason);
+  }
+
+  private takePulses(link: Link): void {
+    const main = this.byNode.get(link.nodeId);
+    if (main?.boot !== link.boot) return link.close('pulses of a process that is not connected');
+    this.closePulses(main);
+    this.pulses.set(
+      link,
+      new PulseReceiver(main, (isWorking) => this.handlers.onPulse?.(main.peer, isWorking)),
+    );
+    link.raise(this.clock.elapsed());
+  }
+
+  private closePulses(main: Link): void {
+    for (const [link, receiver] of this.pulses) if (receiver.main === main) link.close('not needed');
   }
 
   private turnedAway(from: string, reason: string): void {
@@ -376,6 +397,7 @@ export class TcpTransport implements Transport, LinkOwner, DialHost {
   }
 
   private wentDown(link: Link, reason: string): void {
+    this.closePulses(link);
     this.byNode.delete(link.nodeId);
     this.byPeer[link.peer] = undefined;
     this.limitedLog.warn('down', { node: link.nodeId, address: link.remote, reason }, 'lost a node');
@@ -387,7 +409,7 @@ export class TcpTransport implements Transport, LinkOwner, DialHost {
   private armTick(): void {
     this.cancelTick = this.after(this.limits.heartbeatMs, () => {
       this.armTick();
-      for (const link of [...this.links]) link.tick();
+      for (const link of [...this.byNode.values()]) link.tick();
     });
   }
 }

@@ -8,6 +8,7 @@ const ENTRANCES = new Set([
   'server/main.ts',
   'server/docs/main.ts',
   'server/scripts/lua-worker.ts',
+  'cluster/transport/pulse-worker.ts',
   'server/child-node.ts',
   'server/start-node.ts',
   'server/page/main.ts',
@@ -48,7 +49,7 @@ const MAY_IMPORT: readonly (readonly [room: RegExp, allowed: RegExp])[] = [
   ],
   [
     /^cluster\/transport\//,
-    /^(cluster\/(transport\/|rpc\/(transport|frame-writer)\.ts$|environment\.ts$)|node:(net|tls|crypto|buffer|events)$)/,
+    /^(cluster\/(transport\/|rpc\/(transport|frame-writer)\.ts$|environment\.ts$)|node:(net|tls|crypto|buffer|events|worker_threads)$)/,
   ],
   [SIMULATOR_PROGRAM, /^(cluster\/|node:(child_process|os|url)$|commander$)/],
   // Simulated nodes run the server's own sessions and commands.

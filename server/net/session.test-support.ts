@@ -28,7 +28,9 @@ export class SessionBench {
   readonly values: string[] = [];
   /** How long each had waited for the node. */
   readonly waited: number[] = [];
-  readonly unread = new UnreadTime({ defer: (run: () => void) => run() } as Clock);
+  readonly unread = new UnreadTime({ defer: (run: () => void) => run() } as Clock, {
+    stoppedMs: () => this.now,
+  });
   readonly client = new ClientState(
     1,
     '',

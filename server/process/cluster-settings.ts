@@ -19,6 +19,7 @@ export function clusterSettings(settings: Settings, policies: string | undefined
     weight: values.weight,
     readQuorum: levelSetting(settings, 'read-quorum', () => values.readQuorum),
     writeQuorum: levelSetting(settings, 'write-quorum', () => values.writeQuorum),
+    hangTimeout: values.hangTimeout,
     requestTimeout: () => values.requestTimeout,
     maxRequests: () => values.maxRequests,
     maxLag: () => values.maxLag,

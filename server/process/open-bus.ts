@@ -1,6 +1,11 @@
 import type { Log } from '../../cluster/environment.js';
 import type { SavedFacts } from '../../cluster/node/index.js';
-import { hasDuplicateNode, TcpTransport, type TcpTransportOptions } from '../../cluster/transport/index.js';
+import {
+  hasDuplicateNode,
+  PulseThread,
+  TcpTransport,
+  type TcpTransportOptions,
+} from '../../cluster/transport/index.js';
 import { SettingError, type SettingValues } from '../config/index.js';
 import { announcedHost, busPortOf } from './own-address.js';
 import { systemClock, systemRandom } from './system.js';
@@ -8,6 +13,7 @@ import { systemClock, systemRandom } from './system.js';
 /** How this node is reached by others, and reaches them. */
 export interface Bus {
   readonly transport: TcpTransport;
+  readonly pulses: PulseThread;
   /** It has met nobody and was told of nobody: it does not listen for others. */
   readonly alone: boolean;
   /** The host by which others and clients know it. */
@@ -51,5 +57,6 @@ export async function openBus(
     throw new Error(
       `this node runs already, at ${ownName}: the data folder ${values.dir} is a copy of its own`,
     );
-  return { transport, alone, host: announcedHost(values, alone), port };
+  const pulses = new PulseThread(options, transport.boot, values.hangTimeout);
+  return { transport, pulses, alone, host: announcedHost(values, alone), port };
 }

@@ -73,6 +73,7 @@ beforeEach(() => {
     hlc: new HybridClock(0, () => MAX_DRIFT),
     names: new SerialNames(bench.serial, () => bench.otherSerial),
     now: () => NOW,
+    progress: { cutoff: () => Number.POSITIVE_INFINITY },
     elapsedMs: () => elapsed,
     runs: (_: Batch, operation: Operation) => {
       running = operation;

@@ -1,11 +1,11 @@
 import { isLarge, type RecordEntry } from '../../../storage/records/index.js';
 import { type KeyRecord, NEVER_WRITTEN, STRING, TOMBSTONE, visible } from '../../../storage/values/index.js';
 import { canBuildOn, isHuge, type Operation } from '../../replication/index.js';
-import { JOURNAL_OPEN_MS, type StepId } from '../../rpc/index.js';
+import { MAX_WAIT_MS, type StepId } from '../../rpc/index.js';
 import { highestHlc, hlcIn, supersede, witnessed } from '../../versions/index.js';
 import { Journal } from '../journal.js';
 import { bytesToSend, type ProposalKey } from '../proposal.js';
-import { isInOrder, MAX_OPERATION_KEYS, pinAdded, type Task, TOO_MANY_KEYS } from '../task.js';
+import { isInOrder, pinAdded, type Task } from '../task.js';
 import type { LeaderWorld } from './leader-world.js';
 
 export interface BatchWorld extends LeaderWorld {
@@ -80,7 +80,8 @@ export abstract class Batch<State extends Journals = Journals> {
     for (const [name, entry] of this.state.journalEntries) {
       const journal = this.state.journals.get(name);
       if (!journal?.isChanged) continue;
-      const expireAt = this.world.now() + 2 * (JOURNAL_OPEN_MS + this.world.requestTimeout());
+      // A step is sent again for `MAX_WAIT_MS`, and its last try may wait as long again.
+      const expireAt = this.world.now() + 2 * (MAX_WAIT_MS + this.world.requestTimeout());
       this.put(entry, journal.save(), expireAt);
     }
   }
@@ -191,7 +192,6 @@ export abstract class Batch<State extends Journals = Journals> {
   }
 
   protected refusal({ operation, entries }: Task): string | null {
-    if (operation.count > MAX_OPERATION_KEYS) return TOO_MANY_KEYS;
     const reason = this.hindrance(operation, entries);
     if (reason === null) return null;
     return `NOQUORUM ${reason}; ${operation.isWrite ? 'the write was not applied' : 'nothing was read'}`;
@@ -199,7 +199,8 @@ export abstract class Batch<State extends Journals = Journals> {
 
   private hindrance({ deadline }: Operation, entries: readonly RecordEntry[]): string | null {
     const { world } = this;
-    if (deadline <= world.elapsedMs()) return 'its turn did not come in time';
+    if (deadline <= world.elapsedMs() && deadline <= world.progress.cutoff())
+      return 'its turn did not come in time';
     const now = world.now();
     for (const { record } of entries) {
       if (record == null) continue;

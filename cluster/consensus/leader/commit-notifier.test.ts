@@ -15,17 +15,20 @@ const YES: Vote = { vote: 'yes', promised: NO_BALLOT };
 const NONE: Vote = { vote: 'none', promised: NO_BALLOT };
 
 /** This node is 0 of three, all of them replicas. */
+let isBusy: boolean;
 let commitNotifier: CommitNotifier;
 let topology: Topology;
 /** In order: `settled 1`, `spread`, `over 5`. */
 let log: string[];
 
 beforeEach(() => {
+  isBusy = false;
   topology = new Topology(membersOf(3), 0, 3, 8);
   for (const peer of [1, 2]) topology.setAlive(peer, true);
   log = [];
   commitNotifier = new CommitNotifier(SLOT, {
     topology: () => topology,
+    progress: { cutoff: () => (isBusy ? -1 : Number.POSITIVE_INFINITY) },
     elapsedMs: () => 0,
     over: (id: number) => void log.push(`over ${id}`),
     sendSettled: (peer: number) => void log.push(`settled ${peer}`),
@@ -84,6 +87,13 @@ describe('a proposal that was chosen', () => {
     expect(commitNotifier.busy).toBe(true);
     commitNotifier.tick(8400);
     expect(commitNotifier.busy).toBe(false);
+  });
+
+  it('is not spread while the late replica may be busy with it', () => {
+    isBusy = true;
+    for (let id = 1; id <= 17; id++) commitNotifier.chosen(round([0, 1], [], id));
+    commitNotifier.tick(5000);
+    expect(log.filter((one) => !one.startsWith('settled'))).toEqual([]);
   });
 
   it('is remembered only while there are few that late replicas lack', () => {

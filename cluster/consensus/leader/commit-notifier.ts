@@ -7,12 +7,16 @@ import type { Round } from './rounds.js';
 const LATE_MS = 300;
 /** Chosen proposals of one slot that late replicas may still accept; of the oldest beyond that the records are sent. */
 const MAX_LATE = 16;
+/** The same while the cluster is busy. Sending the records would double the replicas' work. */
+const MAX_LATE_IF_BUSY = 1024;
 
 interface Told {
   readonly proposal: Proposal;
   /** Replicas that have not accepted it yet. */
   readonly late: Set<number>;
   readonly sinceMs: number;
+  /** How long a late replica may be quiet before it is sent the records, ms. */
+  patienceMs?: number;
 }
 
 /**
@@ -53,7 +57,7 @@ export class CommitNotifier {
     const late = new Set(others.filter((replica) => !yes.has(replica)));
     if (late.size === 0) world.over(id);
     else this.rounds.set(id, { proposal, late, sinceMs: world.elapsedMs() });
-    if (this.rounds.size > MAX_LATE) this.spread(this.rounds.keys().next().value!);
+    if (this.rounds.size > MAX_LATE) this.trim();
     return true;
   }
 
@@ -71,8 +75,20 @@ export class CommitNotifier {
   }
 
   tick(now: number): void {
-    for (const [id, { proposal, sinceMs }] of this.rounds)
-      if (now - sinceMs >= LATE_MS + travelMs(proposal)) this.spread(id);
+    for (const [id, told] of this.rounds) {
+      told.patienceMs ??= LATE_MS + travelMs(told.proposal);
+      if (now - told.sinceMs >= told.patienceMs && !this.isAwaited(told)) this.spread(id);
+    }
+  }
+
+  private trim(): void {
+    const [[id, oldest]] = this.rounds;
+    if (this.rounds.size > MAX_LATE_IF_BUSY || !this.isAwaited(oldest)) this.spread(id);
+  }
+
+  /** Whether work explains the late votes. After a long task of this node they may lie unread in its sockets. */
+  private isAwaited({ sinceMs }: Told): boolean {
+    return sinceMs > this.world.progress.cutoff(LATE_MS);
   }
 
   /** How long the peer has owed its vote for what was chosen without it, ms. */

@@ -1,9 +1,10 @@
 import type { RecordEntry } from '../../../storage/records/index.js';
 import { ONLY_GROUP } from '../../ring/index.js';
+import { OUT_OF_TURN } from '../../rpc/index.js';
 import { highestHlc } from '../../versions/index.js';
 import type { Journal } from '../journal.js';
 import { NO_VOTES, TOO_LARGE } from '../refusals.js';
-import { entriesOf, extendDeadlines, type Task } from '../task.js';
+import { entriesOf, isStep, type Task, tooLate } from '../task.js';
 import { TOO_FAR_AHEAD } from './batch.js';
 import { CatchUp } from './catch-up.js';
 import { Chain } from './chain.js';
@@ -32,8 +33,8 @@ export class GroupLeader extends Leader {
   private confirming: Task[] = [];
   /** It has fetched something since the last batch. It does not wait for those that came meanwhile: under load there are always more. */
   private hasFetched = false;
-  /** When a batch last followed on one that a majority had answered. */
-  private ranMs = 0;
+  /** When this node last was the one that all members send their steps to. */
+  private ledMs = Number.NEGATIVE_INFINITY;
 
   constructor(world: LeaderHost) {
     super(ONLY_GROUP, world);
@@ -58,10 +59,20 @@ export class GroupLeader extends Leader {
     for (const entry of task.entries) if (entry.record === undefined) this.world.store.load(entry, NOBODY);
   }
 
+  /** When the lead has moved, the steps that wait here follow it. Two leaders would keep undoing each other's long steps. */
+  override advance(): void {
+    const { world, queue } = this;
+    if (world.topology().firstLive[ONLY_GROUP] === world.self()) this.ledMs = world.elapsedMs();
+    else if (!this.busy) {
+      const steps = queue.waiting.filter((task) => isStep(task) && task.sinceMs < this.ledMs);
+      for (const task of queue.takeOut(steps)) world.move(task, tooLate(task), OUT_OF_TURN);
+    }
+    super.advance();
+  }
+
   override tick(now: number): void {
     for (const [name, { usedMs }] of this.journals) if (now - usedMs > FORGET_MS) this.journals.delete(name);
     if (this.lease !== 0 && this.isLinked) this.catchUp.goOn(this.lease, this.promised);
-    extendDeadlines(this.queue.waiting, this.ranMs + this.world.requestTimeout());
     super.tick(now);
     // An idle leader gets no further tick.
     if (super.idle) this.keep([]);
@@ -99,7 +110,7 @@ export class GroupLeader extends Leader {
     const own = [...chain.entries, ...journalEntries.values()];
     this.keep(own);
     const tasks = this.atHand(first, own);
-    if (tasks.length === 0 || this.waitsForUnsent(tasks)) return;
+    if (tasks.length === 0 || this.waitsForUnsent(tasks) || this.senders.delays(tasks)) return;
     this.hasFetched = false;
     if (!world.hlc.observe(highestHlc(chain.entries[1].record ?? null), world.now()))
       return this.handOn(`NOQUORUM ${TOO_FAR_AHEAD}`);
@@ -117,8 +128,6 @@ export class GroupLeader extends Leader {
   }
 
   private conclude(batch: GroupBatch, chain: Chain): void {
-    const { world } = this;
-    if (this.isLinked) this.ranMs = world.elapsedMs();
     batch.writeJournals();
     if (batch.isTooLarge) {
       this.journals.clear();
@@ -126,7 +135,7 @@ export class GroupLeader extends Leader {
     }
     if (batch.written.size === 0 && this.isLinked) {
       this.confirming = batch.waiting;
-      return this.preparePhase.start(this.ballot, [], [], false, this.first);
+      return this.preparePhase.start(this.ballot, [], batch.waiting, false, this.first);
     }
     chain.link(batch);
     this.isLinked = true;

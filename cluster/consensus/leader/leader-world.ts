@@ -1,6 +1,6 @@
 import type { RecordEntry, RecordStore } from '../../../storage/records/index.js';
 import type { Topology } from '../../ring/index.js';
-import type { Bounce } from '../../rpc/index.js';
+import type { Bounce, Progress } from '../../rpc/index.js';
 import type { HybridClock } from '../../versions/index.js';
 import type { Acceptor } from '../acceptor/acceptor.js';
 import type { Ballot } from '../ballot.js';
@@ -13,11 +13,14 @@ import type { Task } from '../task.js';
 export interface LeaderWorld {
   readonly store: RecordStore;
   readonly acceptor: Acceptor;
+  readonly progress: Progress;
   readonly hlc: HybridClock;
   readonly names: SerialNames;
   /** In this node's ballots. */
   readonly proposer: string;
   topology(): Topology;
+  /** Rises when other nodes may have coordinated plain writes: see `Absences`. */
+  leaseVersion(): number;
   self(): number;
   /** Unix ms. */
   now(): number;
@@ -52,6 +55,8 @@ export interface LeaderWorld {
   /** `bytes`: from `encode`; without them it goes whole, or `rebased`. */
   sendAccept(peer: number, id: number, proposal: Proposal, bytes?: Buffer): boolean;
   sendAgain(peers: readonly number[], id: number, proposal: Proposal): void;
+  /** See `Calls`. */
+  ping(peer: number, done: (isAnswered: boolean) => void): void;
   /** See `Transport`. */
   isHeldUp(peer: number): boolean;
   /** The proposal that the peer has accepted under this ballot was chosen. */

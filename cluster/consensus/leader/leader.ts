@@ -5,17 +5,7 @@ import { type Ballot, compareBallots, NO_BALLOT, nextBallot } from '../ballot.js
 import { Backoff, NO_VOTE } from '../paxos.js';
 import { type Proposal, resendMs, sameProposal } from '../proposal.js';
 import { DAMAGED, NO_VOTES, NOT_VOTING } from '../refusals.js';
-import {
-  entriesOf,
-  hasOtherWay,
-  hindered,
-  inDoubt,
-  needing,
-  notApplied,
-  type Task,
-  takeLate,
-  tooLate,
-} from '../task.js';
+import { entriesOf, hindered, inDoubt, needing, notApplied, type Task } from '../task.js';
 import type { BatchWorld } from './batch.js';
 import { CommitNotifier } from './commit-notifier.js';
 import { InheritedProposals } from './inherited-proposals.js';
@@ -35,9 +25,8 @@ import {
   type Round,
   unknownOf,
 } from './rounds.js';
-
-/** Operations wait so long for replicas that are there and do not vote yet, ms. */
-const PATIENCE_MS = 1500;
+import { SenderCheck } from './sender-check.js';
+import { expireTasks, noteProgress, PATIENCE_MS, VoteShortage } from './waiting.js';
 
 export type LeaderHost = BatchWorld & LeaderCalls<Leader>;
 
@@ -67,6 +56,8 @@ export abstract class Leader {
   private isRetired = false;
   readonly preparePhase: PreparePhase;
   private readonly commitNotifier: CommitNotifier;
+  protected readonly senders: SenderCheck;
+  private readonly shortage = new VoteShortage();
   private round: Round | null = null;
   private loading = false;
   /** For what is unsent: once, since more may come all the time. */
@@ -79,6 +70,7 @@ export abstract class Leader {
     protected readonly world: LeaderHost,
   ) {
     this.leaseReads = new LeaseReads(slot, world);
+    this.senders = new SenderCheck(world, this.queue, () => world.plan(this));
     this.commitNotifier = new CommitNotifier(slot, world);
     this.preparePhase = new PreparePhase(slot, world, {
       takeId: () => world.takeId(this),
@@ -96,7 +88,7 @@ export abstract class Leader {
   }
 
   get busy(): boolean {
-    return this.preparePhase.busy || this.round !== null || this.loading;
+    return this.preparePhase.busy || this.round !== null || this.loading || this.senders.busy;
   }
 
   get waiting(): number {
@@ -125,9 +117,9 @@ export abstract class Leader {
     // Only right after a start is its own vote worth waiting for: a new disk may take hours to fill.
     const isNew = this.world.elapsedMs() - this.world.formedMs() < PATIENCE_MS;
     if (live > needed && !isNew && !this.world.acceptor.mayVote(this.slot)) return this.handOn(NOT_VOTING);
-    if (topology.membershipVersion !== this.membershipVersion) {
+    if (this.world.leaseVersion() !== this.membershipVersion) {
       // Others may have taken plain writes meanwhile: every key is asked for again.
-      this.membershipVersion = topology.membershipVersion;
+      this.membershipVersion = this.world.leaseVersion();
       if (this.lease !== 0) this.lease = this.world.takeLease();
     }
     if (this.lease === 0) return this.askFor(entriesOf(this.queue.first()));
@@ -159,8 +151,7 @@ export abstract class Leader {
   /** Too few vote though enough are there: some may have started only now. Operations wait a while, but joint ones have another way. */
   private hesitate(reason: string): void {
     const now = this.world.elapsedMs();
-    const late = this.queue.waiting.filter((task) => now - task.sinceMs >= PATIENCE_MS || hasOtherWay(task));
-    this.failWaiting(reason, late);
+    this.failWaiting(reason, this.shortage.impatient(this.queue.waiting, now));
     this.lease = 0;
     this.leaseEnded();
     this.backoff.wait(now);
@@ -172,8 +163,9 @@ export abstract class Leader {
       this.lease = world.takeLease();
       this.leaseReads.begin();
       this.backoff.won(world.elapsedMs());
-      this.membershipVersion = world.topology().membershipVersion;
-    }
+      this.membershipVersion = world.leaseVersion();
+      this.senders.reset();
+    } else noteProgress(world, ask.tasks[0]);
     for (const { proposals } of ask.answers.values())
       for (const proposal of proposals) this.inherit(proposal);
     this.asked(ask);
@@ -319,7 +311,7 @@ export abstract class Leader {
   private voted(round: Round, peer: number, { vote, promised }: Vote): void {
     if (this.round !== round) return;
     if (vote === 'no') return this.lose(promised);
-    if (!round.time.admits(peer)) return this.lose(NO_BALLOT);
+    round.time.heard(peer);
     if (vote === 'lacks' && mayResend(round, peer) && this.world.sendAccept(peer, round.id, round.proposal))
       return;
     if (vote === 'none' || vote === 'lacks') {
@@ -337,7 +329,10 @@ export abstract class Leader {
     if (this.round !== round) return;
     const { topology, self } = this.world;
     const needed = topology().majorityOf(this.slot);
-    if (round.yes.size >= needed && round.yes.has(self())) return this.chosen(round);
+    if (round.yes.size >= needed && round.yes.has(self())) {
+      if (round.time.areVotesFresh(() => this.roundMayEnd(round))) this.chosen(round);
+      return;
+    }
     if (!isHopeless(topology(), this.slot, round.failed)) return;
     endIfUnknowable(round, this.world);
     this.lose(NO_BALLOT);
@@ -347,6 +342,7 @@ export abstract class Leader {
     const { world } = this;
     this.round = null;
     this.ballot = nextBallot(round.proposal.ballot);
+    noteProgress(world, round.tasks[0] ?? this.queue.waiting[0]);
     const isTold = this.commitNotifier.chosen(round);
     world.acceptor.held.chosen(round.proposal, !isTold);
     for (const task of round.tasks) world.end(task, null);
@@ -426,24 +422,18 @@ export abstract class Leader {
 
   /** Some times a second: what nobody waits for any more ends, what was lost on its way is sent again. */
   tick(now: number): void {
-    this.expire(now);
+    expireTasks(this.world, this.queue, this.round, this.doubts);
     this.commitNotifier.tick(now);
     const { round } = this;
     if (round === null) this.preparePhase.tick(now);
-    else if (round.time.tick(now)) this.resend(round, now);
-    else this.lose(NO_BALLOT);
+    else if (round.time.isOver) this.lose(NO_BALLOT);
+    else this.resend(round, now);
     this.advance();
   }
 
-  private resend({ id, proposal, time }: Round, now: number): void {
-    this.world.sendAgain(time.again(now, resendMs(proposal)), id, proposal);
-  }
-
-  private expire(now: number): void {
-    const { world, round } = this;
-    for (const task of this.queue.takeLate(now)) world.end(task, tooLate(task));
-    if (round !== null) for (const task of takeLate(round.tasks, now)) world.end(task, inDoubt(task));
-    for (const task of this.doubts.takeLate(now)) world.end(task, inDoubt(task));
+  private resend(round: Round, now: number): void {
+    round.workMs ??= resendMs(round.proposal);
+    this.world.sendAgain(round.time.again(now, round.workMs), round.id, round.proposal);
   }
 
   private failWaiting(reason: string, tasks: readonly Task[] = this.queue.everybody()): void {

@@ -14,6 +14,8 @@ import { type Ask, awaited, isAwaited, isHopeless, tellersOf } from './rounds.js
 const PATIENT_MS = 50;
 /** Where a record is damaged another replica is waited for so long, ms, before its key is given up. */
 const SOUND_MS = 1000;
+/** The time that a replica may need for each key of a question, ms. */
+const KEY_MS = 0.05;
 /** What a replica has more of is fetched so often in one question. Then the replica is asked for whole records; huge ones are fetched again. */
 const MAX_FETCHES = 2;
 
@@ -125,9 +127,10 @@ export class PreparePhase implements Question {
   tick(now: number): void {
     const { ask } = this;
     if (ask === null) return;
-    if (!ask.time.tick(now)) return this.events.lost(NO_BALLOT);
+    if (ask.time.isOver) return this.events.lost(NO_BALLOT);
     this.mayEnd(ask);
-    if (this.ask === ask) for (const peer of ask.time.again(now)) this.send(ask, peer);
+    if (this.ask === ask)
+      for (const peer of ask.time.again(now, ask.entries.length * KEY_MS)) this.send(ask, peer);
   }
 
   drop(): void {
@@ -148,7 +151,7 @@ export class PreparePhase implements Question {
 
   private take(ask: Ask, peer: number, answer: AskAnswer): void {
     if (this.ask !== ask || ask.answers.has(peer)) return;
-    if (!ask.time.admits(peer)) return this.events.lost(NO_BALLOT);
+    ask.time.heard(peer);
     if (answer.vote === 'no') return this.events.lost(answer.promised);
     if (answer.vote === 'lacks' && this.staysBrief(peer)) this.fetchBases(ask, peer, answer.changes!);
     else if (answer.vote === 'lacks') this.askWhole(ask, peer);
@@ -228,6 +231,7 @@ export class PreparePhase implements Question {
         lasted < Math.min(SOUND_MS, requestTimeout() / 2) &&
         ask.entries.some((_, i) => tellersOf(ask, i) < needed);
       if (isUntold && awaited(topology(), slot, ask).length > 0) return;
+      if (!ask.time.areVotesFresh(() => this.mayEnd(ask))) return;
       for (const entry of ask.entries) entry.pins++;
       this.release(ask);
       this.events.ended(ask);

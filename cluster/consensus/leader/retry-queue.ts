@@ -68,8 +68,11 @@ export class RetryQueue {
     return this.tasks;
   }
 
-  takeOut(tasks: readonly Task[]): void {
+  /** Returns those of the tasks that were waiting. */
+  takeOut(tasks: readonly Task[]): Task[] {
     const gone = new Set(tasks);
-    this.tasks = this.tasks.filter((task) => !gone.has(task));
+    const before = this.tasks;
+    this.tasks = before.filter((task) => !gone.has(task));
+    return before.filter((task) => gone.has(task));
   }
 }

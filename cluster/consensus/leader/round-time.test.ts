@@ -1,5 +1,5 @@
 import { beforeEach, describe, expect, it } from 'vitest';
-import { membersOf } from '../../kit.test-support.js';
+import { membersOf, testProgress } from '../../kit.test-support.js';
 import { Topology } from '../../ring/topology.js';
 import { RoundTime } from './round-time.js';
 
@@ -11,6 +11,8 @@ let elapsed: number;
 /** Something long is on its way to these. */
 let heldUp: Set<number>;
 let voted: Set<number>;
+let progress: ReturnType<typeof testProgress>;
+let pings: ((isAnswered: boolean) => void)[];
 let time: RoundTime;
 
 beforeEach(() => {
@@ -19,7 +21,11 @@ beforeEach(() => {
   elapsed = 1000;
   heldUp = new Set();
   voted = new Set();
+  pings = [];
+  progress = testProgress(() => elapsed);
   const world = {
+    progress,
+    ping: (_: number, done: (isAnswered: boolean) => void) => pings.push(done),
     topology: () => topology,
     elapsedMs: () => elapsed,
     requestTimeout: () => 2000,
@@ -29,13 +35,10 @@ beforeEach(() => {
 });
 
 /** Whether it still goes on after so long. */
-function pass(ms: number): boolean {
-  let goesOn = true;
-  for (const end = elapsed + ms; elapsed < end; ) {
-    elapsed += 50;
-    goesOn = time.tick(elapsed);
-  }
-  return goesOn;
+function pass(ms: number, isBusy = false): boolean {
+  elapsed += ms;
+  if (isBusy) progress.made();
+  return !time.isOver;
 }
 
 describe('a question or a proposal', () => {
@@ -44,18 +47,14 @@ describe('a question or a proposal', () => {
     expect(pass(50)).toBe(false);
   });
 
-  it('is not while something long is on its way to a replica that has yet to vote', () => {
-    heldUp.add(2);
-    expect(pass(60_000)).toBe(true);
-    expect(time.admits(2)).toBe(true);
-    voted.add(2);
+  it('goes on while the cluster makes progress', () => {
+    expect(pass(60_000, true)).toBe(true);
     expect(pass(2050)).toBe(false);
   });
 
   it('is given up at last also then', () => {
-    heldUp.add(2);
-    expect(pass(602_000)).toBe(true);
-    expect(pass(50)).toBe(false);
+    expect(pass(602_000, true)).toBe(true);
+    expect(pass(50, true)).toBe(false);
   });
 
   it('is sent again to those it is not on its way to', () => {
@@ -67,30 +66,40 @@ describe('a question or a proposal', () => {
   });
 });
 
-describe('votes of long ago count no more', () => {
+describe('an old vote', () => {
+  const counts = () => time.areVotesFresh(() => {});
   beforeEach(() => {
-    voted.add(1);
-    heldUp.add(2);
-    expect(pass(20_000)).toBe(true);
+    voted.add(0).add(1);
+    expect(counts()).toBe(true);
+    pass(20_000, true);
+  });
+
+  it('counts once its voter has answered a ping', () => {
+    expect([counts(), counts(), pings.length]).toEqual([false, false, 1]);
+    pings[0](true);
+    expect(counts()).toBe(true);
+  });
+
+  it('needs another ping if the answer is old too', () => {
+    counts();
+    pass(10_001, true);
+    pings[0](true);
+    expect([counts(), pings.length]).toEqual([false, 2]);
   });
 
   it.each<[string, () => void]>([
-    ['one who gave one has not been heard since', () => time.peerDown(1)],
-    ['this node was away, and cannot know', () => void time.tick(elapsed + 2001)],
-  ])('when %s', (_what, happens) => {
+    ['was lost', () => time.peerDown(1)],
+    ['does not answer', () => counts() || pings[0](false)],
+    [
+      'counted as down when it voted',
+      () => {
+        topology.setAlive(1, false);
+        time.heard(1);
+      },
+    ],
+  ])('ends the round if its voter %s', (_what, happens) => {
     happens();
-    expect(time.admits(2)).toBe(false);
-    expect(pass(50)).toBe(false);
-  });
-
-  it('when one comes from a replica that is not heard any more', () => {
-    topology.setAlive(2, false);
-    expect(time.admits(2)).toBe(false);
-  });
-
-  it('when this node wakes up to it', () => {
-    elapsed += 10_001;
-    expect(time.admits(2)).toBe(false);
+    expect([counts(), time.isOver]).toEqual([false, true]);
   });
 });
 

@@ -9,87 +9,93 @@ export function otherReplicas(topology: Topology, slot: number): number[] {
 }
 
 /**
- * What was asked or proposed longer ago is void, ms: answers to it count no more. So after a little more than that nobody counts on votes
- * that were given by an earlier process (`vote-recovery.ts`).
+ * A vote counts for this long after its voter was last known to remember it, ms. A replica that has lost its votes
+ * waits a little longer before it recovers them (`vote-recovery.ts`).
  */
 export const ROUND_LIFE_MS = 10_000;
 
-/** It stands still for so long at most, ms: the largest message takes seven minutes at 10 Mbit/s. */
-const MAX_STOOD_MS = 600_000;
-
-/** A node that has not looked for so long was away, ms. */
-const AWAY_MS = 2000;
+type World = Pick<
+  LeaderWorld,
+  'topology' | 'elapsedMs' | 'requestTimeout' | 'isHeldUp' | 'progress' | 'ping'
+>;
 
 /**
- * How long a question or a proposal has been under way, and to whom it is sent again.
+ * Times a prepare or a proposal: when to send it again, when to give it up, and whether its votes are too old.
  *
- * A round without answers begins again, but not while something long is travelling to or from a replica whose vote is missing: a proposal of
- * hundreds of megabytes would travel again and again in vain. For the same reason a replica leaves such a decision to the leader for longer.
- *
- * That time stands still while something long is on its way between this node and a replica that has yet to vote: what is given up and begun anew
- * has to travel once more, and takes as long. Votes may then be older than ROUND_LIFE_MS. They count as long as this node was there, and has heard
- * all who gave one: so none of them has come back without its memory.
+ * A large proposal may take longer than `ROUND_LIFE_MS`, and would take as long again if it began anew. So the leader
+ * renews old votes with a ping: a voter that answers, and was never lost in between, is the process that voted.
  */
 export class RoundTime {
   private readonly startedMs: number;
-  private stoodMs = 0;
-  private mayStand = true;
-  private lookedMs: number;
+  /** By voter: when the last ping that it answered was sent; -1 while a ping is under way. */
+  private renewedMs: number[] | undefined;
+  private hasLostVoter = false;
   private readonly sending: Resending;
 
   constructor(
-    private readonly world: Pick<LeaderWorld, 'topology' | 'elapsedMs' | 'requestTimeout' | 'isHeldUp'>,
+    private readonly world: World,
     private readonly slot: number,
-    private readonly voted: Pick<ReadonlySet<number>, 'has'>,
+    private readonly voted: Pick<ReadonlySet<number>, 'has' | 'keys'>,
     private readonly failed: ReadonlySet<number>,
   ) {
     this.startedMs = world.elapsedMs();
-    this.lookedMs = this.startedMs;
     this.sending = new Resending(this.startedMs);
   }
 
-  /** ms, all counted. */
+  /** ms */
   get lasted(): number {
     return this.world.elapsedMs() - this.startedMs;
   }
 
-  /** Whether a vote counts that comes now. */
-  admits(peer: number): boolean {
-    if (this.world.topology().alive[peer] === 0) this.countAll();
-    return this.lasted - this.stoodMs <= ROUND_LIFE_MS;
+  /** Whether the round has to be given up. */
+  get isOver(): boolean {
+    const { progress, requestTimeout } = this.world;
+    if (this.hasLostVoter && this.lasted > ROUND_LIFE_MS) return true;
+    return this.startedMs + Math.min(requestTimeout(), ROUND_LIFE_MS) < progress.cutoff();
+  }
+
+  /** A vote has arrived. The loss of a voter that already counts as down would not be reported. */
+  heard(peer: number): void {
+    if (this.world.topology().alive[peer] === 0) this.hasLostVoter = true;
   }
 
   peerDown(peer: number): void {
-    if (this.voted.has(peer)) this.countAll();
+    if (this.voted.has(peer)) this.hasLostVoter = true;
   }
 
-  /** Some times a second. False: it has taken too long. */
-  tick(now: number): boolean {
-    const { world, voted } = this;
-    const passed = now - this.lookedMs;
-    this.lookedMs = now;
-    const others = otherReplicas(world.topology(), this.slot);
-    if (passed > AWAY_MS && others.some((peer) => voted.has(peer))) this.countAll();
-    else if (this.mayStand && others.some((peer) => !voted.has(peer) && world.isHeldUp(peer)))
-      this.stoodMs = Math.min(this.stoodMs + Math.min(passed, AWAY_MS), MAX_STOOD_MS);
-    return this.lasted - this.stoodMs <= Math.min(world.requestTimeout(), ROUND_LIFE_MS);
+  /** Whether all votes count. If not, old ones are renewed where they can be, and `renewed` is called for each. */
+  areVotesFresh(renewed: () => void): boolean {
+    if (this.lasted <= ROUND_LIFE_MS) return true;
+    if (this.hasLostVoter) return false;
+    this.renewedMs ??= [];
+    const { world, renewedMs } = this;
+    const now = world.elapsedMs();
+    const isOld = (peer: number): boolean => now - (renewedMs[peer] ?? this.startedMs) > ROUND_LIFE_MS;
+    const old = [...this.voted.keys()].filter((peer) => peer !== world.topology().self && isOld(peer));
+    for (const peer of old) {
+      if (renewedMs[peer] === -1) continue;
+      renewedMs[peer] = -1;
+      world.ping(peer, (isAnswered) => {
+        renewedMs[peer] = now;
+        if (isAnswered) renewed();
+        else this.hasLostVoter = true;
+      });
+    }
+    return old.length === 0;
   }
 
   /**
-   * To whom it is to be sent again now; they are taken to be. On its way to others it may only take long, and copies of it would take more. Once there,
-   * it may keep them busy for `busyMs`.
+   * The replicas to send it to again. A copy would only add to the work of a replica that is still receiving or
+   * handling it, which may take `workMs` without a sign of progress.
    */
-  again(now: number, busyMs = 0): readonly number[] {
+  again(now: number, workMs = 0): readonly number[] {
     const { world, voted, failed } = this;
+    const isQuiet = Math.min(this.lasted, world.progress.quietMs) >= workMs;
+    const mayLack = (peer: number): boolean =>
+      isQuiet && !world.isHeldUp(peer) && !world.progress.isBusy(peer);
     const peers = otherReplicas(world.topology(), this.slot).filter(
-      (peer) => !voted.has(peer) && (failed.has(peer) || (!world.isHeldUp(peer) && this.lasted >= busyMs)),
+      (peer) => !voted.has(peer) && (failed.has(peer) || mayLack(peer)),
     );
     return peers.length > 0 && this.sending.isDue(now) ? peers : [];
-  }
-
-  /** Somebody who has voted may have come back without its memory: no time stands still any more, or ever did. */
-  private countAll(): void {
-    this.mayStand = false;
-    this.stoodMs = 0;
   }
 }

@@ -69,6 +69,8 @@ export interface Round {
   readonly id: number;
   readonly proposal: Proposal;
   tasks: Task[];
+  /** See `resendMs`; undefined until it is needed. */
+  workMs?: number;
   readonly yes: Set<number>;
   /** How often each replica has said that it lacks what the proposal builds on. */
   lacking?: Map<number, number>;

@@ -1,6 +1,6 @@
 import type { RecordEntry } from '../../../storage/records/index.js';
 import { NO_VOTES, TOO_LARGE } from '../refusals.js';
-import { entriesOf, extendDeadlines, isInOrder, type Task } from '../task.js';
+import { entriesOf, isInOrder, type Task } from '../task.js';
 import type { Batch } from './batch.js';
 import { pinJournals } from './internal-keys.js';
 import { Leader } from './leader.js';
@@ -14,13 +14,10 @@ import { SlotStepBatch } from './slot-step-batch.js';
  */
 export class SlotLeader extends Leader {
   private isTurnOfSteps = false;
-  /** When steps last ran. */
-  private ranMs = 0;
   /** Steps that look at the keyspace. They do so after the round, to find what the steps before them have written. */
   private lookers: Task[] = [];
 
   override tick(now: number): void {
-    extendDeadlines(this.queue.waiting, this.ranMs + this.world.requestTimeout());
     super.tick(now);
     // An idle leader gets no further tick.
     if (this.idle) {
@@ -45,7 +42,7 @@ export class SlotLeader extends Leader {
     const journalEntries = this.keepJournals(tasks);
     const unknown = unknownOf([...journalEntries.values(), ...entriesOf(tasks)], this.lease);
     if (unknown.length > 0) return this.askFor(unknown);
-    if (this.waitsForUnsent(tasks)) return;
+    if (this.waitsForUnsent(tasks) || this.senders.delays(tasks)) return;
     this.isTurnOfSteps = false;
     this.queue.takeOut(tasks);
     const batch = new SlotStepBatch(world, tasks, { journals: new Map(), journalEntries, knows, lacks });
@@ -55,10 +52,8 @@ export class SlotLeader extends Leader {
       world.end(batch.waiting.pop()!, TOO_LARGE);
       this.queue.putFirst(batch.waiting);
       world.plan(this);
-    } else if (batch.waiting.length > 0) {
-      this.ranMs = world.elapsedMs();
-      this.proposeAll(batch);
-    } else if (othersWait || this.lookers.length > 0 || batch.again.length < tasks.length) world.plan(this);
+    } else if (batch.waiting.length > 0) this.proposeAll(batch);
+    else if (othersWait || this.lookers.length > 0 || batch.again.length < tasks.length) world.plan(this);
   }
 
   private keepJournals(tasks: readonly Task[]): Map<number, RecordEntry> {
@@ -92,7 +87,7 @@ export class SlotLeader extends Leader {
     const stale = open.length === tasks.length || open.some((task) => task.passedOver);
     if (stale) for (const entry of entriesOf(open)) unknown.add(entry);
     if (unknown.size > 0 || stale) return this.askFor([...unknown]);
-    if (this.waitsForUnsent(tasks)) return;
+    if (this.waitsForUnsent(tasks) || this.senders.delays(tasks)) return;
     this.isTurnOfSteps = true;
     this.queue.takeOut(tasks);
     const batch = new SlotBatch(this.world, tasks, { journals: new Map(), journalEntries });

@@ -97,7 +97,9 @@ interface Running extends Copy {
 export class Copies {
   private readonly running = new Map<number, Running>();
 
-  constructor(private readonly context: Pick<NodeContext, 'store' | 'transport' | 'clock' | 'requests'>) {}
+  constructor(
+    private readonly context: Pick<NodeContext, 'store' | 'transport' | 'clock' | 'requests' | 'progress'>,
+  ) {}
 
   /** Whether a copy of many differences has taken a while: this node lacks much of a collection, or of the one with this key. */
   isBehind(key?: string): boolean {
@@ -185,6 +187,7 @@ export class Copies {
       copy.ranges.next();
     }
     copy.told = change.context;
+    if (copy.asked > 1) this.context.progress.made();
     const onPiece = (): void => (this.isOutdated(copy) ? this.restart(copy) : this.keepAlive(copy));
     copy.copied ??= new CopiedElements(this.context.store, order.key, change.type, copy.own, onPiece);
     const { copied } = copy;

@@ -96,6 +96,12 @@ interface Timer {
  */
 export class ProcessClock implements Clock {
   dead = false;
+  /** Time spent in long tasks, and time spent stopped, ms. */
+  processorMs = 0;
+  stoppedMs = 0;
+  /** The main thread is in a long task, and the pulse thread runs. */
+  isWorking = false;
+  private heldSince = 0;
   private held: Timer[] | null = null;
 
   constructor(
@@ -139,11 +145,29 @@ export class ProcessClock implements Clock {
 
   /** The process gets no time any more: a pause of its garbage collector, or of its machine. */
   freeze(): void {
+    this.hold(false);
+  }
+
+  /** The main thread begins a long task, which `thaw` ends. */
+  work(): void {
+    this.hold(true);
+  }
+
+  private hold(isWorking: boolean): void {
+    this.account();
+    this.isWorking = isWorking;
     this.held ??= [];
+  }
+
+  private account(): void {
+    if (this.frozen) this[this.isWorking ? 'processorMs' : 'stoppedMs'] += this.queue.now - this.heldSince;
+    this.heldSince = this.queue.now;
   }
 
   /** `before` happens ahead of everything it had planned itself. */
   thaw(before: () => void = () => {}): void {
+    this.account();
+    this.isWorking = false;
     const due = this.held ?? [];
     this.held = null;
     before();

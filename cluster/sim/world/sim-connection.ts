@@ -26,6 +26,10 @@ export interface Endpoint {
   readonly nodeId: NodeIdHex;
   readonly dead: boolean;
   readonly frozen: boolean;
+  /** Whether its pulse thread is sending to that address. */
+  pulsesTo(address: string): boolean;
+  /** A pulse has arrived at one of its ends. */
+  pulsed(end: End): void;
   hello(): Buffer;
   /** Somebody introduces itself; why it is turned away, or null. */
   greeted(end: End, nodeId: NodeIdHex, hello: Buffer): string | null;

@@ -4,7 +4,7 @@ import type { SyncMode } from '../../../storage/records/commit-host.js';
 import type { RecordStore } from '../../../storage/records/record-store.js';
 import { STRING } from '../../../storage/values/record.js';
 import { Blocking } from '../../blocking/blocking.js';
-import type { Log } from '../../environment.js';
+import type { Log, Vitals } from '../../environment.js';
 import type { Outlived } from '../../membership/process-starts.js';
 import { Assembly } from '../../node/assembly.js';
 import type { Node } from '../../node/node.js';
@@ -139,6 +139,19 @@ export interface ProcessParts {
   readonly rings: RingWatch;
 }
 
+export const HANG_TIMEOUT_MS = 60_000;
+
+function vitalsOf({ clock, transport }: ProcessParts): Vitals {
+  return {
+    tick: () => {},
+    processorMs: () => clock.processorMs,
+    stoppedMs: () => clock.stoppedMs,
+    pulseTo: (addresses) => {
+      transport.pulseTargets = addresses;
+    },
+  };
+}
+
 /** One run of a node: the real parts, put together as the server does it. */
 export class SimInstance {
   readonly assembly: Assembly;
@@ -175,6 +188,7 @@ export class SimInstance {
         maxLag: () => settings.maxLagMs,
         maxClockDrift: () => settings.maxClockDriftMs,
         heartbeatInterval: settings.heartbeatMs ?? HEARTBEAT_MS,
+        hangTimeout: HANG_TIMEOUT_MS,
         phiThreshold: () => settings.phiThreshold,
         gossipInterval: () => settings.gossipIntervalMs,
         cacheSize: () => settings.cacheBytes,
@@ -197,6 +211,7 @@ export class SimInstance {
         eviction: parts.eviction,
       },
       turn,
+      vitals: vitalsOf(parts),
       // At times there is none left for slots that move, at times there is.
       busy: () => (Math.floor(clock.elapsed() / BUSY_MS) % 2 === 0 ? 1 : 0.5),
       nodeId: transport.nodeId,

@@ -295,14 +295,16 @@ export class SimNetwork {
     const { now } = this.queue;
     for (const end of connection.ends) {
       const other = connection.other(end);
+      const isPulse = other.transport.pulsesTo(end.transport.address);
       if (
         other.open &&
-        !other.transport.frozen &&
+        (isPulse || !other.transport.frozen) &&
         end.stalledUntil <= now &&
         !this.isCut(other.transport.address, end.transport.address)
       ) {
         end.heardAt = now;
         end.signs++;
+        if (isPulse) end.transport.pulsed(end);
       }
       if (end.transport.frozen) continue;
       if (end.open && now - end.heardAt > SILENCE_MS)

@@ -14,7 +14,7 @@ import type { Setup } from './setup.js';
 import { failed, type Outcome, type Request } from './sim-call.js';
 import { type EventQueue, ProcessClock } from './sim-clock.js';
 import { type DiskCopy, SimDisk } from './sim-disk.js';
-import { SimInstance, type SimSettings } from './sim-instance.js';
+import { HANG_TIMEOUT_MS, SimInstance, type SimSettings } from './sim-instance.js';
 import type { SimNetwork } from './sim-network.js';
 import type { SimRandom } from './sim-random.js';
 import { SimTransport } from './sim-transport.js';
@@ -253,6 +253,24 @@ export class SimNode {
   freeze(): void {
     this.clock?.freeze();
     this.wellSince = Number.POSITIVE_INFINITY;
+  }
+
+  /** Its main thread is in one task for this long. Its pulses end after `hang-timeout`. */
+  work(ms: number): void {
+    const { clock, wellSince } = this;
+    if (clock == null || clock.frozen) return;
+    clock.work();
+    const { queue } = this.world;
+    queue.after(Math.min(ms, HANG_TIMEOUT_MS), () => {
+      if (clock !== this.clock || !clock.isWorking) return;
+      if (ms > HANG_TIMEOUT_MS) {
+        this.freeze();
+        queue.after(ms - HANG_TIMEOUT_MS, () => this.thaw());
+      } else {
+        this.thaw();
+        this.wellSince = wellSince;
+      }
+    });
   }
 
   thaw(): void {

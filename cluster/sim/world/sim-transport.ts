@@ -24,6 +24,8 @@ interface Target {
 /** One process's end of the simulated network: see `transport.ts` for what it promises. */
 export class SimTransport implements Transport, Endpoint {
   dead = false;
+  /** See `Vitals.pulseTo`. */
+  pulseTargets: readonly string[] = [];
   private handlers!: TransportHandlers;
   private readonly links: (Link | undefined)[] = [];
   private dirty: Link[] = [];
@@ -143,6 +145,14 @@ export class SimTransport implements Transport, Endpoint {
   }
 
   // --- what the network tells ---
+
+  pulsesTo(address: string): boolean {
+    return this.owner.isWorking && this.pulseTargets.includes(address);
+  }
+
+  pulsed(end: End): void {
+    this.owner.enter(() => end.up && !end.closed && this.handlers.onPulse?.(end.peer, true));
+  }
 
   hello(): Buffer {
     return this.handlers.hello();

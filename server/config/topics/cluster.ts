@@ -102,6 +102,12 @@ export const CLUSTER = {
     'Close the connection to a node that has been silent this long. The node is suspected and avoided much earlier.',
     { unit: 'ms' },
   ),
+  'hang-timeout': row(
+    integer(1000, 600_000),
+    '60000',
+    'Peers wait for a node that is busy with a single task. After this time it counts as hung, and they do without it.',
+    { unit: 'ms' },
+  ),
   'phi-threshold': row(
     integer(1, 100),
     '8',

@@ -34,7 +34,12 @@ export const REPLICATION = {
     'When the log is synced to disk: once a second, before each acknowledgement, or when the system decides.',
     mutable,
   ),
-  'request-timeout': row(integer(10, 600_000), '2000', 'How long a request waits for replicas.', mutableMs),
+  'request-timeout': row(
+    integer(10, 600_000),
+    '2000',
+    'How long a request waits while no node makes progress. It keeps waiting for nodes that are busy.',
+    mutableMs,
+  ),
   'conflict-policy': row(
     policyTable(),
     '',

@@ -1,0 +1,55 @@
+import type { NodeContext } from '../node-part.js';
+import type { Acceptor } from './acceptor/acceptor.js';
+import type { Pending } from './acceptor/pending-proposals.js';
+import { isOf } from './ballot.js';
+import { otherReplicas } from './leader/round-time.js';
+import { travelMs } from './proposal.js';
+
+/** The first replica settles a proposal that has been pending for this long, ms. */
+const SETTLE_AFTER_MS = 300;
+/** Each further replica in the preference list waits this much longer, ms. */
+const SETTLE_STEP_MS = 250;
+
+/** Finds pending proposals whose leader is gone or stuck. This node has to lead a round to learn their outcome. */
+export class AbandonedProposals {
+  /** By peer: since when it has been usable, by `Clock.elapsed`. */
+  private readonly upSinceMs: number[] = [];
+
+  constructor(
+    private readonly context: Pick<NodeContext, 'topology' | 'clock' | 'progress'>,
+    private readonly acceptor: Acceptor,
+  ) {}
+
+  peerUp(peer: number): void {
+    this.upSinceMs[peer] = this.context.clock.elapsed();
+  }
+
+  slots(now: number): Set<number> {
+    const slots = new Set<number>();
+    this.acceptor.held.forEach((held) => {
+      if (held.open && !slots.has(held.proposal.slot) && this.isAbandoned(held, now))
+        slots.add(held.proposal.slot);
+    });
+    return slots;
+  }
+
+  private isAbandoned(held: Pending, now: number): boolean {
+    const { topology, progress } = this.context;
+    const { sinceMs, proposal } = held;
+    const rank = topology().replicas(proposal.slot).indexOf(topology().self);
+    const patienceMs = SETTLE_AFTER_MS + rank * SETTLE_STEP_MS;
+    if (rank < 0 || now - sinceMs <= patienceMs) return false;
+    if (!this.isLedElsewhere(held)) return true;
+    // Taking over from a leader that is only busy would repeat its work.
+    return sinceMs <= progress.cutoff(patienceMs) && now - sinceMs > patienceMs + travelMs(proposal);
+  }
+
+  /** Whether this node's last promise went to another replica, which has been usable ever since the proposal came. */
+  private isLedElsewhere({ sinceMs, proposal: { slot } }: Pending): boolean {
+    const topology = this.context.topology();
+    const promised = this.acceptor.promised(slot);
+    return otherReplicas(topology, slot).some(
+      (replica) => isOf(promised, topology.members[replica].nodeId) && !(this.upSinceMs[replica] >= sinceMs),
+    );
+  }
+}

@@ -1,0 +1,46 @@
+// How long operations wait at a leader, and what they are told when they have waited too long.
+import { IN_DOUBT } from '../../rpc/index.js';
+import { hasOtherWay, inDoubt, isStep, type Task, takeLate, tooLate } from '../task.js';
+import type { LeaderWorld } from './leader-world.js';
+import type { RetryQueue } from './retry-queue.js';
+import type { Doubts, Round } from './rounds.js';
+
+/** Operations wait this long for replicas that are up and do not vote yet, ms. */
+export const PATIENCE_MS = 1500;
+/** An operation that has waited this long is part of a backlog, ms. */
+const BACKLOG_MS = 200;
+
+/** A majority has answered. That is progress on a backlog if the task that it served has waited. */
+export function noteProgress(world: LeaderWorld, served: Task | undefined): void {
+  if (served !== undefined && world.elapsedMs() - served.sinceMs >= BACKLOG_MS) world.progress.made();
+}
+
+/** Ends the tasks whose deadline has expired. A proposed step goes back to its sender, who can ask for its outcome. */
+export function expireTasks(
+  world: LeaderWorld,
+  queue: RetryQueue,
+  round: Round | null,
+  doubts: Doubts,
+): void {
+  const cutoff = world.progress.cutoff();
+  for (const task of queue.takeLate(cutoff)) world.end(task, tooLate(task));
+  for (const task of [...takeLate(round?.tasks ?? [], cutoff), ...doubts.takeLate(cutoff)]) {
+    if (isStep(task)) world.move(task, inDoubt(task), IN_DOUBT);
+    else world.end(task, inDoubt(task));
+  }
+}
+
+/** A period in which enough replicas are up, but too few of them vote. */
+export class VoteShortage {
+  private sinceMs = 0;
+  private seenMs = Number.NEGATIVE_INFINITY;
+
+  /** Notes that it goes on. Returns the tasks that have waited through enough of it, or can do without the register. */
+  impatient(tasks: readonly Task[], now: number): Task[] {
+    if (now - this.seenMs >= PATIENCE_MS) this.sinceMs = now;
+    this.seenMs = now;
+    return tasks.filter(
+      (task) => now - Math.max(task.sinceMs, this.sinceMs) >= PATIENCE_MS || hasOtherWay(task),
+    );
+  }
+}

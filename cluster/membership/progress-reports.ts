@@ -1,0 +1,113 @@
+import type { Vitals } from '../environment.js';
+import { type NodeContext, type NodePart, TICK_MS } from '../node-part.js';
+import { ClusterLevel, type Topology } from '../ring/index.js';
+import { type FrameReader, Message, type PeerId } from '../rpc/index.js';
+import type { ClusterSettings } from '../settings.js';
+
+/** The time between two reports, ms. */
+const REPORT_MS = 200;
+/** A process that uses this much processor time between two ticks has a backlog, ms. */
+const SATURATED_MS = 0.8 * TICK_MS;
+/** With ticks this far apart, peers notice that answers come late, ms. */
+const LONG_TURN_MS = 1.5 * TICK_MS;
+/** A disk or a connection that has been occupied for this long has a backlog, ms. */
+const BACKLOG_MS = 200;
+/** So many records read from the disk between two ticks are a backlog. */
+const MANY_LOADS = 256;
+
+/**
+ * Watches this node's processor, disk and connections for progress on a backlog, and reports it to all peers. During
+ * a long task the main thread cannot report, so the pulse thread does (`transport/pulse-thread.ts`).
+ */
+export class ProgressReports implements NodePart {
+  readonly messages = [Message.Progress];
+  private before = { atMs: 0, processorMs: 0, loads: 0, committedSeq: 0 };
+  private reportedMs = 0;
+  /** A long turn has delayed this node's answers since the last report. */
+  private wasBusy = false;
+  /** When the disk last ended a commit or had none, and when it last had none. */
+  private committedMs = 0;
+  private diskIdleMs = 0;
+  /** By peer: when its connection last carried no long message. */
+  private readonly linkIdleMs: number[] = [];
+  /** The members that the pulse thread knows of; undefined: it has to be told again. */
+  private pulsedIn: Topology | undefined;
+
+  constructor(
+    private readonly context: NodeContext,
+    private readonly vitals: Vitals,
+    private readonly settings: Pick<ClusterSettings, 'requestTimeout' | 'hangTimeout'>,
+  ) {}
+
+  onMessage(_type: number, peer: PeerId, body: FrameReader): boolean {
+    const isBusy = body.u8() === 1;
+    if (this.context.topology().alive[peer] === 1) this.context.progress.heard(peer, isBusy);
+    return body.finished;
+  }
+
+  linkUp(): void {
+    this.pulsedIn = undefined;
+  }
+
+  linkDown(): void {
+    this.pulsedIn = undefined;
+  }
+
+  tick(_: number, now: number): void {
+    const { store, progress } = this.context;
+    const topology = this.context.topology();
+    const processorMs = this.vitals.processorMs();
+    if (processorMs - this.before.processorMs >= SATURATED_MS) {
+      progress.made();
+      this.wasBusy ||= now - this.before.atMs >= LONG_TURN_MS;
+    }
+    if (this.isDiskWorking(now)) progress.made();
+    this.watchLinks(topology, now);
+    this.before = { atMs: now, processorMs, loads: store.counters.loads, committedSeq: store.committedSeq };
+    if (topology.clusterLevel < ClusterLevel.Progress) return;
+    if (this.pulsedIn !== topology) this.aimPulses(topology);
+    if (progress.ownMs > this.reportedMs && now - this.reportedMs >= REPORT_MS) this.report(topology);
+  }
+
+  private isDiskWorking(now: number): boolean {
+    const { store, progress } = this.context;
+    const isWriting = store.committedSeq < store.currentSeq - 1;
+    const hasCommitted = store.committedSeq > this.before.committedSeq;
+    const hasBacklog = now - this.diskIdleMs >= BACKLOG_MS;
+    if (!isWriting) this.diskIdleMs = now;
+    if (!isWriting || hasCommitted) this.committedMs = now;
+    if (store.counters.loads - this.before.loads >= MANY_LOADS) return true;
+    if (!hasBacklog || store.writeError !== null) return false;
+    if (hasCommitted || !isWriting) return hasCommitted;
+    // A single sync shows no progress. After heavy work it may take long; in a quiet cluster the disk is stuck.
+    const { requestTimeout, hangTimeout } = this.settings;
+    return progress.quietMs < requestTimeout() && now - this.committedMs < hangTimeout;
+  }
+
+  private watchLinks({ peers, alive }: Topology, now: number): void {
+    const { transport, progress } = this.context;
+    for (const peer of peers) {
+      if (alive[peer] === 0 || !transport.isHeldUp(peer)) this.linkIdleMs[peer] = now;
+      else if (now - (this.linkIdleMs[peer] ?? 0) >= BACKLOG_MS) progress.made();
+    }
+  }
+
+  private aimPulses(topology: Topology): void {
+    this.pulsedIn = topology;
+    const connected = topology.peers.filter((peer) => this.context.transport.isUp(peer));
+    this.vitals.pulseTo(connected.map((peer) => topology.members[peer].name));
+  }
+
+  private report({ peers, alive }: Topology): void {
+    for (const peer of peers) {
+      const out = alive[peer] === 1 ? this.context.transport.writer(peer, true) : undefined;
+      if (out === undefined) continue;
+      out.begin();
+      out.u8(Message.Progress);
+      out.u8(this.wasBusy ? 1 : 0);
+      out.end();
+    }
+    this.reportedMs = this.context.clock.elapsed();
+    this.wasBusy = false;
+  }
+}

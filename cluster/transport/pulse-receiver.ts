@@ -1,0 +1,32 @@
+import type { Link } from './link.js';
+
+/** A pulse is task:u32 isWorking:u8. */
+const PULSE_BYTES = 5;
+/** A peer sends heartbeats between its tasks. If none arrives during so many tasks, its main connection is broken. */
+const MAX_SILENT_TASKS = 20;
+
+/** Counts the pulses of a peer's pulse thread as signs of life on the main connection with that peer. */
+export class PulseReceiver {
+  private task = -1;
+  private silentTasks = 0;
+  private signs = 0;
+
+  constructor(
+    readonly main: Link,
+    private readonly onPulse: (isWorking: boolean) => void,
+  ) {}
+
+  /** False: the message is garbled. */
+  receive(buffer: Buffer, start: number, end: number): boolean {
+    if (end - start !== PULSE_BYTES) return false;
+    const task = buffer.readUInt32BE(start);
+    if (this.main.signs !== this.signs) this.silentTasks = 0;
+    else if (task !== this.task) this.silentTasks++;
+    this.task = task;
+    if (this.silentTasks > MAX_SILENT_TASKS) return true;
+    this.main.countSign();
+    this.signs = this.main.signs;
+    this.onPulse(buffer[start + 4] === 1);
+    return true;
+  }
+}

@@ -1,0 +1,71 @@
+import { Worker } from 'node:worker_threads';
+import type { Vitals } from '../environment.js';
+import { type PulseSetup, PulseState, type PulseTargets, processorMs } from './pulse-state.js';
+import type { Identity } from './socket-listener.js';
+import type { TcpTransportOptions } from './tcp-transport.js';
+
+/**
+ * Tells busy from dead. While the main thread is in a long task, a second thread (`pulse-worker.ts`) sends signs of
+ * life to the peers. A process that is killed, stopped or cut off sends none, nor does one whose task has lasted
+ * longer than `hang-timeout`.
+ */
+export class PulseThread implements Vitals {
+  readonly processorMs = processorMs;
+  private readonly state = new PulseState();
+  private worker: Worker | undefined;
+  private addresses: readonly string[] = [];
+  /** The certificate that the thread has. */
+  private identity: Identity | undefined;
+
+  constructor(
+    private readonly options: Pick<TcpTransportOptions, 'nodeId' | 'secret' | 'tls' | 'log'>,
+    /** That of the node's transport. */
+    private readonly boot: string,
+    private readonly hangTimeoutMs: number,
+  ) {}
+
+  tick(): void {
+    this.state.countTick();
+    if (this.identity !== undefined && this.identity !== this.options.tls!.identity())
+      this.pulseTo(this.addresses);
+  }
+
+  stoppedMs(): number {
+    return this.state.noteRunning();
+  }
+
+  pulseTo(addresses: readonly string[]): void {
+    if (this.worker === undefined && addresses.length === 0) return;
+    const { tls } = this.options;
+    const identity = tls === undefined || tls.optional ? undefined : tls.identity();
+    this.identity = identity;
+    this.addresses = addresses;
+    const files = identity && { cert: identity.cert, key: identity.key, ca: identity.ca };
+    this.worker ??= this.start();
+    this.worker.postMessage({ addresses, tls: files } satisfies PulseTargets);
+  }
+
+  async close(): Promise<void> {
+    await this.worker?.terminate();
+  }
+
+  private start(): Worker {
+    const { nodeId, secret, log } = this.options;
+    const { boot, hangTimeoutMs } = this;
+    const worker = new Worker(new URL('./pulse-worker.js', import.meta.url), {
+      workerData: { memory: this.state.memory, nodeId, boot, secret, hangTimeoutMs } satisfies PulseSetup,
+      execArgv: [],
+      // Modules that NODE_OPTIONS preloads are meant for the main thread.
+      env: {},
+      resourceLimits: { maxYoungGenerationSizeMb: 2 },
+    });
+    worker.on('error', (error) =>
+      log.error(
+        { err: error },
+        'the pulse thread has failed: peers may take this node for dead while it is busy',
+      ),
+    );
+    worker.unref();
+    return worker;
+  }
+}

@@ -1,0 +1,79 @@
+// The pulse thread: see `pulse-thread.ts`. It dials a peer when it first has a pulse for it.
+import { randomBytes } from 'node:crypto';
+import { createSecureContext, type SecureContext } from 'node:tls';
+import { parentPort, workerData } from 'node:worker_threads';
+import { parseAddress } from './address.js';
+import { newCounters } from './counters.js';
+import { Control, NONCE_BYTES } from './handshake.js';
+import { limitsWith } from './limits.js';
+import { Link, type LinkOwner } from './link.js';
+import { PULSE_MS, type PulseSetup, PulseState, type PulseTargets, processorMs } from './pulse-state.js';
+import { dialWith } from './socket-listener.js';
+
+/** A process that uses less of a processor is not working. Its main thread waits, most likely for a disk. */
+const WORKING_SHARE = 0.04;
+
+const { memory, nodeId, boot, secret, hangTimeoutMs } = workerData as PulseSetup;
+const state = new PulseState(memory);
+const links = new Map<string, Link>();
+let addresses: readonly string[] = [];
+let secureContext: SecureContext | undefined;
+/** The main thread's present task is known by the number of ticks before it. */
+let task = { ticks: -1, ms: 0 };
+let usedMs = processorMs();
+
+const owner: LinkOwner = {
+  // The peer may be in a long task too.
+  limits: limitsWith({ handshakeMs: hangTimeoutMs }),
+  counters: newCounters(),
+  secret,
+  after: (ms, run) => {
+    const timer = setTimeout(run, ms);
+    return () => clearTimeout(timer);
+  },
+  onProven: () => true,
+  onControl: (link, type) => {
+    if (type !== Control.Hello) return link.close('refused');
+    link.control(Control.Pulses, Buffer.alloc(0));
+    link.raise(0);
+  },
+  onMessage: () => false,
+  onClosed: (link) => links.delete(link.remote),
+};
+
+function open(name: string): void {
+  const address = parseAddress(name);
+  if (address === undefined) return;
+  const nonce = randomBytes(NONCE_BYTES).toString('hex');
+  links.set(name, new Link(owner, dialWith(address, secureContext), true, name, { nodeId, boot, nonce }));
+}
+
+function pulse(address: string, isWorking: boolean): void {
+  const link = links.get(address);
+  if (link === undefined) return open(address);
+  if (!link.isUp || link.queuedBytes > 0) return;
+  link.out.begin();
+  link.out.u32(task.ticks >>> 0);
+  link.out.u8(isWorking ? 1 : 0);
+  link.out.end();
+  link.flush();
+}
+
+function watchMainThread(): void {
+  const { ticks } = state;
+  task = { ticks, ms: ticks === task.ticks ? task.ms + PULSE_MS : 0 };
+  // From here on the node counts as stopped, for its peers and for itself.
+  if (task.ms > hangTimeoutMs) return;
+  state.noteRunning();
+  const usedBefore = usedMs;
+  usedMs = processorMs();
+  if (task.ms > 0)
+    for (const address of addresses) pulse(address, usedMs - usedBefore >= WORKING_SHARE * PULSE_MS);
+}
+
+parentPort!.on('message', (targets: PulseTargets) => {
+  addresses = targets.addresses;
+  secureContext = targets.tls && createSecureContext(targets.tls);
+  for (const [address, link] of links) if (!addresses.includes(address)) link.close('the peer is gone');
+});
+setInterval(watchMainThread, PULSE_MS);
