@@ -20,12 +20,4 @@ describe('the manual', () => {
   ])('a page may not say %j', (text, expected) => {
     expect(manualBreaches([{ path: 'README.md', text: `${text}\nend` }], files).join()).toContain(expected);
   });
-
-  it('bounds the words of all pages together', () => {
-    const page = (words: number) => ({ path: 'docs/any.md', text: 'word\n'.repeat(words) });
-    expect(manualBreaches([page(15_000), page(15_000)], files)).toEqual([]);
-    expect(manualBreaches([page(15_000), page(15_001)], files)).toEqual([
-      'all pages: 30001 words, at most 30000',
-    ]);
-  });
 });

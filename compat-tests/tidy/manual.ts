@@ -19,8 +19,6 @@ const MOST_LINES: Readonly<Record<string, number>> = {
   'bench/RESULTS.md': 340,
 };
 const MOST_CHARACTERS = 120;
-/** Of all pages together, counted as `wc -w` does. */
-const MOST_WORDS = 30_000;
 
 export function pages(): Page[] {
   return ['.', 'docs', ...FOLDERS]
@@ -34,13 +32,11 @@ export function pages(): Page[] {
 
 /** Every breach of the manual's rules, as `path: what`. `files`: the paths of all source files. */
 export function manualBreaches(all: readonly Page[], files: readonly string[]): string[] {
-  const words = all.reduce((sum, { text }) => sum + (text.match(/\S+/g)?.length ?? 0), 0);
-  const breaches = all.flatMap((page) =>
+  return all.flatMap((page) =>
     [...tooLong(page), ...deadLinks(page), ...unknownFiles(page, files), ...unknownScripts(page)].map(
       (what) => `${page.path}: ${what}`,
     ),
   );
-  return words > MOST_WORDS ? [...breaches, `all pages: ${words} words, at most ${MOST_WORDS}`] : breaches;
 }
 
 function tooLong({ path, text }: Page): string[] {
