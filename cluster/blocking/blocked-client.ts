@@ -13,11 +13,17 @@ export interface Visit {
   readonly takes: boolean;
 }
 
-/** `ticket`: there was nothing to take, and the client has this place in the queue; 0: it has been served, or `failure` (a whole error line). */
-export type VisitDone = (ticket: number, failure: string | null) => void;
+/**
+ * `ticket` is the client's place in the queue if there was nothing to take, and otherwise 0. `failure` is a whole error
+ * line, or `OUTCOME_LOST`. `isRerouted`: the visit may have run on another node than the slot's coordinator.
+ */
+export type VisitDone = (ticket: number, failure: string | null, isRerouted?: boolean) => void;
 
-/** How a command ends that may wait: its client is served, gets nothing, is gone, or has to go since its node stops; or it gets an error line. */
-export type Ending = 'served' | 'timeout' | 'gone' | 'stopping' | { readonly error: string };
+/** The failure of a linearizable visit that may have taken an element, and whose reply cannot be recovered. */
+export const OUTCOME_LOST = 'lost';
+
+/** How a blocking command ends. After `stopping` (its node stops) and `lost` the connection closes without a reply. */
+export type Ending = 'served' | 'timeout' | 'gone' | 'stopping' | 'lost' | { readonly error: string };
 
 /** A command that waits for an element, as the server or the simulator carries it out. */
 export interface BlockingCommand {
@@ -46,6 +52,7 @@ export interface BlockedClientHost {
   ended(client: BlockedClient): void;
 }
 
+/** For plain pops, which no journal records. */
 const UNBLOCKED_IN_DOUBT =
   'UNBLOCKED the coordinator was lost while it served this client; an element may have been taken';
 
@@ -158,12 +165,15 @@ export class BlockedClient {
     stand.wants = null;
     const coordinator = this.host.topology().firstLive[slot];
     this.isVisiting = true;
-    this.command.visit({ slot, id: this.id, ticket, takes }, (place, failure) => {
+    this.command.visit({ slot, id: this.id, ticket, takes }, (place, failure, isRerouted) => {
       this.isVisiting = false;
       if (place > 0) {
         stand.ticket = place;
         stand.coordinator = coordinator;
-      } else if (failure === null) this.finish('served', coordinator);
+        // A reply from a journal, or from a stand-in leader, has put the client into none of the coordinator's queues.
+        if (isRerouted) stand.wants ??= 'place';
+      } else if (failure === null) this.finish('served', isRerouted ? NOBODY : coordinator);
+      else if (failure === OUTCOME_LOST) this.finish('lost', NOBODY);
       else this.failed(stand, takes, failure);
       this.go();
     });

@@ -22,6 +22,8 @@ class World {
   readonly clients: BlockedClients;
   /** Part of the calls that are lost on the way. */
   loss = 0;
+  /** Every message takes so much longer, in ms. */
+  lagMs = 0;
   /** What the next visit that takes is told instead of being answered; it has taken an element all the same. */
   nextFailure: string | null = null;
   readonly visits: Visit[] = [];
@@ -40,7 +42,7 @@ class World {
     this.clients = new BlockedClients(this.clock, () => this.topology as unknown as Topology, leave);
     const tick = (): void => {
       this.events.after(50, tick);
-      for (const queues of Object.values(this.coordinators)) queues.tick(this.events.now);
+      for (const queues of Object.values(this.coordinators)) queues.tick();
       this.clients.tick(this.events.now);
     };
     tick();
@@ -97,7 +99,6 @@ class World {
         if (!this.random.chance(this.loss)) this.send(() => this.clients.called(peer, id, slot));
       },
       now: () => 1_000_000 + Math.floor(this.events.now),
-      elapsedMs: () => this.events.now,
       plan: () => this.events.defer(() => queues.flush()),
       watch: () => {},
     });
@@ -105,7 +106,7 @@ class World {
   }
 
   private send(arrives: () => void): void {
-    this.events.after(this.random.between(0.1, 3), arrives);
+    this.events.after(this.lagMs + this.random.between(0.1, 3), arrives);
   }
 }
 
@@ -191,6 +192,15 @@ it('nothing is taken for a client that is gone, and the next one is served in it
   world.run(20);
   expect([gone.got, next.got]).toEqual([null, 'job']);
   expect(world.coordinators[1].size).toBe(0);
+});
+
+it('the first client gets the element though every pop takes seconds', () => {
+  const world = new World(1);
+  const all = waiting(world, 8);
+  world.lagMs = 1300;
+  world.push('job');
+  world.run(5000);
+  expect(all[0].got).toBe('job');
 });
 
 it('who waits keeps its place over a failover', () => {

@@ -74,7 +74,6 @@ export class Blocking implements NodePart {
       stockOf: (record) => ifReadable(() => stockOf(record, clock.now(), store.writers)) ?? UNREAD,
       call: ({ peer, id }, slot) => this.call(peer, id, slot),
       now: () => clock.now(),
-      elapsedMs: () => clock.elapsed(),
       // Whoever is called begins in this turn.
       plan: turn.addOnDemand('commands', () => this.queues.flush()),
       watch: (isNeeded) =>
@@ -116,7 +115,7 @@ export class Blocking implements NodePart {
     const { alive } = this.host.node.topology;
     for (const peer of this.untold)
       if (alive[peer] === 1 && this.send(peer, Message.WaiterCalled, ALL, 0)) this.untold.delete(peer);
-    this.queues.tick(elapsedMs);
+    this.queues.tick();
     this.clients.tick(elapsedMs);
   }
 

@@ -1,8 +1,12 @@
 import { type CollectionType, isForGroup, type KeyRecord, STREAM } from '../../storage/values/index.js';
+import { TICK_MS } from '../node-part.js';
 import type { PeerId } from '../rpc/index.js';
 
-/** Who was called and does not come within so long goes to the end of the queue, ms. */
-const CALLED_MS = 1000;
+/**
+ * An element is reserved for a called client for about a second. Ticks measure it, because a busy node has none, and
+ * reads no pops either.
+ */
+const RESERVED_TICKS = 1000 / TICK_MS;
 /** So many clients are on their way to one key's elements at most; the next are called as these are served. */
 const CALLED_AT_ONCE = 256;
 
@@ -39,7 +43,6 @@ export interface WaitQueuesHost {
   call(waiter: Waiter, slot: number): void;
   /** Unix ms. */
   now(): number;
-  elapsedMs(): number;
   /** `flush` has to be called at the end of this turn. */
   plan(): void;
   /** Whether `changed` has to be called. */
@@ -52,8 +55,10 @@ interface Place extends Waiter {
   readonly of: string;
   readonly most: number;
   ticket: number;
-  /** By `elapsedMs`; 0: it was not called. */
+  /** The tick of the call that reserves elements for it; 0: none are reserved. */
   calledAt: number;
+  /** Its pop is valid however late it comes. Otherwise slow rounds would let clients take turns without an end. */
+  wasCalled: boolean;
 }
 
 /** Stands for all elements: more than a collection has, and sums of it are exact. */
@@ -125,6 +130,7 @@ export class WaitQueues {
   /** In the order in which they were called. */
   private calls: { readonly place: Place; readonly at: number }[] = [];
   private lastTicket = 0;
+  private ticks = 1;
 
   constructor(private readonly host: WaitQueuesHost) {}
 
@@ -138,7 +144,7 @@ export class WaitQueues {
     const queue = this.queues.get(queueName(key));
     const place = queue?.places.get(nameOf(waiter));
     const { of = '' } = key;
-    if (queue === undefined || (place !== undefined && place.calledAt > 0)) return count > 0;
+    if (queue === undefined || place?.wasCalled) return count > 0;
     const due = (queue.waiting.get(of) ?? 0) - (place?.of === of ? place.most : 0);
     return isEnough(count, due, mostOf(key));
   }
@@ -165,6 +171,7 @@ export class WaitQueues {
       most: mostOf(key),
       ticket: ticket || this.nextTicket(),
       calledAt: 0,
+      wasCalled: false,
     };
     queue.add(place);
     const places = this.placesOf.get(nameOf(waiter));
@@ -192,7 +199,7 @@ export class WaitQueues {
   /** It is the client's turn, whatever the key holds. */
   callNow(key: AwaitedKey, waiter: Waiter): void {
     const place = this.queues.get(queueName(key))?.places.get(nameOf(waiter));
-    if (place?.calledAt === 0) this.callPlace(place, this.host.elapsedMs());
+    if (place?.calledAt === 0) this.callPlace(place);
   }
 
   /** Keys may be gone without a change of their own. Who waits for a group has to hear of its end. */
@@ -222,9 +229,11 @@ export class WaitQueues {
     for (const queue of queues) this.callNext(queue);
   }
 
-  tick(elapsedMs: number): void {
+  /** Sends called clients that are late to the end of their queues. */
+  tick(): void {
+    this.ticks++;
     let late = 0;
-    while (late < this.calls.length && elapsedMs - this.calls[late].at >= CALLED_MS) late++;
+    while (late < this.calls.length && this.ticks - this.calls[late].at >= RESERVED_TICKS) late++;
     for (const { place, at } of this.calls.splice(0, late)) {
       const { queue } = place;
       if (place.calledAt !== at || queue.places.get(nameOf(place)) !== place) continue;
@@ -248,36 +257,35 @@ export class WaitQueues {
     if (available && queue.hasReaders) this.callReaders(queue, available);
     queue.isInDoubt = false;
     if (type === STREAM || count <= queue.called) return;
-    const at = this.host.elapsedMs();
     let underWay = 0;
     for (const place of queue.inOrder()) {
       if (place.type !== type) continue;
       if (++underWay > CALLED_AT_ONCE) return;
       if (place.calledAt > 0) continue;
       if (!isEnough(count, queue.called, place.most)) return;
-      this.callPlace(place, at);
+      this.callPlace(place);
     }
   }
 
   /** An entry of a stream is for every client that reads it, and for one of each group. */
   private callReaders(queue: Queue, available: (of: string) => number): void {
     const shares = new Map<string, { readonly count: number; due: number }>();
-    const at = this.host.elapsedMs();
     for (const place of queue.inOrder()) {
       if (place.type !== STREAM) continue;
       const share = shares.get(place.of) ?? { count: available(place.of), due: 0 };
       shares.set(place.of, share);
       const isDue = isEnough(share.count, share.due, place.most) || (queue.isInDoubt && isForGroup(place.of));
       share.due += place.most;
-      if (isDue && place.calledAt === 0) this.callPlace(place, at);
+      if (isDue && place.calledAt === 0) this.callPlace(place);
     }
   }
 
-  private callPlace(place: Place, at: number): void {
+  private callPlace(place: Place): void {
     const { queue } = place;
-    place.calledAt = at;
+    place.calledAt = this.ticks;
+    place.wasCalled = true;
     queue.called += place.most;
-    this.calls.push({ place, at });
+    this.calls.push({ place, at: this.ticks });
     this.host.call(place, queue.slot);
   }
 

@@ -46,6 +46,7 @@ export class CommandCall extends KeyAccess implements Routable, ServerCall {
   incoming: Route['incoming'];
   moved: Route['moved'];
   step: Route['step'];
+  onForward: Routable['onForward'];
   /** It goes through a register, though its level does not ask for that. */
   isPromoted = false;
   isJoint = false;

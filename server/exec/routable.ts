@@ -11,6 +11,8 @@ export interface Routable extends Request {
   readonly repeatable: ForwardedRequest['repeatable'];
   /** An earlier try of it may have been applied. */
   doubtful: boolean;
+  /** Called before the forwarder takes the request. */
+  readonly onForward?: ((forwarded: ForwardedRequest) => void) | undefined;
   /** As `RemoteCommands` reads it; undefined: it is too long. */
   encode(): string | undefined;
   /** In the place of `run` and `finish`: it has run elsewhere. */

@@ -51,6 +51,7 @@ export class Forwarded extends ForwardedRequest {
     this.isOfSlot = serial && !isStep && !request.isKeyless && (isFollowed || repeatable !== 'reads');
     this.isJointWrite = request.isJoint === true && request.isWrite;
     this.isStep = (isStep || this.isOfSlot) && wholeAnswer !== undefined;
+    request.onForward?.(this);
   }
 
   payload(): string | undefined {

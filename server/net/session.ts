@@ -255,6 +255,12 @@ export class Session implements CallOwner {
 
   private startNext(): boolean {
     const { waiting, client } = this;
+    if (waiting !== null && client.closeAfterReply) {
+      // The command before it may have ended without a reply. The client would take this command's reply for that one.
+      this.waiting = null;
+      this.queue.pop();
+      return false;
+    }
     if (waiting !== null) {
       const { server } = this.host.executor;
       if (client.user !== this.checkedAs && waiting.row !== server.table.none) {

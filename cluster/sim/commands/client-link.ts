@@ -13,11 +13,13 @@ export type Command = readonly string[];
 export type LinkLevel = 'QUORUM' | 'ALL' | 'SERIAL';
 
 const SERVED: Outcome = { failure: null, dots: [], sights: [] };
+const LOST = failed('connection lost');
 
 /** A client's connection to the process that runs on a node now. It speaks RESP. */
 export class ClientLink {
   private readonly instance: SimInstance | undefined;
   private socket: SimSocket | undefined;
+  private isClosed = false;
   private readonly awaited: ((reply: Reply) => void)[] = [];
   /** The chunks that wait for replies. A node that has left the ring ends only when it has none. */
   private readonly unanswered = new Set<(outcome: Outcome) => void>();
@@ -36,7 +38,7 @@ export class ClientLink {
   }
 
   get isOpen(): boolean {
-    return this.instance !== undefined && this.instance === this.node.instance;
+    return !this.isClosed && this.instance !== undefined && this.instance === this.node.instance;
   }
 
   /** Sends the commands in one chunk, whatever is under way. `done` gets a reply for each. */
@@ -47,6 +49,7 @@ export class ClientLink {
     if (!this.isOpen) return end('connection refused');
     this.node.serve(
       (instance, _, served) => {
+        if (this.isClosed) return served(LOST);
         const take = (reply: Reply): void => {
           if (replies.push(reply) < commands.length) return;
           this.unanswered.delete(served);
@@ -66,7 +69,6 @@ export class ClientLink {
     this.node.serve(
       (_, __, served) => {
         this.socket?.destroy();
-        for (const end of this.unanswered) end(failed('connection lost'));
         served(SERVED);
       },
       () => {},
@@ -76,7 +78,12 @@ export class ClientLink {
   private connect({ server }: SimInstance): SimSocket {
     const take = (reply: Reply): void => this.awaited.shift()!(reply);
     const parser = new RedisParser({ returnReply: take, returnError: take });
-    return server!.connect((bytes) => parser.execute(bytes));
+    return server!
+      .connect((bytes) => parser.execute(bytes))
+      .on('close', () => {
+        this.isClosed = true;
+        for (const end of this.unanswered) end(LOST);
+      });
   }
 }
 

@@ -2,7 +2,7 @@ import { EventEmitter } from 'node:events';
 
 /**
  * The server's end of a client's connection, as much of a `net.Socket` as the server uses. Node.js's own streams would run on the real event
- * loop. The client reads everything at once, and gives the server no reason to end the connection.
+ * loop. The client reads everything at once.
  */
 export class SimSocket extends EventEmitter {
   readonly writableLength = 0;
@@ -19,10 +19,15 @@ export class SimSocket extends EventEmitter {
     this.emit('close');
   }
 
+  end(): void {
+    this.destroy();
+  }
+
   // What a paused socket still delivers waits in the server's decoder.
   pause(): void {}
   resume(): void {}
   cork(): void {}
   uncork(): void {}
+  setTimeout(): void {}
   setKeepAlive(): void {}
 }

@@ -1,4 +1,11 @@
-import type { Blocking, BlockingCommand, Ending, Visit, VisitDone } from '../../../cluster/blocking/index.js';
+import {
+  type Blocking,
+  type BlockingCommand,
+  type Ending,
+  OUTCOME_LOST,
+  type Visit,
+  type VisitDone,
+} from '../../../cluster/blocking/index.js';
 import { slotOf } from '../../../cluster/ring/index.js';
 import { SELF } from '../../../cluster/rpc/index.js';
 import type { Awaited, BlockingCalls, LateReply, Reading, ServerCall } from '../../call/index.js';
@@ -9,6 +16,7 @@ import type { Executor } from '../executor.js';
 import { isJoint } from '../joint.js';
 import { becomesStep, Forwarded, inOneGroup, route } from '../router.js';
 import { BlockingAttempt, WAITS } from './blocking-attempt.js';
+import { PopOutcome } from './pop-outcome.js';
 import { StreamRead } from './stream-read.js';
 
 /** Carries out commands that wait until there is something to take. */
@@ -79,8 +87,9 @@ class BlockedCommand implements BlockingCommand {
     const { forwarder, topology } = executor.node;
     // Statistics and the slow log count the work, not the waiting.
     this.call.startedAt = executor.server.preciseNow();
-    const owner = replyingTo((reply) => this.visited(reply, done));
+    const owner = replyingTo((reply) => this.visited(reply, outcome, done));
     const visited = new BlockingAttempt(executor, this.call, this.awaited, visit, SELF, owner);
+    const outcome = new PopOutcome(visited);
     if (becomesStep(executor, visited, false)) visited.promote();
     const moves = visit.takes && this.awaited.target !== undefined && visited.keys.inOneSlot;
     if (moves && isJoint(executor.node, visited, visit.slot, visited.keys.count)) visited.promote(true);
@@ -100,7 +109,7 @@ class BlockedCommand implements BlockingCommand {
     const { call, late } = this;
     call.client.blocked = null;
     if (how === 'served') late.reply.raw(this.reply);
-    else if (how === 'stopping') call.client.closeAfterReply = true;
+    else if (how === 'stopping' || how === 'lost') call.client.closeAfterReply = true;
     else {
       call.startedAt = call.server.preciseNow();
       if (typeof how !== 'string') late.reply.error(how.error);
@@ -109,10 +118,12 @@ class BlockedCommand implements BlockingCommand {
     late.done();
   }
 
-  private visited(reply: ReplyBytes, done: VisitDone): void {
+  private visited(reply: ReplyBytes, outcome: PopOutcome, done: VisitDone): void {
     this.reply = reply;
-    if (typeof reply !== 'string') done(0, null);
-    else if (reply.startsWith(WAITS)) done(Number(reply.slice(WAITS.length)), null);
-    else done(0, reply.startsWith('-') ? reply.slice(1, -2) : null);
+    const { isRerouted } = outcome;
+    if (outcome.isLost(reply)) done(0, OUTCOME_LOST);
+    else if (typeof reply !== 'string') done(0, null, isRerouted);
+    else if (reply.startsWith(WAITS)) done(Number(reply.slice(WAITS.length)), null, isRerouted);
+    else done(0, reply.startsWith('-') ? reply.slice(1, -2) : null, isRerouted);
   }
 }

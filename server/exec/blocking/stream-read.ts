@@ -5,6 +5,7 @@ import { type Call, CommandRow, type Levels } from '../../table/index.js';
 import type { CommandCall } from '../command-call.js';
 import type { Executor } from '../executor.js';
 import { inOneGroup } from '../router.js';
+import { PopOutcome } from './pop-outcome.js';
 
 const HERE: Levels = { readLevel: DEFAULT, writeLevel: DEFAULT };
 const OK = '+OK\r\n';
@@ -49,18 +50,26 @@ export class StreamRead {
     // A write of several slots only one node can do at once; one that waits takes the first that has something.
     const readsFirst = awaited.keys.length > 1 && (!isFar || this.reading.neverWaits);
     if (call.row.isWrite && !readsFirst) return commands.start(call, awaited);
-    this.runAtOnce(call.row, call, (reply) => {
-      if (NOTHING.has(reply)) commands.start(call, awaited);
+    const read = this.partOf(call.row, call, (reply) => {
+      if (outcome.isLost(reply)) {
+        call.client.closeAfterReply = true;
+        this.late.done();
+      } else if (NOTHING.has(reply) && call.server.clients.has(call.client.id)) commands.start(call, awaited);
       else this.end(reply);
     });
+    const outcome = new PopOutcome(read);
+    commands.executor.admit(read);
   }
 
   private runAtOnce(row: CommandRow, levels: Levels, done: (reply: ReplyBytes) => void): void {
-    const { executor } = this.commands;
-    const part = executor.partOf(this.call, this.call.argv, done, row);
+    this.commands.executor.admit(this.partOf(row, levels, done));
+  }
+
+  private partOf(row: CommandRow, levels: Levels, done: (reply: ReplyBytes) => void): CommandCall {
+    const part = this.commands.executor.partOf(this.call, this.call.argv, done, row);
     part.reply.resp = this.call.reply.resp;
     part.takeLevels(levels);
-    executor.admit(part);
+    return part;
   }
 
   private end(reply: ReplyBytes): void {
