@@ -184,7 +184,7 @@ export class BlockedClient {
     if (mayPass && takes && MAY_HAVE_TAKEN.test(failure))
       return this.finish({ error: UNBLOCKED_IN_DOUBT }, NOBODY);
     // As any other command, until it has begun to wait.
-    if (!mayPass || !this.isBlocked) return this.finish({ error: failure }, NOBODY);
+    if (!mayPass || (!this.isBlocked && stand.ticket === 0)) return this.finish({ error: failure }, NOBODY);
     stand.coordinator = NOBODY;
     this.host.later(this);
   }

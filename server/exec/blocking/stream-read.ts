@@ -4,7 +4,7 @@ import type { ReplyBytes } from '../../resp/index.js';
 import { type Call, CommandRow, type Levels } from '../../table/index.js';
 import type { CommandCall } from '../command-call.js';
 import type { Executor } from '../executor.js';
-import { inOneGroup } from '../router.js';
+import { becomesStep, inOneGroup } from '../router.js';
 import { PopOutcome } from './pop-outcome.js';
 
 const HERE: Levels = { readLevel: DEFAULT, writeLevel: DEFAULT };
@@ -66,9 +66,12 @@ export class StreamRead {
   }
 
   private partOf(row: CommandRow, levels: Levels, done: (reply: ReplyBytes) => void): CommandCall {
-    const part = this.commands.executor.partOf(this.call, this.call.argv, done, row);
+    const { executor } = this.commands;
+    const part = executor.partOf(this.call, this.call.argv, done, row);
     part.reply.resp = this.call.reply.resp;
     part.takeLevels(levels);
+    // The executor makes steps only of commands that never wait.
+    if (executor.node.ready && becomesStep(executor, part, false)) part.promote();
     return part;
   }
 
