@@ -25,6 +25,7 @@ const KINDS = [
   'pages',
   'commands',
   'steps',
+  'service',
 ] as const;
 
 interface Options {
@@ -50,6 +51,7 @@ interface Options {
   readonly forgetting?: true;
   readonly commands?: true;
   readonly steps?: true;
+  readonly service?: true;
   readonly plain?: true;
   readonly unsharded?: true;
   readonly sharded?: true;
@@ -89,6 +91,7 @@ const options = new Command('simulate')
   .option('--walks', 'clients that walk the whole keyspace, and miss nothing that was there all the time')
   .option('--commands', "clients that send pipelines, and commands of every family, to the server's own code")
   .option('--steps', 'only steps over slots and databases, while the ring or the mode changes: cheap seeds')
+  .option('--service', 'busy nodes, heavy commands and a failing minority, and no error allowed: cheap seeds')
   .option('--plain', 'none of these kinds (without any of these flags each seed has its own mix of them)')
   .option('--key <key>', 'with --seed: the key whose timeline is shown')
   .option('--lines <n>', 'lines of a timeline, at most', whole, 80)

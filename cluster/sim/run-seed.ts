@@ -12,6 +12,9 @@ export interface SeedResult {
   readonly reads: number;
   readonly freshReads: number;
   readonly steps: number;
+  readonly served: number;
+  readonly popped: number;
+  readonly finalReads: number;
   readonly failures: Readonly<Record<string, number>>;
   readonly struck: Readonly<Record<string, number>>;
   readonly most: Readonly<Record<string, number>>;
@@ -54,6 +57,9 @@ export async function runSeed(options: RunOptions): Promise<SeedResult> {
     reads: report.reads,
     freshReads: report.world.checker.freshReads,
     steps: report.steps,
+    served: report.world.service.judged,
+    popped: report.popped,
+    finalReads: report.finalReads,
     failures: Object.fromEntries(report.failures),
     struck: Object.fromEntries(report.world.struck),
     most: Object.fromEntries(report.world.gauges.most),
@@ -83,6 +89,9 @@ export function broken(seed: number, error: Error): SeedResult {
     reads: 0,
     freshReads: 0,
     steps: 0,
+    served: 0,
+    popped: 0,
+    finalReads: 0,
     failures: {},
     struck: {},
     most: {},

@@ -14,6 +14,8 @@ import { PipelineClient, type PipelineHabits } from './commands/pipeline-client.
 import { type UserHabits, UserWorkload } from './commands/user-clients.js';
 import { type CachePlan, CacheWorkload } from './eviction/cache-workload.js';
 import { type SerialPlan, SerialWorkload } from './linearizability/serial-workload.js';
+import { type PopPlan, PopWorkload } from './service/pop-workload.js';
+import { type ServicePlan, ServiceWorkload } from './service/service-workload.js';
 import { type BackupPlan, BackupWorkload } from './snapshots/backup-workload.js';
 import { type StepPlan, StepWorkload } from './unsharded/step-workload.js';
 import { SimChaos, type Troubles } from './world/sim-chaos.js';
@@ -50,6 +52,10 @@ export interface Plan {
   readonly pipelines?: PipelineHabits & { readonly clients: number };
   /** Clients whose steps span slots and databases, beside the others. */
   readonly steps?: StepPlan;
+  /** Clients of blocking commands, whose elements are counted. */
+  readonly pops?: PopPlan;
+  /** Service is judged. Such a plan has one round, and only the faults of `servicePlan`. */
+  readonly service?: ServicePlan;
   /** Clients that change users, beside the others. */
   readonly users?: UserHabits;
   /** Clients that write more than `maxmemory`. There can be no others beside them. */
@@ -87,6 +93,10 @@ export interface Report {
   readonly walked: number;
   /** Reads of pipelines that had to show all earlier writes in their order. */
   readonly ordered: number;
+  /** Elements that blocking pops delivered exactly once. */
+  readonly popped: number;
+  /** Reads after a write in doubt that had to be final. */
+  readonly finalReads: number;
   readonly failed: number;
   /** By what was asked and the error. */
   readonly failures: ReadonlyMap<string, number>;
@@ -171,6 +181,8 @@ function* play(world: SimWorld, plan: Plan): Generator<number, Report> {
   const users = plan.users && new UserWorkload(world, plan.users);
   const cache = plan.cache && new CacheWorkload(world, plan.cache);
   const backups = plan.backups && new BackupWorkload(world, plan.backups);
+  const pops = plan.pops && new PopWorkload(world, plan.pops);
+  const service = plan.service && new ServiceWorkload(world, plan.service);
   const busy: readonly BusyClient[] = [
     ...clients,
     ...(serial?.clients ?? []),
@@ -183,6 +195,8 @@ function* play(world: SimWorld, plan: Plan): Generator<number, Report> {
     ...(tourist === undefined ? [] : [tourist]),
     ...(users?.clients ?? []),
     ...(backups?.clients ?? []),
+    ...(pops?.clients ?? []),
+    ...(service?.clients ?? []),
   ];
   const chaos = new SimChaos(world, troubles);
   for (let round = 0; round < rounds; round++) {
@@ -197,6 +211,7 @@ function* play(world: SimWorld, plan: Plan): Generator<number, Report> {
     world.healFaults();
     for (let ms = 0; ms < FINISH_WITHIN_MS && busy.some(({ idle }) => !idle); ms += LOOK_MS) yield LOOK_MS;
     for (const client of busy.filter(({ idle }) => !idle)) world.checker.violation(client.waitsFor);
+    world.service.isOn = false;
     judge(world, plan.repairedBy);
     if (world.whole) serial?.readAll();
     if (world.whole) spanning?.readAll();
@@ -209,12 +224,15 @@ function* play(world: SimWorld, plan: Plan): Generator<number, Report> {
   if (world.whole) checkCounters(world, clients);
   if (world.whole) for (const one of collections ?? []) one.check();
   if (world.whole) queue?.check();
+  if (world.whole) pops?.check();
+  if (world.whole) service?.finality.check();
   serial?.judge();
   spanning?.judge();
   const steps = (serial?.steps ?? 0) + (spanning?.steps ?? 0) + (backups?.judged ?? 0);
   const walked = walkers.reduce((sum, { looked }) => sum + looked, 0);
   const ordered = pipeliners.reduce((sum, { judged }) => sum + judged, 0);
-  return reportOf(world, busy, { steps, walked, ordered });
+  const finalReads = service?.finality.outcomes.size ?? 0;
+  return reportOf(world, busy, { steps, walked, ordered, popped: pops?.popped ?? 0, finalReads });
 }
 
 function makeWorld(plan: Plan): SimWorld {
@@ -231,15 +249,17 @@ function makeWorld(plan: Plan): SimWorld {
   });
 }
 
-function sendsCommands({ backups, cache, pipelines, steps, tourEveryMs, users }: Plan): boolean {
-  return (
-    backups !== undefined ||
-    cache !== undefined ||
-    pipelines !== undefined ||
-    steps !== undefined ||
-    tourEveryMs !== undefined ||
-    users !== undefined
-  );
+function sendsCommands({
+  backups,
+  cache,
+  pipelines,
+  pops,
+  service,
+  steps,
+  tourEveryMs,
+  users,
+}: Plan): boolean {
+  return (backups ?? cache ?? pipelines ?? pops ?? service ?? steps ?? tourEveryMs ?? users) !== undefined;
 }
 
 function usesRegisters(plan: Plan): boolean {
@@ -359,7 +379,7 @@ function* runAndSample(world: SimWorld, ms: number): Generator<number> {
 function reportOf(
   world: SimWorld,
   clients: readonly BusyClient[],
-  checked: Pick<Report, 'steps' | 'walked' | 'ordered'>,
+  checked: Pick<Report, 'steps' | 'walked' | 'ordered' | 'popped' | 'finalReads'>,
 ): Report {
   const failures = new Map<string, number>();
   for (const client of clients)

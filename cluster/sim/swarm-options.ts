@@ -31,6 +31,8 @@ export interface SwarmOptions {
   readonly cache?: boolean | undefined;
   /** Nothing but a bank and its snapshots. Undefined: the seed decides, if it has its own mix. */
   readonly backups?: boolean | undefined;
+  /** Service is judged: see `servicePlan`. Undefined: the seed decides, if it has its own mix. */
+  readonly service?: boolean | undefined;
   /** Nothing but clients of paged collections. */
   readonly pages?: boolean;
   /** Tombstones go within seconds, and old folders return. Otherwise the seed decides, if it has its own mix. */

@@ -16,6 +16,7 @@ import {
   SICKNESS_FAULTS,
 } from './faults/all.js';
 import { withReplicaChanges } from './faults/replica-plan.js';
+import { servicePlan, withBusyNodes } from './service/service-plan.js';
 import type { Plan } from './simulation.js';
 import { backupsAlone } from './snapshots/backup-plan.js';
 import type { SwarmOptions } from './swarm-options.js';
@@ -31,6 +32,7 @@ const UNSHARDED_CHANCE = 0.3;
 const CACHE_CHANCE = 0.08;
 const REPLICAS_CHANCE = 0.35;
 const BACKUPS_CHANCE = 0.08;
+const SERVICE_CHANCE = 0.25;
 const LEAST_VOTERS = 3;
 const PLAIN_STEPS: readonly StepName[] = ['push', 'push', 'push', 'set', 'set'];
 const OTHER_STEPS = (Object.keys(STEP_KINDS) as StepName[]).filter((name) => !PLAIN_STEPS.includes(name));
@@ -50,6 +52,8 @@ const UNWALKED = new Set([
  * what is left out brings out what it would have hidden). The choices do not depend on the options, as far as they can.
  */
 export function swarmPlan(given: SwarmOptions): Plan {
+  const isService = given.mixed === true && new SimRandom(`served ${given.seed}`).chance(SERVICE_CHANCE);
+  if (given.service ?? isService) return servicePlan(given);
   if (given.pages === true) {
     const random = new SimRandom(`pages ${given.seed}`);
     const kinds = { elastic: random.chance(0.3), handovers: random.chance(0.3), serial: random.chance(0.3) };
@@ -102,6 +106,8 @@ export function swarmPlan(given: SwarmOptions): Plan {
   const resizes = ofReplicas.chance(REPLICAS_CHANCE);
   if (plan.ringChanges !== undefined && (options.replicas ?? resizes))
     plan = withReplicaChanges(plan, ofReplicas);
+  const ofBusy = new SimRandom(`busy ${options.seed}`);
+  if (given.mixed === true && ofBusy.chance(0.5)) plan = withBusyNodes(plan, ofBusy);
   return options.walks === true ? withWalks(plan, new SimRandom(`walks ${options.seed}`)) : plan;
 }
 

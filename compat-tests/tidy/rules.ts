@@ -102,7 +102,8 @@ const MAY_IMPORT: readonly (readonly [room: RegExp, allowed: RegExp])[] = [
 const BANNED_IN_CLUSTER: readonly (readonly [what: RegExp, instead: string])[] = [
   [/\bDate\.now\b|\bnew Date\b|\bperformance\b/, 'Clock.now'],
   [/\bMath\.random\b/, 'Random'],
-  [/\bset(Timeout|Interval|Immediate)\b|\bqueueMicrotask\b/, 'Clock.setTimer or Clock.defer'],
+  // The simulator's sockets declare an empty method of that name.
+  [/\bset(Timeout|Interval|Immediate)\b(?!\(\): void)|\bqueueMicrotask\b/, 'Clock.setTimer or Clock.defer'],
   [/\bprocess\./, 'what the composition root hands in'],
   // `elements.fetch` reads pages of a collection.
   [/(?<!elements\.)\bfetch\(|from 'node:(net|tls|fs|os|child_process)/, 'Transport or the storage engine'],

@@ -9,6 +9,9 @@ export class Summary {
   private reads = 0;
   private freshReads = 0;
   private steps = 0;
+  private served = 0;
+  private popped = 0;
+  private finalReads = 0;
   private readonly failures = new Map<string, number>();
   private readonly struck = new Map<string, number>();
   private readonly most = new Map<string, number>();
@@ -21,6 +24,9 @@ export class Summary {
     this.reads += result.reads;
     this.freshReads += result.freshReads;
     this.steps += result.steps;
+    this.served += result.served;
+    this.popped += result.popped;
+    this.finalReads += result.finalReads;
     for (const [what, times] of Object.entries(result.failures)) add(this.failures, what, times);
     for (const [what, times] of Object.entries(result.struck)) add(this.struck, what, times);
     for (const [what, value] of Object.entries(result.most))
@@ -37,6 +43,9 @@ export class Summary {
       ['reads checked', `${this.reads}`],
       ['of them for being fresh', `${this.freshReads}`],
       ['steps found linearizable', `${this.steps}`],
+      ['pipelines that had to succeed', `${this.served}`],
+      ['elements of blocking pops counted', `${this.popped}`],
+      ['reads that had to be final', `${this.finalReads}`],
     ];
     return [
       table('in all', head),

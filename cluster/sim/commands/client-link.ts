@@ -13,6 +13,8 @@ export type Command = readonly string[];
 export type LinkLevel = 'QUORUM' | 'ALL' | 'SERIAL';
 
 const SERVED: Outcome = { failure: null, dots: [], sights: [] };
+const BLOCKING = /\bB(L|R|Z)M?(POP|MOVE)| BLOCK /;
+const SHOWN_LENGTH = 100;
 const LOST = failed('connection lost');
 
 /** A client's connection to the process that runs on a node now. It speaks RESP. */
@@ -20,6 +22,7 @@ export class ClientLink {
   private readonly instance: SimInstance | undefined;
   private socket: SimSocket | undefined;
   private isClosed = false;
+  private isAbandoned = false;
   private readonly awaited: ((reply: Reply) => void)[] = [];
   /** The chunks that wait for replies. A node that has left the ring ends only when it has none. */
   private readonly unanswered = new Set<(outcome: Outcome) => void>();
@@ -27,7 +30,7 @@ export class ClientLink {
   /** Whatever levels the seed has chosen for other clients, the quorums of `level` meet. */
   constructor(
     readonly node: SimNode,
-    level: LinkLevel = 'QUORUM',
+    private readonly level: LinkLevel = 'QUORUM',
   ) {
     this.instance = node.instance;
     const greeting = [
@@ -44,8 +47,12 @@ export class ClientLink {
   /** Sends the commands in one chunk, whatever is under way. `done` gets a reply for each. */
   send(commands: readonly Command[], done: (replies: readonly Reply[]) => void): void {
     const replies: Reply[] = [];
-    const end = (failure: string | null): void =>
-      done(commands.map((_, i) => (i < replies.length ? replies[i] : new Error(failure!))));
+    const judge = this.judgeOf(commands);
+    const end = (failure: string | null): void => {
+      const all = commands.map((_, i) => (i < replies.length ? replies[i] : new Error(failure!)));
+      if (!this.isAbandoned) judge?.(all.flatMap((reply) => errorIn(reply) ?? []));
+      done(all);
+    };
     if (!this.isOpen) return end('connection refused');
     this.node.serve(
       (instance, _, served) => {
@@ -65,6 +72,7 @@ export class ClientLink {
   }
 
   close(): void {
+    this.isAbandoned = true;
     if (!this.isOpen) return;
     this.node.serve(
       (_, __, served) => {
@@ -73,6 +81,25 @@ export class ClientLink {
       },
       () => {},
     );
+  }
+
+  /** Undefined: the run does not judge service, or the node has yet to join. */
+  private judgeOf(commands: readonly Command[]): ((errors: readonly string[]) => void) | undefined {
+    const { level, node } = this;
+    if (!node.world.service.isOn || !this.isOpen || !this.instance!.node.ready) return undefined;
+    const text = commands
+      .map((command) => command.join(' '))
+      .join('; ')
+      .replace(/\s+/g, ' ');
+    const isSharded = !this.instance!.node.topology.unsharded;
+    return node.world.service.sent({
+      address: node.address,
+      text: `${level} ${text.slice(0, SHOWN_LENGTH)}`,
+      needsAll: level === 'ALL',
+      isPlain:
+        text.includes('KV.AT ONE') || (isSharded && (level !== 'SERIAL' || commands.some(lacksJournal))),
+      mayBlock: BLOCKING.test(text),
+    });
   }
 
   private connect({ server }: SimInstance): SimSocket {
@@ -85,6 +112,11 @@ export class ClientLink {
         for (const end of this.unanswered) end(LOST);
       });
   }
+}
+
+/** In a sharded cluster a command at a lower level has no journal, and neither has a script that names no key. */
+function lacksJournal([name, , keyCount]: Command): boolean {
+  return name === 'KV.AT' || (name === 'EVAL' && keyCount === '0');
 }
 
 /** The first error in a reply, or in those of a transaction. */

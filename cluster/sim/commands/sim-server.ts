@@ -8,6 +8,7 @@ import type { Clock } from '../../environment.js';
 import type { IncomingCall } from '../../rpc/incoming-calls.js';
 import { RateLimitedLog } from '../../transport/rate-limited-log.js';
 import type { SocketListener } from '../../transport/socket-listener.js';
+import type { HeavyWork } from '../world/heavy-work.js';
 import { simulateLongScripts } from './long-scripts.js';
 import { SimSocket } from './sim-socket.js';
 
@@ -16,7 +17,10 @@ export const COMMANDS_DB = 1;
 /** The last database, for steps that span two. */
 export const SECOND_DB = 2;
 
-type Parts = Pick<FrontendHost, 'cluster' | 'blocking' | 'transport' | 'turn' | 'clock' | 'random' | 'log'>;
+type Parts = Pick<
+  FrontendHost,
+  'cluster' | 'blocking' | 'transport' | 'turn' | 'clock' | 'random' | 'log'
+> & { readonly heavy: HeavyWork | undefined };
 
 /** The server's own sessions, executor and commands on a simulated node. */
 export class SimServer {
@@ -58,6 +62,22 @@ export class SimServer {
       socketListener: () => ({}) as SocketListener,
     });
     simulateLongScripts(this.frontend.server.scripts, clock, parts.random);
+    if (parts.heavy !== undefined) this.chargeRuns(parts.heavy);
+  }
+
+  /** Each run of a command whose last argument is a heavy value takes time. */
+  private chargeRuns(heavy: HeavyWork): void {
+    const { executor } = this.frontend;
+    const newCall = executor.newCall.bind(executor);
+    executor.newCall = () => {
+      const call = newCall();
+      const run = call.run.bind(call);
+      call.run = (operation) => {
+        heavy.charge('run', call.argv.at(-1)!);
+        run(operation);
+      };
+      return call;
+    };
   }
 
   /** A client connects. `received` gets what the server writes. */

@@ -1,3 +1,4 @@
+import { busyFaults } from './busy-faults.js';
 import { clockFaults } from './clock-faults.js';
 import { coordinatorFaults } from './coordinator-faults.js';
 import { diskFaults, logFaults } from './disk-faults.js';
@@ -5,6 +6,7 @@ import type { Fault } from './fault.js';
 import { forwardFaults } from './forward-faults.js';
 import { handoverFaults } from './handover-faults.js';
 import { networkFaults } from './network-faults.js';
+import { outageFaults } from './outage-faults.js';
 import { processFaults } from './process-faults.js';
 import { rackFaults } from './rack-faults.js';
 import { modeChange, replicasChange, ringChanges } from './ring-changes.js';
@@ -49,6 +51,12 @@ export const FORWARD_FAULTS: ReadonlyMap<string, Fault> = byName(forwardFaults);
 
 /** Those that strike the coordinator of an unsharded cluster while all other nodes are healthy. */
 export const COORDINATOR_FAULTS: ReadonlyMap<string, Fault> = byName(coordinatorFaults);
+
+/** Those that keep main threads busy. */
+export const BUSY_FAULTS: ReadonlyMap<string, Fault> = byName(busyFaults);
+
+/** Those that a run may have in which service is judged. */
+export const OUTAGE_FAULTS: ReadonlyMap<string, Fault> = byName(outageFaults);
 
 function byName(faults: readonly Fault[]): ReadonlyMap<string, Fault> {
   return new Map(faults.map((fault) => [fault.name, fault]));

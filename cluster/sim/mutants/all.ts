@@ -16,6 +16,7 @@ import { registerMutants } from './register-mutants.js';
 import { replicasMutants } from './replicas-mutants.js';
 import { ringMutants } from './ring-mutants.js';
 import { scriptMutants } from './script-mutants.js';
+import { serviceMutants } from './service-mutants.js';
 import { sicknessMutants } from './sickness-mutants.js';
 import { snapshotMutants } from './snapshot-mutants.js';
 import { streamMutants } from './stream-mutants.js';
@@ -31,6 +32,7 @@ export const MUTANTS: ReadonlyMap<string, Mutant> = new Map(
     collectionMutants,
     streamMutants,
     blockingMutants,
+    serviceMutants,
     largeMutants,
     pageMutants,
     forgettingMutants,

@@ -6,6 +6,7 @@ import { groupMutants } from './group-mutants.js';
 import { hunt, SHORT_RUN_SECONDS } from './hunt.js';
 import { logMutants } from './log-mutants.js';
 import { replicasMutants } from './replicas-mutants.js';
+import { serviceMutants } from './service-mutants.js';
 import { userMutants } from './user-mutants.js';
 
 const FOUND = { seed: expect.any(Number), without: '' };
@@ -52,6 +53,7 @@ describe('a deliberate mistake in the protocol is found (all of them: npm run si
     'scores left behind',
     'fork frees too much',
     ...(IS_LONG ? SLOW : []),
+    ...serviceMutants.map(({ name }) => name),
     ...[...commandMutants, ...groupMutants, ...replicasMutants, ...userMutants].map(({ name }) => name),
     ...logMutants.filter(({ scenario }) => scenario !== undefined).map(({ name }) => name),
   ])('%s', (name) => {

@@ -24,7 +24,7 @@ export function promptPlan(
   };
 }
 
-function withoutDelays({ network, nodes, random }: SimWorld): void {
+export function withoutDelays({ network, nodes, random }: SimWorld): void {
   network.delay = () => random.between(0.1, 3);
   for (const { disk } of nodes) disk.delay = () => random.between(0.1, 3);
 }

@@ -1,10 +1,12 @@
 import {
+  BUSY_FAULTS,
   COORDINATOR_FAULTS,
   FAULTS,
   FORWARD_FAULTS,
   HANDOVER_FAULTS,
   LOG_FAULTS,
   MODE_CHANGES,
+  OUTAGE_FAULTS,
   RACK_FAULTS,
   RING_CHANGES,
   RING_STEP_FAULTS,
@@ -48,6 +50,8 @@ export class SimChaos {
         HANDOVER_FAULTS,
         FORWARD_FAULTS,
         COORDINATOR_FAULTS,
+        BUSY_FAULTS,
+        OUTAGE_FAULTS,
       ]
         .map((faults) => faults.get(name))
         .find((one) => one !== undefined);

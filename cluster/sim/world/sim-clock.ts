@@ -101,6 +101,8 @@ export class ProcessClock implements Clock {
   stoppedMs = 0;
   /** The main thread is in a long task, and the pulse thread runs. */
   isWorking = false;
+  /** The world's time at which the running task ends. The rest of that task already reads this time. */
+  taskEndsAt = 0;
   private heldSince = 0;
   private held: Timer[] | null = null;
 
@@ -117,11 +119,11 @@ export class ProcessClock implements Clock {
   }
 
   now(): number {
-    return Math.floor(WORLD_BEGINS + this.queue.now + this.skewMs());
+    return Math.floor(WORLD_BEGINS + this.elapsed() + this.skewMs());
   }
 
   elapsed(): number {
-    return this.queue.now;
+    return Math.max(this.queue.now, this.taskEndsAt);
   }
 
   defer(run: () => void): void {
@@ -130,7 +132,7 @@ export class ProcessClock implements Clock {
 
   setTimer(ms: number, run: () => void): TimerHandle {
     const timer: Timer = { run };
-    this.queue.after(ms, () => this.due(timer));
+    this.queue.at(this.elapsed() + ms, () => this.due(timer));
     return timer;
   }
 

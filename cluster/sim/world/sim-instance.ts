@@ -22,6 +22,7 @@ import type { Checker } from '../checks/checker.js';
 import type { RingWatch } from '../checks/ring-watch.js';
 import { SECOND_DB, SimServer } from '../commands/sim-server.js';
 import type { VoteWatch } from '../linearizability/vote-watch.js';
+import type { HeavyWork } from './heavy-work.js';
 import type { Setup } from './setup.js';
 import { failed, type Outcome, type Request, SimCall, type SimOperation } from './sim-call.js';
 import type { ProcessClock } from './sim-clock.js';
@@ -83,6 +84,8 @@ export interface SimSettings {
   readonly tearsAtPages?: boolean;
   /** Nodes run the server's sessions and commands too: see `commands/`. */
   readonly servesCommands: boolean;
+  /** While service is judged, a `heavyValue` takes time. */
+  readonly hasHeavyValues?: boolean;
 }
 
 export const AUTO_GRACE = 0;
@@ -133,6 +136,7 @@ export interface ProcessParts {
   readonly random: SimRandom;
   readonly engine: StorageEngine;
   readonly transport: SimTransport;
+  readonly heavy: HeavyWork | undefined;
   readonly log: Log;
   readonly checker: Checker;
   readonly votes: VoteWatch;

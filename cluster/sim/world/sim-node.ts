@@ -9,7 +9,9 @@ import { ClusterLevel } from '../../ring/index.js';
 import type { EvictionSettings } from '../../settings.js';
 import type { Checker } from '../checks/checker.js';
 import type { RingWatch } from '../checks/ring-watch.js';
+import type { ServiceWatch } from '../checks/service-watch.js';
 import type { VoteWatch } from '../linearizability/vote-watch.js';
+import { HeavyWork } from './heavy-work.js';
 import type { Setup } from './setup.js';
 import { failed, type Outcome, type Request } from './sim-call.js';
 import { type EventQueue, ProcessClock } from './sim-clock.js';
@@ -33,6 +35,7 @@ export interface Surroundings {
   readonly votes: VoteWatch;
   readonly settings: SimSettings;
   readonly rings: RingWatch;
+  readonly service: ServiceWatch;
   readonly log: Log;
   /** Says what happens, for the timeline. */
   readonly tell: (text: string) => void;
@@ -96,7 +99,7 @@ export class SimNode {
   private readonly waiting = new Set<(outcome: Outcome) => void>();
 
   constructor(
-    private readonly world: Surroundings,
+    readonly world: Surroundings,
     readonly address: string,
     public nodeId: string,
     public setup: Setup,
@@ -130,7 +133,10 @@ export class SimNode {
     this.wellSince = world.queue.now;
     const { settings, random } = world;
     if (settings.mixedVersions) this.installBuild(random.pick([ClusterLevel.First, undefined]));
-    const transport = new SimTransport(world.network, this.address, this.nodeId, clock);
+    const heavy = settings.hasHeavyValues
+      ? new HeavyWork((ms, what) => world.service.isOn && this.work(ms, what))
+      : undefined;
+    const transport = new SimTransport(world.network, this.address, this.nodeId, clock, heavy);
     this.transport = transport;
     const { log, checker, votes, rings } = world;
     this.openDisk(clock, cleanShutdown, (engine) =>
@@ -145,7 +151,8 @@ export class SimNode {
           votes,
           rings,
           clock,
-          engine,
+          engine: heavy?.charging(engine) ?? engine,
+          heavy,
           transport,
           incarnation,
           startNumber,
@@ -255,26 +262,36 @@ export class SimNode {
     this.wellSince = Number.POSITIVE_INFINITY;
   }
 
-  /** Its main thread is in one task for this long. Its pulses end after `hang-timeout`. */
-  work(ms: number): void {
+  /**
+   * Its main thread is in one task for this long, after any task that it is in. The process may call this itself. Its
+   * pulses end after `hang-timeout`.
+   */
+  work(ms: number, what = 'with a long task'): void {
     const { clock, wellSince } = this;
-    if (clock == null || clock.frozen) return;
+    if (clock === undefined || (clock.frozen && !clock.isWorking)) return;
+    const { queue, service, tell } = this.world;
+    tell(`${this.address} is busy for ${Math.round(ms)} ms ${what}`);
+    const endsAt = clock.elapsed() + Math.min(ms, HANG_TIMEOUT_MS);
     clock.work();
-    const { queue } = this.world;
-    queue.after(Math.min(ms, HANG_TIMEOUT_MS), () => {
-      if (clock !== this.clock || !clock.isWorking) return;
-      if (ms > HANG_TIMEOUT_MS) {
-        this.freeze();
-        queue.after(ms - HANG_TIMEOUT_MS, () => this.thaw());
-      } else {
-        this.thaw();
-        this.wellSince = wellSince;
-      }
+    clock.taskEndsAt = endsAt;
+    service.noteBusy(endsAt);
+    queue.at(endsAt, () => {
+      if (clock !== this.clock || !clock.isWorking || clock.taskEndsAt > endsAt) return;
+      if (ms > HANG_TIMEOUT_MS) return this.hang(ms - HANG_TIMEOUT_MS);
+      this.thaw();
+      if (clock === this.clock) this.wellSince = wellSince;
     });
+  }
+
+  /** The pulse thread has given up on the main thread. */
+  private hang(ms: number): void {
+    this.freeze();
+    this.world.queue.after(ms, () => this.thaw());
   }
 
   thaw(): void {
     if (!this.frozen) return;
+    if (this.clock!.taskEndsAt > this.world.queue.now) return this.clock!.work();
     // What the sockets hold comes before or after the timers that are due, as it happens.
     const { random, network, queue } = this.world;
     this.wellSince = queue.now;

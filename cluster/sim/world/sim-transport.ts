@@ -1,5 +1,6 @@
 import { FrameWriter, LENGTH_BYTES } from '../../rpc/frame-writer.js';
 import type { DialOutcome, NodeIdHex, PeerId, Transport, TransportHandlers } from '../../rpc/transport.js';
+import type { HeavyWork } from './heavy-work.js';
 import type { ProcessClock } from './sim-clock.js';
 import type { Connection, End, Endpoint, Parcel } from './sim-connection.js';
 import type { SimNetwork } from './sim-network.js';
@@ -37,6 +38,7 @@ export class SimTransport implements Transport, Endpoint {
     readonly nodeId: NodeIdHex,
     /** The process it belongs to: everything that comes in comes in through it. */
     private readonly owner: ProcessClock,
+    private readonly heavy?: HeavyWork,
   ) {}
 
   get frozen(): boolean {
@@ -68,6 +70,8 @@ export class SimTransport implements Transport, Endpoint {
   }
 
   flush(): void {
+    // A long task earlier in this turn delays the frames.
+    if (this.owner.isWorking) return this.owner.enter(() => this.flush());
     const due = this.dirty;
     this.dirty = [];
     for (const link of due) {
@@ -236,6 +240,7 @@ export class SimTransport implements Transport, Endpoint {
     while (at < bytes.length && !end.closed && !this.dead) {
       const start = at + LENGTH_BYTES;
       at = start + bytes.readUInt32BE(at);
+      this.heavy?.charge('receive', bytes.subarray(start, at));
       if (this.handlers.onMessage(end.peer, bytes, start, at)) continue;
       this.network.nonsense(end.peer, this, bytes[start]);
       this.network.close(connection, end, 'sent a message that makes no sense');

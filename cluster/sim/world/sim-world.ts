@@ -5,6 +5,7 @@ import { hlcToMs } from '../../versions/hlc.js';
 import { Checker } from '../checks/checker.js';
 import { Gauges } from '../checks/gauges.js';
 import { RingWatch } from '../checks/ring-watch.js';
+import { ServiceWatch } from '../checks/service-watch.js';
 import { VoteWatch } from '../linearizability/vote-watch.js';
 import { LossBudget } from './loss-budget.js';
 import { Operator } from './operator.js';
@@ -55,6 +56,7 @@ export class SimWorld {
   readonly random: SimRandom;
   readonly network: SimNetwork;
   readonly checker: Checker;
+  readonly service: ServiceWatch;
   /** Machines that are members of the ring, or are to be. */
   readonly nodes: SimNode[] = [];
   /** Machines that were. */
@@ -151,8 +153,20 @@ export class SimWorld {
     const tell = (text: string): void => this.tell(text);
     const votes = new VoteWatch(checker);
     this.rings = new RingWatch(checker, tell);
-    const { rings } = this;
-    this.surroundings = { queue, random, network, checker, votes, rings, settings: this.settings, log, tell };
+    this.service = new ServiceWatch(checker, () => queue.now);
+    const { rings, service } = this;
+    this.surroundings = {
+      queue,
+      random,
+      network,
+      checker,
+      votes,
+      rings,
+      service,
+      settings: this.settings,
+      log,
+      tell,
+    };
     for (const _ of seeds) this.addNode({ seeds });
     this.gauges = new Gauges(this.nodes);
   }

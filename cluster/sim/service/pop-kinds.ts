@@ -1,0 +1,52 @@
+/**
+ * The commands of one kind of queue. In them `@` stands for the start of its keys, `#` for an element, and `SECONDS`
+ * and `MS` for a timeout.
+ */
+export interface PopKind {
+  readonly push: string;
+  readonly pop: string;
+  /** Replies with all elements that no pop has taken. */
+  readonly left: string;
+  /** Replies with all elements that pops have moved. */
+  readonly moved?: string;
+  /** Has to succeed once before the first push or pop. */
+  readonly prepare?: string;
+}
+
+/** A pop takes so many elements at most. */
+export const MOST_POPPED = 2;
+
+const LIST = { push: 'RPUSH @a #', left: 'LRANGE @a 0 -1' };
+const MOVE = { ...LIST, moved: 'LRANGE @b 0 -1' };
+const SORTED_SET = { push: 'ZADD @a 1 #', left: 'ZRANGE @a 0 -1' };
+const STREAM = {
+  prepare: "EVAL for\ti=1,2\tdo\tredis.pcall('XGROUP','CREATE',KEYS[i],'g','0','MKSTREAM')end 2 @a @b",
+  push: 'XADD @a * job #',
+  // The eighth field of a group is the last id that it has delivered.
+  left: "EVAL return(redis.call('XRANGE',KEYS[1],'('..redis.call('XINFO','GROUPS',KEYS[1])[1][8],'+')) 1 @a",
+};
+
+export const POP_KINDS = {
+  BLPOP: { ...LIST, pop: 'BLPOP @a SECONDS' },
+  BRPOP: { ...LIST, pop: 'BRPOP @b @a SECONDS' },
+  BLMPOP: { ...LIST, pop: 'BLMPOP SECONDS 2 @b @a LEFT COUNT 2' },
+  BLMOVE: { ...MOVE, pop: 'BLMOVE @a @b LEFT RIGHT SECONDS' },
+  BRPOPLPUSH: { ...MOVE, pop: 'BRPOPLPUSH @a @b SECONDS' },
+  BZPOPMIN: { ...SORTED_SET, pop: 'BZPOPMIN @a SECONDS' },
+  BZPOPMAX: { ...SORTED_SET, pop: 'BZPOPMAX @b @a SECONDS' },
+  BZMPOP: { ...SORTED_SET, pop: 'BZMPOP SECONDS 1 @a MIN COUNT 2' },
+  XREADGROUP: { ...STREAM, pop: 'XREADGROUP GROUP g me COUNT 1 BLOCK MS STREAMS @a >' },
+  'XREADGROUP of two': { ...STREAM, pop: 'XREADGROUP GROUP g me COUNT 2 BLOCK MS NOACK STREAMS @b @a > >' },
+} as const satisfies Record<string, PopKind>;
+
+export type PopName = keyof typeof POP_KINDS;
+export const POP_NAMES = Object.keys(POP_KINDS) as readonly PopName[];
+
+/** Fills in a command of a kind. */
+export function fill(template: string, tag: string, element = '', timeoutMs = 0): string {
+  return template
+    .replaceAll('@', tag)
+    .replace('#', element)
+    .replace(' SECONDS', ` ${timeoutMs / 1000}`)
+    .replace(' MS', ` ${timeoutMs}`);
+}

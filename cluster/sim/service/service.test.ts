@@ -1,0 +1,33 @@
+import { describe, expect, it } from 'vitest';
+import { simulate } from '../simulation.js';
+import { POP_NAMES } from './pop-kinds.js';
+import { servicePlan } from './service-plan.js';
+import * as scenes from './service-scenes.js';
+
+describe('a leader is replaced', () => {
+  it.each([
+    ['when it freezes', scenes.leaderFreezes],
+    ['after hang-timeout when its main thread hangs', scenes.leaderHangs],
+    ['when it freezes in a long task', scenes.busyLeaderFreezes],
+    ['when it loses power in a long task', scenes.busyLeaderLosesPower],
+    ['when it is cut off in a long task', scenes.busyLeaderIsCutOff],
+  ])('%s', (_, scene) => expect(scene(1)).toEqual([]));
+});
+
+it.each(POP_NAMES)('%s gets its element after a loss of the majority', (name) => {
+  expect(scenes.majorityLostDuring(name)(1)).toEqual([]);
+});
+
+it.each([
+  ['a heavy command runs once, and fails nobody', scenes.heavyCommand],
+  ['a pop whose outcome cannot be known ends its connection', scenes.outcomeNeverKnown],
+  ['XREADGROUP does not begin to wait for a client that has gone', scenes.readerGoes],
+  ['a read after a claim in doubt is final, though the leader was busy', scenes.senderGivesUp],
+])('%s', (_, scene) => expect(scene(1)).toEqual([]));
+
+it.each([true, false])('clients of a live majority get no error (unsharded: %s)', (unsharded) => {
+  const { violations, popped, world } = simulate(servicePlan({ seed: 2, nodes: 3, minutes: 0.4, unsharded }));
+  expect(violations).toEqual([]);
+  expect(popped).toBeGreaterThan(0);
+  expect(world.service.judged).toBeGreaterThan(50);
+});
