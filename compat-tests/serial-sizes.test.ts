@@ -7,18 +7,20 @@ const LARGE = 'x'.repeat(2 << 20);
 
 let ring: RingCluster;
 beforeAll(async () => {
-  ring = await RingCluster.start(3, { 'request-timeout': '20000' });
+  ring = await RingCluster.start(3, { 'request-timeout': '20000', 'max-command-memory': '16mb' });
 });
 afterAll(() => ring.stop());
 
 describe('what is linearizable and large', () => {
-  it('is refused when it has more keys than nodes should look at in one turn, and does nothing', {
+  it('is refused when its keys do not fit into max-command-memory, and does nothing', {
     timeout: 60_000,
   }, async () => {
     const client = await ring.nodes[0].connect();
     const pairs = (count: number): string[] =>
       Array.from({ length: count }, (_, i) => [`{many}${i}`, 'v']).flat();
-    expect(await client.raw(encode(['MSETNX', ...pairs(MANY + 1)]))).toMatch(/^-ERR more than 20000 keys/);
+    expect(await client.raw(encode(['MSETNX', ...pairs(MANY + 1)]))).toMatch(
+      /^-ERR .* 20001 keys, and max-command-memory is/,
+    );
     expect(await client.command('EXISTS', '{many}0', '{many}1')).toBe(':0\r\n');
     expect(await client.raw(encode(['MSETNX', ...pairs(2000)]))).toBe(':1\r\n');
     expect(await client.command('KV.AT', 'SERIAL', 'GET', '{many}1999')).toBe('$1\r\nv\r\n');

@@ -32,13 +32,15 @@ describe.each(['three nodes', 'three sharded nodes'] as const)('SORT on %s', (la
     expect(await ask('SORT_RO', 'k', 'BY', 'weight_*', 'LIMIT', '0', '2')).toEqual(['299', '298']);
   });
 
-  it('refuses patterns that name very many keys', async () => {
+  it('refuses patterns whose keys do not fit into max-command-memory', async () => {
+    const limit = (most: string) =>
+      Promise.all(ring.nodes.map((node) => node.command('CONFIG', 'SET', 'max-command-memory', most)));
     const many = Array.from({ length: 20_001 }, (_, i) => String(i));
     await ask('RPUSH', 'many', ...many);
-    expect(await ask('SORT', 'many', 'BY', 'weight_*')).toMatch(
-      /^-ERR the patterns name more than 20000 keys/,
-    );
+    await limit('16mb');
+    expect(await ask('SORT', 'many', 'BY', 'weight_*')).toMatch(/^-ERR .* keys, and max-command-memory is/);
     expect(await ask('SORT', 'many', 'DESC', 'LIMIT', '0', '1')).toEqual(['20000']);
+    await limit('auto');
   });
 
   it.runIf(!sharded)('stores what it has sorted by any keys', async () => {

@@ -13,4 +13,3 @@ export { Backoff, joinsAs, NO_VOTE, Resending, refusal, roundsOverMs } from './p
 export { VoteRecovery } from './recovery/vote-recovery.js';
 export { Registers } from './registers.js';
 export { SerialNames } from './serial-names.js';
-export { MAX_OPERATION_KEYS } from './task.js';

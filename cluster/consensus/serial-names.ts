@@ -49,7 +49,7 @@ export class SerialNames {
   orphaned(versions: readonly Pick<ProposalKey, 'db' | 'key' | 'writer'>[]): void {
     for (const { db, key, writer } of versions) {
       if (this.of(db, key) !== writer) continue;
-      if (this.own.size >= MAX_OWN_NAMES) this.renew();
+      if (Math.max(this.own.size, versions.length) >= MAX_OWN_NAMES) this.renew();
       else this.own.set(`${db} ${key}`, this.fresh());
     }
   }

@@ -22,9 +22,6 @@ export interface Task {
   replay?: string | undefined;
 }
 
-/** Keys of one operation at most: all its replicas look at all of them in one turn, and must not be taken for dead meanwhile. */
-export const MAX_OPERATION_KEYS = 20_000;
-
 /** Operations of one round at most. */
 const MAX_BATCH = 1024;
 

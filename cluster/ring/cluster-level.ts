@@ -43,6 +43,10 @@ export const ClusterLevel = {
   UnableLast: 7,
   /** Busy members send pulses and report their progress, so requests wait for them (`cluster/rpc/progress.ts`). */
   Progress: 8,
+  /** Only memory bounds the keys of a step and the elements that it stores (`server/exec/step-memory.ts`). */
+  LargeSteps: 8,
+  /** A journal may refer to an answer in another key (`consensus/journal.ts`). An older leader would not follow it. */
+  LongAnswers: 8,
 } as const;
 
 /** Whether new versions get stamps. A node that is alone has no siblings to merge, and saves the bytes. */

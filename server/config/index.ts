@@ -13,6 +13,7 @@ export {
   memoryLimitOf,
   overBudget,
   rowCacheBytes,
+  SMALL_STEP_KEYS,
 } from './memory-budget.js';
 export type { OutputLimit, OutputLimits } from './output-limits.js';
 export { isFor, type PolicyRule } from './policy-rules.js';

@@ -18,6 +18,9 @@ const HEAP_BYTES = heapLimit();
 /** Of the heap, for the program and its requests. */
 const BASE_HEAP_BYTES = 64 * MB;
 
+/** Every cluster takes a step of this many keys, whatever its memory and the versions of its nodes. */
+export const SMALL_STEP_KEYS = 20_000;
+
 type Limit = Pick<SettingValues, 'memoryLimit'>;
 
 /** Where old objects are limited by a flag, V8's figure has up to 192 MB more that only young ones may use. */
@@ -59,7 +62,7 @@ export function collectionBytes(settings: {
   return settings.isDefault('cache-size') ? byDefault : Math.min(byDefault, settings.values.cacheSize / 2);
 }
 
-/** What the elements of one command, script or transaction may take. */
+/** What the keys and elements of one command, script or transaction may take. */
 export function commandBytes(values: Limit & Pick<SettingValues, 'cacheSize' | 'maxCommandMemory'>): number {
   if (values.maxCommandMemory !== 'auto') return values.maxCommandMemory;
   const inLimit = ((memoryLimitOf(values) - BASE_BYTES) * 2) / 3;

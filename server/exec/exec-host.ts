@@ -5,6 +5,7 @@ import type { ServerContext } from '../call/index.js';
 import type { ReplyBytes } from '../resp/index.js';
 import type { CommandRow } from '../table/index.js';
 import type { CommandCall } from './command-call.js';
+import type { LargeSteps } from './large-steps.js';
 
 /** What a command under way asks of the `Executor` that has started it. */
 export interface ExecHost {
@@ -13,6 +14,7 @@ export interface ExecHost {
   readonly coordinator: Coordinator;
   readonly work: LongWork;
   readonly writeWork: Pick<LongWork, 'soon'>;
+  readonly largeSteps: LargeSteps;
   newCall(): CommandCall;
   /** A call that does a part of `whole`, for its client, in its database and at its levels. It is not started. */
   partOf(

@@ -1,4 +1,3 @@
-import { MAX_OPERATION_KEYS } from '../../cluster/consensus/index.js';
 import type { Clock } from '../../cluster/environment.js';
 import { LongWork } from '../../cluster/long-work.js';
 import type { Node } from '../../cluster/node/index.js';
@@ -7,6 +6,7 @@ import { DEFAULT, type Level, parseLevel, replicasNeeded, slotOf } from '../../c
 import type { Lanes } from '../../cluster/rpc/index.js';
 import { LOADING_FILES, type ServerContext } from '../call/index.js';
 import type { ClientState } from '../client/index.js';
+import { SMALL_STEP_KEYS } from '../config/index.js';
 import { Redirects } from '../node/index.js';
 import type { ReplyBytes } from '../resp/index.js';
 import type { KeyRef } from '../table/index.js';
@@ -14,19 +14,26 @@ import { CommandCall, replyingTo } from './command-call.js';
 import type { ExecHost } from './exec-host.js';
 import { isJoint } from './joint.js';
 import { haveDatabases } from './key-access.js';
+import { LargeSteps } from './large-steps.js';
 import { Fanout } from './pieces/fanout.js';
 import { isLong, LongCommand } from './pieces/long-command.js';
 import { LongStore } from './pieces/long-store.js';
 import { becomesStep, Forwarded, route } from './router.js';
 import { startScript } from './scripts/script-request.js';
+import { argumentBytes, registerRefusal } from './step-memory.js';
 
 /** ONE: of which this node, being a replica, is the one. */
 const ONE: Level = 1;
 const THIS_REPLICA = ONE;
+/** A command that can run in pieces does so beyond this many bytes: a message between nodes carries 512 MB. */
+const MOST_MESSAGE_BYTES = 480 << 20;
+/** A key takes about this much in a proposal, beside its name and value. */
+const MESSAGE_KEY_BYTES = 200;
 
 /** Takes a checked command to where it has to run: here, on its keys' coordinator, or in parts on several. */
 export class Executor implements ExecHost {
   readonly redirects: Redirects;
+  readonly largeSteps: LargeSteps;
   readonly work: LongWork;
   /** The same for pieces that write. */
   readonly writeWork: Pick<LongWork, 'soon'>;
@@ -42,6 +49,7 @@ export class Executor implements ExecHost {
   ) {
     this.redirects = new Redirects(server);
     this.work = new LongWork({ elapsed: () => server.preciseNow(), defer });
+    this.largeSteps = new LargeSteps(server, () => this.coordinator.store, this.work);
     this.writeWork = { soon: (piece) => disk.pace(() => this.work.soon(piece)) };
   }
 
@@ -152,7 +160,36 @@ export class Executor implements ExecHost {
     const isCut = !topology.alone && row.isWrite && !call.serial && row.spec.fanout !== undefined;
     if (isCut && call.keys.count > 1) this.split(call);
     else if (this.isFarAway(call)) this.node.forwarder.start(new Forwarded(this, call));
+    else if (call.serial && keys.count > SMALL_STEP_KEYS) this.startLarge(call);
     else route(this, call, this.lanesOf(call));
+  }
+
+  /** An MSET, DEL or the like that does not fit into one step runs in pieces, unless its level is SERIAL. */
+  private startLarge(call: CommandCall): void {
+    const { keys, owner } = call;
+    const mayCut = call.isPromoted && isLong({ row: call.row, argv: call.argv, serial: false });
+    const cut = (): void => {
+      call.serial = false;
+      call.isPromoted = false;
+      this.split(call);
+    };
+    this.largeSteps.add({
+      keys,
+      argumentBytes: argumentBytes(call.argv),
+      refuse: (line) => (mayCut ? cut() : call.finish(line)),
+      start: (ended, textBytes) => {
+        call.owner = {
+          ran: () => owner.ran(call),
+          finished: () => {
+            ended();
+            call.owner = owner;
+            owner.finished(call);
+          },
+        };
+        if (mayCut && textBytes + keys.count * MESSAGE_KEY_BYTES > MOST_MESSAGE_BYTES) cut();
+        else route(this, call);
+      },
+    });
   }
 
   /** Whether the call goes through the register of an unsharded cluster. Its keys need not be taken yet. */
@@ -162,7 +199,8 @@ export class Executor implements ExecHost {
     if (call.serial) return true;
     if (!call.isWrite && client.readonlyMode && call.readLevel === DEFAULT) return false;
     // More keys than a step takes are cut into pieces, where the command can be.
-    if (isLong(call) && argv.length - 1 > MAX_OPERATION_KEYS * row.spec.keys.step) return false;
+    if (isLong(call) && registerRefusal(this.server, (argv.length - 1) / row.spec.keys.step, 0) !== null)
+      return false;
     // A read of one key at ALL asks every replica, in a pipeline too.
     const isTogether =
       (call.isPipelined && !call.isWrite && this.coordinator.aboveMajority(call) === 0) ||

@@ -5,7 +5,7 @@ export { BlockingCommands } from './blocking/blocking-commands.js';
 export { CollectionView } from './collection-view.js';
 export type { CallOwner, CommandCall } from './command-call.js';
 export { Executor } from './executor.js';
-export { isLong } from './pieces/long-command.js';
+export { runsAlone } from './pieces/long-command.js';
 export { RemoteCommands } from './remote-commands.js';
 export { mayTouchAnything, slotForSteps } from './scripts/script-request.js';
 export { Transaction } from './transactions/transaction.js';

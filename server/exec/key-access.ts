@@ -36,7 +36,7 @@ import {
 } from '../../storage/values/index.js';
 import { allowed, type ServerContext } from '../call/index.js';
 import { type ConflictPolicy, isLive } from '../policies/index.js';
-import { Refusal, wrongType } from '../resp/index.js';
+import { wrongType } from '../resp/index.js';
 import type {
   CommandRow,
   Edit,
@@ -51,9 +51,6 @@ import { CollectionView, NO_ELEMENTS } from './collection-view.js';
 import type { DraftReads } from './draft-reads.js';
 import type { Staging } from './staging.js';
 import { memoryOfAll, WorkingSet } from './working-set.js';
-
-/** Keys that a command may `reach` at once. All are fetched before it runs: more would keep others waiting for longer than a second. */
-const MOST_REACHED = 20_000;
 
 /** A command by itself that changes no more elements needs little memory. */
 const FEW_EDITS = 64;
@@ -118,7 +115,6 @@ export abstract class KeyAccess implements Whole {
 
   reach(keys: Iterable<string>): boolean {
     const refs = Array.from(new Set(keys), (key) => ({ db: this.db, key }));
-    if (refs.length > MOST_REACHED) throw new Refusal(`ERR the patterns name more than ${MOST_REACHED} keys`);
     const places = this.whole.placesOf!(refs);
     if (places === null) return false;
     this.takeKeys(refs);

@@ -3,6 +3,7 @@ import { DEFAULT, type Level, slotOf } from '../../cluster/ring/index.js';
 import { type KeyRecord, visible } from '../../storage/values/index.js';
 import { ALL_RIGHTS, type Rights } from '../acl/index.js';
 import type { ClientState, QueuedCommand, ScriptReport, WatchedKey } from '../client/index.js';
+import { SMALL_STEP_KEYS } from '../config/index.js';
 import { CommandError } from '../resp/index.js';
 import type { OwnWrite, ScriptNeeds } from '../scripts/index.js';
 import type { KeyRef } from '../table/index.js';
@@ -12,6 +13,7 @@ import type { ExecHost } from './exec-host.js';
 import { haveDatabases, type Whole } from './key-access.js';
 import type { ScriptCaller } from './scripts/script-caller.js';
 import { ScriptTrace } from './scripts/script-trace.js';
+import { loadedBytes, registerRefusal, sizeRefusal, stepBytes } from './step-memory.js';
 import { fingerprint, isChanged } from './transactions/watch-read.js';
 import { WorkingSet } from './working-set.js';
 
@@ -55,6 +57,9 @@ export abstract class Step implements Request, Whole {
   readonly traces: ScriptTrace[] = [];
   readonly withKeys: readonly QueuedCommand[];
   protected operation: Operation | null = null;
+  /** The names and stored values of the first `measuredKeys` keys take `measuredBytes`. */
+  private measuredKeys = 0;
+  private measuredBytes = 0;
 
   constructor(
     readonly executor: ExecHost,
@@ -186,6 +191,21 @@ export abstract class Step implements Request, Whole {
     if (lacking.some((ref) => this.isElsewhere(ref))) return null;
     if (lacking.length > 0) this.reach(lacking);
     return refs.map((ref) => this.placeOf(ref));
+  }
+
+  /** Throws a `Refusal` unless so many further keys fit into memory. Their values are assumed to be like the others. */
+  protected expectKeys(more: number): void {
+    const { places } = this.operation!;
+    const count = places.length + more;
+    if (count <= SMALL_STEP_KEYS) return;
+    for (; this.measuredKeys < places.length; this.measuredKeys++) {
+      const { key, record } = places[this.measuredKeys];
+      this.measuredBytes += key.length + loadedBytes(record);
+    }
+    const textBytes = (this.measuredBytes * count) / Math.max(places.length, SMALL_STEP_KEYS);
+    const refusal = (this.serial ? registerRefusal : sizeRefusal)(this.executor.server, count, textBytes);
+    if (refusal !== null) throw refusal;
+    this.workingSet.ofKeys = stepBytes(count, textBytes);
   }
 
   protected has({ db, key }: KeyRef): boolean {

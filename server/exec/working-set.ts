@@ -8,15 +8,22 @@ import { hasPeers, quoted, type ServerContext } from '../call/index.js';
 import { commandBytes } from '../config/index.js';
 import { Refusal } from '../resp/index.js';
 import { ahead, type Edit, type Meter } from '../table/index.js';
+import { hasOlderPeers } from './step-memory.js';
 
 /** `max-command-memory` is never less. */
 const ALWAYS_BYTES = 1 << 20;
+/** By default every cluster stores this many elements at once, whatever the versions of its nodes. */
+const ALWAYS_STORED = 400_000;
+/** An element of a new collection takes this much more in a cluster, where it is encoded, sent and decoded. */
+const PROPOSED_ELEMENT_BYTES = 300;
 
 /**
  * Counts the memory that a command, script or transaction needs for elements of collections: those that it has copied out of pages, and those that it
  * has written. The page cache can take neither back. At `max-command-memory` it throws a `Refusal`.
  */
 export class WorkingSet {
+  /** The memory of a large step's keys, which leaves less for elements (`step-memory.ts`). */
+  ofKeys = 0;
   private read = 0;
   private written = 0;
   /** By database and key. */
@@ -29,6 +36,7 @@ export class WorkingSet {
   ) {}
 
   clear(): void {
+    this.ofKeys = 0;
     this.read = 0;
     this.written = 0;
     this.writtenByKey = undefined;
@@ -50,7 +58,7 @@ export class WorkingSet {
   }
 
   expect(key: string, bytes: number): void {
-    const needed = Math.ceil(this.read + this.written + bytes);
+    const needed = Math.ceil(this.ofKeys + this.read + this.written + bytes);
     if (needed <= ALWAYS_BYTES || !this.refuses) return;
     const most = commandBytes(this.server.settings.values);
     if (needed <= most) return;
@@ -61,11 +69,14 @@ export class WorkingSet {
 
   /** A new collection with at least so many elements is about to be written in one piece. */
   expectStored(key: string, count: number): void {
-    const most = this.server.settings.values.maxStoredElements;
-    if (count > most && this.refuses && hasPeers(this.server))
-      throw new Refusal(
-        `ERR this would write at least ${count} elements to ${quoted(key)} at once, and max-stored-elements is ${most}: write them in smaller steps`,
-      );
+    const { server } = this;
+    const most = server.settings.values.maxStoredElements;
+    if (count <= Math.min(most, ALWAYS_STORED) || !this.refuses || !hasPeers(server)) return;
+    if (count > most) throw tooManyStored(key, count, String(most));
+    if (!server.settings.isDefault('max-stored-elements')) return;
+    if (hasOlderPeers(server))
+      throw tooManyStored(key, count, `${ALWAYS_STORED} until all nodes are upgraded`);
+    this.expect(key, count * PROPOSED_ELEMENT_BYTES);
   }
 
   /** Counts the new elements, and the pages that are copied for a change. However often a key changes, it counts with no more than it holds. */
@@ -89,6 +100,12 @@ export class WorkingSet {
     this.written += more;
     this.writtenByKey.set(name, bytes);
   }
+}
+
+function tooManyStored(key: string, count: number, most: string): Refusal {
+  return new Refusal(
+    `ERR this would write at least ${count} elements to ${quoted(key)} at once, and max-stored-elements is ${most}: write them in smaller steps`,
+  );
 }
 
 export function memoryOfAll({ bytes, size }: LargeElements): number {

@@ -1,4 +1,4 @@
-import { MAX_OPERATION_KEYS } from '../../cluster/consensus/index.js';
+import { SMALL_STEP_KEYS } from '../config/index.js';
 import { type Argv, type Limits, passes } from '../import/index.js';
 import { Unreachable } from '../operator/index.js';
 import { isRefusal, reasonOf } from '../resp/index.js';
@@ -7,7 +7,7 @@ import { CannotApply, NewCopyNeeded } from './stops.js';
 import type { StreamWrite, Unit } from './stream-reader.js';
 
 /** One key of a step is the mark. */
-const MOST_KEYS = MAX_OPERATION_KEYS - 1;
+const MOST_KEYS = SMALL_STEP_KEYS - 1;
 /** Transactions under way in a sharded target. A connection runs one at a time. */
 const CONNECTIONS = 32;
 
@@ -27,7 +27,7 @@ export interface ApplierWorld {
  * - On a single node and in an unsharded cluster, a batch and the move of the position are one transaction.
  * - In a sharded cluster each slot's part of a batch moves a mark in that slot, and the position follows when all have. After a restart, a slot's mark
  *   tells which writes behind the position it has already. A transaction of the source stays whole within each slot.
- * - Commands without keys, and transactions beyond the size of a step, run while the position is marked as in doubt.
+ * - Commands without keys, and transactions beyond `MOST_KEYS`, run while the position is marked as in doubt.
  */
 export class Applier {
   /** What the slots' marks are believed to hold. */

@@ -6,8 +6,8 @@ import {
   type CallOwner,
   type CommandCall,
   type Executor,
-  isLong,
   mayTouchAnything,
+  runsAlone,
   slotForSteps,
 } from '../exec/index.js';
 import { Errors, ProtocolError, type ReplyBytes, ReplyWriter, type RequestDecoder } from '../resp/index.js';
@@ -385,8 +385,7 @@ export class Session implements CallOwner {
     if (call.refusal !== null) return this.alone === null && this.underWay === 1;
     if (this.alone !== null || this.isHeldUp(call)) return false;
     // The queue's last is the call itself. The commands before it may free memory.
-    if (row.alone || isLong(call) || isOutOfMemory(call, this.client, call.server))
-      return this.underWay === 1;
+    if (runsAlone(call) || isOutOfMemory(call, this.client, call.server)) return this.underWay === 1;
     if (this.underWay > 1 && mayBeDiverted(call, this.host.executor)) return false;
     call.isPipelined = this.underWay > 1 || this.decoder.buffered > 0;
     if (isStep(call, this.host.executor)) return this.slots.size === 0;
@@ -414,7 +413,7 @@ export class Session implements CallOwner {
   private launch(call: CommandCall): void {
     if (call.refusal !== null) return this.reject(call, call.refusal);
     if (isOutOfMemory(call, this.client, call.server)) return this.reject(call, Errors.outOfMemory);
-    if (call.row.alone || isLong(call)) this.alone = call;
+    if (runsAlone(call)) this.alone = call;
     else endCaching(call);
     const { executor } = this.host;
     const waitedMs = this.unreadMs + (this.heldAt > 0 ? call.startedAt - this.heldAt : 0);

@@ -1,6 +1,6 @@
 import { LuaThread, type ScriptThread } from './lua-thread.js';
 
-/** A script keeps its node's thread for so long at most, ms: the others take a node that is silent for much longer for dead. */
+/** A script keeps its node's thread for so long at most, ms: all other clients wait meanwhile. */
 const LONGEST_TURN_MS = 500;
 
 export const NOT_BUSY = 'NOTBUSY No scripts in execution right now.';
@@ -26,6 +26,9 @@ export class LongScripts {
   running: LongScript | null = null;
   private readonly waiting: LongScript[] = [];
   private sinceMs = 0;
+  /** How long the running script has waited for records and replicas, and since when it waits again. */
+  private waitedMs = 0;
+  private waitsSinceMs: number | undefined;
   private isStopped = false;
 
   constructor(
@@ -44,8 +47,27 @@ export class LongScripts {
     return Math.floor(this.elapsed() - this.sinceMs);
   }
 
-  /** Whether this node's clients are answered BUSY. */
+  /** Whether this node's clients are answered BUSY. A slow disk or a busy leader must not cause that. */
   get isBusy(): boolean {
+    if (!this.isOverdue) return false;
+    return (this.waitsSinceMs ?? this.elapsed()) - this.sinceMs - this.waitedMs >= this.thresholdMs();
+  }
+
+  /** The running script fetches keys or applies its writes. That time does not count towards BUSY. */
+  async waitFor<Result>(work: () => Promise<Result>): Promise<Result> {
+    if (this.waitsSinceMs !== undefined) return work();
+    const startMs = this.elapsed();
+    this.waitsSinceMs = startMs;
+    try {
+      return await work();
+    } finally {
+      this.waitedMs += this.elapsed() - startMs;
+      this.waitsSinceMs = undefined;
+    }
+  }
+
+  /** Whether the running script has begun longer ago than `busy-reply-threshold`. */
+  get isOverdue(): boolean {
     return this.running !== null && this.turnMs > 0 && this.durationMs >= this.thresholdMs();
   }
 
@@ -85,6 +107,7 @@ export class LongScripts {
   private next(): void {
     this.running = this.waiting.shift() ?? null;
     this.sinceMs = this.elapsed() - this.turnMs;
+    this.waitedMs = 0;
     void this.running?.run().then((answer) => {
       // First: what its client sends next must not be answered BUSY because of it.
       this.next();

@@ -2,18 +2,24 @@ import { constants } from 'node:buffer';
 
 /** From here on a part of a string is copied out of it, if it is much shorter than the whole. */
 const LONG = 1024;
+const MANY_STRINGS = 256;
 
 /** Several byte strings as one: a line of their lengths, then the strings. undefined: no string can be so long. */
 export function packStrings(strings: readonly string[]): string | undefined {
-  let lengths = '';
+  const lengths = lengthsOf(strings);
   let sum = 0;
-  for (const { length } of strings) {
-    lengths += `${length} `;
-    sum += length;
-  }
+  for (const { length } of strings) sum += length;
   if (lengths.length + 1 + sum > constants.MAX_STRING_LENGTH) return undefined;
   // Joined, it is one piece in memory.
   return [lengths, '\n', ...strings].join('');
+}
+
+/** Appending is quickest for few strings, but takes two objects for each. */
+function lengthsOf(strings: readonly string[]): string {
+  if (strings.length > MANY_STRINGS) return `${strings.map(({ length }) => length).join(' ')} `;
+  let lengths = '';
+  for (const { length } of strings) lengths += `${length} `;
+  return lengths;
 }
 
 /** Of bytes (latin1). V8 keeps the whole of a long string in memory for as long as there is a part of it: a copy lets it go. */

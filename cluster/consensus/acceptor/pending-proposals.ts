@@ -35,6 +35,10 @@ export interface Pending {
   orphan: boolean;
   /** End the holds on the pages of its records. */
   readonly releases: (() => void)[];
+  /** The place of the record that the last check lacked; -1: it had all records, and they decided nothing. */
+  lacking: number;
+  /** The places of its entries, made on first use. */
+  places: Map<RecordEntry, number> | undefined;
 }
 
 /** What came of a proposal: it was chosen, or will never be. */
@@ -61,7 +65,7 @@ export class PendingProposals {
   /** Proposals that were taken in since the start. */
   taken = 0;
   private readonly bySlot = new Map<number, Pending[]>();
-  private readonly byEntry = new Map<RecordEntry, Pending[]>();
+  private readonly byEntry = new Map<RecordEntry, readonly Pending[]>();
   private readers: Reader[] = [];
   /** Entries with proposals that are still being read from the disk. */
   private readonly heldBack = new Set<RecordEntry>();
@@ -146,12 +150,15 @@ export class PendingProposals {
       chosen: false,
       spreads: false,
       orphan: false,
+      lacking: 0,
+      places: undefined,
       releases: this.holdPages(proposal),
     };
     this.taken++;
     append(this.bySlot, proposal.slot, held);
+    const alone = [held];
     for (const entry of entries) {
-      append(this.byEntry, entry, held);
+      this.byEntry.set(entry, this.byEntry.get(entry)?.concat(held) ?? alone);
       entry.unsettled = true;
     }
     this.look(held);
@@ -173,7 +180,7 @@ export class PendingProposals {
 
   letGo(entries: readonly RecordEntry[]): void {
     for (const entry of entries) this.heldBack.delete(entry);
-    for (const entry of entries) this.calm(entry, true);
+    this.markSettled(entries, true);
   }
 
   /**
@@ -185,7 +192,7 @@ export class PendingProposals {
       if (!held.open) continue;
       held.open = false;
       this.putAway(held);
-      for (const entry of held.entries) this.calm(entry, false);
+      this.markSettled(held.entries, false);
     }
     return this.of(slot).length === 0;
   }
@@ -205,11 +212,17 @@ export class PendingProposals {
   changed(entry: RecordEntry): void {
     const list = this.byEntry.get(entry);
     if (list === undefined) return;
-    for (const held of [...list]) {
-      if (held.open) this.check(held);
+    for (const held of list) {
+      if (held.open && this.mayDecide(held, entry)) this.check(held);
       // The disk is about to lose what its row builds on.
       if (held.open && held.isChange && !this.keepsBase(held, entry)) this.writeWhole(held);
     }
+  }
+
+  /** A check looks at all keys of the proposal. One for each changed key would take quadratic time. */
+  private mayDecide(held: Pending, entry: RecordEntry): boolean {
+    if (held.lacking !== -1) return held.entries[held.lacking].record !== undefined;
+    return held.chosen || this.judge([keyOf(held, entry)], [entry]) !== 'unknown';
   }
 
   /** What the proposals that this node holds have made of the key. */
@@ -296,14 +309,16 @@ export class PendingProposals {
 
   private check(held: Pending): void {
     const { proposal, entries } = held;
+    if (!held.open) return;
+    held.lacking = entries.findLastIndex(({ record }) => record === undefined);
     // One that is damaged, or about to be read again, is looked at when it is there.
-    if (!held.open || entries.some(({ record }) => record === undefined)) return;
-    const outcome = held.chosen ? 'chosen' : this.judge(proposal, entries);
+    if (held.lacking !== -1) return;
+    const outcome = held.chosen ? 'chosen' : this.judge(proposal.keys, entries);
     if (outcome === 'chosen') this.settle(held);
     else if (outcome === 'orphan') this.drop(held);
   }
 
-  private judge({ keys }: Proposal, entries: readonly RecordEntry[]): 'chosen' | 'orphan' | 'unknown' {
+  private judge(keys: Proposal['keys'], entries: readonly RecordEntry[]): 'chosen' | 'orphan' | 'unknown' {
     const { store } = this;
     let isOrphan = false;
     let isVoid = true;
@@ -372,23 +387,25 @@ export class PendingProposals {
   /** The disk has not taken it: it still says what it said, and so do we. */
   private reopen(held: Pending): void {
     held.open = true;
+    held.lacking = 0;
     for (const entry of held.entries) entry.unsettled = true;
     // What is known to be chosen would be put again at once, and again while the disk is full: `lookAgain` does it.
     if (!held.chosen) this.look(held);
   }
 
   private release({ proposal, entries }: Pending, chosen: boolean): void {
-    for (const entry of entries) this.calm(entry, true);
+    this.markSettled(entries, true);
     this.resolved(proposal, chosen);
   }
 
-  /** One proposal less is open of the entry's. */
-  private calm(entry: RecordEntry, settled: boolean): void {
-    if (this.heldBack.has(entry) || this.byEntry.get(entry)?.some(({ open }) => open)) return;
-    entry.unsettled = false;
+  /** One proposal of these entries is over. The readers of entries that have no other open proposal go on. */
+  private markSettled(entries: readonly RecordEntry[], settled: boolean): void {
+    for (const entry of entries)
+      if (!this.heldBack.has(entry) && !this.byEntry.get(entry)?.some(({ open }) => open))
+        entry.unsettled = false;
     if (this.readers.length === 0) return;
-    const due = this.readers.filter((reader) => reader.entry === entry);
-    this.readers = this.readers.filter((reader) => reader.entry !== entry);
+    const due = this.readers.filter(({ entry }) => !entry.unsettled);
+    this.readers = this.readers.filter(({ entry }) => entry.unsettled);
     for (const { run } of due) run(settled);
   }
 }
@@ -396,8 +413,14 @@ export class PendingProposals {
 const NONE: readonly Pending[] = [];
 const NO_CONTEXT: readonly number[] = [];
 
-function keyOf({ proposal, entries }: Pending, entry: RecordEntry): ProposalKey {
-  return proposal.keys[entries.indexOf(entry)];
+/** Among more keys than this, a key is found through a Map. */
+const FEW_KEYS = 2048;
+
+function keyOf(held: Pending, entry: RecordEntry): ProposalKey {
+  const { proposal, entries } = held;
+  if (entries.length <= FEW_KEYS) return proposal.keys[entries.indexOf(entry)];
+  held.places ??= new Map(entries.map((one, i) => [one, i]));
+  return proposal.keys[held.places.get(entry)!];
 }
 
 function append<K>(map: Map<K, Pending[]>, key: K, held: Pending): void {
@@ -406,7 +429,7 @@ function append<K>(map: Map<K, Pending[]>, key: K, held: Pending): void {
   else list.push(held);
 }
 
-function takeOut<K>(map: Map<K, Pending[]>, key: K, held: Pending): void {
+function takeOut<K>(map: Map<K, readonly Pending[]>, key: K, held: Pending): void {
   const left = map.get(key)!.filter((other) => other !== held);
   if (left.length === 0) map.delete(key);
   else map.set(key, left);

@@ -25,13 +25,13 @@ export const MEMORY = {
   'max-command-memory': row(
     memoryOrAuto(MB, 64 * GB),
     'auto',
-    'Memory that one command, script or transaction may need for elements of collections; beyond it, it is refused. auto = two thirds of `memory-limit` above 256 MB, as far as the heap allows, and at least 128 MB.',
+    'Memory that one command, script or transaction may need for elements of collections and, if a cluster or `SORT` has to hold more than 20,000 keys at once, for these keys; beyond it, it is refused. auto = two thirds of `memory-limit` above 256 MB, as far as the heap allows, and at least 128 MB.',
     mutableBytes,
   ),
   'max-stored-elements': row(
     integer(1000, 2 ** 32),
-    '400000',
-    'In a cluster, the most elements that one `RENAME`, `COPY`, `MOVE`, `RESTORE` or `...STORE` may write. Replicas stand still meanwhile, and after about a second their peers do without them. It does not bound `ringkv import --follow`.',
+    '4294967296',
+    'In a cluster, the most elements that one `RENAME`, `COPY`, `MOVE`, `RESTORE` or `...STORE` may write. Other clients wait meanwhile. By default only `max-command-memory` bounds these commands. It does not bound `ringkv import --follow`.',
     { mutable: true },
   ),
   'hot-key-cache-ms': row(

@@ -1,4 +1,5 @@
 import { doubted } from '../../../cluster/rpc/index.js';
+import { SMALL_STEP_KEYS } from '../../config/index.js';
 import type { ReplyBytes } from '../../resp/index.js';
 import type { CommandCall } from '../command-call.js';
 import type { ExecHost } from '../exec-host.js';
@@ -17,10 +18,16 @@ type Join = 'sum' | 'ok' | 'list';
 const READS: Readonly<Record<string, Join>> = { exists: 'sum', touch: 'sum', mget: 'list' };
 
 /** Whether it has very many keys, and can be cut between any two of them. Such a command runs alone on its connection. */
-export function isLong({ row, argv, serial }: CommandCall): boolean {
+export function isLong({ row, argv, serial }: Pick<CommandCall, 'row' | 'argv' | 'serial'>): boolean {
   if (argv.length <= LONG_ARGUMENTS || serial) return false;
   const { step } = row.spec.keys;
   return joinOf(row.spec) !== undefined && (argv.length - 1) % step === 0;
+}
+
+/** Whether no other command of its connection may be under way. Later commands would overtake a `LargeStep`. */
+export function runsAlone(call: CommandCall): boolean {
+  const { row, argv } = call;
+  return row.alone || isLong(call) || (argv.length > SMALL_STEP_KEYS && row.fetchesKeys && !row.oneKey);
 }
 
 function joinOf({ name, fanout }: { readonly name: string; readonly fanout?: Join }): Join | undefined {

@@ -1,6 +1,7 @@
 import { NotAtHand, Operation } from '../../../cluster/replication/index.js';
 import { slotOf } from '../../../cluster/ring/index.js';
 import type { KeyRecord } from '../../../storage/values/index.js';
+import { SMALL_STEP_KEYS } from '../../config/index.js';
 import type { KeyRef } from '../../table/index.js';
 import type { Whole } from '../key-access.js';
 import { Step } from '../step.js';
@@ -47,7 +48,10 @@ export abstract class DryRun extends Step {
  * would run a thousand times.
  */
 export class KeyGuess extends DryRun {
-  private readonly most = GUESS_FACTOR * (this.needs.keys.length + 1);
+  private readonly most = Math.min(
+    GUESS_FACTOR * (this.needs.keys.length + 1),
+    this.needs.keys.length + SMALL_STEP_KEYS,
+  );
 
   /** Adds them to `needs`. `real`: the operation of the run that has lacked one. */
   guess(real: Operation): void {
@@ -62,6 +66,7 @@ export class KeyGuess extends DryRun {
   protected reach(refs: readonly KeyRef[]): void {
     const { keys } = this.needs;
     if (keys.length >= this.most) throw new NotAtHand();
+    if (this.serial || refs.length > SMALL_STEP_KEYS) this.expectKeys(refs.length);
     for (const ref of refs) {
       keys.push(ref);
       this.add(this.physical[ref.db], ref.key, null);

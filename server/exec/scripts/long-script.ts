@@ -10,10 +10,10 @@ import {
 } from '../../scripts/index.js';
 import { ExecRun } from '../transactions/exec-run.js';
 import { OptimisticRun, RunAborted } from './optimistic-run.js';
-import { ENDED, finalReply, prepareScript, TOO_LONG } from './script-run.js';
+import { ENDED, finalReply, type Prepared, prepareScript, TOO_LONG } from './script-run.js';
 import type { ScriptTrace } from './script-trace.js';
 
-/** Tries that others may spoil after the node's own clients have begun to get BUSY. */
+/** Tries that others may spoil once `busy-reply-threshold` has passed. */
 const MOST_TRIES = 3;
 const SPOILED = 'TRYAGAIN the keys of a long script changed during every attempt to run it';
 const IN_PART = 'a part of the script may have been applied';
@@ -109,16 +109,16 @@ class LongScriptRun implements LongScript {
   private async tryAll(): Promise<ExecOutcome> {
     const { first } = this;
     const { long } = first.executor.server.scripts;
-    for (let tries = 0; tries < MOST_TRIES; ) {
-      if (long.isBusy) tries++;
-      const run = new OptimisticRun(first);
+    for (let tries = 0, isFirst = true; tries < MOST_TRIES; isFirst = false) {
+      if (long.isOverdue) tries++;
+      const run = new OptimisticRun(first, isFirst);
       try {
         await run.fetch(run.declared);
         if (run.hasWatchedChange) return null;
         const replies: ReplyBytes[] = [];
         for (const command of first.withKeys) replies.push(await this.runCommand(run, command));
         this.endIfKilled();
-        const outcome = run.hasExpiredFields ? null : await this.apply(run);
+        const outcome = run.hasExpiredFields ? null : await long.waitFor(() => this.apply(run));
         if (outcome === null) continue;
         if (typeof outcome === 'string') return outcome;
         run.countCalls();
@@ -157,11 +157,11 @@ class LongScriptRun implements LongScript {
 
   private async serveBatch(
     run: OptimisticRun,
-    calls: ScriptCalls,
+    calls: Prepared['calls'],
     trace: ScriptTrace,
     batch: readonly string[][],
   ): Promise<string> {
-    const { server, work } = run.executor;
+    const { server } = run.executor;
     const joined = new JoinedCommands();
     const { caller } = run.input;
     const mayJoin = !server.keyEvents.isOn && !caller?.isMonitored && !caller?.renames.length;
@@ -170,6 +170,19 @@ class LongScriptRun implements LongScript {
       if (mayJoin && joined.join(argv)) trace.counts.ran(server.table.find(argv)!);
       else commands.push(argv);
     }
+    const { count } = run.keys;
+    await run.prefetch(commands, calls.db);
+    const serveAll = (): Promise<string> => this.serveAll(run, calls, commands);
+    // New keys cost far more here than in Redis. Memory bounds their number, so an endless loop still causes BUSY.
+    return run.keys.count > count ? server.scripts.long.waitFor(serveAll) : serveAll();
+  }
+
+  private async serveAll(
+    run: OptimisticRun,
+    calls: ScriptCalls,
+    commands: readonly string[][],
+  ): Promise<string> {
+    const { server, work } = run.executor;
     let turnEnd = server.preciseNow() + TURN_MS;
     for (const argv of commands) {
       // A script that is killed learns of it at its next look at the clock.

@@ -1,13 +1,15 @@
 import { NotAtHand } from '../../../cluster/replication/index.js';
-import { DEFAULT, QUORUM, SERIAL } from '../../../cluster/ring/index.js';
+import { DEFAULT, type Level, QUORUM, SERIAL } from '../../../cluster/ring/index.js';
 import {
   type ElementMap,
   type KeyRecord,
   LargeElements,
+  SingleRecord,
   visibleCollection,
 } from '../../../storage/values/index.js';
 import { hasPeers } from '../../call/index.js';
 import type { QueuedCommand, WatchedKey } from '../../client/index.js';
+import { commandBytes, SMALL_STEP_KEYS } from '../../config/index.js';
 import { effectOf, JoinedCommands, ScriptNeeds } from '../../scripts/index.js';
 import type { KeyRef } from '../../table/index.js';
 import type { CallOwner, CommandCall } from '../command-call.js';
@@ -17,12 +19,15 @@ import { fingerprint, isChanged, type WatchDone, WatchRead } from '../transactio
 import { DryRun } from './dry-run.js';
 import { asText } from './script-run.js';
 
-/** What a run may keep of keys and writes, about, in bytes, */
-const MAX_BYTES = 256 << 20;
-/** where a key or a command counts so much beside its texts. */
+/** A run may keep a third of `max-command-memory` in keys and writes, and always this many bytes. */
+const LEAST_BYTES = 256 << 20;
+/** A key or a command counts so much beside its texts. */
 const ENTRY_BYTES = 256;
 /** What an argument counts beside its text. */
 const ARGUMENT_BYTES = 32;
+/** Keys of one read. */
+const KEYS_AT_ONCE = 1024;
+const THIS_REPLICA: Level = 1;
 
 /** An error line that ends an `OptimisticRun`. */
 export class RunAborted extends Error {}
@@ -46,7 +51,10 @@ export class OptimisticRun extends DryRun {
   /** By place: the draft that a tracking client has read last. */
   private readonly draftsRead = new Map<number, KeyRecord | null>();
 
-  constructor(real: Step) {
+  constructor(
+    real: Step,
+    private readonly isFirstTry: boolean,
+  ) {
     const { server } = real.executor;
     super(real, server.nowMs(), server.physicalDatabases(), new ScriptNeeds());
   }
@@ -70,13 +78,38 @@ export class OptimisticRun extends DryRun {
   }
 
   async fetch(refs: readonly KeyRef[]): Promise<void> {
+    for (let at = 0; at < refs.length; at += KEYS_AT_ONCE) {
+      if (at > 0) await new Promise<void>((resolve) => this.executor.work.soon(resolve));
+      await this.executor.server.scripts.long.waitFor(() =>
+        this.fetchAtOnce(refs.slice(at, at + KEYS_AT_ONCE)),
+      );
+      if (this.serial) this.expectKeys(0);
+    }
+  }
+
+  /** Fetches the keys of commands that are about to run, so that they need no read each. */
+  async prefetch(commands: readonly string[][], db: number): Promise<void> {
+    const { server, node } = this.executor;
+    // In a sharded cluster each command must first show that its keys are in the script's slot.
+    if ((hasPeers(server) && !node.topology.unsharded) || this.input.caller?.renames.length) return;
+    const keys = new Set<string>();
+    for (const argv of commands) {
+      const row = server.table.find(argv);
+      if (!row?.arityFits(argv.length) || row.spec.name === 'select') break;
+      if (row.oneKey && this.rights.denial(row, argv) === null) keys.add(argv[1]);
+    }
+    await this.fetch(Array.from(keys, (key) => ({ db, key })).filter((ref) => !this.has(ref)));
+  }
+
+  private async fetchAtOnce(refs: readonly KeyRef[]): Promise<void> {
     const { writers } = this.executor.coordinator;
     for (const [i, record] of (await this.read(refs)).entries()) {
       const { db, key } = refs[i];
       if (this.has(refs[i])) continue;
       this.keep([key]);
       this.add(this.physical[db], key, record);
-      this.releases.push(this.executor.coordinator.hold(record));
+      if (record !== null && !(record instanceof SingleRecord))
+        this.releases.push(this.executor.coordinator.hold(record));
       this.reads.push({ db, key, state: fingerprint(record, this.now, writers) });
       const elements = visibleCollection(record, this.now, writers)?.collection.elements;
       if (elements !== undefined)
@@ -92,11 +125,14 @@ export class OptimisticRun extends DryRun {
   /** Whether its keys hold what they held when it read them. Then there was a moment at which all did. */
   async isCurrent(): Promise<boolean> {
     const { server, coordinator } = this.executor;
-    const records = await this.read(this.reads);
-    const now = server.nowMs();
-    return this.reads.every(
-      ({ state }, i) => !isChanged(state, fingerprint(records[i], now, coordinator.writers)),
-    );
+    for (let at = 0; at < this.reads.length; at += KEYS_AT_ONCE) {
+      const reads = this.reads.slice(at, at + KEYS_AT_ONCE);
+      const records = await this.read(reads);
+      const now = server.nowMs();
+      if (reads.some(({ state }, i) => isChanged(state, fingerprint(records[i], now, coordinator.writers))))
+        return false;
+    }
+    return true;
   }
 
   override runCommand(command: QueuedCommand, resp?: 2 | 3, owner?: CallOwner): CommandCall {
@@ -117,11 +153,12 @@ export class OptimisticRun extends DryRun {
   /** Counts what stays in memory until the end. */
   keep(texts: readonly string[], entryBytes = ENTRY_BYTES): void {
     this.bytes += texts.reduce((sum, { length }) => sum + length, entryBytes);
-    if (this.bytes > MAX_BYTES)
-      throw new RunAborted('ERR the keys and writes of the script do not fit into its memory');
+    if (this.bytes > LEAST_BYTES && this.bytes > commandBytes(this.executor.server.settings.values) / 3)
+      throw new RunAborted('ERR the keys and writes of the script do not fit into max-command-memory');
   }
 
   protected reach(refs: readonly KeyRef[]): void {
+    if (refs.length > SMALL_STEP_KEYS && this.serial) this.expectKeys(refs.length);
     this.wanted = refs;
     throw new NotAtHand();
   }
@@ -150,12 +187,21 @@ export class OptimisticRun extends DryRun {
     this.effects.push({ argv, row: table.find(argv)!, db, isOfScript: true });
   }
 
+  /**
+   * The register compares with what a majority has. This node's own copy is nearly always the same, and saves a round
+   * trip for each key, so a run of many keys tries that first. A stale copy only makes the script run again.
+   */
+  private get levelOfReads(): Level {
+    const { settings, watches } = this.input;
+    if (!this.isCoordinated) return settings.readLevel === SERIAL ? DEFAULT : settings.readLevel;
+    const isLong = this.keys.count >= KEYS_AT_ONCE + watches.length;
+    return isLong && this.isFirstTry ? THIS_REPLICA : QUORUM;
+  }
+
   private read(refs: readonly KeyRef[]): Promise<readonly (KeyRecord | null)[]> {
     if (refs.length === 0) return Promise.resolve([]);
     const { executor, input, now, physical } = this;
-    const own = input.settings.readLevel;
-    // What the register will compare with is what a majority has.
-    const readLevel = this.isCoordinated ? QUORUM : own === SERIAL ? DEFAULT : own;
+    const readLevel = this.levelOfReads;
     return new Promise((resolve, reject) => {
       const done: WatchDone = (outcome) =>
         typeof outcome === 'string'

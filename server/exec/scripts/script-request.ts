@@ -5,7 +5,6 @@ import type { ExecDone } from '../../client/index.js';
 import { countedKeys } from '../../table/index.js';
 import type { CommandCall } from '../command-call.js';
 import type { ExecHost } from '../exec-host.js';
-import { route } from '../router.js';
 import { ExecRun } from '../transactions/exec-run.js';
 import { endOrGoOn } from './long-script.js';
 import { callerOf, takingReports } from './script-caller.js';
@@ -66,7 +65,7 @@ export function startScript(executor: ExecHost, call: CommandCall, lanes?: Lanes
     if (next.mayBeJoint) next.makeJoint();
     if (server.hotReads.on && next.isWrite) server.hotReads.written(next.keys);
     if (next.keys.count === 0) next.start();
-    else route(executor, next, lanes);
+    else next.route(lanes);
   };
   run.begin(run);
 }

@@ -56,10 +56,10 @@ function refusalOf(errorReply: string): Refusal {
   return new Refusal(errorReply.slice(1, -2).replace(/; nothing was read$/, ''));
 }
 
-interface Prepared {
+export interface Prepared {
   readonly program: Program;
   readonly input: ScriptInput;
-  readonly calls: ScriptCalls;
+  readonly calls: ScriptCalls & { readonly db: number };
 }
 
 /** All that a run needs, or an error line. Throws `NotAtHand` for a script that other nodes may know. */
@@ -125,7 +125,7 @@ function programOf({ needs, rights }: Step, { argv, row, server }: CommandCall):
 /** What `redis.call` and its like do in one run of a script. */
 class ScriptRun implements ScriptCalls {
   resp: 2 | 3 = 2;
-  private db: number;
+  db: number;
   private readonly names: { find(argv: string[]): CommandRow | undefined };
 
   constructor(

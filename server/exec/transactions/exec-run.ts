@@ -1,8 +1,9 @@
 import { askAgain, NotAtHand, Operation } from '../../../cluster/replication/index.js';
 import { ClusterLevel, slotOf } from '../../../cluster/ring/index.js';
-import { doubted } from '../../../cluster/rpc/index.js';
+import { doubted, type Lanes } from '../../../cluster/rpc/index.js';
 import { hasPeers, withInternal } from '../../call/index.js';
 import type { ExecDone, ExecOutcome, QueuedCommand, ScriptReport } from '../../client/index.js';
+import { SMALL_STEP_KEYS } from '../../config/index.js';
 import { CommandError, isError, Refusal, type ReplyBytes } from '../../resp/index.js';
 import { ScriptNeeds, ScriptTimeout } from '../../scripts/index.js';
 import { isSerial, type KeyRef } from '../../table/index.js';
@@ -12,11 +13,13 @@ import { DraftReads } from '../draft-reads.js';
 import type { ExecHost } from '../exec-host.js';
 import { isJoint, readsApart } from '../joint.js';
 import type { Routable } from '../routable.js';
+import { route } from '../router.js';
 import { KeyGuess } from '../scripts/dry-run.js';
 import { objectionToOlder, travelling } from '../scripts/script-caller.js';
 import { endOfScript, runScript, TOO_LONG } from '../scripts/script-run.js';
 import { guessedReport } from '../scripts/script-trace.js';
 import { Step, type StepInput } from '../step.js';
+import { argumentBytes, stepBytes } from '../step-memory.js';
 import { WorkingSet } from '../working-set.js';
 import { Trial } from './trial.js';
 
@@ -52,6 +55,8 @@ export class ExecRun extends Step implements Routable {
   private remoteReports: readonly ScriptReport[] | undefined;
   /** Commands that have yet to answer, and one for the records. */
   private unfinished = 1;
+  /** Set for a `LargeStep`: lets the next one start. */
+  private ended: (() => void) | undefined;
 
   constructor(
     executor: ExecHost,
@@ -102,6 +107,7 @@ export class ExecRun extends Step implements Routable {
   }
 
   answered(answer: string): void {
+    this.ended?.();
     const { outcome, reports } = decodeAnswer(answer);
     this.isJoint = false;
     if (typeof outcome === 'string') this.finish(outcome);
@@ -133,6 +139,21 @@ export class ExecRun extends Step implements Routable {
       !this.isTrial &&
       isJoint(this.executor.node, this, keys.slot, keys.count)
     );
+  }
+
+  /** Takes the run to the node where it belongs. */
+  route(lanes?: Lanes): void {
+    const { executor, keys } = this;
+    if (!this.serial || keys.count <= SMALL_STEP_KEYS) return route(executor, this, lanes);
+    executor.largeSteps.add({
+      keys,
+      argumentBytes: this.withKeys.reduce((sum, { argv }) => sum + argumentBytes(argv), 0),
+      refuse: (line) => this.finish(line),
+      start: (ended) => {
+        this.ended = ended;
+        route(executor, this, lanes);
+      },
+    });
   }
 
   /** Runs everything here. A step needs its journal even if it has yet to find its keys. */
@@ -187,6 +208,7 @@ export class ExecRun extends Step implements Routable {
   }
 
   finish(failure: string | null): void {
+    this.ended?.();
     const { unsent } = this;
     this.unsent = null;
     if (failure !== null && readsApart(this.executor.coordinator, this, failure)) return;
@@ -214,6 +236,7 @@ export class ExecRun extends Step implements Routable {
     const { queued } = this.input;
     const { server } = this.executor;
     this.workingSet.clear();
+    if (this.serial) this.workingSet.ofKeys = stepBytes(this.keys.count, 0);
     if (this.isTrial) return this.runTrial(this.trial ?? new Trial());
     const mayBeRefused = queued.some(({ row }) => row.mayBeRefused);
     // A draft runs as often as the register asks. So it leaves out what has no keys: that may not be done twice.
@@ -359,10 +382,15 @@ export class ExecRun extends Step implements Routable {
   protected reach(refs: readonly KeyRef[]): void {
     if (!this.mayReach) throw new Error('a transaction touches a key it has not fetched');
     const operation = this.operation!;
-    for (const ref of refs) this.needs.keys.push(ref);
-    for (const { db, key } of refs) {
+    // The first keys of a very long list come by themselves: their values tell whether the others will fit.
+    const isSample = refs.length > SMALL_STEP_KEYS && this.keys.count < SMALL_STEP_KEYS;
+    if (this.serial || refs.length > SMALL_STEP_KEYS) this.expectKeys(refs.length);
+    const next = isSample ? refs.slice(0, SMALL_STEP_KEYS) : refs;
+    for (const ref of next) this.needs.keys.push(ref);
+    for (const { db, key } of next) {
       const place = operation.reach(this.physical[db], slotOf(key), key);
       this.trial?.show(operation, place);
     }
+    if (isSample) this.reach(refs.slice(SMALL_STEP_KEYS));
   }
 }

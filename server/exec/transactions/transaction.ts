@@ -6,6 +6,7 @@ import type {
   QueuedCommand,
   WatchedKey,
 } from '../../client/index.js';
+import { SMALL_STEP_KEYS } from '../../config/index.js';
 import { Errors, type ReplyBytes } from '../../resp/index.js';
 import type { CommandRow, KeyRef } from '../../table/index.js';
 import type { Stage } from '../call-codec.js';
@@ -15,6 +16,7 @@ import { becomesStep, inOneGroup, route } from '../router.js';
 import { endOrGoOn } from '../scripts/long-script.js';
 import { callerOf, takingReports } from '../scripts/script-caller.js';
 import type { StepInput } from '../step.js';
+import { argumentBytes } from '../step-memory.js';
 import { CrossSlotExec, type CrossSlotHost, Parts, trySlots } from './cross-slot-exec.js';
 import { ExecRun } from './exec-run.js';
 import { LongExec } from './long-exec.js';
@@ -51,6 +53,8 @@ export class Transaction implements ClientTransaction {
   private db = 0;
   private spoiled = false;
   private watches: WatchedKey[] = [];
+  /** The database and key of each watch. */
+  private watchedNames: Set<string> | undefined;
   /** Keys whose WATCH has failed since: an EXEC that relies on them must not run. */
   private unguarded: KeyRef[] = [];
   /** Keys whose tombstones stay for its sake, from before its WATCH reads them until its EXEC has run. */
@@ -137,6 +141,7 @@ export class Transaction implements ClientTransaction {
 
   unwatch(): void {
     this.watches = [];
+    this.watchedNames = undefined;
     this.unguarded = [];
     this.letGo(this.kept.splice(0));
     this.client.watching = 0;
@@ -154,7 +159,8 @@ export class Transaction implements ClientTransaction {
     if (added.length > 0) this.kept.push(added);
     this.executor.node.watched.add(added);
     this.lookAt(call, keys, (outcome) => {
-      const isOfThis = ({ db, key }: KeyRef): boolean => db === call.db && keys.includes(key);
+      const named = new Set(keys);
+      const isOfThis = ({ db, key }: KeyRef): boolean => db === call.db && named.has(key);
       this.unguarded = this.unguarded.filter((ref) => !isOfThis(ref));
       if (typeof outcome === 'string') {
         // In Redis it cannot fail: who sends it in a pipeline does not look.
@@ -162,7 +168,10 @@ export class Transaction implements ClientTransaction {
         late.reply.error(outcome);
       } else {
         keys.forEach((key, i) => {
-          if (!this.isWatched(call.db, key)) this.watches.push({ db: call.db, key, state: outcome[i] });
+          if (this.isWatched(call.db, key)) return;
+          this.watches.push({ db: call.db, key, state: outcome[i] });
+          this.watchedNames ??= new Set();
+          this.watchedNames.add(`${call.db} ${key}`);
         });
         this.client.watching = this.watches.length;
         late.reply.ok();
@@ -223,7 +232,7 @@ export class Transaction implements ClientTransaction {
   }
 
   private isWatched(db: number, key: string): boolean {
-    return this.watches.some((watched) => watched.db === db && watched.key === key);
+    return this.watchedNames?.has(`${db} ${key}`) === true;
   }
 
   private lookAt(call: CommandCall, keys: readonly string[], done: WatchDone): void {
@@ -231,7 +240,17 @@ export class Transaction implements ClientTransaction {
     const objection = this.executor.objection(call);
     if (objection !== null) return done(objection);
     const refs = keys.map((key) => ({ db: call.db, key }));
-    route(executor, new WatchRead(executor, call.settings, refs, call.now, done));
+    let ended: (() => void) | undefined;
+    const read = new WatchRead(executor, call.settings, refs, call.now, (outcome) => {
+      ended?.();
+      done(outcome);
+    });
+    if (!read.serial || keys.length <= SMALL_STEP_KEYS) return route(executor, read);
+    const start = (release: () => void): void => {
+      ended = release;
+      route(executor, read);
+    };
+    executor.largeSteps.add({ keys: read.keys, argumentBytes: argumentBytes(keys), refuse: done, start });
   }
 
   /** Whether CLIENT TRACKING applies to any of the commands. */
@@ -329,9 +348,9 @@ export class Transaction implements ClientTransaction {
     run.begin = (next) => {
       if (!next.mayBeJoint) return next.start();
       next.makeJoint();
-      route(executor, next);
+      next.route();
     };
-    route(executor, run);
+    run.route();
   }
 
   /** A script that has declared no key may yet reach one. The transaction then goes where it would have gone with that key. */
@@ -343,7 +362,7 @@ export class Transaction implements ClientTransaction {
       if (objection !== null) return next.finish(objection);
       next.serial ||= becomesStep(executor, next, true);
       if (next.mayBeJoint) next.makeJoint();
-      route(executor, next);
+      next.route();
     };
     run.start();
   }
