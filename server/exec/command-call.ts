@@ -64,6 +64,8 @@ export class CommandCall extends KeyAccess implements Routable, ServerCall {
   /** Its session's: see `server/net/pending-slots.ts`. */
   slotHold: 'read' | 'write' | 'exclusive' | 'step' | 'slot step' | null = null;
   countedKeys = 0;
+  /** Its weight in `server/net/admission.ts`; 0: it is not counted there. */
+  admittedBytes = 0;
   /** An earlier try of it, on another node, may have been applied. */
   doubtful = false;
   /** The keys it reads are to be remembered for its client: CLIENT TRACKING. */

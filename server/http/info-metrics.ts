@@ -158,7 +158,7 @@ const FROM_INFO: readonly Source[] = [
     'counter',
     'RingKV',
     'overloaded',
-    'Requests refused because too many were under way.',
+    'Times that a connection had to wait because too much was under way.',
   ],
   [
     'ringkv_timeouts_total',

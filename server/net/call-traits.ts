@@ -2,6 +2,9 @@ import { slotOf } from '../../cluster/ring/index.js';
 import type { CommandCall, Executor } from '../exec/index.js';
 import type { Hold } from './pending-slots.js';
 
+/** Roughly what a running command allocates for each argument, which may be a key or an element. */
+const ARGUMENT_BYTES = 256;
+
 /** Whether its reply may hold something of these slots. A script reads keys that it has not declared. */
 export function isAbout(call: CommandCall, slots: ReadonlySet<number>): boolean {
   if (call.row.alone || call.row.isScript) return true;
@@ -11,6 +14,28 @@ export function isAbout(call: CommandCall, slots: ReadonlySet<number>): boolean 
 
 export function usesKeys({ row }: CommandCall): boolean {
   return row.hasKeys || row.isWrite || row.spec.name === 'exec' || row.spec.name === 'kv.at';
+}
+
+/** Whether the command counts for `Admission`. A blocking command must not keep out the write that it waits for. */
+export function takesRoom(call: CommandCall): boolean {
+  const { row, argv, server } = call;
+  if (row.fetchesKeys) return true;
+  const inner = row.spec.name === 'kv.at' ? server.table.find(argv.slice(2)) : row;
+  return usesKeys(call) && inner?.spec.flags.includes('blocking') !== true;
+}
+
+/** The memory that the command's arguments take. An EXEC stands for the commands of its transaction. */
+export function bytesOf({ row, argv, client }: CommandCall): number {
+  let bytes = bytesOfArguments(argv);
+  if (row.alone && row.spec.name === 'exec')
+    for (const queued of client.transaction.commands) bytes += bytesOfArguments(queued.argv);
+  return bytes;
+}
+
+function bytesOfArguments(argv: readonly string[]): number {
+  let bytes = argv.length * ARGUMENT_BYTES;
+  for (let i = 0; i < argv.length; i++) bytes += argv[i].length;
+  return bytes;
 }
 
 export function holdOf(call: CommandCall): Hold {

@@ -3,6 +3,7 @@ import { beforeEach, describe, expect, it, vi } from 'vitest';
 import type { Stats } from '../observe/stats.js';
 import { Connection } from './connection.js';
 import { SessionBench } from './session.test-support.js';
+import { Uploads } from './uploads.js';
 
 let bench: SessionBench;
 let ended: boolean;
@@ -31,6 +32,7 @@ beforeEach(() => {
   connection = new Connection(socket, client, decoder, session, stats, {
     output: () => NO_LIMITS,
     elapsedMs: () => 0,
+    uploads: new Uploads(() => 1 << 20),
   });
 });
 
@@ -143,7 +145,7 @@ describe('a command that waits for a node which stood still', () => {
     expect(bench.waited).toEqual([3000, 3000, 3000, 0]);
   });
 
-  it('or for its disk, but not if CLIENT PAUSE holds it up', () => {
+  it('is not charged the time for which the node holds it back', () => {
     goOn();
     for (const why of ['paused', 'diskLags'] as const) {
       bench[why] = true;
@@ -154,6 +156,6 @@ describe('a command that waits for a node which stood still', () => {
       bench.session.pump();
       bench.started.at(-1)!.finish(null);
     }
-    expect(bench.waited).toEqual([0, 3000]);
+    expect(bench.waited).toEqual([0, 0]);
   });
 });

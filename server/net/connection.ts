@@ -6,6 +6,7 @@ import type { ReplyBytes, RequestDecoder } from '../resp/index.js';
 import { Outbox } from './outbox.js';
 import type { Session } from './session.js';
 import { UnreadOutput } from './unread-output.js';
+import type { Uploader, Uploads } from './uploads.js';
 
 /** A session that is blocked stops being read from once so many unparsed bytes wait. */
 const PAUSE_BYTES = 64 * 1024;
@@ -27,6 +28,7 @@ export interface ConnectionLimits {
   /** What a client may leave unread before it is closed. */
   readonly output: () => OutputLimits;
   readonly elapsedMs: () => number;
+  readonly uploads: Uploads;
 }
 
 /** Is told of a connection's traffic, and may end it. */
@@ -38,7 +40,7 @@ export interface ConnectionWatcher {
 }
 
 /** One client's socket: bytes in to the session, replies out, once per turn. */
-export class Connection {
+export class Connection implements Uploader {
   private paused = false;
   /** Its end is on its way. */
   ended = false;
@@ -78,21 +80,32 @@ export class Connection {
     this.session.tidy();
     if (chunk.length >= WHOLE_CHUNK_BYTES && ++this.wholeChunks % CHUNKS_IN_A_TURN === 0) this.giveWay();
     const { buffered } = this.decoder;
+    const { uploads } = this.limits;
+    uploads.note(this, this.session.unstartedBytes);
     if (buffered === 0 && !this.session.blocked) return;
     this.session.beginsLater();
-    if (this.session.blocked && !this.paused && buffered > PAUSE_BYTES) {
-      this.paused = true;
-      this.socket.pause();
-      this.goOn?.();
-    }
+    if ((this.session.blocked && buffered > PAUSE_BYTES) || !uploads.mayRead(this)) this.pause();
+  }
+
+  get waitsForNode(): boolean {
+    return this.session.blocked && !this.session.isBehindOpenWait;
+  }
+
+  wake(): void {
+    this.session.wake();
+  }
+
+  private pause(): void {
+    if (this.paused) return;
+    this.paused = true;
+    this.socket.pause();
+    this.goOn?.();
   }
 
   /** There is more to read, and Node.js would read on and on: others have their turn first. */
   private giveWay(): void {
     if (this.paused) return;
-    this.paused = true;
-    this.socket.pause();
-    this.goOn?.();
+    this.pause();
     this.session.wake();
   }
 
@@ -134,10 +147,11 @@ export class Connection {
       if (session.hasReplies) session.wake();
     }
     session.tidy();
+    this.limits.uploads.update(this, session.unstartedBytes);
     if ((this.client.closeAfterReply || isLast) && session.idle) this.end();
     // Its client has given up, as far as Redis is concerned, and may have tried again since.
     else if (inputOver && (session.heldByPause || this.client.blocked?.isBlocked)) this.end();
-    else if (this.paused && !session.blocked) {
+    else if (this.paused && !session.blocked && this.limits.uploads.mayRead(this)) {
       this.paused = false;
       this.socket.resume();
     }

@@ -5,12 +5,14 @@ import type { ServerContext } from '../call/index.js';
 import { ClientState } from '../client/index.js';
 import { type Executor, Transaction } from '../exec/index.js';
 import { RequestDecoder } from '../resp/index.js';
+import { Admission } from './admission.js';
 import { follow, isKeptOut, PROTECTED } from './changed-users.js';
 import { tellToMove } from './client-migration.js';
 import { Connection, endSoon } from './connection.js';
 import { Draining } from './draining.js';
 import { clientsThatFit } from './file-limit.js';
 import { Session, type SessionHost } from './session.js';
+import { Uploads } from './uploads.js';
 
 export interface ListenerHost {
   readonly server: ServerContext;
@@ -31,6 +33,8 @@ export interface ListenerHost {
 export class Listener implements SessionHost {
   readonly clients = new Map<number, ClientState>();
   readonly executor: Executor;
+  readonly admission: Admission;
+  private readonly uploads: Uploads;
   private readonly connections = new Map<Session, Connection>();
   /** Sessions that may have commands to start, and those that may have replies to write, at the end of this turn. */
   private toStart = new Set<Session>();
@@ -40,6 +44,15 @@ export class Listener implements SessionHost {
 
   constructor(private readonly host: ListenerHost) {
     this.executor = host.executor;
+    const { node } = host.executor;
+    const { settings, stats } = host.server;
+    this.admission = new Admission(
+      settings.values,
+      () => node.coordinator.underWay + node.forwardsUnderWay,
+      stats,
+    );
+    this.uploads = new Uploads(() => settings.values.maxPendingWriteBytes);
+    node.addPart({ beforeRing: true, tick: (_, elapsedMs) => this.tick(elapsedMs) });
     this.nextId = host.firstClientId;
     this.socketListener = host.socketListener((socket) => this.accept(socket));
     host.turn.addStage('commands', () => this.startCommands());
@@ -137,12 +150,20 @@ export class Listener implements SessionHost {
     for (const [session, connection] of this.connections) {
       const { client } = connection;
       const listens = client.subscribed || server.stats.monitors.has(client);
-      if (client.lastCommandMs < limit && !listens && session.idle) connection.end();
+      const isIdle = session.idle && !this.uploads.has(connection);
+      if (client.lastCommandMs < limit && !listens && isIdle) connection.end();
     }
+  }
+
+  private tick(elapsedMs: number): void {
+    this.admission.tick(elapsedMs);
+    this.uploads.tick();
+    if (this.admission.isHolding) this.host.turn.plan();
   }
 
   /** What waited for others may go on: before the disk's and the peers' batches leave, so that it goes with them. */
   private startCommands(): void {
+    this.admission.letIn();
     // Who is woken from here on, by the stages behind, starts in the next turn.
     if (this.toStart.size === 0) return;
     const sessions = this.toStart;
@@ -206,6 +227,7 @@ export class Listener implements SessionHost {
     connection = new Connection(socket, client, decoder, session, server.stats, {
       output: () => values.clientOutputBufferLimit,
       elapsedMs: server.preciseNow,
+      uploads: this.uploads,
     });
     client.push = (bytes, slots = null) => session.push(bytes, slots);
     client.whenAnswered = (run, slots) => session.whenAnswered(run, slots);
@@ -221,6 +243,7 @@ export class Listener implements SessionHost {
     socket.on('error', () => {});
     socket.on('close', () => {
       session.close();
+      this.uploads.end(own);
       this.connections.delete(session);
       this.clients.delete(id);
       server.tracking.disable(client);

@@ -9,6 +9,7 @@ import type { Executor } from '../exec/executor.js';
 import { Transaction } from '../exec/transactions/transaction.js';
 import { RequestDecoder } from '../resp/decoder.js';
 import { CommandTable } from '../table/table.js';
+import { Admission } from './admission.js';
 import { Session, type SessionHost } from './session.js';
 
 /** A session whose commands begin, and end when the test says so. It knows SET. */
@@ -86,6 +87,11 @@ export class SessionBench {
     this.client.transaction = new Transaction(this.client, executor);
     const host: SessionHost = {
       executor,
+      admission: new Admission(
+        { maxRequests: 1000, maxLag: 1000, maxPendingWriteBytes: 1 << 20 },
+        () => 0,
+        server.stats,
+      ),
       holdUp: () => this.paused || this.diskLags,
       holdsKeys: () => false,
       paused: () => this.paused,

@@ -1,7 +1,6 @@
 import { slotOf } from '../../cluster/ring/index.js';
 import type { User } from '../acl/index.js';
 import type { ClientState } from '../client/index.js';
-import { refuseByRights } from '../commands/index.js';
 import {
   type CallOwner,
   type CommandCall,
@@ -12,16 +11,29 @@ import {
 } from '../exec/index.js';
 import { Errors, ProtocolError, type ReplyBytes, ReplyWriter, type RequestDecoder } from '../resp/index.js';
 import type { CommandRow } from '../table/index.js';
-import { endCaching, holdOf, isAbout, isStep, mayBeDiverted, mayWrite, usesKeys } from './call-traits.js';
+import type { Admission, Applicant } from './admission.js';
+import {
+  bytesOf,
+  endCaching,
+  holdOf,
+  isAbout,
+  isStep,
+  mayBeDiverted,
+  mayWrite,
+  takesRoom,
+  usesKeys,
+} from './call-traits.js';
 import { isWebBrowser, objectionTo, SUBSCRIBING } from './command-checks.js';
 import { LongReplies, type SendPart } from './long-replies.js';
 import { isOutOfMemory } from './out-of-memory.js';
 import { PendingSlots } from './pending-slots.js';
 import { RefusalPace } from './refusal-pace.js';
+import { endStream, redirect, reject } from './rejections.js';
 
 /** What a session needs of its server. */
 export interface SessionHost {
   readonly executor: Executor;
+  readonly admission: Admission;
   /** True while no such command may start: CLIENT PAUSE, or storage and peers that lag behind. `resume` follows. */
   holdUp(isWrite: boolean): boolean;
   /** True while no command with keys may start: the cluster changes its mode. `resume` follows. */
@@ -41,15 +53,17 @@ const KEPT_CALLS = 32;
  * One client's commands in their order. Those of a pipeline are under way together as long as nobody can tell: replies keep
  * their order, and a command waits while an earlier one on its slot has not had its effect.
  */
-export class Session implements CallOwner {
+export class Session implements CallOwner, Applicant {
+  admittedBytes = 0;
   private queue: CommandCall[] = [];
   private head = 0;
   /** Read from the client, but an earlier command has to have its effect first. */
   private waiting: CommandCall | null = null;
   /** The user that it was checked against. */
   private checkedAs: User | null = null;
-  /** Since when it is this node's disk, not the client's own doing, that it waits for, by `preciseNow`; 0: it is not. */
-  private heldAt = 0;
+  /** The size of the command that was read last, and of the last reply: the next reply is taken to be as long. */
+  private commandBytes = 0;
+  private replyBytes = 0;
   /** What the client had sent up to this many bytes may have lain unread for so long, ms. */
   private unreadMs = 0;
   private unreadUpTo = 0;
@@ -102,6 +116,11 @@ export class Session implements CallOwner {
     return this.queue.findLast((call) => call !== this.waiting && !call.done);
   }
 
+  /** The next command waits for something that may never end, such as a BLPOP or a client that reads no replies. */
+  get isBehindOpenWait(): boolean {
+    return this.alone?.admittedBytes === 0 || this.long?.isSending === true;
+  }
+
   get isPaused(): boolean {
     return this.waiting !== null && this.host.paused(mayWrite(this.waiting));
   }
@@ -128,6 +147,11 @@ export class Session implements CallOwner {
     if (unreadMs === 0) return;
     this.unreadMs = Math.max(this.unreadMs, unreadMs);
     this.unreadUpTo = this.client.bytesIn;
+  }
+
+  /** Bytes that were read of commands that have not started. */
+  get unstartedBytes(): number {
+    return this.decoder.buffered + (this.waiting === null ? 0 : this.commandBytes);
   }
 
   /** Replies have to be written before more commands start: a pipeline's must not all be in memory at once. */
@@ -187,6 +211,7 @@ export class Session implements CallOwner {
   close(): void {
     this.closed = true;
     this.waiting = null;
+    this.host.admission.forget(this);
     this.afterwards = [];
     this.long?.close();
     this.client.transaction.discard();
@@ -211,6 +236,9 @@ export class Session implements CallOwner {
   }
 
   finished(call: CommandCall): void {
+    if (call.admittedBytes > 0) this.host.admission.ended(this, call.admittedBytes);
+    call.admittedBytes = 0;
+    this.replyBytes = call.reply.length;
     // Not any call of such a row: one that is refused at once ends while another is under way.
     const wasAlone = call === this.alone;
     if (wasAlone) this.alone = null;
@@ -275,7 +303,6 @@ export class Session implements CallOwner {
       waiting.now = server.nowMs();
       waiting.startedAt = server.preciseNow();
       this.launch(waiting);
-      this.heldAt = 0;
       return true;
     }
     if (this.closed || this.full || client.closeAfterReply || this.underWay >= this.host.maxPipeline())
@@ -284,24 +311,13 @@ export class Session implements CallOwner {
     const argv = this.decoder.next();
     if (argv === null) return false;
     if (argv instanceof ProtocolError) {
-      this.refuse(argv.message);
+      const call = this.host.executor.newCall();
+      this.queue.push(call);
+      endStream(call, client, this, argv.message);
       return false;
     }
     this.accept(argv);
     return true;
-  }
-
-  /** The stream makes no sense any more: the replies under way, the reason, the end. */
-  private refuse(message: string): void {
-    const { client, host } = this;
-    const call = host.executor.newCall();
-    const { server } = host.executor;
-    call.init(['?'], server.table.none, client, this, server.nowMs());
-    call.startedAt = server.preciseNow();
-    this.queue.push(call);
-    client.closeAfterReply = true;
-    if (message === '') server.stats.inputLimitCloses++;
-    call.finish(message === '' ? null : message);
   }
 
   private accept(argv: string[]): void {
@@ -316,6 +332,7 @@ export class Session implements CallOwner {
     call.init(argv, row, client, this, now);
     call.startedAt = server.preciseNow();
     this.queue.push(call);
+    this.commandBytes = bytesOf(call);
     const objection = typeof found === 'string' ? found : objectionTo(row, argv, client, server);
     call.refusal = objection;
     if (objection !== null) {
@@ -325,7 +342,7 @@ export class Session implements CallOwner {
     }
     const elsewhere = objection === null ? this.elsewhere(row, argv) : null;
     if (elsewhere !== null) {
-      this.redirect(call, elsewhere);
+      redirect(call, elsewhere);
     } else if (objection === null && client.transaction.takes(row)) {
       client.transaction.queue(argv, row);
       call.inStats = false;
@@ -339,32 +356,11 @@ export class Session implements CallOwner {
     }
   }
 
-  /** In its turn: it ends or spoils a transaction, which an earlier WATCH still looks at. */
-  private reject(call: CommandCall, objection: string): void {
-    const { client } = this;
-    if (objection.startsWith('NOPERM')) refuseByRights(call.server, client, call.row, call.argv);
-    client.transaction.spoil();
-    call.row.rejectedCalls++;
-    call.inStats = false;
-    const isExec = call.argv[0].toLowerCase() === 'exec' && !objection.startsWith('ERR unknown command');
-    call.finish(isExec ? client.transaction.abort(objection) : objection);
-  }
-
   /** The error that sends the client to another node. */
   private elsewhere(row: CommandRow, argv: readonly string[]): string | null {
     // Its queue's only one, and nothing behind it was read.
     const isLone = this.underWay === 1 && this.decoder.buffered === 0;
     return this.host.executor.redirects.objection(this.client, row, argv, isLone);
-  }
-
-  /** At once: it touches nothing, and within a transaction nothing is under way. */
-  private redirect(call: CommandCall, line: string): void {
-    const { transaction } = this.client;
-    if (call.row.spec.name === 'exec') transaction.discard();
-    else transaction.spoil();
-    call.row.rejectedCalls++;
-    call.inStats = false;
-    call.finish(line);
   }
 
   /**
@@ -380,6 +376,11 @@ export class Session implements CallOwner {
   }
 
   private mayStart(call: CommandCall): boolean {
+    if (!this.hasItsTurn(call)) return false;
+    return !usesKeys(call) || this.host.admission.admits(this, this.commandBytes + this.replyBytes);
+  }
+
+  private hasItsTurn(call: CommandCall): boolean {
     const { row } = call;
     if (this.isOvertaken() && row.hasKeys) return false;
     if (call.refusal !== null) return this.alone === null && this.underWay === 1;
@@ -403,25 +404,24 @@ export class Session implements CallOwner {
   }
 
   private isHeldUp(call: CommandCall): boolean {
-    const isWrite = mayWrite(call);
-    if (!this.host.holdUp(isWrite) && !(this.host.holdsKeys() && usesKeys(call))) return false;
-    // Who asks for a pause wants the commands behind it to run, as in Redis.
-    if (this.heldAt === 0 && !this.host.paused(isWrite)) this.heldAt = call.server.preciseNow();
-    return true;
+    return this.host.holdUp(mayWrite(call)) || (this.host.holdsKeys() && usesKeys(call));
   }
 
   private launch(call: CommandCall): void {
-    if (call.refusal !== null) return this.reject(call, call.refusal);
-    if (isOutOfMemory(call, this.client, call.server)) return this.reject(call, Errors.outOfMemory);
+    if (call.refusal !== null) return reject(call, call.refusal);
+    if (isOutOfMemory(call, this.client, call.server)) return reject(call, Errors.outOfMemory);
     if (runsAlone(call)) this.alone = call;
     else endCaching(call);
     const { executor } = this.host;
-    const waitedMs = this.unreadMs + (this.heldAt > 0 ? call.startedAt - this.heldAt : 0);
     const asStep = call !== this.alone && isStep(call, executor);
     call.mayReplyInSteps = this.long !== null && !this.client.subscribed;
     if (asStep) this.slots.add(call, 'step');
-    if (waitedMs === 0) executor.start(call);
-    else executor.node.calls.unread.begin(waitedMs, () => executor.start(call));
+    if (this.unreadMs === 0) executor.start(call);
+    else executor.node.calls.unread.begin(this.unreadMs, () => executor.start(call));
+    if (!call.done && takesRoom(call)) {
+      call.admittedBytes = this.commandBytes + this.replyBytes;
+      this.host.admission.began(this, call.admittedBytes);
+    }
     if (call.hasRun || asStep) return;
     if (call.row.reaches && mayTouchAnything(call)) this.alone = call;
     this.slots.add(call, holdOf(call));

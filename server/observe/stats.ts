@@ -39,6 +39,9 @@ export class Stats {
   /** Connections closed for `client-query-buffer-limit`, and for `client-output-buffer-limit`. */
   inputLimitCloses = 0;
   outputLimitCloses = 0;
+  /** How often a connection was held back by overload, and how often `max-lag` was exceeded then. */
+  held = 0;
+  heldByLag = 0;
   /** Of the commands that went into the slow log. */
   slow = { count: 0, usec: 0, mostUsec: 0 };
   hits = 0;

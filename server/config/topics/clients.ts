@@ -47,13 +47,13 @@ export const CLIENTS = {
   'max-requests': row(
     integer(1, 10_000_000),
     '20000',
-    'Most requests in progress on a node, including those of other nodes. More get OVERLOADED.',
+    'Most requests in progress on a node, including those of other nodes. At the limit its clients wait and take turns. They always keep a quarter of it.',
     mutable,
   ),
   'max-lag': row(
     integer(100, 600_000),
     '1000',
-    'A node that stays further behind than this answers with OVERLOADED.',
+    'A node that stays further behind than this makes its clients wait until it has caught up.',
     mutableMs,
   ),
   'busy-reply-threshold': row(

@@ -1,0 +1,34 @@
+import type { ClientState } from '../client/index.js';
+import { refuseByRights } from '../commands/index.js';
+import type { CallOwner, CommandCall } from '../exec/index.js';
+
+/** Answers with an error. It must be the call's turn: this spoils a transaction that an earlier WATCH still looks at. */
+export function reject(call: CommandCall, objection: string): void {
+  const { client } = call;
+  if (objection.startsWith('NOPERM')) refuseByRights(call.server, client, call.row, call.argv);
+  client.transaction.spoil();
+  call.row.rejectedCalls++;
+  call.inStats = false;
+  const isExec = call.argv[0].toLowerCase() === 'exec' && !objection.startsWith('ERR unknown command');
+  call.finish(isExec ? client.transaction.abort(objection) : objection);
+}
+
+/** Makes an unused call the last reply to a client that has broken the protocol. An empty message sends no reply. */
+export function endStream(call: CommandCall, client: ClientState, owner: CallOwner, message: string): void {
+  const { server } = call;
+  call.init(['?'], server.table.none, client, owner, server.nowMs());
+  call.startedAt = server.preciseNow();
+  client.closeAfterReply = true;
+  if (message === '') server.stats.inputLimitCloses++;
+  call.finish(message === '' ? null : message);
+}
+
+/** Sends the client to another node. The call need not wait for its turn: inside a transaction nothing is under way. */
+export function redirect(call: CommandCall, line: string): void {
+  const { transaction } = call.client;
+  if (call.row.spec.name === 'exec') transaction.discard();
+  else transaction.spoil();
+  call.row.rejectedCalls++;
+  call.inStats = false;
+  call.finish(line);
+}
