@@ -112,13 +112,12 @@ export class Frames {
 
   readonly transport = {
     writer: (peer, isEnd = false) => {
-      const isFull = this.full.has(peer) || this.transport.queuedBytes(peer) >= this.maxQueuedBytes;
-      if (this.deaf.has(peer) || (isFull && !isEnd)) return undefined;
+      if (this.deaf.has(peer) || (!isEnd && this.transport.isFull(peer))) return undefined;
       if (!this.frames.has(peer)) this.frames.set(peer, new FrameWriter(this.maxMessageBytes));
       return this.frames.get(peer);
     },
     isUp: (peer) => !this.deaf.has(peer),
-    isFull: (peer) => this.full.has(peer),
+    isFull: (peer): boolean => this.full.has(peer) || this.transport.queuedBytes(peer) >= this.maxQueuedBytes,
     isHeldUp: (peer) => this.heldUp.has(peer),
     queuedBytes: (peer): number => this.frames.get(peer)?.length ?? 0,
   } as Transport;

@@ -25,10 +25,6 @@ export interface ClusterSettings {
   readonly writeQuorum: () => Level;
   /** ms */
   readonly requestTimeout: () => number;
-  /** Requests under way on one node beyond which more are refused. */
-  readonly maxRequests: () => number;
-  /** How far behind a node may be before it refuses requests, ms. */
-  readonly maxLag: () => number;
   /** ms */
   readonly maxClockDrift: () => number;
   /** How often a connected peer is heard that has nothing to say, ms. */

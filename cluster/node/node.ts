@@ -12,7 +12,6 @@ import {
 } from '../membership/index.js';
 import { type NodeContext, type NodePart, TICK_MS } from '../node-part.js';
 import {
-  Admission,
   AnswerDispatch,
   Coordinator,
   type CoordinatorOptions,
@@ -41,7 +40,7 @@ import type { Turn } from '../turn.js';
 import type { HybridClock, OwnWriters } from '../versions/index.js';
 import { Absences } from './absences.js';
 
-type OwnSettings = 'replicas' | 'vnodes' | 'sloppy' | 'maxRequests' | 'maxLag' | 'maxPendingWriteBytes';
+type OwnSettings = 'replicas' | 'vnodes' | 'sloppy' | 'maxPendingWriteBytes';
 
 interface NodeOptions extends CoordinatorOptions, Pick<ClusterSettings, OwnSettings> {
   readonly vitals: Vitals;
@@ -56,7 +55,6 @@ interface NodeOptions extends CoordinatorOptions, Pick<ClusterSettings, OwnSetti
 
 const NOTHING = (): void => {};
 const TOO_LATE = 'NOQUORUM the write came to its coordinator too late; it was not applied';
-const DISK_BEHIND = "OVERLOADED try again, this node's disk is far behind; the write was not applied";
 /** A linearizable request that this replica cannot lead is declined after this time, ms. */
 const DECLINE_AFTER_MS = 20;
 const NOT_REPLICA = 'NOQUORUM the write was sent to a node that does not hold its key; it was not applied';
@@ -75,7 +73,6 @@ export class Node {
   readonly coordinator: Coordinator;
   readonly replica: Replica;
   readonly forwarder: Forwarder;
-  readonly admission: Admission;
   readonly members: Members;
   readonly calls: Calls;
   readonly progress: Progress;
@@ -111,7 +108,6 @@ export class Node {
     this.coordinator = new Coordinator(context, hlc, own, hints, options, this.planLook, () =>
       this.absences.notice(clock.elapsed()),
     );
-    this.admission = new Admission(TICK_MS, options.maxRequests, options.maxLag);
     this.calls = new Calls(context, options.vitals, requestTimeout);
     const { forward, unread } = this.calls;
     this.forwarder = new Forwarder(
@@ -126,7 +122,9 @@ export class Node {
     );
     this.replica = new Replica(context, hlc, hints, maxPendingWriteBytes);
     this.replica.answered = (peer, call, answer) => this.calls.answer(peer, call, answer);
-    const { groups, reads } = this.coordinator;
+    const { groups, reads, flow } = this.coordinator;
+    flow.isDiskBehind = () => this.replica.backlog.isFull;
+    this.addPart(flow);
     reads.fetchMissing = (peer, entry, done) => this.replica.bases.ask(peer, entry, done);
     this.readAnswers = new AnswerDispatch(reads, store.writers, hlc, clock, log);
     store.onCommitBegin = (seq) => groups.commitBegins(seq);
@@ -221,11 +219,11 @@ export class Node {
   refusal(elapsedMs: number): string | null {
     // After a pause, requests that arrived meanwhile are read before the next tick.
     this.absences.notice(elapsedMs);
-    return this.objection() ?? this.admission.refusal(this.coordinator.underWay + this.calls.underWay);
+    return this.objection();
   }
 
   /**
-   * Begins a forwarded request, unless its sender has given up or this node is overloaded. A node that is neither a
+   * Begins a forwarded request, unless its sender has given up. A node that is neither a
    * replica of the keys nor becomes their fallback declines, so that another node can take the request. A fallback
    * never takes a linearizable request.
    */
@@ -234,9 +232,8 @@ export class Node {
     request.deadline = call.deadline;
     request.incoming = call;
     const now = this.context.clock.elapsed();
-    const isBehind = request.isWrite && this.replica.isBehind;
     const isLate = call.deadline <= now && call.deadline <= this.progress.cutoff();
-    const refusal = isLate ? TOO_LATE : isBehind ? DISK_BEHIND : this.refusal(now);
+    const refusal = isLate ? TOO_LATE : this.refusal(now);
     // A refusal would not tell the sender what came of an earlier try.
     if (refusal !== null) return call.step?.isRetry ? decline() : request.finish(refusal);
     // Decline after a delay: when no replica can lead, the sender asks them all in turn.
@@ -437,7 +434,6 @@ export class Node {
     this.members.tick(elapsed);
     if (this.ready) {
       this.absences.tick(elapsed);
-      this.admission.tick(elapsed);
       this.coordinator.tick();
       this.coordinator.groups.sendAhead();
       this.forwarder.tick(elapsed);

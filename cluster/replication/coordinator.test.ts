@@ -141,14 +141,14 @@ describe('a replica whose commit failed', () => {
 describe('a replica for whose disk too much waits', () => {
   const FAR_TOO_MUCH = 66 * 1024 * 1024;
 
-  it('takes no more from others until the disk has caught up: hints will bring it', () => {
+  it('takes no more from others until the disk has caught up', () => {
     bench.inCache('k', bench.record('a', 1));
     bench.inCache('large', bench.record('a', 1));
     const entry = bench.store.pin(0, bench.slot, 'large');
     bench.store.put(entry, bench.record('x'.repeat(FAR_TOO_MUCH), 2));
     bench.write(1, 7, 'k', bench.record('b', 2));
     bench.writeEnd(1, 7, 1);
-    expect(bench.sent()).toEqual([{ peer: 1, type: Message.WriteAck, id: 7, value: 0 }]);
+    expect(bench.sent()).toEqual([{ peer: 1, type: Message.WriteLater, id: 7, value: 0 }]);
     expect(bench.load('k')).toBe('a');
     bench.write(1, 8, 'k', bench.record('b', 2));
     bench.writeEnd(1, 8, 1);

@@ -10,12 +10,14 @@ import { Holds } from './holds.js';
 import { ColdPages, type ColdPath } from './large/cold-pages.js';
 import { Operation, type ReachKey, type Request } from './operation.js';
 import { hideDamaged, lostWhileWaiting, showDamaged } from './overwrite.js';
+import { PeerRoom } from './peer-room.js';
 import { clockRefusal, othersSuffice, QuorumPrecheck } from './quorum-precheck.js';
 import { reachKey } from './reach-key.js';
 import { QuorumReads } from './reads/quorum-reads.js';
 import { Sequencer } from './sequencer.js';
 import { recallUnwritten } from './unwritten.js';
 import { Versioning } from './versioning.js';
+import { WriteFlow } from './write-flow.js';
 import { WriteGroups } from './write-groups.js';
 import { WritePause } from './write-pause.js';
 
@@ -48,6 +50,7 @@ export class Coordinator extends Versioning {
   begun = 0;
   readonly groups: WriteGroups;
   readonly reads: QuorumReads;
+  readonly flow: WriteFlow;
   readonly holds: Holds;
   readonly pause: WritePause;
   readonly reach: ReachKey;
@@ -70,10 +73,15 @@ export class Coordinator extends Versioning {
   ) {
     super(context, hlc, own, options);
     const { store, topology, clock } = context;
-    this.precheck = new QuorumPrecheck(topology, context.transport, hints);
+    const room = new PeerRoom(context);
+    this.precheck = new QuorumPrecheck(topology, room, hints);
     const elapsedMs = () => this.elapsedMs();
-    this.groups = new WriteGroups(context, hints, elapsedMs, (operation) => this.neededBy(operation));
-    this.reads = new QuorumReads(context, this.counters, elapsedMs, options.requestTimeout, planLook);
+    this.groups = new WriteGroups(context, hints, room, elapsedMs, (operation) => this.neededBy(operation));
+    this.reads = new QuorumReads(context, room, this.counters, elapsedMs, options.requestTimeout, planLook);
+    const { precheck, groups, reads } = this;
+    this.flow = new WriteFlow(context, { room, precheck, groups, reads }, (operation) =>
+      this.fetched(operation),
+    );
     this.holds = new Holds(
       store,
       (operation) => this.beginLate(operation),
@@ -214,6 +222,7 @@ export class Coordinator extends Versioning {
       return operation.end(operation.failure);
     }
     if (this.holds.current !== null && this.holds.delays(operation)) return;
+    if (operation.isWrite && this.flow.waiters.delays(operation)) return this.setDeadline(operation);
     if (this.pause.isOn && this.isPaused(operation)) return;
     if (hasDiskTrouble && operation.isWrite) recallUnwritten(this.store, operation);
     if (hasDiskTrouble && request.overwrites) showDamaged(operation);
@@ -276,6 +285,7 @@ export class Coordinator extends Versioning {
   acknowledged(peer: number, id: number, ok: boolean, told?: number): void {
     if (!this.groups.acknowledged(peer, id, ok, told))
       this.reads.answered(peer, id, (read) => read.confirmed(peer, ok));
+    this.flow.look();
   }
 
   /** A member is gone: nothing is expected of it any more. */
@@ -290,8 +300,9 @@ export class Coordinator extends Versioning {
     this.counters.timeouts += this.groups.expire(now, this.options.requestTimeout());
     this.reads.expire(now);
     this.freshnessGates.expire(now);
-    this.counters.timeouts += this.commitWaiters.expire(now);
-    this.precheck.look();
+    this.counters.timeouts += this.commitWaiters.expire(now) + this.flow.waiters.expire(now);
+    this.flow.look();
+    this.flow.waiters.wake();
   }
 
   /** A group commit is in the log, or has failed. */

@@ -131,17 +131,71 @@ describe('what waits for a disk that does not answer', () => {
 });
 
 describe('peers that are up but have too much to take', () => {
-  it('a write that cannot reach its quorum is refused before it is made, as long as that lasts', () => {
-    bench.inCache('k', bench.record('a', 1));
+  /** The key is verified, so that the next write of it could run at once. */
+  function verify(): void {
+    const { group } = write('k');
+    for (const peer of [1, 2]) bench.coordinator.acknowledged(peer, group, true);
+    bench.disk.settle();
+  }
+
+  function makeRoom(peer: number): void {
+    bench.frames.full.delete(peer);
+    wait(50);
+    for (const run of bench.deferred.splice(0)) run();
+    bench.disk.settle();
+  }
+
+  it.each([
+    ['before it runs', true],
+    ['after it has run', false],
+  ])('a write waits %s until a quorum has room, and the other replica gets a hint', (_, isNoticed) => {
+    verify();
+    bench.frames.full.add(1).add(2);
+    if (isNoticed) wait(50);
+    const operation = bench.begin('k', 'b');
+    bench.disk.settle();
+    bench.disk.evict();
+    expect([operation.found, operation.ends, bench.sent()]).toEqual([isNoticed ? [] : ['ax'], [], []]);
+    makeRoom(2);
+    expect(bench.confirmAll()).toBe(1);
+    expect([operation.found, operation.ends, [...bench.hints.kept]]).toEqual([['ax'], [null], ['1 k']]);
+    expect(bench.coordinator.inFlight).toBe(0);
+  });
+
+  it('a write goes to the crowded replica after all if the other one dies', () => {
+    verify();
+    bench.frames.full.add(1);
+    const operation = bench.begin('k', 'b');
+    bench.disk.settle();
+    bench.sent();
+    bench.coordinator.peerDown(2);
+    makeRoom(1);
+    bench.confirmAll();
+    expect(operation.ends).toEqual([null]);
+  });
+
+  it('a write that the local disk has lost is not confirmed by sending the older record', () => {
+    verify();
+    bench.frames.full.add(1);
+    const operation = bench.begin('k', 'b');
+    bench.disk.writeFailure = new Error('the disk is full');
+    bench.disk.settle();
+    bench.confirmAll();
+    makeRoom(1);
+    bench.confirmAll();
+    expect(operation.ends).toEqual([expect.stringContaining('may have been applied')]);
+  });
+
+  it('a write is not applied if nothing moves until its deadline', () => {
+    verify();
     bench.frames.full.add(1).add(2);
     wait(50);
-    const refused = bench.begin('k', 'b');
-    expect(refused.ends).toEqual([expect.stringMatching(/^OVERLOADED .* the write was not applied$/)]);
-    expect(refused.found).toEqual([]);
-    bench.frames.full.clear();
-    wait(50);
-    bench.begin('k', 'b');
-    expect(bench.sent().length).toBeGreaterThan(0);
+    const operation = bench.begin('k', 'b');
+    wait(TIMEOUT_MS);
+    expect([operation.found, operation.ends]).toEqual([
+      [],
+      [expect.stringMatching(/^NOQUORUM .*not applied$/)],
+    ]);
   });
 
   it('one of them that is not needed harms nobody', () => {

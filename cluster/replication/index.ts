@@ -1,6 +1,5 @@
 // Writes and reads at a quorum: the coordinator that takes a request, and the replica that answers it.
 
-export { Admission } from './admission.js';
 export { applyRecord } from './apply.js';
 export { Coordinator } from './coordinator.js';
 export type { CoordinatorOptions } from './coordinator-options.js';

@@ -1,9 +1,9 @@
 import type { Clock } from '../environment.js';
 import type { ReplicaSet, Topology } from '../ring/index.js';
-import type { Transport } from '../rpc/index.js';
 import { type HybridClock, highestHlc } from '../versions/index.js';
 import type { Hints } from './hints.js';
 import type { Operation } from './operation.js';
+import type { PeerRoom } from './peer-room.js';
 
 const TOO_FAR_AHEAD =
   "NOQUORUM the key's newest version is further ahead of this node's clock than max-clock-drift; the write was not applied";
@@ -18,20 +18,28 @@ export class QuorumPrecheck {
 
   constructor(
     private readonly topology: () => Topology,
-    private readonly transport: Transport,
+    private readonly room: PeerRoom,
     private readonly hints: Hints,
   ) {}
 
-  /** To be called some times a second. */
-  look(): void {
-    const { members, alive } = this.topology();
-    let crowded: number[] | undefined;
-    for (let member = 0; member < members.length; member++) {
-      if (alive[member] === 0 || !this.transport.isFull(member)) continue;
-      crowded ??= [];
-      crowded.push(member);
+  /** Notes which peers have no room. True: one that had none has room again, or is gone. */
+  look(): boolean {
+    const { peers, alive } = this.topology();
+    const before = this.crowded;
+    let crowded = NOBODY_CROWDED;
+    for (const peer of peers) if (alive[peer] === 1 && !this.room.has(peer)) crowded = [...crowded, peer];
+    this.crowded = crowded;
+    return before.length > 0 && before.some((peer) => !crowded.includes(peer));
+  }
+
+  /** Whether enough replicas are up for the write, but too few of them have room. */
+  isCrowdedOut({ places, count, needed }: Operation): boolean {
+    if (this.crowded.length === 0) return false;
+    for (let i = 0; i < count; i++) {
+      const set = this.topology().setOf(places[i].slot);
+      if (set.reachable >= needed && set.reachable - this.crowdedOf(set) < needed) return true;
     }
-    this.crowded = crowded ?? NOBODY_CROWDED;
+    return false;
   }
 
   /** Why the operation's writes cannot reach as many replicas as they need: a whole error line, or null. */
@@ -39,12 +47,9 @@ export class QuorumPrecheck {
     const topology = this.topology();
     if (!operation.isWrite || topology.n === 1) return null;
     for (let i = 0; i < operation.count; i++) {
-      const set = topology.setOf(operation.places[i].slot);
-      const { reachable, fallbackFor } = set;
+      const { reachable, fallbackFor } = topology.setOf(operation.places[i].slot);
       if (reachable < operation.needed)
         return `NOQUORUM ${reachable} of ${operation.needed} needed replicas are reachable; the write was not applied`;
-      if (this.crowded.length > 0 && reachable - this.crowdedOf(set) < operation.needed)
-        return 'OVERLOADED try again, too much is queued for the other replicas; the write was not applied';
       if (fallbackFor !== -1 && this.hints.full)
         return 'OVERLOADED no more hints can be kept for the home replicas; the write was not applied';
     }

@@ -4,6 +4,7 @@ import type { NodeContext } from '../node-part.js';
 import { type FrameReader, Message, renewed } from '../rpc/index.js';
 import { type HybridClock, highestOf } from '../versions/index.js';
 import { applyRecord } from './apply.js';
+import { DiskBacklog } from './disk-backlog.js';
 import { HintAnswer, type Hints } from './hints.js';
 import { IncomingGroup } from './incoming-group.js';
 import { type CollectionChange, coversChange, decodeChange, isOffer } from './large/collection-change.js';
@@ -17,11 +18,6 @@ const NO_HINT = -1;
 const NEVER_PAST = Number.POSITIVE_INFINITY;
 /** How many groups one peer may have open: beyond it the connection is nonsense and is closed. */
 const MAX_OPEN_GROUPS = 4096;
-/**
- * So much more than where its own clients are held up may wait for the disk before writes of others are turned away, bytes: these cannot be
- * held up. As much as may be queued for a peer: one further behind is better served by hints.
- */
-const OTHERS_BYTES = 64 * 1024 * 1024;
 /** Answers that an acknowledgement can count: it has a byte, of which 0 and 1 say whether the group is safe. */
 const MOST_TOLD = 254;
 /** Hints have numbers of their own: they are told from groups of writes by this much. */
@@ -44,8 +40,7 @@ export class Replica {
   answered: (peer: number, call: number, answer: string) => void = () => {};
   private readonly incoming = new Map<number, Map<number, IncomingGroup>>();
   private acksDue: { peer: number; groupId: number; group: IncomingGroup }[] = [];
-  /** Records that wait for their old version to be read. */
-  private loadingBytes = 0;
+  readonly backlog: DiskBacklog;
   private readonly store: RecordStore;
 
   constructor(
@@ -53,21 +48,17 @@ export class Replica {
     private readonly hlc: HybridClock,
     private readonly hints: Hints,
     /** Bytes of writes that may wait for this node's disk; see `maxPendingWriteBytes` in `settings.ts`. */
-    private readonly maxPendingBytes: () => number,
+    maxPendingBytes: () => number,
   ) {
     const { store, transport, topology, clock } = context;
     this.store = store;
+    this.backlog = new DiskBacklog(context, maxPendingBytes);
     this.bases = new MissingBases(
       context,
       (entry, record) => this.admitClock(record) && applyRecord(store, entry, record),
     );
     this.recent = new RecentBases(store.writers);
     this.reads = new ReplicaReads(store, transport, topology, this.counters, clock);
-  }
-
-  /** This node's disk is so slow that no more writes of others can be kept waiting for it. */
-  get isBehind(): boolean {
-    return this.store.gatheringBytes + this.loadingBytes > this.maxPendingBytes() + OTHERS_BYTES;
   }
 
   /** False: the message is garbled or out of bounds. */
@@ -227,6 +218,7 @@ export class Replica {
 
   /** Gives up on groups begun at `limitMs` or before: their end was lost, and whoever sent them has stopped waiting. */
   expire(limitMs: number): void {
+    this.backlog.tick();
     this.bases.expire(limitMs);
     this.reads.sendWaiting(limitMs);
     for (const [peer, open] of this.incoming) {
@@ -270,10 +262,10 @@ export class Replica {
     for (const { group } of this.acksDue) group.mistrust();
   }
 
-  /** Hints, or repair, will bring what this disk has no time for now. A group that was begun is taken to its end. */
+  /** A disk that is behind takes no new group: it is sent again, or hints bring it. A begun group is taken whole. */
   private turnsAway(group: IncomingGroup | undefined): boolean {
-    if (group === undefined) return this.isBehind;
-    if (group.received === 1) group.isTurnedAway = this.isBehind;
+    if (group === undefined) return this.backlog.isFull;
+    if (group.received === 1) group.isTurnedAway = this.backlog.isFull;
     return group.isTurnedAway;
   }
 
@@ -310,10 +302,10 @@ export class Replica {
     }
     if (group !== undefined) group.loading++;
     const { length } = bytes;
-    this.loadingBytes += length;
+    this.backlog.loadingBytes += length;
     const waiter: LoadWaiter = {
       loaded: () => {
-        this.loadingBytes -= length;
+        this.backlog.loadingBytes -= length;
         // One that could not be read may hold more.
         const isRead = entry.record !== undefined;
         const isDamaged = !isRead && entry.corrupt;
@@ -381,6 +373,7 @@ export class Replica {
     // The connection the group came over may have ended meanwhile.
     if (open?.get(groupId) !== group) return;
     open.delete(groupId);
+    if (group.isTurnedAway && !group.isHint && this.backlog.defer(peer, groupId)) return;
     if (group.received !== group.expected) group.ok = false;
     if (group.seq <= this.store.committedSeq) return this.confirm(peer, groupId, group);
     this.acksDue.push({ peer, groupId, group });

@@ -5,6 +5,8 @@ import { AckCount } from './ack-count.js';
 import type { JointWrites } from './joint-writes.js';
 import type { Carrier, Operation } from './operation.js';
 
+const NOBODY: readonly number[] = [];
+
 /**
  * The writes of one turn that go to the same replicas: they travel together, are committed together on each replica, and so
  * share their acknowledgements. One count for all; each operation asks it with the number of replicas it needs.
@@ -20,6 +22,8 @@ export class WriteGroup implements Carrier {
   sentMs = 0;
   /** Who could not be sent every record. */
   readonly cutOff = new Set<number>();
+  /** Live peers that had no room for the group: see `DeferredGroups`. */
+  deferred = NOBODY;
   /** Records sent to each peer; they apply the group only when they have got all. */
   records = 0;
 
@@ -31,6 +35,8 @@ export class WriteGroup implements Carrier {
     /** One of those it was made for. */
     readonly slot: number,
     private readonly joint: JointWrites,
+    /** `lossesOf` the store before the group's first write. */
+    readonly losses: number,
   ) {
     this.acks = new AckCount(set.reachable);
   }
@@ -42,6 +48,17 @@ export class WriteGroup implements Carrier {
   /** This node's own commit counts: it is a replica, or stands in for one. */
   get countsSelf(): boolean {
     return this.set.includesSelf || this.set.fallbackFor !== -1;
+  }
+
+  defer(peer: number): void {
+    this.deferred = [...this.deferred, peer];
+  }
+
+  /** False: the peer was not deferred. */
+  endDeferral(peer: number): boolean {
+    if (!this.deferred.includes(peer)) return false;
+    this.deferred = this.deferred.filter((other) => other !== peer);
+    return true;
   }
 
   add(operation: Operation): void {

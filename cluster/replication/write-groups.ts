@@ -3,15 +3,15 @@ import { type KeyRecord, payloadBytes } from '../../storage/values/index.js';
 import type { Fallback } from '../ring/index.js';
 import { type IncomingCall, Message, renewed } from '../rpc/index.js';
 import type { CoordinatorContext } from './coordinator-options.js';
+import { DeferredGroups, lossesOf } from './deferred-groups.js';
 import type { Hints } from './hints.js';
 import { JointWrites } from './joint-writes.js';
 import { RecordSender } from './large/record-sender.js';
 import { comesInParts } from './large/sides.js';
 import type { Operation } from './operation.js';
+import type { PeerRoom } from './peer-room.js';
 import { WriteGroup } from './write-group.js';
 
-/** Groups that one peer may have yet to answer: it holds as many open at most, and one further behind is served by hints. */
-const MAX_OPEN_PER_PEER = 2048;
 /** A group commit that takes longer holds no writes back from the peers, ms: shorter ones pay for themselves by larger batches. */
 const SLOW_COMMIT_MS = 40;
 /** A group with more bytes is not sent ahead: its records would have to be encoded in one turn. */
@@ -29,8 +29,7 @@ const MAX_AHEAD_COLLECTION_BYTES = 64 * 1024;
 export class WriteGroups {
   private gathering = new Map<object, WriteGroup>();
   private sent = new Map<number, WriteGroup>();
-  /** By peer: groups sent to it and not answered. */
-  private readonly open: number[] = [];
+  private readonly deferred: DeferredGroups;
   private readonly joint = new JointWrites();
   private groupsOfSeq = new Map<number, WriteGroup[]>();
   /** Sent, while the group commit they belong to has not begun. */
@@ -42,11 +41,16 @@ export class WriteGroups {
   constructor(
     private readonly context: CoordinatorContext,
     private readonly hints: Hints,
+    private readonly room: PeerRoom,
     private readonly elapsedMs: () => number,
     /** How many replicas must have what the operation writes, as the ring is now. */
     private readonly neededBy: (operation: Operation) => number,
   ) {
     this.sender = new RecordSender(context.store.writers);
+    this.deferred = new DeferredGroups(context, room, {
+      send: (group, peer, entries) => this.sendLate(group, peer, entries),
+      giveUp: (group, peer) => this.answer(group, peer, false),
+    });
   }
 
   get underWay(): number {
@@ -176,9 +180,26 @@ export class WriteGroups {
     return true;
   }
 
+  /** The peer's disk had no room for the group. False: no such group is under way. */
+  turnedAway(peer: number, groupId: number): boolean {
+    const group = this.sent.get(groupId);
+    if (group === undefined) return false;
+    if (group.acks.hasAnswered(peer) || group.deferred.includes(peer)) return true;
+    this.room.groupEnded(peer);
+    group.defer(peer);
+    this.deferred.add(group);
+    this.dropIfOver(group);
+    return true;
+  }
+
+  /** Peers may have room again. */
+  sendDeferred(): void {
+    this.deferred.look();
+  }
+
   /** How long the oldest group has waited for the peer's answer, ms; 0: none does. */
   waitsFor(peer: number): number {
-    if ((this.open[peer] ?? 0) === 0) return 0;
+    if (this.room.openGroups(peer) === 0) return 0;
     for (const group of this.sent.values())
       if (takesPart(group, peer) && !group.acks.hasAnswered(peer)) return this.elapsedMs() - group.sentMs;
     return 0;
@@ -205,7 +226,7 @@ export class WriteGroups {
       group.expire();
       for (const peer of participants(group)) {
         if (group.acks.hasAnswered(peer)) continue;
-        this.open[peer]--;
+        if (!group.endDeferral(peer)) this.room.groupEnded(peer);
         this.missed(group, peer);
       }
     }
@@ -217,7 +238,14 @@ export class WriteGroups {
     const set = this.context.topology().setOf(slot);
     let group = this.gathering.get(set);
     if (group === undefined) {
-      group = new WriteGroup(this.context.requests.next(), set, epoch, slot, this.joint);
+      group = new WriteGroup(
+        this.context.requests.next(),
+        set,
+        epoch,
+        slot,
+        this.joint,
+        lossesOf(this.context.store),
+      );
       this.gathering.set(set, group);
     }
     return group;
@@ -225,7 +253,7 @@ export class WriteGroups {
 
   private sendRecord(group: WriteGroup, entry: RecordEntry, bytes: Buffer): void {
     const { self } = this.context.topology();
-    group.records++;
+    this.countRecord(group);
     for (const peer of group.set.peers) this.send(peer, null, group, entry, bytes);
     for (const place of group.set.fallbacks)
       if (place.member !== self) this.send(place.member, place, group, entry, bytes);
@@ -238,7 +266,7 @@ export class WriteGroups {
     if (peers.length + fallbacks.length === 0) return;
     const { self } = this.context.topology();
     this.sender.written(entry.record!, base, entry.hash, ({ form, bytes }) => {
-      group.records++;
+      this.countRecord(group);
       const isChange = form === 'change';
       for (const peer of peers) this.send(peer, null, group, entry, bytes, isChange);
       for (const place of fallbacks)
@@ -246,11 +274,31 @@ export class WriteGroups {
     });
   }
 
+  /** A peer that has room for a group's first record is sent all of the group. */
+  private countRecord(group: WriteGroup): void {
+    if (group.records++ > 0) return;
+    const { self } = this.context.topology();
+    for (const peer of group.set.peers) if (this.isCrowded(peer)) group.defer(peer);
+    for (const { member } of group.set.fallbacks)
+      if (member !== self && this.isCrowded(member)) group.defer(member);
+  }
+
+  private sendLate(group: WriteGroup, peer: number, entries: readonly RecordEntry[]): void {
+    const place = group.set.fallbacks.find(({ member }) => member === peer) ?? null;
+    group.endDeferral(peer);
+    for (const entry of entries) {
+      const { form, bytes } = this.sender.hinted(entry.record!, entry.hash);
+      this.send(peer, place, group, entry, bytes, form !== 'whole');
+    }
+    this.sendEnd(group, peer, entries.length);
+  }
+
   private sendEnds(group: WriteGroup): void {
     const { self } = this.context.topology();
     group.isSent = true;
     group.sentMs = this.elapsedMs();
     this.sent.set(group.id, group);
+    if (group.deferred.length > 0) this.deferred.add(group);
     for (const peer of group.set.peers) this.sendEnd(group, peer);
     for (const { member } of group.set.fallbacks) if (member !== self) this.sendEnd(group, member);
     this.dropIfOver(group);
@@ -259,14 +307,13 @@ export class WriteGroups {
   private send(
     peer: number,
     place: Fallback | null,
-    { id, epoch, cutOff, records }: WriteGroup,
+    { id, epoch, cutOff, deferred }: WriteGroup,
     entry: RecordEntry,
     bytes: Buffer,
     isChange = false,
   ): void {
-    if (cutOff.has(peer)) return;
-    // Once its first record has found room all of a group goes: one that is long would cut off those behind it.
-    const out = this.isOpen(peer) ? this.context.transport.writer(peer, records > 1) : undefined;
+    if (cutOff.has(peer) || deferred.includes(peer)) return;
+    const out = this.isOpen(peer) ? this.context.transport.writer(peer, true) : undefined;
     if (out === undefined) return void cutOff.add(peer);
     out.begin();
     out.u8(isChange ? Message.WriteChange : place === null ? Message.Write : Message.WriteHinted);
@@ -283,7 +330,7 @@ export class WriteGroups {
 
   private sendAnswer(group: WriteGroup, { from, id }: IncomingCall, answer: string): boolean {
     const { transport } = this.context;
-    if (!this.isOpen(from) || group.cutOff.has(from)) return false;
+    if (!this.isOpen(from) || group.cutOff.has(from) || group.deferred.includes(from)) return false;
     const out = transport.writer(from, true);
     if (out === undefined) return false;
     out.begin();
@@ -294,15 +341,16 @@ export class WriteGroups {
     return out.end();
   }
 
-  private sendEnd(group: WriteGroup, peer: number): void {
+  private sendEnd(group: WriteGroup, peer: number, records = group.records): void {
+    if (group.deferred.includes(peer) || group.acks.hasAnswered(peer)) return;
     const out =
       this.isOpen(peer) && !group.cutOff.has(peer) ? this.context.transport.writer(peer, true) : undefined;
-    this.open[peer] = (this.open[peer] ?? 0) + 1;
+    this.room.groupSent(peer);
     if (out !== undefined) {
       out.begin();
       out.u8(Message.WriteEnd);
       out.u32(group.id);
-      out.u32(group.records);
+      out.u32(records);
       if (out.end()) return;
     }
     this.answer(group, peer, false);
@@ -310,12 +358,16 @@ export class WriteGroups {
 
   /** Who has fallen silent since the group was begun may still be connected, but nobody says any more that it is lost. */
   private isOpen(peer: number): boolean {
-    return this.context.topology().alive[peer] === 1 && (this.open[peer] ?? 0) < MAX_OPEN_PER_PEER;
+    return this.context.topology().alive[peer] === 1;
+  }
+
+  private isCrowded(peer: number): boolean {
+    return this.isOpen(peer) && !this.room.has(peer);
   }
 
   private answer(group: WriteGroup, peer: number, ok: boolean): void {
     if (group.answer(peer, ok)) {
-      this.open[peer]--;
+      if (!group.endDeferral(peer)) this.room.groupEnded(peer);
       if (!ok) this.missed(group, peer);
     }
     this.dropIfOver(group);
@@ -327,6 +379,8 @@ export class WriteGroups {
   }
 
   private dropIfOver(group: WriteGroup): void {
+    // Hints serve a peer that no client waits for.
+    if (group.waiting === 0) for (const peer of group.deferred) this.answer(group, peer, false);
     if (!group.acks.complete) return;
     this.sent.delete(group.id);
     group.expire();

@@ -41,6 +41,8 @@ export const ClusterLevel = {
   AnySize: 6,
   /** Of slow members, those that name themselves coordinate last (`membership/slow-members.ts`). An older build would choose another coordinator. */
   UnableLast: 7,
+  /** A replica whose disk is behind asks for a group of writes to be sent later (`replication/disk-backlog.ts`). */
+  DeferredWrites: 8,
   /** Busy members send pulses and report their progress, so requests wait for them (`cluster/rpc/progress.ts`). */
   Progress: 8,
   /** Only memory bounds the keys of a step and the elements that it stores (`server/exec/step-memory.ts`). */

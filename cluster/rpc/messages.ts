@@ -199,4 +199,8 @@ export const Message = {
   CopyTold: 83,
   /** isBusy:u8 -- the sender has made progress on a backlog (`progress.ts`). */
   Progress: 84,
+  /** group:u32 -- in the place of `WriteAck`: my disk is behind, so I took nothing of the group. Wait for `WriteRoom`. */
+  WriteLater: 90,
+  /** My disk has room for writes again. */
+  WriteRoom: 91,
 } as const;

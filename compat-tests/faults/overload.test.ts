@@ -1,5 +1,5 @@
 import { setTimeout as pause } from 'node:timers/promises';
-import { afterEach, describe, expect, it } from 'vitest';
+import { afterEach, expect, it } from 'vitest';
 import type { RespConnection } from '../harness/connection.js';
 import { RingCluster, type RingNode } from '../harness/servers.js';
 
@@ -14,65 +14,22 @@ async function connections(node: RingNode, count: number): Promise<RespConnectio
   return Promise.all(Array.from({ length: count }, () => node.connect()));
 }
 
-describe('a node whose peers do not answer for a moment, under more requests than it may have', {
-  timeout: 120_000,
-}, () => {
-  it('refuses the rest at once and truly, holds no more, and recovers by itself', async () => {
-    const maxRequests = 50;
-    cluster = await RingCluster.start(3, { 'max-requests': String(maxRequests) });
-    const [node, ...others] = cluster.nodes;
-    const [observer, ...clients] = await connections(node, 5);
-    for (const other of others) other.process.signal('SIGSTOP');
-    const keys = clients.flatMap((_, c) => Array.from({ length: 500 }, (__, i) => `key ${c} ${i}`));
-    let open = keys.length;
-    const began = performance.now();
-    const answers = keys.map(async (key, i) => {
-      const reply = await clients[i % clients.length].command('SET', key, key.repeat(50));
-      open--;
-      return { key, reply, ms: performance.now() - began };
-    });
-    await pause(300);
-    expect(await observer.figure('requests_in_flight')).toBeLessThanOrEqual(maxRequests);
-    expect(await observer.figure('forwards_in_flight')).toBeLessThanOrEqual(maxRequests);
-    expect(await observer.figure('overloaded')).toBeGreaterThan(keys.length / 2);
-    // In their order: behind one that waits nothing is answered.
-    expect(open).toBeGreaterThan(0);
-    for (const other of others) other.process.signal('SIGCONT');
-    const all = await Promise.all(answers);
-    const refused = all.filter(({ reply }) => reply.startsWith('-OVERLOADED try again'));
-    expect(refused.length).toBe(await observer.figure('overloaded'));
-    for (const { key, reply } of all) {
-      if (reply === '+OK\r\n') continue;
-      expect(reply).toMatch(/^-(OVERLOADED|NOQUORUM) /);
-      if (!/not applied|nothing was/.test(reply)) continue;
-      expect(await observer.command('EXISTS', key)).toBe(':0\r\n');
-    }
-    for (let tries = 0; ; tries++) {
-      const replies = await Promise.all(
-        keys.slice(0, 40).map((key) => observer.command('SET', key, 'again')),
-      );
-      if (replies.every((reply) => reply === '+OK\r\n')) break;
-      expect(tries, replies.join('')).toBeLessThan(100);
-      await pause(100);
-    }
-    expect(await observer.figure('requests_in_flight')).toBe(0);
-  });
+it.each(['no', 'yes'])(
+  'sharding %s: beyond max-requests clients wait, and INFO answers',
+  { timeout: 120_000 },
+  async (sharding) => {
+    cluster = await RingCluster.start(3, { 'max-requests': '20', sharding });
+    const observer = await cluster.nodes[0].connect();
+    const clients = (await Promise.all(cluster.nodes.map((node) => connections(node, 2)))).flat();
+    const pipelines = clients.map((client, c) =>
+      client.pipeline(Array.from({ length: 300 }, (_, i) => ['INCR', `key ${c} ${i}`])),
+    );
+    await expect.poll(() => observer.figure('overloaded'), { timeout: 60_000 }).toBeGreaterThan(0);
+    expect(new Set((await Promise.all(pipelines)).flat())).toEqual(new Set([':1\r\n']));
+  },
+);
 
-  it('does the same with commands that other nodes forward to it', async () => {
-    cluster = await RingCluster.start(3, { 'max-requests': '20' });
-    const [first, second, third] = cluster.nodes;
-    const [client] = await connections(first, 1);
-    const [observer] = await connections(second, 1);
-    third.process.signal('SIGSTOP');
-    const replies = await client.pipeline(Array.from({ length: 900 }, (_, i) => ['SET', `key ${i}`, 'v']));
-    for (const reply of replies) expect(reply).toMatch(/^(\+OK|-OVERLOADED try again|-NOQUORUM)/);
-    expect(replies.filter((reply) => reply.startsWith('-OVERLOADED')).length).toBeGreaterThan(0);
-    third.process.signal('SIGCONT');
-    expect(await observer.figure('requests_in_flight')).toBeLessThanOrEqual(20);
-  });
-});
-
-it('a node that was stopped for a while refuses nothing once it goes on', { timeout: 60_000 }, async () => {
+it('a node that was stopped for a while holds nobody back once it goes on', { timeout: 60_000 }, async () => {
   cluster = await RingCluster.start(1, { 'max-lag': '200' });
   const [node] = cluster.nodes;
   const clients = await connections(node, 4);
@@ -86,10 +43,10 @@ it('a node that was stopped for a while refuses nothing once it goes on', { time
   expect(await clients[0].figure('overloaded')).toBe(0);
 });
 
-it('more than the wires can carry cuts nobody off: what is too much is refused', {
+it('more than the wires can carry cuts nobody off: every write waits and succeeds', {
   timeout: 120_000,
 }, async () => {
-  cluster = await RingCluster.start(3, { 'request-timeout': '30000' });
+  cluster = await RingCluster.start(3, { sharding: 'yes' });
   const [node, other] = cluster.nodes;
   const clients = await connections(node, 4);
   const [reader] = await connections(other, 1);
@@ -102,11 +59,8 @@ it('more than the wires can carry cuts nobody off: what is too much is refused',
       }),
     ),
   );
-  const stored = answers.filter(({ reply }) => reply === '+OK\r\n');
-  expect(stored.length).toBeGreaterThan(0);
-  for (const { reply } of answers)
-    expect(reply).toMatch(/^(\+OK|-OVERLOADED|-NOQUORUM \d of 2 needed replicas confirmed)/);
-  for (const { key } of stored) expect((await reader.command('GET', key)).endsWith(`${key}\r\n`)).toBe(true);
+  for (const { reply } of answers) expect(reply).toBe('+OK\r\n');
+  for (const { key } of answers) expect((await reader.command('GET', key)).endsWith(`${key}\r\n`)).toBe(true);
   for (const { process } of cluster.nodes)
     expect(process.output).not.toMatch(/nothing heard|is down|makes no sense/);
 });

@@ -21,8 +21,6 @@ export function clusterSettings(settings: Settings, policies: string | undefined
     writeQuorum: levelSetting(settings, 'write-quorum', () => values.writeQuorum),
     hangTimeout: values.hangTimeout,
     requestTimeout: () => values.requestTimeout,
-    maxRequests: () => values.maxRequests,
-    maxLag: () => values.maxLag,
     maxClockDrift: () => values.maxClockDrift,
     heartbeatInterval: values.heartbeatInterval,
     phiThreshold: () => values.phiThreshold,

@@ -40,8 +40,6 @@ export class KeyRead implements LoadWaiter {
   loadFailure: string | null = null;
   /** The group commit that carries what this node's own copy said. */
   ownSeq = 0;
-  /** A replica that is up could not be asked at once: too much was queued for it. */
-  crowded = false;
   private readonly answers: ReadAnswer[] = [];
   private spare: readonly number[] = [];
   private nextSpare = 0;
@@ -53,7 +51,7 @@ export class KeyRead implements LoadWaiter {
   /** What the owner was told; kept as long as late answers may have to be held against it. */
   private told: KeyRecord | null = null;
   /** What the owner will be told once enough replicas have it. */
-  private reply: KeyRecord | null = null;
+  reply: KeyRecord | null = null;
   /** Sees to that; undefined: enough have it. */
   private writeBack: WriteBack | undefined;
   /** The owner was told. */
@@ -185,6 +183,11 @@ export class KeyRead implements LoadWaiter {
     return this.askNext(this.find(late)!.full);
   }
 
+  /** The owner has yet to be told. */
+  get isAwaited(): boolean {
+    return !this.concluded;
+  }
+
   /** No more waiting. */
   expire(): void {
     if (this.concluded) this.close();
@@ -285,7 +288,7 @@ export class KeyRead implements LoadWaiter {
     if (missing === 0) for (const replica of late) this.effects.offerLate(this, replica, merged);
     if (missing === 0) return;
     this.writeBack = new WriteBack(merged, missing, {
-      confirm: (replica, record) => this.effects.confirm(this, replica, record),
+      confirm: (replica) => this.effects.confirm(this, replica),
       askSoon: (replica) => this.effects.askSoon(this, replica),
       nextReplica: () => (this.nextSpare < this.backups ? this.spare[this.nextSpare++] : undefined),
       ended: (isHeld) => (isHeld ? this.conclude() : this.failUnconfirmed()),
@@ -356,9 +359,7 @@ export class KeyRead implements LoadWaiter {
     const answered = this.answers.filter((answer) => answer.answered).length;
     this.close();
     if (this.damagedCopies === this.replicas) return this.owner.readDone(this, null, LOST_TEXT);
-    const text = this.crowded
-      ? `OVERLOADED try again, too much is queued for the other replicas; ${answered} of ${this.needed} needed answered, nothing was read or written`
-      : `NOQUORUM ${answered} of ${this.needed} needed replicas answered; nothing was read or written`;
+    const text = `NOQUORUM ${answered} of ${this.needed} needed replicas answered; nothing was read or written`;
     this.owner.readDone(this, null, failure ?? text);
   }
 

@@ -5,13 +5,15 @@ import { Message, PeerCalls } from '../../rpc/index.js';
 import { applyRecord } from '../apply.js';
 import type { CoordinatorContext } from '../coordinator-options.js';
 import { DelayedRepair } from '../large/delayed-repair.js';
-import { isHuge, isNeverWhole } from '../large/huge.js';
+import { isHuge } from '../large/huge.js';
 import { RecordSender } from '../large/record-sender.js';
 import { comesInParts } from '../large/sides.js';
+import type { PeerRoom } from '../peer-room.js';
 import { KeyRead, type ReadOwner } from './key-read.js';
 import { PeerLatency } from './peer-latency.js';
 import { Want } from './read-answer.js';
 import type { ReadEffects } from './read-effects.js';
+import { ReadMessages } from './read-messages.js';
 import { ShareBudget } from './share-budget.js';
 
 /** While questions are open they are looked through so often for those that are late, ms. */
@@ -32,11 +34,13 @@ interface Asked {
   readonly at: number;
 }
 
-/** A question that waits for room in the peer's queue. */
+const WRITE_BACK = 'write-back';
+
+/** A question, or the write-back of a read's reply, that waits until the peer has room. */
 interface Unsent {
   readonly id: number;
   readonly peer: number;
-  readonly want: Want;
+  readonly want: Want | typeof WRITE_BACK;
 }
 
 export interface ReadCounters {
@@ -61,6 +65,7 @@ export class QuorumReads implements ReadEffects<KeyRead> {
   private readonly latency = new PeerLatency();
   private readonly budget = new ShareBudget(SPECULATIVE_SHARE, SPECULATIVE_BURST);
   private readonly sender: RecordSender;
+  private readonly messages: ReadMessages;
   private readonly offers: DelayedRepair;
   /** Fetches what an entry of ours lacks of a large collection that the peer has. */
   fetchMissing: (peer: number, entry: RecordEntry, done: (isThere: boolean) => void) => void = () => {};
@@ -69,6 +74,7 @@ export class QuorumReads implements ReadEffects<KeyRead> {
 
   constructor(
     private readonly context: CoordinatorContext,
+    private readonly room: PeerRoom,
     private readonly counters: ReadCounters,
     private readonly elapsedMs: () => number,
     /** ms */
@@ -78,6 +84,7 @@ export class QuorumReads implements ReadEffects<KeyRead> {
   ) {
     this.asked = new PeerCalls(context.requests);
     this.sender = new RecordSender(context.store.writers);
+    this.messages = new ReadMessages(context.transport, this.sender);
     this.offers = new DelayedRepair(context, this.sender);
   }
 
@@ -156,27 +163,17 @@ export class QuorumReads implements ReadEffects<KeyRead> {
   ask(read: KeyRead, peer: number, want: Want): boolean {
     if (!this.isUsable(peer)) return false;
     const id = this.expect(read, peer);
-    return this.sendQuestion(read, peer, id, want) || this.takeBack(peer, id);
+    return this.send(read, peer, id, want) || this.takeBack(peer, id);
   }
 
   /** A few long values fill a peer's queue for a moment: the question waits for room, and is late meanwhile. False: it will never leave. */
-  private sendQuestion(read: KeyRead, peer: number, id: number, want: Want): boolean {
-    const out = this.context.transport.writer(peer);
-    if (out === undefined) {
-      if (!this.context.transport.isUp(peer)) return false;
-      read.crowded = true;
+  private send(read: KeyRead, peer: number, id: number, want: Unsent['want']): boolean {
+    if (want === WRITE_BACK ? !this.room.has(peer) : this.context.transport.isFull(peer)) {
       this.unsent.push({ id, peer, want });
       return true;
     }
-    out.begin();
-    out.u8(Message.Read);
-    out.u32(id);
-    out.u32(read.ringEpoch);
-    out.u8(want);
-    out.u8(read.db);
-    out.u16(read.slot);
-    out.latin1(read.key);
-    return out.end();
+    if (want !== WRITE_BACK) return this.messages.question(read, peer, id, want);
+    return read.reply !== null && this.messages.writeBack(read, peer, read.reply, id);
   }
 
   askSoon(read: KeyRead, peer: number): void {
@@ -239,41 +236,16 @@ export class QuorumReads implements ReadEffects<KeyRead> {
     if (read.entry !== undefined && isReplica) this.offers.add(read, replica, record, this.elapsedMs());
   }
 
-  confirm(read: KeyRead, replica: number, record: KeyRecord): boolean {
+  confirm(read: KeyRead, replica: number): boolean {
     if (!this.isUsable(replica)) return false;
     this.counters.repairs++;
     const id = this.expect(read, replica);
-    return this.sendGroup(read, replica, record, id) || this.takeBack(replica, id);
+    return this.send(read, replica, id, WRITE_BACK) || this.takeBack(replica, id);
   }
 
-  /** A group of one record, as a coordinator sends it. */
-  private sendGroup(read: KeyRead, replica: number, record: KeyRecord, id: number): boolean {
-    const { transport } = this.context;
-    let out = transport.writer(replica);
-    // The replica fetches from this node's own copy.
-    const isOffer = isHuge(record) && read.entry?.record != null;
-    if (out === undefined || (!isOffer && isNeverWhole(record))) return false;
-    const bytes = isOffer
-      ? this.sender.offer(record, fnv1a(read.key))
-      : this.sender.whole(record, fnv1a(read.key));
-    if (bytes === undefined) return false;
-    out.begin();
-    out.u8(isOffer ? Message.WriteChange : Message.Write);
-    out.u32(id);
-    out.u32(read.ringEpoch);
-    if (isOffer) out.latin1('');
-    out.u8(read.db);
-    out.u16(read.slot);
-    out.latin1(read.key);
-    out.bytes(bytes);
-    if (!out.end()) return false;
-    out = transport.writer(replica, true);
-    if (out === undefined) return false;
-    out.begin();
-    out.u8(Message.WriteEnd);
-    out.u32(id);
-    out.u32(1);
-    return out.end();
+  /** The replica's disk had no room for a write-back. */
+  turnedAway(peer: number, id: number): void {
+    this.unsent.push({ id, peer, want: WRITE_BACK });
   }
 
   mayBegin({ epoch, startedMs }: KeyRead): boolean {
@@ -338,7 +310,7 @@ export class QuorumReads implements ReadEffects<KeyRead> {
     this.unsent = [];
     for (const { id, peer, want } of due) {
       const read = this.asked.get(peer, id)?.read;
-      if (read === undefined || this.sendQuestion(read, peer, id, want)) continue;
+      if (read === undefined || this.send(read, peer, id, want)) continue;
       this.takeBack(peer, id);
       read.lost(peer);
     }

@@ -19,8 +19,8 @@ export interface ReadEffects<Read> {
   repair(read: Read, replica: number, record: KeyRecord): void;
   /** The same of a large collection, if a change that may be on its way does not come. */
   offerLate(read: Read, replica: number, record: KeyRecord): void;
-  /** Gives a stale replica the merged record and tells by `confirmed` whether its log has it. False: it cannot be sent. */
-  confirm(read: Read, replica: number, record: KeyRecord): boolean;
+  /** Gives a stale replica the read's reply and tells by `confirmed` whether its log has it. False: it cannot be sent. */
+  confirm(read: Read, replica: number): boolean;
   /** Whether there are others to ask by now than there were when it began. */
   mayBegin(read: Read): boolean;
   /** Reads the key once more, for the same owner. */

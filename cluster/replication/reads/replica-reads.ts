@@ -1,22 +1,31 @@
 import type { RecordEntry, RecordStore } from '../../../storage/records/index.js';
-import { type KeyRecord, SLOTS } from '../../../storage/values/index.js';
+import { type KeyRecord, payloadBytes, SLOTS } from '../../../storage/values/index.js';
 import type { Clock } from '../../environment.js';
 import type { Topology } from '../../ring/index.js';
 import { type FrameReader, Message, type Transport } from '../../rpc/index.js';
 import { digestA, digestB, writeDots } from '../../versions/index.js';
 import { hasCopies, isHuge, isNeverWhole } from '../large/huge.js';
 import { NO_RECORD, RecordSender } from '../large/record-sender.js';
+import type { StoredKey } from '../request-keys.js';
 import { Want } from './read-answer.js';
 
-/** Records that wait for room in the queues of peers. Who asks for one more is told to ask another replica. */
-const MOST_WAITING = 4096;
+/** Bytes of waiting answers that are begun for one peer in a tick, which is half of its queue. */
+const BYTES_PER_TICK = 32 * 1024 * 1024;
 
-/** A question for a record that there was no room for. Its entry stays pinned. */
-interface Waiting {
+interface Question {
   readonly peer: number;
   readonly request: number;
-  readonly entry: RecordEntry;
-  readonly record: KeyRecord;
+  readonly epoch: number;
+  readonly want: number;
+}
+
+/**
+ * A question whose answer found the peer's queue full. The record is read again later, so it need not stay in memory.
+ * The peer's admission bounds the number of its questions.
+ */
+interface Waiting extends StoredKey {
+  readonly question: Question;
+  readonly bytes: number;
   /** By `Clock.elapsed`. */
   readonly sinceMs: number;
 }
@@ -45,15 +54,16 @@ export class ReplicaReads {
     const slot = body.u16();
     const key = body.latin1();
     if (!body.finished || slot >= SLOTS) return false;
-    if (this.topology().isPast(epoch)) {
-      this.failRead(peer, request, false);
-      return true;
-    }
+    this.answer({ peer, request, epoch, want }, db, slot, key);
+    return true;
+  }
+
+  private answer(question: Question, db: number, slot: number, key: string): void {
+    if (this.topology().isPast(question.epoch)) return this.failRead(question, false);
     this.counters.readsServed++;
     const entry = this.store.pin(db, slot, key);
-    if (entry.unsettled) this.answerSettled(peer, request, want, entry);
-    else this.answerLoaded(peer, request, want, entry);
-    return true;
+    if (entry.unsettled) this.answerSettled(question, entry);
+    else this.answerLoaded(question, entry);
   }
 
   /** To be called some times a second: sends what has room by now. Nobody waits for what was asked at `limitMs` or before. */
@@ -61,41 +71,52 @@ export class ReplicaReads {
     if (this.waiting.length === 0) return;
     const due = this.waiting;
     this.waiting = [];
+    const begunBytes: number[] = [];
     for (const one of due) {
-      if (one.sinceMs <= limitMs) this.store.unpin(one.entry);
-      else if (this.transport.isFull(one.peer)) this.waiting.push(one);
-      else this.tell(one.peer, one.request, Want.Whole, one.entry, one.record);
+      if (one.sinceMs <= limitMs) continue;
+      const { peer } = one.question;
+      begunBytes[peer] ??= 0;
+      if (begunBytes[peer] >= BYTES_PER_TICK || this.transport.isFull(peer)) this.waiting.push(one);
+      else {
+        begunBytes[peer] += one.bytes;
+        this.answer(one.question, one.db, one.slot, one.key);
+      }
     }
   }
 
   /** The numbers of its requests mean nothing on its next connection. */
   peerDown(peer: number): void {
-    for (const one of this.waiting) if (one.peer === peer) this.store.unpin(one.entry);
-    this.waiting = this.waiting.filter((one) => one.peer !== peer);
+    this.waiting = this.waiting.filter(({ question }) => question.peer !== peer);
   }
 
-  private wait(peer: number, request: number, entry: RecordEntry, record: KeyRecord): void {
-    if (this.waiting.length < MOST_WAITING)
-      return void this.waiting.push({ peer, request, entry, record, sinceMs: this.clock.elapsed() });
-    this.failRead(peer, request, false);
+  private wait(question: Question, entry: RecordEntry, record: KeyRecord): void {
+    const { db, slot, key } = entry;
+    this.waiting.push({
+      question,
+      db,
+      slot,
+      key,
+      bytes: payloadBytes(record),
+      sinceMs: this.clock.elapsed(),
+    });
     this.store.unpin(entry);
   }
 
   /** What was chosen, and perhaps acknowledged, must be seen; what was not, must not. */
-  private answerSettled(peer: number, request: number, want: number, entry: RecordEntry): void {
+  private answerSettled(question: Question, entry: RecordEntry): void {
     this.store.whenRecordSettles(entry, (settled) => {
-      if (settled) return this.answerLoaded(peer, request, want, entry);
-      this.failRead(peer, request, false);
+      if (settled) return this.answerLoaded(question, entry);
+      this.failRead(question, false);
       this.store.unpin(entry);
     });
   }
 
-  private answerLoaded(peer: number, request: number, want: number, entry: RecordEntry): void {
-    if (entry.record !== undefined) this.answerRead(peer, request, want, entry);
-    else this.store.load(entry, { loaded: (own) => this.answerRead(peer, request, want, own) });
+  private answerLoaded(question: Question, entry: RecordEntry): void {
+    if (entry.record !== undefined) this.answerRead(question, entry);
+    else this.store.load(entry, { loaded: (own) => this.answerRead(question, own) });
   }
 
-  private failRead(peer: number, request: number, isDamaged: boolean): void {
+  private failRead({ peer, request }: Question, isDamaged: boolean): void {
     const out = this.transport.writer(peer, true);
     if (out === undefined) return;
     out.begin();
@@ -105,20 +126,20 @@ export class ReplicaReads {
     out.end();
   }
 
-  private answerRead(peer: number, request: number, want: number, entry: RecordEntry): void {
+  private answerRead(question: Question, entry: RecordEntry): void {
     const { record, dirtySeq } = entry;
     if (record === undefined) {
-      this.failRead(peer, request, entry.corrupt);
+      this.failRead(question, entry.corrupt);
       this.store.unpin(entry);
       return;
     }
-    if (dirtySeq <= this.store.committedSeq) return this.tell(peer, request, want, entry, record);
+    if (dirtySeq <= this.store.committedSeq) return this.tell(question, entry, record);
     // A crash can still take it back, when others have been told of it. What is put meanwhile is not waited for: that would never end.
     this.store.whenOver(dirtySeq, (error) => {
-      if (error === null) return this.tell(peer, request, want, entry, record);
-      if (!entry.unsettled) return this.answerLoaded(peer, request, want, entry);
+      if (error === null) return this.tell(question, entry, record);
+      if (!entry.unsettled) return this.answerLoaded(question, entry);
       // A register has chosen more than the disk has taken.
-      this.failRead(peer, request, false);
+      this.failRead(question, false);
       this.store.unpin(entry);
     });
   }
@@ -130,19 +151,14 @@ export class ReplicaReads {
   }
 
   /** `record`: what the entry holds, or has held a moment ago. */
-  private tell(
-    peer: number,
-    request: number,
-    asked: number,
-    entry: RecordEntry,
-    record: KeyRecord | null,
-  ): void {
-    const want = this.formOf(asked, record);
+  private tell(question: Question, entry: RecordEntry, record: KeyRecord | null): void {
+    const { peer, request } = question;
+    const want = this.formOf(question.want, record);
     const isWhole = want === Want.Record && record !== null;
-    if (isWhole && this.transport.isFull(peer)) return this.wait(peer, request, entry, record);
+    if (isWhole && this.transport.isFull(peer)) return this.wait(question, entry, record);
     const bytes = isWhole ? this.sender.whole(record, entry.hash) : NO_RECORD;
     const out = this.transport.writer(peer, true);
-    if (bytes === undefined) this.failRead(peer, request, false);
+    if (bytes === undefined) this.failRead(question, false);
     else if (out !== undefined) {
       out.begin();
       if (want === Want.Record) {

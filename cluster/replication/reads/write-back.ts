@@ -4,7 +4,7 @@ import { hasAllOf, type RecordDots } from '../../versions/index.js';
 /** What it needs of the read that it belongs to. Each `false`: the replica cannot be reached. */
 export interface WriteBackEffects {
   /** Gives a replica the record; `confirmed` tells whether its log has it. */
-  confirm(replica: number, record: KeyRecord): boolean;
+  confirm(replica: number): boolean;
   /** Asks in a moment which versions the replica has by then, for `heard`. */
   askSoon(replica: number): void;
   /** One more replica that was not asked yet: it may have the record as well. */
@@ -61,7 +61,7 @@ export class WriteBack {
   }
 
   private send(replica: number): boolean {
-    if (this.effects.confirm(replica, this.record)) this.waiting.set(replica, PATIENCE);
+    if (this.effects.confirm(replica)) this.waiting.set(replica, PATIENCE);
     else this.waiting.delete(replica);
     return this.waiting.has(replica);
   }

@@ -55,8 +55,6 @@ export interface SimSettings {
   readonly sloppy: boolean;
   readonly sharding: Sharding;
   readonly requestTimeoutMs: number;
-  readonly maxRequests: number;
-  readonly maxLagMs: number;
   readonly maxClockDriftMs: number;
   readonly phiThreshold: number;
   readonly heartbeatMs?: number;
@@ -99,8 +97,6 @@ export const USUAL: SimSettings = {
   sloppy: false,
   sharding: 'yes',
   requestTimeoutMs: 2000,
-  maxRequests: 20_000,
-  maxLagMs: 1000,
   maxClockDriftMs: 500,
   phiThreshold: 8,
   gossipIntervalMs: 1000,
@@ -188,8 +184,6 @@ export class SimInstance {
         readQuorum: () => settings.readQuorum,
         writeQuorum: () => settings.writeQuorum,
         requestTimeout: () => settings.requestTimeoutMs,
-        maxRequests: () => settings.maxRequests,
-        maxLag: () => settings.maxLagMs,
         maxClockDrift: () => settings.maxClockDriftMs,
         heartbeatInterval: settings.heartbeatMs ?? HEARTBEAT_MS,
         hangTimeout: HANG_TIMEOUT_MS,
@@ -314,10 +308,7 @@ export class SimInstance {
 
   /** The most there may ever be of some of it: what is in use is bounded by the requests. */
   get bounds(): Readonly<Record<string, number>> {
-    const { maxRequests } = this.parts.settings;
     return {
-      'requests under way': maxRequests,
-      'commands forwarded': maxRequests,
       'bytes kept in quarantine': QUARANTINE_BYTES,
     };
   }

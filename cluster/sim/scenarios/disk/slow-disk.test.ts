@@ -38,11 +38,11 @@ it.each([3, 5])(
   },
 );
 
-it('a node for whose disk too much waits turns writes away that others send it to coordinate, and answers reads', () => {
+it('a node for whose disk too much waits lets writes wait that others send it to coordinate, and answers reads', () => {
   const world = new SimWorld(1, 3);
   const coordinator = formed(world);
   const [key, other] = KEYS;
-  world.ask(coordinator, { kind: 'set', keys: [key], value: 'v' });
+  for (const one of KEYS) world.ask(coordinator, { kind: 'set', keys: [one], value: 'v' });
   coordinator.disk.delay = () => STUCK_MS;
   world.ask(coordinator, { kind: 'set', keys: [key], value: 'w' });
   const { store } = coordinator.instance!;
@@ -51,7 +51,15 @@ it('a node for whose disk too much waits turns writes away that others send it t
   const payload = 'x'.repeat(FAR_TOO_MUCH);
   store.put(entry, { context: entry.record!.context, siblings: [{ ...version, payload }] });
   const client = world.nodes.find((node) => node !== coordinator)!;
-  const { failure } = world.ask(client, { kind: 'set', keys: [other], value: 'v' });
-  expect(failure).toMatch(/^OVERLOADED .* far behind; the write was not applied$/);
+  const { counters } = coordinator.instance!.node.coordinator;
+  const { writes } = counters;
+  const outcomes: Outcome[] = [];
+  client.ask({ kind: 'set', keys: [other], value: 'v', level: 0 }, (outcome) => void outcomes.push(outcome));
   expect(world.ask(client, { kind: 'get', keys: [other] }).failure).toBe(null);
+  world.runFor(200);
+  expect([counters.writes, outcomes]).toEqual([writes, []]);
+  store.put(entry, { context: entry.record!.context, siblings: [version] });
+  coordinator.disk.delay = () => 1;
+  world.runUntil(() => outcomes.length > 0, 2 * STUCK_MS);
+  expect(outcomes).toMatchObject([{ failure: null }]);
 });

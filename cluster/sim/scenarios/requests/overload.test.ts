@@ -4,7 +4,7 @@ import type { Outcome, Request } from '../../world/sim-call.js';
 import type { SimNode } from '../../world/sim-node.js';
 import { SimWorld } from '../../world/sim-world.js';
 
-/** Nodes that are slow, stopped, dead or have too much to do, as their clients feel it. */
+/** Nodes that are slow, stopped or dead, as their clients feel it. */
 
 const KEY = 'plate';
 
@@ -172,46 +172,4 @@ describe('a coordinator that was stopped', () => {
       expect(sights[0].siblings.map(({ value }) => value)).toEqual(['new']);
     },
   );
-});
-
-describe('a node that has more to do than it may', () => {
-  it('says so at once and truly, holds no more than that, and recovers by itself', async () => {
-    const maxRequests = 20;
-    const world = new SimWorld(7, 3, { maxRequests });
-    world.form();
-    const [client, ...others] = world.nodes;
-    for (const node of others) node.freeze();
-    const values = keys(300);
-    const answers = values.map((value) => ask(world, client, { kind: 'set', keys: [value], value }));
-    const { node } = client.instance!;
-    expect(node.coordinator.underWay + node.forwardsUnderWay).toBe(maxRequests);
-    world.runFor(50);
-    for (const other of others) other.thaw();
-    world.runFor(8000);
-    const all = await Promise.all(answers);
-    const refused = all.filter(({ outcome }) => outcome.failure?.startsWith('OVERLOADED'));
-    expect(refused).toHaveLength(values.length - maxRequests);
-    expect(refused.every(({ ms }) => ms === 0)).toBe(true);
-    expect(all.filter(({ outcome }) => outcome.failure === null)).toHaveLength(maxRequests);
-    all.forEach(({ outcome }, i) => {
-      const { sights } = world.ask(others[0], { kind: 'get', keys: [values[i]], level: ALL });
-      expect(sights[0].siblings.length).toBe(outcome.failure === null ? 1 : 0);
-    });
-    expect(node.admission.counters.refused).toBe(refused.length);
-  });
-
-  it('refuses what others forward to it as well', async () => {
-    const world = new SimWorld(8, 3, { maxRequests: 5 });
-    world.form();
-    const [first, second, third] = world.replicasOf(KEY);
-    first.disk.delay = () => 300;
-    const answers = [second, third].flatMap((node) =>
-      keys(5).map((value) => ask(world, node, { kind: 'set', value })),
-    );
-    world.runFor(8000);
-    const failures = (await Promise.all(answers)).flatMap(({ outcome }) => outcome.failure ?? []);
-    expect(failures.length).toBeGreaterThan(0);
-    for (const failure of failures) expect(failure).toMatch(/^OVERLOADED .*nothing was read or written$/);
-    expect(first.instance!.node.admission.counters.refused).toBe(failures.length);
-  });
 });

@@ -1,0 +1,58 @@
+import { fnv1a, type KeyRecord } from '../../../storage/values/index.js';
+import { Message, type Transport } from '../../rpc/index.js';
+import { isHuge, isNeverWhole } from '../large/huge.js';
+import type { RecordSender } from '../large/record-sender.js';
+import type { KeyRead } from './key-read.js';
+import type { Want } from './read-answer.js';
+
+/** Writes the messages of a quorum read. A method returns false if its message could not be sent. */
+export class ReadMessages {
+  constructor(
+    private readonly transport: Transport,
+    private readonly sender: RecordSender,
+  ) {}
+
+  question(read: KeyRead, peer: number, id: number, want: Want): boolean {
+    const out = this.transport.writer(peer);
+    if (out === undefined) return false;
+    out.begin();
+    out.u8(Message.Read);
+    out.u32(id);
+    out.u32(read.ringEpoch);
+    out.u8(want);
+    out.u8(read.db);
+    out.u16(read.slot);
+    out.latin1(read.key);
+    return out.end();
+  }
+
+  /** A group of one record, as a coordinator sends it. */
+  writeBack(read: KeyRead, replica: number, record: KeyRecord, id: number): boolean {
+    const { transport } = this;
+    let out = transport.writer(replica);
+    // The replica fetches from this node's own copy.
+    const isOffer = isHuge(record) && read.entry?.record != null;
+    if (out === undefined || (!isOffer && isNeverWhole(record))) return false;
+    const bytes = isOffer
+      ? this.sender.offer(record, fnv1a(read.key))
+      : this.sender.whole(record, fnv1a(read.key));
+    if (bytes === undefined) return false;
+    out.begin();
+    out.u8(isOffer ? Message.WriteChange : Message.Write);
+    out.u32(id);
+    out.u32(read.ringEpoch);
+    if (isOffer) out.latin1('');
+    out.u8(read.db);
+    out.u16(read.slot);
+    out.latin1(read.key);
+    out.bytes(bytes);
+    if (!out.end()) return false;
+    out = transport.writer(replica, true);
+    if (out === undefined) return false;
+    out.begin();
+    out.u8(Message.WriteEnd);
+    out.u32(id);
+    out.u32(1);
+    return out.end();
+  }
+}

@@ -1,0 +1,54 @@
+import type { NodePart } from '../node-part.js';
+import { type FrameReader, Message } from '../rpc/index.js';
+import type { CoordinatorContext } from './coordinator-options.js';
+import type { Operation } from './operation.js';
+import type { PeerRoom } from './peer-room.js';
+import type { QuorumPrecheck } from './quorum-precheck.js';
+import type { QuorumReads } from './reads/quorum-reads.js';
+import { RoomWaiters } from './room-waiters.js';
+import type { WriteGroups } from './write-groups.js';
+
+interface Parts {
+  readonly room: PeerRoom;
+  readonly precheck: QuorumPrecheck;
+  readonly groups: WriteGroups;
+  readonly reads: QuorumReads;
+}
+
+/** Flow control for a coordinator's plain writes: they wait while a replica that their quorum needs has no room. */
+export class WriteFlow implements NodePart {
+  readonly messages = [Message.WriteLater, Message.WriteRoom];
+  readonly waiters: RoomWaiters;
+  /** Whether this node's disk has no room for the writes of other nodes. Its own clients wait in their sessions. */
+  isDiskBehind: () => boolean = () => false;
+
+  constructor(
+    context: CoordinatorContext,
+    private readonly parts: Parts,
+    goOn: (operation: Operation) => void,
+  ) {
+    const lacksRoom = (operation: Operation): boolean =>
+      parts.precheck.isCrowdedOut(operation) ||
+      (operation.request.incoming !== undefined && this.isDiskBehind());
+    this.waiters = new RoomWaiters(context.clock, lacksRoom, goOn);
+  }
+
+  /** Peers may have more or less room than before. Writes that have run get it first. */
+  look(): void {
+    this.parts.groups.sendDeferred();
+    if (this.parts.precheck.look()) this.waiters.wake();
+  }
+
+  onMessage(type: number, peer: number, body: FrameReader): boolean {
+    const { room, groups, reads } = this.parts;
+    const groupId = type === Message.WriteLater ? body.u32() : undefined;
+    if (!body.finished) return false;
+    if (groupId === undefined) room.caughtUp(peer);
+    else {
+      room.fellBehind(peer);
+      if (!groups.turnedAway(peer, groupId)) reads.turnedAway(peer, groupId);
+    }
+    this.look();
+    return true;
+  }
+}

@@ -1,0 +1,67 @@
+import { beforeEach, expect, it } from 'vitest';
+import { Admission, type Applicant } from './admission.js';
+
+const MB = 1 << 20;
+let admission: Admission;
+let forwarded: number;
+beforeEach(() => {
+  forwarded = 0;
+  const limits = { maxRequests: 1000, maxLag: 1000, maxPendingWriteBytes: 4 * MB };
+  admission = new Admission(limits, () => forwarded, { held: 0, heldByLag: 0 });
+});
+
+/** A session with an endless pipeline of commands of one size. */
+class Pipeline implements Applicant {
+  admittedBytes = 0;
+  started = 0;
+
+  constructor(private readonly bytes = 100) {
+    this.pump();
+  }
+
+  pump(): void {
+    for (; admission.admits(this, this.bytes); this.started++) admission.began(this, this.bytes);
+  }
+
+  wake(): void {}
+
+  finish(count: number): void {
+    for (let i = 0; i < count; i++) admission.ended(this, this.bytes);
+    this.pump();
+    admission.letIn();
+  }
+}
+
+it('shares freed room among the held sessions, whichever of them freed it', () => {
+  const [first, second] = [new Pipeline(), new Pipeline()];
+  expect([first.started, second.started]).toEqual([1000, 0]);
+  first.finish(64);
+  expect([first.started, second.started]).toEqual([1032, 32]);
+});
+
+it('bounds the bytes, gives a command above the bound its turn, and lets small commands pass', () => {
+  const [large, huge, small] = [new Pipeline(MB), new Pipeline(50 * MB), new Pipeline(4096)];
+  expect([large.started, huge.started, small.started]).toEqual([4, 0, 4]);
+  large.finish(1);
+  large.finish(1);
+  expect([large.started, huge.started]).toEqual([5, 1]);
+});
+
+it("leaves a node's own clients a share beside any number of forwarded requests", () => {
+  forwarded = 5000;
+  expect(new Pipeline().started).toBe(250);
+});
+
+it('rations commands while tick after tick is late', () => {
+  for (const ms of [0, 2000, 4000, 6000]) admission.tick(ms);
+  const session = new Pipeline();
+  expect(session.started).toBe(256);
+  admission.tick(6050);
+  admission.letIn();
+  expect(session.started).toBe(1000);
+});
+
+it('does not take a pause for lag', () => {
+  for (const ms of [0, 20_000, 20_050, 40_000, 60_000]) admission.tick(ms);
+  expect(new Pipeline().started).toBe(1000);
+});
