@@ -1,7 +1,15 @@
 import type { RecordEntry } from '../../storage/records/record-cache.js';
 import { StoreBench } from '../../storage/records/record-store.test-support.js';
 import type { KeyRecord } from '../../storage/values/record.js';
-import { Frames, handClock, liveTopology, logTo, readerOf, testContext } from '../kit.test-support.js';
+import {
+  Frames,
+  handClock,
+  liveTopology,
+  logTo,
+  readerOf,
+  testContext,
+  testProgress,
+} from '../kit.test-support.js';
 import { Operation, type Request, type Route } from '../replication/operation.js';
 import { RequestKeys } from '../replication/request-keys.js';
 import { WritePause } from '../replication/write-pause.js';
@@ -91,7 +99,10 @@ export class RegistersBench {
       plan: () => {},
       spread: ({ record }) => void this.spread.push(record?.siblings[0]?.payload),
       fetchFrom: (_peer, _entry, done) => done(false),
-      pause: new WritePause(handClock(() => this.elapsed)),
+      pause: new WritePause(
+        handClock(() => this.elapsed),
+        testProgress(() => this.elapsed),
+      ),
       mayVote: () => true,
       confirm: () => {},
       repairWith: (_, done) => done('nobody repairs here'),

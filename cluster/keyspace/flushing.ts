@@ -7,10 +7,12 @@ import type { CallDone, Peers } from '../rpc/index.js';
 import { type FlushMarks, type HybridClock, hlcFromMs, hlcToMs } from '../versions/index.js';
 import { parse, Query } from './keyspace-questions.js';
 
-/** So long the writes of a node wait for the mark at most, ms: about what it takes to notice that the flushing node is gone. */
+/** Writes wait this long for the mark unless members are busy, ms. It is about the time to notice a dead node. */
 const PAUSE_MS = 1000;
 /** Nodes whose writes do not wait may write anew what was there, until the flush has come: it may take so long, ms. */
 const ON_ITS_WAY_MS = 50;
+/** The most that slow answers put a mark ahead, ms. A wait for a busy member must not use up `max-clock-drift`. */
+const MAX_LEAD_MS = 200;
 /** Whom the flusher cannot reach others may: so long they have to pass the mark on, ms. */
 const PASSED_ON_MS = 250;
 export const FLUSH_ROW = metaKey('flush-marks');
@@ -34,6 +36,8 @@ export class Flushing {
   readonly spreader: Spreader;
   /** FLUSHALLs that this node has asked others to wait for. */
   private begun = 0;
+  /** The names of those that have not ended. */
+  private readonly underWay = new Set<string>();
 
   constructor(
     private readonly node: Peers,
@@ -68,11 +72,28 @@ export class Flushing {
     if (peers.length === 0) return this.flushEverywhere(db, this.aboveAll(), peers, null, done);
     const { members: all, self } = this.node.topology;
     const pause: AskedPause = { name: `${all[self].nodeId}.${++this.begun}`, peers: new Set() };
+    this.underWay.add(pause.name);
+    const end = (failure: Failure): void => {
+      this.underWay.delete(pause.name);
+      done(failure);
+    };
     this.askClocks(peers, pause, (mark) => {
-      if (typeof mark === 'number') return this.flushEverywhere(db, mark, peers, pause, done);
+      if (typeof mark === 'number') return this.flushEverywhere(db, mark, peers, pause, end);
       for (const peer of pause.peers) this.tellPaused(peer, pause.name, [], () => {});
-      done(mark);
+      end(mark);
     });
+  }
+
+  isUnderWay(name: string): boolean {
+    return this.underWay.has(name);
+  }
+
+  private askFlusher(name: string, done: (isUnderWay: boolean) => void): void {
+    const { node } = this;
+    const isFlusher = (peer: number): boolean => name.startsWith(node.topology.members[peer].nodeId);
+    const flusher = node.ready ? node.topology.peers.find(isFlusher) : undefined;
+    if (flusher === undefined || !node.isUp(flusher)) return done(false);
+    node.query(flusher, Query.FlushUnderWay, name, (answer) => done(answer === '1'));
   }
 
   /** The mark has to lie above every write acknowledged so far, also those of a node whose clock is ahead of ours. Or why there is none. */
@@ -106,9 +127,10 @@ export class Flushing {
         if (this.hlc.isTooFarAhead(mark, slowest)) return done(NOTHING_FLUSHED);
         // By the time of day: counted from the mark, one flush after the other would push all clocks further ahead. But for what asking has
         // taken, which is less than a flush takes: somebody's clock may be ahead of ours.
+        const leadMs = Math.min(tookMs, MAX_LEAD_MS);
         const above = Math.max(
-          hlcFromMs(hlcToMs(mark) + tookMs),
-          hlcFromMs(Math.floor(this.clock.now()) + tookMs + ON_ITS_WAY_MS),
+          hlcFromMs(hlcToMs(mark) + leadMs),
+          hlcFromMs(Math.floor(this.clock.now()) + leadMs + ON_ITS_WAY_MS),
         );
         done(Math.max(mark, Math.min(above, this.hlc.furthest(slowest))));
       });
@@ -118,7 +140,7 @@ export class Flushing {
   /** To a node that has asked for our clock: from then on our writes wait for its mark. */
   tellClock(name: string): string {
     if (name === '') return JSON.stringify(this.aboveAll());
-    this.pause.begin(name, PAUSE_MS);
+    this.pause.begin(name, PAUSE_MS, (done) => this.askFlusher(name, done));
     return JSON.stringify([this.aboveAll()]);
   }
 

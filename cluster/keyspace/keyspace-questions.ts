@@ -1,4 +1,5 @@
 import { packStrings, unpackStrings } from '../../storage/values/index.js';
+import type { NodeContext } from '../node-part.js';
 import type { CallFailure, Peers, TopologyWaiter } from '../rpc/index.js';
 
 /** So long a question about slots that have moved is asked again while nothing changes, ms, */
@@ -24,6 +25,8 @@ export const Query = {
   ScanSlots: 8,
   /** `Flush` for a node whose writes wait for it since it told its clock. 9 is that of `calls.ts`, 11 that of `handover.ts`. */
   FlushPaused: 10,
+  /** Whether the flush of this name is still under way. An older node gives an empty answer, which means no. */
+  FlushUnderWay: 22,
   /** Of all slots, for the coordinator of an unsharded cluster. */
   CoordinatorScan: 20,
   CoordinatorSize: 21,
@@ -46,12 +49,13 @@ export function isGone(failure: CallFailure | null): boolean {
 export function askAgain(
   { topology, forwarder }: Peers,
   membershipVersion: number,
-  now: number,
+  { clock, progress }: Pick<NodeContext, 'clock' | 'progress'>,
   until: number | undefined,
   again: (until?: number) => void,
   giveUp: () => void,
 ): void {
   if (topology.membershipVersion !== membershipVersion) return again();
+  const now = clock.elapsed();
   const end = until ?? now + RING_PATIENCE_MS;
   const waiter: TopologyWaiter = {
     slot: null,
@@ -59,7 +63,7 @@ export function askAgain(
     again: () => again(),
     giveUp: () => again(end),
   };
-  if (now >= end || !forwarder.hold(waiter)) giveUp();
+  if (end <= progress.cutoff() || !forwarder.hold(waiter)) giveUp();
 }
 
 /** An answer; undefined: it is none. */

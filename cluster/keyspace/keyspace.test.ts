@@ -30,8 +30,19 @@ function keyspaceOf(
   const recounter = { known: false, whenCounted: (run: () => void) => run() };
   return new ClusterKeyspace(
     node,
-    { store, counts, marks, hlc, recounter, pause: new WritePause(clock), isCaughtUp: () => false },
-    { clock, random: { next: () => 0 } },
+    {
+      store,
+      counts,
+      marks,
+      hlc,
+      recounter,
+      pause: new WritePause(
+        clock,
+        testProgress(() => 0),
+      ),
+      isCaughtUp: () => false,
+    },
+    { clock, random: { next: () => 0 }, progress: testProgress(() => clock.elapsed()) },
     listener,
     1,
   );

@@ -1,7 +1,6 @@
 import type { LiveCounts } from '../../storage/indexes/index.js';
 import type { RecordStore } from '../../storage/records/index.js';
 import { fnv1a, SLOTS, type VersionType } from '../../storage/values/index.js';
-import type { Clock, Random } from '../environment.js';
 import type { NodeContext, NodePart } from '../node-part.js';
 import type { WritePause } from '../replication/index.js';
 import { NOBODY, slotOf, type Topology } from '../ring/index.js';
@@ -70,19 +69,16 @@ export class ClusterKeyspace implements NodePart {
   private readonly flushing: Flushing;
   private readonly local: LocalKeyspace;
   private readonly walks: CoordinatorWalks;
-  private readonly clock: Clock;
-  private readonly random: Random;
 
   constructor(
     private readonly node: Peers,
     { store, counts, marks, hlc, recounter, pause, isCaughtUp }: KeyspaceRecords,
-    { clock, random }: Pick<NodeContext, 'clock' | 'random'>,
+    private readonly context: Pick<NodeContext, 'clock' | 'random' | 'progress'>,
     listener: KeyspaceListener,
     databases: number,
     byPolicy?: ShownByPolicy,
   ) {
-    this.clock = clock;
-    this.random = random;
+    const { clock } = context;
     this.local = new LocalKeyspace(store, counts, recounter, clock, byPolicy, (error) =>
       listener.unreadable(error),
     );
@@ -226,7 +222,7 @@ export class ClusterKeyspace implements NodePart {
       if (answer === MOVED || isGone(failure)) {
         const again = (next?: number) => this.scanBefore(endSlot, db, cursor, count, done, next, type);
         const giveUp = () => done(unreachable(slot), 0, []);
-        return askAgain(this.node, membershipVersion, this.clock.elapsed(), until, again, giveUp);
+        return askAgain(this.node, membershipVersion, this.context, until, again, giveUp);
       }
       const parsed = parseFound(answer);
       if (parsed === undefined) done(unreachable(slot), 0, []);
@@ -284,7 +280,7 @@ export class ClusterKeyspace implements NodePart {
       if (learnt && !moved && failed === null) return this.sizeOf(db, wanted, done, until);
       if (!moved || failed !== null) return done(failed, total);
       const again = (next?: number) => this.sizeOf(db, wanted, done, next);
-      askAgain(this.node, membershipVersion, this.clock.elapsed(), until, again, () => done(UNCOUNTED, 0));
+      askAgain(this.node, membershipVersion, this.context, until, again, () => done(UNCOUNTED, 0));
     };
     const add = (keys: number | undefined): void => {
       if (keys === undefined) failed = UNCOUNTED;
@@ -312,7 +308,9 @@ export class ClusterKeyspace implements NodePart {
   }
 
   randomKey(db: number, done: (f: Failure, key: string | undefined) => void): void {
-    const start = Math.floor(this.random.next() * SLOTS) * HASHES + Math.floor(this.random.next() * HASHES);
+    const start =
+      Math.floor(this.context.random.next() * SLOTS) * HASHES +
+      Math.floor(this.context.random.next() * HASHES);
     this.firstFrom(db, start, true, done);
   }
 
@@ -361,6 +359,8 @@ export class ClusterKeyspace implements NodePart {
       this.walks.answerSize(payload, ALL_SLOTS, reply);
     } else if (kind === Query.Clock) {
       reply(this.flushing.tellClock(payload));
+    } else if (kind === Query.FlushUnderWay) {
+      reply(this.flushing.isUnderWay(payload) ? '1' : '0');
     } else if (kind === Query.Flush) {
       this.flushing.raise(numbers(payload), (failure) => reply(failure === null ? '1' : '0'));
     } else if (kind === Query.FlushPaused) {
@@ -387,7 +387,7 @@ export class ClusterKeyspace implements NodePart {
   ): void {
     this.scan(db, cursor, CHOICE, (failure, next, items) => {
       if (failure !== null) done(failure, undefined);
-      else if (items.length > 0) done(null, items[Math.floor(this.random.next() * items.length)].key);
+      else if (items.length > 0) done(null, items[Math.floor(this.context.random.next() * items.length)].key);
       else if (next !== 0) this.firstFrom(db, next, mayWrap, done);
       else if (mayWrap) this.firstFrom(db, 0, false, done);
       else done(null, undefined);

@@ -438,7 +438,7 @@ export class Node {
       this.coordinator.groups.sendAhead();
       this.forwarder.tick(elapsed);
       this.replica.recent.tick();
-      this.replica.expire(elapsed - 2 * this.options.requestTimeout());
+      this.replica.expire(this.progress.cutoff() - 2 * this.options.requestTimeout());
     }
     for (const part of this.parts) if (this.ready || part.beforeRing) part.tick?.(now, elapsed);
     this.calls.tick(elapsed);

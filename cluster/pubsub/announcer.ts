@@ -35,8 +35,10 @@ export interface AnnouncerOptions {
   /** `flush` has to be called at the end of this turn, before the frames leave. */
   readonly plan: () => void;
   readonly elapsed: () => number;
-  /** Who subscribes waits so long at most for the peers to have heard of it, ms. */
+  /** How long a new subscriber waits for the peers to confirm its subscription, ms. */
   readonly patience: () => number;
+  /** See `Progress.cutoff`: a busy peer is waited for beyond `patience`. */
+  readonly cutoff: () => number;
   /** Whether the peer may be asked things: nobody waits for others. */
   readonly isUsable: (peer: PeerId) => boolean;
 }
@@ -148,7 +150,7 @@ export class Announcer {
   }
 
   private isOver({ change, deadline }: Waiter): boolean {
-    if (this.options.elapsed() >= deadline) return true;
+    if (deadline <= this.options.cutoff()) return true;
     for (const [peer, { heard }] of this.peers)
       if (heard < change && this.options.isUsable(peer)) return false;
     return true;

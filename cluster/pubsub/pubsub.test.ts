@@ -28,6 +28,7 @@ class PubSubWorld {
       const node = new PubSub(this.transportOf(self), {
         plan: () => {},
         elapsed: () => this.now,
+        cutoff: () => this.now,
         patience: () => PATIENCE_MS,
         isUsable: (peer) => this.wires[self][peer] !== undefined,
         matches: (pattern, channel) => pattern === 'n*' && channel.startsWith('n'),
@@ -84,13 +85,26 @@ class PubSubWorld {
 
   private transportOf(self: PeerId): Transport {
     return {
-      writer: (peer: PeerId) => (this.full.has(`${self}${peer}`) ? undefined : this.wires[self][peer]),
+      isFull: (peer: PeerId) => this.full.has(`${self}${peer}`),
+      writer: (peer: PeerId, isEnd = false) =>
+        this.full.has(`${self}${peer}`) && !isEnd ? undefined : this.wires[self][peer],
       queuedBytes: (peer: PeerId) => this.wires[self][peer]?.length ?? 0,
     } as unknown as Transport;
   }
 }
 
 describe('publish and subscribe between nodes', () => {
+  it('sends messages behind a full queue, up to a bound', () => {
+    const world = new PubSubWorld(2);
+    const [here, there] = world.nodes;
+    there.listen(Kind.Channel, 'news', 1);
+    world.turn();
+    world.full.add('01');
+    const message = 'x'.repeat(512 * 1024);
+    const reached = Array.from({ length: 70 }, () => here.publish(Kind.Channel, 'news', message));
+    expect(reached.indexOf(0)).toBe(64);
+  });
+
   it('reaches who has been told that it is subscribed, in order, and nobody else', () => {
     const world = new PubSubWorld(3);
     const [here, there] = world.nodes;

@@ -3,6 +3,11 @@ import { type FrameReader, Message, type PeerId, type Transport } from '../rpc/i
 import { Announcer, type AnnouncerOptions } from './announcer.js';
 import { type ChannelKind, Kind, Listeners } from './listeners.js';
 
+/** Bytes of messages that may join a peer's full queue, so that large writes crowd no message out. More are lost. */
+const RESERVE_BYTES = 32 * 1024 * 1024;
+/** Roughly what a message takes beside its channel and text. */
+const HEADER_BYTES = 16;
+
 export interface PubSubOptions extends AnnouncerOptions {
   /** Whether a channel is one of the pattern's. */
   readonly matches: (pattern: string, channel: string) => boolean;
@@ -13,7 +18,7 @@ export interface PubSubOptions extends AnnouncerOptions {
  * nodes where somebody gets it.
  *
  * Promise: at most once, as in Redis. Messages published on one node come in their order. Who has subscribed (`whenHeard`) gets what is
- * published afterwards on any node, as long as the two nodes are connected and the queue between them is not full.
+ * published afterwards on any node, as long as the two nodes are connected and `RESERVE_BYTES` is not used up.
  */
 export class PubSub implements NodePart {
   readonly messages = [Message.Listeners, Message.ListenersHeard, Message.Publish];
@@ -27,6 +32,8 @@ export class PubSub implements NodePart {
   private readonly known = new Set<PeerId>();
   /** Of the last message about these that was taken. */
   private readonly numbers = new Map<PeerId, number>();
+  /** By peer: bytes published since a message last found room in its queue. */
+  private readonly reserveUsed: number[] = [];
   private readonly announcer: Announcer;
 
   constructor(
@@ -138,7 +145,11 @@ export class PubSub implements NodePart {
   }
 
   private send(peer: PeerId, kind: ChannelKind, channel: string, message: string): boolean {
-    const out = this.transport.writer(peer);
+    const used = this.reserveUsed[peer] ?? 0;
+    this.reserveUsed[peer] = this.transport.isFull(peer)
+      ? used + HEADER_BYTES + channel.length + message.length
+      : 0;
+    const out = this.transport.writer(peer, used < RESERVE_BYTES);
     if (out === undefined) return false;
     out.begin();
     out.u8(Message.Publish);

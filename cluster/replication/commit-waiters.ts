@@ -31,8 +31,9 @@ export class CommitWaiters {
   }
 
   /** How many were late, and have been told so. */
-  expire(now: number): number {
-    const isLate = ({ operation }: { readonly operation: Operation }): boolean => operation.deadline <= now;
+  expire(cutoff: number): number {
+    const isLate = ({ operation }: { readonly operation: Operation }): boolean =>
+      operation.deadline <= cutoff;
     if (!this.waiting.some(isLate)) return 0;
     const late = this.waiting.filter(isLate);
     this.waiting = this.waiting.filter((waiter) => !isLate(waiter));

@@ -1,7 +1,10 @@
 import type { NodeContext } from '../node-part.js';
 import type { Level } from '../ring/index.js';
 
-export type CoordinatorContext = Pick<NodeContext, 'store' | 'topology' | 'transport' | 'clock' | 'requests'>;
+export type CoordinatorContext = Pick<
+  NodeContext,
+  'store' | 'topology' | 'transport' | 'clock' | 'requests' | 'progress'
+>;
 
 export interface CoordinatorOptions {
   readonly readQuorum: () => Level;

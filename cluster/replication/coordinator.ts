@@ -58,6 +58,7 @@ export class Coordinator extends Versioning {
   private readonly sequencer: Sequencer;
   private readonly coldPages: ColdPages;
   private readonly commitWaiters = new CommitWaiters();
+  private readonly progress: CoordinatorContext['progress'];
   private readonly precheck: QuorumPrecheck;
 
   constructor(
@@ -72,7 +73,8 @@ export class Coordinator extends Versioning {
     noticeAbsence: () => void,
   ) {
     super(context, hlc, own, options);
-    const { store, topology, clock } = context;
+    const { store, topology, clock, progress } = context;
+    this.progress = progress;
     const room = new PeerRoom(context);
     this.precheck = new QuorumPrecheck(topology, room, hints);
     const elapsedMs = () => this.elapsedMs();
@@ -87,14 +89,14 @@ export class Coordinator extends Versioning {
       (operation) => this.beginLate(operation),
       () => clock.now(),
     );
-    this.sequencer = new Sequencer(clock, (operation) => this.fetched(operation));
+    this.sequencer = new Sequencer(clock, progress, (operation) => this.fetched(operation));
     this.coldPages = new ColdPages(store, clock);
-    this.pause = new WritePause(clock);
+    this.pause = new WritePause(clock, progress);
     this.reach = reachKey(store, topology, this.holds, () => this.registers!);
     this.freshnessGates = new FreshnessGates(
       store,
       this.reads,
-      elapsedMs,
+      progress,
       (operation) => this.setDeadline(operation),
       topology,
       (operation) => this.fetched(operation),
@@ -191,7 +193,8 @@ export class Coordinator extends Versioning {
     if (!operation.isWrite) return false;
     operation.pending = 1;
     return this.pause.delays(operation, () => {
-      if (operation.deadline !== 0 && operation.deadline <= this.elapsedMs()) operation.failure ??= PAUSED;
+      if (operation.deadline !== 0 && operation.deadline <= this.progress.cutoff())
+        operation.failure ??= PAUSED;
       this.fetched(operation);
     });
   }
@@ -297,10 +300,11 @@ export class Coordinator extends Versioning {
   /** To be called some times a second. */
   tick(): void {
     const now = this.elapsedMs();
-    this.counters.timeouts += this.groups.expire(now, this.options.requestTimeout());
-    this.reads.expire(now);
-    this.freshnessGates.expire(now);
-    this.counters.timeouts += this.commitWaiters.expire(now) + this.flow.waiters.expire(now);
+    const cutoff = this.progress.cutoff();
+    this.counters.timeouts += this.groups.expire(now, cutoff, this.options.requestTimeout());
+    this.reads.expire(now, cutoff);
+    this.freshnessGates.expire(cutoff);
+    this.counters.timeouts += this.commitWaiters.expire(cutoff) + this.flow.waiters.expire(cutoff);
     this.flow.look();
     this.flow.waiters.wake();
   }

@@ -1,7 +1,7 @@
 import type { RecordEntry, RecordStore } from '../../storage/records/index.js';
 import type { Clock } from '../environment.js';
 import type { Topology } from '../ring/index.js';
-import { renewed } from '../rpc/index.js';
+import { type Progress, renewed } from '../rpc/index.js';
 import { applyRecord } from './apply.js';
 import type { Operation } from './operation.js';
 import { mayOverwrite } from './overwrite.js';
@@ -31,7 +31,7 @@ export class FreshnessGates {
   constructor(
     private readonly store: RecordStore,
     private readonly reads: QuorumReads,
-    private readonly elapsedMs: () => number,
+    private readonly progress: Progress,
     /** Gives a deadline to an operation that has none. */
     private readonly setDeadline: (operation: Operation) => void,
     private readonly topology: () => Topology,
@@ -82,7 +82,7 @@ export class FreshnessGates {
     if (incoming === undefined || !incoming.isDoubtful) return false;
     operation.pending = 1;
     incoming.confirm((isAwaited) => {
-      if (!isAwaited || operation.deadline <= this.elapsedMs()) operation.failure ??= TOO_LATE;
+      if (!isAwaited || operation.deadline <= this.progress.cutoff()) operation.failure ??= TOO_LATE;
       this.fetched(operation);
     });
     return true;
@@ -96,18 +96,18 @@ export class FreshnessGates {
     this.setDeadline(operation);
     this.store.whenRecordSettles(entry, (settled) => {
       this.noticeAbsence();
-      if (!settled || operation.deadline <= this.elapsedMs()) operation.failure ??= GAVE_UP;
+      if (!settled || operation.deadline <= this.progress.cutoff()) operation.failure ??= GAVE_UP;
       this.fetched(operation);
     });
   }
 
   /** Operations that nobody waits for any more give up; those behind them go on waiting. */
-  expire(now: number): void {
+  expire(cutoff: number): void {
     this.open = renewed(this.open);
     for (const gate of this.open.values()) {
-      const late = gate.operations.filter((operation) => operation.deadline <= now);
+      const late = gate.operations.filter((operation) => operation.deadline <= cutoff);
       if (late.length === 0) continue;
-      gate.operations = gate.operations.filter((operation) => operation.deadline > now);
+      gate.operations = gate.operations.filter((operation) => operation.deadline > cutoff);
       this.counters.timeouts += late.length;
       for (const operation of late) {
         operation.failure ??= GAVE_UP;
@@ -160,10 +160,10 @@ export class FreshnessGates {
   private pass(gate: FreshnessGate, failure: string | null): void {
     if (failure === null) return this.letIn(gate);
     this.close(gate);
-    const now = this.elapsedMs();
+    const cutoff = this.progress.cutoff();
     for (const operation of gate.operations) {
-      if (operation.deadline > now && !mayOverwrite(operation, gate.entry)) operation.failure ??= failure;
-      this.goOn(operation, now);
+      if (operation.deadline > cutoff && !mayOverwrite(operation, gate.entry)) operation.failure ??= failure;
+      this.goOn(operation, cutoff);
     }
   }
 
@@ -172,20 +172,20 @@ export class FreshnessGates {
    * verified again, and as many gather meanwhile.
    */
   private letIn(gate: FreshnessGate): void {
-    const now = this.elapsedMs();
+    const cutoff = this.progress.cutoff();
     for (let left = LET_IN_AT_ONCE; left > 0 && gate.operations.length > 0; left--) {
       const topology = this.topology();
       const [{ request, needed }] = gate.operations;
       // What is linearizable goes to the key's register now that there are several replicas.
       if (!request.serial && !isFresh(gate.entry, topology)) return this.verify(gate, needed, topology);
-      this.goOn(gate.operations.shift()!, now);
+      this.goOn(gate.operations.shift()!, cutoff);
     }
     if (gate.operations.length > 0) this.clock.defer(() => this.letIn(gate));
     else this.close(gate);
   }
 
-  private goOn(operation: Operation, now: number): void {
-    if (operation.deadline <= now) operation.failure ??= GAVE_UP;
+  private goOn(operation: Operation, cutoff: number): void {
+    if (operation.deadline <= cutoff) operation.failure ??= GAVE_UP;
     this.fetched(operation);
   }
 

@@ -28,4 +28,4 @@ export { RequestKeys, type StoredKey } from './request-keys.js';
 export type { SerialOperations } from './serial-operations.js';
 export { isUnwritten, recall, Unwritten } from './unwritten.js';
 export { WriteOrder } from './write-order.js';
-export type { WritePause } from './write-pause.js';
+export type { AskOwner, WritePause } from './write-pause.js';

@@ -8,7 +8,7 @@ import type { Place, WriteOrder } from './write-order.js';
 
 /** How a request has come to this node's coordinator. Of one that comes straight from a client nothing need be said. */
 export interface Route {
-  /** By `Clock.elapsed`: nobody waits for it any more from then on, so it must not be started. None or 0: the coordinator's usual time from now. */
+  /** By `Clock.elapsed`. The request must not start once `Progress.cutoff` has reached it. None or 0: not set yet. */
   deadline?: number;
   /** The long command that it is a piece of: a `Hold`. */
   hold?: object | undefined;

@@ -16,7 +16,7 @@ import { ReplicaReads } from './reads/replica-reads.js';
 const NO_HINT = -1;
 /** The epoch of what is taken whatever the ring is: hints. */
 const NEVER_PAST = Number.POSITIVE_INFINITY;
-/** How many groups one peer may have open: beyond it the connection is nonsense and is closed. */
+/** Groups that one peer may have open. It waits for half as many at most, so beyond this the oldest is dropped. */
 const MAX_OPEN_GROUPS = 4096;
 /** Answers that an acknowledgement can count: it has a byte, of which 0 and 1 say whether the group is safe. */
 const MOST_TOLD = 254;
@@ -66,7 +66,6 @@ export class Replica {
     const groupId = body.u32();
     const epoch = body.u32();
     const group = this.groupOf(peer, groupId, epoch);
-    if (group === undefined) return false;
     if (this.context.topology().isPast(epoch)) return group.refuse();
     return this.takeRecord(body, peer, groupId, group, null);
   }
@@ -77,7 +76,7 @@ export class Replica {
     const epoch = body.u32();
     const replica = this.context.topology().numberOf(body.latin1());
     const group = this.groupOf(peer, groupId, epoch);
-    if (group === undefined || !body.ok) return false;
+    if (!body.ok) return false;
     // Who is not known here has joined only now.
     if (this.context.topology().isPast(epoch) || replica === undefined) return group.refuse();
     return this.takeRecord(body, peer, groupId, group, replica);
@@ -87,7 +86,7 @@ export class Replica {
   onHint(peer: number, body: FrameReader): boolean {
     const id = FIRST_HINT + body.u32();
     const group = this.groupOf(peer, id);
-    if (group === undefined || !this.takeRecord(body, peer, id, group, null)) return false;
+    if (!this.takeRecord(body, peer, id, group, null)) return false;
     group.expected = 1;
     this.settle(peer, id, group);
     return true;
@@ -103,7 +102,7 @@ export class Replica {
     const key = body.latin1();
     const change = body.ok ? decodeChange(body.bytes(body.left), fnv1a(key), this.store.writers) : undefined;
     const group = this.groupOf(peer, groupId, epoch);
-    if (change === undefined || group === undefined || slot >= SLOTS) return false;
+    if (change === undefined || slot >= SLOTS) return false;
     const hintFor = replica === '' ? NO_HINT : this.context.topology().numberOf(replica);
     if (this.context.topology().isPast(epoch) || hintFor === undefined) return group.refuse();
     this.loadFor(change, this.store.pin(db, slot, key), peer, groupId, group, hintFor);
@@ -118,7 +117,7 @@ export class Replica {
     const key = body.latin1();
     const change = body.ok ? decodeChange(body.bytes(body.left), fnv1a(key), this.store.writers) : undefined;
     const group = this.groupOf(peer, id);
-    if (change === undefined || group === undefined || slot >= SLOTS) return false;
+    if (change === undefined || slot >= SLOTS) return false;
     group.expected = 1;
     if (this.context.topology().isReplica[slot] === 0) group.refuse();
     else this.loadFor(change, this.store.pin(db, slot, key), peer, id, group, NO_HINT);
@@ -181,7 +180,7 @@ export class Replica {
     const groupId = body.u32();
     const records = body.u32();
     const group = this.groupOf(peer, groupId);
-    if (!body.finished || group === undefined) return false;
+    if (!body.finished) return false;
     group.expected = records;
     this.settle(peer, groupId, group);
     return true;
@@ -397,7 +396,7 @@ export class Replica {
     out.end();
   }
 
-  private groupOf(peer: number, groupId: number, epoch = NEVER_PAST): IncomingGroup | undefined {
+  private groupOf(peer: number, groupId: number, epoch = NEVER_PAST): IncomingGroup {
     let open = this.incoming.get(peer);
     if (open === undefined) {
       open = new Map();
@@ -405,7 +404,7 @@ export class Replica {
     }
     let group = open.get(groupId);
     if (group === undefined) {
-      if (open.size >= MAX_OPEN_GROUPS) return undefined;
+      if (open.size >= MAX_OPEN_GROUPS) open.delete(open.keys().next().value!);
       group = new IncomingGroup(groupId >= FIRST_HINT, epoch, this.context.clock.elapsed());
       open.set(groupId, group);
     }

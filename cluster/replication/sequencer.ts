@@ -1,4 +1,5 @@
 import type { Clock } from '../environment.js';
+import type { Progress } from '../rpc/index.js';
 import type { Operation } from './operation.js';
 
 const TOO_LATE = 'NOQUORUM earlier writes to its slot took too long; the write was not applied';
@@ -7,6 +8,7 @@ const TOO_LATE = 'NOQUORUM earlier writes to its slot took too long; the write w
 export class Sequencer {
   constructor(
     private readonly clock: Clock,
+    private readonly progress: Progress,
     /** One of the things that an operation waited for is there. */
     private readonly fetched: (operation: Operation) => void,
   ) {}
@@ -29,7 +31,7 @@ export class Sequencer {
     place.goOn = () => {
       // It may have waited for a long command, and goes on as if it had come only now.
       request.now = this.clock.now();
-      if (request.incoming !== undefined && operation.deadline <= this.clock.elapsed())
+      if (request.incoming !== undefined && operation.deadline <= this.progress.cutoff())
         operation.failure ??= TOO_LATE;
       this.fetched(operation);
     };

@@ -138,20 +138,20 @@ export class WriteGroup implements Carrier {
   }
 
   /**
-   * Operations that have waited for `timeoutMs`, or beyond their own deadline, are told that it is not known how they end. Returns how
-   * many. They are timed from the first call on: it comes some times a second.
+   * Ends the operations whose deadline is at `cutoff` or before, with an unknown outcome, and returns their number. An
+   * operation without a deadline gets `newDeadline`.
    */
-  giveUp(now: number, timeoutMs: number): number {
+  giveUp(cutoff: number, newDeadline: number): number {
     let late = 0;
     for (const operation of this.operations) {
-      if (operation.deadline === 0) operation.deadline = now + timeoutMs;
-      else if (operation.deadline <= now) late++;
+      if (operation.deadline === 0) operation.deadline = newDeadline;
+      else if (operation.deadline <= cutoff) late++;
     }
     if (late === 0) return 0;
     const waiting = this.operations;
-    this.operations = waiting.filter((operation) => operation.deadline > now);
+    this.operations = waiting.filter((operation) => operation.deadline > cutoff);
     for (const operation of waiting)
-      if (operation.deadline <= now)
+      if (operation.deadline <= cutoff)
         this.joint.end(operation, this, lostText(this.acks, operation.needed, null));
     return late;
   }

@@ -211,16 +211,17 @@ export class WriteGroups {
   }
 
   /** Gives up on what has waited for `timeoutMs`. Returns how many operations did. To be called some times a second. */
-  expire(now: number, timeoutMs: number): number {
+  expire(now: number, cutoff: number, timeoutMs: number): number {
     this.gathering = renewed(this.gathering);
     this.sent = renewed(this.sent);
     this.groupsOfSeq = renewed(this.groupsOfSeq);
     let late = 0;
     // Their group commit waits for one that does not end. They have run, and will be sent.
-    for (const group of this.gathering.values()) late += group.giveUp(now, timeoutMs);
+    for (const group of this.gathering.values()) late += group.giveUp(cutoff, now + timeoutMs);
     for (const group of this.sent.values()) {
-      late += group.giveUp(now, timeoutMs);
-      if (group.sentMs > now - timeoutMs) continue;
+      late += group.giveUp(cutoff, now + timeoutMs);
+      // Progress prolongs only the wait of clients. Otherwise a lagging replica would let groups pile up.
+      if (group.sentMs + timeoutMs > (group.waiting > 0 ? cutoff : now)) continue;
       this.sent.delete(group.id);
       late += group.waiting;
       group.expire();

@@ -1,6 +1,6 @@
 import { expect, it } from 'vitest';
 import type { Clock } from '../environment.js';
-import { handClock } from '../kit.test-support.js';
+import { handClock, testProgress } from '../kit.test-support.js';
 import { WritePause } from './write-pause.js';
 
 const timers = new Set<() => void>();
@@ -14,7 +14,10 @@ const clock: Clock = {
 };
 
 it('lets writes wait until all who have asked for it are done, or gone', () => {
-  const pause = new WritePause(clock);
+  const pause = new WritePause(
+    clock,
+    testProgress(() => 0),
+  );
   const ran: string[] = [];
   const begin = (name: string): void => {
     const write = {};

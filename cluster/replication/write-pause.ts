@@ -1,4 +1,8 @@
 import type { Clock, TimerHandle } from '../environment.js';
+import type { Progress } from '../rpc/index.js';
+
+/** Asks the node that wanted a pause whether it still needs it. No answer counts as no. */
+export type AskOwner = (done: (isNeeded: boolean) => void) => void;
 
 /**
  * Writes wait here while a FLUSHALL is on its way to this node. Otherwise a command such as EXPIRE or COPY, or a script, would write anew what is
@@ -11,11 +15,20 @@ export class WritePause {
   private readonly timers = new Map<string, TimerHandle>();
   private readonly waiting = new Map<object, () => void>();
 
-  constructor(private readonly clock: Clock) {}
+  constructor(
+    private readonly clock: Clock,
+    private readonly progress: Progress,
+  ) {}
 
-  /** Until `end`, but no longer than `atMostMs`: whoever has asked for it may be gone. */
-  begin(name: string, atMostMs: number): void {
-    const timer = this.clock.setTimer(atMostMs, () => this.end(name));
+  /**
+   * Pauses until `end`, or for `ms`, because the pause's owner may be gone. While members are busy, the pause is
+   * renewed as long as `askOwner` confirms it.
+   */
+  begin(name: string, ms: number, askOwner?: AskOwner): void {
+    const timer = this.clock.setTimer(ms, () => {
+      if (askOwner === undefined || this.progress.quietMs >= ms) return this.end(name);
+      askOwner((isNeeded) => (isNeeded && this.has(name) ? this.begin(name, ms, askOwner) : this.end(name)));
+    });
     this.clock.clearTimer(this.timers.get(name));
     this.timers.set(name, timer);
     this.isOn = true;

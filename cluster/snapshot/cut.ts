@@ -2,10 +2,10 @@ import { SLOTS } from '../../storage/values/index.js';
 import type { NodeContext } from '../node-part.js';
 import type { Topology } from '../ring/index.js';
 import type { PeerId } from '../rpc/index.js';
-import { type Question, Summary, VOTES, WRITTEN, YES } from './wire.js';
+import { LONG_PAUSE_MS, type Question, Summary, VOTES, WRITTEN, YES } from './wire.js';
 
-/** How long writes wait at most in each attempt, ms. Mostly they wait for three round trips. */
-const PAUSES_MS = [60, 60, 60, 60, 120, 250, 500, 1000, 1000, 1000];
+/** How long writes wait in each attempt, ms. Mostly they wait for three round trips. */
+const PAUSES_MS = [60, 60, 60, 60, 120, 250, 500, LONG_PAUSE_MS, LONG_PAUSE_MS, LONG_PAUSE_MS];
 /** Between two attempts clients have the nodes to themselves, ms. */
 const AGAIN_MS = 250;
 /** A member that has spoiled so many attempts is left out, if the others are enough. */
@@ -40,6 +40,8 @@ export interface Views {
  * accepted by one of these before its own view, and so is whole in it.
  */
 export class Cut {
+  /** The name of the attempt that is under way. */
+  name: string | undefined;
   private attempts = 0;
   private readonly faults = new Map<PeerId, number>();
 
@@ -59,12 +61,14 @@ export class Cut {
     if (lack !== null) return this.done(`NOQUORUM ${lack} are reachable; no snapshot was taken`);
     const members = this.fittest(topology, live);
     const name = host.newName();
+    this.name = name;
     const ms = PAUSES_MS[this.attempts++];
     const others = live.filter((member) => !members.includes(member));
     const tell = (some: readonly PeerId[], question: Question): void => {
       for (const member of some) host.ask(member, question, () => {});
     };
     const failed = (reason: string): void => {
+      this.name = undefined;
       tell(live, { ask: 'close', name });
       this.again(reason);
     };

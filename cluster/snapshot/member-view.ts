@@ -1,12 +1,14 @@
 import { RowView } from '../../storage/records/index.js';
 import { SLOTS } from '../../storage/values/index.js';
 import type { NodeContext } from '../node-part.js';
-import type { Hold } from '../replication/index.js';
-import { Summary, UNSUMMED, VOTES, WRITTEN, YES } from './wire.js';
+import type { AskOwner, Hold } from '../replication/index.js';
+import { LONG_PAUSE_MS, Summary, UNSUMMED, VOTES, WRITTEN, YES } from './wire.js';
 import type { SnapshotWorld } from './world.js';
 
 /** A member looks so often whether its proposals are settled, ms. */
 const LOOK_MS = 1;
+/** In a long pause it waits this long for the proposals of busy members, ms. Writes wait meanwhile. */
+const BUSY_PATIENCE_MS = 20_000;
 const UNSETTLED = 'has writes whose outcome it does not know';
 export const NO_VIEW = 'has given up its view';
 
@@ -38,11 +40,11 @@ export class MemberView {
     this.heardMs = context.clock.elapsed();
   }
 
-  pause(ms: number, reply: Reply): void {
+  pause(ms: number, reply: Reply, askOwner: AskOwner): void {
     const { holds, pause } = this.world.node.coordinator;
     const begin = (): void => {
       this.pauseMs = ms;
-      pause.begin(this.name, ms);
+      pause.begin(this.name, ms, ms < LONG_PAUSE_MS ? undefined : askOwner);
       this.whenCalm(reply, () => this.whenLogged(reply, () => reply(YES)));
     };
     if (!this.mayRunLongCommands) return begin();
@@ -105,6 +107,11 @@ export class MemberView {
     return this.context.topology().alone || this.world.node.coordinator.holds.current !== null;
   }
 
+  private get patienceMs(): number {
+    const isBusy = this.pauseMs >= LONG_PAUSE_MS && this.context.progress.quietMs < this.pauseMs;
+    return isBusy ? BUSY_PATIENCE_MS : this.pauseMs;
+  }
+
   private get isCalm(): boolean {
     return !this.world.registers.held.isAnyOpen;
   }
@@ -114,7 +121,7 @@ export class MemberView {
     const { clock } = this.context;
     if (!this.isCutting) reply(NO_VIEW);
     else if (this.isCalm) run();
-    else if (clock.elapsed() - since > this.pauseMs) reply(UNSETTLED);
+    else if (clock.elapsed() - since > this.patienceMs) reply(UNSETTLED);
     else clock.setTimer(LOOK_MS, () => this.whenCalm(reply, run, since));
   }
 

@@ -1,8 +1,9 @@
 import type { RowReader } from '../../storage/records/index.js';
 import type { NodeContext } from '../node-part.js';
 import type { PeerId } from '../rpc/index.js';
+import type { Ask } from './cut.js';
 import { MemberView, NO_VIEW } from './member-view.js';
-import { type Question, rowsText, YES } from './wire.js';
+import { AWAITED, type Question, rowsText, YES } from './wire.js';
 import type { SnapshotWorld } from './world.js';
 
 /** A view is closed when its node has not been heard of for so long, ms: it keeps RocksDB from deleting old tables. */
@@ -24,6 +25,7 @@ export class MemberViews {
   constructor(
     private readonly context: NodeContext,
     private readonly world: SnapshotWorld,
+    private readonly ask: Ask,
   ) {}
 
   get size(): number {
@@ -42,7 +44,7 @@ export class MemberViews {
   answer(from: PeerId, question: Question, reply: (answer: string) => void): void {
     if (this.isStopped) return reply('is stopping');
     if (question.ask === 'facts') return this.tellFacts(from, reply);
-    if (question.ask === 'pause') return this.pause(question.name, question.ms, reply);
+    if (question.ask === 'pause') return this.pause(from, question.name, question.ms, reply);
     const view = this.views.get(question.name);
     if (view === undefined) return reply(NO_VIEW);
     view.heardMs = this.context.clock.elapsed();
@@ -53,8 +55,9 @@ export class MemberViews {
     reply(YES);
   }
 
-  tick(elapsedMs: number): void {
-    for (const [name, { heardMs }] of this.views) if (elapsedMs - heardMs > SILENCE_MS) this.close(name);
+  tick(): void {
+    const cutoff = this.context.progress.cutoff();
+    for (const [name, { heardMs }] of this.views) if (cutoff - heardMs > SILENCE_MS) this.close(name);
   }
 
   stop(): void {
@@ -68,12 +71,15 @@ export class MemberViews {
     view.close();
   }
 
-  private pause(name: string, ms: number, reply: (answer: string) => void): void {
+  private pause(from: PeerId, name: string, ms: number, reply: (answer: string) => void): void {
     if (this.views.has(name)) return reply('was asked twice');
     if (this.views.size >= MAX_VIEWS) return reply(`takes part in ${MAX_VIEWS} snapshots already`);
     const view = new MemberView(name, this.context, this.world);
     this.views.set(name, view);
-    view.pause(ms, reply);
+    view.pause(ms, reply, (done) => {
+      if (!this.world.node.isUp(from)) return done(false);
+      this.ask(from, { ask: 'awaited', name }, (answer) => done(answer === AWAITED));
+    });
   }
 
   private tellFacts(to: PeerId, reply: (answer: string) => void, next = 0): void {

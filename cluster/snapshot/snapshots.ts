@@ -11,7 +11,7 @@ import { NO_VIEW } from './member-view.js';
 import { MemberViews, type ToldFact } from './member-views.js';
 import { Snapshot } from './snapshot.js';
 import { Sources } from './sources.js';
-import { parseQuestion, parseRows, SNAPSHOT_QUERY, YES } from './wire.js';
+import { AWAITED, parseQuestion, parseRows, type Question, SNAPSHOT_QUERY, YES } from './wire.js';
 import type { SnapshotWorld } from './world.js';
 
 const NOT_FORMED = 'CLUSTERDOWN the cluster has not formed yet; no snapshot was taken';
@@ -28,6 +28,7 @@ export class Snapshots implements NodePart {
   databases: () => readonly number[] = () => [];
   private readonly views: MemberViews;
   private readonly opened = new Set<Snapshot>();
+  private readonly cuts = new Set<Cut>();
   private isStopped = false;
 
   constructor(
@@ -36,7 +37,7 @@ export class Snapshots implements NodePart {
     /** See `SnapshotHost`. */
     private readonly share: () => number,
   ) {
-    this.views = new MemberViews(context, world);
+    this.views = new MemberViews(context, world, this.ask);
     world.handoff.keepsRecords = () => this.views.isCutting;
   }
 
@@ -62,20 +63,28 @@ export class Snapshots implements NodePart {
         moment = { now: clock.now(), databases: this.databases() };
       },
     };
-    new Cut(host, (views) =>
-      done(typeof views === 'string' ? views : this.snapshotOf(views, moment)),
-    ).attempt();
+    const cut = new Cut(host, (views) => {
+      this.cuts.delete(cut);
+      done(typeof views === 'string' ? views : this.snapshotOf(views, moment));
+    });
+    this.cuts.add(cut);
+    cut.attempt();
   }
 
   answer(from: PeerId, payload: string, reply: (answer: string) => void): void {
     const question = parseQuestion(payload);
     if (question === undefined) reply('does not understand the question');
-    else this.views.answer(from, question, reply);
+    else this.take(from, question, reply);
+  }
+
+  private take(from: PeerId, question: Question, reply: (answer: string) => void): void {
+    if (question.ask !== 'awaited') return this.views.answer(from, question, reply);
+    reply([...this.cuts].some(({ name }) => name === question.name) ? AWAITED : 'has ended that attempt');
   }
 
   tick(_: number, elapsedMs: number): void {
     for (const snapshot of this.opened) snapshot.tick(elapsedMs);
-    this.views.tick(elapsedMs);
+    this.views.tick();
   }
 
   stop(): void {
@@ -92,7 +101,7 @@ export class Snapshots implements NodePart {
   }
 
   private readonly ask: Ask = (member, question, done) => {
-    if (member === this.context.topology().self) return this.views.answer(member, question, done);
+    if (member === this.context.topology().self) return this.take(member, question, done);
     this.world.node.query(member, SNAPSHOT_QUERY, JSON.stringify(question), (answer) =>
       done(answer || NO_ANSWER),
     );

@@ -10,11 +10,16 @@ export type Question =
   | { readonly ask: 'facts' }
   | { readonly ask: 'pause'; readonly name: string; readonly ms: number }
   | { readonly ask: 'view'; readonly name: string; readonly isEverybody: boolean }
-  | { readonly ask: 'resume' | 'keep' | 'close'; readonly name: string }
+  | { readonly ask: 'resume' | 'keep' | 'close' | 'awaited'; readonly name: string }
   | { readonly ask: 'read'; readonly name: string; readonly from: string; readonly to: string };
+
+/** The longest pause that is asked for, ms. While members are busy it is renewed as long as it is `awaited`. */
+export const LONG_PAUSE_MS = 1000;
 
 /** An answer is this and what was asked for, or a sentence that says why not. */
 export const YES = '+';
+/** Confirms `awaited`. An older node says a bare `YES` to any question about a view that it has. */
+export const AWAITED = `${YES}awaited`;
 /** The refusal that is nobody's fault: a pause was too short. */
 export const WRITTEN = 'was written to meanwhile';
 

@@ -54,7 +54,7 @@ const MAY_IMPORT: readonly (readonly [room: RegExp, allowed: RegExp])[] = [
   [SIMULATOR_PROGRAM, /^(cluster\/|node:(child_process|os|url)$|commander$)/],
   // Simulated nodes run the server's own sessions and commands.
   [
-    /^cluster\/sim\/(commands\/|mutants\/(command|group)-)/,
+    /^cluster\/sim\/(commands\/|mutants\/(command|group|load)-)/,
     /^(cluster\/|server\/|node:events$|redis-parser$)/,
   ],
   // Simulated clients give streams the server's own commands.

@@ -25,6 +25,7 @@ import { Tracking } from '../tracking/tracking.js';
 const ALONE = new PubSub({} as Transport, {
   plan: () => {},
   elapsed: () => 0,
+  cutoff: () => 0,
   patience: () => 0,
   isUsable: () => false,
   matches: () => false,

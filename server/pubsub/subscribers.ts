@@ -37,6 +37,7 @@ export class Subscribers {
       ),
       elapsed: () => clock.elapsed(),
       patience: () => settings.values.requestTimeout,
+      cutoff: () => node.progress.cutoff(),
       isUsable: (peer) => node.ready && node.isUp(peer),
       matches: globMatch,
     });

@@ -250,7 +250,7 @@ export class QuorumReads implements ReadEffects<KeyRead> {
 
   mayBegin({ epoch, startedMs }: KeyRead): boolean {
     if (epoch === -1 || epoch === this.context.topology().membershipVersion) return false;
-    return this.elapsedMs() - startedMs < this.timeoutMs();
+    return startedMs + this.timeoutMs() > this.context.progress.cutoff();
   }
 
   beginAgain({ owner, index, db, slot, key, level, startedMs }: KeyRead): void {
@@ -327,10 +327,12 @@ export class QuorumReads implements ReadEffects<KeyRead> {
   }
 
   /** To be called some times a second: gives up on what has waited too long. */
-  expire(now: number): void {
+  expire(now: number, cutoff: number): void {
     this.offers.tick(now);
-    const limit = now - this.timeoutMs();
-    for (const { read, peer } of this.asked.takeAll((one) => one.read.startedMs <= limit)) {
+    const timeoutMs = this.timeoutMs();
+    const isLate = ({ read }: Asked): boolean =>
+      read.startedMs + timeoutMs <= (read.isAwaited ? cutoff : now);
+    for (const { read, peer } of this.asked.takeAll(isLate)) {
       this.counters.timeouts++;
       // With nothing asked of it, nothing would ever tell that it is quick again.
       this.latency.excuse(peer);

@@ -8,6 +8,7 @@ import { groupMutants } from './group-mutants.js';
 import { handoverMutants } from './handover-mutants.js';
 import { healingMutants } from './healing-mutants.js';
 import { largeMutants } from './large-mutants.js';
+import { loadMutants } from './load-mutants.js';
 import { logMutants } from './log-mutants.js';
 import type { Mutant } from './mutant.js';
 import { pageMutants } from './page-mutants.js';
@@ -43,6 +44,7 @@ export const MUTANTS: ReadonlyMap<string, Mutant> = new Map(
     scriptMutants,
     sicknessMutants,
     handoverMutants,
+    loadMutants,
     logMutants,
     commandMutants,
     groupMutants,

@@ -1,0 +1,95 @@
+import { Admission } from '../../../server/net/admission.js';
+import { Flushing } from '../../keyspace/flushing.js';
+import { DiskBacklog } from '../../replication/disk-backlog.js';
+import { QuorumReads } from '../../replication/reads/quorum-reads.js';
+import { WriteGroups } from '../../replication/write-groups.js';
+import { WritePause } from '../../replication/write-pause.js';
+import { Progress } from '../../rpc/progress.js';
+import {
+  busyFlush,
+  busyReplicas,
+  busySnapshot,
+  busySubscribe,
+  disksBehind,
+  flusherDies,
+  tooManyRequests,
+} from '../scenarios/requests/load-scenes.js';
+import { inScene, type Mutant, replace, replaceGetter, type Undo } from './mutant.js';
+
+function expireByTime(prototype: WriteGroups | QuorumReads): Undo {
+  return replace<unknown, number[], unknown>(
+    prototype,
+    'expire',
+    (expire) =>
+      function (now, _cutoff, ...rest) {
+        return expire.call(this, now, now, ...rest);
+      },
+  );
+}
+
+function neverRenewPauses(): Undo {
+  return replace<WritePause, [string, number], void>(
+    WritePause.prototype,
+    'begin',
+    (begin) =>
+      function (name, ms) {
+        begin.call(this, name, ms);
+      },
+  );
+}
+
+/** Mistakes that fail commands outside the registers, or let them pile up, when nodes are overloaded or busy. */
+export const loadMutants: readonly Mutant[] = [
+  inScene('everything admitted', 'sessions start commands beyond max-requests', tooManyRequests, () =>
+    replace(Admission.prototype, 'admits', () => () => true),
+  ),
+  inScene('lagging disk refuses', 'a replica whose disk is behind refuses writes for good', disksBehind, () =>
+    replace(DiskBacklog.prototype, 'defer', () => () => false),
+  ),
+  inScene(
+    'deferred group sent empty',
+    'a replica confirms a deferred group without its records',
+    disksBehind,
+    () =>
+      replace<WriteGroups, unknown[], void>(
+        WriteGroups.prototype,
+        'sendLate',
+        (send) =>
+          function (group, peer) {
+            send.call(this, group, peer, []);
+          },
+      ),
+  ),
+  inScene('writes expire by time', 'a write gives up on busy replicas', busyReplicas, () =>
+    expireByTime(WriteGroups.prototype),
+  ),
+  inScene('reads expire by time', 'a read gives up on busy replicas', busyReplicas, () =>
+    expireByTime(QuorumReads.prototype),
+  ),
+  inScene(
+    'flush outlasts its pause',
+    'writes go on while a flush waits for a busy member',
+    busyFlush,
+    neverRenewPauses,
+  ),
+  inScene(
+    'pause outlasts its flusher',
+    'a pause is renewed without asking the flushing node',
+    flusherDies,
+    () =>
+      replace(
+        Flushing.prototype,
+        'askFlusher',
+        () => (_: string, done: (isUnderWay: boolean) => void) => done(true),
+      ),
+  ),
+  inScene(
+    'snapshot outlasts its pause',
+    'writes go on while a cut waits for a busy member',
+    busySnapshot,
+    neverRenewPauses,
+  ),
+  inScene('subscribed by time', 'SUBSCRIBE takes no notice that a node is busy', busySubscribe, () =>
+    replaceGetter(Progress.prototype, 'quietMs', () => Number.POSITIVE_INFINITY),
+  ),
+];

@@ -1,0 +1,21 @@
+import { expect, it } from 'vitest';
+import { loadMutants } from '../../mutants/load-mutants.js';
+
+const SEED = 1;
+const scenes = [...new Set(loadMutants.map(({ scenario }) => scenario!))];
+
+it.each(scenes.map((scene) => [scene.name, scene] as const))(
+  '%s: clients wait, and nothing fails',
+  (_, scene) => {
+    expect(scene(SEED)).toEqual([]);
+  },
+);
+
+it.each(loadMutants)('the mistake $name is found', ({ make, scenario }) => {
+  const undo = make();
+  try {
+    expect(scenario!(SEED)).not.toEqual([]);
+  } finally {
+    undo();
+  }
+});
