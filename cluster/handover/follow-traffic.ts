@@ -2,6 +2,8 @@ import type { NodeContext, NodePart } from '../node-part.js';
 import type { Topology } from '../ring/index.js';
 import type { PeerId } from '../rpc/index.js';
 import { HANDOVER_QUERY, Handover, type HandoverNode } from './handover.js';
+import { Readiness, type ReadinessParts } from './readiness.js';
+import { FOLLOWS, Succession, type SuccessionNode } from './succession.js';
 import { type Effect, NO_EFFECT, sumOf, type Traffic } from './traffic.js';
 
 /** Requests are counted for so long at a time, ms. */
@@ -29,9 +31,17 @@ export interface FollowSettings {
   readonly requestTimeout: () => number;
 }
 
+interface FollowParts extends ReadinessParts {
+  readonly node: HandoverNode & SuccessionNode & { readonly traffic: Traffic };
+}
+
 /** Decides when this node asks to coordinate the slots that it is a replica of, and when it gives them back. */
 export class FollowTraffic implements NodePart {
   readonly handover: Handover;
+  private readonly node: HandoverNode;
+  private readonly traffic: Traffic;
+  private readonly succession: Succession;
+  private readonly readiness: Readiness;
   private periodSinceMs = 0;
   /** Periods in a row that spoke for a handover. */
   private streak = 0;
@@ -41,14 +51,18 @@ export class FollowTraffic implements NodePart {
 
   constructor(
     private readonly context: NodeContext,
-    private readonly node: HandoverNode,
-    private readonly traffic: Traffic,
+    parts: FollowParts,
     private readonly settings: FollowSettings,
   ) {
-    this.handover = new Handover(context, node, settings.requestTimeout);
+    this.node = parts.node;
+    this.traffic = parts.node.traffic;
+    this.succession = new Succession(context, parts.node);
+    this.readiness = new Readiness(parts);
+    this.handover = new Handover(context, parts.node, settings.requestTimeout);
   }
 
   answer(peer: PeerId, question: string, reply: (answer: string) => void): void {
+    if (question === FOLLOWS) return reply(this.succession.answer(peer));
     if (question !== EFFECT) return this.handover.answer(peer, question, reply);
     const topology = this.context.topology();
     const { moved, saved } = this.traffic.effectOf(topology, peer, topology.preferred[peer] !== 1);
@@ -57,6 +71,7 @@ export class FollowTraffic implements NodePart {
 
   tick(_: number, elapsedMs: number): void {
     this.handover.tick();
+    this.succession.tick(elapsedMs);
     if (elapsedMs - this.periodSinceMs < PERIOD_MS) return;
     this.traffic.endPeriod(elapsedMs - this.periodSinceMs);
     this.periodSinceMs = elapsedMs;
@@ -76,6 +91,7 @@ export class FollowTraffic implements NodePart {
     this.askForEffect(topology, own, ({ moved, saved }, roundTripMs) => {
       const share = isPreferred ? -KEEP_SHARE : TAKE_SHARE;
       this.streak = moved >= least && saved >= share * moved ? this.streak + 1 : 0;
+      if (!isPreferred && this.streak > 0 && !this.readiness.catchUp(this.context.topology())) return;
       const isDue = least === 0 || this.streak >= PERIODS;
       if (isDue && !this.handover.isBusy) this.handOver(!isPreferred, roundTripMs);
       else if (this.streak === 0) this.pause(AGAIN_MS + AGAIN_BY_PEER_MS * topology.peers.length);

@@ -19,8 +19,8 @@ const LOOK_MS = 1;
 const TAKEN = 'most writes come in at this node: it coordinates all slots that it is a replica of';
 const GIVEN_BACK = 'this node is not preferred any more: it coordinates its own share of the slots';
 
-const YES = 'yes';
-const NO = 'no';
+export const YES = 'yes';
+export const NO = 'no';
 
 export interface HandoverNode {
   readonly calls: Pick<Calls, 'query'>;
@@ -40,6 +40,8 @@ export class Handover {
   readonly counters = { done: 0, abandoned: 0 };
   /** What the others have been told. */
   isAnnounced = false;
+  /** A handover has put this node first in the line of succession, and it still is. */
+  private hasWonLead = false;
   private isUnderWay = false;
   private stepMs = STEP_MS;
   /** For whom this node holds its clients' writes, and what ends that. */
@@ -51,6 +53,11 @@ export class Handover {
     /** ms */
     private readonly requestTimeout: () => number,
   ) {}
+
+  /** This node coordinates because most writes came in here. */
+  get isPreferred(): boolean {
+    return this.isAnnounced || this.hasWonLead;
+  }
 
   /** This node's, or another's. */
   get isBusy(): boolean {
@@ -70,10 +77,21 @@ export class Handover {
    * all of them once more, with no handover.
    */
   tick(): void {
+    const { slow, self, alive, peers, unsharded, line } = this.context.topology();
+    const isFirst = unsharded && line[0] === self;
+    this.hasWonLead &&= isFirst;
     if (!this.isAnnounced) return;
-    const { slow, self, alive, peers } = this.context.topology();
+    if (isFirst && !this.isUnderWay) return this.leadByLine();
     const isDoneWithout = slow[self] === 1 || peers.every((peer) => alive[peer] === 0);
     if (isDoneWithout || this.context.store.writeError !== null) this.resign();
+  }
+
+  /** The line keeps the lead here. The preference ends, because it would block the next handover. */
+  private leadByLine(): void {
+    const topology = this.context.topology();
+    topology.setPreferred(topology.self, false);
+    this.announce(false);
+    this.hasWonLead = true;
   }
 
   /** `done` says whether it is so. `roundTripMs`: to the farthest member. */

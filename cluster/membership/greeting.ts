@@ -2,7 +2,9 @@ import {
   areClusterLevels,
   type ClusterLevels,
   FIRST_LEVELS,
+  isLine,
   isWeight,
+  type Line,
   type Member,
   type Sharding,
 } from '../ring/index.js';
@@ -37,6 +39,8 @@ export interface Greeting {
   readonly stopping?: boolean;
   /** It coordinates all slots that it is a replica of (`cluster/handover`). */
   readonly preferred?: boolean;
+  /** The newest line of succession that it knows. */
+  readonly line?: Line;
   /** Its folder is new, and has files of a Redis that are not loaded yet. */
   readonly loads?: boolean | undefined;
   /** Of the ring it goes by; 0: of none yet. */
@@ -85,6 +89,7 @@ export function parseGreeting(text: string): Greeting | undefined {
     return undefined;
   if (typeof value.formed !== 'boolean' || !Number.isSafeInteger(value.epoch)) return undefined;
   if (!isWeight(value.weight)) return undefined;
+  if (value.line !== undefined && !isLine(value.line)) return undefined;
   if (!Array.isArray(value.addresses) || value.addresses.some((one) => typeof one !== 'string'))
     return undefined;
   if (typeof value.shared !== 'object' || value.shared === null) return undefined;

@@ -11,11 +11,12 @@ export {
 } from './folder-marks.js';
 export { GossipPart } from './gossip-part.js';
 export type { Greeting } from './greeting.js';
+export type { LineNews } from './line-news.js';
 export type { CrossSlotUse, MemberFacts, MemberView, NodeLoad, RingProgress, State } from './member-view.js';
-export { MEMBERS_ROW, Members, type SavedStarts, STARTS_ROW } from './members.js';
+export { MEMBERS_ROW, Members } from './members.js';
 export { Membership } from './membership.js';
 export { PeerLoads } from './peer-loads.js';
-export type { Outlived } from './process-starts.js';
+export { type Outlived, type SavedStarts, STARTS_ROW } from './process-starts.js';
 export { ProgressReports } from './progress-reports.js';
 export { randomId } from './random-id.js';
 export { redisId } from './redis-id.js';

@@ -22,11 +22,12 @@ import type { ClockGuard } from './clock-guard.js';
 import { DialList } from './dial-list.js';
 import type { FolderMarks } from './folder-marks.js';
 import { type Greeting, greetingText, memberOf, parseGreeting, UNKNOWN_ADDRESS } from './greeting.js';
+import { LineNews } from './line-news.js';
 import type { MemberEvents } from './member-events.js';
 import { type Membership, MISNAMED } from './membership.js';
 import { OF_CLIENTS, OF_MEMBERS } from './outsiders.js';
 import { PeerNumbers } from './peer-numbers.js';
-import { outlivedBy, type ProcessStart, ProcessStarts } from './process-starts.js';
+import { outlivedBy, ProcessStarts, type SavedStarts, STARTS_ROW } from './process-starts.js';
 
 /** Passes in a moment: not worth a line in the log. */
 const NOT_YET = 'it is still finding out which of the seeds it is';
@@ -38,13 +39,10 @@ const ALONE_MS = 3000;
 const FAREWELL_MS = 10_000;
 /** The row in which the ring is kept, and who is in it. */
 export const MEMBERS_ROW = metaKey('members');
-/** The row with the latest process starts of all nodes met. */
-export const STARTS_ROW = metaKey('lives');
-
-export type SavedStarts = Readonly<Record<string, ProcessStart>>;
 
 /** Meets the other nodes: who is let in, by which number it goes, when all together are a cluster, and who is in it. */
 export class Members implements RingHost {
+  readonly line: LineNews;
   private readonly numbers = new PeerNumbers();
   private readonly greetings: (Greeting | undefined)[] = [];
   /** Peers for which the cluster has formed, by their word over the connection we have. The others cannot answer yet. */
@@ -77,6 +75,7 @@ export class Members implements RingHost {
       if (membership.clusterLevel >= ClusterLevel.FolderMarks) options.marks.displace(nodeId);
     });
     this.dialList = new DialList(membership, context.transport);
+    this.line = new LineNews(membership, this.greetings, () => this.topology, this.tellAll.bind(this));
   }
 
   /** What the transport has to ask and tell about members. */
@@ -96,9 +95,8 @@ export class Members implements RingHost {
 
   /** Seeds that have not been reached. Which of them is this node itself it may not know yet, but it can guess. */
   get missing(): readonly string[] {
-    const { missing } = this.membership;
     const { busAddress } = this.membership.greeting();
-    return missing.filter((address) => address !== busAddress);
+    return this.membership.missing.filter((address) => address !== busAddress);
   }
 
   // --- the ring (`RingHost`) ---
@@ -336,6 +334,7 @@ export class Members implements RingHost {
   }
 
   private heard(peer: PeerId, greeting: Greeting): void {
+    this.line.update(greeting.line);
     this.met(greeting);
     if (this.ready && this.isMember(peer)) this.events.says(peer, greeting);
     if (greeting.formed) this.serves(peer);
@@ -438,6 +437,7 @@ export class Members implements RingHost {
     this.raiseLevel();
     this.numbers.assign(this.ownName, SELF);
     this.topology = this.newTopology();
+    this.line.update();
     this.ready = true;
     this.events.formed(this.topology);
     for (const peer of this.topology.peers) {

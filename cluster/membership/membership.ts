@@ -6,9 +6,11 @@ import {
   FIRST_LEVELS,
   firstRing,
   type LastingShape,
+  type Line,
   type Member,
   membersToBe,
   NEWEST_CLUSTER_LEVEL,
+  NO_LINE,
   nameOfCluster,
   namesOf,
   placedAlone,
@@ -51,6 +53,7 @@ export class Membership {
   private stopping = false;
   /** See `Greeting`. */
   preferred = false;
+  line: Line = NO_LINE;
   /** Why the founders, who have all met, form no cluster. */
   discord: string | null = null;
   /** The ring of a node that was alone, and is to be reached by others from now on: it gets the name by which they know it. */
@@ -218,6 +221,7 @@ export class Membership {
       formed: this.ringNow !== undefined && !this.settling,
       ...(this.stopping ? { stopping: true } : {}),
       ...(this.preferred ? { preferred: true } : {}),
+      ...(this.line === NO_LINE ? {} : { line: this.line }),
       ...(this.ringNow?.replicas && { hasReplicas: true }),
       epoch: this.ringNow?.epoch ?? 0,
       cluster: this.clusterName,

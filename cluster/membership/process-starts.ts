@@ -1,3 +1,4 @@
+import { metaKey } from '../../storage/records/index.js';
 import type { Member } from '../ring/index.js';
 import { type Shortfall, shortfallIn } from './folder-marks.js';
 import type { Greeting } from './greeting.js';
@@ -12,6 +13,11 @@ export interface ProcessStart {
   /** Where it was met; '': another identity has been met there since. undefined on a disk from before it was kept. */
   readonly address?: string;
 }
+
+/** The row with the latest process starts of all nodes met. */
+export const STARTS_ROW = metaKey('lives');
+
+export type SavedStarts = Readonly<Record<string, ProcessStart>>;
 
 /** What a node refused as stale has to go beyond. */
 export interface Outlived {

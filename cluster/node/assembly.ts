@@ -166,7 +166,7 @@ export class Assembly {
     const planChanges = turn.addOnDemand('disk', () => this.changes.flush());
     this.changes = this.add(new ChangeFeed(this.context, planChanges));
     this.keyspace = this.add(this.makeKeyspace());
-    this.followTraffic = this.add(new FollowTraffic(this.context, this.node, this.node.traffic, settings));
+    this.followTraffic = this.add(new FollowTraffic(this.context, this, settings));
     this.eviction = this.add(new Eviction(this.context, this.node, counts, settings));
     turn.addStage('disk', () => this.eviction.look());
     this.snapshots = this.add(new Snapshots(this.context, this, settings.streamShare));

@@ -43,6 +43,8 @@ export const ClusterLevel = {
   UnableLast: 7,
   /** A replica whose disk is behind asks for a group of writes to be sent later (`replication/disk-backlog.ts`). */
   DeferredWrites: 8,
+  /** The leader of an unsharded cluster is chosen by a line of succession (`line.ts`), not by the ring. */
+  Line: 8,
   /** Busy members send pulses and report their progress, so requests wait for them (`cluster/rpc/progress.ts`). */
   Progress: 8,
   /** Only memory bounds the keys of a step and the elements that it stores (`server/exec/step-memory.ts`). */

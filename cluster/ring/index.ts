@@ -23,6 +23,7 @@ export {
   replicasNeeded,
   SERIAL,
 } from './levels.js';
+export { isLine, isNewerLine, type Line, NO_LINE } from './line.js';
 export { mastersOf } from './masters.js';
 export type { RingHost } from './ring-host.js';
 export { parseRing, ringOf, ringText, sameRing } from './ring-json.js';

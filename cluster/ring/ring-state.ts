@@ -131,3 +131,14 @@ export function everybody({ current, other }: RingState): readonly Member[] {
 function inOrder(members: readonly Member[]): readonly Member[] {
   return [...members].sort((a, b) => (a.name < b.name ? -1 : 1));
 }
+
+/**
+ * The members that may be fallbacks. A node that joins or leaves may not: it could be gone before it has delivered
+ * its hints.
+ */
+export function staying(ring: RingState): readonly Member[] {
+  const { current, other, phase } = ring;
+  if (other === null || phase === 'clearing') return everybody(ring);
+  const after = new Set(other.map(({ name }) => name));
+  return current.filter(({ name }) => after.has(name));
+}

@@ -2,6 +2,7 @@ import { SLOTS } from '../../storage/values/slots.js';
 import { NEWEST_CLUSTER_LEVEL } from './cluster-level.js';
 import { ONLY_GROUP } from './groups.js';
 import { type Level, replicasNeeded } from './levels.js';
+import { inLine } from './line.js';
 import type { Member } from './member.js';
 import {
   joined,
@@ -14,7 +15,7 @@ import {
   slotsIn,
 } from './placement.js';
 import { type Fallback, type ReplicaSet, ReplicaSets } from './replica-sets.js';
-import { everybody, firstRing, isJoint, type RingState, replicasOf } from './ring-state.js';
+import { everybody, firstRing, isJoint, type RingState, replicasOf, staying } from './ring-state.js';
 
 export type { Fallback, Member, ReplicaSet };
 
@@ -43,6 +44,9 @@ export class Topology {
   readonly masters = new Uint16Array(SLOTS);
   /** By number: 1 for members at which most writes come in (`cluster/handover`). */
   readonly preferred: Uint8Array;
+  /** The members that the line of succession names, in its order: see `line.ts`. */
+  line: readonly number[] = [];
+  private lined: Uint16Array | undefined;
   /** 1 where this node is a replica. */
   readonly isReplica: Uint8Array;
   /** 1 where this node keeps a copy: as a replica, or since it is to become one, or was one before the present change. */
@@ -123,9 +127,10 @@ export class Topology {
     if (before !== undefined)
       this.alive.set(before.alive.map((alive, member) => alive & this.inRing[member]));
     if (before !== undefined) this.membershipVersion = before.membershipVersion + 1;
-    if (before !== undefined) this.retired = before.retired;
+    if (before !== undefined) [this.retired, this.line] = [before.retired, before.line];
     this.alive[self] = 1;
-    this.standing = sloppy ? this.staying() : new Uint8Array(members.length);
+    this.standing = new Uint8Array(members.length);
+    if (sloppy) for (const { name } of staying(ring)) this.standing[numbers.get(name)!] = 1;
     this.sets = new ReplicaSets(this.placement, self, this.standing);
     this.isReplica = this.slotsOf(self);
     this.keeps = this.keptBy(self);
@@ -311,6 +316,19 @@ export class Topology {
     return true;
   }
 
+  setLine(line: readonly number[]): void {
+    if (line.join() === this.line.join()) return;
+    const leader = this.firstLive[ONLY_GROUP];
+    this.line = line;
+    this.refresh();
+    if (this.firstLive[ONLY_GROUP] !== leader) this.membershipVersion++;
+  }
+
+  /** The slot's replicas, in the order in which they would coordinate it. */
+  successors(slot: number): Uint16Array {
+    return this.lined ?? this.replicas(slot);
+  }
+
   /** What `firstLive` would be. */
   coordinatorsIf(member: number, isPreferred: boolean): Uint16Array {
     const preferred = this.preferred.slice();
@@ -356,8 +374,8 @@ export class Topology {
   /** The first live replica but for `except`; NOBODY when all are down. Who stands in for them knows only part of the data. */
   firstLiveReplica(slot: number, except: ReadonlySet<number> = NO_MEMBERS): number {
     const list = this.listOf(slot);
-    const { replicas, majority } = list;
-    if (except.size === 0 && this.isNeeded(replicas, [], majority)) return this.self;
+    const replicas = this.successors(slot);
+    if (except.size === 0 && this.isNeeded(replicas, [], list.majority)) return this.self;
     const preferred = this.firstPreferred(list, this.preferred);
     if (preferred !== NOBODY && !except.has(preferred)) return preferred;
     return this.firstLiveOf(except.size > 0 ? replicas.filter((replica) => !except.has(replica)) : replicas);
@@ -403,21 +421,6 @@ export class Topology {
     return this.placement.lists[this.placement.listOf[slot]];
   }
 
-  /**
-   * Who is a member before and after the present change: 1 by number. Others stand in for nobody meanwhile: they may be gone, with what only they
-   * have, before they could hand it over.
-   */
-  private staying(): Uint8Array {
-    const { current, other, phase } = this.ring;
-    const staying = Uint8Array.from(this.inRing);
-    if (other === null || phase === 'clearing') return staying;
-    const [before, after] = [current, other].map((side) => new Set(side.map(({ name }) => name)));
-    return staying.map((is, member) => {
-      const { name } = this.members[member];
-      return before.has(name) && after.has(name) ? is : 0;
-    });
-  }
-
   /** The placement of these members with this N, if it is known from this state of the ring. */
   private placementOf(members: readonly Member[], replicas: number): Placement | null {
     const { ring, current, other, factors } = this;
@@ -427,6 +430,7 @@ export class Topology {
 
   private refresh(): void {
     this.sets.refresh(this.alive);
+    if (this.unsharded) this.lined = inLine(this.listOf(ONLY_GROUP), this.line);
     this.fillWithFirst(this.firstLive, this.preferred);
     if (this.preferred.includes(1)) this.fillWithFirst(this.masters, new Uint8Array(this.members.length));
     else this.masters.set(this.firstLive);
@@ -438,7 +442,7 @@ export class Topology {
       if (this.isNeeded(replicas, order, majority)) return this.self;
       const chosen = this.firstPreferred(list, preferred);
       if (chosen !== NOBODY) return chosen;
-      const replica = this.firstLiveOf(replicas);
+      const replica = this.firstLiveOf(this.lined ?? replicas);
       return replica !== NOBODY
         ? replica
         : this.firstLiveOf(order.filter((member) => this.standing[member] === 1));

@@ -288,7 +288,7 @@ function ringkv({
     overloaded: server.stats.held,
     overloaded_by_lag: server.stats.heldByLag,
     ...prefixed('forwards', node.forwarder.counters),
-    preferred_coordinator: Number(handover.isAnnounced),
+    preferred_coordinator: Number(handover.isPreferred),
     ...prefixed('handovers', handover.counters),
     ...prefixed('coordinator', coordinator.counters),
     ...prefixed('replica', replica.counters),

@@ -8,6 +8,7 @@ import { groupMutants } from './group-mutants.js';
 import { handoverMutants } from './handover-mutants.js';
 import { healingMutants } from './healing-mutants.js';
 import { largeMutants } from './large-mutants.js';
+import { leadMutants } from './lead-mutants.js';
 import { loadMutants } from './load-mutants.js';
 import { logMutants } from './log-mutants.js';
 import type { Mutant } from './mutant.js';
@@ -45,6 +46,7 @@ export const MUTANTS: ReadonlyMap<string, Mutant> = new Map(
     sicknessMutants,
     handoverMutants,
     loadMutants,
+    leadMutants,
     logMutants,
     commandMutants,
     groupMutants,

@@ -96,6 +96,7 @@ export const coordinatorIsBack: Scene = (seed) => {
   scene.ask(second, 'MSET a 1 b 1');
   first.start();
   world.runFor(NOTICED_MS);
+  scene.putFirst(first);
   scene.ask(first, 'SET other 1');
   world.runFor(NOTICED_MS);
   scene.expect('keys that were written without it', scene.ask(first, 'MGET a b'), '[1 1]');
@@ -177,6 +178,7 @@ export const promiserLosesDisk: Scene = (seed) => {
   third.crash();
   first.start();
   world.runFor(NOTICED_MS);
+  scene.putFirst(first);
   scene.ask(first, 'SET other 1');
   second.crash(true);
   second.loseDisk();

@@ -57,6 +57,12 @@ export class ThreeNodes {
     if (replies !== due) this.world.checker.violation(`${what}: "${replies}" instead of "${due}"`);
   }
 
+  /** Gives the node the lead at once, even if it has not caught up. */
+  putFirst({ instance }: SimNode): void {
+    const { members, topology } = instance!.node;
+    members.line.announce(members.line.current.term + 1, [topology.self]);
+  }
+
   isolate(node: SimNode): void {
     for (const other of this.world.nodes)
       if (other !== node) this.world.network.cutBoth(node.address, other.address);

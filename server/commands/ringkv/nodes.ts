@@ -67,7 +67,7 @@ const where: ServerCommandSpec = {
     const topology = call.server.topology();
     if (topology === null) return call.reply.error(call.server.formingText());
     const slot = slotOf(call.argv[1]);
-    const replicas = [...topology.replicas(slot)];
+    const replicas = [...topology.successors(slot)];
     call.reply.array(2);
     call.reply.integer(slot);
     call.reply.array(replicas.length);

@@ -1,0 +1,33 @@
+import { ONLY_GROUP, type Topology } from '../ring/index.js';
+import type { PeerId } from '../rpc/index.js';
+
+export interface ReadinessParts {
+  readonly voteRecovery: { mayVote(slot: number): boolean };
+  readonly repair: { repairWith(peer: PeerId, done: (failure: string | null) => void): boolean };
+}
+
+/**
+ * Finds out whether this node has caught up with the leader of an unsharded cluster. The node compares its rows with
+ * the leader's, which also fetches the writes and collections that hints have not brought yet.
+ */
+export class Readiness {
+  /** The `membershipVersion` at the start of the last successful comparison. The node may have missed writes since. */
+  private comparedAt = 0;
+  private isComparing = false;
+
+  constructor(private readonly parts: ReadinessParts) {}
+
+  /** Whether the node may take the lead. If a comparison is needed for that, this starts one. */
+  catchUp({ membershipVersion, firstLive, unsharded, self }: Topology): boolean {
+    if (!unsharded || firstLive[ONLY_GROUP] === self) return true;
+    if (this.isComparing || !this.parts.voteRecovery.mayVote(ONLY_GROUP)) return false;
+    if (this.comparedAt === membershipVersion) return true;
+    this.isComparing = true;
+    const isOrdered = this.parts.repair.repairWith(firstLive[ONLY_GROUP], (failure) => {
+      this.isComparing = false;
+      if (failure === null) this.comparedAt = membershipVersion;
+    });
+    if (!isOrdered) this.isComparing = false;
+    return false;
+  }
+}

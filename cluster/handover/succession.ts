@@ -1,0 +1,83 @@
+import type { LineNews } from '../membership/index.js';
+import type { NodeContext } from '../node-part.js';
+import { ClusterLevel, NO_LINE, ONLY_GROUP, type Topology } from '../ring/index.js';
+import type { Calls, PeerId } from '../rpc/index.js';
+import { HANDOVER_QUERY, NO, YES } from './handover.js';
+
+/** The question whether the receiver takes the sender for the leader. */
+export const FOLLOWS = 'follows';
+
+/** A leader without a majority of followers asks again after this time, ms. */
+const AGAIN_MS = 200;
+/** The first line waits this long for members that start at the same time, ms. */
+const START_MS = 1000;
+
+export interface SuccessionNode {
+  readonly calls: Pick<Calls, 'query'>;
+  readonly members: { readonly line: LineNews };
+}
+
+function hasLine({ unsharded, clusterLevel }: Topology): boolean {
+  return unsharded && clusterLevel >= ClusterLevel.Line;
+}
+
+/**
+ * Keeps the line of succession current while this node leads an unsharded cluster. The leader puts itself first, and
+ * returning members last. It needs the consent of a majority, so a node that is cut off cannot change the line.
+ */
+export class Succession {
+  private formedMs: number | undefined;
+  private notBeforeMs = 0;
+
+  constructor(
+    private readonly context: NodeContext,
+    private readonly node: SuccessionNode,
+  ) {}
+
+  answer(peer: PeerId): string {
+    return this.context.topology().firstLive[ONLY_GROUP] === peer ? YES : NO;
+  }
+
+  tick(elapsedMs: number): void {
+    this.formedMs ??= elapsedMs;
+    if (elapsedMs < this.notBeforeMs || this.dueLine() === null) return;
+    const news = this.node.members.line;
+    const line = news.current;
+    const isStarting = line === NO_LINE && elapsedMs - this.formedMs < START_MS;
+    if (isStarting && this.context.topology().missesReplica(ONLY_GROUP)) return;
+    this.notBeforeMs = elapsedMs + AGAIN_MS;
+    // The time makes the term higher than those of older lines, even if only an absent member remembers them.
+    const term = Math.max(line.term + 1, Math.floor(this.context.clock.now()));
+    this.whenFollowed(() => {
+      const due = this.dueLine();
+      if (due !== null && news.current === line) news.announce(term, due);
+    });
+  }
+
+  /** The line that this node should announce; null if the line is right, or another node leads. */
+  private dueLine(): PeerId[] | null {
+    const topology = this.context.topology();
+    if (!hasLine(topology) || !topology.coordinates(ONLY_GROUP)) return null;
+    const { self, alive, slow, line } = topology;
+    const live = [...topology.successors(ONLY_GROUP)].filter((member) => alive[member] === 1);
+    const place = live.indexOf(self);
+    if (place === -1) return null;
+    const passedOver = live.slice(0, place).filter((member) => slow[member] === 1);
+    const others = live.filter((member) => member !== self && !passedOver.includes(member));
+    const due = [self, ...others, ...passedOver];
+    return due.join() === line.join() ? null : due;
+  }
+
+  /** Calls `run` once if a majority of the replicas takes this node for the leader. */
+  private whenFollowed(run: () => void): void {
+    const topology = this.context.topology();
+    let missing = topology.majorityOf(ONLY_GROUP);
+    const count = (answer: string | null): void => {
+      if (answer === YES && --missing === 0) run();
+    };
+    if (topology.liveReplicas(ONLY_GROUP) < missing) return;
+    for (const member of topology.replicas(ONLY_GROUP))
+      if (member === topology.self) count(YES);
+      else if (topology.alive[member] === 1) this.node.calls.query(member, HANDOVER_QUERY, FOLLOWS, count);
+  }
+}

@@ -1,0 +1,42 @@
+import { isNewerLine, type Line, NO_LINE, type Topology } from '../ring/index.js';
+import { type PeerId, SELF } from '../rpc/index.js';
+import type { Greeting } from './greeting.js';
+import type { Membership } from './membership.js';
+
+/** Passes the newest line of succession on to all peers, and translates its processes into member numbers. */
+export class LineNews {
+  constructor(
+    private readonly membership: Membership,
+    /** The latest greeting of each peer. */
+    private readonly greetings: readonly (Greeting | undefined)[],
+    private readonly topology: () => Topology | undefined,
+    private readonly tellAll: () => void,
+  ) {}
+
+  get current(): Line {
+    return this.membership.line;
+  }
+
+  announce(term: number, members: readonly PeerId[]): void {
+    const boots = this.boots();
+    this.update({ term, boots: members.flatMap((member) => boots[member] ?? []) });
+  }
+
+  /** Adopts the line if it is newer. Must follow every greeting, because its sender may have restarted. */
+  update(line: Line = NO_LINE): void {
+    if (isNewerLine(line, this.current)) {
+      this.membership.line = line;
+      this.tellAll();
+    }
+    if (this.current === NO_LINE) return;
+    const boots = this.boots();
+    const members = this.current.boots.map((boot) => boots.indexOf(boot));
+    this.topology()?.setLine(members.filter((member) => member !== -1));
+  }
+
+  private boots(): (number | undefined)[] {
+    const boots = this.greetings.map((greeting) => greeting?.boot);
+    boots[SELF] = this.membership.greeting().boot;
+    return boots;
+  }
+}

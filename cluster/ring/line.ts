@@ -1,0 +1,33 @@
+import type { ReplicaList } from './placement.js';
+
+/**
+ * The line of succession of an unsharded cluster: the first healthy replica in it leads. Every node keeps the newest
+ * line that it has heard of, and passes it on. `handover/README.md` has the rules.
+ */
+export interface Line {
+  readonly term: number;
+  /** The `Greeting.boot` of each member. A restarted node has a new one, and so has lost its place. */
+  readonly boots: readonly number[];
+}
+
+export const NO_LINE: Line = { term: 0, boots: [] };
+
+export function isLine(value: unknown): value is Line {
+  const { term, boots } = (value ?? {}) as Partial<Line>;
+  return Number.isSafeInteger(term) && Array.isArray(boots) && boots.every(Number.isSafeInteger);
+}
+
+/** A total order, so that all nodes choose the same of two lines with equal terms. */
+export function isNewerLine(line: Line, than: Line): boolean {
+  return line.term === than.term ? line.boots.join() > than.boots.join() : line.term > than.term;
+}
+
+/**
+ * The replicas in the order of `line`, followed by those that it does not name. During a ring change the replicas of
+ * both sides stay ahead of all others.
+ */
+export function inLine({ replicas, shared }: ReplicaList, line: readonly number[]): Uint16Array {
+  const place = (member: number): number => (line.includes(member) ? line.indexOf(member) : line.length);
+  const sorted = (part: Uint16Array): number[] => [...part].sort((a, b) => place(a) - place(b));
+  return Uint16Array.of(...sorted(replicas.subarray(0, shared)), ...sorted(replicas.subarray(shared)));
+}
