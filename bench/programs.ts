@@ -10,6 +10,7 @@ export const BENCHMARKS: Programs = {
   faults: ['bench/faults/run.ts', 'clients while nodes, links and disks fail'],
   follow: ['bench/moving/follow.ts', 'the lag of three nodes that follow a Redis'],
   gossip: ['cluster/sim/gossip-main.ts', 'failure detection with up to 1,000 simulated nodes'],
+  heavy: ['bench/heavy/run.ts', 'other clients beside heavy commands; --walk tries the whole command table'],
   hints: ['bench/hints.ts', 'hint delivery'],
   import: ['bench/moving/import.ts', 'importing an RDB file beside Redis and redis-cli --pipe'],
   install: ['bench/install.ts', 'installation from a tarball and from git'],
@@ -20,5 +21,6 @@ export const BENCHMARKS: Programs = {
   repair: ['bench/repair.ts', 'comparing and repairing a million keys'],
   ring: ['bench/ring.ts', 'slot placement with up to 1,000 nodes'],
   serial: ['bench/serial/run.ts', 'linearizability while nodes are killed, stopped and cut off'],
+  soak: ['bench/soak.ts', 'the mixed workload on a machine that other processes keep busy'],
   watching: ['bench/watching.ts', 'the cost of metrics and of the status page'],
 };

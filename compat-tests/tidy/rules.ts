@@ -92,7 +92,7 @@ const MAY_IMPORT: readonly (readonly [room: RegExp, allowed: RegExp])[] = [
   [/^server\//, /^(server\/|cluster\/|storage\/|node:|pino|zod$|commander$)/],
   [
     /^bench\//,
-    /^(bench\/|compat-tests\/(harness|programs)\/|cluster\/sim\/linearizability\/|cluster\/ring\/|storage\/values\/collections\/element\.ts$|server\/(resp|formats|operator|hot-keys)\/|node:|redis-parser$|commander$|ioredis$|redis$)/,
+    /^(bench\/|compat-tests\/(harness|programs|workload)\/|cluster\/sim\/linearizability\/|cluster\/ring\/|storage\/values\/collections\/element\.ts$|server\/(resp|formats|operator|hot-keys)\/|node:|redis-parser$|commander$|ioredis$|redis$)/,
   ],
   // What a user would write, and the harness that gives it a cluster to break.
   [/^examples\//, /^(examples\/|compat-tests\/harness\/|ringkv$|ioredis$|node:)/],

@@ -1,0 +1,108 @@
+import { parseArgs } from 'node:util';
+import { leaderOf } from '../../compat-tests/harness/cluster-sight.js';
+import { say, table, whole } from '../report.js';
+import { type RingSystem, redis, ringkv, type System } from '../systems.js';
+import { runCases } from './cases.js';
+import { hasFailed, type Outcome } from './trial.js';
+import { Walk } from './walk.js';
+import { commandsOf } from './walk-notation.js';
+import { WALK } from './walk-table.js';
+
+const HELP = `npm run bench -- heavy [--scale 1]
+Measures another client's longest wait beside seven heavy commands, on Redis, one node and three nodes.
+The target for three nodes is three times the wait on one node, or 1 s if that is more.
+
+npm run bench -- heavy --walk [--scale 1] [--only sadd,zrange] [--from zadd] [--sharded] [--nodes 3]
+Runs each command whose cost can grow, with 1,000,000 elements or 100 MB, beside a queue.
+bench/heavy/walk-table.ts explains the notation.
+
+Nodes have their default settings. Any error or lost job makes the exit code 1.`;
+
+/** Three nodes may make others wait this many times as long as one node does, or for `TARGET_MS`. */
+const TARGET_RATIO = 3;
+const TARGET_MS = 1000;
+
+const { values: options } = parseArgs({
+  options: {
+    scale: { type: 'string', default: '1' },
+    walk: { type: 'boolean', default: false },
+    only: { type: 'string' },
+    from: { type: 'string' },
+    nodes: { type: 'string', default: '3' },
+    sharded: { type: 'boolean', default: false },
+    help: { type: 'boolean', default: false },
+  },
+});
+const scale = Number(options.scale);
+if (!(scale > 0)) throw new Error('--scale must be a positive number');
+
+if (options.help) say(HELP);
+else if ((await (options.walk ? walk() : compare())) > 0) process.exitCode = 1;
+
+async function compare(): Promise<number> {
+  const systems = [
+    await measure(await redis(process.env['NEWEST_REDIS'])),
+    await measure(await ringkv(1)),
+    await measure(await ringkv(3)),
+  ];
+  const rows = [...systems[0].outcomes.keys()].map((title) => {
+    const all = systems.map(({ outcomes }) => outcomes.get(title)!);
+    const [, one, three] = all.map(({ longestWaitMs }) => longestWaitMs);
+    return [
+      title,
+      ...all.map(({ longestWaitMs, tookMs }) => `${whole(longestWaitMs)} (${whole(tookMs)})`),
+      three <= Math.max(TARGET_RATIO * one, TARGET_MS) ? 'met' : 'missed',
+      whole(all.reduce((sum, { errors }) => sum + errors.length, 0)),
+      whole(all.reduce((sum, { lost }) => sum + lost, 0)),
+    ];
+  });
+  const figures = table(
+    ['command', ...systems.map(({ name }) => name), 'target', 'errors', 'lost jobs'],
+    rows,
+  );
+  say(`Another client's longest wait (the command's own time), ms:\n\n${figures}`);
+  return systems.flatMap(({ outcomes }) => [...outcomes.values()]).filter(hasFailed).length;
+}
+
+/** In a cluster the commands go to a follower, which is the longer way. */
+async function measure(
+  system: System | RingSystem,
+): Promise<{ name: string; outcomes: Map<string, Outcome> }> {
+  const { name, ports } = system;
+  try {
+    const leader = 'nodes' in system && ports.length > 1 ? await leaderOf(system.nodes) : undefined;
+    const outcomes = await runCases(ports, ports.find((port) => port !== leader?.port)!, scale);
+    for (const [title, { errors }] of outcomes) if (errors.length > 0) say(`${name}, ${title}: ${errors[0]}`);
+    return { name, outcomes };
+  } finally {
+    await system.stop();
+  }
+}
+
+async function walk(): Promise<number> {
+  const wanted = options.only?.split(',').flatMap(linesWith) ?? WALK;
+  const first = options.from === undefined ? 0 : WALK.indexOf(linesWith(options.from)[0]);
+  const lines = WALK.slice(first).filter((line) => wanted.includes(line));
+  const target = await redis(process.env['NEWEST_REDIS']);
+  const settings = {
+    sharding: options.sharded ? 'yes' : 'auto',
+    'migrate-targets': `127.0.0.1:${target.ports[0]}`,
+  };
+  let cluster: RingSystem | undefined;
+  try {
+    cluster = await ringkv(Number(options.nodes), settings);
+    const failures = await new Walk(cluster.ports, scale, target.ports[0]).run(lines);
+    say(`\n${failures} rows with an error or a lost job`);
+    return failures;
+  } finally {
+    for (const node of cluster?.nodes ?? [])
+      if (!node.process.running) say(`A node has ended:\n${node.process.output}`);
+    await Promise.all([cluster?.stop(), target.stop()]);
+  }
+}
+
+function linesWith(command: string): string[] {
+  const lines = WALK.filter((line) => commandsOf(line).includes(command.toLowerCase()));
+  if (lines.length === 0) throw new Error(`the walk has no command ${command}`);
+  return lines;
+}
