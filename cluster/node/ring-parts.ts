@@ -9,6 +9,7 @@ import {
   RingDriver,
   RingJoining,
   RingRegister,
+  voteCutoff,
 } from '../rebalance/index.js';
 import { ClusterLevel, inModeAlone, NEWEST_CLUSTER_LEVEL } from '../ring/index.js';
 import type { Node } from './node.js';
@@ -78,6 +79,7 @@ export class RingParts {
       nodeId,
       proposer: proposerName(nodeId, startNumber),
       saved: saved.ringVotes,
+      cutoff: (now) => (node.ready ? voteCutoff(node.topology, context.progress, now) : now),
     });
     this.control = new RingControl({
       register: this.register,

@@ -14,3 +14,4 @@ export { type RingFigures, RingMeter } from './ring-meter.js';
 export { type Role, rolesIn, sum } from './ring-progress.js';
 export { IN_DOUBT, NOT_DECIDED, NOT_KNOWN, RING_BUSY } from './ring-proposals.js';
 export { RingRegister } from './ring-register.js';
+export { voteCutoff } from './vote-cutoff.js';

@@ -1,14 +1,16 @@
 import type { RecordStore } from '../../storage/records/index.js';
 import type { Clock, TimerHandle } from '../environment.js';
 import type { Topology } from '../ring/index.js';
+import type { Progress } from '../rpc/index.js';
 import type { MigrationTask } from './migration-task.js';
+import { voteCutoff } from './vote-cutoff.js';
 
 /** A change of the mode that is not through after so long is taken back, ms: early enough for the commands that wait. */
 export function regroupMs(requestTimeoutMs: number): number {
   return Math.min(Math.max(0.75 * requestTimeoutMs, 1000), 5000);
 }
 
-/** Clients are held for so much longer at most, ms. Then they are refused, until this node hears what came of the change. */
+/** Clients are held this much longer, ms, and while members are busy. Then they are refused until the vote ends. */
 const VOTE_MS = 3000;
 /** Once the change is decided, clients wait so long at most for members that do not know it yet, ms. */
 const LAST_NEWS_MS = 1000;
@@ -21,6 +23,7 @@ const UNDECIDED =
 export interface RegroupingWorld {
   readonly topology: () => Topology;
   readonly clock: Clock;
+  readonly progress: Progress;
   /** ms */
   readonly requestTimeout: () => number;
   readonly store: Pick<RecordStore, 'sync'>;
@@ -112,11 +115,11 @@ export class Regrouping implements MigrationTask {
   }
 
   private look(): void {
-    const { topology, clock, drive } = this.world;
+    const { topology, clock, drive, progress } = this.world;
     const { regrouping } = topology().ring;
     const isLate = clock.elapsed() >= this.holdsUntilMs;
     if (!regrouping && (isLate || this.allKnow())) return this.release();
-    if (isLate) {
+    if (isLate && this.holdsUntilMs <= voteCutoff(topology(), progress, clock.elapsed())) {
       this.refusal = UNDECIDED;
       return this.release();
     }

@@ -68,6 +68,7 @@ export class RingNode {
         requests: new RequestNumbers(1 + life * 1000),
       }),
       host: this,
+      cutoff: (now) => now,
       isKnown: () => !bus.waits || [...bus.nodes.values()].every(({ ring }) => isAsFar(ring, this.ring)),
       nodeId,
       proposer: proposerName(Buffer.from(ownName.padEnd(16)).toString('hex'), life),

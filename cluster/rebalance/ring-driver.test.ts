@@ -32,6 +32,7 @@ class Bench {
       topology: () => this.topology,
       views: () => MEMBERS.map((_, member) => this.view(member)),
       change: (change, done) => void this.proposed.push({ change, done }),
+      progress: { isBusy: () => false },
       hasCarriedUsers: () => true,
       writeQuorum: () => QUORUM,
       requestTimeout: () => 2000,

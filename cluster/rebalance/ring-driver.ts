@@ -1,6 +1,7 @@
 import type { Log } from '../environment.js';
 import type { MemberView } from '../membership/index.js';
 import { advanced, DEFAULT, type Level, type RingState, rolledBack, type Topology } from '../ring/index.js';
+import { MAX_WAIT_MS, type Progress } from '../rpc/index.js';
 import { costsQuorum } from './costs-quorum.js';
 import { regroupMs } from './regrouping.js';
 import type { RingChange, RingChanged } from './ring-proposals.js';
@@ -23,6 +24,7 @@ const NOT_REGROUPED =
 
 export interface RingDriverWorld {
   readonly topology: () => Topology;
+  readonly progress: Pick<Progress, 'isBusy'>;
   /** Everybody by number, as this node sees them. */
   readonly views: () => readonly (MemberView | undefined)[];
   readonly change: (change: RingChange, done: RingChanged) => void;
@@ -184,7 +186,9 @@ export class RingDriver {
   /** It lives and does not go by this ring yet, as far as is known. */
   private isAwaited({ ring, alive, self }: Topology, member: number, view: MemberView | undefined): boolean {
     if (member === self || alive[member] === 0) return false;
-    if (this.nowMs - this.sinceMs > BEHIND_PATIENCE_MS) return false;
+    // A busy member that fell two rings behind would have its clients' requests refused.
+    const patienceMs = this.world.progress.isBusy(member) ? MAX_WAIT_MS : BEHIND_PATIENCE_MS;
+    if (this.nowMs - this.sinceMs > patienceMs) return false;
     if (ring.regrouping && this.nowMs >= this.regroupUntilMs) return false;
     return (view?.facts?.ring?.epoch ?? 0) < ring.epoch;
   }

@@ -84,8 +84,9 @@ export class RingProposals {
     if (this.waiting.length === 1) this.begin(now);
   }
 
-  tick(now: number): void {
-    for (const late of this.waiting.filter(({ deadline }) => deadline <= now))
+  /** Changes whose deadline is `cutoff` or earlier are given up. */
+  tick(now: number, cutoff = now): void {
+    for (const late of this.waiting.filter(({ deadline }) => deadline <= cutoff))
       this.end(late, late.proposed === null ? this.whyNot() : IN_DOUBT);
     const { attempt } = this;
     if (attempt === undefined) return this.begin(now);

@@ -20,6 +20,8 @@ export interface RingRegisterOptions extends Omit<NodeContext, 'topology'> {
   /** This process of this node, for ballots. */
   readonly proposer: string;
   readonly saved: Votes | undefined;
+  /** See `voteCutoff`. */
+  readonly cutoff: (now: number) => number;
 }
 
 /**
@@ -99,7 +101,7 @@ export class RingRegister {
     this.keepLearnt();
     this.voteRecovery.tick(elapsedMs);
     if (ring === undefined) return;
-    this.proposals.tick(elapsedMs);
+    this.proposals.tick(elapsedMs, this.proposals.isWaiting ? this.options.cutoff(elapsedMs) : elapsedMs);
     if (ring.phase === 'stable' || elapsedMs - this.comparedMs < COMPARE_MS) return;
     this.comparedMs = elapsedMs;
     this.askSomebody(ring);

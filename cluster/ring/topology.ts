@@ -66,7 +66,7 @@ export class Topology {
   readonly slow: Uint8Array;
   anySlow = false;
   /** The slow ones that say so themselves. Commands would fail there, not merely wait. */
-  private unable: readonly number[] = [];
+  unable: readonly number[] = [];
   /** The epoch of trust in which that last changed; 0: it never did. */
   slowSince = 0;
   /** By number: 1 for members whose disk is new, and has yet to get what is theirs: see `filling.ts`. */
