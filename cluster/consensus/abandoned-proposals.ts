@@ -7,7 +7,7 @@ import { travelMs } from './proposal.js';
 
 /** The first replica settles a proposal that has been pending for this long, ms. */
 const SETTLE_AFTER_MS = 300;
-/** Each further replica in the preference list waits this much longer, ms. */
+/** Each further replica in the line of succession waits this much longer, ms. */
 const SETTLE_STEP_MS = 250;
 
 /** Finds pending proposals whose leader is gone or stuck. This node has to lead a round to learn their outcome. */
@@ -36,7 +36,7 @@ export class AbandonedProposals {
   private isAbandoned(held: Pending, now: number): boolean {
     const { topology, progress } = this.context;
     const { sinceMs, proposal } = held;
-    const rank = topology().replicas(proposal.slot).indexOf(topology().self);
+    const rank = topology().successors(proposal.slot).indexOf(topology().self);
     const patienceMs = SETTLE_AFTER_MS + rank * SETTLE_STEP_MS;
     if (rank < 0 || now - sinceMs <= patienceMs) return false;
     if (!this.isLedElsewhere(held)) return true;

@@ -268,6 +268,18 @@ export class RegisterWire {
     out.end();
   }
 
+  sendLeaderVote(peer: number, epoch: number, { slot, ballot }: Proposal): void {
+    const out = this.transport.writer(peer, true);
+    if (out === undefined) return;
+    out.begin();
+    out.u8(Message.LeaderVote);
+    out.u32(epoch);
+    out.u16(slot);
+    writeBallot(out, ballot);
+    out.end();
+  }
+
+  /** Also reads what follows the epoch of a `LeaderVote`. */
   readSettled(body: FrameReader): { slot: number; ballot: Ballot } | undefined {
     const slot = body.u16();
     const ballot = readBallot(body);

@@ -92,6 +92,8 @@ export class RegistersBench {
       hlc: this.hlc,
       names: new SerialNames(this.others.serial, () => this.others.otherSerial),
       proposer: proposerName('0'.repeat(32), 1),
+      copies: { pull: () => {}, offer: () => {} },
+      reads: () => ({ start: () => {} }),
       ping: (_, done) => done(true),
       leaseVersion: () => this.topology.membershipVersion,
       requestTimeout: () => 2000,

@@ -9,13 +9,14 @@ import {
   type WritePause,
 } from '../replication/index.js';
 import { ONLY_GROUP, slotOf, type Topology } from '../ring/index.js';
-import { type FrameReader, IN_DOUBT, Message } from '../rpc/index.js';
+import { type FrameReader, IN_DOUBT, lacksWriters, Message } from '../rpc/index.js';
 import type { HybridClock } from '../versions/index.js';
 import { AbandonedProposals } from './abandoned-proposals.js';
 import { Acceptor } from './acceptor/acceptor.js';
 import { PendingProposals } from './acceptor/pending-proposals.js';
 import type { SavedRegisters } from './acceptor/register-rows.js';
 import { Voter } from './acceptor/voter.js';
+import { DisklessRead, type DisklessWorld } from './diskless-read.js';
 import { type EndWorld, endTask } from './end-task.js';
 import type { Batch } from './leader/batch.js';
 import { GroupLeader } from './leader/group-leader.js';
@@ -29,11 +30,11 @@ import { DamagedKeyRecovery } from './recovery/damaged-key-recovery.js';
 import { RegisterWire, type ToldRecord } from './register-wire.js';
 import type { SerialNames } from './serial-names.js';
 import { spreadProposal } from './spread-proposal.js';
-import { notApplied, type Task } from './task.js';
+import { isLoneRead, notApplied, type Task } from './task.js';
 
 const CROSS_SLOT = "CROSSSLOT Keys in request don't hash to the same slot";
 
-export interface RegistersOptions extends NodeContext, EndWorld {
+export interface RegistersOptions extends NodeContext, EndWorld, DisklessWorld {
   readonly hlc: HybridClock;
   readonly names: SerialNames;
   readonly proposer: string;
@@ -46,6 +47,7 @@ export interface RegistersOptions extends NodeContext, EndWorld {
   readonly spread: (entry: RecordEntry) => void;
   readonly repairWith: LeaderHost['repairWith'];
   readonly fetchFrom: LeaderHost['fetchFrom'];
+  readonly copies: LeaderHost['copies'];
   readonly ping: LeaderHost['ping'];
   readonly leaseVersion: LeaderHost['leaseVersion'];
   readonly pause: WritePause;
@@ -130,12 +132,14 @@ export class Registers implements SerialOperations {
     const group = unsharded ? ONLY_GROUP : keys.slot;
     if (isReplica[group] === 0) return operation.move(notApplied(NOT_REPLICA, operation));
     if (operation.deadline === 0) operation.deadline = clock.elapsed() + this.options.requestTimeout();
+    operation.mayWait = true;
+    if (lacksWriters(topology()) && isLoneRead(operation))
+      return new DisklessRead(this.options, operation).collect();
     const entries: RecordEntry[] = [];
     for (let i = 0; i < operation.count; i++) {
       const { db, slot, key } = operation.places[i];
       entries.push(store.pin(db, slot, key));
     }
-    operation.mayWait = true;
     const leader = this.leaderOf(group);
     leader.take({
       operation,
@@ -159,7 +163,7 @@ export class Registers implements SerialOperations {
   }
 
   reach(_: Operation, db: number, slot: number, key: string): boolean {
-    return this.running!.reach(db, slot, key);
+    return this.running?.reach(db, slot, key) ?? false;
   }
 
   /** The end of a turn: what waits goes on. */
@@ -353,6 +357,7 @@ export class Registers implements SerialOperations {
       store,
       acceptor: this.acceptor,
       progress: options.progress,
+      copies: options.copies,
       ping: options.ping,
       leaseVersion: options.leaseVersion,
       hlc: options.hlc,
@@ -394,6 +399,7 @@ export class Registers implements SerialOperations {
         for (const peer of peers) this.world.sendAccept(peer, id, proposal, bytes);
       },
       isHeldUp: (peer) => options.transport.isHeldUp(peer),
+      sendOwnVote: (peer, proposal) => this.wire.sendLeaderVote(peer, options.topology().epoch, proposal),
       sendSettled: (peer, proposal) => this.wire.sendSettled(peer, proposal),
       spread: (proposal) => spreadProposal(this.world, proposal, options.spread),
       runs: (batch, operation) => this.run(batch, operation),

@@ -51,6 +51,13 @@ export function isInOrder({ operation }: Task): boolean {
   return id !== undefined && (id.isRetry || id.isLone !== true);
 }
 
+/** Whether it is a read that needs no journal: see `DisklessRead`. */
+export function isLoneRead({ isWrite, request: { step, repeatable } }: Operation): boolean {
+  return (
+    (!isWrite || repeatable === 'reads') && (step === undefined || (step.id.after === 0 && !step.id.isRetry))
+  );
+}
+
 /** A joint request that can go on as a plain one: no earlier try of it may have been applied. */
 export function hasOtherWay({ operation: { request } }: Task): boolean {
   return request.isJoint === true && request.step?.id.isRetry !== true;

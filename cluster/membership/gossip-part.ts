@@ -192,11 +192,12 @@ export class GossipPart implements NodePart, Names {
 function parseFacts(text: string): MemberFacts | undefined {
   try {
     const said = JSON.parse(Buffer.from(text, 'latin1').toString());
-    const { id, address, ring, filling, policies, release, slow, crossSlot } = said;
+    const { id, address, ring, filling, policies, release, slow, diskFails, crossSlot } = said;
     const facts = {
       ...{ id: String(id), address: String(address), filling: filling === true },
       ...(typeof policies === 'string' && { policies }),
       ...(typeof release === 'string' && { release }),
+      ...(diskFails === true && { diskFails }),
       ...(Array.isArray(slow) && { slow: slow.map(String) }),
       ...(Array.isArray(crossSlot) && { crossSlot: crossSlot.map(useOf) }),
     };

@@ -10,6 +10,8 @@ export interface MemberFacts {
   readonly ring?: RingProgress;
   /** Its disk is new, and has yet to get what is the member's. */
   readonly filling?: boolean;
+  /** Its disk refuses writes. */
+  readonly diskFails?: boolean | undefined;
   /** Whom it finds slow: names (`slow-members.ts`). */
   readonly slow?: readonly string[];
   /** Names the rules by which it merges concurrent versions; undefined: it does not say. */

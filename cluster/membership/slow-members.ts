@@ -1,6 +1,7 @@
 import { type NodeContext, type NodePart, TICK_MS } from '../node-part.js';
 import { ClusterLevel, type Topology } from '../ring/index.js';
 import type { Calls, Forwarder, PeerId } from '../rpc/index.js';
+import type { MemberFacts } from './member-view.js';
 import { PeerHealth } from './peer-health.js';
 import type { PeerLoads } from './peer-loads.js';
 
@@ -44,8 +45,8 @@ export interface SlowMembersOptions extends NodeContext {
   readonly registers: () => Waiting;
   /** Asks the peer for a sign of life; its answer goes to `answered`. */
   readonly ask: (peer: PeerId, number: number) => void;
-  /** Whom the member finds slow, by its last word: names. */
-  readonly accusedBy: (member: PeerId) => readonly string[];
+  /** What the member last said of itself. */
+  readonly factsOf: (member: PeerId) => MemberFacts | undefined;
   /** What this node finds has changed: the others are to hear of it at once. */
   readonly tell: () => void;
 }
@@ -77,7 +78,7 @@ export class SlowMembers implements NodePart {
   private readonly signs = new Map<PeerId, Sign>();
   /** Whom this node itself finds slow. */
   private found: readonly PeerId[] = [];
-  private isDiskFailing = false;
+  isDiskFailing = false;
   private isCopying = false;
   private tickedMs = 0;
   /** The last group commit that is known to have failed, and from when on that is forgiven. */
@@ -114,6 +115,7 @@ export class SlowMembers implements NodePart {
       if (transport.isUp(peer)) waits.set(peer, this.waitOf(peer, elapsedMs));
     if (!isLate && this.health.tick(waits, elapsedMs)) this.find([...waits.keys()]);
     this.lookAtDisk(topology(), elapsedMs);
+    this.countFailingDisks(topology());
     this.lookAtCopies();
     this.doWithout(this.accusations(topology()), topology());
     if (topology().anySlow) this.leaveSilent(topology(), elapsedMs);
@@ -130,6 +132,13 @@ export class SlowMembers implements NodePart {
     if (isFailing) log.warn({}, 'the disk refuses writes: other replicas coordinate in place of this node');
     else log.info({}, 'the disk takes writes again: this node coordinates its slots');
     tell();
+  }
+
+  private countFailingDisks(topology: Topology): void {
+    const failing = topology.peers.filter(
+      (peer) => topology.alive[peer] === 1 && this.options.factsOf(peer)?.diskFails,
+    );
+    topology.failingDisks = failing.length + Number(this.isDiskFailing);
   }
 
   private lookAtCopies(): void {
@@ -210,12 +219,12 @@ export class SlowMembers implements NodePart {
   }
 
   private accusations(topology: Topology): Accusations {
-    const { accusedBy } = this.options;
+    const { factsOf } = this.options;
     const accusations = new Map<PeerId, readonly PeerId[]>();
     if (this.named.length > 0) accusations.set(topology.self, this.named);
     for (const peer of topology.peers) {
       // Who is not there has no say.
-      const names = topology.alive[peer] === 1 ? accusedBy(peer) : [];
+      const names = topology.alive[peer] === 1 ? (factsOf(peer)?.slow ?? []) : [];
       if (names.length === 0) continue;
       const accused = names.map((name) => topology.numberOf(name)).filter((member) => member !== undefined);
       accusations.set(peer, accused);

@@ -41,7 +41,7 @@ import {
   type RingJoining,
   type RingRegister,
 } from '../rebalance/index.js';
-import { Unwritten, WholeRecords } from '../replication/index.js';
+import { CATCH_UP_QUERY, Unwritten, UrgentCopies, WholeRecords } from '../replication/index.js';
 import { type CallHandlers, Progress, RequestNumbers } from '../rpc/index.js';
 import { SNAPSHOT_QUERY, Snapshots } from '../snapshot/index.js';
 import { OwnClock, serialWriterId } from '../versions/index.js';
@@ -77,6 +77,7 @@ export class Assembly {
   readonly loads: Loads;
   private readonly names: SerialNames;
   private readonly ownClock: OwnClock;
+  private readonly urgentCopies: UrgentCopies;
   readonly registers: Registers;
   readonly voteRecovery: VoteRecovery;
   readonly filling: Filling;
@@ -140,6 +141,7 @@ export class Assembly {
       () => this.records.writers.index(serialWriterId(randomId(random), 0)),
     );
     this.ownClock = this.add(this.makeOwnClock());
+    this.urgentCopies = new UrgentCopies(store, this.node.replica.bases, this.node.calls);
     this.registers = this.add(this.makeRegisters());
     this.node.coordinator.registers = this.registers;
     this.registers.recoveries.copy = (order) => this.node.replica.bases.copies.start(order);
@@ -227,6 +229,7 @@ export class Assembly {
         ring: this.migrationTasks.facts(),
         filling: this.filling.isFilling || undefined,
         crossSlot: this.crossSlotUses.all.length > 0 ? this.crossSlotUses.all : undefined,
+        diskFails: this.slowMembers.isDiskFailing || undefined,
         slow: this.slowMembers.accused.length > 0 ? this.slowMembers.accused : undefined,
       }),
       heartbeatMs: settings.heartbeatInterval,
@@ -247,7 +250,7 @@ export class Assembly {
       heartbeatMs: this.inputs.settings.heartbeatInterval,
       registers: () => this.registers,
       ask: (peer, number) => this.gossip.probe(peer, number),
-      accusedBy: (member) => this.gossip.factsOf(member)?.slow ?? [],
+      factsOf: (member) => this.gossip.factsOf(member),
       tell: () => this.gossip.spread(),
     });
   }
@@ -307,6 +310,8 @@ export class Assembly {
         if (!this.repair.repairWith(peer, done)) done('too much is waiting');
       },
       fetchFrom: (peer, entry, done) => this.node.replica.bases.ask(peer, entry, done),
+      copies: this.urgentCopies,
+      reads: () => this.node.coordinator.reads,
       ping: (peer, done) => this.node.calls.ping(peer, done),
       leaseVersion: () => this.node.absences.leaseVersion,
       pause: this.node.coordinator.pause,
@@ -423,6 +428,7 @@ export class Assembly {
         else if (kind === USERS_QUERY) this.users.answer(payload, reply);
         else if (kind === EVICT_QUERY) this.eviction.deletes.answer(payload, reply);
         else if (kind === HANDOVER_QUERY) this.followTraffic.answer(from, payload, reply);
+        else if (kind === CATCH_UP_QUERY) this.urgentCopies.answer(from, payload, reply);
         else if (kind === SNAPSHOT_QUERY) this.snapshots.answer(from, payload, reply);
         else this.keyspace.answer(kind, payload, reply);
       },

@@ -13,16 +13,18 @@ export {
   encodeOnVersion,
   withChange,
 } from './large/collection-change.js';
-export type { CopyOrder, Pace } from './large/copies.js';
+export { type CopyOrder, LONG_COPY_MS, type Pace } from './large/copies.js';
 export { hasCopies, isHuge, isNeverWhole } from './large/huge.js';
 export type { Resume } from './large/missing-bases.js';
 export { ifReadable } from './large/readable.js';
 export { RecordSender } from './large/record-sender.js';
 export { mayHaveSides, sidesOf } from './large/sides.js';
+export { CATCH_UP_QUERY, UrgentCopies } from './large/urgent-copies.js';
 export { WholeRecords } from './large/whole-records.js';
 export { askAgain, NotAtHand, Operation, type Request, type Route } from './operation.js';
 export { AnswerDispatch } from './reads/answer-dispatch.js';
-export { LOOK_MS } from './reads/quorum-reads.js';
+export type { ReadOwner } from './reads/key-read.js';
+export { LOOK_MS, type QuorumReads } from './reads/quorum-reads.js';
 export { Replica } from './replica.js';
 export { RequestKeys, type StoredKey } from './request-keys.js';
 export type { SerialOperations } from './serial-operations.js';

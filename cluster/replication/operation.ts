@@ -34,6 +34,8 @@ export interface Request extends Route {
   readonly serial: boolean;
   /** It is `serial` only to read or write its keys at one moment. Otherwise it promises no more than its level does. */
   readonly isJoint?: boolean;
+  /** See `ForwardedRequest`. A transaction of reads counts as `isWrite`, and has `reads` here. */
+  readonly repeatable?: 'yes' | 'reads' | 'no';
   /** A write whose effect does not depend on what its keys hold: see `overwrite.ts`. */
   readonly overwrites?: boolean;
   /** It may be run on made-up records, to find out which keys it and those behind it reach. */

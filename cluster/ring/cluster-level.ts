@@ -51,6 +51,8 @@ export const ClusterLevel = {
   LargeSteps: 8,
   /** A journal may refer to an answer in another key (`consensus/journal.ts`). An older leader would not follow it. */
   LongAnswers: 8,
+  /** A leader may have a replica catch up on a key, and tell it of its own vote (`consensus/leader/lagging-keys.ts`). */
+  UrgentCopies: 8,
 } as const;
 
 /** Whether new versions get stamps. A node that is alone has no siblings to merge, and saves the bytes. */

@@ -12,6 +12,7 @@ export {
 } from './cluster-level.js';
 export { beginsUnsharded, mayBeIn, modeName, ONLY_GROUP, type Sharding } from './groups.js';
 export {
+  ALL,
   DEFAULT,
   type Level,
   levelName,

@@ -65,6 +65,8 @@ export class Topology {
   /** By number: 1 for members that keep others waiting, or cannot write (`slow-members.ts`). They are asked last, and coordinate nothing that another replica can. */
   readonly slow: Uint8Array;
   anySlow = false;
+  /** Live members whose disks refuse writes. `SlowMembers` keeps it current. */
+  failingDisks = 0;
   /** The slow ones that say so themselves. Commands would fail there, not merely wait. */
   unable: readonly number[] = [];
   /** The epoch of trust in which that last changed; 0: it never did. */

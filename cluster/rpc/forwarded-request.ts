@@ -10,6 +10,8 @@ export abstract class ForwardedRequest {
   deadline = 0;
   /** A try of it that was never answered may have been applied. */
   doubtful = false;
+  /** A try of it has ended without an outcome. */
+  wasLost = false;
   /** Replicas that have handed it on: they cannot lead the slot's register just now. */
   readonly passedBy = new Set<number>();
   /** Of a write that later ones of its connection follow without waiting for its answer. */
@@ -42,6 +44,11 @@ export abstract class ForwardedRequest {
     /** For the slot's register: it goes to the first live replica that can lead it, never to a fallback. */
     readonly serial = false,
   ) {}
+
+  lose(): void {
+    this.wasLost = true;
+    this.doubtful ||= this.repeatable !== 'reads';
+  }
 
   /** Asked before each try. True: its keys have several coordinators by now, and others have taken its place. */
   fallsApart(_topology: Topology): boolean {

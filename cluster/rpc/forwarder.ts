@@ -20,6 +20,7 @@ import {
   hasSlotSteps,
   IN_DOUBT,
   isBounce,
+  lacksWriters,
   NOT_JOINT,
   OUT_OF_TURN,
   type StepId,
@@ -133,6 +134,7 @@ export class Forwarder {
       if (request.deadline <= now) return request.failed(TOO_OLD);
     }
     if (lanes !== undefined) request.traveller = lanes.enter(request.slot);
+    if (request.traveller !== null && request.repeatable !== 'reads') request.traveller.lane.hasWrites = true;
     if (this.holds(request.slot)) this.wait(request, TEXTS['not-sent']);
     else this.attempt(request);
   }
@@ -244,7 +246,11 @@ export class Forwarder {
     if (!hasSteps && request.doubtful) return this.fail(request, NOBODYS);
     if (request.doubtful && this.mayBeForgotten(request)) return this.fail(request, TEXTS.timeout);
     const window = hasSteps ? this.windowOf(request) : null;
-    if (traveller?.lane.admits(traveller, owner, window?.journal ?? -1 - traveller.place) === false) {
+    // No journal keeps the order of reads that do without the register.
+    const goesAlone = window === null || (request.repeatable === 'reads' && lacksWriters(this.topology()));
+    if (
+      traveller?.lane.admits(traveller, owner, goesAlone ? -1 - traveller.place : window.journal) === false
+    ) {
       traveller.goOn = () => this.again(request, TEXTS['not-sent']);
       return;
     }
@@ -271,7 +277,10 @@ export class Forwarder {
     if (traveller !== null) traveller.step = number;
     const { journal, floor } = window;
     const isLone = isOfSlot && traveller === null;
-    return { journal, number, after, floor, isRetry: doubtful, isOfSlot, isLone };
+    // A read that was lost before a write of its connection may have its answer in the journal.
+    const isRetry =
+      doubtful || (request.wasLost && traveller?.lane.hasWrites === true && lacksWriters(this.topology()));
+    return { journal, number, after, floor, isRetry, isOfSlot, isLone };
   }
 
   private sendTo(owner: PeerId, request: ForwardedRequest, id?: StepId): void {
@@ -347,7 +356,7 @@ export class Forwarder {
   private declined(request: ForwardedRequest, owner: PeerId, bounce: Bounce): void {
     const isRefused = bounce === DECLINED && request.isJointWrite && !request.doubtful;
     if (isRefused || bounce === NOT_JOINT) return this.fail(request, NOT_TAKEN);
-    if (bounce === IN_DOUBT && request.repeatable !== 'reads') request.doubtful = true;
+    if (bounce === IN_DOUBT) request.lose();
     if (request.serial && bounce !== OUT_OF_TURN) request.passedBy.add(owner);
     if (!this.isLate(request)) this.counters.retried++;
     this.again(request, bounce === IN_DOUBT ? TEXTS.timeout : NOBODYS);
@@ -379,7 +388,7 @@ export class Forwarder {
     }
     const mayResend = isStep && request.suspectLosses < MAX_SUSPECT_LOSSES;
     if (mayResend && (failure === 'connection-lost' || failure === 'slow' || failure === 'timeout')) {
-      request.doubtful ||= request.repeatable !== 'reads';
+      request.lose();
       // Most of its time has gone into noticing that the leader is silent.
       if (!request.hasLostLeader && failure !== 'timeout')
         request.deadline = this.elapsedMs() + this.requestTimeout();

@@ -23,6 +23,7 @@ export {
   DECLINED,
   hasSlotSteps,
   IN_DOUBT,
+  lacksWriters,
   NOT_JOINT,
   OUT_OF_TURN,
   type Step,

@@ -33,6 +33,8 @@ export class Lane {
   /** The last that was answered, and the last that has ended in doubt. */
   private lastDone = -1;
   private lastInDoubt = -1;
+  /** Not all of its travellers have been reads. */
+  hasWrites = false;
   private isMoving = false;
   /** When its last step was answered, by `Clock.elapsed`: the time of those behind counts from then. */
   answeredMs = Number.NEGATIVE_INFINITY;

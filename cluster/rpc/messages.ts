@@ -203,4 +203,6 @@ export const Message = {
   WriteLater: 90,
   /** My disk has room for writes again. */
   WriteRoom: 91,
+  /** epoch:u32 slot:u16 ballot -- I have voted for my proposal under this ballot, so your vote completes a majority. */
+  LeaderVote: 85,
 } as const;

@@ -152,6 +152,13 @@ export class Acceptor {
     );
   }
 
+  /** Calls `done` with this node's vote, if the last proposal that it has accepted has this ballot. */
+  whenVoted(slot: number, ballot: Ballot, done: (vote: Vote) => void): void {
+    const promised = this.promises.get(slot);
+    if (promised !== undefined && compareBallots(ballot, promised.accepted) === 0)
+      this.acceptAgain(promised, done);
+  }
+
   /** A proposal that has come twice has one answer: when it is on the disk. */
   private acceptAgain({ accepted, kept, waiting }: Promised, done: (vote: Vote) => void): void {
     if (waiting !== null) waiting.push(done);

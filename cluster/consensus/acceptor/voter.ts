@@ -1,6 +1,7 @@
-import { loadAll, whenLogged } from '../../../storage/records/index.js';
+import { loadAll, type RecordEntry, whenLogged } from '../../../storage/records/index.js';
 import { SLOTS } from '../../../storage/values/index.js';
 import type { Clock } from '../../environment.js';
+import { LONG_COPY_MS } from '../../replication/index.js';
 import { slotOf } from '../../ring/index.js';
 import { type FrameReader, Message } from '../../rpc/index.js';
 import { NO_BALLOT } from '../ballot.js';
@@ -16,12 +17,14 @@ const MAX_FETCHES = 2;
 
 /** Answers the leaders of other nodes with this node's votes and with what it holds. */
 export class Voter {
-  readonly messages = [Message.Prepare, Message.Accept, Message.Settled];
+  readonly messages = [Message.Prepare, Message.Accept, Message.Settled, Message.LeaderVote];
+  /** Entries whose fetch has outlasted `LONG_COPY_MS`. */
+  private readonly copying = new Set<RecordEntry>();
   private readonly inOrder: LeaderMessages;
 
   constructor(
     private readonly world: Pick<LeaderWorld, 'store' | 'topology' | 'fetchFrom'> & {
-      readonly clock: Pick<Clock, 'defer'>;
+      readonly clock: Clock;
     },
     private readonly wire: RegisterWire,
     private readonly acceptor: Acceptor,
@@ -33,6 +36,7 @@ export class Voter {
 
   onMessage(type: number, peer: number, body: FrameReader): boolean {
     if (type === Message.Prepare) return this.onPrepare(peer, body);
+    if (type === Message.LeaderVote) return this.onLeaderVote(body);
     return type === Message.Accept ? this.onAccept(peer, body) : this.onSettled(peer, body);
   }
 
@@ -114,23 +118,47 @@ export class Voter {
       done();
     };
     if (proposed.proposal !== undefined) return end(proposed.proposal);
-    // Without a vote it needs neither the base nor the whole proposal.
-    if (!this.isAsked(slot, epoch) || !this.acceptor.mayVote(slot)) {
+    const abstain = (): void => {
       this.wire.sendVote(peer, request, NO_VOTE);
-      return done();
-    }
+      done();
+    };
+    // Without a vote it needs neither the base nor the whole proposal.
+    if (!this.isAsked(slot, epoch) || !this.acceptor.mayVote(slot)) return abstain();
     this.acceptor.bases.complete(bytes, slot, ballot, (proposal, behind) => {
       if (behind.length === 0 || fetches === 0 || this.world.topology().alive[peer] !== 1)
         return end(proposal);
-      let left = behind.length;
-      let more = fetches - 1;
-      const fetched = (isThere: boolean): void => {
-        if (!isThere) more = 0;
-        if (--left === 0)
-          whenLogged(this.world.store, behind, () => this.complete(peer, proposed, more, done));
-      };
-      for (const entry of behind) this.world.fetchFrom(peer, entry, fetched);
+      this.fetchBases(peer, behind, abstain, (areThere) =>
+        this.complete(peer, proposed, areThere ? fetches - 1 : 0, done),
+      );
     });
+  }
+
+  /** Calls `takesLong` instead of `fetched` if a copy takes a while: proposals of other keys must not wait behind it. */
+  private fetchBases(
+    peer: number,
+    entries: readonly RecordEntry[],
+    takesLong: () => void,
+    fetched: (areThere: boolean) => void,
+  ): void {
+    const { clock, store } = this.world;
+    if (entries.some((entry) => this.copying.has(entry))) return takesLong();
+    const missing = new Set(entries);
+    let isLong = false;
+    let areThere = true;
+    const timer = clock.setTimer(LONG_COPY_MS, () => {
+      isLong = true;
+      for (const entry of missing) this.copying.add(entry);
+      takesLong();
+    });
+    for (const entry of entries)
+      this.world.fetchFrom(peer, entry, (isThere) => {
+        areThere &&= isThere;
+        missing.delete(entry);
+        this.copying.delete(entry);
+        if (isLong || missing.size > 0) return;
+        clock.clearTimer(timer);
+        whenLogged(store, entries, () => fetched(areThere));
+      });
   }
 
   /** Without a proposal: what it changes is not here. */
@@ -144,6 +172,20 @@ export class Voter {
     else if (proposal === undefined) answer(LACKS_BASE);
     else if (!this.admits(proposal)) answer(NO_VOTE);
     else this.acceptor.accept(proposal, bytes, answer);
+  }
+
+  /**
+   * The leader's vote and this node's are a majority. That counts only for a proposal which this node already holds,
+   * since a leader that loses its disk recovers its votes from what the others hold.
+   */
+  private onLeaderVote(body: FrameReader): boolean {
+    const epoch = body.u32();
+    const voted = this.wire.readSettled(body);
+    if (voted === undefined) return false;
+    this.acceptor.whenVoted(voted.slot, voted.ballot, ({ vote }) => {
+      if (vote === 'yes' && epoch === this.world.topology().epoch) this.acceptor.held.chosen(voted, false);
+    });
+    return true;
   }
 
   private onSettled(peer: number, body: FrameReader): boolean {

@@ -9,6 +9,8 @@ const LATE_MS = 300;
 const MAX_LATE = 16;
 /** The same while the cluster is busy. Sending the records would double the replicas' work. */
 const MAX_LATE_IF_BUSY = 1024;
+/** A replica that has missed a round counts as lagging for this long, ms. */
+const STRAGGLES_MS = 5000;
 
 interface Told {
   readonly proposal: Proposal;
@@ -32,6 +34,7 @@ interface Told {
  */
 export class CommitNotifier {
   private readonly rounds = new Map<number, Told>();
+  private missedMs = Number.NEGATIVE_INFINITY;
 
   constructor(
     private readonly slot: number,
@@ -40,6 +43,11 @@ export class CommitNotifier {
 
   get busy(): boolean {
     return this.rounds.size > 0;
+  }
+
+  /** Whether a replica has recently missed a round, or owes votes for several. */
+  get hasStraggler(): boolean {
+    return this.rounds.size > 2 || this.world.elapsedMs() - this.missedMs < STRAGGLES_MS;
   }
 
   /** The round was chosen. False: its records have to go to the other replicas. */
@@ -52,6 +60,7 @@ export class CommitNotifier {
     for (const replica of told) world.sendSettled(replica, proposal);
     if (told.length < others.length || others.some((replica) => failed.has(replica))) {
       world.over(id);
+      this.missedMs = world.elapsedMs();
       return false;
     }
     const late = new Set(others.filter((replica) => !yes.has(replica)));
@@ -105,6 +114,7 @@ export class CommitNotifier {
   private spread(id: number): void {
     const { proposal } = this.rounds.get(id)!;
     this.end(id);
+    this.missedMs = this.world.elapsedMs();
     this.world.spread(proposal);
   }
 

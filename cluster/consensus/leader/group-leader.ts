@@ -1,15 +1,16 @@
 import type { RecordEntry } from '../../../storage/records/index.js';
 import { ONLY_GROUP } from '../../ring/index.js';
-import { OUT_OF_TURN } from '../../rpc/index.js';
+import { lacksWriters, OUT_OF_TURN } from '../../rpc/index.js';
 import { highestHlc } from '../../versions/index.js';
 import type { Journal } from '../journal.js';
 import { NO_VOTES, TOO_LARGE } from '../refusals.js';
-import { entriesOf, isStep, type Task, tooLate } from '../task.js';
+import { entriesOf, isLoneRead, isStep, type Task, tooLate } from '../task.js';
 import { TOO_FAR_AHEAD } from './batch.js';
 import { CatchUp } from './catch-up.js';
 import { Chain } from './chain.js';
 import { GroupBatch } from './group-batch.js';
 import { pinJournals } from './internal-keys.js';
+import { LaggingKeys } from './lagging-keys.js';
 import { Leader, type LeaderHost } from './leader.js';
 import type { Ask } from './rounds.js';
 
@@ -24,6 +25,7 @@ export class GroupLeader extends Leader {
   /** A batch runs: what it has written is not proposed yet. */
   isRunning = false;
   private readonly catchUp: CatchUp;
+  private readonly lagging: LaggingKeys;
   private readonly journals = new Map<number, Journal>();
   /** The replicas that have promised since this node leads. */
   private readonly promised = new Set<number>();
@@ -39,6 +41,10 @@ export class GroupLeader extends Leader {
   constructor(world: LeaderHost) {
     super(ONLY_GROUP, world);
     this.catchUp = new CatchUp(world);
+    this.lagging = new LaggingKeys(world, () => {
+      this.queue.unpark();
+      world.plan(this);
+    });
   }
 
   override get waiting(): number {
@@ -59,20 +65,36 @@ export class GroupLeader extends Leader {
     for (const entry of task.entries) if (entry.record === undefined) this.world.store.load(entry, NOBODY);
   }
 
-  /** When the lead has moved, the steps that wait here follow it. Two leaders would keep undoing each other's long steps. */
   override advance(): void {
-    const { world, queue } = this;
+    const { world, lagging } = this;
     if (world.topology().firstLive[ONLY_GROUP] === world.self()) this.ledMs = world.elapsedMs();
-    else if (!this.busy) {
-      const steps = queue.waiting.filter((task) => isStep(task) && task.sinceMs < this.ledMs);
-      for (const task of queue.takeOut(steps)) world.move(task, tooLate(task), OUT_OF_TURN);
+    // Steps follow the lead when it moves. Two leaders would keep undoing each other's long steps.
+    else this.giveBack((task) => isStep(task) && task.sinceMs < this.ledMs);
+    if (lacksWriters(world.topology())) {
+      this.returnDoubts();
+      this.giveBack(({ operation }) => isLoneRead(operation));
     }
+    if (!this.busy && lagging.arePossible) this.queue.park(({ entries }) => entries.some(lagging.delays));
     super.advance();
+  }
+
+  /** Returns waiting tasks to their senders, which route them anew. */
+  private giveBack(isMeant: (task: Task) => boolean): void {
+    for (const task of this.queue.takeOut(this.queue.everybody().filter(isMeant)))
+      this.world.move(task, tooLate(task), OUT_OF_TURN);
+  }
+
+  /** A question does not wait for long copies, unless an inherited proposal needs them. It is put again without their keys. */
+  private parkLongCopies(): void {
+    const copies = this.inherited.any ? [] : this.preparePhase.longCopies;
+    for (const [entry, peer] of copies) this.lagging.copyFrom(peer, entry);
+    if (copies.length > 0) this.preparePhase.drop();
   }
 
   override tick(now: number): void {
     for (const [name, { usedMs }] of this.journals) if (now - usedMs > FORGET_MS) this.journals.delete(name);
     if (this.lease !== 0 && this.isLinked) this.catchUp.goOn(this.lease, this.promised);
+    this.parkLongCopies();
     super.tick(now);
     // An idle leader gets no further tick.
     if (super.idle) this.keep([]);
@@ -115,7 +137,10 @@ export class GroupLeader extends Leader {
     if (!world.hlc.observe(highestHlc(chain.entries[1].record ?? null), world.now()))
       return this.handOn(`NOQUORUM ${TOO_FAR_AHEAD}`);
     this.queue.leave(tasks.length);
-    const { journals, knows, lacks } = this;
+    const { journals, lacks, lagging } = this;
+    const knows = lagging.arePossible
+      ? (entry: RecordEntry) => this.knows(entry) && !lagging.delays(entry)
+      : this.knows;
     // Until its first link a leader may adopt what another has proposed.
     if (!this.isLinked) journals.clear();
     const batch = new GroupBatch(world, tasks, { journals, journalEntries, knows, lacks });

@@ -1,4 +1,5 @@
 import type { RecordEntry, RecordStore } from '../../../storage/records/index.js';
+import type { UrgentCopies } from '../../replication/index.js';
 import type { Topology } from '../../ring/index.js';
 import type { Bounce, Progress } from '../../rpc/index.js';
 import type { HybridClock } from '../../versions/index.js';
@@ -14,6 +15,7 @@ export interface LeaderWorld {
   readonly store: RecordStore;
   readonly acceptor: Acceptor;
   readonly progress: Progress;
+  readonly copies: Pick<UrgentCopies, 'pull' | 'offer'>;
   readonly hlc: HybridClock;
   readonly names: SerialNames;
   /** In this node's ballots. */
@@ -54,6 +56,8 @@ export interface LeaderWorld {
   ): boolean;
   /** `bytes`: from `encode`; without them it goes whole, or `rebased`. */
   sendAccept(peer: number, id: number, proposal: Proposal, bytes?: Buffer): boolean;
+  /** See `Message.LeaderVote`. */
+  sendOwnVote(peer: number, proposal: Proposal): void;
   sendAgain(peers: readonly number[], id: number, proposal: Proposal): void;
   /** See `Calls`. */
   ping(peer: number, done: (isAnswered: boolean) => void): void;

@@ -3,17 +3,17 @@ import { IN_DOUBT } from '../../rpc/index.js';
 import type { Vote } from '../acceptor/acceptor.js';
 import { type Ballot, compareBallots, NO_BALLOT, nextBallot } from '../ballot.js';
 import { Backoff, NO_VOTE } from '../paxos.js';
-import { type Proposal, resendMs, sameProposal } from '../proposal.js';
+import { type Proposal, sameProposal } from '../proposal.js';
 import { DAMAGED, NO_VOTES, NOT_VOTING } from '../refusals.js';
 import { entriesOf, hindered, inDoubt, needing, notApplied, type Task } from '../task.js';
 import type { BatchWorld } from './batch.js';
 import { CommitNotifier } from './commit-notifier.js';
 import { InheritedProposals } from './inherited-proposals.js';
+import { votesFirst } from './lagging-keys.js';
 import type { LeaderCalls } from './leader-world.js';
 import { LeaseReads } from './lease-reads.js';
 import { PreparePhase } from './prepare-phase.js';
 import { RetryQueue } from './retry-queue.js';
-import { otherReplicas, RoundTime } from './round-time.js';
 import {
   type Ask,
   Doubts,
@@ -22,7 +22,10 @@ import {
   isUnsent,
   mayResend,
   NOT_REPLICA,
+  newRound,
   type Round,
+  resendRound,
+  sendRound,
   unknownOf,
 } from './rounds.js';
 import { SenderCheck } from './sender-check.js';
@@ -48,7 +51,7 @@ export abstract class Leader {
   protected first: Ballot = NO_BALLOT;
   private membershipVersion = 0;
   protected readonly queue = new RetryQueue();
-  private readonly inherited = new InheritedProposals();
+  protected readonly inherited = new InheritedProposals();
   /** Pinned: of the inherited proposals' keys. */
   private kept: readonly RecordEntry[] = [];
   protected readonly leaseReads: LeaseReads;
@@ -264,16 +267,7 @@ export abstract class Leader {
 
   protected propose(proposal: Proposal, tasks: Task[]): void {
     const { world } = this;
-    const yes = new Set<number>();
-    const failed = new Set<number>();
-    const round: Round = {
-      id: world.takeId(this),
-      proposal,
-      tasks,
-      yes,
-      failed,
-      time: new RoundTime(world, this.slot, yes, failed),
-    };
+    const round = newRound(world, world.takeId(this), proposal, tasks);
     this.round = round;
     this.wanted = false;
     // By the time it is their turn, what was confirmed may be old.
@@ -282,15 +276,16 @@ export abstract class Leader {
     let isNow = true;
     const bytes = world.encode(proposal);
     if (bytes === undefined) return this.refusedHere(round, NO_VOTE);
+    const isVoteFirst = this.commitNotifier.hasStraggler && votesFirst(world, proposal);
     world.acceptor.accept(proposal, bytes, (vote) => {
+      if (isVoteFirst && vote.vote === 'yes' && this.round === round) sendRound(world, round, bytes, true);
       if (isNow && vote.vote !== 'yes') refused = vote;
       else this.voted(round, world.self(), vote);
     });
     isNow = false;
     if (this.round !== round) return;
     if (refused !== null) return this.refusedHere(round, refused);
-    for (const peer of otherReplicas(world.topology(), this.slot))
-      if (!world.sendAccept(peer, round.id, proposal, bytes)) round.failed.add(peer);
+    if (!isVoteFirst) sendRound(world, round, bytes, false);
     this.roundMayEnd(round);
   }
 
@@ -386,10 +381,14 @@ export abstract class Leader {
   /** This node cannot lead: what waits goes to another replica, which may, or is told the reason where it can go nowhere. */
   protected handOn(reason: string): void {
     this.wanted = false;
-    for (const task of this.doubts.takeSteps()) this.world.move(task, inDoubt(task), IN_DOUBT);
+    this.returnDoubts();
     const tasks = this.queue.everybody();
     this.queue.takeOut(tasks);
     for (const task of tasks) this.world.move(task, notApplied(reason, task.operation));
+  }
+
+  protected returnDoubts(): void {
+    for (const task of this.doubts.takeSteps()) this.world.move(task, inDoubt(task), IN_DOUBT);
   }
 
   /** What came of a proposal that this node holds. */
@@ -427,13 +426,8 @@ export abstract class Leader {
     const { round } = this;
     if (round === null) this.preparePhase.tick(now);
     else if (round.time.isOver) this.lose(NO_BALLOT);
-    else this.resend(round, now);
+    else resendRound(this.world, round, now);
     this.advance();
-  }
-
-  private resend(round: Round, now: number): void {
-    round.workMs ??= resendMs(round.proposal);
-    this.world.sendAgain(round.time.again(now, round.workMs), round.id, round.proposal);
   }
 
   private failWaiting(reason: string, tasks: readonly Task[] = this.queue.everybody()): void {

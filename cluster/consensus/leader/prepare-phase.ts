@@ -1,5 +1,5 @@
 import type { RecordEntry } from '../../../storage/records/index.js';
-import { hasCopies } from '../../replication/index.js';
+import { hasCopies, LONG_COPY_MS } from '../../replication/index.js';
 import { ClusterLevel } from '../../ring/index.js';
 import { hasAllOf, NO_DOTS } from '../../versions/index.js';
 import { type Ballot, NO_BALLOT } from '../ballot.js';
@@ -55,6 +55,8 @@ export class PreparePhase implements Question {
   private since = 0;
   private readonly fetching = new Set<number>();
   private readonly fetches = new Map<number, number>();
+  /** The entries that are being fetched, and from whom. */
+  private readonly behind = new Map<RecordEntry, number>();
   /** Pinned: the entries that told changes build on. */
   private readonly bases: RecordEntry[] = [];
 
@@ -71,6 +73,11 @@ export class PreparePhase implements Question {
   /** The keys of the present question, so that its answers can be read. */
   get entries(): readonly RecordEntry[] {
     return this.ask?.entries ?? [];
+  }
+
+  /** The entries whose copies have kept the question waiting for a while, and the peers that they come from. */
+  get longCopies(): [entry: RecordEntry, peer: number][] {
+    return this.ask !== null && this.ask.time.lasted >= LONG_COPY_MS ? [...this.behind] : [];
   }
 
   /** `tasks`: who waits now. `patient`: see `Ask`. `first`: the ballot with which the lease was got, or is asked for. */
@@ -182,10 +189,14 @@ export class PreparePhase implements Question {
     this.fetches.set(peer, fetches);
     this.fetching.add(peer);
     let left = entries.length;
-    for (const entry of entries)
+    for (const entry of entries) {
+      this.behind.set(entry, peer);
       this.world.fetchFrom(peer, entry, () => {
-        if (--left === 0 && this.ask === ask) this.fetched(ask, peer);
+        if (this.ask !== ask) return;
+        this.behind.delete(entry);
+        if (--left === 0) this.fetched(ask, peer);
       });
+    }
   }
 
   /** The replica was asked for whole records, and tells of huge ones as briefly as before. */
@@ -244,6 +255,7 @@ export class PreparePhase implements Question {
 
   private release(ask: Ask): void {
     this.ask = null;
+    this.behind.clear();
     this.world.over(ask.id);
     for (const entry of [...ask.entries, ...this.bases.splice(0)]) this.world.store.unpin(entry);
   }

@@ -13,9 +13,13 @@ export const TOLD_AT_ONCE = 4;
 export class RetryQueue {
   private tasks: Task[] = [];
   private beaten: Task[] = [];
+  /** These wait for a copy of a key, or behind a step of their connection that does. */
+  private parked: Task[] = [];
+  /** The ids of the parked steps. */
+  private readonly parkedSteps = new Set<string>();
 
   get length(): number {
-    return this.tasks.length + this.beaten.length;
+    return this.tasks.length + this.beaten.length + this.parked.length;
   }
 
   add(task: Task): void {
@@ -40,6 +44,26 @@ export class RetryQueue {
     if (this.beaten.length > 0) this.putFirst(this.beaten.splice(0, count));
   }
 
+  /** Sets the tasks aside that must wait, and the later steps of their connections. */
+  park(mustWait: (task: Task) => boolean): void {
+    const { parked, parkedSteps } = this;
+    this.tasks = this.tasks.filter((task) => {
+      const id = task.operation.request.step?.id;
+      const isBehind =
+        id !== undefined && parkedSteps.size > 0 && parkedSteps.has(`${id.journal} ${id.after}`);
+      if (!isBehind && !mustWait(task)) return true;
+      parked.push(task);
+      if (id !== undefined) parkedSteps.add(`${id.journal} ${id.number}`);
+      return false;
+    });
+  }
+
+  unpark(): void {
+    this.tasks = this.parked.concat(this.tasks);
+    this.parked = [];
+    this.parkedSteps.clear();
+  }
+
   /** Whose turn it is; they stay. */
   first(): Task[] {
     if (this.tasks.length === 0) this.recall();
@@ -51,7 +75,7 @@ export class RetryQueue {
     this.tasks = this.tasks.slice(count);
   }
 
-  /** Everybody but the beaten. */
+  /** Everybody but the beaten and the parked. */
   get waiting(): readonly Task[] {
     return this.tasks;
   }
@@ -59,11 +83,12 @@ export class RetryQueue {
   /** Takes out who waits no longer. */
   takeLate(now: number): Task[] {
     this.recall(this.beaten.length);
-    return takeLate(this.tasks, now);
+    return [...takeLate(this.parked, now), ...takeLate(this.tasks, now)];
   }
 
-  /** All of them, the beaten as well. */
+  /** All of them, the beaten and the parked as well. */
   everybody(): readonly Task[] {
+    this.unpark();
     this.recall(this.beaten.length);
     return this.tasks;
   }

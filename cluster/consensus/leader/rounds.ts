@@ -4,11 +4,11 @@ import { applyRecord, isHuge } from '../../replication/index.js';
 import type { Topology } from '../../ring/index.js';
 import { hasAllOf, type RecordDots, sameRecord } from '../../versions/index.js';
 import type { Ballot } from '../ballot.js';
-import { type Proposal, sameProposal } from '../proposal.js';
+import { type Proposal, resendMs, sameProposal } from '../proposal.js';
 import type { AskAnswer } from '../register-wire.js';
 import { isStep, type Task, takeLate } from '../task.js';
 import type { LeaderWorld } from './leader-world.js';
-import { otherReplicas, type RoundTime } from './round-time.js';
+import { otherReplicas, RoundTime } from './round-time.js';
 
 /** After so many tries in one round a replica that lacks a huge collection has no vote. */
 const MAX_RESENDS = 2;
@@ -76,6 +76,31 @@ export interface Round {
   lacking?: Map<number, number>;
   readonly failed: Set<number>;
   readonly time: RoundTime;
+}
+
+export function newRound(world: LeaderWorld, id: number, proposal: Proposal, tasks: Task[]): Round {
+  const yes = new Set<number>();
+  const failed = new Set<number>();
+  return { id, proposal, tasks, yes, failed, time: new RoundTime(world, proposal.slot, yes, failed) };
+}
+
+/** Sends the encoded proposal to the other replicas. `withOwnVote`: see `votesFirst`. */
+export function sendRound(
+  world: LeaderWorld,
+  { id, proposal, failed }: Round,
+  bytes: Buffer,
+  withOwnVote: boolean,
+): void {
+  for (const peer of otherReplicas(world.topology(), proposal.slot)) {
+    if (!world.sendAccept(peer, id, proposal, bytes)) failed.add(peer);
+    else if (withOwnVote) world.sendOwnVote(peer, proposal);
+  }
+}
+
+/** Sends the proposal again to the replicas that may have missed it. */
+export function resendRound(world: LeaderWorld, round: Round, now: number): void {
+  round.workMs ??= resendMs(round.proposal);
+  world.sendAgain(round.time.again(now, round.workMs), round.id, round.proposal);
 }
 
 /** Notes that the replica lacks the base. Returns whether it is sent the proposal in another form: of a huge collection that is a change too. */

@@ -31,7 +31,7 @@ const SILENCE_MS = 30_000;
 /** While this node stages its own elements it asks nothing so often, so that the peer keeps its record, ms. */
 const ALIVE_MS = 10_000;
 /** Requests do not wait for a copy that has taken so long, ms: other replicas serve them. */
-const LONG_MS = 500;
+export const LONG_COPY_MS = 500;
 /** A staged copy fetches what has changed meanwhile at most so often: clients may write faster than it catches up. */
 const MOST_PASSES = 16;
 
@@ -104,7 +104,7 @@ export class Copies {
   /** Whether a copy of many differences has taken a while: this node lacks much of a collection, or of the one with this key. */
   isBehind(key?: string): boolean {
     if (this.running.size === 0) return false;
-    const limitMs = this.context.clock.elapsed() - LONG_MS;
+    const limitMs = this.context.clock.elapsed() - LONG_COPY_MS;
     for (const { copied, differences, order, sinceMs } of this.running.values()) {
       const isMuch = copied?.isStaged || differences > PIECES.scattered;
       if (isMuch && sinceMs <= limitMs && (key ?? order.key.key) === order.key.key) return true;

@@ -37,7 +37,7 @@ interface Missing {
   readonly joined: Waiter[];
   /** From cluster level 6 on. It needs none of the fields about pieces and outlines. */
   copy: Copy | undefined;
-  readonly pace: Pace;
+  pace: Pace;
   /** The pieces received so far. */
   pieces: ReceivedPieces | undefined;
   /** This node's record, or the newest of its sides; null if there is nothing to build on. */
@@ -91,6 +91,9 @@ export class MissingBases {
     const name = nameOf(peer, db, key);
     const known = this.missing.get(name);
     if (known !== undefined) {
+      // While a replica is away, quorums need this one, and so clients wait for its copy.
+      const isNeeded = waiter.pace === undefined && this.context.topology().missesReplica(slot);
+      if (isNeeded || waiter.pace === AT_ONCE) known.pace = AT_ONCE;
       if (waiter.pace !== undefined) known.joined.push(waiter);
       return void (known.copy?.isBegun && !waiter.follows ? known.later : known.waiting).push(waiter);
     }
@@ -119,7 +122,7 @@ export class MissingBases {
   }
 
   private copy(name: string, missing: Missing): void {
-    const { peer, entry, pace } = missing;
+    const { peer, entry } = missing;
     const done = (record: KeyRecord | null | undefined, bytes: number): void => {
       if (this.missing.get(name) !== missing) return;
       missing.bytes += bytes;
@@ -139,7 +142,7 @@ export class MissingBases {
       peer,
       key: entry,
       base: present() ?? null,
-      pace,
+      pace: (bytes, next) => missing.pace(bytes, next),
       done,
       again,
       present,

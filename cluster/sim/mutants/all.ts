@@ -7,6 +7,7 @@ import { forgettingMutants } from './forgetting-mutants.js';
 import { groupMutants } from './group-mutants.js';
 import { handoverMutants } from './handover-mutants.js';
 import { healingMutants } from './healing-mutants.js';
+import { laggingMutants } from './lagging-mutants.js';
 import { largeMutants } from './large-mutants.js';
 import { leadMutants } from './lead-mutants.js';
 import { loadMutants } from './load-mutants.js';
@@ -35,6 +36,7 @@ export const MUTANTS: ReadonlyMap<string, Mutant> = new Map(
     streamMutants,
     blockingMutants,
     serviceMutants,
+    laggingMutants,
     largeMutants,
     pageMutants,
     forgettingMutants,

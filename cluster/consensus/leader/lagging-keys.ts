@@ -1,0 +1,91 @@
+import type { RecordEntry } from '../../../storage/records/index.js';
+import { isHuge } from '../../replication/index.js';
+import { ClusterLevel, ONLY_GROUP } from '../../ring/index.js';
+import type { Proposal } from '../proposal.js';
+import type { LeaderWorld } from './leader-world.js';
+import { otherReplicas } from './round-time.js';
+
+/**
+ * Whether the leader votes on the proposal before it sends it, and sends its vote along. It does so for changes of huge
+ * collections while one of three replicas lags. If the leader dies, the other replica then knows that the proposal was
+ * chosen. Otherwise it would have to propose it again, and all clients would wait until the lagging one could vote.
+ */
+export function votesFirst({ topology }: LeaderWorld, { slot, keys }: Proposal): boolean {
+  const { clusterLevel, ring } = topology();
+  if (clusterLevel < ClusterLevel.UrgentCopies || ring.phase !== 'stable') return false;
+  if (topology().sizeOf(slot) !== 3 || topology().missesReplica(slot)) return false;
+  return keys.some(({ base }) => base !== undefined && isHuge(base));
+}
+
+/**
+ * Keeps huge collections out of the rounds of an unsharded cluster while a needed voter copies them.
+ *
+ * A proposal carries only the change of such a collection, so a replica that is behind cannot vote on it. With all
+ * replicas up, a majority has every collection. Otherwise the leader first has a majority catch up on the key.
+ */
+export class LaggingKeys {
+  /** The entries that are being copied, pinned. */
+  private readonly copying = new Set<RecordEntry>();
+  /** The `leaseVersion` at which a majority was last asked to catch up on the entry. */
+  private readonly checked = new WeakMap<RecordEntry, number>();
+
+  constructor(
+    private readonly world: LeaderWorld,
+    /** A copy has ended. */
+    private readonly ended: () => void,
+  ) {}
+
+  /** False: no key can lag, which is the usual case. */
+  get arePossible(): boolean {
+    return this.copying.size > 0 || this.isMajorityThin;
+  }
+
+  /** Whether operations on the entry have to wait. Begins the check that they wait for, if it is due. */
+  readonly delays = (entry: RecordEntry): boolean => {
+    if (this.copying.has(entry)) return true;
+    if (!isHuge(entry.record) || this.checked.get(entry) === this.world.leaseVersion()) return false;
+    if (this.isMajorityThin) this.share(entry);
+    return this.copying.has(entry);
+  };
+
+  /** This node is behind the peer on the entry. */
+  copyFrom(peer: number, entry: RecordEntry): void {
+    if (this.copying.has(entry)) return;
+    this.begin(entry);
+    this.world.copies.pull(peer, entry, () => this.end(entry));
+  }
+
+  private get isMajorityThin(): boolean {
+    const topology = this.world.topology();
+    if (topology.clusterLevel < ClusterLevel.UrgentCopies) return false;
+    return topology.missesReplica(ONLY_GROUP) || topology.anyFilling || topology.unable.length > 1;
+  }
+
+  /** If too few replicas manage to catch up, the operations go on and meet the cause in their round. */
+  private share(entry: RecordEntry): void {
+    const topology = this.world.topology();
+    const peers = otherReplicas(topology, ONLY_GROUP);
+    let needed = topology.majorityOf(ONLY_GROUP) - 1;
+    let unanswered = peers.length;
+    if (needed === 0 || unanswered < needed) return;
+    this.checked.set(entry, this.world.leaseVersion());
+    this.begin(entry);
+    const answered = (hasIt: boolean): void => {
+      if (needed === 0) return;
+      if (hasIt) needed--;
+      if (needed === 0 || --unanswered === 0) this.end(entry);
+    };
+    for (const peer of peers) this.world.copies.offer(peer, entry, answered);
+  }
+
+  private begin(entry: RecordEntry): void {
+    entry.pins++;
+    this.copying.add(entry);
+  }
+
+  private end(entry: RecordEntry): void {
+    this.copying.delete(entry);
+    this.world.store.unpin(entry);
+    this.ended();
+  }
+}

@@ -1,0 +1,27 @@
+import { Acceptor } from '../../consensus/acceptor/acceptor.js';
+import { LaggingKeys } from '../../consensus/leader/lagging-keys.js';
+import { SlowMembers } from '../../membership/slow-members.js';
+import { laggingReplica, readsOnFullDisks } from '../scenarios/requests/lagging-scenes.js';
+import { inScene, type Mutant, replace, replaceGetter } from './mutant.js';
+
+/** Mistakes that let a replica which is behind, or has a full disk, hold up clients that could be served. */
+export const laggingMutants: readonly Mutant[] = [
+  inScene(
+    'copy inside the round',
+    'a step is proposed although a needed voter has yet to copy its key',
+    (seed) => laggingReplica(seed, { dies: 'leader' }),
+    () => replaceGetter(LaggingKeys.prototype, 'arePossible', () => false),
+  ),
+  inScene(
+    'vote of the leader ignored',
+    'a new leader needs the vote of a lagging replica for a proposal that was chosen already',
+    (seed) => laggingReplica(seed, { dies: 'leader', isHot: true }),
+    () => replace(Acceptor.prototype, 'whenVoted', () => () => {}),
+  ),
+  inScene(
+    'reads need votes',
+    'reads go through the register although the disks have no room for votes',
+    readsOnFullDisks,
+    () => replace(SlowMembers.prototype, 'countFailingDisks', () => () => {}),
+  ),
+];

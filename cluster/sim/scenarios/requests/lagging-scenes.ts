@@ -1,0 +1,117 @@
+import { useTinyPages } from '../../../../storage/records/tiny-pages.js';
+import { ClientLink, type Command } from '../../commands/client-link.js';
+import { NOTICED_MS, ThreeNodes } from '../../unsharded/three-nodes.js';
+import type { SimNode } from '../../world/sim-node.js';
+
+/** With tiny pages and this delay on the wires, a copy of the list takes many seconds. */
+const WIRE_MS = 15;
+const ELEMENTS = 3000;
+const AT_ONCE = 100;
+const LONGEST_WAIT_MS = 1500;
+const PUSH_BY_SCRIPT = ['EVAL', "return redis.call('rpush', 'list', 'x')", '1', 'declared'];
+
+/** A client that repeats a command whose reply counts up. */
+class Repeater {
+  longestMs = 0;
+  isOn = true;
+  isWaiting = false;
+  private readonly link: ClientLink;
+
+  constructor(
+    private readonly scene: ThreeNodes,
+    node: SimNode,
+    private readonly command: Command,
+    private count: number,
+  ) {
+    this.link = new ClientLink(node);
+    this.send();
+  }
+
+  private send(): void {
+    const { queue } = this.scene.world;
+    const sentMs = queue.now;
+    this.isWaiting = true;
+    this.link.send([this.command], ([reply]) => {
+      this.isWaiting = false;
+      this.longestMs = Math.max(this.longestMs, queue.now - sentMs);
+      this.scene.expect(this.command[0], String(reply), String(++this.count));
+      queue.after(1, () => this.isOn && this.send());
+    });
+  }
+}
+
+export interface LaggingPlan {
+  /** Which of the two nodes that have the list dies. */
+  readonly dies: 'leader' | 'follower';
+  /** The list is being written at that moment. */
+  readonly isHot?: boolean;
+  /** A script writes it without declaring it. */
+  readonly byScript?: boolean;
+}
+
+/** A replica is down while a list grows. It returns, and another node dies. Only the list's client may wait for the copy. */
+export function laggingReplica(seed: number, { dies, isHot, byScript }: LaggingPlan): readonly string[] {
+  const restorePages = useTinyPages();
+  try {
+    const scene = new ThreeNodes(seed, { cacheBytes: 8 << 20 });
+    const { world, first, second, third } = scene;
+    const [victim, survivor] = dies === 'leader' ? [first, third] : [third, first];
+    second.crash();
+    for (let i = 0; i < ELEMENTS; i += AT_ONCE) scene.ask(first, `RPUSH list${' element'.repeat(AT_ONCE)}`);
+    world.network.delay = () => WIRE_MS;
+    const push = (): Repeater =>
+      new Repeater(scene, survivor, byScript ? PUSH_BY_SCRIPT : ['RPUSH', 'list', 'x'], ELEMENTS);
+    const early = isHot ? push() : undefined;
+    second.start();
+    world.runUntil(() => second.instance?.node.ready === true);
+    world.runFor(world.random.between(200, 1200));
+    const others = [survivor, second].map((node, i) => new Repeater(scene, node, ['INCR', `n${i}`], 0));
+    victim.crash();
+    world.runFor(100);
+    const pusher = early ?? push();
+    world.runFor(NOTICED_MS);
+    const behind = scene.send(survivor, 'LSET list 0 first', 'INCR behind', 'LINDEX list 0');
+    scene.expect('a step behind one that waits', scene.ask(second, 'MGET behind none'), '[nil nil]');
+    scene.expect('the pipeline', behind(), 'OK 1 first');
+    for (const client of [pusher, ...others]) client.isOn = false;
+    scene.expect(
+      'all answered',
+      String(world.runUntil(() => ![pusher, ...others].some((one) => one.isWaiting))),
+      'true',
+    );
+    for (const { longestMs } of others)
+      if (longestMs > LONGEST_WAIT_MS)
+        world.checker.violation(`a client of another key waited ${longestMs} ms`);
+    return scene.violations;
+  } finally {
+    restorePages();
+  }
+}
+
+/** The disks of a majority are full. Reads of several keys still work through every node, and writes resume with room. */
+export function readsOnFullDisks(seed: number, fullDisks = 3): readonly string[] {
+  const scene = new ThreeNodes(seed, { commitLog: null });
+  const { world, first, second, third } = scene;
+  scene.ask(first, 'MSET a 1 b 2 pointer b');
+  world.runFor(1000);
+  for (const { disk } of [third, second, first].slice(0, fullDisks)) disk.full = true;
+  const write = scene.send(second, 'SET c 3');
+  const script = "EVAL_RO return(redis.call('get',redis.call('get',KEYS[1]))) 1 pointer";
+  for (const node of [...world.nodes, ...world.nodes]) {
+    scene.expect('MGET', scene.ask(node, 'MGET a b'), '[1 2]');
+    scene.expect('a pipeline', scene.ask(node, 'GET a', 'GET b', 'EXISTS a b'), '1 2 2');
+    scene.expect(
+      'a transaction',
+      scene.ask(node, 'MULTI', 'GET a', 'GET b', 'EXEC'),
+      'OK QUEUED QUEUED [1 2]',
+    );
+    scene.expect('a script', scene.ask(node, script), '2');
+    scene.expect('SERIAL', scene.ask(node, 'KV.AT SERIAL GET a'), '1');
+    world.runFor(1000);
+  }
+  scene.expect('a write', write().split(' ')[0], 'NOQUORUM');
+  for (const { disk } of world.nodes) disk.full = false;
+  world.runFor(2 * NOTICED_MS);
+  scene.expect('with room', scene.ask(third, 'SET a 4', 'MGET a b'), 'OK [4 2]');
+  return scene.violations;
+}
