@@ -1,6 +1,6 @@
 import { setTimeout as pause } from 'node:timers/promises';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
-import { coordinators } from '../harness/cluster-sight.js';
+import { leaderOf } from '../harness/cluster-sight.js';
 import { parseReply, type Reply } from '../harness/replies.js';
 import type { RingNode } from '../harness/servers.js';
 import { becomes, settles, until } from '../harness/waiting.js';
@@ -9,7 +9,7 @@ import { bullmq, type Queue, type Worker } from '../programs/bullmq-library.js';
 
 const SETTINGS = {
   sharding: 'auto',
-  // So the same node coordinates whenever it is up.
+  // Only faults move the lead.
   'handover-min-writes': '0',
 };
 /** Of each client, before a fault and during it. */
@@ -23,7 +23,7 @@ type Ask = (...commands: string[][]) => Promise<Reply>;
 
 interface Client {
   readonly name: string;
-  readonly node: RingNode;
+  node: RingNode;
   rounds: number;
   readonly errors: string[];
 }
@@ -31,6 +31,8 @@ interface Client {
 let cluster: WiredCluster;
 let coordinator: RingNode;
 let healthy: RingNode[];
+let producer: Client;
+let adding: Promise<unknown> | undefined;
 let queue: Queue;
 let worker: Worker;
 const clients: Client[] = [];
@@ -98,16 +100,22 @@ async function askerAt(node: RingNode): Promise<Ask> {
   };
 }
 
+/** Only the clients of the node with the fault may get errors. */
+function failed({ name, node, errors }: Client, message: string): void {
+  errors.push(message);
+  if (node !== coordinator) anomalies.push(`${name}: ${message}`);
+}
+
 function startClient(name: string, node: RingNode, round: () => Promise<unknown>): Client {
   const client: Client = { name, node, rounds: 0, errors: [] };
   const run = async (): Promise<void> => {
-    while (!isOver && node.process.running) {
+    while (!isOver && client.node.process.running) {
       const began = performance.now();
       await round().then(
         () => client.rounds++,
-        ({ message }: Error) => client.errors.push(`${name}: ${message}`),
+        ({ message }: Error) => failed(client, message),
       );
-      if (node !== coordinator) longestPauseMs = Math.max(longestPauseMs, performance.now() - began);
+      if (client.node !== coordinator) longestPauseMs = Math.max(longestPauseMs, performance.now() - began);
       await pause(REST_MS);
     }
   };
@@ -117,17 +125,23 @@ function startClient(name: string, node: RingNode, round: () => Promise<unknown>
 }
 
 /** With the library's defaults: jobs are added through one healthy node, and done through the other. */
-function startBullMQ(): void {
+function connectBullMQ(): void {
   const { Queue, Worker } = bullmq();
   const [ofQueue, ofWorker] = healthy.map(({ port }) => ({ connection: { host: '127.0.0.1', port } }));
   queue = new Queue('mail', ofQueue);
   worker = new Worker('mail', async ({ id }) => worked.push(id), ofWorker);
-  const { errors } = startClient('BullMQ', healthy[0], async () => {
-    added.push((await queue.add('job', { number: added.length })).id);
-    await until(() => added.length - worked.length < ROUNDS / 2);
-  });
-  for (const end of [queue, worker])
-    end.on('error', ({ message }: Error) => errors.push(`BullMQ: ${message}`));
+  for (const end of [queue, worker]) end.on('error', ({ message }: Error) => failed(producer, message));
+}
+
+async function addJob(): Promise<void> {
+  adding = queue.add('job', { number: added.length }).then(({ id }) => added.push(id));
+  await adding;
+  await until(() => added.length - worked.length < ROUNDS / 2);
+}
+
+async function findCoordinator(): Promise<void> {
+  coordinator = await leaderOf(cluster.nodes);
+  healthy = cluster.nodes.filter((node) => node !== coordinator);
 }
 
 /** Resolves when all clients of these nodes have done more rounds. */
@@ -139,10 +153,16 @@ async function goOn(nodes: readonly RingNode[]): Promise<void> {
   await settles(behind, (names) => names.length === 0, undefined, 'all clients go on');
 }
 
-async function coordinatesAgain(): Promise<void> {
-  for (const node of cluster.nodes)
-    await until(async () => (await coordinators(node))[0] === coordinator.port);
+/** The lead stays with the successor. So the next fault strikes that node, and BullMQ moves away from it. */
+async function recover(): Promise<void> {
+  for (const node of cluster.nodes) await becomes(node, ['KV.NODES'], /(\$2\r\nup\r\n.*){3}/s);
   await goOn(cluster.nodes);
+  await findCoordinator();
+  const before = [queue, worker];
+  connectBullMQ();
+  producer.node = healthy[0];
+  await adding;
+  await Promise.all(before.map((end) => end.close(false)));
 }
 
 function expectNothingWrong(fault: string): void {
@@ -151,7 +171,6 @@ function expectNothingWrong(fault: string): void {
   expect(anomalies).toEqual([]);
   for (const given of [numbers, popped, worked])
     expect(given.filter((one, i) => given.lastIndexOf(one as string) > i)).toEqual([]);
-  expect(clients.flatMap(({ node, errors }) => (node === coordinator ? [] : errors))).toEqual([]);
 }
 
 /** Each of these commands may have been applied. */
@@ -163,15 +182,14 @@ beforeAll(async () => {
   bullmq();
   cluster = await WiredCluster.start(3, SETTINGS);
   await cluster.nodes[0].command('RPUSH', 'left', ...TOKENS);
-  const [port] = await coordinators(cluster.nodes[0]);
-  coordinator = cluster.nodes.find((node) => node.port === port)!;
-  healthy = cluster.nodes.filter((node) => node !== coordinator);
+  await findCoordinator();
   for (const node of cluster.nodes)
     for (const [name, round] of Object.entries(WORK)) {
       const ask = await askerAt(node);
       startClient(name, node, () => round(ask));
     }
-  startBullMQ();
+  connectBullMQ();
+  producer = startClient('BullMQ', healthy[0], addJob);
 }, 300_000);
 
 afterAll(async () => {
@@ -184,14 +202,14 @@ describe.sequential('three unsharded nodes are one Redis for the clients of all 
   timeout: 180_000,
 }, () => {
   it('while all is well', async () => {
-    await coordinatesAgain();
+    await goOn(cluster.nodes);
     expectNothingWrong('no fault');
   });
 
   it('while the coordinator is frozen, and when it wakes', async () => {
     coordinator.process.signal('SIGSTOP');
     await goOn(healthy).finally(() => coordinator.process.signal('SIGCONT'));
-    await coordinatesAgain();
+    await recover();
     expectNothingWrong('frozen');
   });
 
@@ -205,7 +223,7 @@ describe.sequential('three unsharded nodes are one Redis for the clients of all 
     expect(await coordinator.command('KV.AT', 'ONE', 'SET', 'cart', 'of one')).toBe('+OK\r\n');
     expect(await healthy[0].command('KV.AT', 'ONE', 'SET', 'cart', 'of two')).toBe('+OK\r\n');
     cluster.wires.heal();
-    await coordinatesAgain();
+    await recover();
     for (const node of cluster.nodes)
       await becomes(node, ['KV.SIBLINGS', 'cart'], /^(?=.*of one)(?=.*of two)/s);
     expectNothingWrong('cut off');
