@@ -82,7 +82,7 @@ const inProcess = [
   { ...simulated, name: 'simulator', include: ['cluster/sim/**/*.test.ts'], exclude: SEEDS },
 ];
 
-/** These wait most of the time, and their nodes are patient with a busy machine. */
+/** These wait most of the time, so they can share the machine. */
 const PATIENT_FAULTS = ['compat-tests/faults/operating.test.ts'];
 
 /** Real servers that answer questions: two files share the machine. */

@@ -15,7 +15,6 @@ const SETTINGS = {
   sharding: 'yes',
   'repair-interval': '0',
   'max-hints-bytes': '0',
-  'request-timeout': '30000',
 };
 const KEYS_PER_BATCH = 1000;
 

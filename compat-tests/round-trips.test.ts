@@ -10,7 +10,6 @@ import { becomes } from './harness/waiting.js';
 import { type Contents, contentsOf, type Omitted } from './importing/contents.js';
 import { largeData, playRandomly, withoutShortLives } from './importing/random-data.js';
 import { started, succeeded } from './importing/ringkv.js';
-import { PATIENT } from './workload/workload.js';
 
 const SEQUENCES = IS_LONG ? 1500 : 80;
 const FIRST_SEED = Number(process.env['DIFFERENTIAL_SEED'] ?? 1);
@@ -30,7 +29,7 @@ const folder = temporaryFolder();
 const clusters = new Map<Layout, RingCluster>();
 beforeAll(async () => {
   for (const layout of LAYOUTS) {
-    const settings = { ...PATIENT, ...(layout === 'three sharded nodes' && STRICT) };
+    const settings = layout === 'three sharded nodes' ? STRICT : {};
     clusters.set(layout, await startAs(layout, settings));
   }
 }, TIMEOUT_MS);

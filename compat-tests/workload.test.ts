@@ -3,7 +3,7 @@ import { expect, it, onTestFinished } from 'vitest';
 import { RedisServer, RingCluster, type RingNode } from './harness/servers.js';
 import { Tally } from './workload/ledger.js';
 import { TYPES } from './workload/types.js';
-import { PATIENT, Workload } from './workload/workload.js';
+import { Workload } from './workload/workload.js';
 
 async function workloadAt({ port }: { readonly port: number }): Promise<Workload> {
   const workload = await Workload.start(
@@ -17,7 +17,7 @@ async function workloadAt({ port }: { readonly port: number }): Promise<Workload
 
 /** What the workload says to a node whose data is changed behind its back. */
 async function objections(damage: (node: RingNode) => Promise<unknown>): Promise<string[]> {
-  const cluster = await RingCluster.start(1, PATIENT);
+  const cluster = await RingCluster.start(1);
   onTestFinished(() => cluster.stop());
   const [node] = cluster.nodes;
   const workload = await workloadAt(node);

@@ -13,12 +13,6 @@ const KEY_BYTES = filledKey(0).length + VALUE_BYTES;
 const HITS_BOUND = 2 * MB;
 const RATE_BOUND = 8 * MB;
 const LRU = 'allkeys-lru';
-const PATIENT = {
-  'request-timeout': '30000',
-  'heartbeat-interval': '2000',
-  'heartbeat-timeout': '20000',
-  'max-lag': '60000',
-};
 
 const PARTS: Readonly<Record<string, readonly [title: string, run: (nodes: number) => Promise<string>]>> = {
   lru: ['LRU hit rate (Redis)', (nodes) => hitRates(nodes, LRU)],
@@ -96,7 +90,7 @@ async function rate(nodes: number): Promise<string> {
 async function folder(nodes: number): Promise<string> {
   const bound = options.bound * MB;
   // The size is measured, not the speed: a busy machine must not end the run.
-  const settings = { ...PATIENT, ...cache(bound, LRU) };
+  const settings = cache(bound, LRU);
   const { last, most } = await churn(await started(ringkv(nodes, settings)), 20 * bound, options.value);
   return [last, most].map((bytes) => (bytes / bound).toFixed(1)).join(', ');
 }

@@ -6,11 +6,11 @@ import { KEYS } from '../harness/cluster-sight.js';
 import { MAIN, RingCluster } from '../harness/servers.js';
 import { openSmartClient, type SmartClientName } from '../harness/smart-clients.js';
 import { settles } from '../harness/waiting.js';
-import { PATIENT } from '../workload/workload.js';
+import { QUICK_MOVES } from '../workload/workload.js';
 
 let cluster: RingCluster;
 beforeAll(async () => {
-  cluster = await RingCluster.start(3, { ...PATIENT, sharding: 'auto' });
+  cluster = await RingCluster.start(3, { ...QUICK_MOVES, sharding: 'auto' });
 }, 120_000);
 afterAll(() => cluster?.stop());
 

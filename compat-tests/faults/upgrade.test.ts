@@ -4,10 +4,17 @@ import { expect, it, onTestFailed, onTestFinished } from 'vitest';
 import { NEWEST_CLUSTER_LEVEL } from '../../cluster/ring/index.js';
 import { MAIN, RingCluster, type RingNode } from '../harness/servers.js';
 import { becomes } from '../harness/waiting.js';
-import { PATIENT, Workload } from '../workload/workload.js';
+import { Workload } from '../workload/workload.js';
 
 /** A built checkout of an earlier commit. */
 const OLDER = process.env['OLDER_BUILD'];
+/** Builds up to 0.14.0 take a busy node for dead, and fail commands that wait for it. */
+const PATIENT = {
+  'request-timeout': '20000',
+  'heartbeat-interval': '2000',
+  'heartbeat-timeout': '20000',
+  'max-lag': '60000',
+};
 const ALL_UP = /(\$2\r\nup\r\n.*){3}/s;
 
 /** Builds before 0.9.0 tell no mode. */

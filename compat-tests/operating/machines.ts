@@ -12,7 +12,7 @@ import { parseReply } from '../harness/replies.js';
 import { asEnvironment, MAIN, temporaryFolder } from '../harness/servers.js';
 import { becomes, settles } from '../harness/waiting.js';
 import type { Target } from '../workload/nodes.js';
-import { PATIENT } from '../workload/workload.js';
+import { QUICK_MOVES } from '../workload/workload.js';
 import { type Block, configFile, guide } from './guide.js';
 
 const PORT = 6379;
@@ -38,7 +38,7 @@ export class Machines implements Target {
   /** The server that was started last on each. */
   readonly servers = new Map<string, TestProcess>();
   /** For servers and commands that start from here on, beside the config file. */
-  readonly settings: Record<string, string> = { ...PATIENT };
+  readonly settings: Record<string, string> = { ...QUICK_MOVES };
   /** For clients that connect from here on. */
   tls: ConnectionOptions | undefined;
   readonly folder = temporaryFolder();

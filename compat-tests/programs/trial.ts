@@ -8,12 +8,6 @@ import { FOLDER, type Program } from './list.js';
 
 /** How long programs work before and after the restart. */
 const WORK_MS = 1000;
-const SETTINGS = {
-  // So many programs at once keep a small machine busy.
-  'request-timeout': '20000',
-  'heartbeat-timeout': '20000',
-  'phi-threshold': '100',
-};
 /** Whoever needs longer to begin or to end waits for ever; the machine may be busy. */
 const PATIENCE_MS = 90_000;
 
@@ -33,7 +27,7 @@ export async function trial(
   nodeCount: number,
   sharding: 'auto' | 'yes' = 'auto',
 ): Promise<Outcome[]> {
-  const cluster = await RingCluster.start(nodeCount, { ...SETTINGS, sharding });
+  const cluster = await RingCluster.start(nodeCount, { sharding });
   const balancer = new Balancer(() => cluster.nodes.map(({ port }) => port));
   const folder = temporaryFolder();
   const flag = join(folder.path, 'work');

@@ -18,15 +18,8 @@ import { pipelines } from './pipelines.js';
 import { type Fate, type Referee, Session } from './session.js';
 import { TYPES } from './types.js';
 
-/** Settings for its nodes. The machine may be busy, and a node that is merely slow must not fail a command. */
-export const PATIENT = {
-  'request-timeout': '20000',
-  'heartbeat-interval': '2000',
-  'heartbeat-timeout': '20000',
-  'max-lag': '60000',
-  // Slots would yield to everything else that the machine does.
-  'stream-share': '100',
-};
+/** Settings for tests that move slots, which would otherwise yield to everything else that the machine does. */
+export const QUICK_MOVES = { 'stream-share': '100' };
 
 /** Between two rounds a client rests for so long on average, ms, */
 const REST_MS = 100;
