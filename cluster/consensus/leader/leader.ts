@@ -8,6 +8,7 @@ import { DAMAGED, NO_VOTES, NOT_VOTING } from '../refusals.js';
 import { entriesOf, hindered, inDoubt, needing, notApplied, type Task } from '../task.js';
 import type { BatchWorld } from './batch.js';
 import { CommitNotifier } from './commit-notifier.js';
+import { Duel } from './duel.js';
 import { InheritedProposals } from './inherited-proposals.js';
 import { votesFirst } from './lagging-keys.js';
 import type { LeaderCalls } from './leader-world.js';
@@ -67,12 +68,14 @@ export abstract class Leader {
   private hasWaited = false;
   private readonly doubts = new Doubts();
   private readonly backoff = new Backoff();
+  private readonly duel: Duel;
 
   constructor(
     readonly slot: number,
     protected readonly world: LeaderHost,
   ) {
     this.leaseReads = new LeaseReads(slot, world);
+    this.duel = new Duel(slot, world);
     this.senders = new SenderCheck(world, this.queue, () => world.plan(this));
     this.commitNotifier = new CommitNotifier(slot, world);
     this.preparePhase = new PreparePhase(slot, world, {
@@ -113,7 +116,7 @@ export abstract class Leader {
     const topology = this.world.topology();
     // Its vote, which it would count as one of a majority, is none any more.
     if (topology.isReplica[this.slot] === 0 || this.isRetired) return this.handOn(NOT_REPLICA);
-    if (this.backoff.untilMs > this.world.elapsedMs()) return;
+    if (this.backoff.untilMs > this.world.elapsedMs() || this.duel.yields) return;
     const needed = topology.majorityOf(this.slot);
     const live = topology.liveReplicas(this.slot);
     if (live < needed) return this.handOn(`NOQUORUM ${live} of ${needed} needed home replicas are reachable`);
@@ -361,6 +364,7 @@ export abstract class Leader {
       this.wanted = true;
     }
     if (promised.round > this.ballot.round) this.ballot = { ...this.ballot, round: promised.round };
+    if (promised !== NO_BALLOT) this.duel.beaten();
     this.backoff.lost(world.elapsedMs(), world.chance());
     world.plan(this);
   }
@@ -393,8 +397,9 @@ export abstract class Leader {
 
   /** What came of a proposal that this node holds. */
   resolved(proposal: Proposal, chosen: boolean): void {
-    // Another leader has overtaken the round that is under way, and no vote has told so yet.
-    if (!chosen && this.round !== null && sameProposal(this.round.proposal, proposal)) this.lose(NO_BALLOT);
+    // Another leader has decided the round that is under way, and no vote has told so yet.
+    if (this.round !== null && sameProposal(this.round.proposal, proposal)) this.lose(NO_BALLOT);
+    this.duel.end();
     const tasks = this.doubts.take(proposal);
     if (tasks.length === 0) return;
     if (chosen) for (const task of tasks) this.world.end(task, null);
@@ -404,6 +409,7 @@ export abstract class Leader {
   }
 
   peerDown(peer: number): void {
+    this.duel.end();
     this.preparePhase.peerDown(peer);
     this.commitNotifier.peerDown(peer);
     const { round } = this;

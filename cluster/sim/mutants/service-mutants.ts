@@ -1,10 +1,11 @@
 import { Journal } from '../../consensus/journal.js';
+import { Duel } from '../../consensus/leader/duel.js';
 import { SenderCheck } from '../../consensus/leader/sender-check.js';
 import { ProgressReports } from '../../membership/progress-reports.js';
 import { Forwarder } from '../../rpc/forwarder.js';
 import { Progress } from '../../rpc/progress.js';
 import { servicePlan } from '../service/service-plan.js';
-import { leaderFreezes, leaderHangs, senderGivesUp } from '../service/service-scenes.js';
+import { heavyProposalLeft, leaderFreezes, leaderHangs, senderGivesUp } from '../service/service-scenes.js';
 import { type Plan, simulate } from '../simulation.js';
 import { SimNode } from '../world/sim-node.js';
 import { SimTransport } from '../world/sim-transport.js';
@@ -77,6 +78,9 @@ export const serviceMutants: readonly Mutant[] = [
             original.call(this, request, lanes);
           },
       ),
+  ),
+  inScene('endless duel', 'two leaders of a heavy proposal never make way', heavyProposalLeft, () =>
+    replaceGetter(Duel.prototype, 'yields', () => false),
   ),
   inScene('sender not asked', 'a leader runs an old step that its sender has given up', senderGivesUp, () =>
     replace(SenderCheck.prototype, 'delays', () => () => false),

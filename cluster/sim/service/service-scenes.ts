@@ -33,6 +33,19 @@ export const heavyCommand: Scene = (seed) => {
   return scene.violations;
 };
 
+/** The leader dies when both others have a heavy proposal. Each sets out to decide it. */
+export const heavyProposalLeft: Scene = (seed) => {
+  const scene = new ThreeNodes(seed, { hasHeavyValues: true });
+  const { world, first, second, third } = scene;
+  world.service.isOn = true;
+  world.service.beginOutage([first.address]);
+  new ClientLink(first).send([['SET', 'large', heavyValue({ run: 0, receive: 900, store: 1500 })]], () => {});
+  world.runUntil(() => second.frozen && third.frozen);
+  first.crash();
+  scene.expect('an increment behind the proposal', scene.ask(third, 'INCR n'), '1');
+  return scene.violations;
+};
+
 function replaced(harm: (leader: SimNode, scene: ThreeNodes) => void, afterMs = 0): Scene {
   return (seed) => {
     const scene = new ThreeNodes(seed);
@@ -117,22 +130,29 @@ export const readerGoes: Scene = (seed) => {
   return scene.violations;
 };
 
-/** A claim waits in the socket of a busy leader while its sender is cut off and gives up. */
+/**
+ * A claim is in the queue of a leader that becomes busy. All nodes are cut off, so its sender gives up. Another leader
+ * serves a read before the first one goes on.
+ */
 export const senderGivesUp: Scene = (seed) => {
   const scene = new ThreeNodes(seed);
   const { world, first, second, third } = scene;
-  first.work(2 * LONG_MS);
+  const { delay } = first.disk;
+  first.disk.delay = () => ROUND_MS;
+  scene.send(first, 'SET begun 2');
   const claim = scene.send(third, 'SET lock mine NX');
-  world.runFor(ROUND_MS);
-  world.network.cut(first.address, third.address);
-  world.network.cutBoth(second.address, third.address);
+  world.runFor(ROUND_MS / 2);
+  first.disk.delay = delay;
+  // After five silent seconds its connections would end, and the claim with them.
+  first.work(4500);
+  for (const node of world.nodes) scene.isolate(node);
   scene.expect('the claim', claim().replace(/.*; /, ''), 'the write may have been applied');
+  world.network.mend(second.address, third.address);
+  world.network.mend(third.address, second.address);
   world.runFor(world.settings.requestTimeoutMs);
-  const reads = [first, second].map((node) => scene.send(node, 'KV.AT SERIAL GET lock'));
-  const outcomes = reads.map((read) => read());
-  world.healFaults();
+  const outcome = scene.ask(second, 'KV.AT SERIAL GET lock');
+  world.network.healAll();
   world.runFor(LONG_MS);
-  const last = scene.ask(second, 'KV.AT SERIAL GET lock');
-  for (const outcome of outcomes) scene.expect('a later read of the lock', last, outcome);
+  scene.expect('a later read of the lock', scene.ask(second, 'KV.AT SERIAL GET lock'), outcome);
   return scene.violations;
 };

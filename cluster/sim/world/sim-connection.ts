@@ -26,6 +26,8 @@ export interface Endpoint {
   readonly nodeId: NodeIdHex;
   readonly dead: boolean;
   readonly frozen: boolean;
+  /** The world's time at which its last long task ends. */
+  readonly busyUntil: number;
   /** Whether its pulse thread is sending to that address. */
   pulsesTo(address: string): boolean;
   /** A pulse has arrived at one of its ends. */

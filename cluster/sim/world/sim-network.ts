@@ -145,11 +145,15 @@ export class SimNetwork {
 
   /** The dialler's greeting arrives at the listener, if it does; `done` says how the attempt went on. */
   dial(from: Endpoint, to: string, hello: Buffer, failed: (reason: string) => void): void {
-    this.queue.after(this.delay(), () => {
+    const arrive = (patienceMs: number): void => {
       const target = this.at(to);
       if (from.dead) return;
-      if (this.isCut(from.address, to) || this.isCut(to, from.address) || target?.frozen) {
-        this.queue.after(HANDSHAKE_MS, () => failed('no handshake in time'));
+      const busyMs = (target?.busyUntil ?? 0) - this.queue.now;
+      if (busyMs > 0 && busyMs < patienceMs) {
+        // The kernel has accepted the connection, and the greeting waits in it.
+        this.queue.at(target!.busyUntil, () => arrive(patienceMs - busyMs));
+      } else if (this.isCut(from.address, to) || this.isCut(to, from.address) || target?.frozen) {
+        this.queue.after(patienceMs, () => failed('no handshake in time'));
       } else if (target === undefined) {
         failed('connection refused');
       } else if (this.between(from, target) !== undefined) {
@@ -157,7 +161,8 @@ export class SimNetwork {
       } else {
         this.open(from, target, hello);
       }
-    });
+    };
+    this.queue.after(this.delay(), () => arrive(HANDSHAKE_MS));
   }
 
   send(connection: Connection, from: End, parcel: Parcel): void {

@@ -45,6 +45,10 @@ export class SimTransport implements Transport, Endpoint {
     return this.owner.frozen;
   }
 
+  get busyUntil(): number {
+    return this.owner.taskEndsAt;
+  }
+
   attach(handlers: TransportHandlers): void {
     this.handlers = handlers;
     this.network.plug(this);
