@@ -57,8 +57,9 @@ export function servicePlan(options: SwarmOptions): Plan {
   };
 }
 
-/** Adds busy nodes to the faults of any plan, and counted pops if it has clients that send commands. */
+/** Adds busy nodes to the faults of a plan that times no reply, and counted pops if its clients send commands. */
 export function withBusyNodes(plan: Plan, random: SimRandom): Plan {
+  if (plan.steps?.replyWithinMs !== undefined) return plan;
   const more = [...BUSY_FAULTS.keys()].filter(() => random.chance(FAULT_CHANCE));
   const troubles = { ...plan.troubles!, faults: [...plan.troubles!.faults, ...more] };
   // A single replica has no register, and so no journal.
