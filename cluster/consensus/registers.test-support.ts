@@ -94,6 +94,7 @@ export class RegistersBench {
       proposer: proposerName('0'.repeat(32), 1),
       copies: { pull: () => {}, offer: () => {} },
       reads: () => ({ start: () => {} }),
+      diskLags: () => {},
       ping: (_, done) => done(true),
       leaseVersion: () => this.topology.membershipVersion,
       requestTimeout: () => 2000,

@@ -48,6 +48,7 @@ export interface RegistersOptions extends NodeContext, EndWorld, DisklessWorld {
   readonly repairWith: LeaderHost['repairWith'];
   readonly fetchFrom: LeaderHost['fetchFrom'];
   readonly copies: LeaderHost['copies'];
+  readonly diskLags: LeaderHost['diskLags'];
   readonly ping: LeaderHost['ping'];
   readonly leaseVersion: LeaderHost['leaseVersion'];
   readonly pause: WritePause;
@@ -358,6 +359,7 @@ export class Registers implements SerialOperations {
       acceptor: this.acceptor,
       progress: options.progress,
       copies: options.copies,
+      diskLags: options.diskLags,
       ping: options.ping,
       leaseVersion: options.leaseVersion,
       hlc: options.hlc,

@@ -80,6 +80,8 @@ export class SlowMembers implements NodePart {
   private found: readonly PeerId[] = [];
   isDiskFailing = false;
   private isCopying = false;
+  /** The last group commit before the one that has kept a round waiting, and until when that counts; null: none has. */
+  private lag: { readonly committedSeq: number; untilMs: number } | null = null;
   private tickedMs = 0;
   /** The last group commit that is known to have failed, and from when on that is forgiven. */
   private failedSeq = 0;
@@ -93,7 +95,9 @@ export class SlowMembers implements NodePart {
   }
 
   private get named(): readonly PeerId[] {
-    return this.isDiskFailing || this.isCopying ? [this.options.topology().self, ...this.found] : this.found;
+    return this.isDiskFailing || this.isCopying || this.lag !== null
+      ? [this.options.topology().self, ...this.found]
+      : this.found;
   }
 
   answered(peer: PeerId, number: number): void {
@@ -116,6 +120,7 @@ export class SlowMembers implements NodePart {
     if (!isLate && this.health.tick(waits, elapsedMs)) this.find([...waits.keys()]);
     this.lookAtDisk(topology(), elapsedMs);
     this.countFailingDisks(topology());
+    this.lookAtLag(elapsedMs);
     this.lookAtCopies();
     this.doWithout(this.accusations(topology()), topology());
     if (topology().anySlow) this.leaveSilent(topology(), elapsedMs);
@@ -139,6 +144,27 @@ export class SlowMembers implements NodePart {
       (peer) => topology.alive[peer] === 1 && this.options.factsOf(peer)?.diskFails,
     );
     topology.failingDisks = failing.length + Number(this.isDiskFailing);
+  }
+
+  /** This node's disk is far slower than those of its peers. They cannot tell, since a leader answers their probes. */
+  diskLags(): void {
+    const { store, clock, log, tell } = this.options;
+    if (this.lag !== null) return;
+    this.lag = { committedSeq: store.committedSeq, untilMs: clock.elapsed() + DISK_REST_MS };
+    log.warn(
+      {},
+      'the disk is much slower than those of other replicas: they coordinate in place of this node',
+    );
+    tell();
+  }
+
+  private lookAtLag(now: number): void {
+    const { store, tell } = this.options;
+    if (this.lag === null) return;
+    if (!store.idle && store.committedSeq === this.lag.committedSeq) this.lag.untilMs = now + DISK_REST_MS;
+    if (now < this.lag.untilMs) return;
+    this.lag = null;
+    tell();
   }
 
   private lookAtCopies(): void {

@@ -312,6 +312,7 @@ export class Assembly {
       fetchFrom: (peer, entry, done) => this.node.replica.bases.ask(peer, entry, done),
       copies: this.urgentCopies,
       reads: () => this.node.coordinator.reads,
+      diskLags: () => this.slowMembers.diskLags(),
       ping: (peer, done) => this.node.calls.ping(peer, done),
       leaseVersion: () => this.node.absences.leaseVersion,
       pause: this.node.coordinator.pause,

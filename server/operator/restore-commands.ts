@@ -20,7 +20,7 @@ import { commandBytes, pipelineBytes } from './command-bytes.js';
 const STRING = 0;
 /** However well it is packed, a shorter dump holds no more than one RESTORE takes. */
 const SHORT_DUMP_BYTES = 32 * 1024;
-/** Few, since `redis-cli --pipe` has a thousand commands under way, and all have to be done within `request-timeout`. */
+/** Few, since `redis-cli --pipe` has a thousand commands under way, and other clients wait behind them. */
 const ELEMENTS_AT_ONCE = 8;
 
 /**

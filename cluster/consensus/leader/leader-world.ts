@@ -35,6 +35,8 @@ export interface LeaderWorld {
   requestTimeout(): number;
   /** No more answers to that question or proposal are wanted. */
   over(id: number): void;
+  /** This node's disk keeps a round waiting, so another replica should lead. */
+  diskLags(): void;
   takeLease(): number;
   /** Fetches the records of these entries, and waits for the log to have them; `failure` is a reason without its outcome, or null. */
   load(entries: readonly RecordEntry[], done: (failure: string | null) => void): void;

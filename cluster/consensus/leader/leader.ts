@@ -30,7 +30,7 @@ import {
   unknownOf,
 } from './rounds.js';
 import { SenderCheck } from './sender-check.js';
-import { expireTasks, noteProgress, PATIENCE_MS, VoteShortage } from './waiting.js';
+import { expireTasks, leaveToOthers, noteProgress, PATIENCE_MS, VoteShortage } from './waiting.js';
 
 export type LeaderHost = BatchWorld & LeaderCalls<Leader>;
 
@@ -430,6 +430,7 @@ export abstract class Leader {
     expireTasks(this.world, this.queue, this.round, this.doubts);
     this.commitNotifier.tick(now);
     const { round } = this;
+    if (round?.time.isOwnDiskLate()) leaveToOthers(this.world, round);
     if (round === null) this.preparePhase.tick(now);
     else if (round.time.isOver) this.lose(NO_BALLOT);
     else resendRound(this.world, round, now);

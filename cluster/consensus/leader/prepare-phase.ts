@@ -134,6 +134,7 @@ export class PreparePhase implements Question {
   tick(now: number): void {
     const { ask } = this;
     if (ask === null) return;
+    if (ask.time.isOwnDiskLate()) this.world.diskLags();
     if (ask.time.isOver) return this.events.lost(NO_BALLOT);
     this.mayEnd(ask);
     if (this.ask === ask)

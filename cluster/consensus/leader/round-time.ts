@@ -1,3 +1,4 @@
+import { TICK_MS } from '../../node-part.js';
 import type { Topology } from '../../ring/index.js';
 import { Resending } from '../paxos.js';
 import type { LeaderWorld } from './leader-world.js';
@@ -13,6 +14,8 @@ export function otherReplicas(topology: Topology, slot: number): number[] {
  * waits a little longer before it recovers them (`vote-recovery.ts`).
  */
 export const ROUND_LIFE_MS = 10_000;
+/** A leader's disk is sick if its vote is still missing this long after a majority of others have voted, ms. */
+const OWN_VOTE_MS = 700;
 
 type World = Pick<
   LeaderWorld,
@@ -29,13 +32,15 @@ export class RoundTime {
   private readonly startedMs: number;
   /** By voter: when the last ping that it answered was sent; -1 while a ping is under way. */
   private renewedMs: number[] | undefined;
+  /** Ticks since the other replicas have made a majority by themselves. Long tasks of this node add none. */
+  private ticksBehind = 0;
   private hasLostVoter = false;
   private readonly sending: Resending;
 
   constructor(
     private readonly world: World,
     private readonly slot: number,
-    private readonly voted: Pick<ReadonlySet<number>, 'has' | 'keys'>,
+    private readonly voted: Pick<ReadonlySet<number>, 'has' | 'keys' | 'size'>,
     private readonly failed: ReadonlySet<number>,
   ) {
     this.startedMs = world.elapsedMs();
@@ -52,6 +57,14 @@ export class RoundTime {
     const { progress, requestTimeout } = this.world;
     if (this.hasLostVoter && this.lasted > ROUND_LIFE_MS) return true;
     return this.startedMs + Math.min(requestTimeout(), ROUND_LIFE_MS) < progress.cutoff();
+  }
+
+  /** To be called once in a tick. Whether this node's disk is far slower at the same work than those of its peers. */
+  isOwnDiskLate(): boolean {
+    const { voted, world } = this;
+    if (voted.has(world.topology().self) || voted.size < world.topology().majorityOf(this.slot)) return false;
+    const behindMs = ++this.ticksBehind * TICK_MS;
+    return behindMs >= OWN_VOTE_MS && behindMs >= 4 * (this.lasted - behindMs);
   }
 
   /** A vote has arrived. The loss of a voter that already counts as down would not be reported. */

@@ -30,6 +30,14 @@ export function expireTasks(
   }
 }
 
+/** The round waits only for this node's disk. Its steps learn their outcome sooner from another leader. */
+export function leaveToOthers(world: LeaderWorld, round: Round): void {
+  world.diskLags();
+  const steps = round.tasks.filter(isStep);
+  round.tasks = round.tasks.filter((task) => !isStep(task));
+  for (const task of steps) world.move(task, inDoubt(task), IN_DOUBT);
+}
+
 /** A period in which enough replicas are up, but too few of them vote. */
 export class VoteShortage {
   private sinceMs = 0;

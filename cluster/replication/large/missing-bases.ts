@@ -57,6 +57,9 @@ interface Missing {
  * everything.
  */
 const MOST_ASKED = 3;
+/** More changes than this do not wait for a copy that has taken `CHANGES_WAIT_MS`. Hints bring them. */
+const MANY_CHANGES = 64;
+const CHANGES_WAIT_MS = 4000;
 
 /**
  * Fetches large collections when a change arrives that builds on a record which this node lacks. The sender is asked
@@ -337,12 +340,24 @@ export class MissingBases {
   expire(limitMs: number): void {
     this.giveUp(({ askedMs, copy }) => copy === undefined && askedMs <= limitMs);
     this.copies.expire(limitMs);
-    for (const one of [...this.missing.values()]) if (one.sinceMs <= limitMs) this.sendAway(one);
+    for (const one of [...this.missing.values()]) {
+      if (one.sinceMs <= limitMs) this.sendAway(one, ({ pace }) => pace !== undefined);
+      else if (this.isCrowded(one)) this.sendAway(one, ({ follows }) => follows !== true);
+    }
+  }
+
+  /** Writes that other replicas confirm do not slow their clients down, so their changes would pile up during a long copy. */
+  private isCrowded({ waiting, sinceMs, entry }: Missing): boolean {
+    const { clock, topology } = this.context;
+    return (
+      waiting.length > MANY_CHANGES &&
+      clock.elapsed() - sinceMs >= CHANGES_WAIT_MS &&
+      !topology().missesReplica(entry.slot)
+    );
   }
 
   /** The fetch goes on. So little waits for it, however long it takes. */
-  private sendAway(missing: Missing): void {
-    const isPatient = ({ pace }: Waiter): boolean => pace !== undefined;
+  private sendAway(missing: Missing, isPatient: (waiter: Waiter) => boolean): void {
     const all = [...missing.waiting, ...missing.later];
     missing.waiting = missing.waiting.filter(isPatient);
     missing.later = missing.later.filter(isPatient);

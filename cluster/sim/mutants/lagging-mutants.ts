@@ -1,7 +1,8 @@
 import { Acceptor } from '../../consensus/acceptor/acceptor.js';
 import { LaggingKeys } from '../../consensus/leader/lagging-keys.js';
+import { RoundTime } from '../../consensus/leader/round-time.js';
 import { SlowMembers } from '../../membership/slow-members.js';
-import { laggingReplica, readsOnFullDisks } from '../scenarios/requests/lagging-scenes.js';
+import { laggingReplica, readsOnFullDisks, stuckLeaderDisk } from '../scenarios/requests/lagging-scenes.js';
 import { inScene, type Mutant, replace, replaceGetter } from './mutant.js';
 
 /** Mistakes that let a replica which is behind, or has a full disk, hold up clients that could be served. */
@@ -23,5 +24,8 @@ export const laggingMutants: readonly Mutant[] = [
     'reads go through the register although the disks have no room for votes',
     readsOnFullDisks,
     () => replace(SlowMembers.prototype, 'countFailingDisks', () => () => {}),
+  ),
+  inScene('stuck disk leads', 'a leader whose disk hangs keeps the lead', stuckLeaderDisk, () =>
+    replace(RoundTime.prototype, 'isOwnDiskLate', () => () => false),
   ),
 ];

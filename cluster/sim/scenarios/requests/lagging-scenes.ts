@@ -40,6 +40,15 @@ class Repeater {
   }
 }
 
+/** Stops all clients, and complains if one of the `prompt` ones has waited long. */
+function finish({ world }: ThreeNodes, all: readonly Repeater[], prompt: readonly Repeater[]): void {
+  for (const client of all) client.isOn = false;
+  if (!world.runUntil(() => !all.some(({ isWaiting }) => isWaiting)))
+    world.checker.violation('a client got no reply');
+  for (const { longestMs } of prompt)
+    if (longestMs > LONGEST_WAIT_MS) world.checker.violation(`a client waited ${longestMs} ms`);
+}
+
 export interface LaggingPlan {
   /** Which of the two nodes that have the list dies. */
   readonly dies: 'leader' | 'follower';
@@ -73,19 +82,23 @@ export function laggingReplica(seed: number, { dies, isHot, byScript }: LaggingP
     const behind = scene.send(survivor, 'LSET list 0 first', 'INCR behind', 'LINDEX list 0');
     scene.expect('a step behind one that waits', scene.ask(second, 'MGET behind none'), '[nil nil]');
     scene.expect('the pipeline', behind(), 'OK 1 first');
-    for (const client of [pusher, ...others]) client.isOn = false;
-    scene.expect(
-      'all answered',
-      String(world.runUntil(() => ![pusher, ...others].some((one) => one.isWaiting))),
-      'true',
-    );
-    for (const { longestMs } of others)
-      if (longestMs > LONGEST_WAIT_MS)
-        world.checker.violation(`a client of another key waited ${longestMs} ms`);
+    finish(scene, [pusher, ...others], others);
     return scene.violations;
   } finally {
     restorePages();
   }
+}
+
+/** The leader's disk hangs while its main thread answers. Another replica leads, and no client gets an error. */
+export function stuckLeaderDisk(seed: number): readonly string[] {
+  const scene = new ThreeNodes(seed);
+  const clients = scene.world.nodes.map((node, i) => new Repeater(scene, node, ['INCR', `n${i}`], 0));
+  scene.world.runFor(100);
+  scene.world.network.delay = () => WIRE_MS;
+  scene.first.disk.delay = () => 20_000;
+  scene.world.runFor(2 * NOTICED_MS);
+  finish(scene, clients, clients);
+  return scene.violations;
 }
 
 /** The disks of a majority are full. Reads of several keys still work through every node, and writes resume with room. */

@@ -143,7 +143,7 @@ it('a read of several keys at ALL is one step, and needs every replica to be the
   expect(String(send(world, node, read)[0])).toMatch(/NOQUORUM 2 of 3/);
 });
 
-it('a short step goes on to the next leader when the first falls silent, and a very long one does not', () => {
+it('a step of any length goes on to the next leader when the first falls silent', () => {
   const world = cluster(1, 3, UNSHARDED);
   const node = follower(world);
   send(world, node, ['SET', 'warm', '1']);
@@ -154,7 +154,27 @@ it('a short step goes on to the next leader when the first falls silent, and a v
       replies[i] = String(reply);
     });
   world.runFor(3000);
-  expect(replies).toEqual(['OK', expect.stringMatching(/may have been applied/)]);
+  expect(replies).toEqual(['OK', 'OK']);
+});
+
+it('a step under which two busy leaders have died is not handed to a third', () => {
+  const world = cluster(1, 5, { ...UNSHARDED, replicas: 5 });
+  const [first, second, , , node] = world.replicasOf('n');
+  send(world, node, ['SET', 'n', '0']);
+  world.runFor(1000);
+  for (const leader of [first, second]) leader.work(10_000);
+  let told = '';
+  new ClientLink(node).send([['INCR', 'n']], ([reply]) => {
+    told = String(reply);
+  });
+  for (const leader of [first, second]) {
+    world.runFor(3000);
+    expect(told).toBe('');
+    leader.crash();
+  }
+  world.runFor(1000);
+  expect(told).toMatch(/may have been applied/);
+  expect(send(world, node, ['INCR', 'n'])).toEqual([1]);
 });
 
 it('a step gets its reply though its time has gone into noticing that the leader is frozen', () => {
