@@ -1,12 +1,15 @@
 import type { Done, Range, StorageEngine, WriteBatch } from './engine.js';
 import type { LogClock } from './log-clock.js';
 import type { LogFrame, LoggedRow } from './log-frame.js';
+import { byName, type NamedRow, RowIndex } from './row-index.js';
 
 /** Rows wait so long for others that go to the database with them. */
 const GATHER_MS = 20;
 /** Or until there are so many: to hand them over takes a millisecond or two. */
 const GATHER_ROWS = 1000;
 const GATHER_BYTES = 1 << 20;
+/** A larger group gets an index: many walks begin before the database has it. It is full, so its rows stay the same. */
+const INDEXED_ROWS = 8 * GATHER_ROWS;
 /** A database that has refused rows is asked again so often. */
 const AGAIN_MS = 500;
 /** With more under way the database is behind, and writers wait. */
@@ -22,15 +25,13 @@ export function putLogged(batch: WriteBatch, seq: number): void {
   batch.put(LOGGED_ROW, logged);
 }
 
-/** A row and its key as a string. */
-export type NamedRow = readonly [name: string, row: LoggedRow];
-
 interface Group {
   readonly rows: Map<string, LoggedRow>;
   readonly frames: LogFrame[];
   bytes: number;
   /** Of the last frame with rows in it. */
   seq: number;
+  index?: RowIndex;
 }
 
 /** The rows that are in the log and on their way to the database, which gets them by the hundred, and of several changes of a key the last. */
@@ -101,11 +102,17 @@ export class Backlog {
   /** In the order of the walk. */
   rowsIn({ from, to, reverse = false }: Range): NamedRow[] {
     const [first, end] = [from.latin1Slice(), to.latin1Slice()];
-    const found = new Map<string, LoggedRow>();
-    for (const { rows } of this.groups)
-      for (const [name, row] of rows) if (name >= first && name < end) found.set(name, row);
-    for (const { frame } of found.values()) frame.lend();
-    return [...found].sort(([a], [b]) => (a < b !== reverse ? -1 : 1));
+    const found: NamedRow[] = [];
+    for (const group of this.groups) {
+      if (group.rows.size > INDEXED_ROWS) {
+        group.index ??= new RowIndex(group.rows);
+        group.index.collect(first, end, found);
+      } else for (const [name, row] of group.rows) if (name >= first && name < end) found.push([name, row]);
+    }
+    // The sort is stable, so the last row of a name is the newest.
+    const newest = found.sort(byName).filter((row, i) => found[i + 1]?.[0] !== row[0]);
+    for (const row of newest) row[1].frame.lend();
+    return reverse ? newest.reverse() : newest;
   }
 
   /** The database has everything that is here, and has synced it; or it refuses. */

@@ -1,13 +1,13 @@
-import type { NamedRow } from './backlog.js';
 import { type EngineIterator, type Entry, type Range, STEP_BYTES, type Stepped, sizeOf } from './engine.js';
 import type { LogClock } from './log-clock.js';
-import type { LoggedRow } from './log-frame.js';
+import { type NamedRow, placeOf } from './row-index.js';
 
 const EMPTY = Buffer.alloc(0);
 
 /** Walks a database together with the rows that are on their way to it. */
 export class MergedIterator implements EngineIterator {
-  private ready: Entry[] = [];
+  /** The entries that the database has given and the walk has yet to pass, the next one last. */
+  private stored: Entry[] = [];
   private at = 0;
   private finished = false;
 
@@ -20,23 +20,18 @@ export class MergedIterator implements EngineIterator {
   ) {}
 
   next(max: number, done: Stepped): void {
-    if (this.ready.length > 0 || this.finished) return this.clock.defer(() => this.give(max, done));
+    if (this.stored.length > 0 || this.finished) return this.clock.defer(() => this.give(max, done));
     this.inner.next(max, (error, entries, finished) => {
       if (error !== null) return done(error, [], false);
       this.finished = finished;
-      for (const entry of entries) this.add(entry);
-      while (finished && this.at < this.rows.length) this.addRow(this.rows[this.at++][1]);
-      // All that came may have been deleted.
-      if (this.ready.length === 0 && !finished) this.next(max, done);
-      else this.give(max, done);
+      this.stored = entries.toReversed();
+      this.give(max, done);
     });
   }
 
   seek(key: Buffer): void {
-    const name = key.latin1Slice();
-    const at = this.rows.findIndex(([other]) => other >= name);
-    this.at = at < 0 ? this.rows.length : at;
-    this.ready = [];
+    this.at = placeOf(this.rows, key.latin1Slice());
+    this.stored = [];
     this.finished = false;
     this.inner.seek(key);
   }
@@ -46,27 +41,34 @@ export class MergedIterator implements EngineIterator {
   }
 
   private give(max: number, done: Stepped): void {
-    let count = 0;
-    for (let bytes = 0; count < this.ready.length && count < max && bytes < STEP_BYTES; count++)
-      bytes += sizeOf(this.ready[count]);
-    const entries = this.ready.splice(0, count);
-    done(null, entries, this.finished && this.ready.length === 0);
+    const entries: Entry[] = [];
+    for (let bytes = 0; this.hasNext && entries.length < max && bytes < STEP_BYTES; ) {
+      const entry = this.take();
+      if (entry === undefined) continue;
+      entries.push(entry);
+      bytes += sizeOf(entry);
+    }
+    // All that came may have been deleted.
+    if (entries.length === 0 && !this.finished) this.next(max, done);
+    else done(null, entries, this.finished && !this.hasNext);
   }
 
-  /** After the rows that come before it, unless one of them takes its place. */
-  private add(entry: Entry): void {
-    const name = entry.key.latin1Slice();
-    while (this.at < this.rows.length && this.isBefore(this.rows[this.at][0], name))
-      this.addRow(this.rows[this.at++][1]);
-    if (this.rows[this.at]?.[0] === name) this.addRow(this.rows[this.at++][1]);
-    else this.ready.push(entry);
+  /** Whether the next key is known without asking the database. */
+  private get hasNext(): boolean {
+    return this.stored.length > 0 || (this.finished && this.at < this.rows.length);
   }
 
-  private isBefore(a: string, b: string): boolean {
-    return this.range.reverse ? a > b : a < b;
-  }
-
-  private addRow({ key, value }: LoggedRow): void {
-    if (value !== undefined) this.ready.push({ key, value: this.range.keysOnly ? EMPTY : value });
+  /** Passes the next key; undefined: it is deleted. */
+  private take(): Entry | undefined {
+    const { stored, rows, range } = this;
+    if (this.at === rows.length) return stored.pop();
+    const [name, row] = rows[this.at];
+    const storedName = stored.at(-1)?.key.latin1Slice();
+    if (storedName === name) stored.pop();
+    else if (storedName !== undefined && (range.reverse ? storedName > name : storedName < name))
+      return stored.pop();
+    this.at++;
+    const { key, value } = row;
+    return value && { key, value: range.keysOnly ? EMPTY : value };
   }
 }

@@ -37,6 +37,8 @@ export interface Pending {
   readonly releases: (() => void)[];
   /** The place of the record that the last check lacked; -1: it had all records, and they decided nothing. */
   lacking: number;
+  /** When it was last checked, by `Clock.elapsed`. */
+  checkedMs: number;
   /** The places of its entries, made on first use. */
   places: Map<RecordEntry, number> | undefined;
 }
@@ -151,6 +153,7 @@ export class PendingProposals {
       spreads: false,
       orphan: false,
       lacking: 0,
+      checkedMs: 0,
       places: undefined,
       releases: this.holdPages(proposal),
     };
@@ -260,7 +263,14 @@ export class PendingProposals {
 
   /** What its proposals wait for may be known. */
   lookAgain(slot: number): void {
-    for (const held of [...this.of(slot)]) if (held.open) this.look(held);
+    for (const held of [...this.of(slot)]) if (held.open && !this.isJustChecked(held)) this.look(held);
+  }
+
+  /** A proposal of very many keys is not checked at every tick. `changed` notices the records that decide it. */
+  private isJustChecked({ entries: { length }, lacking, chosen, checkedMs }: Pending): boolean {
+    return (
+      length > FEW_KEYS && lacking === -1 && !chosen && this.elapsedMs() < checkedMs + length / KEYS_PER_MS
+    );
   }
 
   /**
@@ -310,6 +320,7 @@ export class PendingProposals {
   private check(held: Pending): void {
     const { proposal, entries } = held;
     if (!held.open) return;
+    held.checkedMs = this.elapsedMs();
     held.lacking = entries.findLastIndex(({ record }) => record === undefined);
     // One that is damaged, or about to be read again, is looked at when it is there.
     if (held.lacking !== -1) return;
@@ -415,6 +426,8 @@ const NO_CONTEXT: readonly number[] = [];
 
 /** Among more keys than this, a key is found through a Map. */
 const FEW_KEYS = 2048;
+/** Repeated checks of a larger proposal look at this many keys in a millisecond. */
+const KEYS_PER_MS = 50;
 
 function keyOf(held: Pending, entry: RecordEntry): ProposalKey {
   const { proposal, entries } = held;
