@@ -1,6 +1,6 @@
 import { expect, it } from 'vitest';
 import { StepWindow } from '../rpc/steps.js';
-import { Journal, NOT_KEPT } from './journal.js';
+import { IN_OWN_KEY, Journal, NOT_KEPT } from './journal.js';
 
 const step = (number: number, more = {}) => ({
   journal: 1,
@@ -53,16 +53,37 @@ it('what its sender does not wait for is forgotten, and never runs', () => {
   expect(inherited(journal).admits(step(1))).toBe(false);
 });
 
-it('beyond its bound it keeps of a long answer that there was one, and a long read runs again', () => {
+const LONG = 'x'.repeat(1_500_000);
+
+it('a long answer moves into its own key once, which is obsolete when the sender has the answer', () => {
   const journal = new Journal(undefined);
-  const long = 'x'.repeat(1_500_000);
-  journal.note(step(1), long, true);
-  journal.note(step(2), long, true);
-  journal.note(step(3), long, false);
-  journal.note(step(4), ':1\r\n', true);
-  expect(journal.answerOf(1)).toHaveLength(long.length);
-  expect([2, 3, 4].map((number) => journal.answerOf(number))).toEqual([NOT_KEPT, undefined, ':1\r\n']);
-  expect(journal.hasRun(3)).toBe(true);
+  const moved: number[] = [];
+  for (const [i, answer] of [LONG, ':1\r\n'].entries()) {
+    journal.note(step(i + 1, { after: i }), answer, true);
+    journal.moveLongAnswers((number) => moved.push(number) > 0);
+  }
+  expect(moved).toEqual([1]);
+  const next = inherited(journal);
+  expect([next.answerOf(1), next.answerOf(2)]).toEqual([IN_OWN_KEY, ':1\r\n']);
+  next.admits(step(3, { floor: 3 }));
+  next.trim();
+  expect(next.obsolete).toEqual([1]);
+});
+
+it('a long answer that can get no key stays in the journal if there is room', () => {
+  const journal = new Journal(undefined);
+  journal.note(step(1), LONG, true);
+  journal.note(step(2), LONG, true);
+  journal.moveLongAnswers(() => false);
+  expect(inherited(journal).answerOf(1)).toHaveLength(LONG.length);
+  expect(inherited(journal).answerOf(2)).toBe(NOT_KEPT);
+});
+
+it('a long read that is sent again is not kept, nor is the read behind it', () => {
+  const journal = new Journal(undefined);
+  journal.note(step(1, { isRetry: true }), LONG, false, false);
+  journal.note(step(2, { isRetry: true, after: 1 }), ':1\r\n', false, false);
+  expect([journal.isDropped(1), journal.isDropped(2), journal.isChanged]).toEqual([true, true, false]);
 });
 
 it("a sender's floor is its oldest open step, and a journal that this holds down takes no new ones", () => {

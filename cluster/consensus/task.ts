@@ -20,6 +20,8 @@ export interface Task {
   isHeld?: boolean;
   /** The answer that its journal has for it. */
   replay?: string | undefined;
+  /** Its journal refers to an answer in another key, which its next batch needs. */
+  needsAnswer?: boolean;
 }
 
 /** Operations of one round at most. */

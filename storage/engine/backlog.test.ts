@@ -55,3 +55,16 @@ it.each([
   log('b');
   expect(row.value!.toString() === valueFor('a')).toBe(true);
 });
+
+it('finds the newest rows of a range in order, also among those of a very large batch', () => {
+  const names = Array.from({ length: 9000 }, (_, i) => String((i * 7919) % 9000));
+  const frame = new LogFrame(slabs);
+  for (const name of names) frame.add(Buffer.from(name), null);
+  frame.seal(++seq);
+  backlog.add(frame, seq);
+  log('30');
+  const range = { from: Buffer.from('2990'), to: Buffer.from('401') };
+  const expected = names.filter((name) => name >= '2990' && name < '401').sort();
+  expect(backlog.rowsIn({ ...range, reverse: true }).map(([name]) => name)).toEqual(expected.toReversed());
+  expect(backlog.rowsIn(range).flatMap(([name, row]) => (row.value ? name : []))).toEqual(['30']);
+});

@@ -1,11 +1,13 @@
 import { isLarge, type RecordEntry } from '../../../storage/records/index.js';
 import { type KeyRecord, NEVER_WRITTEN, STRING, TOMBSTONE, visible } from '../../../storage/values/index.js';
 import { canBuildOn, isHuge, type Operation } from '../../replication/index.js';
+import { ClusterLevel } from '../../ring/index.js';
 import { MAX_WAIT_MS, type StepId } from '../../rpc/index.js';
 import { highestHlc, hlcIn, supersede, witnessed } from '../../versions/index.js';
-import { Journal } from '../journal.js';
+import { Journal, NOT_KEPT } from '../journal.js';
 import { bytesToSend, type ProposalKey } from '../proposal.js';
 import { isInOrder, pinAdded, type Task } from '../task.js';
+import { answerKey, type JournalEntries } from './internal-keys.js';
 import type { LeaderWorld } from './leader-world.js';
 
 export interface BatchWorld extends LeaderWorld {
@@ -17,7 +19,7 @@ export interface Journals {
   /** By their names. They are ahead of their keys by steps that have changed nothing. */
   readonly journals: Map<number, Journal>;
   /** The keys of the journals that the batch's steps name, pinned and known. */
-  readonly journalEntries: ReadonlyMap<number, RecordEntry>;
+  readonly journalEntries: JournalEntries;
 }
 
 export const GIVEN_UP = 'NOQUORUM the node that sent it waits no longer; the write may have been applied';
@@ -31,6 +33,8 @@ export const PROPOSAL_KEY_BYTES = 100;
 export const BATCH_MS = 20;
 /** A frame between nodes is a little longer: a value of the largest size still fits. */
 export const MAX_PROPOSAL_BYTES = 516 * (1 << 20);
+/** A long answer leaves this much of a proposal for the journals and the head. */
+const JOURNALS_BYTES = 3 << 20;
 /** Numbers in the context of a record that is written once more: half of what the format has room for, and too many by far. */
 const MAX_CONTEXT = 1 << 16;
 
@@ -65,25 +69,64 @@ export abstract class Batch<State extends Journals = Journals> {
   /** Whether the entry holds what there is of its key, under the lease that the task runs under. */
   protected abstract knows(entry: RecordEntry, task: Task): boolean;
 
-  /** Proposes a string for a key that no operation names. */
-  put(entry: RecordEntry, payload: string, expireAt = 0): void {
+  /** Proposes a string for a key that no operation names; null deletes the key. */
+  put(entry: RecordEntry, payload: string | null, expireAt = 0): void {
     const { names, now, store } = this.world;
     const { db, key, record: before = null } = entry;
     const writer = names.of(db, key);
     const hlc = this.world.hlc.next(now(), highestHlc(before));
-    const record = supersede(before, writer, hlc, STRING, payload, expireAt, store.writers);
+    const type = payload === null ? TOMBSTONE : STRING;
+    const record = supersede(before, writer, hlc, type, payload ?? '', expireAt, store.writers);
     this.propose(entry, { db, key, record, writer, hlc });
   }
 
   /** Proposes the journals that have changed. */
   writeJournals(): void {
-    for (const [name, entry] of this.state.journalEntries) {
-      const journal = this.state.journals.get(name);
-      if (!journal?.isChanged) continue;
-      // A step is sent again for `MAX_WAIT_MS`, and its last try may wait as long again.
-      const expireAt = this.world.now() + 2 * (MAX_WAIT_MS + this.world.requestTimeout());
-      this.put(entry, journal.save(), expireAt);
+    for (const [name, journal] of this.state.journals) {
+      const entry = this.state.journalEntries.get(name);
+      if (entry === undefined || !journal.isChanged) continue;
+      this.writeLongAnswers(journal, entry);
+      for (const number of journal.obsolete.splice(0)) {
+        // An answer that has left the cache is not worth a read. It expires.
+        const answer = this.world.store.peek(entry.db, answerKey(entry, number));
+        if (answer?.record != null) this.put(answer, null);
+      }
+      this.put(entry, journal.save(), this.journalExpiry);
     }
+  }
+
+  /** A step is sent again for `MAX_WAIT_MS`, and its last try may wait as long again. */
+  private get journalExpiry(): number {
+    return this.world.now() + 2 * (MAX_WAIT_MS + this.world.requestTimeout());
+  }
+
+  /** Notes the answer of a step that has run. A long answer counts towards the size of the batch at once. */
+  protected noteAnswer({ request, isWrite }: Operation, journal: Journal, wrote: boolean): void {
+    const { id } = request.step!;
+    const answer = request.wholeAnswer!();
+    if (answer === null) return;
+    journal.note(id, answer, wrote, isWrite);
+    this.writeLongAnswers(journal, this.state.journalEntries.get(id.journal)!);
+  }
+
+  /** No replica is asked for these keys: if a proposal with one of them had been chosen, the journal would say so. */
+  private writeLongAnswers(journal: Journal, journalEntry: RecordEntry): void {
+    journal.moveLongAnswers((number, answer) => {
+      const { store, topology } = this.world;
+      if (topology().clusterLevel < ClusterLevel.LongAnswers) return false;
+      if (this.bytes + answer.length + JOURNALS_BYTES > MAX_PROPOSAL_BYTES) return false;
+      const entry = store.pin(journalEntry.db, journalEntry.slot, answerKey(journalEntry, number));
+      this.put(entry, answer, this.journalExpiry);
+      store.unpin(entry);
+      return true;
+    });
+  }
+
+  /** The answer that is in a key of its own; undefined: the leader has not fetched that key for this batch. */
+  protected longAnswerOf({ journal, number }: StepId): string | undefined {
+    const { journalEntries } = this.state;
+    const entry = journalEntries.get(answerKey(journalEntries.get(journal)!, number));
+    return entry && (visible(this.view(entry), 0, this.world.store.writers)?.payload ?? NOT_KEPT);
   }
 
   /** The operation that runs has made a new record, of one version of its own above all others. */

@@ -1,7 +1,7 @@
 import type { RecordEntry } from '../../../storage/records/index.js';
 import { ONLY_GROUP } from '../../ring/index.js';
 import { OUT_OF_TURN, type StepId } from '../../rpc/index.js';
-import type { Journal } from '../journal.js';
+import { IN_OWN_KEY, type Journal } from '../journal.js';
 import { notApplied, pinAdded, type Task } from '../task.js';
 import { BATCH_MS, Batch, GIVEN_UP, type Journals, PROPOSAL_BYTES } from './batch.js';
 
@@ -30,7 +30,8 @@ export class GroupBatch extends Batch<GroupState> {
       else this.runTask(task);
     }
     if (this.lacksKeys) this.dryRun(this.again, this.world.elapsedMs() + BATCH_MS);
-    for (const name of this.state.journalEntries.keys()) this.state.journals.get(name)?.trim();
+    for (const [name, journal] of this.state.journals)
+      if (this.state.journalEntries.has(name)) journal.trim();
   }
 
   protected knows(entry: RecordEntry): boolean {
@@ -58,9 +59,7 @@ export class GroupBatch extends Batch<GroupState> {
       return this.hold(task, id);
     }
     this.waiting.push(task);
-    if (id === undefined) return;
-    const answer = operation.request.wholeAnswer!();
-    if (answer !== null) journal!.note(id, answer, wrote);
+    if (journal !== undefined) this.noteAnswer(operation, journal, wrote);
   }
 
   /** Whether the journal says what becomes of the step, so that it does not run. */
@@ -69,13 +68,22 @@ export class GroupBatch extends Batch<GroupState> {
       this.world.end(task, GIVEN_UP);
       return true;
     }
-    task.replay = journal.answerOf(id.number);
+    const answer = journal.answerOf(id.number);
+    task.replay = answer === IN_OWN_KEY ? this.longAnswerOf(id) : answer;
+    if (answer === IN_OWN_KEY && task.replay === undefined) {
+      task.needsAnswer = true;
+      task.operation.obtain = (done) => done();
+      this.state.lacks(task);
+      this.hold(task, id);
+      return true;
+    }
     if (task.replay !== undefined) {
       if (id.isRetry) journal.keep(id.number);
       this.waiting.push(task);
       return true;
     }
-    if (id.after === 0 || journal.hasRun(id.after)) return false;
+    const isTooEarly = task.operation.isWrite && journal.isDropped(id.after);
+    if (id.after === 0 || (journal.hasRun(id.after) && !isTooEarly)) return false;
     this.world.move(task, GIVEN_UP, OUT_OF_TURN);
     return true;
   }

@@ -75,7 +75,7 @@ export class SlotBatch extends Batch {
     if (request.step === undefined) return true;
     const journal = this.journalOf(request.step.id);
     journal.trim();
-    journal.note(request.step.id, request.wholeAnswer!()!, true);
+    this.noteAnswer(operation, journal, true);
     return true;
   }
 

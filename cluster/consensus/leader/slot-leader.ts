@@ -2,7 +2,7 @@ import type { RecordEntry } from '../../../storage/records/index.js';
 import { NO_VOTES, TOO_LARGE } from '../refusals.js';
 import { entriesOf, isInOrder, type Task } from '../task.js';
 import type { Batch } from './batch.js';
-import { pinJournals } from './internal-keys.js';
+import { type JournalEntries, pinJournals } from './internal-keys.js';
 import { Leader } from './leader.js';
 import { unknownOf } from './rounds.js';
 import { SlotBatch } from './slot-batch.js';
@@ -56,7 +56,7 @@ export class SlotLeader extends Leader {
     else if (othersWait || this.lookers.length > 0 || batch.again.length < tasks.length) world.plan(this);
   }
 
-  private keepJournals(tasks: readonly Task[]): Map<number, RecordEntry> {
+  private keepJournals(tasks: readonly Task[]): JournalEntries {
     const entries = pinJournals(this.world.store, tasks, this.slot);
     this.keep([...entries.values()]);
     return entries;

@@ -17,6 +17,7 @@ import type { ForwardedRequest } from '../../rpc/forwarded-request.js';
 import { Forwarder } from '../../rpc/forwarder.js';
 import { Lane } from '../../rpc/lanes.js';
 import type { StepId } from '../../rpc/steps.js';
+import { longPopAnswerLost, longReadAnswerLost } from '../scenarios/requests/long-answer-scenes.js';
 import { simulate } from '../simulation.js';
 import { promptPlan } from '../unsharded/prompt-plan.js';
 import {
@@ -240,5 +241,21 @@ export const groupMutants: readonly Mutant[] = [
             },
         ),
       ),
+  ),
+  mutant('long answer not kept', 'the answer of a write gets no key of its own', longPopAnswerLost, () =>
+    replace<Journal, [() => boolean], void>(
+      Journal.prototype,
+      'moveLongAnswers',
+      (move) =>
+        function () {
+          move.call(this, () => false);
+        },
+    ),
+  ),
+  mutant(
+    'write behind a long read',
+    'a write runs while the read before it may run again',
+    longReadAnswerLost,
+    () => replace(Journal.prototype, 'isDropped', () => () => false),
   ),
 ];
