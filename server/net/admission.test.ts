@@ -41,10 +41,21 @@ it('shares freed room among the held sessions, whichever of them freed it', () =
 
 it('bounds the bytes, gives a command above the bound its turn, and lets small commands pass', () => {
   const [large, huge, small] = [new Pipeline(MB), new Pipeline(50 * MB), new Pipeline(4096)];
-  expect([large.started, huge.started, small.started]).toEqual([4, 0, 4]);
+  expect([large.started, huge.started, small.started]).toEqual([5, 0, 2]);
   large.finish(1);
   large.finish(1);
-  expect([large.started, huge.started]).toEqual([5, 1]);
+  expect([large.started, huge.started]).toEqual([6, 1]);
+});
+
+it('admits fewer bytes while commands queue, and more when they are prompt again', () => {
+  const session = new Pipeline(MB / 2);
+  const underWay = [600, 600, 600, 5, 5, 5].map((tookMs, i) => {
+    admission.window.ended(tookMs);
+    admission.tick(300 * (i + 1));
+    session.finish(session.admittedBytes / (MB / 2));
+    return session.admittedBytes / MB;
+  });
+  expect(underWay).toEqual([2.5, 1.5, 1.5, 1.5, 2, 2]);
 });
 
 it("leaves a node's own clients a share beside any number of forwarded requests", () => {

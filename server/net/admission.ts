@@ -1,6 +1,7 @@
 import { TICK_MS } from '../../cluster/node-part.js';
 import type { SettingValues } from '../config/index.js';
 import type { Stats } from '../observe/index.js';
+import { ByteWindow } from './byte-window.js';
 
 /** A node lags once this many ticks in a row were late. A single late tick is only a pause. */
 const LATE_TICKS = 3;
@@ -9,7 +10,7 @@ const LAGGING_COMMANDS = 256;
 /** Commands that a held session may start before the next session has its turn. */
 const COMMANDS_PER_TURN = 16;
 /** A session may have this many bytes under way beside the large values of other sessions. */
-const SMALL_BYTES = 16 * 1024;
+const SMALL_BYTES = 8 * 1024;
 /** The part of `max-requests` that a node's own clients keep, however many requests other nodes forward. */
 const OWN_SHARE = 1 / 4;
 
@@ -31,7 +32,9 @@ export interface Applicant {
  * admission again, so nodes cannot wait for each other.
  */
 export class Admission {
+  readonly window = new ByteWindow();
   private commands = 0;
+  /** Without each session's `SMALL_BYTES`, so that many small commands cannot keep a large one out. */
   private bytes = 0;
   /** In the order of their turns. */
   private readonly held = new Set<Applicant>();
@@ -69,14 +72,12 @@ export class Admission {
 
   began(session: Applicant, bytes: number): void {
     this.commands++;
-    this.bytes += bytes;
-    session.admittedBytes += bytes;
+    this.weigh(session, session.admittedBytes + bytes);
   }
 
   ended(session: Applicant, bytes: number): void {
     this.commands--;
-    this.bytes -= bytes;
-    session.admittedBytes -= bytes;
+    this.weigh(session, session.admittedBytes - bytes);
   }
 
   /** The session's client is gone. */
@@ -105,6 +106,12 @@ export class Admission {
     this.lateTicks = isLate ? this.lateTicks + 1 : 0;
     this.lastTickMs = elapsedMs;
     this.leftUntilTick = LAGGING_COMMANDS;
+    this.window.tick(elapsedMs, this.bytes);
+  }
+
+  private weigh(session: Applicant, bytes: number): void {
+    this.bytes += Math.max(bytes, SMALL_BYTES) - Math.max(session.admittedBytes, SMALL_BYTES);
+    session.admittedBytes = bytes;
   }
 
   private get lags(): boolean {
@@ -113,7 +120,7 @@ export class Admission {
 
   /** The last command may exceed the bound, so a command of any size gets its turn. */
   private get hasBytesLeft(): boolean {
-    return this.bytes < this.limits.maxPendingWriteBytes;
+    return this.bytes < Math.min(this.limits.maxPendingWriteBytes, this.window.bytes);
   }
 
   private get hasCommandsLeft(): boolean {

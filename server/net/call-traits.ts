@@ -1,8 +1,10 @@
 import { slotOf } from '../../cluster/ring/index.js';
 import type { CommandCall, Executor } from '../exec/index.js';
+import type { Admission, Applicant } from './admission.js';
 import type { Hold } from './pending-slots.js';
 
-/** Roughly what a running command allocates for each argument, which may be a key or an element. */
+/** Roughly what a running command allocates for itself, and for each argument, which may be a key or an element. */
+const COMMAND_BYTES = 2048;
 const ARGUMENT_BYTES = 256;
 
 /** Whether its reply may hold something of these slots. A script reads keys that it has not declared. */
@@ -24,9 +26,18 @@ export function takesRoom(call: CommandCall): boolean {
   return usesKeys(call) && inner?.spec.flags.includes('blocking') !== true;
 }
 
-/** The memory that the command's arguments take. An EXEC stands for the commands of its transaction. */
+/** A command that took room has ended. Registers and single nodes do well with long queues, and need no window. */
+export function giveRoomBack(call: CommandCall, session: Applicant, admission: Admission): void {
+  const { server } = call;
+  admission.ended(session, call.admittedBytes);
+  call.admittedBytes = 0;
+  if (!call.serial && server.topology()?.alone === false)
+    admission.window.ended(server.preciseNow() - call.startedAt);
+}
+
+/** The memory that the command takes. An EXEC stands for the commands of its transaction. */
 export function bytesOf({ row, argv, client }: CommandCall): number {
-  let bytes = bytesOfArguments(argv);
+  let bytes = COMMAND_BYTES + bytesOfArguments(argv);
   if (row.alone && row.spec.name === 'exec')
     for (const queued of client.transaction.commands) bytes += bytesOfArguments(queued.argv);
   return bytes;

@@ -10,11 +10,11 @@ import {
   slotForSteps,
 } from '../exec/index.js';
 import { Errors, ProtocolError, type ReplyBytes, ReplyWriter, type RequestDecoder } from '../resp/index.js';
-import type { CommandRow } from '../table/index.js';
 import type { Admission, Applicant } from './admission.js';
 import {
   bytesOf,
   endCaching,
+  giveRoomBack,
   holdOf,
   isAbout,
   isStep,
@@ -236,8 +236,7 @@ export class Session implements CallOwner, Applicant {
   }
 
   finished(call: CommandCall): void {
-    if (call.admittedBytes > 0) this.host.admission.ended(this, call.admittedBytes);
-    call.admittedBytes = 0;
+    if (call.admittedBytes > 0) giveRoomBack(call, this, this.host.admission);
     this.replyBytes = call.reply.length;
     // Not any call of such a row: one that is refused at once ends while another is under way.
     const wasAlone = call === this.alone;
@@ -340,7 +339,9 @@ export class Session implements CallOwner, Applicant {
     } else {
       client.lastCommand = row.spec.name;
     }
-    const elsewhere = objection === null ? this.elsewhere(row, argv) : null;
+    const isLone = this.underWay === 1 && this.decoder.buffered === 0;
+    const elsewhere =
+      objection === null ? host.executor.redirects.objection(client, row, argv, isLone) : null;
     if (elsewhere !== null) {
       redirect(call, elsewhere);
     } else if (objection === null && client.transaction.takes(row)) {
@@ -354,13 +355,6 @@ export class Session implements CallOwner, Applicant {
       this.waiting = call;
       this.checkedAs = client.user;
     }
-  }
-
-  /** The error that sends the client to another node. */
-  private elsewhere(row: CommandRow, argv: readonly string[]): string | null {
-    // Its queue's only one, and nothing behind it was read.
-    const isLone = this.underWay === 1 && this.decoder.buffered === 0;
-    return this.host.executor.redirects.objection(this.client, row, argv, isLone);
   }
 
   /**

@@ -44,7 +44,7 @@ export const MEMORY = {
   'max-pending-write-bytes': row(
     memory(MB, 4 * GB),
     '64mb',
-    'Bytes of writes that may wait for the disk before clients are held up.',
+    'Bytes of writes that may wait for the disk before clients are held up. It also bounds the commands in progress.',
     mutableBytes,
   ),
   'turn-write-bytes': row(

@@ -1,0 +1,31 @@
+/** Commands that take longer than this have queued somewhere, ms. The window changes at most this often. */
+const TARGET_MS = 250;
+const MIN_BYTES = 1024 * 1024;
+const GROWTH = 1.25;
+
+/**
+ * Limits the bytes under way while plain commands queue, as a congestion window does. A plain write runs only within
+ * 400 ms of its sender's confirmation (`cluster/rpc/incoming-calls.ts`), and a longer turn voids the verification of
+ * its key (`cluster/node/absences.ts`). Queues that stayed longer than that would starve it.
+ */
+export class ByteWindow {
+  bytes = Number.POSITIVE_INFINITY;
+  // Commands that have ended since the last change.
+  private prompt = 0;
+  private late = 0;
+  private changedMs = 0;
+
+  ended(tookMs: number): void {
+    if (tookMs > TARGET_MS) this.late++;
+    else this.prompt++;
+  }
+
+  tick(elapsedMs: number, bytesUnderWay: number): void {
+    if (elapsedMs - this.changedMs < TARGET_MS) return;
+    if (this.late > this.prompt) this.bytes = Math.max(MIN_BYTES, Math.min(this.bytes, bytesUnderWay) / 2);
+    else if (this.prompt > 0 || bytesUnderWay === 0) this.bytes *= GROWTH;
+    this.changedMs = elapsedMs;
+    this.prompt = 0;
+    this.late = 0;
+  }
+}
