@@ -159,6 +159,10 @@ export class Listener implements SessionHost {
     this.admission.tick(elapsedMs);
     this.uploads.tick();
     if (this.admission.isHolding) this.host.turn.plan();
+    if (this.executor.node.calls.unread.ofClient(elapsedMs) === 0) return;
+    // The process was stopped. Unlike the time for which a command is held, that counts against the command.
+    for (const [session, connection] of this.connections)
+      if (connection.waitsForNode && !session.isPaused) session.beginsLater();
   }
 
   /** What waited for others may go on: before the disk's and the peers' batches leave, so that it goes with them. */

@@ -1,4 +1,5 @@
 import { Admission } from '../../../server/net/admission.js';
+import { Session } from '../../../server/net/session.js';
 import { Flushing } from '../../keyspace/flushing.js';
 import { DiskBacklog } from '../../replication/disk-backlog.js';
 import { QuorumReads } from '../../replication/reads/quorum-reads.js';
@@ -12,6 +13,7 @@ import {
   busySubscribe,
   disksBehind,
   flusherDies,
+  stoppedWhileHeld,
   tooManyRequests,
 } from '../scenarios/requests/load-scenes.js';
 import { inScene, type Mutant, replace, replaceGetter, type Undo } from './mutant.js';
@@ -40,6 +42,12 @@ function neverRenewPauses(): Undo {
 
 /** Mistakes that fail commands outside the registers, or let them pile up, when nodes are overloaded or busy. */
 export const loadMutants: readonly Mutant[] = [
+  inScene(
+    'stop not charged',
+    'a held write runs although its node was stopped meanwhile',
+    stoppedWhileHeld,
+    () => replace(Session.prototype, 'beginsLater', () => () => {}),
+  ),
   inScene('everything admitted', 'sessions start commands beyond max-requests', tooManyRequests, () =>
     replace(Admission.prototype, 'admits', () => () => true),
   ),

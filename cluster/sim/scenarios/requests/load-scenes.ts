@@ -83,6 +83,30 @@ export function tooManyRequests(seed: number): string[] {
   return scene.settle();
 }
 
+/** A node is stopped while it holds a conditional write back. Its client may have moved on by the time it resumes. */
+export function stoppedWhileHeld(seed: number): string[] {
+  const scene = new Scene(seed);
+  const [node] = scene.replicas;
+  scene.send(node, [['CONFIG', 'SET', 'max-requests', '1']]);
+  scene.settle();
+  node.disk.delay = () => 40;
+  for (let i = 0; i < 40; i++) new ClientLink(node).send([['KV.AT', 'ONE', 'INCR', KEY]], () => {});
+  let error: string | undefined;
+  new ClientLink(node).send([['SET', 'lock', 'mine', 'NX']], (replies) => {
+    error = errorIn(replies);
+  });
+  scene.world.runFor(1);
+  node.freeze();
+  scene.world.runFor(2500);
+  node.thaw();
+  scene.world.runFor(10_000);
+  scene.check(
+    error?.includes('waited too long') === true,
+    `a write from before the stop got ${error ?? 'OK'}`,
+  );
+  return scene.trouble;
+}
+
 /** Both other replicas turn writes away for a while, as they do when their disks are far behind. */
 export function disksBehind(seed: number): string[] {
   const scene = new Scene(seed);
