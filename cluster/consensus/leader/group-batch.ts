@@ -2,8 +2,12 @@ import type { RecordEntry } from '../../../storage/records/index.js';
 import { ONLY_GROUP } from '../../ring/index.js';
 import { OUT_OF_TURN, type StepId } from '../../rpc/index.js';
 import { IN_OWN_KEY, type Journal } from '../journal.js';
+import { bytesToSend } from '../proposal.js';
 import { notApplied, pinAdded, type Task } from '../task.js';
-import { BATCH_MS, Batch, GIVEN_UP, type Journals, PROPOSAL_BYTES } from './batch.js';
+import { BATCH_MS, Batch, GIVEN_UP, type Journals, MAX_PROPOSAL_BYTES, PROPOSAL_BYTES } from './batch.js';
+
+/** A round takes about a millisecond for this many bytes. A batch may run that much longer to save a round. */
+const ROUND_BYTES_PER_MS = 25_000;
 
 /** What a batch needs of its leader. */
 export interface GroupState extends Journals {
@@ -25,10 +29,21 @@ export class GroupBatch extends Batch<GroupState> {
 
   run(): void {
     const untilMs = this.world.elapsedMs() + BATCH_MS;
-    for (const task of this.tasks) {
-      if (this.bytes >= PROPOSAL_BYTES || this.world.elapsedMs() > untilMs) this.again.push(task);
-      else this.runTask(task);
-    }
+    const { tasks, world } = this;
+    let next = 0;
+    while (next < tasks.length && this.bytes < PROPOSAL_BYTES && world.elapsedMs() <= untilMs)
+      this.runTask(tasks[next++]);
+    // Further changes of a long value would each send all of it again. In this batch they add next to nothing.
+    const mostBytes = Math.min(this.bytes + PROPOSAL_BYTES, MAX_PROPOSAL_BYTES / 2);
+    const lastMs = untilMs + this.bytes / ROUND_BYTES_PER_MS;
+    while (
+      next < tasks.length &&
+      this.bytes < mostBytes &&
+      this.rewrites(tasks[next]) &&
+      world.elapsedMs() <= lastMs
+    )
+      this.runTask(tasks[next++]);
+    while (next < tasks.length) this.again.push(tasks[next++]);
     if (this.lacksKeys) this.dryRun(this.again, this.world.elapsedMs() + BATCH_MS);
     for (const [name, journal] of this.state.journals)
       if (this.state.journalEntries.has(name)) journal.trim();
@@ -36,6 +51,12 @@ export class GroupBatch extends Batch<GroupState> {
 
   protected knows(entry: RecordEntry): boolean {
     return this.state.knows(entry);
+  }
+
+  /** Whether the task writes one key, whose long value the batch proposes already. */
+  private rewrites({ operation, entries }: Task): boolean {
+    const proposed = operation.isWrite && entries.length === 1 ? this.written.get(entries[0]) : undefined;
+    return proposed !== undefined && bytesToSend(proposed) >= PROPOSAL_BYTES;
   }
 
   private runTask(task: Task): void {
