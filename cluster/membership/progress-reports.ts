@@ -66,7 +66,11 @@ export class ProgressReports implements NodePart {
     this.before = { atMs: now, processorMs, loads: store.counters.loads, committedSeq: store.committedSeq };
     if (topology.clusterLevel < ClusterLevel.Progress) return;
     if (this.pulsedIn !== topology) this.aimPulses(topology);
-    if (progress.ownMs > this.reportedMs && now - this.reportedMs >= REPORT_MS) this.report(topology);
+    if (now - this.reportedMs < REPORT_MS) return;
+    // A node that has just started cannot connect to a busy one, but may wait for it through this node. Such a report
+    // does not say "busy", so it is not passed on again.
+    const isPeerBusy = topology.peers.some((peer) => progress.isBusy(peer, REPORT_MS));
+    if (progress.ownMs > this.reportedMs || isPeerBusy) this.report(topology);
   }
 
   private isDiskWorking(now: number): boolean {

@@ -1,6 +1,9 @@
+import { LENGTH_BYTES } from '../../rpc/frame-writer.js';
+import { Message } from '../../rpc/messages.js';
 import { ClientLink } from '../commands/client-link.js';
 import { NOTICED_MS, ThreeNodes } from '../unsharded/three-nodes.js';
 import { heavyValue } from '../world/heavy-work.js';
+import { messagesOf } from '../world/rough-frames.js';
 import { HANG_TIMEOUT_MS } from '../world/sim-instance.js';
 import type { SimNode } from '../world/sim-node.js';
 import { commandsOf } from './link-client.js';
@@ -43,6 +46,34 @@ export const heavyProposalLeft: Scene = (seed) => {
   world.runUntil(() => second.frozen && third.frozen);
   first.crash();
   scene.expect('an increment behind the proposal', scene.ask(third, 'INCR n'), '1');
+  return scene.violations;
+};
+
+/** The leader gets no vote. Another replica has its proposal chosen while its round is still under way. */
+export const chosenByRival: Scene = (seed) => {
+  const scene = new ThreeNodes(seed);
+  const { world, first } = scene;
+  let hasRival = false;
+  const reply = scene.send(first, 'INCR n');
+  world.network.meddle = (frame) => {
+    const messages = [...messagesOf(frame)];
+    hasRival ||= messages.some((message) => message[LENGTH_BYTES] === Message.Prepare);
+    return Buffer.concat(
+      messages.filter((message) => hasRival || message[LENGTH_BYTES] !== Message.Accepted),
+    );
+  };
+  scene.expect('an increment that a rival decided', reply(), '1');
+  return scene.violations;
+};
+
+/** The sender has no connection to a busy replica, for which the leader waits. */
+export const busyOutOfReach: Scene = (seed) => {
+  const scene = new ThreeNodes(seed);
+  const { world, second, third } = scene;
+  world.network.cutBoth(second.address, third.address);
+  world.runFor(NOTICED_MS);
+  second.work(LONG_MS);
+  scene.expect('a write to all replicas', scene.ask(third, 'KV.AT ALL INCR n'), '1');
   return scene.violations;
 };
 
