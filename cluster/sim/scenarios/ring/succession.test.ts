@@ -1,4 +1,5 @@
 import { describe, expect, it } from 'vitest';
+import { IS_LONG } from '../../../../compat-tests/harness/long.js';
 import { ClusterLevel } from '../../../ring/index.js';
 import { NOTICED_MS } from '../../unsharded/three-nodes.js';
 import { ABSENCES, followerReturns, LeadScene, leaderReturns, writersReturn } from './lead-scenes.js';
@@ -52,6 +53,29 @@ describe('the lead of an unsharded cluster', () => {
     expect(topology.replicas(0)[0], 'the ring puts a newcomer first').not.toBe(topology.self);
     expect([size(), [...leaders], scene.violations]).toEqual([6, [first.address], []]);
   });
+
+  it.each(Array.from({ length: IS_LONG ? 30 : 2 }, (_, i) => i + 1))(
+    'is agreed on after overlapping faults, seed %i',
+    (seed) => {
+      const scene = new LeadScene(seed);
+      const { world } = scene;
+      const { random, nodes } = world;
+      for (let lap = 0; lap < 4; lap++) {
+        for (let i = 0; i < 3; i++) {
+          random.pick(Object.values(ABSENCES))(scene, random.pick(nodes));
+          world.runFor(random.between(0, 2000));
+        }
+        // A node that is stopping can be started only when it has ended.
+        for (let i = 0; i < 2; i++) {
+          world.healFaults();
+          world.runFor(NOTICED_MS);
+        }
+        expect(nodes.map(({ address }) => address)).toContain(scene.leaders());
+        for (const node of nodes) scene.write(node, 1);
+      }
+      expect(scene.violations).toEqual([]);
+    },
+  );
 
   it('goes by the ring while members run an older version', () => {
     const scene = new LeadScene(1, {}, ClusterLevel.Line - 1);
