@@ -54,13 +54,15 @@ export const scriptLacksKey: Scene = (seed) => {
 export const firstTryOfReadLate: Scene = (seed) => {
   const scene = new ThreeNodes(seed, { requestTimeoutMs: 10_000 });
   const { world, first, second, third } = scene;
-  first.disk.delay = () => NOTICED_MS;
+  first.disk.delay = () => 300;
   scene.send(first, 'SET slow 1');
   const popped = scene.send(third, 'LPOP jobs');
   world.runFor(ROUND_MS);
   first.disk.delay = () => 1;
+  // The first coordinator keeps its waiting steps only as long as it believes that it leads.
+  world.network.reset(first.address, third.address);
   scene.expect('the pop of an empty list', popped(), 'nil');
-  scene.ask(second, 'RPUSH jobs a');
+  scene.ask(second, 'KV.AT ONE RPUSH jobs a');
   world.runFor(3 * NOTICED_MS);
   scene.expect('the list, which nobody was told to have popped', scene.ask(second, 'LLEN jobs'), '1');
   return scene.violations;
