@@ -20,13 +20,7 @@ const MUST_OCCUR = [
   'rules changed',
   'ACL failure in script',
 ];
-/** On a busy machine a node must not count as away: a change of users would not wait for it. */
-const PATIENT = {
-  sharding: 'auto',
-  'request-timeout': '20000',
-  'heartbeat-interval': '2000',
-  'heartbeat-timeout': '20000',
-};
+const UNSHARDED = { sharding: 'auto' };
 
 interface Server {
   connect(): Promise<RespConnection>;
@@ -110,7 +104,7 @@ describe.runIf(process.env['NEWEST_REDIS'])('users are what they are in the newe
   ])('on $nodes of our nodes', ({ nodes, seeds }) => {
     let cluster: RingCluster;
     beforeAll(async () => {
-      cluster = await RingCluster.start(nodes, PATIENT);
+      cluster = await RingCluster.start(nodes, UNSHARDED);
       // Until each node hears all others.
       for (const node of cluster.nodes)
         await vi.waitUntil(

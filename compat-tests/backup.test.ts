@@ -79,7 +79,6 @@ let ours: RespConnection;
 beforeAll(async () => {
   cluster = await RingCluster.start(1, {
     'conflict-policy': 'max:* max open:* siblings',
-    'request-timeout': '20000',
   });
   [node] = cluster.nodes;
   ours = await node.connect();

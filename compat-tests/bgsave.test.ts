@@ -189,7 +189,7 @@ it('a node that has yet to load its file stops at SHUTDOWN SAVE, and leaves the 
 it.each(['yes', 'auto'])(
   'any node saves the whole cluster, also in a transaction: sharding %s',
   async (sharding) => {
-    const cluster = await RingCluster.start(3, { sharding, 'request-timeout': '20000' });
+    const cluster = await RingCluster.start(3, { sharding });
     onTestFinished(() => cluster.stop());
     const keys: string[] = [];
     for (const [i, node] of cluster.nodes.entries()) {

@@ -20,7 +20,7 @@ describe('collections that no command can copy', { tags: ['redis'] }, () => {
   let ours: RespConnection;
   let theirs: RespConnection;
   beforeAll(async () => {
-    const settings = { 'max-command-memory': '1mb', 'cache-size': '4mb', 'request-timeout': '20000' };
+    const settings = { 'max-command-memory': '1mb', 'cache-size': '4mb' };
     [ring, redis] = await Promise.all([RingCluster.start(1, settings), RedisServer.start()]);
     [ours, theirs] = await Promise.all([ring.nodes[0].connect(), redis.connect()]);
     await ours.command('CONFIG', 'SET', 'max-command-memory', '64mb');

@@ -100,8 +100,7 @@ describe('records that are damaged on a node alone', () => {
 
 describe('a table of the database that is damaged', () => {
   it('gives no wrong value; the node says what is wrong, and fetches from the others what it can', async () => {
-    // Hundreds of damaged reads at once take a third of a second, and many times that on a busy machine.
-    cluster = await RingCluster.start(3, { 'request-timeout': '10000' });
+    cluster = await RingCluster.start(3);
     const [first, , third] = cluster.nodes;
     const writer = await first.connect();
     await writer.pipeline(KEYS.map((key) => ['SET', key, key.repeat(20)]));

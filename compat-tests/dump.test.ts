@@ -131,7 +131,6 @@ it('gives and takes a group that waits for more entries than a function takes ar
     redis.call('XREADGROUP', 'GROUP', 'g', 'c', 'STREAMS', 'busy', '>')
     redis.call('XTRIM', 'busy', 'MAXLEN', 0)`;
   await theirs.command('EVAL', fill, '0');
-  await ours.command('CONFIG', 'SET', 'request-timeout', '60000');
   const before = await theirs.command('XPENDING', 'busy', 'g');
   for (const [from, to] of [
     [theirs, ours],

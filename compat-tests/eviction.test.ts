@@ -10,7 +10,6 @@ const VALUE = 'v'.repeat(100);
 const BOUND = 100_000;
 /** With these the LFU counter counts every use, and never decays. */
 const COUNTING = { 'lfu-log-factor': '0', 'lfu-decay-time': '0' };
-const SETTINGS = { ...COUNTING, 'request-timeout': '20000' };
 const OK = '+OK\r\n';
 
 let cluster: RingCluster;
@@ -70,7 +69,7 @@ async function reset(): Promise<void> {
 describe('one node', () => {
   let node: RingNode;
   beforeAll(async () => {
-    cluster = await startAs('one node', SETTINGS);
+    cluster = await startAs('one node', COUNTING);
     [node] = cluster.nodes;
   });
   beforeEach(reset);
@@ -185,7 +184,7 @@ describe('one node', () => {
 
 describe('three nodes', () => {
   beforeAll(async () => {
-    cluster = await startAs('three nodes', SETTINGS);
+    cluster = await startAs('three nodes', COUNTING);
   });
   beforeEach(reset);
   afterAll(stop);

@@ -21,7 +21,7 @@ let newest: RespConnection;
 let port: number;
 beforeAll(async () => {
   [redis, newestRedis] = await Promise.all([RedisServer.start(), RedisServer.startNewest()]);
-  const settings = { 'cache-size': '4mb', 'request-timeout': '20000' };
+  const settings = { 'cache-size': '4mb' };
   cluster = await RingCluster.start(1, { ...settings, 'migrate-targets': `127.0.0.1:${redis.port}` });
   port = cluster.nodes[0].port;
   [ours, theirs, newest] = await Promise.all(

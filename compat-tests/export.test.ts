@@ -14,10 +14,7 @@ const PATIENCE_MS = 60_000;
 let cluster: RingCluster;
 let redis: RedisServer;
 beforeAll(async () => {
-  [cluster, redis] = await Promise.all([
-    startAs('three nodes', { 'request-timeout': '20000' }),
-    RedisServer.start(),
-  ]);
+  [cluster, redis] = await Promise.all([startAs('three nodes'), RedisServer.start()]);
 });
 afterAll(() => Promise.all([cluster.stop(), redis.stop()]));
 

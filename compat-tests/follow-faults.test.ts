@@ -12,11 +12,9 @@ import { becomes, until } from './harness/waiting.js';
 import { bullmq, type Job } from './programs/bullmq-library.js';
 
 const SLOW = { timeout: 180_000 };
-/** A busy machine is no outage. */
-const PATIENT = { 'request-timeout': '20000' };
 
 async function started(layout: Layout): Promise<[RedisServer, RingCluster, Move]> {
-  const [redis, cluster] = await Promise.all([RedisServer.start(...PROMPT_SOURCE), startAs(layout, PATIENT)]);
+  const [redis, cluster] = await Promise.all([RedisServer.start(...PROMPT_SOURCE), startAs(layout)]);
   const move = Move.of(redis, cluster.nodes[0]);
   onTestFinished(async () => void (await Promise.all([move.stop(), redis.stop(), cluster.stop()])));
   return [redis, cluster, move];

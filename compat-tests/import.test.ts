@@ -21,7 +21,6 @@ import { moduleKey, rdbFile, key as rdbKey, string } from './saved/bytes.js';
 
 const LATER = '4102444800000';
 const SETTINGS = {
-  'request-timeout': '20000',
   databases: '4',
   'cache-size': '4mb',
   'proto-max-bulk-len': '1mb',

@@ -27,7 +27,7 @@ async function listAt(port: number, meanwhile = async () => {}): Promise<string>
 }
 
 beforeAll(async () => {
-  const settings = { sharding: 'no', 'max-command-memory': '4mb', 'request-timeout': '20000' };
+  const settings = { sharding: 'no', 'max-command-memory': '4mb' };
   [ring, redis] = await Promise.all([RingCluster.start(3, settings), RedisServer.start()]);
   const connections = await Promise.all([ring.nodes[0].connect(), redis.connect()]);
   for (let at = 0; at < SIZE; at += PIECE) {

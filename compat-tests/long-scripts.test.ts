@@ -87,10 +87,6 @@ describe.each(LAYOUTS)('long scripts on %s', (layout) => {
     redis = await RedisServer.start('--busy-reply-threshold', THRESHOLD_MS);
     ring = await startAs(layout, {
       'busy-reply-threshold': THRESHOLD_MS,
-      // The machine may be busy.
-      'request-timeout': '20000',
-      'heartbeat-timeout': '20000',
-      'phi-threshold': '100',
     });
     [caller, other, far] = await Promise.all([0, 0, count - 1].map((node) => ring.nodes[node].connect()));
   });

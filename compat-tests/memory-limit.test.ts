@@ -7,7 +7,7 @@ import { RingCluster } from './harness/servers.js';
 it.runIf(process.platform === 'linux')(
   'a node keeps within memory-limit while it takes more data than that',
   async () => {
-    const system = await ringkv(1, { 'memory-limit': '384mb', 'request-timeout': '30000' });
+    const system = await ringkv(1, { 'memory-limit': '384mb' });
     onTestFinished(system.stop);
     await measure(system, { test: 'set', keys: 2e9, bytes: 1000, pipeline: 16, requests: 400_000 });
     // With room to spare: left alone, the young generation of Node.js 24 takes the node to about the limit.
@@ -37,7 +37,7 @@ async function nodeWithSmallHeap(settings: Record<string, string>): Promise<Resp
 }
 
 it('a cache-size that the heap has no room for lets collections be as large as by default', async () => {
-  const connection = await nodeWithSmallHeap({ 'cache-size': '256mb', 'request-timeout': '20000' });
+  const connection = await nodeWithSmallHeap({ 'cache-size': '256mb' });
   for (let length = 1; length <= 20; length++)
     expect(await connection.command('RPUSH', 'list', 'x'.repeat(1e6))).toBe(`:${length}\r\n`);
 });

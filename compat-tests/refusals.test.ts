@@ -34,7 +34,7 @@ describe.each(LAYOUTS)('a refusal that Redis would not make, on %s', (layout) =>
   let clients: RespConnection[];
   let subscriber: RespConnection;
   beforeAll(async () => {
-    ring = await startAs(layout, { 'max-command-memory': '2mb', 'request-timeout': '20000' });
+    ring = await startAs(layout, { 'max-command-memory': '2mb' });
     clients = await Promise.all(ring.nodes.map((node) => node.connect()));
     subscriber = await ring.nodes[0].connect();
     await subscriber.command('SUBSCRIBE', 'news');

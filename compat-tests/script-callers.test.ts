@@ -28,8 +28,6 @@ describe.runIf(process.env['NEWEST_REDIS']).each(LAYOUTS)('scripts and their cal
       RedisServer.startNewest(...RENAMES.flatMap((pair) => ['--rename-command', ...pair])),
       startAs(layout, {
         'rename-command': RENAMES.map(([from, to]) => `${from} "${to}"`).join(' '),
-        'request-timeout': '20000',
-        'heartbeat-timeout': '20000',
       }),
     ]);
     redis = { entry: server, nodes: [server] };

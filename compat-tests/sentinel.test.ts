@@ -15,7 +15,7 @@ let ports: number[];
 let sentinels: TestProcess[];
 
 beforeAll(async () => {
-  ring = await RingCluster.start(1, { 'request-timeout': '20000' });
+  ring = await RingCluster.start(1);
   ports = await freePorts(2);
   sentinels = ports.map((port) => {
     const file = join(folder.path, `${port}.conf`);

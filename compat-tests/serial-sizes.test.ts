@@ -7,7 +7,7 @@ const LARGE = 'x'.repeat(2 << 20);
 
 let ring: RingCluster;
 beforeAll(async () => {
-  ring = await RingCluster.start(3, { 'request-timeout': '20000', 'max-command-memory': '16mb' });
+  ring = await RingCluster.start(3, { 'max-command-memory': '16mb' });
 });
 afterAll(() => ring.stop());
 

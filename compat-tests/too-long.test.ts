@@ -5,8 +5,6 @@ import { encode } from './harness/connection.js';
 import { RingCluster } from './harness/servers.js';
 
 const GETS = 600;
-/** A machine busy with other tests may take its time over 600 MB. */
-const PATIENT = { 'request-timeout': '20000', 'heartbeat-timeout': '20000' };
 
 /** The first line of what a node answers last. */
 function lastLine(port: number, commands: readonly string[][]): Promise<string> {
@@ -25,7 +23,7 @@ function lastLine(port: number, commands: readonly string[][]): Promise<string> 
 }
 
 it('a transaction whose replies fill no string is an error where they would have to travel, and costs nobody anything', async () => {
-  const ring = await RingCluster.start(3, PATIENT);
+  const ring = await RingCluster.start(3);
   try {
     const writer = await ring.nodes[0].connect();
     expect(await writer.command('SET', 'k', 'x'.repeat(1 << 20))).toBe('+OK\r\n');

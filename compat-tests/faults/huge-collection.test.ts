@@ -16,7 +16,6 @@ it('a hash several times the cache is written to through a kill, and reaches an 
 }, async () => {
   cluster = await RingCluster.start(3, {
     'cache-size': IS_LONG ? '16mb' : '2mb',
-    'request-timeout': '10000',
   });
   const [first, second, lost] = cluster.nodes;
   const writer = await first.connect();

@@ -3,13 +3,10 @@ import { RingCluster } from '../harness/servers.js';
 
 const EVERY_BYTE = Array.from({ length: 256 }, (_, i) => String.fromCharCode(i)).join('');
 
-/** A machine busy with other tests may take its time over 40 MB. */
-const PATIENT = { 'request-timeout': '20000', 'heartbeat-timeout': '20000' };
-
 describe.each([1, 3])('with %i nodes', (count) => {
   let ring: RingCluster;
   beforeAll(async () => {
-    ring = await RingCluster.start(count, PATIENT);
+    ring = await RingCluster.start(count);
   });
   // Not there when the start failed, which is then what is to be read.
   afterAll(() => ring?.stop());
