@@ -5,7 +5,13 @@ import { ProgressReports } from '../../membership/progress-reports.js';
 import { Forwarder } from '../../rpc/forwarder.js';
 import { Progress } from '../../rpc/progress.js';
 import { servicePlan } from '../service/service-plan.js';
-import { heavyProposalLeft, leaderFreezes, leaderHangs, senderGivesUp } from '../service/service-scenes.js';
+import {
+  heavyProposalLeft,
+  leaderFreezes,
+  leaderHangs,
+  majorityLostDuring,
+  senderGivesUp,
+} from '../service/service-scenes.js';
 import { type Plan, simulate } from '../simulation.js';
 import { SimNode } from '../world/sim-node.js';
 import { SimTransport } from '../world/sim-transport.js';
@@ -52,7 +58,7 @@ export const serviceMutants: readonly Mutant[] = [
   inScene(
     'pop runs twice',
     'a pop that is sent again takes another element',
-    served(['all are cut off', 'minority is cut off'], POPS_ALONE),
+    majorityLostDuring('BLPOP'),
     () =>
       replace<Journal, [number], string | undefined>(
         Journal.prototype,
@@ -60,7 +66,7 @@ export const serviceMutants: readonly Mutant[] = [
         (original) =>
           function (number) {
             const answer = original.call(this, number);
-            return answer?.includes('job:') ? undefined : answer;
+            return answer?.startsWith('*') ? undefined : answer;
           },
       ),
   ),
