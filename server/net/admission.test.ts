@@ -58,6 +58,12 @@ it('admits fewer bytes while commands queue, and more when they are prompt again
   expect(underWay).toEqual([2.5, 1.5, 1.5, 1.5, 2, 2]);
 });
 
+it('does not let one late command of an idle node narrow the window', () => {
+  admission.window.ended(600);
+  admission.tick(300);
+  expect(new Pipeline(MB).started).toBe(5);
+});
+
 it("leaves a node's own clients a share beside any number of forwarded requests", () => {
   forwarded = 5000;
   expect(new Pipeline().started).toBe(250);

@@ -22,8 +22,10 @@ export class ByteWindow {
 
   tick(elapsedMs: number, bytesUnderWay: number): void {
     if (elapsedMs - this.changedMs < TARGET_MS) return;
-    if (this.late > this.prompt) this.bytes = Math.max(MIN_BYTES, Math.min(this.bytes, bytesUnderWay) / 2);
-    else if (this.prompt > 0 || bytesUnderWay === 0) this.bytes *= GROWTH;
+    // A late command says nothing against a window that is hardly used.
+    if (this.late > this.prompt && bytesUnderWay >= MIN_BYTES)
+      this.bytes = Math.max(MIN_BYTES, Math.min(this.bytes, bytesUnderWay) / 2);
+    else if (this.prompt > this.late || bytesUnderWay === 0) this.bytes *= GROWTH;
     this.changedMs = elapsedMs;
     this.prompt = 0;
     this.late = 0;

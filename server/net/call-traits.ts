@@ -26,13 +26,18 @@ export function takesRoom(call: CommandCall): boolean {
   return usesKeys(call) && inner?.spec.flags.includes('blocking') !== true;
 }
 
-/** A command that took room has ended. Registers and single nodes do well with long queues, and need no window. */
+/** A command that took room has ended. */
 export function giveRoomBack(call: CommandCall, session: Applicant, admission: Admission): void {
-  const { server } = call;
   admission.ended(session, call.admittedBytes);
   call.admittedBytes = 0;
-  if (!call.serial && server.topology()?.alone === false)
-    admission.window.ended(server.preciseNow() - call.startedAt);
+  admission.window.ended(needsShortQueues(call) ? call.server.preciseNow() - call.startedAt : 0);
+}
+
+/** Single nodes and the steps of an unsharded cluster do well with long queues, so they only widen the `ByteWindow`. */
+function needsShortQueues({ server, row, serial }: CommandCall): boolean {
+  const topology = server.topology();
+  if (topology === null || topology.alone) return false;
+  return !topology.unsharded || (row.isWrite && row.fetchesKeys && !serial);
 }
 
 /** The memory that the command takes. An EXEC stands for the commands of its transaction. */
