@@ -12,6 +12,8 @@ const SATURATED_MS = 0.8 * TICK_MS;
 const LONG_TURN_MS = 1.5 * TICK_MS;
 /** A disk or a connection that has been occupied for this long has a backlog, ms. */
 const BACKLOG_MS = 200;
+/** If the process uses this share of a processor while a commit waits, RocksDB is taking in or merging rows. */
+const DATABASE_SHARE = 0.05;
 /** So many records read from the disk between two ticks are a backlog. */
 const MANY_LOADS = 256;
 
@@ -26,7 +28,7 @@ export class ProgressReports implements NodePart {
   /** A long turn has delayed this node's answers since the last report. */
   private wasBusy = false;
   /** When the disk last ended a commit or had none, and when it last had none. */
-  private committedMs = 0;
+  private committed = { atMs: 0, processorMs: 0 };
   private diskIdleMs = 0;
   /** By peer: when its connection last carried no long message. */
   private readonly linkIdleMs: number[] = [];
@@ -61,7 +63,7 @@ export class ProgressReports implements NodePart {
       progress.made();
       this.wasBusy ||= now - this.before.atMs >= LONG_TURN_MS;
     }
-    if (this.isDiskWorking(now)) progress.made();
+    if (this.isDiskWorking(now, processorMs)) progress.made();
     this.watchLinks(topology, now);
     this.before = { atMs: now, processorMs, loads: store.counters.loads, committedSeq: store.committedSeq };
     if (topology.clusterLevel < ClusterLevel.Progress) return;
@@ -73,19 +75,21 @@ export class ProgressReports implements NodePart {
     if (progress.ownMs > this.reportedMs || isPeerBusy) this.report(topology);
   }
 
-  private isDiskWorking(now: number): boolean {
+  private isDiskWorking(now: number, processorMs: number): boolean {
     const { store, progress } = this.context;
     const isWriting = store.committedSeq < store.currentSeq - 1;
     const hasCommitted = store.committedSeq > this.before.committedSeq;
     const hasBacklog = now - this.diskIdleMs >= BACKLOG_MS;
     if (!isWriting) this.diskIdleMs = now;
-    if (!isWriting || hasCommitted) this.committedMs = now;
+    if (!isWriting || hasCommitted) this.committed = { atMs: now, processorMs };
     if (store.counters.loads - this.before.loads >= MANY_LOADS) return true;
     if (!hasBacklog || store.writeError !== null) return false;
     if (hasCommitted || !isWriting) return hasCommitted;
+    const waitedMs = now - this.committed.atMs;
+    if (processorMs - this.committed.processorMs >= DATABASE_SHARE * waitedMs) return true;
     // A single sync shows no progress. After heavy work it may take long; in a quiet cluster the disk is stuck.
     const { requestTimeout, hangTimeout } = this.settings;
-    return progress.quietMs < requestTimeout() && now - this.committedMs < hangTimeout;
+    return progress.quietMs < requestTimeout() && waitedMs < hangTimeout;
   }
 
   private watchLinks({ peers, alive }: Topology, now: number): void {
