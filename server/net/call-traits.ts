@@ -30,14 +30,9 @@ export function takesRoom(call: CommandCall): boolean {
 export function giveRoomBack(call: CommandCall, session: Applicant, admission: Admission): void {
   admission.ended(session, call.admittedBytes);
   call.admittedBytes = 0;
-  admission.window.ended(needsShortQueues(call) ? call.server.preciseNow() - call.startedAt : 0);
-}
-
-/** Single nodes and the steps of an unsharded cluster do well with long queues, so they only widen the `ByteWindow`. */
-function needsShortQueues({ server, row, serial }: CommandCall): boolean {
-  const topology = server.topology();
-  if (topology === null || topology.alone) return false;
-  return !topology.unsharded || (row.isWrite && row.fetchesKeys && !serial);
+  const { server } = call;
+  // A single node commits all that waits at once, so its window stays open.
+  if (server.topology()?.alone === false) admission.window.ended(server.preciseNow() - call.startedAt);
 }
 
 /** The memory that the command takes. An EXEC stands for the commands of its transaction. */
