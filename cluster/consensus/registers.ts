@@ -27,6 +27,7 @@ import { SlotLeader } from './leader/slot-leader.js';
 import { loadLogged } from './load-logged.js';
 import { encodeProposal, type Proposal } from './proposal.js';
 import { DamagedKeyRecovery } from './recovery/damaged-key-recovery.js';
+import { TOO_LARGE } from './refusals.js';
 import { RegisterWire, type ToldRecord } from './register-wire.js';
 import type { SerialNames } from './serial-names.js';
 import { spreadProposal } from './spread-proposal.js';
@@ -430,8 +431,12 @@ export class Registers implements SerialOperations {
   }
 
   private end(task: Task, failure: string | null): void {
-    // A refusal would not tell the sender what came of an earlier try.
-    if (failure !== null && task.operation.request.step?.id.isRetry) this.world.move(task, failure, IN_DOUBT);
+    const { request, needed } = task.operation;
+    // A refusal would not tell the sender what came of an earlier try, but another leader may. None would take a step
+    // that is too large, or one whose level cannot be reached.
+    const isOpen = failure !== null && failure !== TOO_LARGE && request.step?.id.isRetry;
+    if (isOpen && needed <= this.options.topology().liveReplicas(ONLY_GROUP))
+      this.world.move(task, failure, IN_DOUBT);
     else endTask(this.options, task, failure);
   }
 

@@ -18,6 +18,8 @@ export interface Task {
   decided: boolean;
   /** It waits in its place for something that its last run lacked. */
   isHeld?: boolean;
+  /** How long its sender was last waited for: see `SenderCheck`. */
+  patienceTicks?: number;
   /** The answer that its journal has for it. */
   replay?: string | undefined;
   /** Its journal refers to an answer in another key, which its next batch needs. */

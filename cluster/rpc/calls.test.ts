@@ -1,6 +1,6 @@
 import { beforeEach, expect, it } from 'vitest';
 import type { Clock } from '../environment.js';
-import { NEVER_STOPPED, readerOf, testProgress } from '../kit.test-support.js';
+import { bodyOf, NEVER_STOPPED, readerOf, testProgress } from '../kit.test-support.js';
 import { Calls, TOO_LONG } from './calls.js';
 import { FrameWriter, LENGTH_BYTES } from './frame-writer.js';
 import { Message } from './messages.js';
@@ -26,7 +26,7 @@ let timers: (() => void)[];
 
 function callsOn(transport: Transport, clock: Clock): Calls {
   const context = { transport, clock, requests: new RequestNumbers(1), progress: testProgress(() => 0) };
-  return new Calls(context, NEVER_STOPPED, () => 2000);
+  return new Calls({ ...context, topology: () => ({ clusterLevel: 8 }) }, NEVER_STOPPED, () => 2000);
 }
 
 /** What the peer is told when a command that it sent here is answered so; undefined: nothing. */
@@ -83,6 +83,22 @@ it('no answer is dropped for lack of room, and no further command begins while o
 it('nobody is told anything who is gone', () => {
   isUp = false;
   expect([told(':1\r\n'), told('x'.repeat(5000))]).toEqual([undefined, undefined]);
+});
+
+it('a write that its coordinator has claimed counts as timed out when the coordinator is lost', () => {
+  const transport = { writer: () => out, isFull: () => false } as unknown as Transport;
+  const calls = callsOn(transport, { elapsed: () => 0 } as Clock);
+  const ends: unknown[] = [];
+  for (const payload of ['claimed', 'other'])
+    calls.forward(PEER, 100, payload, (_, failure) => ends.push(failure), false);
+  const claim = bodyOf((body) => {
+    body.u32(7);
+    body.u8(16);
+    body.latin1('1');
+  });
+  expect(calls.onQuery(PEER, claim)).toBe(true);
+  calls.peerDown(PEER);
+  expect(ends).toEqual(['timeout', 'connection-lost']);
 });
 
 it('reads of a peer that is slow are given up at once; writes and those of others wait', () => {

@@ -1,4 +1,5 @@
 import type { Clock, Vitals } from '../environment.js';
+import { ClusterLevel } from '../ring/index.js';
 import type { FrameReader } from './frame-reader.js';
 import { awaited, type IncomingCall, IncomingCalls } from './incoming-calls.js';
 import { Message } from './messages.js';
@@ -17,6 +18,8 @@ const LOOK_MS = 50;
 
 /** The question whether calls with these numbers are still waited for, frozen among those of `keyspace-questions.ts`. */
 const AWAITED_QUERY = 9;
+/** The same as a claim: see `IncomingCalls`. */
+const CLAIM_QUERY = 16;
 
 /** Takes the place of an answer that no message can carry; what it is the answer to was done. */
 export const TOO_LONG =
@@ -36,6 +39,7 @@ interface Call extends PeerCall {
   readonly done: CallDone;
   /** It changes nothing: another may be asked as well. */
   readonly isRead: boolean;
+  isClaimed?: boolean;
 }
 
 interface Answer {
@@ -58,6 +62,7 @@ interface CallsContext {
   readonly clock: Clock;
   readonly requests: RequestNumbers;
   readonly progress: Progress;
+  readonly topology: () => { readonly clusterLevel: number };
 }
 
 /** Commands and questions from node to node, and their answers. */
@@ -76,12 +81,15 @@ export class Calls {
   private readonly progress: Progress;
 
   constructor(
-    { transport, clock, requests, progress }: CallsContext,
+    { transport, clock, requests, progress, topology }: CallsContext,
     vitals: Pick<Vitals, 'stoppedMs'>,
     /** ms */
     private readonly requestTimeout: () => number,
   ) {
-    this.open = new PeerCalls(requests, ({ done }, why) => done(null, why));
+    // A plain write that has timed out is never sent again.
+    this.open = new PeerCalls(requests, ({ done, isClaimed }, why) =>
+      done(null, isClaimed ? 'timeout' : why),
+    );
     this.transport = transport;
     this.clock = clock;
     this.progress = progress;
@@ -90,7 +98,9 @@ export class Calls {
       clock,
       progress,
       requestTimeout,
-      ask: (peer, ids, done) => this.query(peer, AWAITED_QUERY, ids, done),
+      vitals,
+      mayClaim: () => topology().clusterLevel >= ClusterLevel.Progress,
+      ask: (peer, ids, done, isClaim) => this.query(peer, isClaim ? CLAIM_QUERY : AWAITED_QUERY, ids, done),
       isCongested: (peer) => this.waiting.length > 0 && this.waiting.some((answer) => answer.peer === peer),
     });
   }
@@ -196,8 +206,16 @@ export class Calls {
       this.reply({ peer, type: Message.QueryReply, id, text: answer });
     };
     if (kind === AWAITED_QUERY) reply(awaited(payload, (call) => this.open.get(peer, call) !== undefined));
+    else if (kind === CLAIM_QUERY) reply(awaited(payload, (call) => this.grant(peer, call)));
     else this.handlers?.query(kind, payload, reply, peer);
     return true;
+  }
+
+  /** Returns whether the claimed call is still open. */
+  private grant(peer: PeerId, id: number): boolean {
+    const call = this.open.get(peer, id);
+    if (call !== undefined) call.isClaimed = !call.isRead;
+    return call !== undefined;
   }
 
   onReply(peer: PeerId, body: FrameReader): boolean {

@@ -33,6 +33,8 @@ export abstract class ForwardedRequest {
   leaderlessMs = 0;
   /** Of a step: once it is in doubt it is tried until its outcome is known, for `MAX_WAIT_MS` at most. */
   awaitsOutcome = false;
+  /** Of a pop: once its client has left, another try would take an element for nobody. */
+  client: { readonly hasLeft: boolean } | null = null;
 
   constructor(
     readonly slot: number,

@@ -244,7 +244,7 @@ export class Forwarder {
     const hasSteps = this.hasSteps(request);
     // The cluster has no journals any more. Without one it goes alone, and only if that is its first try.
     if (!hasSteps && request.doubtful) return this.fail(request, NOBODYS);
-    if (request.doubtful && this.mayBeForgotten(request)) return this.fail(request, TEXTS.timeout);
+    if (request.doubtful && !this.mayRetry(request)) return this.fail(request, TEXTS.timeout);
     const window = hasSteps ? this.windowOf(request) : null;
     // No journal keeps the order of reads that do without the register.
     const goesAlone = window === null || (request.repeatable === 'reads' && lacksWriters(this.topology()));
@@ -369,9 +369,9 @@ export class Forwarder {
     return request.deadline <= this.progress.cutoff();
   }
 
-  /** Whether the journal of an earlier try may expire before another try runs. */
-  private mayBeForgotten({ startedMs }: ForwardedRequest): boolean {
-    return this.elapsedMs() - startedMs >= MAX_WAIT_MS;
+  /** Whether a step in doubt may be sent again. After `MAX_WAIT_MS` its journal could expire before the next try runs. */
+  private mayRetry({ startedMs, client }: ForwardedRequest): boolean {
+    return this.elapsedMs() - startedMs < MAX_WAIT_MS && client?.hasLeft !== true;
   }
 
   /** `failure` is what it is told if its time runs out. */
@@ -427,7 +427,7 @@ export class Forwarder {
 
   private fail(request: ForwardedRequest, failure: string): void {
     const { awaitsOutcome, doubtful, isStep } = request;
-    if (awaitsOutcome && doubtful && isStep && this.hasSteps(request) && !this.mayBeForgotten(request)) {
+    if (awaitsOutcome && doubtful && isStep && this.hasSteps(request) && this.mayRetry(request)) {
       request.deadline = this.elapsedMs() + this.requestTimeout();
       return this.askAllAgain(request);
     }

@@ -22,7 +22,9 @@ beforeEach(() => {
   const clock = { elapsed: () => now, defer: (run: () => void) => deferred.push(run) };
   calls = new IncomingCalls({
     clock: clock as unknown as Clock,
-    progress: { cutoff: () => now },
+    progress: { cutoff: () => now, quietMs: Number.POSITIVE_INFINITY },
+    vitals: { stoppedMs: () => 0 },
+    mayClaim: () => true,
     requestTimeout: () => BUDGET_MS,
     ask: (peer, ids, done) => void asked.push({ peer, ids, done }),
     isCongested: () => false,

@@ -1,4 +1,4 @@
-import type { Clock } from '../environment.js';
+import type { Clock, Vitals } from '../environment.js';
 import type { CallDone } from './peer-calls.js';
 import type { Progress } from './progress.js';
 import { DECLINED, type StepId } from './steps.js';
@@ -6,6 +6,8 @@ import type { PeerId } from './transport.js';
 
 /** Who waited for an answer so long ago still does, ms: well below what it takes until a silent node is done without. */
 const SURE_MS = 400;
+/** A call is claimed after so many late answers. */
+const CLAIM_AFTER = 2;
 
 const AWAITED = '1';
 const GIVEN_UP = '0';
@@ -17,6 +19,10 @@ export class IncomingCall {
   /** Which connection with its sender it came over, or was last asked about. */
   link = 0;
   step: StepId | undefined;
+  /** Answers of its sender that came too late because a node was busy. */
+  lateAnswers = 0;
+  /** `Vitals.stoppedMs` when this node claimed it; -1: it has not. */
+  claimedAtStop = -1;
 
   constructor(
     private readonly calls: IncomingCalls,
@@ -66,11 +72,14 @@ interface Doubt {
 
 export interface IncomingWorld {
   readonly clock: Clock;
-  readonly progress: Pick<Progress, 'cutoff'>;
+  readonly progress: Pick<Progress, 'cutoff' | 'quietMs'>;
+  readonly vitals: Pick<Vitals, 'stoppedMs'>;
+  /** All members understand claims. */
+  mayClaim(): boolean;
   /** ms */
   requestTimeout(): number;
   /** Asks the peer about its calls with these numbers. */
-  ask(peer: PeerId, ids: string, done: CallDone): void;
+  ask(peer: PeerId, ids: string, done: CallDone, isClaim: boolean): void;
   /** Answers to the peer wait for room. A question queues behind them, so asking keeps further answers from piling up. */
   isCongested(peer: PeerId): boolean;
 }
@@ -79,7 +88,10 @@ export interface IncomingWorld {
  * Commands that have lain unread here, while this node stood still or the wire did, may have been tried elsewhere meanwhile, and newer ones have
  * taken effect. So their senders are asked first, whose clocks say nothing about ours: an answer is as old as its question at most.
  *
- * Promises: no plain write is begun that its sender gave up more than `SURE_MS` ago, or with a connection that is known to have ended; what a peer has sent
+ * A node that goes from one long task to the next reads every answer too late. It then *claims* the calls: the sender
+ * agrees never to try them elsewhere, and tells its clients "may have been applied" if it loses this node.
+ *
+ * Promises: no unclaimed plain write is begun that its sender gave up more than `SURE_MS` ago, or with a connection that is known to have ended; what a peer has sent
  * stays in its order.
  */
 export class IncomingCalls {
@@ -114,9 +126,10 @@ export class IncomingCalls {
     return this.links[peer] ?? 0;
   }
 
-  doubts({ from, awaitedAt, link }: IncomingCall): boolean {
-    if (link !== this.linkOf(from) || this.doubtful.has(from) || this.world.isCongested(from)) return true;
-    return this.world.clock.elapsed() >= awaitedAt + SURE_MS;
+  doubts({ from, awaitedAt, link, claimedAtStop }: IncomingCall): boolean {
+    if (link !== this.linkOf(from) || this.world.isCongested(from)) return true;
+    if (claimedAtStop !== -1 && claimedAtStop === this.world.vitals.stoppedMs()) return false;
+    return this.doubtful.has(from) || this.world.clock.elapsed() >= awaitedAt + SURE_MS;
   }
 
   isStale({ from, awaitedAt }: IncomingCall, now: number): boolean {
@@ -133,14 +146,22 @@ export class IncomingCalls {
   }
 
   private askAbout(peer: PeerId): void {
-    const ids = this.doubtful.get(peer)!.map(({ call }) => call.id);
-    const askedAt = this.world.clock.elapsed();
-    this.world.ask(peer, ids.join(), (answer) => this.answered(peer, ids.length, askedAt, answer));
+    const { world } = this;
+    const calls = this.doubtful.get(peer)!.map(({ call }) => call);
+    const [askedAt, stoppedMs] = [world.clock.elapsed(), world.vitals.stoppedMs()];
+    const isClaim = calls.some(({ lateAnswers }) => lateAnswers >= CLAIM_AFTER) && world.mayClaim();
+    const done: CallDone = (answer) => {
+      if (isClaim && answer !== null) for (const call of calls) call.claimedAtStop = stoppedMs;
+      this.answered(peer, calls.length, askedAt, answer);
+    };
+    world.ask(peer, calls.map(({ id }) => id).join(), done, isClaim);
   }
 
   private answered(peer: PeerId, asked: number, askedAt: number, answer: string | null): void {
     const doubts = this.doubtful.get(peer)!;
     this.doubtful.delete(peer);
+    const tookMs = this.world.clock.elapsed() - askedAt;
+    const isLateForWork = tookMs >= SURE_MS && this.world.progress.quietMs < tookMs;
     for (const [i, doubt] of doubts.entries()) {
       const { call, goOn, needsPromptAnswer } = doubt;
       if (i < asked && (answer === null || answer[i] === GIVEN_UP)) {
@@ -148,6 +169,7 @@ export class IncomingCalls {
         continue;
       }
       if (i < asked) {
+        if (isLateForWork && needsPromptAnswer) call.lateAnswers++;
         call.awaitedAt = askedAt;
         call.link = this.linkOf(peer);
       }

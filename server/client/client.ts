@@ -62,6 +62,8 @@ export class ClientState {
   queued = -1;
   watching = 0;
   closeAfterReply = false;
+  /** Its connection has ended, or it has closed its own half. */
+  hasLeft = false;
   /** CLIENT TRACKING; null: off. */
   tracking: ClientTracking | null = null;
   /** CLIENT MAINT_NOTIFICATIONS: before the node stops it is told an `endpoint`, or to connect to its `own` address again; null: nothing. */

@@ -125,6 +125,7 @@ export class Connection implements Uploader {
   /** The client has closed its side (`printf 'PING\r\n' | nc`): it still gets what it asked for, as from Redis. */
   inputEnded(): void {
     this.inputOver = true;
+    this.client.hasLeft = true;
     this.session.wake();
   }
 

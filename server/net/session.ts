@@ -210,6 +210,7 @@ export class Session implements CallOwner, Applicant {
   /** The client is gone: commands under way end by themselves, their replies are dropped. */
   close(): void {
     this.closed = true;
+    this.client.hasLeft = true;
     this.waiting = null;
     this.host.admission.forget(this);
     this.afterwards = [];

@@ -131,6 +131,7 @@ export abstract class Leader {
     if (this.lease === 0) return this.askFor(entriesOf(this.queue.first()));
     if (this.inherited.any) return this.resolve();
     this.wanted = false;
+    this.senders.parkUnanswered();
     if (!this.isUnsettled() && !this.world.isPaused(this)) this.runNext();
   }
 
@@ -428,6 +429,7 @@ export abstract class Leader {
   /** Some times a second: what nobody waits for any more ends, what was lost on its way is sent again. */
   tick(now: number): void {
     expireTasks(this.world, this.queue, this.round, this.doubts);
+    this.senders.tick();
     this.commitNotifier.tick(now);
     const { round } = this;
     if (round?.time.isOwnDiskLate()) leaveToOthers(this.world, round);

@@ -13,7 +13,7 @@ export const TOLD_AT_ONCE = 4;
 export class RetryQueue {
   private tasks: Task[] = [];
   private beaten: Task[] = [];
-  /** These wait for a copy of a key, or behind a step of their connection that does. */
+  /** These wait for a copy of a key or for their sender, or behind a step of their connection that does. */
   private parked: Task[] = [];
   /** The ids of the parked steps. */
   private readonly parkedSteps = new Set<string>();

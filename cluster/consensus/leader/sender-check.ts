@@ -3,16 +3,22 @@ import { type Task, tooLate } from '../task.js';
 import type { LeaderWorld } from './leader-world.js';
 import type { RetryQueue } from './retry-queue.js';
 
+/** All operations wait for the senders' answers for so many ticks. This doubles whenever a healthy sender is too late. */
+const PATIENCE_TICKS = 6;
+
 /**
  * Before a leader runs a forwarded operation that has waited long, it asks whether the sender still waits for it.
  *
  * Promise: a read that begins `request-timeout` after a client was told "may have been applied" shows the final
- * outcome. The leader runs nothing while it asks. So however long the answer takes, such a read runs behind the
- * operation, or under another leader, which ends this one's lease.
+ * outcome. An answer counts if it is recent, or if the leader has run nothing since the question. Then such a read
+ * runs behind the operation, or under another leader, which ends this one's lease.
  */
 export class SenderCheck {
-  private unanswered = 0;
+  /** The senders that have yet to answer. */
+  private readonly unanswered = new Set<number>();
+  /** The operations that were confirmed while nothing ran. */
   private awaited: Set<Task> | null = null;
+  private ticksLeft = 0;
 
   constructor(
     private readonly world: Pick<LeaderWorld, 'elapsedMs' | 'topology' | 'move'>,
@@ -21,7 +27,11 @@ export class SenderCheck {
   ) {}
 
   get busy(): boolean {
-    return this.unanswered > 0;
+    return this.ticksLeft > 0 && this.unanswered.size > 0;
+  }
+
+  tick(): void {
+    if (this.ticksLeft > 0) this.ticksLeft--;
   }
 
   /** The answers so far prove nothing: operations have run, or the lease has ended. */
@@ -29,7 +39,12 @@ export class SenderCheck {
     this.awaited = null;
   }
 
-  /** To be called right before the tasks run. True: they must not run yet, and `done` follows. */
+  /** The operations of senders that are late with their answers wait aside, and return to the front of the queue. */
+  parkUnanswered(): void {
+    if (this.unanswered.size > 0) this.queue.park((task) => this.unanswered.has(senderOf(task)));
+  }
+
+  /** To be called right before the tasks run. True: they must not run yet, and `done` or a tick follows. */
   delays(tasks: readonly Task[]): boolean {
     const now = this.world.elapsedMs();
     const isOld = (task: Task): boolean =>
@@ -39,31 +54,40 @@ export class SenderCheck {
       return false;
     }
     this.awaited ??= new Set();
-    const { alive, slow, inRing } = this.world.topology();
-    const returned: Task[] = [];
-    for (const task of this.queue.waiting) {
-      const from = task.operation.request.incoming?.from;
-      if (from === undefined) continue;
-      // All clients would wait for the answer of a sick sender. It can send the operation again.
-      if (inRing[from] === 0 || (alive[from] === 1 && slow[from] === 0))
-        this.ask(task, this.awaited, returned);
-      else if (isOld(task)) returned.push(task);
+    this.ticksLeft = PATIENCE_TICKS;
+    const { slow } = this.world.topology();
+    for (const task of tasks.filter(isOld)) {
+      task.patienceTicks = 2 * (task.patienceTicks ?? PATIENCE_TICKS / 2);
+      if (slow[senderOf(task)] === 0) this.ticksLeft = Math.max(this.ticksLeft, task.patienceTicks);
     }
-    if (!this.busy) this.end(returned);
+    for (const sender of new Set(this.queue.waiting.map(senderOf)))
+      if (sender !== NO_SENDER) this.ask(sender, this.awaited);
     return true;
   }
 
-  private ask(task: Task, awaited: Set<Task>, returned: Task[]): void {
-    this.unanswered++;
-    task.operation.request.incoming!.askSender((isAwaited) => {
-      if (isAwaited) awaited.add(task);
-      else if (!task.isHeld) returned.push(task);
-      if (--this.unanswered === 0) this.end(returned);
-    });
+  private ask(sender: number, awaited: Set<Task>): void {
+    const tasks = this.queue.waiting.filter((task) => senderOf(task) === sender);
+    const givenUp: Task[] = [];
+    let left = tasks.length;
+    this.unanswered.add(sender);
+    for (const task of tasks)
+      task.operation.request.incoming!.askSender((isAwaited) => {
+        if (isAwaited) awaited.add(task);
+        else if (!task.isHeld) givenUp.push(task);
+        if (--left === 0) this.answered(sender, givenUp);
+      });
   }
 
-  private end(returned: readonly Task[]): void {
-    for (const task of this.queue.takeOut(returned)) this.world.move(task, tooLate(task), OUT_OF_TURN);
+  private answered(sender: number, givenUp: readonly Task[]): void {
+    this.unanswered.delete(sender);
+    this.queue.unpark();
+    for (const task of this.queue.takeOut(givenUp)) this.world.move(task, tooLate(task), OUT_OF_TURN);
     this.done();
   }
+}
+
+const NO_SENDER = -1;
+
+function senderOf({ operation }: Task): number {
+  return operation.request.incoming?.from ?? NO_SENDER;
 }

@@ -17,6 +17,7 @@ export class PopOutcome {
     call.onForward = (forwarded) => {
       // A joint write has to stay free to go on as a plain one.
       forwarded.awaitsOutcome = call.isWrite && call.serial && !call.isJoint;
+      forwarded.client = call.client;
       this.forwarded = forwarded;
     };
   }
