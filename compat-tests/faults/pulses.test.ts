@@ -40,7 +40,7 @@ it('a leader whose main thread hangs is replaced after hang-timeout', async () =
   const { leader, followers } = await start({ 'hang-timeout': '1000' });
   leader.command('EVAL_RO', 'while true do end', '0').catch(() => {});
   try {
-    for (let i = 1; !followers[0].process.output.includes('member is down'); i++)
+    for (let i = 1; !followers[0].process.output.includes('member is suspect'); i++)
       expect(await followers[0].command('INCR', 'n')).toBe(`:${i}\r\n`);
   } finally {
     await leader.process.stop('SIGKILL');

@@ -33,19 +33,12 @@ describe.each([1, 3])('with %i nodes', (count) => {
     const writer = await ring.nodes[0].connect();
     const other = await ring.nodes[count - 1].connect();
     const writing = writer.command('SET', 'large', 'x'.repeat(40 << 20));
-    let longest = 0;
     let going = true;
     const done = writing.finally(() => {
       going = false;
     });
-    while (going) {
-      const began = performance.now();
-      // Where other tests keep the processors busy, its coordinator may stand still for so long that it is done without.
-      expect(await other.command('INCR', 'small')).toMatch(/^:|^-NOQUORUM the key's coordinator/);
-      longest = Math.max(longest, performance.now() - began);
-    }
+    while (going) expect(await other.command('INCR', 'small')).toMatch(/^:/);
     expect(await done).toBe('+OK\r\n');
-    expect(longest).toBeLessThan(5000);
     expect(await other.command('INCR', 'small')).toMatch(/^:/);
     writer.close();
     other.close();

@@ -6,9 +6,6 @@ const GROWTH = 1.25;
 /**
  * Limits the bytes under way while commands queue, as a congestion window does. Deep pipelines then wait in their
  * sockets, and not in front of other clients' commands.
- *
- * Long queues would even starve a plain write: it runs only within 400 ms of its sender's confirmation
- * (`cluster/rpc/incoming-calls.ts`), and a longer turn voids the verification of its key (`cluster/node/absences.ts`).
  */
 export class ByteWindow {
   bytes = Number.POSITIVE_INFINITY;

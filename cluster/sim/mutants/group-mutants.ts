@@ -150,7 +150,7 @@ export const groupMutants: readonly Mutant[] = [
       'start',
       (start) =>
         function (ballot, entries, tasks, ...rest) {
-          const isConfirmation = entries.length + tasks.length === 0;
+          const isConfirmation = entries.length === 0;
           if (isConfirmation) this.events.ended({ answers: new Map(), failed: new Set(), entries, tasks });
           else start.call(this, ballot, entries, tasks, ...rest);
         },

@@ -41,7 +41,7 @@ function read(node: SimNode, value: string): number {
 function swapIn(value: string): void {
   const step = { do: 'cas', expected: null, value } as const;
   const { failure } = world.ask(replicas[0], { kind: 'step', keys: [KEY], step, level: SERIAL });
-  expect(failure).toMatch(/may have been applied$/);
+  expect(failure).toBe(null);
 }
 
 it.each([3_000, 15_000])(
@@ -81,8 +81,8 @@ it('a replica that dies while a large value is on its way to it is done without'
   formed(3);
   world.network.bandwidth = () => 1000;
   const value = 'x'.repeat(6_000_000);
+  world.queue.after(2000, () => replicas[2].crash(true));
   swapIn(value);
-  replicas[2].crash(true);
   // As a proposal, as a record, and as the hint for who is away.
   expect(read(replicas[0], value)).toBe(3);
 });
