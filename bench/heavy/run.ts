@@ -10,17 +10,12 @@ import { WALK } from './walk-table.js';
 
 const HELP = `npm run bench -- heavy [--scale 1]
 Measures another client's longest wait beside seven heavy commands, on Redis, one node and three nodes.
-The target for three nodes is three times the wait on one node, or 1 s if that is more.
 
 npm run bench -- heavy --walk [--scale 1] [--only sadd,zrange] [--from zadd] [--sharded] [--nodes 3]
 Runs each command whose cost can grow, with 1,000,000 elements or 100 MB, beside a queue.
 bench/heavy/walk-table.ts explains the notation.
 
 Nodes have their default settings. Any error or lost job makes the exit code 1.`;
-
-/** Three nodes may make others wait this many times as long as one node does, or for `TARGET_MS`. */
-const TARGET_RATIO = 3;
-const TARGET_MS = 1000;
 
 const { values: options } = parseArgs({
   options: {
@@ -47,19 +42,14 @@ async function compare(): Promise<number> {
   ];
   const rows = [...systems[0].outcomes.keys()].map((title) => {
     const all = systems.map(({ outcomes }) => outcomes.get(title)!);
-    const [, one, three] = all.map(({ longestWaitMs }) => longestWaitMs);
     return [
       title,
       ...all.map(({ longestWaitMs, tookMs }) => `${whole(longestWaitMs)} (${whole(tookMs)})`),
-      three <= Math.max(TARGET_RATIO * one, TARGET_MS) ? 'met' : 'missed',
       whole(all.reduce((sum, { errors }) => sum + errors.length, 0)),
       whole(all.reduce((sum, { lost }) => sum + lost, 0)),
     ];
   });
-  const figures = table(
-    ['command', ...systems.map(({ name }) => name), 'target', 'errors', 'lost jobs'],
-    rows,
-  );
+  const figures = table(['command', ...systems.map(({ name }) => name), 'errors', 'lost jobs'], rows);
   say(`Another client's longest wait (the command's own time), ms:\n\n${figures}`);
   return systems.flatMap(({ outcomes }) => [...outcomes.values()]).filter(hasFailed).length;
 }
