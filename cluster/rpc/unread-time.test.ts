@@ -65,3 +65,10 @@ it('for a moment longer clients are met who connected during the pause', () => {
   tickFor(100);
   expect(unread.ofClient(now)).toBe(0);
 });
+
+it('slow turns behind a pause do not hide it from the clients that are accepted then', () => {
+  tickFor(500);
+  now += 3000 - TICK_MS;
+  tickFor(450, 150);
+  expect(unread.ofClient(now)).toBe(3450);
+});

@@ -2,8 +2,11 @@ import type { Clock, Vitals } from '../environment.js';
 
 /** Less is ordinary work and no pause, ms: longer than the time between two ticks. */
 const WORTH_MS = 100;
-/** For so long after a pause a node accepts clients that connected during it, one in each turn of the event loop, ms. */
-const ACCEPTING_MS = 250;
+/**
+ * After a stop a node accepts the clients that connected during it, one in each turn of the event loop. That lasts for
+ * so many ticks. A time would pass unused on a loaded machine.
+ */
+const ACCEPTING_TICKS = 5;
 
 /**
  * How long what is read at this moment may have lain in its socket. The kernel keeps no times, but what was there when the node last looked has been read; a
@@ -16,7 +19,9 @@ export class UnreadTime {
   /** `Vitals.stoppedMs` at these two times. */
   private stoppedAtLook = 0;
   private stoppedAtMetAll = 0;
-  private acceptingUntil = 0;
+  private acceptingTicks = 0;
+  /** The length of the stop whose clients are being accepted. */
+  private stopMs = 0;
   /** Of the command that begins just now. */
   private waitedMs = 0;
 
@@ -30,11 +35,14 @@ export class UnreadTime {
     const stoppedMs = this.vitals.stoppedMs();
     // After a pause this may come before the sockets: they are read before what is put off.
     this.clock.defer(() => {
-      if (elapsed - this.lookedAt >= WORTH_MS) {
+      if (this.acceptingTicks > 1 && stoppedMs - this.stoppedAtLook < this.stopMs) this.acceptingTicks--;
+      else if (elapsed - this.lookedAt >= WORTH_MS) {
         this.metAllAt = this.lookedAt;
         this.stoppedAtMetAll = this.stoppedAtLook;
-        this.acceptingUntil = elapsed + ACCEPTING_MS;
-      } else if (elapsed >= this.acceptingUntil) {
+        this.acceptingTicks = stoppedMs > this.stoppedAtLook ? ACCEPTING_TICKS : 0;
+        this.stopMs = stoppedMs - this.stoppedAtLook;
+      } else {
+        this.acceptingTicks = 0;
         this.metAllAt = elapsed;
         this.stoppedAtMetAll = stoppedMs;
       }

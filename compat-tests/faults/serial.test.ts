@@ -134,7 +134,7 @@ it('a node that stood still refuses linearizable writes whose time is over: who 
   const keys = ['known client', 'new client', 'behind a read'];
   await to[0].pipeline(keys.map((key) => ['SET', key, 'old']));
   const others = await Promise.all([node.connect(), node.connect()]);
-  node.process.signal('SIGSTOP');
+  await node.process.freeze();
   const replies = [
     others[0].command('SET', keys[0], 'late', 'XX'),
     node.connect().then((client) => client.command('KV.AT', 'SERIAL', 'SET', keys[1], 'late')),

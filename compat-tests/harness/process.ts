@@ -1,5 +1,6 @@
 import { type ChildProcess, type StdioOptions, spawn } from 'node:child_process';
 import { once } from 'node:events';
+import { existsSync, readFileSync } from 'node:fs';
 import { setTimeout as pause } from 'node:timers/promises';
 
 const START_PATIENCE_MS = 20_000;
@@ -47,6 +48,13 @@ export class TestProcess {
 
   signal(name: NodeJS.Signals): void {
     this.child.kill(name);
+  }
+
+  /** Sends SIGSTOP and waits for its effect. On a loaded machine some threads run on for a while. */
+  async freeze(): Promise<void> {
+    this.signal('SIGSTOP');
+    const stat = `/proc/${this.child.pid}/stat`;
+    while (existsSync(stat) && !readFileSync(stat, 'utf8').includes(') T ')) await pause(5);
   }
 
   /** The exit code, null after a signal. */
