@@ -30,6 +30,7 @@ import {
   FrameReader,
   type IncomingCall,
   Message,
+  OUT_OF_TURN,
   type PeerId,
   type Progress,
   SELF,
@@ -54,7 +55,7 @@ interface NodeOptions extends CoordinatorOptions, Pick<ClusterSettings, OwnSetti
 }
 
 const NOTHING = (): void => {};
-const TOO_LATE = 'NOQUORUM the write came to its coordinator too late; it was not applied';
+
 /** A linearizable request that this replica cannot lead is declined after this time, ms. */
 const DECLINE_AFTER_MS = 20;
 const NOT_REPLICA = 'NOQUORUM the write was sent to a node that does not hold its key; it was not applied';
@@ -232,8 +233,10 @@ export class Node {
     request.deadline = call.deadline;
     request.incoming = call;
     const now = this.context.clock.elapsed();
-    const isLate = call.deadline <= now && call.deadline <= this.progress.cutoff();
-    const refusal = isLate ? TOO_LATE : this.refusal(now);
+    // The deadline may have passed only because this process was stopped. The sender knows whether there is time left.
+    if (call.deadline <= now && call.deadline <= this.progress.cutoff())
+      return call.step === undefined ? decline() : call.reply(OUT_OF_TURN);
+    const refusal = this.refusal(now);
     // A refusal would not tell the sender what came of an earlier try.
     if (refusal !== null) return call.step?.isRetry ? decline() : request.finish(refusal);
     // Decline after a delay: when no replica can lead, the sender asks them all in turn.

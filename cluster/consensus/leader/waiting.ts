@@ -1,5 +1,5 @@
 // How long operations wait at a leader, and what they are told when they have waited too long.
-import { IN_DOUBT } from '../../rpc/index.js';
+import { IN_DOUBT, OUT_OF_TURN } from '../../rpc/index.js';
 import { hasOtherWay, inDoubt, isStep, type Task, takeLate, tooLate } from '../task.js';
 import type { LeaderWorld } from './leader-world.js';
 import type { RetryQueue } from './retry-queue.js';
@@ -23,7 +23,13 @@ export function expireTasks(
   doubts: Doubts,
 ): void {
   const cutoff = world.progress.cutoff();
-  for (const task of queue.takeLate(cutoff)) world.end(task, tooLate(task));
+  for (const task of queue.takeLate(cutoff)) {
+    // If only a stop of this process has ended the wait, the sender may have time left.
+    const isSendersToEnd =
+      task.operation.request.incoming !== undefined && world.progress.quietMs < world.requestTimeout();
+    if (isStep(task) && isSendersToEnd) world.move(task, tooLate(task), OUT_OF_TURN);
+    else world.end(task, tooLate(task));
+  }
   for (const task of [...takeLate(round?.tasks ?? [], cutoff), ...doubts.takeLate(cutoff)]) {
     if (isStep(task)) world.move(task, inDoubt(task), IN_DOUBT);
     else world.end(task, inDoubt(task));

@@ -296,3 +296,8 @@ it.each([
   const options = { seed, minutes: 0.1, nodes: 3, pages: true, lines: 0, twice: false };
   expect((await runSeed(options)).violations).toEqual([]);
 });
+
+it('swarm seed 356: a leader that was frozen returns a step to its sender, who still waits', async () => {
+  const options = { seed: 356, minutes: 0.2, nodes: 3, mixed: true, lines: 0, twice: false };
+  expect((await runSeed(options)).violations).toEqual([]);
+});
