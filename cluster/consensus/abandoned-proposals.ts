@@ -1,6 +1,6 @@
 import type { NodeContext } from '../node-part.js';
 import type { Acceptor } from './acceptor/acceptor.js';
-import type { Pending } from './acceptor/pending-proposals.js';
+import type { Pending } from './acceptor/pending.js';
 import { isOf } from './ballot.js';
 import { otherReplicas } from './leader/round-time.js';
 import { travelMs } from './proposal.js';

@@ -98,7 +98,7 @@ export class Registers implements SerialOperations {
       (slot) => this.isHopeless(slot),
     );
     store.onUnsettledPut = (entry) => this.held.changed(entry);
-    store.whenRecordSettles = (entry, run) => this.held.whenSettled(entry, run);
+    store.whenRecordSettles = (entry, run, certainty) => this.held.whenSettled(entry, run, certainty);
     this.acceptor = new Acceptor(store, this.held, (slot) => !this.isClosed && options.mayVote(slot));
     this.acceptor.bases.fetchFrom = options.fetchFrom;
     this.voter = new Voter(options, this.wire, this.acceptor, (proposal) => this.admits([proposal], []));

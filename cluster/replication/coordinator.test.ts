@@ -5,6 +5,7 @@ import type { Phase } from '../ring/ring-state.js';
 import { Message } from '../rpc/messages.js';
 import { CoreBench, TestOperation } from './coordinator.test-support.js';
 import type { Operation } from './operation.js';
+import { WANTS_FINAL } from './reads/read-answer.js';
 import type { SerialOperations } from './serial-operations.js';
 
 let bench: CoreBench;
@@ -254,7 +255,7 @@ describe('copies that are damaged elsewhere', () => {
       if (type !== Message.Read) continue;
       bench.coordinator.reads.answered(peer, id, (read) => {
         if (damaged.includes(peer)) read.damaged(peer);
-        else if (value === 1) read.full(peer, others);
+        else if ((value & ~WANTS_FINAL) === 1) read.full(peer, others);
         else read.digest(peer, 1, 1);
       });
     }

@@ -10,6 +10,7 @@ import {
 } from '../values/index.js';
 import { Bodies } from './bodies.js';
 import { BodyUpkeep } from './body-upkeep.js';
+import type { Certainty, WhenCertain } from './certainty.js';
 import type { CommitHost, CommitVisitor } from './commit-host.js';
 import { ForgottenDots } from './forgotten-dots.js';
 import { GroupCommit } from './group-commit.js';
@@ -47,8 +48,9 @@ export class RecordStore implements CommitHost {
   onCorrupt: (row: DataKey, bytes: Buffer | null) => void = () => {};
   /** A record was put of which a register has yet to find out what came of its last round (`cluster/consensus`). */
   onUnsettledPut: (entry: RecordEntry) => void = () => {};
-  /** Runs once that is known of an unsettled entry; `settled` is false when it took too long. Perhaps before it returns. */
-  whenRecordSettles: (entry: RecordEntry, run: (settled: boolean) => void) => void = (_, run) => run(true);
+  /** Runs once that is known of an unsettled entry. Perhaps before it returns. */
+  whenRecordSettles: (entry: RecordEntry, run: WhenCertain, certainty?: Certainty) => void = (_, run) =>
+    run(true);
   /** The record of a key has changed, by other ways than a flush; null as long as nobody asks. `before` UNKNOWN: it was damaged. */
   onChanged: ((entry: RecordEntry, before: KeyRecord | null, after: KeyRecord | null) => void) | null = null;
   /** Puts what others know in the place of a pinned entry's damaged record, if it can; then `done`, perhaps before it returns. */

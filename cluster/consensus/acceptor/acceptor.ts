@@ -136,6 +136,7 @@ export class Acceptor {
     promised.kept = false;
     const waiting = [done];
     promised.waiting = waiting;
+    const isFirstVote = !this.held.mayHaveVoted(proposal);
     // The row first: the proposal may be put away, and its row be deleted, before `hold` returns.
     this.store.putSynced(proposalRow(proposal), checked(row.bytes));
     const held = this.held.hold(row.proposal, isSafe ? hasChanges : changedKeys(row.bytes).length > 0);
@@ -144,6 +145,7 @@ export class Acceptor {
         // Thrown away it is no vote: our records may know of what its proposer knows to be flushed.
         const vote = held.orphan ? NO_VOTE : kept;
         if (promised.waiting === waiting) {
+          if (isFirstVote && kept === NO_VOTE) held.refused ??= 'vote';
           promised.waiting = null;
           promised.kept = vote.vote === 'yes';
         }

@@ -117,6 +117,8 @@ describe('data that the disk did not take', () => {
     failing(() => bench.held.chosen(proposal, true));
     expect(bench.held.of(SLOT).map(({ open, chosen }) => [open, chosen])).toEqual([[true, true]]);
     expect(bench.value(A)).toBeNull();
+    bench.store.probe();
+    bench.disk.settle();
     bench.held.lookAgain(SLOT);
     bench.disk.settle();
     expect(bench.value(A)).toBe(`${A}=5`);

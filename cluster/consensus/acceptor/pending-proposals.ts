@@ -1,9 +1,11 @@
 import type { Done } from '../../../storage/engine/index.js';
 import {
+  type Certainty,
   checked,
   loadAll,
   type RecordEntry,
   type RecordStore,
+  type WhenCertain,
   whenLogged,
 } from '../../../storage/records/index.js';
 import { type KeyRecord, SingleRecord } from '../../../storage/values/index.js';
@@ -11,46 +13,14 @@ import { applyRecord, ifReadable } from '../../replication/index.js';
 import { slotOf } from '../../ring/index.js';
 import { contextDominates, hlcIn, sameRecord } from '../../versions/index.js';
 import { compareBallots } from '../ballot.js';
-import { changedKeys, type Proposal, type ProposalKey, rebased, sameProposal } from '../proposal.js';
+import { changedKeys, type Proposal, rebased, sameProposal } from '../proposal.js';
 import { knowsMoreSerial } from '../serial-names.js';
+import { FEW_KEYS, keyOf, type Pending } from './pending.js';
 import { proposalRow } from './register-rows.js';
-
-/** A proposal this node has accepted, until its disk has forgotten it again. */
-export interface Pending {
-  /** The ballot is the latest it was accepted under. */
-  proposal: Proposal;
-  /** Its row on the disk holds only what it changes (`proposal-bases.ts`). */
-  isChange: boolean;
-  /** Of its keys, in their order, pinned. */
-  readonly entries: readonly RecordEntry[];
-  /** By `Clock.elapsed`. */
-  readonly sinceMs: number;
-  /** It has not been put away: who reads its keys waits. */
-  open: boolean;
-  /** Its leader has said that it was chosen. */
-  chosen: boolean;
-  /** This node sees to it that the other replicas get its records. */
-  spreads: boolean;
-  /** It was dropped as one that will never be chosen. */
-  orphan: boolean;
-  /** End the holds on the pages of its records. */
-  readonly releases: (() => void)[];
-  /** The place of the record that the last check lacked; -1: it had all records, and they decided nothing. */
-  lacking: number;
-  /** When it was last checked, by `Clock.elapsed`. */
-  checkedMs: number;
-  /** The places of its entries, made on first use. */
-  places: Map<RecordEntry, number> | undefined;
-}
+import { WaitingReaders } from './waiting-readers.js';
 
 /** What came of a proposal: it was chosen, or will never be. */
 export type Resolved = (proposal: Proposal, chosen: boolean) => void;
-
-interface Reader {
-  readonly entry: RecordEntry;
-  readonly sinceMs: number;
-  readonly run: (settled: boolean) => void;
-}
 
 /**
  * The proposals this node has accepted and not yet put away. Whether one was chosen is told by what data rows hold, since only chosen versions
@@ -68,7 +38,7 @@ export class PendingProposals {
   taken = 0;
   private readonly bySlot = new Map<number, Pending[]>();
   private readonly byEntry = new Map<RecordEntry, readonly Pending[]>();
-  private readers: Reader[] = [];
+  private readonly readers: WaitingReaders;
   /** Entries with proposals that are still being read from the disk. */
   private readonly heldBack = new Set<RecordEntry>();
   /** Rows that could not be deleted, and what was kept in them. */
@@ -80,9 +50,13 @@ export class PendingProposals {
     private readonly resolved: Resolved,
     /** The entry's record, just put, has to go to the key's other replicas. */
     private readonly replicate: (entry: RecordEntry) => void,
-    /** Nobody can settle a proposal of this slot now, and readers are content with less. */
-    private readonly isHopeless: (slot: number) => boolean,
-  ) {}
+    /** See `WaitingReaders`. */
+    isHopeless: (slot: number) => boolean,
+  ) {
+    const proposalsOf = (entry: RecordEntry): readonly Pending[] | undefined =>
+      this.heldBack.has(entry) ? undefined : (this.byEntry.get(entry) ?? NONE);
+    this.readers = new WaitingReaders(store, elapsedMs, proposalsOf, isHopeless);
+  }
 
   /** All proposals of this slot, also those whose outcome is known and not yet safe on the disk. */
   of(slot: number): readonly Pending[] {
@@ -91,7 +65,7 @@ export class PendingProposals {
 
   /** Proposals and readers waiting for them. */
   get size(): number {
-    let size = this.readers.length;
+    let size = this.readers.size;
     for (const held of this.bySlot.values()) size += held.length;
     return size;
   }
@@ -119,10 +93,17 @@ export class PendingProposals {
     return this.openWith(proposal) !== undefined;
   }
 
+  /** Whether this node may have voted for the content of the proposal, under whatever ballot. */
+  mayHaveVoted(proposal: Proposal): boolean {
+    const same = this.openWith(proposal);
+    return same !== undefined && same.refused !== 'vote';
+  }
+
   /** Keeps what was accepted. Of the same content only the latest ballot counts: another replica's memory, or an old row, may tell of one before. */
   hold(proposal: Proposal, isChange = false): Pending {
     const same = this.openWith(proposal);
     if (same === undefined) return this.holdNew(proposal, isChange);
+    if (same.refused === 'vote') same.refused = null;
     const order = compareBallots(same.proposal.ballot, proposal.ballot);
     if (order !== 0) this.deleteRow(order < 0 ? same.proposal : proposal, same);
     if (order < 0) Object.assign(same, { proposal, isChange }).releases.push(...this.holdPages(proposal));
@@ -152,6 +133,7 @@ export class PendingProposals {
       chosen: false,
       spreads: false,
       orphan: false,
+      refused: null,
       lacking: 0,
       checkedMs: 0,
       places: undefined,
@@ -263,7 +245,10 @@ export class PendingProposals {
 
   /** What its proposals wait for may be known. */
   lookAgain(slot: number): void {
-    for (const held of [...this.of(slot)]) if (held.open && !this.isJustChecked(held)) this.look(held);
+    for (const held of [...this.of(slot)]) {
+      const lacksRoom = held.refused === 'data' && this.store.writeError !== null;
+      if (held.open && !lacksRoom && !this.isJustChecked(held)) this.look(held);
+    }
   }
 
   /** A proposal of very many keys is not checked at every tick. `changed` notices the records that decide it. */
@@ -273,25 +258,14 @@ export class PendingProposals {
     );
   }
 
-  /**
-   * Runs once nothing is unsettled about the entry, or nobody can settle it; `settled` is false when that took too long. Perhaps before
-   * it returns.
-   */
-  whenSettled(entry: RecordEntry, run: (settled: boolean) => void): void {
-    if (!entry.unsettled || this.isHopeless(entry.slot)) return run(true);
-    this.readers.push({ entry, sinceMs: this.elapsedMs(), run });
+  /** Runs once enough is known about the entry's proposals, or nobody can settle them. Perhaps before it returns. */
+  whenSettled(entry: RecordEntry, run: WhenCertain, certainty: Certainty = 'stored'): void {
+    this.readers.add(entry, run, certainty);
   }
 
-  /** Readers that have waited since `limitMs` or longer are sent away; those who wait in vain have what there is. */
+  /** See `WaitingReaders`. */
   expire(limitMs: number): void {
-    if (this.readers.length === 0) return;
-    const waiting = this.readers;
-    this.readers = [];
-    for (const reader of waiting) {
-      if (this.isHopeless(reader.entry.slot)) reader.run(true);
-      else if (reader.sinceMs <= limitMs) reader.run(false);
-      else this.readers.push(reader);
-    }
+    this.readers.expire(limitMs);
   }
 
   /** Once the disk writes again: what it did not delete must not be found at a start long after, when nothing tells what came of it. */
@@ -399,6 +373,7 @@ export class PendingProposals {
   private reopen(held: Pending): void {
     held.open = true;
     held.lacking = 0;
+    held.refused = 'data';
     for (const entry of held.entries) entry.unsettled = true;
     // What is known to be chosen would be put again at once, and again while the disk is full: `lookAgain` does it.
     if (!held.chosen) this.look(held);
@@ -414,27 +389,15 @@ export class PendingProposals {
     for (const entry of entries)
       if (!this.heldBack.has(entry) && !this.byEntry.get(entry)?.some(({ open }) => open))
         entry.unsettled = false;
-    if (this.readers.length === 0) return;
-    const due = this.readers.filter(({ entry }) => !entry.unsettled);
-    this.readers = this.readers.filter(({ entry }) => entry.unsettled);
-    for (const { run } of due) run(settled);
+    this.readers.release(settled);
   }
 }
 
 const NONE: readonly Pending[] = [];
 const NO_CONTEXT: readonly number[] = [];
 
-/** Among more keys than this, a key is found through a Map. */
-const FEW_KEYS = 2048;
 /** Repeated checks of a larger proposal look at this many keys in a millisecond. */
 const KEYS_PER_MS = 50;
-
-function keyOf(held: Pending, entry: RecordEntry): ProposalKey {
-  const { proposal, entries } = held;
-  if (entries.length <= FEW_KEYS) return proposal.keys[entries.indexOf(entry)];
-  held.places ??= new Map(entries.map((one, i) => [one, i]));
-  return proposal.keys[held.places.get(entry)!];
-}
 
 function append<K>(map: Map<K, Pending[]>, key: K, held: Pending): void {
   const list = map.get(key);

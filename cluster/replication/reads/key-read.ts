@@ -3,7 +3,7 @@ import type { KeyRecord } from '../../../storage/values/index.js';
 import { DEFAULT, type Level } from '../../ring/index.js';
 import { type RecordDots, sameRecord } from '../../versions/index.js';
 import { comesInParts } from '../large/sides.js';
-import { join, ReadAnswer, TOO_FAR, Want } from './read-answer.js';
+import { join, ReadAnswer, TOO_FAR, UNCONFIRMED, Want } from './read-answer.js';
 import type { ReadEffects } from './read-effects.js';
 import { WriteBack } from './write-back.js';
 
@@ -32,6 +32,10 @@ export class KeyRead implements LoadWaiter {
   epoch = -1;
   /** How many replicas another try needs. */
   level: Level = DEFAULT;
+  /** It waits for the outcome of every pending proposal: see `Certainty`. */
+  isFinal = false;
+  /** Chosen versions that this node's disk has refused. They are part of its answer. */
+  unwritten: KeyRecord | null = null;
   /** When it last went on: what it asks is timed from here. */
   elapsedMs: number;
   /** The number by which its owner knows the fetch of its own copy. */
@@ -40,6 +44,8 @@ export class KeyRead implements LoadWaiter {
   loadFailure: string | null = null;
   /** The group commit that carries what this node's own copy said. */
   ownSeq = 0;
+  /** `RecordStore.failedSeq` when this node's own copy answered. */
+  private failedSeq = 0;
   private readonly answers: ReadAnswer[] = [];
   private spare: readonly number[] = [];
   private nextSpare = 0;
@@ -94,6 +100,7 @@ export class KeyRead implements LoadWaiter {
     if (entry !== undefined) {
       this.answers.push(new ReadAnswer(this.self, Want.Record));
       this.answers[0].answered = entry.record !== undefined && !entry.unsettled;
+      this.failedSeq = this.effects.failedSeq;
     }
     while (this.answers.length < this.needed) {
       if (!this.askNext(entry === undefined && this.answers.length === 0)) break;
@@ -110,6 +117,7 @@ export class KeyRead implements LoadWaiter {
     if (own === undefined) return;
     if (entry.record === undefined) return this.goWithoutOwn(entry);
     own.answered = true;
+    this.failedSeq = this.effects.failedSeq;
     this.proceed(own);
   }
 
@@ -213,7 +221,8 @@ export class KeyRead implements LoadWaiter {
     const [first] = this.answers;
     if (first.replica === this.self) {
       if (!first.answered && this.ownIsNeeded) return;
-      if (first.answered && this.entry!.record === undefined) {
+      const isReopened = this.entry!.unsettled && this.failedSeq !== this.effects.failedSeq;
+      if (first.answered && (this.entry!.record === undefined || isReopened)) {
         // Taken out of the cache again by a group commit that failed.
         first.answered = false;
         this.effects.loadOwn(this, this.entry!);
@@ -278,6 +287,8 @@ export class KeyRead implements LoadWaiter {
       if (answer.full ? sameRecord(this.recordOf(answer), merged) : answer.hasAll(merged)) holders++;
       else (answer.full ? stale : late).push(answer.replica);
     }
+    // Enough other replicas have logged it, so the reply does not depend on this node's disk.
+    if (holders > Math.max(1, this.mustHold)) this.ownSeq = 0;
     let missing = Math.max(0, this.mustHold - holders);
     // This node's own copy is as good as repaired; the reply waits for its log.
     const ownCounts = missing > 0 && stale.includes(this.self);
@@ -422,7 +433,8 @@ export class KeyRead implements LoadWaiter {
   }
 
   private recordOf(answer: ReadAnswer): KeyRecord | null {
-    return answer.replica === this.self ? (this.entry?.record ?? null) : answer.record;
+    if (answer.replica !== this.self) return answer.record;
+    return join(this.entry?.record ?? null, this.unwritten, this.effects.writers);
   }
 
   private find(replica: number): ReadAnswer | undefined {
@@ -430,6 +442,3 @@ export class KeyRead implements LoadWaiter {
     return undefined;
   }
 }
-
-const UNCONFIRMED =
-  'NOQUORUM the newest version could not be confirmed by enough replicas; nothing was read or written';

@@ -1,6 +1,6 @@
-import type { RecordEntry } from '../../../storage/records/index.js';
+import type { RecordEntry, WhenCertain } from '../../../storage/records/index.js';
 import { fnv1a, type KeyRecord, type WriterTable } from '../../../storage/values/index.js';
-import { DEFAULT, type Topology } from '../../ring/index.js';
+import { ALL, ClusterLevel, DEFAULT, type Topology } from '../../ring/index.js';
 import { Message, PeerCalls } from '../../rpc/index.js';
 import { applyRecord } from '../apply.js';
 import type { CoordinatorContext } from '../coordinator-options.js';
@@ -92,6 +92,10 @@ export class QuorumReads implements ReadEffects<KeyRead> {
     return this.context.store.writers;
   }
 
+  get failedSeq(): number {
+    return this.context.store.failedSeq;
+  }
+
   /** Questions without an answer. */
   get underWay(): number {
     return this.asked.size;
@@ -146,6 +150,7 @@ export class QuorumReads implements ReadEffects<KeyRead> {
     // Who has to know more than the record (`freshness-gates.ts`) begins again itself.
     if (!ownIsNeeded) read.epoch = topology.membershipVersion;
     read.level = level;
+    read.isFinal = level === ALL && topology.clusterLevel >= ClusterLevel.Progress;
     if (startedMs !== 0) read.startedMs = startedMs;
     const candidates: number[] = [];
     for (const member of topology.replicas(slot))
@@ -191,14 +196,17 @@ export class QuorumReads implements ReadEffects<KeyRead> {
   loadOwn(read: KeyRead, entry: RecordEntry): void {
     const { self } = this.context.topology();
     read.ownRequest = this.expect(read, self);
-    this.context.store.whenRecordSettles(entry, (settled) => {
+    const goOn: WhenCertain = (settled, unwritten = null) => {
+      read.unwritten = unwritten;
       if (!settled) {
         this.ownLoaded(read);
         read.lost(self);
       } else if (entry.record !== undefined) read.loaded(entry);
       else if (read.ownIsNeeded) this.context.store.loadWhole(entry, read);
       else this.context.store.load(entry, read);
-    });
+    };
+    const certainty = read.ownIsNeeded ? 'stored' : read.level === ALL ? 'final' : 'acknowledged';
+    this.context.store.whenRecordSettles(entry, goOn, certainty);
   }
 
   ownLoaded(read: KeyRead): void {

@@ -8,9 +8,15 @@ import { digestA, digestB, hasAllOf, merge, NO_DOTS, type RecordDots } from '../
 export const Want = { Digest: 0, Record: 1, Dots: 2, Whole: 3 } as const;
 export type Want = (typeof Want)[keyof typeof Want];
 
+/** Added to a `Want` by a read that needs the certainty `final`. */
+export const WANTS_FINAL = 0x80;
+
 /** The failure of a read that needs a collection which this node lacks, and which is too long to be sent. */
 export const TOO_FAR =
   'NOQUORUM the collection is too large to be read through a node that has no copy of it; nothing was read or written';
+
+export const UNCONFIRMED =
+  'NOQUORUM the newest version could not be confirmed by enough replicas; nothing was read or written';
 
 /** How often a replica is asked which versions it has, before it has to send the record: what it has, and the reader has not, is on its way. */
 const PATIENCE = 3;

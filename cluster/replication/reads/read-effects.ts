@@ -5,6 +5,8 @@ import type { Want } from './read-answer.js';
 /** What a `KeyRead` does to the world: carried out by `quorum-reads.ts`. */
 export interface ReadEffects<Read> {
   readonly writers: WriterTable;
+  /** The last group commit that has failed. */
+  readonly failedSeq: number;
   /** Asks a peer; false when it cannot be reached. */
   ask(read: Read, peer: number, want: Want): boolean;
   /** Asks it in a moment which versions it has by then. */

@@ -3,7 +3,7 @@ import { Message, type Transport } from '../../rpc/index.js';
 import { isHuge, isNeverWhole } from '../large/huge.js';
 import type { RecordSender } from '../large/record-sender.js';
 import type { KeyRead } from './key-read.js';
-import type { Want } from './read-answer.js';
+import { WANTS_FINAL, type Want } from './read-answer.js';
 
 /** Writes the messages of a quorum read. A method returns false if its message could not be sent. */
 export class ReadMessages {
@@ -19,7 +19,7 @@ export class ReadMessages {
     out.u8(Message.Read);
     out.u32(id);
     out.u32(read.ringEpoch);
-    out.u8(want);
+    out.u8(read.isFinal ? want | WANTS_FINAL : want);
     out.u8(read.db);
     out.u16(read.slot);
     out.latin1(read.key);

@@ -1,13 +1,13 @@
-import type { RecordEntry, RecordStore } from '../../../storage/records/index.js';
+import type { RecordEntry, RecordStore, WhenCertain } from '../../../storage/records/index.js';
 import { type KeyRecord, payloadBytes, SLOTS } from '../../../storage/values/index.js';
 import type { Clock } from '../../environment.js';
-import type { Topology } from '../../ring/index.js';
+import { ClusterLevel, type Topology } from '../../ring/index.js';
 import { type FrameReader, Message, type Transport } from '../../rpc/index.js';
 import { digestA, digestB, writeDots } from '../../versions/index.js';
 import { hasCopies, isHuge, isNeverWhole } from '../large/huge.js';
 import { NO_RECORD, RecordSender } from '../large/record-sender.js';
 import type { StoredKey } from '../request-keys.js';
-import { Want } from './read-answer.js';
+import { join, WANTS_FINAL, Want } from './read-answer.js';
 
 /** Bytes of waiting answers that are begun for one peer in a tick, which is half of its queue. */
 const BYTES_PER_TICK = 32 * 1024 * 1024;
@@ -17,6 +17,9 @@ interface Question {
   readonly request: number;
   readonly epoch: number;
   readonly want: number;
+  readonly isFinal: boolean;
+  /** Chosen versions that the disk has refused. They are part of the answer. */
+  unwritten: KeyRecord | null;
 }
 
 /**
@@ -54,7 +57,8 @@ export class ReplicaReads {
     const slot = body.u16();
     const key = body.latin1();
     if (!body.finished || slot >= SLOTS) return false;
-    this.answer({ peer, request, epoch, want }, db, slot, key);
+    const isFinal = want >= WANTS_FINAL || this.topology().clusterLevel < ClusterLevel.Progress;
+    this.answer({ peer, request, epoch, want: want & ~WANTS_FINAL, isFinal, unwritten: null }, db, slot, key);
     return true;
   }
 
@@ -91,6 +95,7 @@ export class ReplicaReads {
 
   private wait(question: Question, entry: RecordEntry, record: KeyRecord): void {
     const { db, slot, key } = entry;
+    question.unwritten = null;
     this.waiting.push({
       question,
       db,
@@ -104,11 +109,13 @@ export class ReplicaReads {
 
   /** What was chosen, and perhaps acknowledged, must be seen; what was not, must not. */
   private answerSettled(question: Question, entry: RecordEntry): void {
-    this.store.whenRecordSettles(entry, (settled) => {
+    const goOn: WhenCertain = (settled, unwritten = null) => {
+      question.unwritten = unwritten;
       if (settled) return this.answerLoaded(question, entry);
       this.failRead(question, false);
       this.store.unpin(entry);
-    });
+    };
+    this.store.whenRecordSettles(entry, goOn, question.isFinal ? 'final' : 'acknowledged');
   }
 
   private answerLoaded(question: Question, entry: RecordEntry): void {
@@ -127,20 +134,18 @@ export class ReplicaReads {
   }
 
   private answerRead(question: Question, entry: RecordEntry): void {
-    const { record, dirtySeq } = entry;
-    if (record === undefined) {
+    const { dirtySeq } = entry;
+    if (entry.record === undefined) {
       this.failRead(question, entry.corrupt);
       this.store.unpin(entry);
       return;
     }
+    const record = join(entry.record, question.unwritten, this.store.writers);
     if (dirtySeq <= this.store.committedSeq) return this.tell(question, entry, record);
     // A crash can still take it back, when others have been told of it. What is put meanwhile is not waited for: that would never end.
     this.store.whenOver(dirtySeq, (error) => {
-      if (error === null) return this.tell(question, entry, record);
-      if (!entry.unsettled) return this.answerLoaded(question, entry);
-      // A register has chosen more than the disk has taken.
-      this.failRead(question, false);
-      this.store.unpin(entry);
+      if (error === null) this.tell(question, entry, record);
+      else this.answerSettled(question, entry);
     });
   }
 

@@ -1,8 +1,15 @@
+import type { Certainty } from '../../../storage/records/index.js';
 import { Acceptor } from '../../consensus/acceptor/acceptor.js';
+import { WaitingReaders } from '../../consensus/acceptor/waiting-readers.js';
 import { LaggingKeys } from '../../consensus/leader/lagging-keys.js';
 import { RoundTime } from '../../consensus/leader/round-time.js';
 import { SlowMembers } from '../../membership/slow-members.js';
-import { laggingReplica, readsOnFullDisks, stuckLeaderDisk } from '../scenarios/requests/lagging-scenes.js';
+import {
+  laggingReplica,
+  readsOfLastWrites,
+  readsOnFullDisks,
+  stuckLeaderDisk,
+} from '../scenarios/requests/lagging-scenes.js';
 import { inScene, type Mutant, replace, replaceGetter } from './mutant.js';
 
 /** Mistakes that let a replica which is behind, or has a full disk, hold up clients that could be served. */
@@ -25,7 +32,30 @@ export const laggingMutants: readonly Mutant[] = [
     readsOnFullDisks,
     () => replace(SlowMembers.prototype, 'countFailingDisks', () => () => {}),
   ),
+  inScene(
+    'reads wait for room',
+    'a read waits until the disk has taken the last writes',
+    readsOfLastWrites,
+    () => readersNeed('stored'),
+  ),
+  inScene(
+    'outcome not final',
+    'a read at SERIAL passes a write that may still be applied',
+    readsOfLastWrites,
+    () => readersNeed('acknowledged'),
+  ),
   inScene('stuck disk leads', 'a leader whose disk hangs keeps the lead', stuckLeaderDisk, () =>
     replace(RoundTime.prototype, 'isOwnDiskLate', () => () => false),
   ),
 ];
+
+function readersNeed(certainty: Certainty): () => void {
+  return replace(
+    WaitingReaders.prototype,
+    'add',
+    (add) =>
+      function (entry, run, needed) {
+        add.call(this, entry, run, needed === 'stored' ? needed : certainty);
+      },
+  );
+}

@@ -128,3 +128,30 @@ export function readsOnFullDisks(seed: number, fullDisks = 3): readonly string[]
   scene.expect('with room', scene.ask(third, 'SET a 4', 'MGET a b'), 'OK [4 2]');
   return scene.violations;
 }
+
+/** All disks fill up right behind an acknowledged write, and refuse the next one. The keys of both can be read. */
+export function readsOfLastWrites(seed: number, sloppy = true): readonly string[] {
+  const scene = new ThreeNodes(seed, { commitLog: null, sloppy });
+  const { world, first, second } = scene;
+  scene.ask(first, 'MSET a old b old c old');
+  scene.ask(first, 'MSET a new b new');
+  for (const { disk } of world.nodes) disk.full = true;
+  const write = scene.send(first, 'MSET b refused c refused');
+  // A strict read counts on its node's log, so it fails together with the write that it overlaps.
+  if (!sloppy) world.runFor(10);
+  for (const node of [...world.nodes, ...world.nodes]) {
+    const values = ['a', 'b', 'c'].map((key) => scene.ask(node, `GET ${key}`));
+    scene.expect('GET', values.join(' '), 'new new old');
+    scene.expect('MGET', scene.ask(node, 'MGET a b c'), '[new new old]');
+    scene.expect('SERIAL', scene.ask(node, 'KV.AT SERIAL GET a'), 'new');
+    world.runFor(1000);
+  }
+  scene.expect('the write', write().split(' ')[0], 'NOQUORUM');
+  const outcome = scene.ask(second, 'KV.AT SERIAL GET c');
+  for (const { disk } of world.nodes) disk.full = false;
+  world.runFor(2 * NOTICED_MS);
+  const final = scene.ask(second, 'KV.AT SERIAL GET c');
+  if (!outcome.startsWith('NOQUORUM')) scene.expect('the final outcome', final, outcome);
+  scene.expect('with room', scene.ask(second, 'MGET a b'), final === 'old' ? '[new new]' : '[new refused]');
+  return scene.violations;
+}

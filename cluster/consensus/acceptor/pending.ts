@@ -1,0 +1,42 @@
+import type { RecordEntry } from '../../../storage/records/index.js';
+import type { Proposal, ProposalKey } from '../proposal.js';
+
+/** Among more keys than this, a key is found through a Map. */
+export const FEW_KEYS = 2048;
+
+/** A proposal this node has accepted, until its disk has forgotten it again. */
+export interface Pending {
+  /** The ballot is the latest it was accepted under. */
+  proposal: Proposal;
+  /** Its row on the disk holds only what it changes (`proposal-bases.ts`). */
+  isChange: boolean;
+  /** Of its keys, in their order, pinned. */
+  readonly entries: readonly RecordEntry[];
+  /** By `Clock.elapsed`. */
+  readonly sinceMs: number;
+  /** It has not been put away: who reads its keys waits. */
+  open: boolean;
+  /** Its leader has said that it was chosen. */
+  chosen: boolean;
+  /** This node sees to it that the other replicas get its records. */
+  spreads: boolean;
+  /** It was dropped as one that will never be chosen. */
+  orphan: boolean;
+  /** The write that the disk has refused: that of this node's only vote for it, or that of its records. */
+  refused: 'vote' | 'data' | null;
+  /** End the holds on the pages of its records. */
+  readonly releases: (() => void)[];
+  /** The place of the record that the last check lacked; -1: it had all records, and they decided nothing. */
+  lacking: number;
+  /** When it was last checked, by `Clock.elapsed`. */
+  checkedMs: number;
+  /** The places of its entries, made on first use. */
+  places: Map<RecordEntry, number> | undefined;
+}
+
+export function keyOf(held: Pending, entry: RecordEntry): ProposalKey {
+  const { proposal, entries } = held;
+  if (entries.length <= FEW_KEYS) return proposal.keys[entries.indexOf(entry)];
+  held.places ??= new Map(entries.map((one, i) => [one, i]));
+  return proposal.keys[held.places.get(entry)!];
+}
