@@ -1,5 +1,6 @@
 import { defineConfig } from 'vitest/config';
 import { compiledModules, IN_DIST } from './compat-tests/suites/compiled.js';
+import { LONG_FILES, longOf } from './compat-tests/suites/projects.js';
 import { missingRedis } from './compat-tests/suites/redis.js';
 import { sourceFiles } from './compat-tests/tidy/sources.js';
 
@@ -68,6 +69,18 @@ const withServers = {
   setupFiles: ['compat-tests/suites/server-node.ts'],
 };
 
+/** The project without its long files, and its twin with them. */
+function split<Project extends { name: string; exclude: string[] }>(
+  project: Project,
+  folder: RegExp,
+): Project[] {
+  const long = LONG_FILES.filter((path) => folder.test(path));
+  return [
+    { ...project, exclude: [...project.exclude, ...long] },
+    { ...project, name: longOf(project.name), include: long },
+  ];
+}
+
 /** With `isolate: false` files share a process, which saves most of the time that goes into loading and compiling. */
 const inProcess = [
   {
@@ -79,7 +92,10 @@ const inProcess = [
   },
   { ...units, name: 'isolated', include: ISOLATED },
   { ...simulated, name: 'seeds', include: SEEDS },
-  { ...simulated, name: 'simulator', include: ['cluster/sim/**/*.test.ts'], exclude: SEEDS },
+  ...split(
+    { ...simulated, name: 'simulator', include: ['cluster/sim/**/*.test.ts'], exclude: SEEDS },
+    /^cluster/,
+  ),
 ];
 
 /** These wait most of the time, so they can share the machine. */
@@ -88,7 +104,10 @@ const PATIENT_FAULTS = ['compat-tests/faults/operating.test.ts'];
 /** Real servers that answer questions: two files share the machine. */
 const sideBySide = [
   { name: 'main-job', include: MAIN_JOB },
-  { name: 'servers', include: ['compat-tests/*.test.ts', ...PATIENT_FAULTS], exclude: MAIN_JOB },
+  ...split(
+    { name: 'servers', include: ['compat-tests/*.test.ts', ...PATIENT_FAULTS], exclude: MAIN_JOB },
+    /^compat-tests\/(?!faults\/(?!operating))/,
+  ),
 ];
 
 /** Real servers under load, killed or cut off in the middle: one file at a time, so that they have the machine. */
@@ -114,7 +133,10 @@ export default defineConfig({
         plugins: fromBuild,
         test: { ...withServers, ...test, sequence: { groupOrder: 1 } },
       })),
-      { plugins: fromBuild, test: { ...withServers, ...faults, sequence: { groupOrder: 2 } } },
+      ...split(faults, /^compat-tests\/faults/).map((test) => ({
+        plugins: fromBuild,
+        test: { ...withServers, ...test, sequence: { groupOrder: 2 } },
+      })),
     ],
   },
 });

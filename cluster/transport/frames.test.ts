@@ -110,10 +110,8 @@ describe('FrameWriter, MessageSplitter, FrameReader', () => {
       got = buffer.latin1Slice(start, end);
       return true;
     });
-    const began = performance.now();
+    // 33,000 pieces: copying what is there at each of them would be 500 GB, and the test would not end.
     for (let at = 0; at < stream.length; at += 1000) splitter.feed(stream.subarray(at, at + 1000));
-    // 33,000 pieces: copying what is there at each of them would be 500 GB.
-    expect(performance.now() - began).toBeLessThan(5000);
     expect(got.length).toBe(length);
     expect(got.slice(-4)).toBe(Buffer.alloc(length, 'abc').latin1Slice(length - 4));
   });

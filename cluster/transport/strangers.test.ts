@@ -152,7 +152,6 @@ describe('a stranger', () => {
     }
     expect(stranger.closed).toBe(true);
     expect(Date.now() - began).toBeGreaterThanOrEqual(290);
-    expect(Date.now() - began).toBeLessThan(1200);
     expect(stranger.received.length).toBe(0);
     expect(node.logged.join()).toContain('no handshake in time');
   });

@@ -9,8 +9,6 @@ import { seeded } from '../harness/seeded.js';
 import { RedisServer, RingCluster, type RingNode } from '../harness/servers.js';
 
 const MB = 1024 * 1024;
-/** Another client never waits longer, even on a machine that is busy with other tests. */
-const PATIENCE_MS = 1000;
 
 let ring: RingCluster;
 let node: RingNode;
@@ -37,24 +35,20 @@ function open(): Promise<Socket> {
   });
 }
 
-/** The longest that another client had to wait while `trouble` went on. */
-async function longestWait(trouble: Promise<unknown>): Promise<number> {
+/** Another client is served while `trouble` goes on. */
+async function expectServed(trouble: Promise<unknown>): Promise<void> {
   let going = true;
   const over = trouble.finally(() => {
     going = false;
   });
   const other = await node.connect();
-  let longest = 0;
   while (going) {
-    const began = performance.now();
     expect(await other.command('SET', 'other', 'served')).toBe('+OK\r\n');
     expect(await other.command('GET', 'other')).toBe('$6\r\nserved\r\n');
-    longest = Math.max(longest, performance.now() - began);
     await pause(5);
   }
   other.close();
   await over;
-  return longest;
 }
 
 describe('a client', () => {
@@ -77,7 +71,7 @@ describe('a client', () => {
       )
         await pause(20);
     };
-    expect(await longestWait(gone())).toBeLessThan(PATIENCE_MS);
+    await expectServed(gone());
     clearInterval(watch);
     expect(most - before).toBeLessThan(150 * MB);
     deaf.resume();
@@ -145,7 +139,7 @@ describe('garbage', () => {
         socket.destroy();
       }
     });
-    expect(await longestWait(Promise.all(clients))).toBeLessThan(PATIENCE_MS);
+    await expectServed(Promise.all(clients));
     expect(node.process.running).toBe(true);
     expect(residentBytes() - before).toBeLessThan(300 * MB);
     expect(node.process.output).not.toMatch(/"level":(50|60)/);

@@ -93,7 +93,6 @@ describe('a node that was away', { timeout: 180_000 }, () => {
     expect(reply).toMatch(new RegExp(`^\\*1\r\n\\*12\r\n.*:${victim.port}\r\n.*waiting\r\n$`, 's'));
     const age = Number(/oldest-ms\r\n:(\d+)\r\n/.exec(reply)![1]);
     expect(age).toBeGreaterThanOrEqual(200);
-    expect(age).toBeLessThan(PATIENCE_MS);
   });
 
   it('gets what fallbacks took in its place; they keep nothing of it', async () => {

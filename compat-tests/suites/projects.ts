@@ -6,3 +6,37 @@ export const WITH_SERVERS: readonly string[] = ['servers', 'faults'];
 
 /** and this one while they leave a core idle. */
 export const SIMULATOR = 'simulator';
+
+/** Each of those three has a twin for its files of `LONG_FILES`. */
+export const longOf = (project: string): string => `long-${project}`;
+
+/** The files that do not fit into CI's twenty minutes. `npm run test:long` runs them. */
+export const LONG_FILES: readonly string[] = [
+  'cluster/sim/scenarios/healing/huge-collections',
+  'cluster/sim/scenarios/membership/suspicion',
+  'cluster/sim/scenarios/ring/left-behind',
+  'cluster/sim/scenarios/ring/moving',
+  'cluster/sim/scenarios/ring/replicas',
+  'cluster/sim/scenarios/ring/ring-changes',
+  'cluster/sim/scenarios/healing/repair',
+  'cluster/sim/scenarios/values/large-sets',
+  'compat-tests/damaged-disk',
+  'compat-tests/follow-faults',
+  'compat-tests/page',
+  'compat-tests/round-trips',
+  'compat-tests/start-failures',
+  'compat-tests/tracking-cluster',
+  'compat-tests/faults/changed-cluster',
+  'compat-tests/faults/cluster-change',
+  'compat-tests/faults/cluster-clients',
+  'compat-tests/faults/handover',
+  'compat-tests/faults/hints',
+  'compat-tests/faults/hot-keys',
+  'compat-tests/faults/operating',
+  'compat-tests/faults/overload',
+  'compat-tests/faults/rack-death',
+  'compat-tests/faults/register-figures',
+  'compat-tests/faults/repair',
+  'compat-tests/faults/replicas',
+  'compat-tests/faults/serial-faults',
+].map((name) => `${name}.test.ts`);

@@ -1,15 +1,16 @@
-// `npm test` (`quick`) and `npm run test:all` (`rest`). Further arguments go to Vitest.
+// `npm test` (`quick`), `npm run test:all` (`rest`) and `npm run test:long` (`long`). Further arguments go to Vitest.
 import { spawn, spawnSync } from 'node:child_process';
 import { once } from 'node:events';
 import { installPackages } from '../programs/list.js';
-import { QUICK, SIMULATOR, WITH_SERVERS } from './projects.js';
+import { buildOlder } from './older-build.js';
+import { longOf, QUICK, SIMULATOR, WITH_SERVERS } from './projects.js';
 import { installRedis } from './redis.js';
 
 const [suite, ...filters] = process.argv.slice(2);
 process.env['IS_BUILT'] = 'yes';
 
 function vitest(projects: readonly string[], ...flags: string[]): string[] {
-  const chosen = projects.map((name) => `--project=${name}`);
+  const chosen = projects.map((name) => `--project=${suite === 'long' ? longOf(name) : name}`);
   return ['node_modules/vitest/vitest.mjs', 'run', ...chosen, ...flags, ...filters];
 }
 
@@ -37,6 +38,7 @@ async function simulatorPasses(others: Promise<unknown>): Promise<boolean> {
 async function restPasses(): Promise<boolean> {
   // Two test files that install these at once would delete each other's files.
   installPackages();
+  if (suite === 'rest') buildOlder();
   const hasIdleClass = spawnSync('chrt', ['--idle', '0', 'true']).status === 0;
   if (!hasIdleClass || filters.length > 0) return passes([SIMULATOR, ...WITH_SERVERS]);
   const servers = passes(WITH_SERVERS);

@@ -1,7 +1,7 @@
 import { execFileSync } from 'node:child_process';
 import { relative } from 'node:path';
 import { expect, it } from 'vitest';
-import { QUICK, SIMULATOR, WITH_SERVERS } from '../suites/projects.js';
+import { longOf, QUICK, SIMULATOR, WITH_SERVERS } from '../suites/projects.js';
 import { sourceFiles } from './sources.js';
 
 const tests = sourceFiles().filter(({ path }) => path.endsWith('.test.ts'));
@@ -11,12 +11,13 @@ const pathsOf = (files: readonly { path: string }[]): string[] => files.map(({ p
 const NEEDS_REDIS =
   /\bRedis(Server|Oracle)\.|\bWorkload\.start|redis-cluster\.js'|\(\s*'redis-(server|cli|benchmark)',/;
 
-it('every test file belongs to exactly one of npm test and npm run test:all', () => {
+it('every test file belongs to exactly one of the three test commands', () => {
   const list = ['node_modules/vitest/vitest.mjs', 'list', '--filesOnly', '--json'];
   const listed: { file: string; projectName: string }[] = JSON.parse(
     execFileSync(process.execPath, list, { encoding: 'utf8' }),
   );
-  const run = [...QUICK, SIMULATOR, ...WITH_SERVERS].flatMap((project) => {
+  const rest = [SIMULATOR, ...WITH_SERVERS];
+  const run = [...QUICK, ...rest, ...rest.map(longOf)].flatMap((project) => {
     const files = listed.filter(({ projectName }) => projectName === project);
     expect(files.length, project).toBeGreaterThan(0);
     return files.map(({ file }) => relative('.', file).replaceAll('\\', '/'));
@@ -35,4 +36,9 @@ it("the simulator's tests set no timeout of their own, since they may have to wa
       path.startsWith('cluster/sim/') && /\{ timeout: \w+ \},|^ *\}, [\d_]{5,}\);$/m.test(text),
   );
   expect(pathsOf(timed)).toEqual([]);
+});
+
+it('no test sets a bound on a time that it has measured', () => {
+  const timed = /expect\((Date|performance)\.now\(\)[^\n]*\.toBeLessThan/;
+  expect(pathsOf(tests.filter(({ text }) => timed.test(text)))).toEqual([]);
 });

@@ -41,8 +41,9 @@ it('while the database stalls, a node alone holds new writes up before any batch
   node.topology.alone = true;
   expect(resumed).not.toHaveBeenCalled();
   isStalled = false;
-  await vi.waitFor(() => expect(resumed).toHaveBeenCalledOnce(), 10_000);
-  expect(piece).toHaveBeenCalled();
+  // The piece waits for more handovers than the writes do.
+  await expect.poll(() => piece.mock.calls.length).toBeGreaterThan(0);
+  expect(resumed).toHaveBeenCalledOnce();
   await engine.close();
 });
 

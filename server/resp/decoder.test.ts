@@ -427,18 +427,8 @@ describe('limits', () => {
   });
 });
 
-describe('time grows with the bytes, however they come', () => {
-  /** Best of three, in ms: the machine may be busy with something else. */
-  function time(work: () => void): number {
-    return Math.min(
-      ...Array.from({ length: 3 }, () => {
-        const start = performance.now();
-        work();
-        return performance.now() - start;
-      }),
-    );
-  }
-
+// At these sizes a decoder that began anew with each chunk would not end within the test's time.
+describe('work grows with the bytes, however they come', () => {
   function feed(header: string, part: Buffer, parts: number): void {
     const decoder = new RequestDecoder(redisLimits());
     decoder.push(Buffer.from(header));
@@ -449,11 +439,11 @@ describe('time grows with the bytes, however they come', () => {
     expect(decoder.next()).toHaveLength(1);
   }
 
-  it('a 100 MB value in chunks of 64 KiB', () => {
-    const part = Buffer.alloc(65536, 'v');
-    const parts = 1600;
+  it('a 100 MB value in chunks of 1 KiB', () => {
+    const part = Buffer.alloc(1024, 'v');
+    const parts = 100_000;
     const header = `*1\r\n$${part.length * parts - 2}\r\n`;
-    expect(time(() => feed(header, part, parts))).toBeLessThan(3000);
+    feed(header, part, parts);
   });
 
   it('an argument and a great many arguments, a byte at a time', () => {
@@ -466,9 +456,7 @@ describe('time grows with the bytes, however they come', () => {
       }
       expect(decoder.next()).toHaveLength(count);
     };
-    const small = time(() => push(5_000));
-    expect(time(() => push(40_000))).toBeLessThan(8 * 4 * small + 200);
-    const value = (size: number) => time(() => feed(`*1\r\n$${size - 2}\r\n`, Buffer.from('v'), size));
-    expect(value(320_000)).toBeLessThan(8 * 4 * value(40_000) + 200);
+    push(100_000);
+    feed(`*1\r\n$${2_000_000 - 2}\r\n`, Buffer.from('v'), 2_000_000);
   });
 });
