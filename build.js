@@ -54,3 +54,4 @@ if ([...wanted].some((path) => !there.has(path))) {
 }
 copyPage();
 copyLua();
+await import('./dist/storage/engine/copy-binaries.js');

@@ -9,6 +9,8 @@ it('npm run build compiles what has changed, and leaves nothing old', () => {
   onTestFinished(remove);
   for (const file of ['build.js', 'package.json', 'tsconfig.json', 'tsconfig.build.json'])
     cpSync(file, join(project, file));
+  for (const name of ['copy-binaries', 'rocksdb-binding'])
+    cpSync(`storage/engine/${name}.ts`, join(project, `storage/engine/${name}.ts`));
   symlinkSync(resolve('node_modules'), join(project, 'node_modules'));
   mkdirSync(join(project, 'server'));
   mkdirSync(join(project, 'server/page'));

@@ -66,8 +66,8 @@ export interface Trouble {
 }
 
 /**
- * What is wrong with the database of a node that does not run; null: it can be read. In a process of its own, since RocksDB ends the process when a walk
- * meets certain damage: walks do not compare checksums.
+ * What is wrong with the database of a node that does not run; null: it can be read. In a process of its own, since RocksDB ends the process at
+ * certain damage.
  */
 export function troubleOf(dir: string): Promise<Trouble | null> {
   const main = fileURLToPath(new URL('../main.js', import.meta.url));
@@ -91,7 +91,7 @@ export function troubleOf(dir: string): Promise<Trouble | null> {
   });
 }
 
-/** Each row is found by a walk and read by its key, for only that compares checksums. Returns how many there are. */
+/** Each row is found by a walk and read by its key, which also tests filters and indexes. Returns how many there are. */
 async function readAll(engine: DiskEngine): Promise<number> {
   const walk = engine.iterate({ from: NOTHING, to: BEYOND_ALL, keysOnly: true });
   let rows = 0;

@@ -1,25 +1,47 @@
-import { cpSync, existsSync, statSync } from 'node:fs';
-import { join } from 'node:path';
-import { BESIDE_PROGRAM, IN_PROJECT } from './rocksdb-binding.js';
+// A step of `npm run build`: copies RocksDB's binaries beside the program, and makes their iterators verify checksums.
+import { createHash } from 'node:crypto';
+import { existsSync, mkdirSync, readdirSync, readFileSync, renameSync, writeFileSync } from 'node:fs';
+import { dirname, join } from 'node:path';
+import { BESIDE_PROGRAM, COMPILED, IN_PROJECT } from './rocksdb-binding.js';
 
-/** What runs, for all systems that have a binary, and the licences under which it may be passed on. */
-const PARTS = [
-  'prebuilds',
-  'build/Release/leveldown.node',
+/** The licences under which the binaries may be passed on. */
+const LICENCES = [
   'LICENSE',
   'deps/rocksdb/rocksdb/LICENSE.Apache',
   'deps/rocksdb/rocksdb/LICENSE.leveldb',
   'deps/snappy/snappy-1.1.7/COPYING',
 ];
 
-// `npm run prepare`: what is the same already is left alone.
-for (const part of PARTS.filter((one) => existsSync(join(IN_PROJECT, one)))) {
-  cpSync(join(IN_PROJECT, part), join(BESIDE_PROGRAM, part), {
-    recursive: true,
-    preserveTimestamps: true,
-    filter: (from, to) => {
-      const there = statSync(to, { throwIfNoEntry: false });
-      return there === undefined || there.isDirectory() || there.mtimeMs !== statSync(from).mtimeMs;
-    },
-  });
+/**
+ * The binding gives every iterator `verify_checksums = false`, and has no option for it. A damaged block then ends a
+ * walk early, hides rows, or crashes the process. These are the offsets of that `false` in the Linux binaries of
+ * version 5.2.1, by SHA-256: `objdump -dC` shows `movb $0x0,0x2c(...)` behind `ReadOptions()` in `iterator_init`.
+ * `npm run build:rocksdb` makes the same change in the source.
+ */
+const VERIFY_CHECKSUMS_AT: Readonly<Record<string, number | undefined>> = {
+  '27888aa3d9c93eda11a0960141f34bc192d534120889aeda50b6daa84880b239': 0x15dd64,
+  df4d8382d8d2722fd6934a28e9c14ac580d11e21fda373853a6db50af1e6ef77: 0x1861d3,
+};
+
+function contentOf(part: string): Buffer {
+  const bytes = readFileSync(join(IN_PROJECT, part));
+  if (!part.startsWith(join('prebuilds', 'linux'))) return bytes;
+  const offset = VERIFY_CHECKSUMS_AT[createHash('sha256').update(bytes).digest('hex')];
+  if (offset === undefined)
+    throw new Error(`${part} is not from rocksdb 5.2.1: see storage/engine/copy-binaries.ts`);
+  bytes[offset] = 1;
+  return bytes;
 }
+
+/** Never writes into an existing file, which a running node may have loaded. */
+function copy(part: string): void {
+  const [bytes, path] = [contentOf(part), join(BESIDE_PROGRAM, part)];
+  if (existsSync(path) && readFileSync(path).equals(bytes)) return;
+  mkdirSync(dirname(path), { recursive: true });
+  writeFileSync(`${path}.${process.pid}`, bytes);
+  renameSync(`${path}.${process.pid}`, path);
+}
+
+for (const name of readdirSync(join(IN_PROJECT, 'prebuilds'), { recursive: true, encoding: 'utf8' }))
+  if (name.endsWith('.node')) copy(join('prebuilds', name));
+for (const part of [COMPILED, ...LICENCES]) if (existsSync(join(IN_PROJECT, part))) copy(part);

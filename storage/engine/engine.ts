@@ -65,7 +65,7 @@ export const STEP_BYTES = 1 << 20;
 export type Stepped = (error: Error | null, entries: Entry[], finished: boolean) => void;
 
 /**
- * Walks a snapshot taken when it was made. Must be closed. One `next` at a time. Keys and values may be damaged. It ends with an error
+ * Walks a snapshot taken when it was made. Must be closed. One `next` at a time. It ends with an error at a damaged block, and
  * when the engine is closed before it: see `isClosed`. The entries of a step share their memory: copy the few that are kept for long.
  */
 export interface EngineIterator {

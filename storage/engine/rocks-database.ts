@@ -19,6 +19,10 @@ type CallOf<Op> = Extract<Call, { op: Op }>;
 interface Walk extends Way {
   readonly context: unknown;
   readonly to: Buffer;
+  /** Why its last step failed. RocksDB aborts if a failed iterator moves on without a seek. */
+  failure?: string;
+  /** See `checkLastRow`. */
+  maySeek?: true;
 }
 
 /** The binding takes a seek that has failed for one behind the last row. A walk that seeks always has a row behind it. */
@@ -186,14 +190,17 @@ export class RocksDatabase {
   private step(call: CallOf<'step'>, tell: Tell): void {
     const walk = this.walks.get(call.walk);
     if (walk === undefined) return tell({ error: CLOSED });
+    if (call.seek !== null && !walk.maySeek) return this.checkLastRow(walk, call, tell);
     if (call.seek !== null) rocks.iterator_seek(walk.context, bufferOf(call.seek));
+    else if (walk.failure !== undefined) return tell({ error: walk.failure });
     const parts: (Buffer | undefined)[] = [];
     let bytes = 0;
     const fetch = (): void => {
       if (!this.walks.has(call.walk)) return tell({ error: CLOSED });
       rocks.iterator_next(walk.context, (error, pairs, isLast) => {
-        if (error) return tell({ error: error.message });
-        if (call.seek !== null && parts.length + pairs.length === 0) return tell({ error: SEEK_FAILED });
+        const hasSeekFailed = !error && call.seek !== null && parts.length + pairs.length === 0;
+        walk.failure = hasSeekFailed ? SEEK_FAILED : error?.message;
+        if (walk.failure !== undefined) return tell({ error: walk.failure });
         const before = parts.length;
         const finished = !addPairs(parts, pairs, walk) || isLast;
         bytes += bytesOf(parts, before);
@@ -204,6 +211,23 @@ export class RocksDatabase {
       });
     };
     fetch();
+  }
+
+  /** After a failed seek the binding steps behind the last row, and aborts the process if that is damaged too. */
+  private checkLastRow(walk: Walk, call: CallOf<'step'>, tell: Tell): void {
+    const last = rocks.iterator_init(this.db, { reverse: true, values: false, valueAsBuffer: false });
+    rocks.iterator_next(last, (error) =>
+      process.nextTick(() => {
+        // Closing the database has ended all iterators.
+        if (this.down !== null) return tell({ error: CLOSED });
+        rocks.iterator_end(last, () => {
+          walk.failure = error?.message;
+          if (error) return tell({ error: error.message });
+          walk.maySeek = true;
+          this.step(call, tell);
+        });
+      }),
+    );
   }
 
   private end(id: number, tell: Tell): void {

@@ -44,6 +44,8 @@ export const IN_PROJECT = join(root, 'node_modules/rocksdb');
  * broken on Node.js 22 and later, and compiles for ten minutes.
  */
 export const BESIDE_PROGRAM = join(root, 'dist/rocksdb');
+/** In either folder: the binary of `npm run build:rocksdb`. */
+export const COMPILED = 'build/Release/leveldown.node';
 
 const COMPILE =
   'with a C++ compiler, make and python3, run "npm run build:rocksdb" in the project (and "npm pack" for a package that has it)';
@@ -53,10 +55,9 @@ const COMPILE =
  * worker has loaded when that ends, under the threads that still run its code.
  */
 export function loadRocksdb(): { readonly rocks: RocksBinding; readonly binary: string } {
-  const folder = existsSync(IN_PROJECT) ? IN_PROJECT : BESIDE_PROGRAM;
-  const compiled = join(folder, 'build/Release/leveldown.node');
-  const isCompiled = existsSync(compiled);
-  const binary = isCompiled ? compiled : prebuiltIn(join(folder, 'prebuilds'));
+  const compiled = [IN_PROJECT, BESIDE_PROGRAM].map((folder) => join(folder, COMPILED)).find(existsSync);
+  const isCompiled = compiled !== undefined;
+  const binary = compiled ?? prebuiltIn(join(BESIDE_PROGRAM, 'prebuilds'));
   const flags = isCompiled ? constants.dlopen.RTLD_LAZY : flagsForPrebuilt(process);
   const { dlopen } = process;
   process.dlopen = (module: object, path: string) => dlopen(module, path, flags);
