@@ -1,5 +1,5 @@
 import type { RecordEntry } from '../../storage/records/index.js';
-import { CORRUPT, type KeyRecord } from '../../storage/values/index.js';
+import { CORRUPT, countWork, type KeyRecord } from '../../storage/values/index.js';
 import type { NodeContext } from '../node-part.js';
 import {
   hasCopies,
@@ -161,6 +161,7 @@ export class Registers implements SerialOperations {
 
   /** Called by an operation of ours that runs. */
   write(index: number, record: KeyRecord): void {
+    countWork();
     this.running!.write(index, record);
   }
 

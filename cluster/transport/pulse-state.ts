@@ -8,6 +8,7 @@ const STOP_MS = 3 * PULSE_MS;
 const TICKS = 0;
 const RAN_AT = 1;
 const STOPPED = 2;
+const WORK = 3;
 
 /** What the pulse thread is started with. */
 export interface PulseSetup {
@@ -28,7 +29,7 @@ export interface PulseTargets {
 export class PulseState {
   private readonly cells: BigInt64Array;
 
-  constructor(readonly memory = new SharedArrayBuffer(3 * BigInt64Array.BYTES_PER_ELEMENT)) {
+  constructor(readonly memory = new SharedArrayBuffer(4 * BigInt64Array.BYTES_PER_ELEMENT)) {
     this.cells = new BigInt64Array(memory);
   }
 
@@ -39,6 +40,15 @@ export class PulseState {
 
   countTick(): void {
     Atomics.add(this.cells, TICKS, 1n);
+  }
+
+  /** Rises while a task handles keys or elements. */
+  get work(): number {
+    return Number(Atomics.load(this.cells, WORK));
+  }
+
+  countWork(): void {
+    Atomics.add(this.cells, WORK, 1n);
   }
 
   /** Notes that the process runs. Returns for how long it has been stopped since its start, ms. */

@@ -1,4 +1,5 @@
 import { Worker } from 'node:worker_threads';
+import { onWork } from '../../storage/values/index.js';
 import type { Vitals } from '../environment.js';
 import { type PulseSetup, PulseState, type PulseTargets, processorMs } from './pulse-state.js';
 import type { Identity } from './socket-listener.js';
@@ -6,8 +7,8 @@ import type { TcpTransportOptions } from './tcp-transport.js';
 
 /**
  * Tells busy from dead. While the main thread is in a long task, a second thread (`pulse-worker.ts`) sends signs of
- * life to the peers. A process that is killed, stopped or cut off sends none, nor does one whose task has lasted
- * longer than `hang-timeout`.
+ * life to the peers. A process that is killed, stopped or cut off sends none, nor does one whose task has handled
+ * no key or element for `hang-timeout`.
  */
 export class PulseThread implements Vitals {
   readonly processorMs = processorMs;
@@ -66,6 +67,7 @@ export class PulseThread implements Vitals {
       ),
     );
     worker.unref();
+    onWork(() => this.state.countWork());
     return worker;
   }
 }

@@ -12,6 +12,8 @@ import { dialWith } from './socket-listener.js';
 
 /** A process that uses less of a processor is not working. Its main thread waits, most likely for a disk. */
 const WORKING_SHARE = 0.04;
+/** A task that goes on handling keys counts as hung after so many times `hang-timeout`. */
+const MOST_TIMEOUTS = 10;
 
 const { memory, nodeId, boot, secret, hangTimeoutMs } = workerData as PulseSetup;
 const state = new PulseState(memory);
@@ -19,7 +21,7 @@ const links = new Map<string, Link>();
 let addresses: readonly string[] = [];
 let secureContext: SecureContext | undefined;
 /** The main thread's present task is known by the number of ticks before it. */
-let task = { ticks: -1, ms: 0 };
+let task = { ticks: -1, ms: 0, work: 0, idleMs: 0 };
 let usedMs = processorMs();
 
 const owner: LinkOwner = {
@@ -60,10 +62,12 @@ function pulse(address: string, isWorking: boolean): void {
 }
 
 function watchMainThread(): void {
-  const { ticks } = state;
-  task = { ticks, ms: ticks === task.ticks ? task.ms + PULSE_MS : 0 };
+  const { ticks, work } = state;
+  const isSame = ticks === task.ticks;
+  const idleMs = isSame && work === task.work ? task.idleMs + PULSE_MS : 0;
+  task = { ticks, ms: isSame ? task.ms + PULSE_MS : 0, work, idleMs };
   // From here on the node counts as stopped, for its peers and for itself.
-  if (task.ms > hangTimeoutMs) return;
+  if (idleMs > hangTimeoutMs || task.ms > MOST_TIMEOUTS * hangTimeoutMs) return;
   state.noteRunning();
   const usedBefore = usedMs;
   usedMs = processorMs();

@@ -1,6 +1,7 @@
 import type { Done, EngineIterator, Range, StorageEngine } from '../engine/index.js';
 import {
   CORRUPT,
+  countWork,
   decodeRecord,
   fnv1a,
   headOf,
@@ -174,6 +175,7 @@ export class RecordStore implements CommitHost {
   /** The key's entry, made if need be; it is pinned until `unpin`. */
   pin(db: number, slot: number, key: string): RecordEntry {
     this.counters.lookups++;
+    countWork();
     const entry = this.cache.getOrMake(db, slot, key);
     entry.pins++;
     return entry;
@@ -223,6 +225,7 @@ export class RecordStore implements CommitHost {
   put(entry: RecordEntry, next: KeyRecord | null, encoded?: Buffer): void {
     const record = next === null ? null : inMemory(next, this.writers);
     const before = entry.corrupt ? UNKNOWN : (entry.record ?? null);
+    countWork();
     this.commits.beforePut(entry);
     this.observer.changed(entry.db, entry.slot, entry.hash, before, record, entry.key);
     this.cache.replace(entry, record);

@@ -203,6 +203,7 @@ export {
   visibleCollection,
   written,
 } from './visible.js';
+export { countWork, onWork } from './work.js';
 export {
   fnv1a,
   INCARNATION_AT,

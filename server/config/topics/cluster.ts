@@ -105,7 +105,7 @@ export const CLUSTER = {
   'hang-timeout': row(
     integer(1000, 600_000),
     '60000',
-    'Peers wait for a node that is busy with a single task. After this time it counts as hung, and they do without it.',
+    'Peers wait for a node that is busy with a single task. It counts as hung once the task has handled no key or element for this time, or has lasted ten times as long.',
     { unit: 'ms' },
   ),
   'phi-threshold': row(

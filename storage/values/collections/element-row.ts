@@ -2,6 +2,7 @@ import zlib from 'node:zlib';
 import type { Version } from '../key-record.js';
 import { flagged, readStamps, STAMPED, STAMPS_BYTES, stampsBytes, writeStamps } from '../stamps.js';
 import { COUNTER, STRING } from '../version-type.js';
+import { countWork } from '../work.js';
 import { fnv1a, WRITER_BYTES, type WriterTable } from '../writers.js';
 import { type Difference, Element, hashOf } from './element.js';
 
@@ -25,6 +26,7 @@ function writeElement(
   out: Buffer,
   start: number,
 ): number {
+  countWork();
   const { writer, hlc, type, expireAt, payload } = element;
   out[start + 4] = flagged(type === COUNTER ? COUNTED : 0, element);
   out.set(writers.bytes(writer), start + 5);

@@ -1,5 +1,6 @@
 import type { Stamps, Version } from '../key-record.js';
 import type { VersionType } from '../version-type.js';
+import { countWork } from '../work.js';
 import { fnv1a } from '../writers.js';
 import { elementBytes } from './collection.js';
 import type { Order } from './tree-edit.js';
@@ -42,6 +43,7 @@ export const ELEMENT_OVERHEAD = 120;
 export const BY_PLACE: Order<Place, Element> = { compare: byPlace, weigh: bytesIn };
 
 export function byPlace(a: Place, b: Place): number {
+  countWork();
   if (a.hash !== b.hash) return a.hash - b.hash;
   return a.name < b.name ? -1 : a.name > b.name ? 1 : 0;
 }

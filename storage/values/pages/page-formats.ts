@@ -12,6 +12,7 @@ import { measured, signed } from '../collections/sorted-tree.js';
 import type { Order } from '../collections/tree-edit.js';
 import type { Node } from '../collections/tree-nodes.js';
 import { COUNTER, STRING } from '../version-type.js';
+import { countWork } from '../work.js';
 import type { WriterTable } from '../writers.js';
 import type { PageReader, PageWriter } from './page-bytes.js';
 
@@ -106,6 +107,7 @@ function writeElement(
   { name, type, writer, hlc, expireAt, payload, stamps }: Element,
   out: PageWriter,
 ): void {
+  countWork();
   out.text(name);
   out.count((type === COUNTER ? COUNTED : 0) | (expireAt === 0 ? 0 : EXPIRES) | (stamps ? STAMPED : 0));
   out.writer(writer);

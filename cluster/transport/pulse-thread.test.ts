@@ -1,0 +1,28 @@
+import { once } from 'node:events';
+import { type AddressInfo, createServer } from 'node:net';
+import { expect, it, onTestFinished } from 'vitest';
+import { countWork } from '../../storage/values/index.js';
+import { PulseThread } from './pulse-thread.js';
+
+const HANG_MS = 400;
+
+// The thread runs the compiled worker.
+it.runIf(process.env['IS_BUILT'])('a long task counts as a stop only if it handles no keys', async () => {
+  const peer = createServer((socket) => socket.destroy()).listen(0, '127.0.0.1');
+  await once(peer, 'listening');
+  const thread = new PulseThread({ nodeId: 'a', secret: 'b', log: console }, 'boot', HANG_MS);
+  onTestFinished(() => thread.close().then(() => void peer.close()));
+  thread.pulseTo([`127.0.0.1:${(peer.address() as AddressInfo).port}`]);
+  thread.tick();
+  const ticks = setInterval(() => thread.tick(), 300);
+  await once(peer, 'connection').finally(() => clearInterval(ticks));
+  const isStop = (work: () => void): boolean => {
+    thread.tick();
+    const before = thread.stoppedMs();
+    for (const end = performance.now() + 3 * HANG_MS; performance.now() < end; ) work();
+    return thread.stoppedMs() > before;
+  };
+  await expect.poll(() => isStop(() => {})).toBe(true);
+  // A loaded machine may really stop the process in one try.
+  await expect.poll(() => isStop(countWork)).toBe(false);
+});
