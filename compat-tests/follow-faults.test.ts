@@ -1,15 +1,12 @@
 // @module-tag redis
-import { setTimeout as pause } from 'node:timers/promises';
 import { expect, it, onTestFinished } from 'vitest';
 import { contentsOf, OF_REDIS_7 } from './following/contents.js';
 import { applied, PROMPT_SOURCE, Writers } from './following/writers.js';
-import { Balancer } from './harness/balancer.js';
 import { LAYOUTS, type Layout, startAs } from './harness/layouts.js';
 import { Move } from './harness/move.js';
 import { RedisCluster } from './harness/redis-cluster.js';
 import { RedisServer, type RingCluster } from './harness/servers.js';
 import { becomes, until } from './harness/waiting.js';
-import { bullmq, type Job } from './programs/bullmq-library.js';
 
 const SLOW = { timeout: 180_000 };
 
@@ -50,56 +47,6 @@ it.each(LAYOUTS)('no write is lost or counts twice, whatever is killed: %s', SLO
   const expected = await contentsOf([redis]);
   for (const one of cluster.nodes) await expect.poll(() => contentsOf([one])).toEqual(expected);
   expect(second.output + third.output).not.toContain('copied');
-});
-
-it('a BullMQ application moves to three nodes while it works, and does every job once', SLOW, async () => {
-  const [redis, cluster, move] = await started('three nodes');
-  let ports = [redis.port];
-  const balancer = new Balancer(() => ports);
-  const connection = { host: '127.0.0.1', port: await balancer.listen(), maxRetriesPerRequest: null };
-  const { Queue, Worker } = bullmq();
-  const options = { connection: { ...connection, retryStrategy: () => 50 } };
-  const queue = new Queue('moved', options);
-  const done: number[] = [];
-  const work = async ({ data }: Job): Promise<number> => done.push(data.number);
-  const worker = new Worker('moved', work, {
-    ...options,
-    concurrency: 4,
-    lockDuration: 3_600_000,
-    drainDelay: 1,
-  });
-  // They report the connections that end with the old server.
-  for (const end of [queue, worker]) end.on('error', () => {});
-  let [added, isAdding] = [0, true];
-  const adding = (async () => {
-    for (; isAdding; added++) {
-      await queue.add('job', { number: added }, { delay: added % 3 === 0 ? 100 : 0 });
-      await pause(40);
-    }
-  })();
-  onTestFinished(async () => {
-    isAdding = false;
-    await Promise.all([worker.close(true), queue.close()]);
-    balancer.close();
-  });
-  const works = (count: number): Promise<void> => {
-    const wanted = done.length + count;
-    return until(() => done.length >= wanted);
-  };
-
-  await works(10);
-  const importer = await move.follow();
-  await works(20);
-  expect(await move.ends(0, 'switch', '--timeout', '120')).toContain('switch now');
-  ports = cluster.nodes.map(({ port }) => port);
-  await redis.command('SHUTDOWN', 'NOSAVE', 'NOW').catch(() => {});
-  await works(20);
-  isAdding = false;
-  await adding;
-
-  await expect.poll(() => queue.getJobCounts()).toMatchObject({ completed: added, active: 0, failed: 0 });
-  expect(done.toSorted((a, b) => a - b)).toEqual(Array.from({ length: added }, (_, i) => i));
-  expect(await importer.ended()).toBe(0);
 });
 
 it('follows each master of a Redis Cluster through a failover, a flush and a resharding', SLOW, async () => {

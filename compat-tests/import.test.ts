@@ -134,7 +134,7 @@ describe('the command line', () => {
     await expect(opening).rejects.toThrow(/^ERR unknown command 'AUTH'$/);
   });
 
-  it('fails if the target evicts keys, unless --partial accepts that', async () => {
+  it('fails if the target would evict keys, unless --partial accepts that', async () => {
     const dump = await dumpAfter(['MSET', ...names(2000).flatMap((name) => [name, name.padEnd(200)])]);
     const bound = (bytes: string, policy: string): Promise<string> =>
       ours.command('CONFIG', 'SET', 'maxmemory', bytes, 'maxmemory-policy', policy);
@@ -142,7 +142,7 @@ describe('the command line', () => {
     expect(await bound('100kb', 'allkeys-random')).toBe('+OK\r\n');
     const line = `ringkv import ${dump} --port ${port}`;
     const cause = /the target (has evicted \d+ of its|is evicting) keys to stay within maxmemory/;
-    expect(await ran(line)).toEqual({ code: 1, said: expect.stringMatching(cause) });
+    expect(await ran(line)).toEqual({ code: 1, said: expect.stringContaining('needs maxmemory 1mb') });
     expect(await succeeded(`${line} --partial`)).toMatch(cause);
     // Evictions before an import do not count.
     await bound('100mb', 'allkeys-random');

@@ -205,6 +205,9 @@ it('streams and lists with a text of 16,378 bytes, whose length servers pack dif
   // It would crash when it reads the entry.
   expect(await ask(old, 'RESTORE', 'odd', '0', dump)).toMatch(/^-ERR DUMP payload version/);
   if (process.env['NEWEST_REDIS'] !== undefined) {
+    // So would every Redis before 8.8, and only the version of 8.8 keeps them from taking it.
+    await ask(recent, 'SET', 'any', '');
+    expect(dump.at(-10)).toBe(String(await ask(recent, 'DUMP', 'any')).at(-10));
     expect(await ask(recent, 'RESTORE', 'odd', '0', dump)).toBe('OK');
     expect(await ask(recent, 'XRANGE', 'odd', '-', '+')).toEqual([['1-1', ['f', text, 'g', 'h']]]);
   }

@@ -93,6 +93,7 @@ export class Frontend {
     this.remote = new RemoteCommands(this.executor);
     this.listener = this.makeListener();
     node.addPart({ formed: resume });
+    cluster.eviction.isSuspended = () => this.server.origin.isLoading && !settings.values.loadPartial;
     settings.onChange('maxmemory', () => cluster.eviction.look());
     settings.onChange('maxmemory-policy', () => cluster.eviction.look());
     node.addPart(this.makeUsers());

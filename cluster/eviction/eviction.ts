@@ -1,4 +1,4 @@
-import type { LiveCounts } from '../../storage/indexes/index.js';
+import { KEY_OVERHEAD, type LiveCounts } from '../../storage/indexes/index.js';
 import type { DataKey } from '../../storage/records/index.js';
 import type { Version } from '../../storage/values/index.js';
 import type { NodeContext, NodePart } from '../node-part.js';
@@ -20,6 +20,11 @@ const MAX_HOLD_MS = 1000;
 /** A node that leaves eviction to another joins in when it has been above its bound for so long, ms. */
 const JOIN_IN_MS = 500;
 
+/** The smallest `maxmemory` under which so many live bytes cause no eviction. */
+export function boundFor(bytes: number): number {
+  return Math.min(bytes / (1 - MARGIN), bytes + MAX_MARGIN_BYTES);
+}
+
 /**
  * Keeps this node's live bytes within `maxmemory`. README.md has the invariants.
  *
@@ -33,6 +38,8 @@ export class Eviction implements NodePart {
   readonly evictor: Evictor;
   /** Writes that have waited may go on. */
   onRoom: () => void = () => {};
+  /** True: no key may be evicted at present. */
+  isSuspended: () => boolean = () => false;
   private readonly peers: PeerBounds;
   /** The bound that the last `look` has found; 0: none. */
   private bound = 0;
@@ -154,11 +161,12 @@ export class Eviction implements NodePart {
   }
 
   private get canEvict(): boolean {
-    return this.candidates.countFor(this.policy) > 0;
+    return this.candidates.countFor(this.policy) > 0 && !this.isSuspended();
   }
 
   private get isFull(): boolean {
-    return this.liveBytes > this.bound && !this.canEvict;
+    // An empty Redis uses memory too, so `maxmemory 1` refuses its first write.
+    return Math.max(this.liveBytes, KEY_OVERHEAD) > this.bound && !this.canEvict;
   }
 
   private get isBehind(): boolean {

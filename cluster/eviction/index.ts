@@ -1,4 +1,4 @@
 // `maxmemory`: the bound on a node's live data, when keys were used, and which of them go.
 
-export { Eviction } from './eviction.js';
+export { boundFor, Eviction } from './eviction.js';
 export { EVICT_QUERY } from './victim-deletes.js';

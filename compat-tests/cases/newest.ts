@@ -11,6 +11,26 @@ export const newestCases: Cases = {
     EVAL "return redis.call('BLPOP', KEYS[1], 0)" 1 k
     EVAL "return redis.call('BLMOVE', KEYS[1], KEYS[2], 'LEFT', 'LEFT', 0)" 2 k {k}2
     LRANGE {k}2 0 -1`,
+  'BITOP of the first key and the others': `
+    MSET k abcde {k}2 Zz {k}3 0123456
+    BITOP DIFF {k}to k {k}2 {k}3
+    GET {k}to
+    BITOP DIFF {k}to k {k}no
+    GET {k}to
+    BITOP diff1 {k}to k {k}2 {k}3
+    GET {k}to
+    BITOP diff1 {k}to k {k}no
+    GET {k}to
+    BITOP ANDOR {k}to k {k}2 {k}3
+    GET {k}to
+    BITOP ANDOR {k}to k {k}no
+    GET {k}to
+    BITOP ONE {k}to k {k}2 {k}3
+    GET {k}to
+    BITOP ONE {k}to k {k}no
+    GET {k}to
+    BITOP diff1 {k}to k
+    BITOP ONE {k}to k`,
   'ZUNION and ZINTER count': `
     ZADD k 5 a inf b
     SADD {k}s a c

@@ -63,7 +63,10 @@ export class Backup {
       [this.writer?.withSiblings ?? 0, `keys with concurrent versions, ${onlyOurs}`],
       [fieldExpiries, `hashes with field expiries, ${onlyOurs}`],
       [producers, `streams with IDMP producers, ${onlyOurs}`],
-      [readableEntries, 'streams with a text whose length crashes Redis 7.0 (see DUMP in docs/commands.md)'],
+      [
+        readableEntries,
+        'streams with a text whose length crashes Redis before 8.8 (see DUMP in docs/commands.md)',
+      ],
     ];
     return notes.filter(([count]) => count > 0).map(([count, what]) => `${what}: ${count}`);
   }

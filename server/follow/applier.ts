@@ -102,6 +102,8 @@ export class Applier {
     // No command deletes exactly one master's keys: a walk would miss those that have expired, and those that a replica lacks.
     if (isOneOfSeveral && name.startsWith('FLUSH'))
       throw new NewCopyNeeded('a master of the source was flushed');
+    if (name.startsWith('FLUSH') && !(await this.marks.target.has(name)))
+      throw new NewCopyNeeded(`the source was flushed, and the target has no ${name}`);
     const [answer] = await this.marks.target.send(db, [isOneOfSeveral ? repeatable(argv) : argv]);
     if (!(answer instanceof Error) || (isOneOfSeveral && answer.message === 'ERR Library not found')) return;
     const failure = `${name}: ${answer.message}`;

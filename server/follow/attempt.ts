@@ -1,10 +1,14 @@
 import { setTimeout as wait } from 'node:timers/promises';
 import {
   answerAsStandalone,
+  empty,
   type Loaded,
   Loader,
   LogWrites,
   Rehearsal,
+  RenamedCommands,
+  roomsOf,
+  shortageOf,
   type Target,
   TargetWriter,
   type Writer,
@@ -15,6 +19,7 @@ import { Applier } from './applier.js';
 import { COPY_MARK, joinImport, Marks, type Position, positionMark } from './marks.js';
 import { lacksStream, Replica, type ReplicaWorld } from './replica.js';
 import { type Shard, slotsOf, WHOLE } from './source.js';
+import { asking } from './source-link.js';
 import { CannotApply, NewCopyNeeded } from './stops.js';
 import { StreamReader } from './stream-reader.js';
 
@@ -82,6 +87,8 @@ export class Attempt {
       }
     }
     await rehearsal.tryOn(target);
+    const shortage = shortageOf(await roomsOf(target), rehearsal.bytes, true);
+    if (shortage !== undefined) throw new Error(`${shortage}, and room for the writes until the switch`);
   }
 
   /** From here on it writes, as this run. */
@@ -98,7 +105,7 @@ export class Attempt {
     await marks.overwrite(COPY_MARK, String(copy));
     const news = this.shards[0].name === WHOLE ? await answerAsStandalone(marks.target) : undefined;
     if (news !== undefined) this.world.notice(news);
-    if (isReplacing) await marks.target.repeat(0, [['FLUSHALL'], ['FUNCTION', 'FLUSH']]);
+    if (isReplacing) await empty(marks.target);
     for (const replica of replicas) {
       const loader = loaderFor(new TargetWriter(marks.target));
       this.loaded.push(loader.loaded);
@@ -143,8 +150,13 @@ export class Attempt {
     log.keepsProducers = true;
     for (const script of this.contexts[shard].scripts) log.learn(script);
     const reader = new StreamReader(log, slotsOf(replica.shard), (offset) => replica.arrivalOf(offset));
+    const renamed = new RenamedCommands(marks.target, async (argv) => {
+      const { address } = (await this.world.source.shards())[shard] ?? replica.shard;
+      return asking(address, async ({ link }) => (await link.pipeline([argv]))[0]);
+    });
     try {
       for await (const commands of readCommands(replica.stream.drain(), { offset: position.offset })) {
+        await renamed.restore(commands);
         const units = reader.unitsOf(commands);
         if (units.length === 0) continue;
         await applier.apply(units, replica.id);

@@ -3,8 +3,8 @@ import { setTimeout as wait } from 'node:timers/promises';
 import { shownKey } from '../formats/index.js';
 import type { Argv, Target } from '../import/index.js';
 import { fieldsOf, type Reply } from '../operator/index.js';
-import type { SourceLink } from './source.js';
 import { sourceError } from './source-address.js';
+import type { SourceLink } from './source-link.js';
 
 /** Writers wait meanwhile, so of a large value only its size and so many elements or bytes are compared. */
 const ELEMENTS = 100;

@@ -1,17 +1,26 @@
 import { setTimeout as wait } from 'node:timers/promises';
 import { size } from '../formats/index.js';
-import { Evictions, isEmpty, passes, Target } from '../import/index.js';
+import { Evictions, empty, isEmpty, passes, Target } from '../import/index.js';
 import type { NodeAddress } from '../operator/index.js';
 import { Attempt } from './attempt.js';
-import { type ImportStatus, importStatus, joinImport, MarkMoved, Marks, type Position } from './marks.js';
+import {
+  COPY_MARK,
+  type ImportStatus,
+  importStatus,
+  joinImport,
+  MarkMoved,
+  Marks,
+  type Position,
+} from './marks.js';
+import { sideEffectsOn } from './side-effects.js';
 import { type Shard, Source } from './source.js';
-import { nameOf } from './source-address.js';
+import { type SourceAddress, titleOf } from './source-address.js';
 import { CannotApply, NewCopyNeeded } from './stops.js';
 
 const TRY_AGAIN_AFTER_MS = 1000;
 
 export interface FollowOptions {
-  readonly source: NodeAddress;
+  readonly source: SourceAddress;
   readonly target: NodeAddress;
   /** The target's own data may be deleted. */
   readonly replace: boolean;
@@ -57,7 +66,7 @@ export class Follow {
   async untilEnded(): Promise<void> {
     const target = await Target.open(this.options.target);
     // A wrong address is reported, not waited for.
-    await this.source.shards();
+    for (const warning of await sideEffectsOn(await this.source.shards())) this.options.say(warning);
     for (; ; await wait(TRY_AGAIN_AFTER_MS)) {
       try {
         await this.tryOnce(target);
@@ -115,6 +124,7 @@ export class Follow {
     await attempt.receiveCopies(target);
     // The copy may have taken long, and somebody may have written meanwhile.
     const isReplacing = await this.mayReplace(await importStatus(target), target);
+    if (isReplacing && !(await target.has('FLUSHALL'))) await this.emptyByWalk(target);
     await attempt.join(await this.begin(target));
     this.evictions = await Evictions.fromNow(target);
     const positions = await attempt.loadCopies(isReplacing);
@@ -138,17 +148,28 @@ export class Follow {
 
   /** False: the target is empty. Rejects if it holds data that this importer must not delete. */
   private async mayReplace({ source }: ImportStatus, target: Target): Promise<boolean> {
-    if (this.options.replace || this.run !== 0 || source === nameOf(this.options.source)) return true;
+    if (this.options.replace || this.run !== 0 || source === titleOf(this.options.source)) return true;
     if (source !== null)
       throw new Error(`the target is following ${source}: --replace deletes what it has from there`);
     if (!(await isEmpty(target))) throw new Error('the target holds keys: --replace deletes them');
     return false;
   }
 
+  /** A walk does not see expired keys, and the target deletes those only while no import is under way. */
+  private async emptyByWalk(target: Target): Promise<void> {
+    const joined = await joinImport(this.options.target, await this.begin(target));
+    await new Marks(joined, this.options.say)
+      .overwrite(COPY_MARK, String(this.run))
+      .finally(() => joined.close());
+    await target.ask(0, 'KV.FOLLOW', 'END');
+    this.run = 0;
+    await empty(target);
+  }
+
   /** A new run disconnects all earlier importers, and this one's earlier attempts. */
   private async begin(target: Target): Promise<number> {
     await this.mustBeCurrent();
-    this.run = Number(await target.ask(0, 'KV.FOLLOW', 'BEGIN', nameOf(this.options.source)));
+    this.run = Number(await target.ask(0, 'KV.FOLLOW', 'BEGIN', titleOf(this.options.source)));
     return this.run;
   }
 

@@ -83,8 +83,12 @@ export class PsyncLink {
     return this.take(this.unread.length);
   }
 
+  /**
+   * FAILOVER promotes the first replica that has acknowledged exactly the master's offset, so this never names the end
+   * of a command. WAIT still counts the importer, because it sends a GETACK behind the write that it waits for.
+   */
   acknowledge(offset: number): void {
-    this.socket.write(commandBytes(['REPLCONF', 'ACK', String(offset)]));
+    this.socket.write(commandBytes(['REPLCONF', 'ACK', String(Math.max(1, offset - 1))]));
   }
 
   close(): void {

@@ -1,14 +1,8 @@
 import { SLOTS } from '../../cluster/ring/index.js';
-import {
-  addressOfMember,
-  fieldsOf,
-  isPassing,
-  type NodeAddress,
-  NodeLink,
-  type Reply,
-  Unreachable,
-} from '../operator/index.js';
-import { nameOf, sourceError } from './source-address.js';
+import { addressOfMember, fieldsOf, type NodeAddress, Unreachable } from '../operator/index.js';
+import { Sentinels } from './sentinels.js';
+import { nameOf, type SourceAddress } from './source-address.js';
+import { asking, told } from './source-link.js';
 
 /** The one shard of a server that is not in a cluster. */
 export const WHOLE = 'all';
@@ -35,46 +29,17 @@ export function areSameShards(some: readonly Shard[], others: readonly Shard[]):
   return some.length === others.length && some.every(({ name }, i) => name === others[i].name);
 }
 
-/** An ordinary connection to a server of the source. */
-export class SourceLink {
-  private constructor(
-    readonly address: NodeAddress,
-    readonly link: NodeLink,
-  ) {}
-
-  static async open(address: NodeAddress): Promise<SourceLink> {
-    try {
-      return new SourceLink(address, await NodeLink.open(address));
-    } catch (error) {
-      throw told(address, 'AUTH', error as Error);
-    }
-  }
-
-  async ask(...argv: string[]): Promise<Reply> {
-    try {
-      return await this.link.command(...argv);
-    } catch (error) {
-      throw told(this.address, argv[0], error as Error);
-    }
-  }
-}
-
-function told(address: NodeAddress, command: string, error: Error): Error {
-  if (!(error instanceof Unreachable || isPassing(error)))
-    return sourceError(address, command, error.message);
-  const name = nameOf(address);
-  const why = error.message.replace(/: does the node (want --tls|believe .*)\?$/, (_, what: string) =>
-    what.startsWith('want') ? ': does it want rediss://?' : ': does it want --source-cert and --source-key?',
-  );
-  return new Unreachable(why.includes(String(address.port)) ? why : `${name}: ${why}`);
-}
-
-/** A single Redis, or a Redis Cluster, which any of its nodes describes. */
+/** A single Redis, the master that Sentinels name, or a Redis Cluster, which any of its nodes describes. */
 export class Source {
   private others: readonly NodeAddress[] = [];
   private isCluster: boolean | undefined;
+  private sentinels: Sentinels | undefined;
 
-  constructor(readonly address: NodeAddress) {}
+  constructor(readonly address: SourceAddress) {
+    if (address.moreSentinels === undefined) return;
+    this.sentinels = new Sentinels(address);
+    this.isCluster = false;
+  }
 
   /** The masters at this moment, by name. */
   async shards(): Promise<readonly Shard[]> {
@@ -82,10 +47,13 @@ export class Source {
       // Every user may send HELLO.
       const [hello] = await server.link.pipeline([['HELLO']]);
       if (hello instanceof Unreachable) throw told(this.address, 'HELLO', hello);
-      if (!(hello instanceof Error)) return fieldsOf(hello).get('mode') === 'cluster';
-      return /cluster_enabled:1/.test(String(await server.ask('INFO', 'cluster')));
+      if (hello instanceof Error)
+        return /cluster_enabled:1/.test(String(await server.ask('INFO', 'cluster')));
+      const mode = fieldsOf(hello).get('mode');
+      if (mode === 'sentinel') this.sentinels = new Sentinels(this.address);
+      return mode === 'cluster';
     });
-    if (!this.isCluster) return [{ name: WHOLE, address: this.address }];
+    if (!this.isCluster) return [{ name: WHOLE, address: (await this.sentinels?.master()) ?? this.address }];
     let failure: unknown;
     for (const address of [this.address, ...this.others]) {
       try {
@@ -142,9 +110,4 @@ async function nodesAt(address: NodeAddress): Promise<readonly ClusterNode[]> {
         isMoving: slots.length + 8 < words.length,
       };
     });
-}
-
-async function asking<T>(address: NodeAddress, work: (server: SourceLink) => Promise<T>): Promise<T> {
-  const server = await SourceLink.open(address);
-  return work(server).finally(() => server.link.close());
 }

@@ -1,6 +1,7 @@
 import { redisSlotOf } from '../../cluster/ring/index.js';
 import { type Argv, type LogWrites, type Write, withMappedExpiry } from '../import/index.js';
 import type { LoggedCommand } from '../rdb/index.js';
+import { HELLO_CHANNEL } from './sentinels.js';
 import { CannotApply, NewCopyNeeded } from './stops.js';
 
 /** They change nothing that RingKV keeps. */
@@ -45,8 +46,9 @@ export class StreamReader {
     for (const { argv, end } of commands) {
       const name = argv[0].toLowerCase();
       if (name === 'multi' || name === 'exec') this.isInTransaction = name === 'multi';
-      else if (MESSAGES.has(name)) this.messages.push(argv);
-      else if (!WITHOUT_EFFECT.has(name)) this.add(name, argv, end);
+      else if (MESSAGES.has(name)) {
+        if (argv[1] !== HELLO_CHANNEL) this.messages.push(argv);
+      } else if (!WITHOUT_EFFECT.has(name)) this.add(name, argv, end);
       if (this.isInTransaction) continue;
       units.push({ writes: this.writes, messages: this.messages, end, db: this.log.db });
       [this.writes, this.messages] = [[], []];

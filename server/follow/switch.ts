@@ -3,15 +3,17 @@ import { Evictions, Target } from '../import/index.js';
 import type { NodeAddress } from '../operator/index.js';
 import { compare } from './compare.js';
 import { importStatus, joinImport, Marks } from './marks.js';
-import { type Shard, Source, SourceLink } from './source.js';
-import { nameOf } from './source-address.js';
+import { type Shard, Source, WHOLE } from './source.js';
+import { nameOf, type SourceAddress } from './source-address.js';
+import { SourceLink } from './source-link.js';
+import { SourcePause } from './source-pause.js';
 
 const LOOK_EVERY_MS = 20;
 /** If this program is killed, the source goes on by itself so long after the timeout. */
 const SPARE_MS = 5000;
 
 export interface SwitchOptions {
-  readonly source: NodeAddress;
+  readonly source: SourceAddress;
   readonly target: NodeAddress;
   /** For catching up before the pause, and again for everything within it. */
   readonly timeoutMs: number;
@@ -35,15 +37,14 @@ export async function switchOver(options: SwitchOptions): Promise<void> {
   const source = new Source(options.source);
   const shards = await source.shards();
   const masters = await Promise.all(shards.map(({ address }) => SourceLink.open(address)));
-  const pause = (ms: number): Promise<unknown> =>
-    Promise.all(masters.map((master) => master.ask('CLIENT', 'PAUSE', String(ms), 'WRITE')));
   const inTime = <T>(work: Promise<T>): Promise<T> =>
     Promise.race([work, options.interrupted, late(timeoutMs)]);
   // An importer that is down or far behind costs the writers no pause.
   await inTime(caughtUp(shards, masters, marks));
+  const pause = await inTime(SourcePause.of(masters, shards[0].name !== WHOLE));
   try {
     const check = async (): Promise<void> => {
-      await pause(timeoutMs + SPARE_MS);
+      await pause.hold(timeoutMs + SPARE_MS);
       say('the source takes no writes; waiting for the last ones');
       await caughtUp(shards, masters, marks);
       if (!(await source.isSettled(shards))) throw new Error('slots are moving in the source');
@@ -54,15 +55,22 @@ export async function switchOver(options: SwitchOptions): Promise<void> {
       say(`both sides have ${keys} keys, and the ${sampled} that were compared are equal`);
     };
     await inTime(check());
-    await pause(pauseMs);
+    const present = await source.shards();
+    if (present.some(({ address }, i) => nameOf(address) !== nameOf(shards[i]?.address ?? address)))
+      throw new Error('the source has another master');
+    await pause.hold(pauseMs);
     await target.ask(0, 'KV.FOLLOW', 'END');
   } catch (error) {
-    throw new Error(`${(error as Error).message}. Do not switch: ${await lifted(shards)}`);
+    throw new Error(`${(error as Error).message}. Do not switch: ${await pause.lift()}`);
   }
   say('switch now: point your programs at RingKV');
   say(
     `The old server holds writes for ${pauseMs / 1000} seconds. Shut it down before then: later writes there are not copied.`,
   );
+  if (pause.replicaNames.length > 0)
+    say(
+      `So do its replicas, which could be promoted: ${pause.replicaNames.join(', ')}. Stop any Sentinels first, then these.`,
+    );
 }
 
 async function late(ms: number): Promise<never> {
@@ -80,26 +88,16 @@ async function caughtUp(
 ): Promise<void> {
   const ends = await Promise.all(
     masters.map(async (master) => {
-      const info = String(await master.ask('INFO', 'replication'));
-      const field = (name: string): string | undefined => new RegExp(`^${name}:(\\S+)`, 'm').exec(info)?.[1];
-      if (field('role') !== 'master')
+      const end = await master.replication();
+      if (!end.isMaster)
         throw new Error(
           `${nameOf(master.address)} is a replica: name its master, whose writers have to pause`,
         );
-      return { id: field('master_replid'), offset: Number(field('master_repl_offset')) };
+      return end;
     }),
   );
   for (; ; await wait(LOOK_EVERY_MS)) {
     const positions = await marks.positions(shards);
     if (positions?.every(({ id, offset }, i) => id === ends[i].id && offset >= ends[i].offset)) return;
   }
-}
-
-/** Lifts the pause over new connections, since the others may be what has failed. Says how that went. */
-async function lifted(shards: readonly Shard[]): Promise<string> {
-  const lifts = await Promise.allSettled(
-    shards.map(async ({ address }) => (await SourceLink.open(address)).ask('CLIENT', 'UNPAUSE')),
-  );
-  const left = shards.filter((_, i) => lifts[i].status === 'rejected').map(({ address }) => nameOf(address));
-  return left.length === 0 ? 'the source takes writes again' : `send CLIENT UNPAUSE to ${left.join(' and ')}`;
 }

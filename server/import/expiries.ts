@@ -1,7 +1,10 @@
 // A log of commands is replayed later than it was written. A key must not expire meanwhile, since a later command may renew or
 // change it. So each expiry is held: moved far into the future, in the same order, and moved back when the log has ended.
+
+import { commandTable, parseExpireOptions } from '../commands/index.js';
 import type { DumpedCollection } from '../rdb/index.js';
-import type { Argv, Target } from './target.js';
+import type { CommandTable } from '../table/index.js';
+import { type Argv, pages, type Target } from './target.js';
 
 /** Maps an expiry, Unix ms, to the one that is written. It is not asked about keys that never expire. */
 export type ExpiryMap = (expireAt: number) => number;
@@ -10,7 +13,6 @@ export type ExpiryMap = (expireAt: number) => number;
 const HELD_BELOW = 2 ** 43;
 /** Held ones lie in the years 3921 to 4199, just below the latest that a field of a hash may have. */
 const HELD_BY = 2 ** 46 - HELD_BELOW;
-const KEYS_AT_ONCE = '1000';
 
 export function heldExpiry(expireAt: number): number {
   if (expireAt < HELD_BELOW) return Math.max(1, expireAt) + HELD_BY;
@@ -51,23 +53,19 @@ end`;
  * for which it was false.
  */
 export function comparingTrueTimes(argv: Argv): Argv {
-  const [name, key, time, ...rest] = argv;
+  const [name, key, time] = argv;
   if (name !== 'PEXPIREAT' && name !== 'HPEXPIREAT') return argv;
-  const words = rest.map((word) => word.toUpperCase());
-  const fieldsAt = name === 'PEXPIREAT' ? words.length : words.indexOf('FIELDS');
-  const options = words.slice(0, Math.max(0, fieldsAt));
-  const comparison = options.find((word) => word === 'GT' || word === 'LT');
-  if (comparison === undefined) return argv;
-  return [
-    'EVAL',
-    EXPIRE_IF,
-    '1',
-    key,
-    time,
-    comparison,
-    options.includes('XX') ? 'XX' : '',
-    ...rest.slice(fieldsAt + 2),
-  ];
+  const options = parseExpireOptions(name === 'HPEXPIREAT' ? argv : [...argv, 'FIELDS', '1', '']);
+  if (typeof options === 'string' || !(options.condition.gt || options.condition.lt)) return argv;
+  const { condition, fields } = options;
+  const words = [condition.gt ? 'GT' : 'LT', condition.xx ? 'XX' : ''];
+  return ['EVAL', EXPIRE_IF, '1', key, time, ...words, ...(name === 'HPEXPIREAT' ? fields : [])];
+}
+
+/** Valkey's HPEXPIREAT takes XX together with GT or LT, which Redis refuses. */
+export function withOneCondition(argv: Argv): Argv {
+  const options = argv[0] === 'HPEXPIREAT' ? parseExpireOptions(argv) : '';
+  return typeof options !== 'string' && options.condition.xx ? comparingTrueTimes(argv) : argv;
 }
 
 /** The same object if no element expires. */
@@ -87,16 +85,8 @@ const UNITS: Readonly<Record<string, { readonly ms: number; readonly isRelative:
   PXAT: { ms: 1, isRelative: false },
 };
 
-/** Where the options begin of the commands that take EX, PX, EXAT or PXAT. */
-const OPTIONS_AT: Readonly<Record<string, (argv: Argv) => number>> = {
-  set: () => 3,
-  getex: () => 2,
-  increx: () => 2,
-  hsetex: () => 2,
-  hgetex: () => 2,
-  msetex: (argv) => 2 + 2 * Number(argv[1]),
-  'kv.put': () => 4,
-};
+/** Made on first use. */
+let table: CommandTable | undefined;
 
 /** The command with its expiry, if it has one, as an absolute time that went through `map`. `name` is in lower case. */
 export function withMappedExpiry(
@@ -111,15 +101,12 @@ export function withMappedExpiry(
     return Number.isSafeInteger(time) ? String(map(time)) : undefined;
   };
   const [, key, second] = argv;
-  if (Object.hasOwn(OPTIONS_AT, name)) {
-    for (let i = OPTIONS_AT[name](argv); i > 0 && i + 1 < argv.length; i++) {
-      const word = argv[i].toUpperCase();
-      if (word === 'FIELDS') break;
-      if (word.startsWith('IF')) i++;
-      const time = Object.hasOwn(UNITS, word) && mapped(word, argv[i + 1]);
-      if (time) return [...argv.slice(0, i), 'PXAT', time, ...argv.slice(i + 2)];
-    }
-    return argv;
+  table ??= commandTable();
+  const places = table.lookup(name)?.spec.expiryPlaces?.(argv) ?? [];
+  const last = places.at(-1);
+  if (last !== undefined) {
+    const time = mapped(argv[last].toUpperCase(), argv[last + 1]);
+    return time === undefined ? argv : places.reduce((all, at) => all.toSpliced(at, 2, 'PXAT', time), argv);
   }
   if (name === 'setex' || name === 'psetex') {
     const time = mapped(name === 'setex' ? 'EX' : 'PX', second);
@@ -167,21 +154,6 @@ export async function releaseNamed(
     );
   }
   await releaseKeys(target, db, keys);
-}
-
-async function* pages(
-  target: Target,
-  db: number,
-  scan: Argv,
-  options: Argv,
-): AsyncGenerator<readonly string[]> {
-  let cursor = '0';
-  do {
-    const page = await target.ask(db, ...scan, cursor, 'COUNT', KEYS_AT_ONCE, ...options);
-    const [next, names] = page as readonly [string, readonly string[]];
-    cursor = next;
-    if (names.length > 0) yield names;
-  } while (cursor !== '0');
 }
 
 async function releaseKeys(target: Target, db: number, keys: readonly string[]): Promise<void> {

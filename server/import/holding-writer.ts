@@ -11,7 +11,7 @@ import {
 import type { WholeKey } from './key-commands.js';
 import type { Write } from './replay.js';
 import { Spool } from './spool.js';
-import type { Argv, Limits, Target } from './target.js';
+import type { Argv, Limits, Skip, Target } from './target.js';
 import { TargetWriter, type Writer } from './writer.js';
 
 /** Names of so many bytes are kept in memory, each once. Then they go to the disk. */
@@ -37,8 +37,9 @@ export class HoldingWriter implements Writer {
   constructor(
     private readonly target: Target,
     private readonly mostNameBytes = NAME_BYTES,
+    skip?: Skip,
   ) {
-    this.writer = new TargetWriter(target);
+    this.writer = new TargetWriter(target, skip);
   }
 
   get limits(): Limits {

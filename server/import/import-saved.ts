@@ -1,17 +1,19 @@
+import { randomUUID } from 'node:crypto';
 import { constants } from 'node:os';
 import { size } from '../formats/index.js';
 import { type NodeAddress, Progress, withoutPasswords } from '../operator/index.js';
 import { openSaved, type SavedData } from '../rdb/index.js';
+import { empty, emptyingCommands } from './emptying.js';
 import { Evictions } from './evictions.js';
 import { type Checked, checkSaved, loadSaved, type SavedOptions } from './load-saved.js';
 import type { Loaded } from './loader.js';
+import { roomsOf, shortageOf } from './room.js';
 import { type Input, spooled } from './spooled.js';
 import { answerAsStandalone, keysIn } from './standalone.js';
 import { type Argv, passes, Target } from './target.js';
 
 /** So many things that cannot be taken are named, unless they are left out. */
 const MOST_NAMED = 20;
-const FLUSHES: readonly Argv[] = [['FLUSHALL'], ['FUNCTION', 'FLUSH']];
 
 export interface ImportOptions {
   /** `restore` also brings users, and by default refuses any target that holds data. */
@@ -24,6 +26,10 @@ export interface ImportOptions {
   /** What cannot be taken is left out, and keys may be evicted. */
   readonly partial: boolean;
   readonly withUsers: boolean;
+  /** Starts a node in a temporary folder. */
+  readonly startTrialNode: (
+    settings: Record<string, number | string>,
+  ) => Promise<{ port: number; close(): Promise<void> }>;
 }
 
 /** `ringkv import` and `ringkv restore` of a file or folder. It ends the process: with 0 only if all is acknowledged, and nothing evicted. */
@@ -51,9 +57,10 @@ class SavedImport {
     this.say(`reading ${data.description} (${size(data.totalBytes ?? -1)})`);
     const checked = await this.check(data, target);
     const users = withUsers ? ownLast(checked.users, address.user ?? 'default') : [];
-    checked.rehearsal.note([...(existing === 'replace' ? FLUSHES : []), ...users]);
+    checked.rehearsal.note([...(existing === 'replace' ? await emptyingCommands(target) : []), ...users]);
     await checked.rehearsal.tryOn(target);
     if (existing === undefined) await this.refuseData(target, checked);
+    if (!this.options.partial) await this.refuseShortage(data, target, checked);
     const news = checked.isStandalone ? await answerAsStandalone(target) : undefined;
     if (news !== undefined) this.say(news);
 
@@ -61,10 +68,14 @@ class SavedImport {
     const again =
       existing === 'replace' || isRepeatable ? 'again' : 'again with --replace, which deletes all its keys';
     this.state = `the target holds a part of the data: run the command ${again}`;
-    if (existing === 'replace') for (const argv of FLUSHES) await target.ask(0, ...argv);
+    if (existing === 'replace') await empty(target);
     const evictions = await Evictions.fromNow(target);
     const loaded = await loadSaved(data, target, checked.commands > 0, {
-      ...(this.options.partial && { leftOut: () => {}, cutTail: () => {} }),
+      ...(this.options.partial && {
+        leftOut: () => {},
+        cutTail: () => {},
+        refused: (problem) => this.say(`left out ${problem}`),
+      }),
       progress: this.progressOf('writing', data),
     }).catch((error: Error) => (passes(error) ? Promise.reject(error) : evictions.blame(error)));
     const evicted = await evictions.news();
@@ -116,6 +127,34 @@ class SavedImport {
     const merge =
       commands > 0 ? "runs the AOF's commands on them, flushes too" : 'overwrites those of the same name';
     throw new Error(`the target holds ${held}: --replace deletes them first, and --merge ${merge}`);
+  }
+
+  private async refuseShortage(data: SavedData, target: Target, checked: Checked): Promise<void> {
+    const rooms = await roomsOf(target);
+    if (rooms.length === 0) return;
+    const bytes = checked.commands === 0 ? checked.bytes : await this.measure(data, target);
+    const shortage = shortageOf(rooms, bytes, this.options.existing === 'replace');
+    if (shortage !== undefined) throw new Error(`${shortage}; --partial accepts evictions`);
+  }
+
+  /** The most bytes that the data counts for while an AOF is replayed. Only running its commands can tell. */
+  private async measure(data: SavedData, { limits }: Target): Promise<number> {
+    const password = randomUUID();
+    const node = await this.options.startTrialNode({ databases: limits.databases, requirepass: password });
+    const trial = await Target.open({ host: '127.0.0.1', port: node.port, tls: undefined, password });
+    let most = 0;
+    const written = async (): Promise<void> => {
+      const info = String(await trial.ask(0, 'INFO', 'memory'));
+      most = Math.max(most, Number(/^used_memory_dataset:(\d+)/m.exec(info)?.[1]));
+    };
+    try {
+      const progress = this.progressOf('measuring', data);
+      await loadSaved(data, trial, true, { progress, leftOut: () => {}, refused: () => {}, written });
+      return most;
+    } finally {
+      trial.close();
+      await node.close();
+    }
   }
 
   private progressOf(verb: string, data: SavedData): SavedOptions['progress'] {

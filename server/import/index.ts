@@ -1,5 +1,6 @@
 // Writes RDB files, AOFs and replication streams to a node, as a client of it: `ringkv import` and `ringkv restore`.
 
+export { empty } from './emptying.js';
 export { Evictions } from './evictions.js';
 export { withMappedExpiry } from './expiries.js';
 export type { ImportOptions } from './import-saved.js';
@@ -7,7 +8,9 @@ export { type Checked, checkSaved, loadSaved, type SavedOptions } from './load-s
 export { type Loaded, Loader } from './loader.js';
 export { LogWrites } from './log-writes.js';
 export { Rehearsal } from './rehearsal.js';
+export { RenamedCommands } from './renamed-commands.js';
 export type { Write } from './replay.js';
+export { roomsOf, shortageOf } from './room.js';
 export { Spool } from './spool.js';
 export { answerAsStandalone, isEmpty } from './standalone.js';
 export { type Argv, explained, type Limits, passes, Target } from './target.js';

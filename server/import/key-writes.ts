@@ -1,5 +1,5 @@
 import { patiently } from '../operator/index.js';
-import { type Argv, explained, passes, type Target } from './target.js';
+import { type Argv, explained, isOfItem, passes, type Skip, type Target } from './target.js';
 
 /** A batch is sent when it has so many keys or bytes, and so many batches are under way at most. A longer MSET would run in pieces. */
 const BATCH_KEYS = 1000;
@@ -23,7 +23,10 @@ export class KeyWrites {
   /** The oldest first. */
   private readonly underWay: Promise<void>[] = [];
 
-  constructor(private readonly target: Target) {}
+  constructor(
+    private readonly target: Target,
+    private readonly skip?: Skip,
+  ) {}
 
   /** Whether `add` may be called without `send` before it. */
   hasRoom(db: number): boolean {
@@ -79,6 +82,10 @@ export class KeyWrites {
         for (let i = first; i < at; i++) {
           const answer = answers[i];
           if (!(answer instanceof Error)) continue;
+          if (this.skip !== undefined && !passes(answer) && isOfItem(answer) && commands[0][0] !== 'MSET') {
+            this.skip(commands[i - first], answer);
+            return false;
+          }
           if (!passes(answer)) throw explained(answer, commands[i - first]);
           passing = answer;
           return true;

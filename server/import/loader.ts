@@ -21,11 +21,10 @@ import { type ExpiryMap, withMappedExpiry, withMappedFields } from './expiries.j
 import type { Part } from './key-commands.js';
 import { databaseObjection, LogWrites, TOO_LONG } from './log-writes.js';
 import type { Write } from './replay.js';
+import { POSITION_BYTES } from './room.js';
 import type { Argv } from './target.js';
 import type { Writer } from './writer.js';
 
-/** The name that a node gives an element of a list. */
-const POSITION_BYTES = 16;
 /** A collection of so many bytes is taken whatever the limit is. */
 const ALWAYS_BYTES = 1 << 20;
 /** A collection that takes more memory is written in parts. */

@@ -4,7 +4,7 @@ import { commandTable, parseTrimOptions } from '../commands/index.js';
 import { decodeDump, dumpOf } from '../rdb/index.js';
 import { Refusal, reasonOf } from '../resp/index.js';
 import type { CommandRow, KeyRef } from '../table/index.js';
-import { type ExpiryMap, withMappedExpiry, withMappedFields } from './expiries.js';
+import { type ExpiryMap, withMappedExpiry, withMappedFields, withOneCondition } from './expiries.js';
 import type { Write } from './replay.js';
 import type { Argv, Limits } from './target.js';
 
@@ -65,7 +65,9 @@ export class LogWrites {
     const plain = this.plain(name, logged);
     if (typeof plain === 'string') return plain;
     if (plain.length === 0) return NOTHING;
-    const argv = this.expiry === undefined ? plain : withMappedExpiry(name, plain, this.expiry);
+    const argv = withOneCondition(
+      this.expiry === undefined ? plain : withMappedExpiry(name, plain, this.expiry),
+    );
     const row = this.table.find(argv)!;
     const keys = row.keysOf(argv, this.db);
     const isOfDatabase = keys.length > 0 || row.isScript || name === 'flushdb';

@@ -1,6 +1,7 @@
 import { missingCommand } from '../operator/index.js';
 import { inPieces, isInPieces, replacementOf, type WholeKey } from './key-commands.js';
 import type { Write } from './replay.js';
+import { countedBytes } from './room.js';
 import { type Argv, explained, type Limits, passes, type Target } from './target.js';
 import type { Writer } from './writer.js';
 
@@ -12,6 +13,9 @@ const CONTAINERS = /^(acl|function|script|xgroup)$/i;
 
 /** Writes nothing, and keeps one command of each name that would have been sent. */
 export class Rehearsal implements Writer {
+  /** What the keys count for against `maxmemory`, and the expired ones among them. Commands do not count. */
+  bytes = 0;
+  expiredBytes = 0;
   private readonly samples = new Map<string, Argv>();
   /** Of the keys that have a sample: written by RESTORE, MSET or SET. */
   private readonly shapes = new Set<string>();
@@ -21,6 +25,9 @@ export class Rehearsal implements Writer {
 
   key(key: WholeKey): undefined {
     const { value, expireAt, usage } = key;
+    const bytes = countedBytes(key);
+    this.bytes += bytes;
+    if (expireAt !== 0 && expireAt <= Date.now()) this.expiredBytes += bytes;
     if ('elements' in value && isInPieces(value, key.part)) {
       for (const { commands } of inPieces(key.key, value, expireAt, key.part)) this.note(commands);
       return;
@@ -66,7 +73,7 @@ export class Rehearsal implements Writer {
         if (this.hasTransactions && !passes(begun)) throw explained(begun, ['MULTI']);
         return;
       }
-      for (const [i, answer] of (await link.pipeline(samples)).entries()) {
+      for (const [i, answer] of (await link.pipeline(target.named(samples))).entries()) {
         if (!(answer instanceof Error) || passes(answer)) continue;
         if (missingCommand(answer.message) || answer.message.startsWith('NOPERM'))
           throw explained(answer, samples[i]);

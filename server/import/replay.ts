@@ -1,7 +1,7 @@
 import { type Answer, patiently, Unreachable } from '../operator/index.js';
 import { isRefusal } from '../resp/index.js';
 import { bytesOf } from './key-writes.js';
-import { type Argv, explained, passes, type Target } from './target.js';
+import { type Argv, explained, isOfItem, passes, type Skip, type Target } from './target.js';
 
 /** A batch is sent when it has so many commands or bytes. A node serves nobody else while it runs one. */
 const BATCH_COMMANDS = 200;
@@ -37,7 +37,10 @@ export class Replay {
   private keys = 0;
   private underWay: Promise<void> | undefined;
 
-  constructor(private readonly target: Target) {}
+  constructor(
+    private readonly target: Target,
+    private readonly skip?: Skip,
+  ) {}
 
   /** The writes stay in one transaction, as far as the target has such transactions. */
   async add(writes: readonly Write[]): Promise<void> {
@@ -101,7 +104,9 @@ export class Replay {
     if (!(answer instanceof Error) || WAS_RUN.test(answer.message)) return false;
     const isOwnError =
       write.isScript && / script: \w+, on /.test(answer.message) && !OF_THE_TARGET.test(answer.message);
-    if (!isOwnError || isRefusal(answer.message)) throw explained(answer, write.argv);
+    if (isOwnError && !isRefusal(answer.message)) return false;
+    if (this.skip === undefined || !isOfItem(answer)) throw explained(answer, write.argv);
+    this.skip(write.argv, answer);
     return false;
   }
 
@@ -124,6 +129,11 @@ export class Replay {
     const refused = queued.findIndex((one) => one instanceof Error && !(one instanceof Unreachable));
     const error = (queued[refused] ?? ended) as Error;
     if (passes(error) || WAS_RUN.test(error.message)) return writes.map(() => error);
+    // One refusal has undone the whole transaction. Sent one by one, only the refused write is left out.
+    if (this.skip !== undefined && isRefusal(error.message)) {
+      for (const write of writes) await this.run([write]);
+      return writes.map(() => null);
+    }
     throw explained(error, commands[refused] ?? ['EXEC']);
   }
 }

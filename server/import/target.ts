@@ -12,6 +12,10 @@ import {
   Unreachable,
 } from '../operator/index.js';
 
+const KEYS_AT_ONCE = '1000';
+/** For each target: the names by which it knows renamed commands, by their own names in lower case. */
+const NAMES = new WeakMap<TargetAddress, Map<string, string>>();
+
 /** A command; its arguments are latin1 strings. */
 export type Argv = readonly string[];
 
@@ -33,6 +37,14 @@ export interface Limits {
 /** Whether the same command may succeed a little later, perhaps through another node. */
 export function passes(error: Error): boolean {
   return error instanceof Unreachable || isPassing(error);
+}
+
+/** Is told of a write that is left out. */
+export type Skip = (argv: Argv, error: Error) => void;
+
+/** Whether the error is about this one command or value, and not about the state of the target. */
+export function isOfItem({ message }: Error): boolean {
+  return /^(ERR|WRONGTYPE|NOGROUP|BUSYGROUP|BUSYKEY|INVALIDOBJ|NOSCRIPT) /.test(message);
 }
 
 /** An error reply to `argv`, with its cause if that is a renamed command. */
@@ -60,18 +72,42 @@ export class Target {
   static async open(address: TargetAddress, greeting: readonly Argv[] = []): Promise<Target> {
     const target = new Target(address, greeting);
     await patiently(() => target.linkTo(0));
+    // Redis logs expired and evicted keys as DEL, even if its config file takes that name away.
+    if (greeting.length === 0 && !(await target.has('DEL'))) target.rename('del', 'UNLINK');
     return target;
+  }
+
+  /** False: `rename-command` has taken the name away. */
+  async has(name: string): Promise<boolean> {
+    // The loader inside a node calls commands by their own names.
+    if (typeof this.address === 'function') return true;
+    const [answer] = await this.send(0, [['COMMAND', 'INFO', ...this.named([[name]])[0]]]);
+    return !(Array.isArray(answer) && answer[0] === null);
+  }
+
+  /** All connections to this target send the command by this name. */
+  rename(own: string, name: string): void {
+    const { address } = this;
+    if (typeof address !== 'function') NAMES.set(address, (NAMES.get(address) ?? new Map()).set(own, name));
+  }
+
+  /** The commands as they are sent. */
+  named(commands: readonly Argv[]): readonly Argv[] {
+    const names = NAMES.get(this.address);
+    return names
+      ? commands.map((argv) => argv.with(0, names.get(argv[0].toLowerCase()) ?? argv[0]))
+      : commands;
   }
 
   /** Sends the commands once. It rejects only if nothing was sent. A SELECT among them must be undone among them. */
   async send(db: number, commands: readonly Argv[]): Promise<readonly Answer[]> {
-    return (await patiently(() => this.linkTo(db), passes)).pipeline(commands);
+    return (await patiently(() => this.linkTo(db), passes)).pipeline(this.named(commands));
   }
 
   /** The replies to commands that may run twice. They are all sent again while one fails for a reason that passes. */
   repeat(db: number, commands: readonly Argv[]): Promise<readonly Reply[]> {
     return patiently(async () => {
-      const answers = await (await this.linkTo(db)).pipeline(commands);
+      const answers = await (await this.linkTo(db)).pipeline(this.named(commands));
       const errors = answers.filter((answer) => answer instanceof Error);
       if (errors.length === 0) return answers as readonly Reply[];
       throw errors.find(passes) ?? explained(errors[0], commands[answers.indexOf(errors[0])]);
@@ -153,4 +189,20 @@ export class Target {
     const members = String(fields.get('members')).split(' ').filter(Boolean);
     if (typeof address !== 'function') this.others = members.map((one) => addressOfMember(address, one));
   }
+}
+
+/** The names that SCAN or one of its kin finds. */
+export async function* pages(
+  target: Target,
+  db: number,
+  scan: Argv,
+  options: Argv,
+): AsyncGenerator<readonly string[]> {
+  let cursor = '0';
+  do {
+    const page = await target.ask(db, ...scan, cursor, 'COUNT', KEYS_AT_ONCE, ...options);
+    const [next, names] = page as readonly [string, readonly string[]];
+    cursor = next;
+    if (names.length > 0) yield names;
+  } while (cursor !== '0');
 }

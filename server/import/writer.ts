@@ -3,7 +3,7 @@ import type { DumpedCollection } from '../rdb/index.js';
 import { inPieces, isInPieces, replacementOf, type WholeKey } from './key-commands.js';
 import { KeyWrites } from './key-writes.js';
 import { Replay, type Write } from './replay.js';
-import { type Argv, type Limits, passes, type Target } from './target.js';
+import { type Argv, type Limits, passes, type Skip, type Target } from './target.js';
 
 /** Where a `Loader` puts what can be taken. No call begins before the promise of the one before has resolved. */
 export interface Writer {
@@ -24,9 +24,12 @@ export class TargetWriter implements Writer {
   private readonly replay: Replay;
   private isInLog = false;
 
-  constructor(private readonly target: Target) {
-    this.keys = new KeyWrites(target);
-    this.replay = new Replay(target);
+  constructor(
+    private readonly target: Target,
+    private readonly skip?: Skip,
+  ) {
+    this.keys = new KeyWrites(target, skip);
+    this.replay = new Replay(target, skip);
   }
 
   get limits(): Limits {
@@ -76,6 +79,9 @@ export class TargetWriter implements Writer {
       }
     } catch (error) {
       const isGone = !passes(error as Error) && (await target.ask(db, 'DEL', key).catch(() => null)) !== null;
+      const isOfKey = /^the target has | failed: ERR /.test((error as Error).message);
+      if (isGone && isOfKey && part === undefined && this.skip)
+        return this.skip(['RESTORE', key], error as Error);
       const rest = isGone ? 'is not imported' : 'may be imported in part';
       throw new Error(`${shownKey(key)} ${rest}: ${(error as Error).message}`);
     }

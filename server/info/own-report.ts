@@ -26,6 +26,7 @@ export function reportOf(server: ServerContext): NodeReport {
     })),
     repair: repairOf(server),
     quorums: quorumsOf(server.settings.values),
+    room: { bound: server.settings.values.maxmemory, used: Math.max(0, server.memory.liveBytes) },
     evictions: {
       runId: server.runId,
       keys: server.memory.evictor.counters.evicted,

@@ -33,6 +33,8 @@ const nodeReport = z.object({
   quorums: z.object({ read: z.number(), write: z.number(), minReplicas: count.optional() }).optional(),
   /** Since the start of the run with this id. Missing up to 0.11. */
   evictions: z.object({ runId: z.string(), keys: count, isUnderWay: z.boolean() }).optional(),
+  /** `maxmemory`, and the bytes that count against it. Missing up to 0.14. */
+  room: z.object({ bound: count, used: count }).optional(),
 });
 export type NodeReport = z.infer<typeof nodeReport>;
 

@@ -14,7 +14,9 @@ import {
   isEmpty,
   loadSaved,
   passes,
+  roomsOf,
   type SavedOptions,
+  shortageOf,
   Target,
 } from '../import/index.js';
 import { innerSockets, type Listener } from '../net/index.js';
@@ -132,6 +134,7 @@ export class FirstLoad {
       `loading ${data.description}${choice.why ? `, since ${choice.why}` : ''}`,
     );
     const checked = await this.check(data, target);
+    if (checked.commands === 0) await this.refuseShortage(target, checked.bytes);
     await folder.markLoad('begun');
     const evictions = await Evictions.fromNow(target);
     const { keys, expired, commands, libraries, leftOut } = await loadSaved(
@@ -139,12 +142,17 @@ export class FirstLoad {
       target,
       checked.commands > 0,
       {
-        ...(server.settings.values.loadPartial && { leftOut: () => {} }),
+        ...(server.settings.values.loadPartial && {
+          leftOut: () => {},
+          refused: (problem) => log.warn({}, `left out ${problem}`),
+        }),
         cutTail: () => {},
         partBytes: commandBytes(server.settings.values) * PART_SHARE,
         progress: this.progressOf('loading', data),
       },
     );
+    // Nothing is evicted during the load, so the size that an AOF comes to is known here.
+    await this.refuseShortage(target, 0);
     const evicted = await evictions.news();
     if (evicted !== undefined) log.warn({}, evicted);
     if (checked.users.length > 0)
@@ -157,6 +165,12 @@ export class FirstLoad {
         'cluster-redirects is no by default, since the data is of a Redis without cluster support',
       );
     return checked.isStandalone;
+  }
+
+  private async refuseShortage(target: Target, moreBytes: number): Promise<void> {
+    if (this.host.server.settings.values.loadPartial) return;
+    const shortage = shortageOf(await roomsOf(target), moreBytes, false);
+    if (shortage !== undefined) throw new Error(`${shortage}; --load-partial accepts evictions`);
   }
 
   /** Rejects if the data may be a part of the files that nobody has yet accepted. */

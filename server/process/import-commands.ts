@@ -3,7 +3,7 @@ import type { SourceGiven, SwitchGiven } from '../follow/index.js';
 import type { ImportOptions } from '../import/index.js';
 import { addLoginOptions, addressOf, type LoginGiven } from '../operator/index.js';
 
-const URL_START = /^[\w+]+:\/\//;
+const URL_START = /^[\w+-]+:\/\//;
 
 interface Given extends LoginGiven, SourceGiven {
   readonly follow?: true;
@@ -26,7 +26,7 @@ export function addImportCommands(program: Command, wholeNumber: (text: string) 
 
   const importing = loading(
     'import <source>',
-    "load an RDB file, an AOF or Redis's folder, gzipped or not; - is standard input; or copy redis://[user@]host[:port], with the password in RINGKV_SOURCE_PASSWORD",
+    "load an RDB file, an AOF or Redis's folder, gzipped or not; - is standard input; or copy redis://[user@]host[:port] or redis+sentinel://host[:port]/name, with the password in RINGKV_SOURCE_PASSWORD",
   ).addOption(
     new Option('--follow', "then apply the server's writes, until `ringkv switch`").conflicts([
       'merge',
@@ -79,6 +79,7 @@ async function fromSaved(
     address: addressOf(given),
     existing: given.replace ? 'replace' : given.merge && 'merge',
     partial: given.partial === true,
+    startTrialNode: async (settings) => (await import('../start-node.js')).startNode({ settings }),
     withUsers: given.users === true,
   });
 }

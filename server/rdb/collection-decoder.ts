@@ -7,6 +7,7 @@ import {
   DUMP_TOO_LARGE,
   type DumpedCollection,
   type DumpedElement,
+  noteFlaw,
   type Reader,
   type Reading,
   readAll,
@@ -103,8 +104,8 @@ function* oneByOne(reader: Reader, parts: Parts): Reading<void, DumpedElement> {
     const text = reader.shortString() ?? (yield* reader.string());
     if (parts === 'values') yield ['', text];
     else if (parts === 'names') yield [text, ''];
-    else if (parts === 'scores') yield [text, scoreIn(yield* scoreText(reader))];
-    else if (parts === 'binary scores') yield [text, scoreOf((yield* reader.take(8)).readDoubleLE())];
+    else if (parts === 'scores') yield [text, scoreIn(reader, yield* scoreText(reader))];
+    else if (parts === 'binary scores') yield [text, scoreOf(reader, (yield* reader.take(8)).readDoubleLE())];
     else if (parts === 'both') yield [text, reader.shortString() ?? (yield* reader.string())];
     else {
       const value = yield* reader.string();
@@ -113,7 +114,7 @@ function* oneByOne(reader: Reader, parts: Parts): Reading<void, DumpedElement> {
         parts === 'both and expiry'
           ? Math.max(0, yield* reader.time())
           : sinceFirst && firstExpiry + sinceFirst - 1;
-      yield [text, value, fieldExpiry(expireAt)];
+      yield [text, value, fieldExpiry(reader, expireAt)];
     }
   }
 }
@@ -123,8 +124,14 @@ function* quicklist(reader: Reader, rdbType: number): Reading<void, DumpedElemen
     const container = rdbType === QUICKLIST_2 ? yield* reader.length() : LISTPACK;
     if (container === PLAIN) yield ['', yield* reader.string()];
     else if (container !== LISTPACK) throw new Damage(`a list has a part of the unknown kind ${container}`);
-    else
-      for (const text of yield* textsIn(reader, rdbType === QUICKLIST ? ziplist : listpack)) yield ['', text];
+    else {
+      const texts = yield* textsIn(reader, rdbType === QUICKLIST ? ziplist : listpack);
+      try {
+        for (const text of texts) yield ['', text];
+      } catch (error) {
+        noteFlaw(reader, error);
+      }
+    }
   }
 }
 
@@ -137,11 +144,18 @@ function* packed(reader: Reader, rdbType: number): Reading<void, DumpedElement> 
     if (done) throw new Damage('the last field or member has no value');
     return value;
   };
-  for (const text of texts) {
-    if (type === LIST) yield ['', text];
-    else if (type === SET) yield [text, ''];
-    else if (type === SORTED_SET) yield [text, scoreIn(next())];
-    else yield rdbType === EXPIRING_PACKED ? [text, next(), fieldExpiry(Number(next()))] : [text, next()];
+  try {
+    for (const text of texts) {
+      if (type === LIST) yield ['', text];
+      else if (type === SET) yield [text, ''];
+      else if (type === SORTED_SET) yield [text, scoreIn(reader, next())];
+      else
+        yield rdbType === EXPIRING_PACKED
+          ? [text, next(), fieldExpiry(reader, Number(next()))]
+          : [text, next()];
+    }
+  } catch (error) {
+    noteFlaw(reader, error);
   }
 }
 
@@ -150,8 +164,8 @@ function* textsIn(reader: Reader, unpack: Unpack): Reading<IterableIterator<stri
   return reader.isTooLarge ? [].values() : unpack(Buffer.from(text, 'latin1'));
 }
 
-function fieldExpiry(expireAt: number): number {
-  if (!Number.isInteger(expireAt) || expireAt < 0) throw new Damage('the expiry of a field is no time');
+function fieldExpiry(reader: Reader, expireAt: number): number {
+  if (!Number.isInteger(expireAt) || expireAt < 0) reader.flaw ??= 'the expiry of a field is no time';
   return Math.min(expireAt, Number.MAX_SAFE_INTEGER);
 }
 
@@ -161,11 +175,12 @@ function* scoreText(reader: Reader): Reading<string> {
   return length < 253 ? yield* reader.raw(length) : ['nan', 'inf', '-inf'][length - 253];
 }
 
-function scoreIn(text: string): string {
-  return scoreOf(strtod(text) ?? Number.NaN);
+function scoreIn(reader: Reader, text: string): string {
+  return scoreOf(reader, strtod(text) ?? Number.NaN);
 }
 
-function scoreOf(score: number): string {
-  if (Number.isNaN(score)) throw new Damage('a score is not a number');
-  return storedScore(score);
+function scoreOf(reader: Reader, score: number): string {
+  if (!Number.isNaN(score)) return storedScore(score);
+  reader.flaw ??= 'a score is not a number';
+  return '';
 }

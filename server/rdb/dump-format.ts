@@ -9,9 +9,11 @@ import { Output, packed } from './output.js';
 import { type DumpedCollection, readValue, stringAt } from './reader.js';
 import { withoutProducers } from './stream.js';
 import { tellsOfProducers } from './stream-decoder.js';
+import { VERSION_WITH_SHORT_LENGTHS } from './stream-encoder.js';
 import {
   FIRST_VERSION,
   RDB_STRING,
+  VALKEY_VERSION,
   writeCollection,
   writeString,
   writeValkeyHash,
@@ -69,10 +71,12 @@ function* unframed(type: CollectionType, elements: Elements): Iterable<Buffer> {
  */
 export function otherDump(dump: string): string | undefined {
   const value = Buffer.from(dump.slice(0, -FOOTER_BYTES), 'latin1');
+  const hasShortLengths = dump.charCodeAt(value.length) === VERSION_WITH_SHORT_LENGTHS;
   if (tellsOfProducers(value[0])) {
     const stream = readValue(value, withoutProducers, constants.MAX_LENGTH);
-    return stream === 'other' ? undefined : framed(...stream);
+    return stream === 'other' ? undefined : framed(stream[0], hasShortLengths ? VALKEY_VERSION : stream[1]);
   }
+  if (hasShortLengths) return framed([value], VALKEY_VERSION);
   const hash = hasFieldExpiry(value[0]) ? collectionOf(value, constants.MAX_LENGTH) : 'other';
   return hash === 'other' ? undefined : framed(...packed((out) => writeValkeyHash(out, hash)));
 }

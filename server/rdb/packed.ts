@@ -54,7 +54,7 @@ export function* listpack(bytes: Buffer): Generator<string, void> {
     at += head + length;
     if (at > bytes.length) throw malformed('a listpack');
     yield text ?? bytes.latin1Slice(start + head, at);
-    // Redis 7.0 puts a zero in front of some lengths: see `isDisputed`.
+    // Redis before 8.8 puts a zero in front of some lengths: see `isDisputed`.
     at += lengthBytes(at - start) + (isDisputed(at - start) && bytes[at] === 0 ? 1 : 0);
   }
   if (at !== bytes.length - 1) throw malformed('a listpack');
@@ -67,7 +67,7 @@ function lengthBytes(length: number): number {
   return bytes;
 }
 
-/** Whether this length of an entry, told once more behind it, takes a byte more in Redis 7.0 than in Redis 8 and Valkey 9. */
+/** Whether this length of an entry, told once more behind it, takes a byte more in Redis up to 8.6 than in Redis 8.8 and Valkey 9. */
 export function isDisputed(length: number): boolean {
   return length === 2 ** 14 - 1 || length === 2 ** 21 - 1 || length === 2 ** 28 - 1;
 }

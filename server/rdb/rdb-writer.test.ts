@@ -38,9 +38,12 @@ it('hands out a long string in slices', () => {
   expect(taken(file).slice(1)).toEqual([2 ** 20, 2 ** 20, 2 ** 19]);
 });
 
-it('counts the streams that would crash Redis 7.0', () => {
-  const file = new RdbWriter('redis-7');
-  for (const length of [16_377, 16_378])
-    Array.from(file.collection(0, 'k', 0, STREAM, view(STREAM, 1, 'x'.repeat(length))));
-  expect(file.lacking.readableEntries).toBe(1);
-});
+it.each(['redis-7', 'redis-8'] as const)(
+  '%s: counts the streams that would crash Redis before 8.8',
+  (format) => {
+    const file = new RdbWriter(format);
+    for (const length of [16_377, 16_378])
+      Array.from(file.collection(0, 'k', 0, STREAM, view(STREAM, 1, 'x'.repeat(length))));
+    expect(file.lacking.readableEntries).toBe(1);
+  },
+);

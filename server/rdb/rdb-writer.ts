@@ -4,7 +4,7 @@ import type { Elements } from '../table/index.js';
 import { crc64 } from './crc64.js';
 import { Output } from './output.js';
 import { encodeOwnField, type OwnField } from './own-fields.js';
-import { VERSION_WITH_STREAMS } from './stream-encoder.js';
+import { VERSION_WITH_SHORT_LENGTHS, VERSION_WITH_STREAMS } from './stream-encoder.js';
 import { firstExpiryOf, VERSION_WITH_FIELD_EXPIRY, writeCollection, writeString } from './value-encoders.js';
 
 /** See `Audience`. */
@@ -70,8 +70,8 @@ export class RdbWriter {
   ): Generator<void> {
     this.beforeKey(db, expireAt);
     const version = yield* writeCollection(this.out, key, type, elements, this.format);
+    if (version === VERSION_WITH_SHORT_LENGTHS) this.lacking.readableEntries++;
     if (this.format === 'redis-8') return;
-    if (version > VERSIONS[this.format]) this.lacking.readableEntries++;
     if (type === HASH && firstExpiryOf(elements) !== 0) yield* this.fieldExpiries(db, key, elements);
     if (type === STREAM) yield* this.producers(db, key, new Stream(elements));
   }

@@ -36,6 +36,8 @@ export class Damage extends Error {}
 export class Reader {
   /** Set when a string of more than `mostBytes` was passed over, and given as empty. */
   isTooLarge = false;
+  /** Damage inside the value that is being read. The value's end can still be found, so a file can go on. */
+  flaw: string | undefined;
   /** Bytes that were read and let go, before `bytes`. */
   private dropped = 0;
   /** The decoder goes on when so many bytes are unread. */
@@ -224,7 +226,7 @@ export function readValue<T>(value: Buffer, read: (reader: Reader) => T, mostByt
   }
   if (reader.isTooLarge) throw new Refusal(DUMP_TOO_LARGE);
   // Bytes behind all that we know of a value would be lost without a word.
-  return reader.isUsedUp ? found : 'other';
+  return reader.isUsedUp && reader.flaw === undefined ? found : 'other';
 }
 
 /** A string of an RDB file, and where it ends; undefined: it is no string. */
@@ -241,4 +243,10 @@ export function stringAt(
     if (error instanceof Damage) return undefined;
     throw error;
   }
+}
+
+/** For an error from unpacking a string that was read whole: see `Reader.flaw`. */
+export function noteFlaw(reader: Reader, error: unknown): void {
+  if (!(error instanceof Damage)) throw error;
+  reader.flaw ??= error.message;
 }

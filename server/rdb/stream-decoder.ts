@@ -14,7 +14,7 @@ import {
 import { normalized } from '../formats/index.js';
 import { halvesOf, idOf, type Pending, type ProducerState, producerElements } from '../streams/index.js';
 import { listpack } from './packed.js';
-import { Damage, type Reader, type Reading } from './reader.js';
+import { Damage, noteFlaw, type Reader, type Reading } from './reader.js';
 import {
   DELETED,
   type DumpedGroup,
@@ -88,11 +88,15 @@ export function* entriesAndFacts(reader: Reader, rdbType: number): Reading<Facts
   let found = 0;
   for (let left = yield* reader.length(); left > 0; left--) {
     const [key, packed] = [yield* reader.string(), yield* reader.string()];
-    if (!reader.isTooLarge) found += yield* entriesIn(reader, key, packed);
+    try {
+      if (!reader.isTooLarge) found += yield* entriesIn(reader, key, packed);
+    } catch (error) {
+      noteFlaw(reader, error);
+    }
   }
   const length = yield* reader.length();
   if (length !== found && !reader.isTooLarge)
-    throw new Damage(`a stream tells of ${length} entries, and has ${found}`);
+    reader.flaw ??= `a stream tells of ${length} entries, and has ${found}`;
   const lastId = yield* idAt(reader);
   if (rdbType === SINCE_5) return { length, lastId, maxDeleted: FIRST_ID, added: length };
   // That of the first entry.
@@ -185,7 +189,7 @@ function* deliver(
   for (let left = yield* reader.length(); left > 0; left--) {
     const delivery = pending.get(yield* reader.raw(FIRST_ID.length));
     if (delivery !== undefined) pending.set(delivery.id, { ...delivery, consumer });
-    else if (!reader.isTooLarge) throw new Damage('a consumer has an entry that is not pending in its group');
+    else if (!reader.isTooLarge) reader.flaw ??= 'a consumer has an entry that is not pending in its group';
   }
 }
 
@@ -199,7 +203,7 @@ function* groupElements({ name, lastId, read, consumers, pending }: DumpedGroup)
 export function* producersIn(reader: Reader, rdbType: number): Reading<ProducerState | undefined> {
   if (!tellsOfProducers(rdbType)) return undefined;
   const [seconds, most] = [yield* reader.length(), yield* reader.length()];
-  if (seconds < 1 || most < 1) throw new Damage('a stream remembers its producers for no time');
+  if (seconds < 1 || most < 1) reader.flaw ??= 'a stream remembers its producers for no time';
   const holds = holder(reader);
   const entries = new Map<string, Part[]>();
   for (let producers = yield* reader.length(); producers > 0; producers--) {

@@ -28,6 +28,8 @@ export const VERSION_WITH_STREAMS = 10;
 const VERSION_AFTER_7_0 = 11;
 /** The first with `SINCE_8_6`. */
 const VERSION_WITH_PRODUCERS = 13;
+/** That of Redis 8.8, the first that reads a disputed length as it is written here (`isDisputed`). */
+export const VERSION_WITH_SHORT_LENGTHS = 14;
 /** Of a text of 4,096 bytes or more in a listpack. */
 const LONG_HEAD_BYTES = 5;
 
@@ -76,7 +78,7 @@ export function* writeStream(
   yield* writeGroups(out, groups, type);
   if (producers === undefined) return version;
   yield* writeProducers(out, producers);
-  return VERSION_WITH_PRODUCERS;
+  return Math.max(version, VERSION_WITH_PRODUCERS);
 }
 
 /** The index behind the last entry of each node. */
@@ -97,8 +99,8 @@ function* nodeEnds(stream: Stream): Generator<void, number[]> {
 }
 
 export function versionFor(entries: readonly Entry[]): number {
-  // Redis 7.0 would take it unchecked, and crash when it reads the entry.
-  return entries.some(hasDisputedText) ? VERSION_AFTER_7_0 : VERSION_WITH_STREAMS;
+  // An older Redis would take it unchecked, and crash when it reads the entry.
+  return entries.some(hasDisputedText) ? VERSION_WITH_SHORT_LENGTHS : VERSION_WITH_STREAMS;
 }
 
 function hasDisputedText([, payload]: Entry): boolean {

@@ -16,7 +16,7 @@ export const FIRST_VERSION = 6;
 /** The first that has fields of hashes that expire. */
 export const VERSION_WITH_FIELD_EXPIRY = 12;
 /** Valkey's first that has them. */
-const VALKEY_VERSION = 80;
+export const VALKEY_VERSION = 80;
 
 /** Lengths of a score's text from here on mean NaN and the infinities. */
 const NOT_A_LENGTH = 253;

@@ -199,6 +199,8 @@ export interface CommandSpec<C extends Call = Call> {
    * SETNX, GETSET, SET with a condition), and transactions.
    */
   readonly overwrites?: (argv: readonly string[]) => boolean;
+  /** Where its options EX, PX, EXAT and PXAT stand, of which the last counts. An import rewrites them. */
+  readonly expiryPlaces?: (argv: readonly string[]) => readonly number[];
   /** The argument that mostly names the one element it touches; -1: the last. See `Request.element`. */
   readonly elementAt?: number;
   /**

@@ -3,7 +3,7 @@
 
 export { type Dropped, dropRows } from './drop-rows.js';
 export { type Hint, type HintFigures, HintStore } from './hint-store.js';
-export { liveBytes } from './live-bytes.js';
+export { KEY_OVERHEAD, liveBytes } from './live-bytes.js';
 export { LiveCounts } from './live-counts.js';
 export { neighbours } from './nearby-slots.js';
 export { Quarantine } from './quarantine.js';

@@ -16,7 +16,7 @@ import {
 } from '../values/index.js';
 
 /** What a key counts for beside its name and value: about what its row has around them. */
-const KEY_OVERHEAD = 64;
+export const KEY_OVERHEAD = 64;
 const ROWS_AT_ONCE = 1000;
 
 /**

@@ -1,6 +1,21 @@
 import { Errors } from '../../resp/index.js';
 import type { CommandSpec } from '../../table/index.js';
 
+/** They combine the first source with the union of the others. */
+const WITH_OTHERS: Readonly<Record<string, (first: number, others: number) => number>> = {
+  diff: (first, others) => first & ~others,
+  diff1: (first, others) => ~first & others,
+  andor: (first, others) => first & others,
+};
+const OPERATIONS: ReadonlySet<string> = new Set([
+  'and',
+  'or',
+  'xor',
+  'not',
+  'one',
+  ...Object.keys(WITH_OTHERS),
+]);
+
 /** BITOP. */
 export const bitopCommand: CommandSpec = {
   name: 'bitop',
@@ -11,14 +26,17 @@ export const bitopCommand: CommandSpec = {
   group: 'bitmap',
   summary: 'Combines strings bit by bit and writes the result to a key',
   complexity: 'O(N)',
-  syntax: 'BITOP <AND | OR | XOR | NOT> destkey key [key ...]',
+  syntax: 'BITOP <AND | OR | XOR | NOT | DIFF | DIFF1 | ANDOR | ONE> destkey key [key ...]',
   run(call) {
     const { argv, reply } = call;
     const operation = argv[1].toLowerCase();
-    if (operation !== 'and' && operation !== 'or' && operation !== 'xor' && operation !== 'not')
-      return reply.error(Errors.syntax);
+    if (!OPERATIONS.has(operation)) return reply.error(Errors.syntax);
     if (operation === 'not' && argv.length !== 4)
       return reply.error('ERR BITOP NOT must be called with a single source key.');
+    if (operation in WITH_OTHERS && argv.length < 5)
+      return reply.error(
+        `ERR BITOP ${operation.toUpperCase()} must be called with at least two source keys.`,
+      );
     const sources = argv.slice(3).map((key) => call.read(key)?.payload ?? '');
     const result = combine(operation, sources);
     if (result.length === 0) call.remove(argv[2]);
@@ -28,13 +46,20 @@ export const bitopCommand: CommandSpec = {
 };
 
 /** As long as the longest source; a shorter one has zeros behind it. */
-function combine(operation: 'and' | 'or' | 'xor' | 'not', sources: readonly string[]): Buffer {
+function combine(operation: string, sources: readonly string[]): Buffer {
   const result = Buffer.alloc(sources.reduce((longest, { length }) => Math.max(longest, length), 0));
   result.latin1Write(sources[0]);
   if (operation === 'not') {
     for (let i = 0; i < result.length; i++) result[i] = ~result[i];
     return result;
   }
+  if (operation in WITH_OTHERS) {
+    const [others, combined] = [combine('or', sources.slice(1)), WITH_OTHERS[operation]];
+    for (let i = 0; i < result.length; i++)
+      result[i] = combined(result[i], i < others.length ? others[i] : 0);
+    return result;
+  }
+  if (operation === 'one') return keepSingles(result, sources.slice(1));
   for (const source of sources.slice(1)) {
     const bytes = Buffer.from(source, 'latin1');
     const { length } = bytes;
@@ -45,5 +70,17 @@ function combine(operation: 'and' | 'or' | 'xor' | 'not', sources: readonly stri
       result.fill(0, length);
     }
   }
+  return result;
+}
+
+/** Leaves in `result` the bits that are set in exactly one of it and the other sources. */
+function keepSingles(result: Buffer, others: readonly string[]): Buffer {
+  const seen = Buffer.from(result);
+  for (const source of others)
+    for (let i = 0; i < source.length; i++) {
+      const byte = source.charCodeAt(i);
+      result[i] = (result[i] & ~byte) | (byte & ~seen[i]);
+      seen[i] |= byte;
+    }
   return result;
 }

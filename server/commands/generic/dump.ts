@@ -40,7 +40,7 @@ export const dumpCommands: readonly CommandSpec[] = [
     since: '2.6.0',
     group: 'generic',
     summary: 'Packs a value into bytes that RESTORE takes',
-    note: 'A hash with expiring fields needs Redis 7.4 or later, and a stream with IDMP producers Redis 8.6. For other servers, Valkey included, use MIGRATE or `ringkv export`, which leave the producers out. Redis 7.0 refuses a stream with a text of exactly 16,378, 2,097,146 or 268,435,450 bytes',
+    note: 'A hash with expiring fields needs Redis 7.4 or later, and a stream with IDMP producers Redis 8.6. For other servers, Valkey included, use MIGRATE or `ringkv export`, which leave the producers out. A stream with a text of exactly 16,378, 2,097,146 or 268,435,450 bytes needs Redis 8.8: older ones refuse its dump, and crash on such a stream in a backup',
     complexity: 'O(N) for a value of N bytes',
     syntax: 'DUMP key',
     run(call) {

@@ -2,6 +2,7 @@ import { parseInteger } from '../../formats/index.js';
 import { beforeNul, Errors } from '../../resp/index.js';
 import { parseBox, parsePosition, parseRadius, type Sized } from './arguments.js';
 import type { Position } from './cell.js';
+import { centreOf } from './polygon.js';
 
 /** What a command is, besides the search that all have in common. */
 export interface Variant {
@@ -38,8 +39,8 @@ const NO_MEMBER = 'ERR could not decode requested zset member';
 export class SearchParser {
   private centre: Position | undefined;
   private sized: Sized | undefined;
-  private from: 'member' | 'position' | undefined;
-  private by: 'radius' | 'box' | undefined;
+  private from: 'member' | 'position' | 'polygon' | undefined;
+  private by: 'radius' | 'box' | 'polygon' | undefined;
   private storeKey: string | undefined;
   private storesDistance = false;
   private order: 'asc' | 'desc' | undefined;
@@ -124,6 +125,9 @@ export class SearchParser {
   private searchOption(option: string, following: number): string | undefined {
     const { argv, from, by } = this;
     const at = this.at;
+    if (by === 'polygon') return Errors.syntax;
+    if (option === 'bypolygon' && following >= 2 && (from ?? by) === undefined)
+      return this.takePolygon(following);
     if (option === 'frommember' && following >= 1 && from !== 'position') {
       this.at += 1;
       this.from = 'member';
@@ -145,6 +149,22 @@ export class SearchParser {
       return this.takeSize(parseBox(argv[at], argv[at + 1], argv[at + 2]));
     }
     return Errors.syntax;
+  }
+
+  private takePolygon(following: number): string | undefined {
+    const { argv } = this;
+    const count = parseInteger(argv[this.at++]);
+    if (count === undefined) return 'ERR invalid number of vertices';
+    if (count < 3 || 2 * count >= following) return 'ERR GEOSEARCH BYPOLYGON must have at least 3 vertices';
+    const corners: Position[] = [];
+    for (; corners.length < count; this.at += 2) {
+      const corner = parsePosition(argv[this.at], argv[this.at + 1]);
+      if (typeof corner === 'string') return corner;
+      corners.push(corner);
+    }
+    this.from = this.by = 'polygon';
+    this.centre = centreOf(corners);
+    return this.takeSize({ shape: { corners }, metres: 1 });
   }
 
   private takeStore(option: string, following: number): string | undefined {

@@ -5,7 +5,7 @@ import type { Variant } from './search-options.js';
 const BOX_COMPLEXITY = 'O(log(N)+M) for N places of which M are in or near the area';
 const CIRCLE_COMPLEXITY = 'O(log(N)+M) for N places of which M are in or near the area';
 const COUNT = '[COUNT count [ANY]] [ASC | DESC]';
-const SHAPE = `<FROMMEMBER member | FROMLONLAT longitude latitude> <BYRADIUS radius unit | BYBOX width height unit> ${COUNT}`;
+const SHAPE = `[FROMMEMBER member | FROMLONLAT longitude latitude] <BYRADIUS radius unit | BYBOX width height unit | BYPOLYGON count longitude latitude [longitude latitude ...]> ${COUNT}`;
 const WITH = '[WITHCOORD] [WITHDIST] [WITHHASH]';
 
 interface RadiusRow {
@@ -66,7 +66,7 @@ export const searchCommands: readonly CommandSpec[] = [
     keys: ONE_KEY,
     since: '6.2.0',
     group: 'geo',
-    summary: 'Finds the places within a circle or a rectangle',
+    summary: 'Finds the places within a circle, a rectangle or a polygon',
     complexity: BOX_COMPLEXITY,
     syntax: `GEOSEARCH key ${SHAPE} ${WITH}`,
     run: (call) => search(call, {}),
@@ -78,7 +78,7 @@ export const searchCommands: readonly CommandSpec[] = [
     keys: { first: 1, last: 2, step: 1 },
     since: '6.2.0',
     group: 'geo',
-    summary: 'Finds the places within a circle or a rectangle and writes them to a key',
+    summary: 'Finds the places within a circle, a rectangle or a polygon and writes them to a key',
     note: "The last digit of a stored distance may differ from Redis's",
     complexity: BOX_COMPLEXITY,
     syntax: `GEOSEARCHSTORE destination source ${SHAPE} [STOREDIST]`,

@@ -1,14 +1,19 @@
 import { type Area, areaOf, type Cell, cellAt, FINEST_STEP, type Position } from './cell.js';
 import { degrees, distance, EARTH_RADIUS_M, latitudeDistance, radians } from './distance.js';
+import { areaAround, isInside } from './polygon.js';
 
 /** What is searched around a position; lengths in metres. */
-export type Shape = { readonly radius: number } | { readonly width: number; readonly height: number };
+export type Shape =
+  | { readonly radius: number }
+  | { readonly width: number; readonly height: number }
+  | { readonly corners: readonly Position[] };
 
 /** Half the Earth's girth on a Mercator map, in metres. */
 const MERCATOR_MAX = 20037726.37;
 
 /** How far a position is from the centre; undefined: it is outside. */
 export function distanceWithin(shape: Shape, centre: Position, position: Position): number | undefined {
+  if ('corners' in shape) return isInside(shape.corners, position) ? distance(centre, position) : undefined;
   if ('radius' in shape) {
     const away = distance(centre, position);
     return away > shape.radius ? undefined : away;
@@ -71,6 +76,7 @@ function reaches(cell: Cell, bounds: Area): boolean {
 }
 
 function boundsOf({ longitude, latitude }: Position, shape: Shape): Area {
+  if ('corners' in shape) return areaAround(shape.corners);
   const isCircle = 'radius' in shape;
   const up = degrees((isCircle ? shape.radius : shape.height / 2) / EARTH_RADIUS_M);
   const along = (isCircle ? shape.radius : shape.width / 2) / EARTH_RADIUS_M;
@@ -85,13 +91,25 @@ function boundsOf({ longitude, latitude }: Position, shape: Shape): Area {
   };
 }
 
+/** From the centre to the farthest corner of the shape's bounds, in metres. */
+function reachOf(centre: Position, shape: Shape): number {
+  if ('radius' in shape) return shape.radius;
+  if ('width' in shape) return Math.sqrt((shape.width / 2) ** 2 + (shape.height / 2) ** 2);
+  const { west, east, south, north } = areaAround(shape.corners);
+  return Math.max(
+    ...[west, east].flatMap((longitude) =>
+      [south, north].map((latitude) => distance(centre, { longitude, latitude })),
+    ),
+  );
+}
+
 /** The finest step whose cells are still about as large as the shape. */
-function stepFor({ latitude }: Position, shape: Shape): number {
-  let reach = 'radius' in shape ? shape.radius : Math.sqrt((shape.width / 2) ** 2 + (shape.height / 2) ** 2);
+function stepFor(centre: Position, shape: Shape): number {
+  let reach = reachOf(centre, shape);
   if (reach === 0) return FINEST_STEP;
   let step = -1;
   for (; reach < MERCATOR_MAX; reach *= 2) step++;
-  const towardsPole = Math.abs(latitude);
+  const towardsPole = Math.abs(centre.latitude);
   if (towardsPole > 66) step--;
   if (towardsPole > 80) step--;
   return Math.min(Math.max(step, 1), FINEST_STEP);

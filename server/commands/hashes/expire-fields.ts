@@ -68,6 +68,8 @@ function expireRow(name: string, unitMs: number, relative: boolean, when: string
       if (typeof expireAt === 'string') return reply.error(expireAt);
       const options = parseExpireOptions(argv);
       if (typeof options === 'string') return reply.error(options);
+      if (Object.values(options.condition).filter(Boolean).length > 1)
+        return reply.error('ERR Multiple condition flags specified');
       const isOver = expireAt <= call.expiredUpTo;
       answerFields(call, hash, options.fields, (before) => {
         if (!conditionHolds(options.condition, before, expireAt)) return [NOT_CHANGED];
@@ -83,7 +85,7 @@ interface ExpireOptions {
 }
 
 /** HEXPIRE's options from `argv[3]` on, in any order, or an error line. */
-function parseExpireOptions(argv: readonly string[]): ExpireOptions | string {
+export function parseExpireOptions(argv: readonly string[]): ExpireOptions | string {
   const given = { nx: false, xx: false, gt: false, lt: false };
   let fields: readonly string[] | undefined;
   for (let i = 3; i < argv.length; i++) {
@@ -101,7 +103,6 @@ function parseExpireOptions(argv: readonly string[]): ExpireOptions | string {
     }
   }
   if (fields === undefined) return 'ERR missing FIELDS argument';
-  if (Object.values(given).filter(Boolean).length > 1) return 'ERR Multiple condition flags specified';
   return { fields, condition: given };
 }
 

@@ -26,6 +26,10 @@ interface Options {
   /** PERSIST, or KEEPTTL. */
   readonly keyword: boolean;
   readonly condition: 'fnx' | 'fxx' | undefined;
+  /** Valkey's condition on the key. */
+  readonly presence: 'nx' | 'xx' | undefined;
+  /** Where the unit of the expiry stands. */
+  readonly places: readonly number[];
 }
 
 /** How HGETEX and HSETEX differ. */
@@ -43,6 +47,8 @@ function parseOptions(argv: readonly string[], now: number, form: Form): Options
   let expireAt: number | undefined;
   let keyword = false;
   let condition: Options['condition'];
+  let presence: Options['presence'];
+  const places: number[] = [];
   for (let i = 2; i < argv.length; i++) {
     const option = argv[i].toLowerCase();
     const unit = UNITS.get(option);
@@ -50,6 +56,7 @@ function parseOptions(argv: readonly string[], now: number, form: Form): Options
       if (keyword || expireAt !== undefined) return onlyOne;
       keyword = unit === undefined;
       if (unit === undefined) continue;
+      places.push(i);
       if (++i === argv.length) return 'ERR missing expire time';
       const [unitMs, relative] = unit;
       const time = parseFieldExpiry(argv[i], unitMs, relative ? now : 0, form.command);
@@ -58,6 +65,8 @@ function parseOptions(argv: readonly string[], now: number, form: Form): Options
     } else if (form.conditions && (option === 'fnx' || option === 'fxx')) {
       if (condition !== undefined) return 'ERR Only one of FXX or FNX arguments can be specified';
       condition = option;
+    } else if (form.conditions && presence === undefined && (option === 'nx' || option === 'xx')) {
+      presence = option;
     } else if (option === 'fields') {
       if (fields !== undefined) return FIELDS_TWICE;
       if (i + 1 === argv.length) return Errors.arity(form.command);
@@ -69,7 +78,14 @@ function parseOptions(argv: readonly string[], now: number, form: Form): Options
       i = end - 1;
     } else return `ERR unknown argument: ${beforeNul(argv[i])}`;
   }
-  return fields === undefined ? 'ERR missing FIELDS argument' : { fields, expireAt, keyword, condition };
+  return fields === undefined
+    ? 'ERR missing FIELDS argument'
+    : { fields, expireAt, keyword, condition, presence, places };
+}
+
+function expiryPlaces(argv: readonly string[], form: Form): readonly number[] {
+  const options = parseOptions(argv, 0, form);
+  return typeof options === 'string' ? [] : options.places;
 }
 
 const GETEX: Form = { command: 'hgetex', keyword: 'PERSIST', wordsPerField: 1, conditions: false };
@@ -80,6 +96,7 @@ export const expiringFieldCommands: readonly CommandSpec[] = [
   {
     name: 'hgetex',
     arity: -5,
+    expiryPlaces: (argv) => expiryPlaces(argv, GETEX),
     flags: ['write', 'fast'],
     keys: ONE_KEY,
     since: '8.0.0',
@@ -118,22 +135,24 @@ export const expiringFieldCommands: readonly CommandSpec[] = [
     arity: -6,
     flags: ['write', 'denyoom', 'fast'],
     keys: ONE_KEY,
+    expiryPlaces: (argv) => expiryPlaces(argv, SETEX),
     serial: (argv) => {
       const options = parseOptions(argv, 0, SETEX);
-      return typeof options !== 'string' && options.condition !== undefined;
+      return typeof options !== 'string' && (options.condition ?? options.presence) !== undefined;
     },
     since: '8.0.0',
     group: 'hash',
     summary: 'Writes fields of a hash, optionally with an expiry or under a condition',
     complexity: 'O(N) for N named fields',
     syntax:
-      'HSETEX key [FNX | FXX] [EX seconds | PX milliseconds | EXAT unix-time-seconds | PXAT unix-time-milliseconds | KEEPTTL] FIELDS numfields field value [field value ...]',
+      'HSETEX key [NX | XX] [FNX | FXX] [EX seconds | PX milliseconds | EXAT unix-time-seconds | PXAT unix-time-milliseconds | KEEPTTL] FIELDS numfields field value [field value ...]',
     run(call) {
       const { argv, now, reply } = call;
       const options = parseOptions(argv, now, SETEX);
       if (typeof options === 'string') return reply.error(options);
       const { fields, condition, keyword, expireAt = 0 } = options;
       const hash = call.elements(argv[1], HASH);
+      if (options.presence === (hash.size === 0 ? 'xx' : 'nx')) return reply.integer(0);
       const values = new Map<string, string>();
       for (let i = 0; i < fields.length; i += 2) values.set(fields[i], fields[i + 1]);
       const names = [...values.keys()];

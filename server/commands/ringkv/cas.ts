@@ -31,11 +31,7 @@ export const casCommand: ServerCommandSpec = {
     const byVersion = argv.length > 4 && argv[2].toUpperCase() === 'VERSION';
     const at = byVersion ? 4 : 3;
     const expiry = new ExpiryOption('KEEPTTL');
-    for (let i = at + 1; i < argv.length; ) {
-      const taken = expiry.take(argv, i);
-      if (taken === 0) return reply.error(Errors.syntax);
-      i += taken;
-    }
+    if (!expiry.takeRest(argv, at + 1)) return reply.error(Errors.syntax);
     if (byVersion && !isVersionText(argv[3])) return reply.error(BAD_VERSION);
     const expireAt = expiry.expireAt(now, 'cas');
     if (typeof expireAt === 'string') return reply.error(expireAt);

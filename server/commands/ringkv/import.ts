@@ -1,4 +1,4 @@
-import { DEFAULT, modeName, SERIAL } from '../../../cluster/ring/index.js';
+import { DEFAULT, modeName, SERIAL, SLOTS, type Topology } from '../../../cluster/ring/index.js';
 import {
   clusterNode,
   mostCollectionBytes,
@@ -18,14 +18,15 @@ export const importCommand: ServerCommandSpec = {
   since: '0.11.0',
   group: 'ringkv',
   summary: 'Prepare this connection for an import, and show the limits of the node',
-  note: 'The connection is never redirected, leaves level SERIAL, and its transactions may span slots. `ringkv import` and `ringkv restore` send it. `EVICTIONS` only counts the evicted keys of each member',
+  note: 'The connection is never redirected, leaves level SERIAL, and its transactions may span slots. `ringkv import` and `ringkv restore` send it. `EVICTIONS` only counts the evicted keys of each member, and `ROOM` only shows how full each is',
   complexity: 'O(N) where N is the number of nodes',
   extraCategories: ['@connection'],
-  syntax: 'KV.IMPORT [EVICTIONS]',
+  syntax: 'KV.IMPORT [EVICTIONS | ROOM]',
   run(call) {
     const { client, reply, server } = call;
     const topology = server.topology();
     if (topology === null) return reply.error(server.formingText());
+    if (call.argv.length === 2 && call.argv[1].toUpperCase() === 'ROOM') return tellRoom(call, topology);
     if (call.argv.length > 1) return tellEvictions(call);
     client.isImporting = true;
     if (client.readLevel === SERIAL) client.readLevel = DEFAULT;
@@ -65,6 +66,24 @@ function tellEvictions(call: ServerCall): void {
       reply.bulk(runId);
       reply.integer(keys);
       reply.integer(Number(isUnderWay));
+    }
+    done();
+  });
+}
+
+/** For each member that answers: its `maxmemory`, the bytes that count against it, its slots, and all slots. */
+function tellRoom(call: ServerCall, topology: Topology): void {
+  const { reply, done } = call.later();
+  const held = topology.members.map(() => 0);
+  for (let slot = 0; slot < SLOTS; slot++) for (const member of topology.replicas(slot)) held[member]++;
+  call.server.reports((reports) => {
+    const rows = reports.flatMap((report, member) =>
+      report?.room ? [[report.room.bound, report.room.used, held[member] ?? 0, SLOTS]] : [],
+    );
+    reply.array(rows.length);
+    for (const row of rows) {
+      reply.array(row.length);
+      for (const number of row) reply.integer(number);
     }
     done();
   });

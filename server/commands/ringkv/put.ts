@@ -4,7 +4,7 @@ import type { ServerCall, ServerCommandSpec } from '../../call/index.js';
 import { isLive, longestLife } from '../../policies/index.js';
 import { Errors } from '../../resp/index.js';
 import { ONE_KEY } from '../../table/index.js';
-import { ExpiryOption } from '../strings/expiry.js';
+import { ExpiryOption, expiryPlacesFrom } from '../strings/expiry.js';
 import { decodeToken } from './context-token.js';
 import { dotText } from './dots.js';
 
@@ -27,6 +27,7 @@ function contextOf(call: ServerCall, key: string, token: string): readonly numbe
  */
 const put: ServerCommandSpec = {
   name: 'kv.put',
+  expiryPlaces: (argv) => expiryPlacesFrom(4, argv),
   arity: -4,
   flags: ['write', 'denyoom', 'fast'],
   keys: ONE_KEY,
@@ -40,11 +41,7 @@ const put: ServerCommandSpec = {
   run(call) {
     const { argv, reply, now, server } = call;
     const expiry = new ExpiryOption('KEEPTTL');
-    for (let i = 4; i < argv.length; ) {
-      const taken = expiry.take(argv, i);
-      if (taken === 0) return reply.error(Errors.syntax);
-      i += taken;
-    }
+    if (!expiry.takeRest(argv, 4)) return reply.error(Errors.syntax);
     const time = expiry.expireAt(now, 'kv.put');
     if (typeof time === 'string') return reply.error(time);
     const key = argv[1];

@@ -33,6 +33,8 @@ export class ExpiryOption {
   /** The keyword was given. */
   keyword = false;
   unit: ExpiryUnit | undefined;
+  /** Where the unit stands among the arguments. */
+  readonly places: number[] = [];
   private time = '';
 
   constructor(
@@ -52,14 +54,31 @@ export class ExpiryOption {
     const unit = this.units.find((one) => one === word);
     if (unit === undefined || (this.unit !== undefined && this.unit !== unit)) return 0;
     this.unit = unit;
+    this.places.push(i);
     this.time = argv[i + 1];
     return 2;
+  }
+
+  /** Takes all arguments from `first` on. False: one is no expiry option. */
+  takeRest(argv: readonly string[], first: number): boolean {
+    for (let i = first; i < argv.length; ) {
+      const taken = this.take(argv, i);
+      if (taken === 0) return false;
+      i += taken;
+    }
+    return true;
   }
 
   /** Absolute ms, 0 when no time was given, or an error line. */
   expireAt(now: number, command: string): number | string {
     return this.unit === undefined ? 0 : expireTime(this.unit, this.time, now, command);
   }
+}
+
+/** `CommandSpec.expiryPlaces` of a command whose only options are those of an expiry, from `first` on. */
+export function expiryPlacesFrom(first: number, argv: readonly string[]): readonly number[] {
+  const expiry = new ExpiryOption('KEEPTTL');
+  return expiry.takeRest(argv, first) ? expiry.places : [];
 }
 
 /** Writes the key, or deletes it when its time is already past (`SET k v PXAT 1`). `expireAt` 0 = never, or KEEP_EXPIRY. */

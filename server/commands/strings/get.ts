@@ -1,7 +1,7 @@
 import { isCollection } from '../../../storage/values/index.js';
 import { Errors } from '../../resp/index.js';
 import { ALL_KEYS, type CommandSpec, ONE_KEY, type Value } from '../../table/index.js';
-import { ExpiryOption } from './expiry.js';
+import { ExpiryOption, expiryPlacesFrom } from './expiry.js';
 
 /** As in Redis MGET finds nothing where there is no string. */
 function textOf(value: Value | undefined): string | undefined {
@@ -26,6 +26,7 @@ export const getCommands: readonly CommandSpec[] = [
   },
   {
     name: 'getex',
+    expiryPlaces: (argv) => expiryPlacesFrom(2, argv),
     arity: -2,
     flags: ['write', 'fast'],
     keys: ONE_KEY,
@@ -38,11 +39,7 @@ export const getCommands: readonly CommandSpec[] = [
     run(call) {
       const { argv, reply, now } = call;
       const expiry = new ExpiryOption('PERSIST');
-      for (let i = 2; i < argv.length; ) {
-        const taken = expiry.take(argv, i);
-        if (taken === 0) return reply.error(Errors.syntax);
-        i += taken;
-      }
+      if (!expiry.takeRest(argv, 2)) return reply.error(Errors.syntax);
       const value = call.read(argv[1]);
       // As in Redis a missing key is answered before the time is looked at, even a bad one.
       if (value === undefined) return reply.null();

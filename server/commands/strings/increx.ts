@@ -62,6 +62,8 @@ interface Options {
   saturates: boolean;
   unit?: ExpiryUnit | 'PERSIST';
   time: string;
+  /** Where the unit stands. */
+  places?: readonly number[];
   /** Only a key that never expires gets a time. */
   onlyNew: boolean;
 }
@@ -86,6 +88,7 @@ function parseOptions(argv: readonly string[]): Options | string {
     else if (word === 'UBOUND' && options.highest === undefined) options.highest = argv[++i];
     else if (unit !== undefined && options.unit === undefined) {
       options.unit = unit;
+      options.places = [i];
       options.time = argv[++i];
     } else return Errors.syntax;
   }
@@ -190,6 +193,10 @@ export const increxCommand: CommandSpec = {
   keys: ONE_KEY,
   // Who asks for a bound relies on nobody else having reached it meanwhile.
   serial: (argv) => argv.some((word, i) => i > 1 && /^[lu]bound$/i.test(word)),
+  expiryPlaces(argv) {
+    const options = parseOptions(argv);
+    return typeof options === 'string' ? [] : (options.places ?? []);
+  },
   since: '8.8.0',
   group: 'string',
   summary: 'Adds to a number, optionally within bounds, and can change its expiry',

@@ -34,12 +34,14 @@ function anyExists(call: Call): boolean {
 
 const MOST_KEYS = 2 ** 31 - 1;
 
-function msetex(call: Call): void {
-  const { argv, reply, now } = call;
+/** The options of MSETEX, or an error line. */
+function parseOptions(
+  argv: readonly string[],
+): { expiry: ExpiryOption; presence: 'NX' | 'XX' | undefined } | string {
   const count = parseInteger(argv[1]);
-  if (count === undefined || count < 1 || count > MOST_KEYS) return reply.error('ERR invalid numkeys value');
+  if (count === undefined || count < 1 || count > MOST_KEYS) return 'ERR invalid numkeys value';
   const end = 2 + 2 * count;
-  if (end > argv.length) return reply.error('ERR wrong number of key-value pairs');
+  if (end > argv.length) return 'ERR wrong number of key-value pairs';
   const expiry = new ExpiryOption('KEEPTTL');
   let presence: 'NX' | 'XX' | undefined;
   for (let i = end; i < argv.length; ) {
@@ -47,9 +49,17 @@ function msetex(call: Call): void {
     const isPresence = (word === 'NX' || word === 'XX') && (presence ?? word) === word;
     if (isPresence) presence = word;
     const taken = isPresence ? 1 : expiry.take(argv, i);
-    if (taken === 0) return reply.error(Errors.syntax);
+    if (taken === 0) return Errors.syntax;
     i += taken;
   }
+  return { expiry, presence };
+}
+
+function msetex(call: Call): void {
+  const { argv, reply, now } = call;
+  const options = parseOptions(argv);
+  if (typeof options === 'string') return reply.error(options);
+  const { expiry, presence } = options;
   const expireAt = expiry.expireAt(now, 'msetex');
   if (typeof expireAt === 'string') return reply.error(expireAt);
   const keys = countedKeys(1, argv, 2);
@@ -102,6 +112,10 @@ export const msetCommands: readonly CommandSpec[] = [
   },
   {
     name: 'msetex',
+    expiryPlaces(argv) {
+      const options = parseOptions(argv);
+      return typeof options === 'string' ? [] : options.expiry.places;
+    },
     arity: -4,
     flags: ['write', 'denyoom', 'movablekeys'],
     keys: NO_KEYS,

@@ -104,6 +104,7 @@ export const setCommands: readonly CommandSpec[] = [
     flags: ['write', 'denyoom'],
     keys: ONE_KEY,
     overwrites: isBlindSet,
+    expiryPlaces: (argv) => parseOptions(argv)?.expiry.places ?? [],
     serial: isConditionalSet,
     since: '1.0.0',
     group: 'string',

@@ -7,7 +7,14 @@ import { type DumpedElement, Reader, type Reading } from '../reader.js';
 import { batchesOf, maxStringBytesOf, type Parser, type ReadOptions } from './batches.js';
 import type { RdbItem, RdbKey, Unsupported } from './items.js';
 import { ReadError } from './read-error.js';
-import { moduleName, skipArray, skipKeyMetadata, skipModule, skipSlotImport } from './skipped.js';
+import {
+  moduleName,
+  skipArray,
+  skipKeyMetadata,
+  skipModule,
+  skipModuleAux,
+  skipSlotImport,
+} from './skipped.js';
 
 /** Redis `rdb.h`: what may stand in place of a value's type. */
 const OPCODE = {
@@ -127,6 +134,7 @@ export class RdbParser implements Parser<RdbItem> {
         this.expireAt = 0;
       }
       reader.isTooLarge = false;
+      reader.flaw = undefined;
     }
   }
 
@@ -185,12 +193,14 @@ export class RdbParser implements Parser<RdbItem> {
     return undefined;
   }
 
-  private *besideKeys(opcode: number): Reading<Unsupported> {
+  private *besideKeys(opcode: number): Reading<Unsupported | undefined> {
     const { reader } = this;
     let type = 'slot import';
     let reason = 'the file was saved while slots moved to its server, so it holds only some of their keys';
     if (opcode === OPCODE.moduleAux) {
-      [type, reason] = [yield* skipModule(reader), "it is a module's own data, and RingKV has no modules"];
+      const name = yield* skipModuleAux(reader);
+      if (name === undefined) return undefined;
+      [type, reason] = [name, "it is a module's own data, and RingKV has no modules"];
     } else if (this.magic === 'REDIS') {
       [type, reason] = [
         yield* skipKeyMetadata(reader),
@@ -230,7 +240,7 @@ export class RdbParser implements Parser<RdbItem> {
     let isFirst = true;
     for (const element of elementsOf(reader, rdbType)) {
       if (element === undefined) yield;
-      else if (!reader.isTooLarge) {
+      else if (!reader.isTooLarge && reader.flaw === undefined) {
         if (elements.length === PIECE_ELEMENTS || bytes >= PIECE_BYTES) {
           yield this.piece({ type, elements }, isFirst, false);
           [elements, bytes, isFirst] = [[], 0, false];
@@ -240,6 +250,8 @@ export class RdbParser implements Parser<RdbItem> {
       }
     }
     if (reader.isTooLarge) yield this.tooLarge(TYPE_NAMES[type]);
+    else if (reader.flaw !== undefined)
+      yield this.unsupported(TYPE_NAMES[type], `it is damaged: ${reader.flaw}`);
     else if (elements.length > 0) yield this.piece({ type, elements }, isFirst, true);
   }
 

@@ -20,22 +20,30 @@ export function* moduleName(reader: Reader): Reading<string> {
   return nameIn(BigInt(yield* reader.unsigned()) >> 10n, 9);
 }
 
-/** A module's value, or its own data. Returns the name of its type. */
+/** A module's own data. Returns its name; undefined: it is only numbers, as an unused module writes them. */
+export function* skipModuleAux(reader: Reader): Reading<string | undefined> {
+  const name = yield* moduleName(reader);
+  return (yield* skipModuleData(reader)) ? name : undefined;
+}
+
+/** A module's value. Returns the name of its type. */
 export function* skipModule(reader: Reader): Reading<string> {
   const name = yield* moduleName(reader);
   yield* skipModuleData(reader);
   return name;
 }
 
-/** Redis `rdbLoadCheckModuleValue`. */
-function* skipModuleData(reader: Reader): Reading<void> {
+/** Redis `rdbLoadCheckModuleValue`. Returns whether the data has any text. */
+function* skipModuleData(reader: Reader): Reading<boolean> {
+  let hasText = false;
   for (let kind = yield* reader.length(); kind !== MODULE.end; kind = yield* reader.length()) {
     if (kind === MODULE.signed || kind === MODULE.unsigned) yield* reader.length();
     else if (kind === MODULE.float) yield* reader.skip(4);
     else if (kind === MODULE.double) yield* reader.skip(8);
-    else if (kind === MODULE.string) yield* reader.string();
+    else if (kind === MODULE.string) hasText = (yield* reader.string()) !== '' || hasText;
     else throw new Damage(`a module's data has a part of the unknown kind ${kind}`);
   }
+  return hasText || reader.isTooLarge;
 }
 
 /** What modules attach to the next key, since Redis 8.6. Returns the name of the last class: four letters above a byte of version and flags. */

@@ -1,0 +1,36 @@
+import { setTimeout as wait } from 'node:timers/promises';
+import { type Argv, pages, type Target } from './target.js';
+
+const LOOK_EVERY_MS = 100;
+/** The target gets so many walks in a row that leave no fewer keys: it deletes expired ones by itself. */
+const MOST_IDLE_WALKS = 300;
+
+/** Samples of the commands that `empty` sends. */
+export async function emptyingCommands(target: Target): Promise<readonly Argv[]> {
+  const forKeys = (await target.has('FLUSHALL'))
+    ? [['FLUSHALL']]
+    : [
+        ['SCAN', '0'],
+        ['DEL', ''],
+      ];
+  return (await target.has('FUNCTION')) ? [...forKeys, ['FUNCTION', 'FLUSH']] : forKeys;
+}
+
+/** Deletes all keys and function libraries. Many config files take FLUSHALL away, and then it takes a walk. */
+export async function empty(target: Target): Promise<void> {
+  if (await target.has('FLUSHALL')) await target.ask(0, 'FLUSHALL');
+  else for (let db = 0; db < target.limits.databases; db++) await deleteKeys(target, db);
+  if (await target.has('FUNCTION')) await target.ask(0, 'FUNCTION', 'FLUSH');
+}
+
+async function deleteKeys(target: Target, db: number): Promise<void> {
+  let fewest = Number.POSITIVE_INFINITY;
+  for (let idleWalks = 0; idleWalks < MOST_IDLE_WALKS; idleWalks++) {
+    const left = Number(await target.ask(db, 'DBSIZE'));
+    if (left === 0) return;
+    if (left < fewest) [fewest, idleWalks] = [left, 0];
+    for await (const keys of pages(target, db, ['SCAN'], [])) await target.repeat(db, [['DEL', ...keys]]);
+    await wait(LOOK_EVERY_MS);
+  }
+  throw new Error(`database ${db} of the target does not become empty: stop its other writers`);
+}
