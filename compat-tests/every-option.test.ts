@@ -11,11 +11,16 @@ import { succeeded } from './importing/ringkv.js';
 
 const { NEWEST_REDIS, VALKEY } = process.env;
 
-/** The last digits of a stored distance depend on the C library. */
-async function roundedContents(server: Readable) {
+/** The last digits of a stored distance depend on the C library. Valkey counts what a group has read otherwise than Redis. */
+async function roundedContents(server: Readable, isOfValkey: boolean) {
   const contents = await contentsOf([server], { isRecent: true, fieldsExpire: true, databases: 3 });
   const rounded = (text: string) => text.replace(/\d+\.\d{6,}/g, (number) => Number(number).toPrecision(6));
-  return Object.fromEntries(Object.entries(contents).map(([key, value]) => [key, rounded(value)]));
+  return Object.fromEntries(
+    Object.entries(contents).map(([key, value]) => [
+      key,
+      rounded(isOfValkey ? value.replace(/"(entries-read|lag)",\w+/g, '') : value),
+    ]),
+  );
 }
 
 it.for([
@@ -51,9 +56,11 @@ it.for([
     const trials = await writeWithEveryOption(redis);
     await applied(redis, importer, 2);
     // In a few facts of streams a replica of Redis differs from its master, and either is right.
-    const [source, copy] = await Promise.all([redis, replica].map(roundedContents));
+    const [source, copy] = await Promise.all(
+      [redis, replica].map((one) => roundedContents(one, program === VALKEY)),
+    );
     const differences = async () => {
-      const ours = await roundedContents(node);
+      const ours = await roundedContents(node, program === VALKEY);
       const wrong = Object.keys({ ...source, ...ours }).filter(
         (key) => ours[key] !== source[key] && ours[key] !== copy[key],
       );

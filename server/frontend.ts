@@ -2,6 +2,7 @@ import type { Blocking } from '../cluster/blocking/index.js';
 import type { Clock, Log, Random } from '../cluster/environment.js';
 import type { Assembly } from '../cluster/node/index.js';
 import { RingMeter } from '../cluster/rebalance/index.js';
+import { ONLY_GROUP } from '../cluster/ring/index.js';
 import type { Transport } from '../cluster/rpc/index.js';
 import type { RateLimitedLog } from '../cluster/transport/index.js';
 import type { Turn } from '../cluster/turn.js';
@@ -9,7 +10,7 @@ import { jsonRow } from '../storage/records/index.js';
 import { DenialLog, usersOf } from './acl/index.js';
 import { Backups } from './backup/index.js';
 import { FollowedImport, Origin, type ServerContext, SyncedCopies } from './call/index.js';
-import { commandTable } from './commands/index.js';
+import { commandTable, openTwins } from './commands/index.js';
 import { BlockingCommands, Executor, RemoteCommands } from './exec/index.js';
 import { HotKeys, HotReads } from './hot-keys/index.js';
 import { reportOf } from './info/index.js';
@@ -97,6 +98,8 @@ export class Frontend {
     settings.onChange('maxmemory', () => cluster.eviction.look());
     settings.onChange('maxmemory-policy', () => cluster.eviction.look());
     node.addPart(this.makeUsers());
+    for (const warning of openTwins(this.server.table, this.server.users.all.values()))
+      host.log.warn({}, warning);
     node.addPart(followReplicas(settings, () => node.topology, host.log));
   }
 
@@ -147,6 +150,14 @@ export class Frontend {
       maxKeys: () => settings.values.trackingTableMaxKeys,
       plan: turn.addOnDemand('clients', () => tracking.flush()),
       changes: cluster.changes,
+      readsEveryStep: ({ readLevel }) => {
+        const { ready, topology } = cluster.node;
+        if (!ready || !topology.hasSteps || topology.anyFilling || topology.isReplica[ONLY_GROUP] === 0)
+          return false;
+        return (
+          cluster.node.coordinator.aboveMajority({ isWrite: false, readLevel, writeLevel: readLevel }) >= 0
+        );
+      },
     });
     return tracking;
   }
@@ -305,7 +316,6 @@ export class Frontend {
         node.settling ||
         cluster.users.isAwaited ||
         sleep.holds(isWrite) ||
-        pause.holds(isWrite) ||
         (isWrite && (backPressure.holds() || eviction.holdsWrites())),
       holdsKeys: () => regrouping.delays(resume),
       paused: (isWrite) => pause.holds(isWrite),

@@ -7,10 +7,14 @@ import { Followers } from './followers.js';
 import { Following } from './following.js';
 import { isVisibleChange } from './visible-change.js';
 
+/** A chosen proposal or another write has changed this node's record, or a peer has reported a change of its own. */
+export type ChangeOrigin = 'proposal' | 'write' | 'peer';
+
 /** Who wants to know of changes: server-assisted client caches. */
 export interface ChangeListener {
   /** What is read of the key is, or may be, another than before. It may come more than once for one change, and in any database. */
-  changed(key: string, slot: number): void;
+  changed(key: string, slot: number, origin?: ChangeOrigin): void;
+  tick?(elapsedMs: number): void;
   /** Keys of these slots may have changed, and nobody can say which. */
   lost(isLost: (slot: number) => boolean): void;
   flushed(): void;
@@ -52,7 +56,7 @@ export class ChangeFeed {
     const { transport, requests } = context;
     this.followers = new Followers(transport, plan);
     const events = {
-      changed: (key: string) => this.listener?.changed(key, slotOf(key)),
+      changed: (key: string) => this.listener?.changed(key, slotOf(key), 'peer'),
       lost: (peer: PeerId) => this.lost(peer),
     };
     this.following = new Following(transport, events, requests);
@@ -134,6 +138,7 @@ export class ChangeFeed {
 
   tick(_: number, elapsedMs: number): void {
     this.noticeMoves();
+    this.listener?.tick?.(elapsedMs);
     this.following.tick(elapsedMs);
     this.followers.tick(elapsedMs);
     if (this.following.slots.size === 0 || elapsedMs < this.letGoAt) return;
@@ -157,7 +162,7 @@ export class ChangeFeed {
           if (entry.db === INTERNAL_DB || !isVisibleChange(before, after)) return;
           const { key, slot } = entry;
           this.watcher?.(entry, after);
-          this.listener?.changed(key, slot);
+          this.listener?.changed(key, slot, entry.unsettled ? 'proposal' : 'write');
           this.followers.changed(key, slot);
         }
       : null;

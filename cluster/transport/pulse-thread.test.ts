@@ -1,7 +1,7 @@
 import { once } from 'node:events';
 import { type AddressInfo, createServer } from 'node:net';
 import { expect, it, onTestFinished } from 'vitest';
-import { countWork } from '../../storage/values/index.js';
+import { countWork, onWork } from '../../storage/values/index.js';
 import { PulseThread } from './pulse-thread.js';
 
 const HANG_MS = 400;
@@ -10,8 +10,13 @@ const HANG_MS = 400;
 it.runIf(process.env['IS_BUILT'])('a long task counts as a stop only if it handles no keys', async () => {
   const peer = createServer((socket) => socket.destroy()).listen(0, '127.0.0.1');
   await once(peer, 'listening');
-  const thread = new PulseThread({ nodeId: 'a', secret: 'b', log: console }, 'boot', HANG_MS);
+  const thread = new PulseThread(
+    { nodeId: 'a'.repeat(32), secret: 'b', log: console },
+    'b'.repeat(16),
+    HANG_MS,
+  );
   onTestFinished(() => thread.close().then(() => void peer.close()));
+  onWork(thread.countWork);
   thread.pulseTo([`127.0.0.1:${(peer.address() as AddressInfo).port}`]);
   thread.tick();
   const ticks = setInterval(() => thread.tick(), 300);

@@ -1,5 +1,4 @@
 import { Worker } from 'node:worker_threads';
-import { onWork } from '../../storage/values/index.js';
 import type { Vitals } from '../environment.js';
 import { type PulseSetup, PulseState, type PulseTargets, processorMs } from './pulse-state.js';
 import type { Identity } from './socket-listener.js';
@@ -30,6 +29,9 @@ export class PulseThread implements Vitals {
     if (this.identity !== undefined && this.identity !== this.options.tls!.identity())
       this.pulseTo(this.addresses);
   }
+
+  /** The present task has handled further keys or elements. */
+  readonly countWork = (): void => this.state.countWork();
 
   stoppedMs(): number {
     return this.state.noteRunning();
@@ -67,7 +69,6 @@ export class PulseThread implements Vitals {
       ),
     );
     worker.unref();
-    onWork(() => this.state.countWork());
     return worker;
   }
 }

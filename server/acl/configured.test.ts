@@ -70,7 +70,7 @@ it('a wrong rule ends the start and is not quoted, unless its user is off', () =
     expect(load).toThrow(SettingError);
     expect(load).toThrow(/^user app is wrong: rule \d(?!.*hunter2)/);
   }
-  expect(userOf('app', 'user app off +json.get')).toBeUndefined();
+  expect(userOf('app', 'user app off +@nosuch')).toBeUndefined();
 });
 
 it('an ACL file is looked for in dir, must be there, and stands alone', () => {

@@ -14,6 +14,12 @@ export interface RuleContext {
 
 export const SYNTAX = 'Syntax error';
 const UNKNOWN = 'Unknown command or category name in ACL';
+/** The categories of the modules that come with Redis 8 and Valkey, and the commands of any module. */
+const OF_MODULES =
+  /^(@(json|search|timeseries|bloom|cuckoo|cms|topk|tdigest|graph)|(?!kv\.)\w+\.[\w.-]+(\|[\w-]+)?)$/;
+/** The commands that only Valkey has. */
+const OF_VALKEY =
+  /^(clusterscan|commandlog(\|\w+)?|client\|(capa|import-source)|script\|show|cluster\|((cancel|get)slotmigrations|flushslot|migrateslots))$/;
 const AFTER_ALL_KEYS =
   "Adding a pattern after the * pattern (or the 'allkeys' flag) is not valid and does not have any effect. Try 'resetkeys' to start with an empty list of patterns";
 const AFTER_ALL_CHANNELS =
@@ -34,6 +40,8 @@ export function emptySelector({ allChannels }: RuleContext): Selector {
 }
 
 const WORDS: ReadonlyMap<string, Partial<Selector>> = new Map<string, Partial<Selector>>([
+  // Valkey writes it. Here every user has all databases.
+  ['alldbs', {}],
   ['allkeys', { keys: 'all' }],
   ['~*', { keys: 'all' }],
   ['resetkeys', { keys: [] }],
@@ -100,7 +108,7 @@ function checkCommandRule(rule: string, table: CommandTable): void {
   const name = rule.slice(1);
   const isKnown = (command: string): boolean =>
     /^[\w.:-]+(\|[\w-]+)?$/.test(command) && (table.named(command) !== undefined || isAbsent(command));
-  if (CATEGORIES.includes(name) || isKnown(name)) return;
+  if (CATEGORIES.includes(name) || isKnown(name) || OF_MODULES.test(name) || OF_VALKEY.test(name)) return;
   const bar = name.lastIndexOf('|');
   const [command, argument] = [name.slice(0, bar), name.slice(bar + 1)];
   if (bar < 0 || rule.startsWith('-') || !isKnown(command)) throw new RuleError(UNKNOWN);

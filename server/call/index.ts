@@ -19,6 +19,7 @@ export {
   withInternal,
 } from './followed-import.js';
 export type { Keyspace, ScanItem } from './keyspace.js';
+export { asksForReplicas, haveTooFewReplicas, NO_REPLICAS } from './min-replicas.js';
 export { isOrigin, LOADING_FILES, ORIGIN, ORIGIN_ROW, Origin, type OriginFacts } from './origin.js';
 export {
   type Awaited,

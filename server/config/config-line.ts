@@ -10,6 +10,7 @@ export interface ConfigLine {
   readonly whole: string;
   /** RingKV 0.1.0 took other quotes, and backslashes, for a part of the value. */
   readonly wasReadOtherwise: boolean;
+  readonly isLoneWord?: boolean;
   readonly source: string;
 }
 
@@ -26,7 +27,7 @@ export function parseLine(text: string, source: string): ConfigLine | undefined 
   const whole = /^(["'])((?!\1).)*\1$/s.test(rest) ? rest.slice(1, -1) : rest;
   const before = words.length === 1 ? [whole] : (plainWordsOf(whole) ?? words);
   const wasReadOtherwise = before.join('\0') !== words.join('\0');
-  return { name: name.toLowerCase(), words, whole, wasReadOtherwise, source };
+  return { name: name.toLowerCase(), words, whole, wasReadOtherwise, isLoneWord: !/\s/.test(line), source };
 }
 
 /** The line that `parseLine` reads these words of. */

@@ -49,7 +49,9 @@ export function readSettingsFile(path: string, flags: readonly GivenSetting[]): 
     const { name, source } = line;
     const redis = REDIS_SETTINGS[name];
     if (redis === undefined && ROWS[name] === undefined) {
-      if (!hasNoEffect(name)) wrong.push(`unknown setting '${name}' in ${source}`);
+      // A lone word may be a password that has slipped onto a line of its own.
+      if (!hasNoEffect(name))
+        wrong.push(`unknown setting ${line.isLoneWord ? '' : `'${name}' `}in ${source}`);
       return [];
     }
     try {

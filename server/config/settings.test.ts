@@ -81,12 +81,12 @@ describe('a config file', () => {
 
   it('of the first release keeps its meaning, or the start says so', () => {
     const kept = load('requirepass a b\\c\nuser "q r" "s t" read one\nuser u v\nrack=a\nport 0\ndir./b');
-    expect(kept.notes).toEqual([]);
+    expect(kept.notes).toEqual(Array(2).fill(expect.stringContaining('read as its password')));
     expect(kept.values).toMatchObject({ requirepass: 'a b\\c', rack: '=a', port: 0, dir: './b' });
     expect(kept.print('user')).toBe('"q r" "s t" read ONE ; u v');
     const changed = load('requirepass "a\\\\b"\nuser u \'v\'\n');
     expect(changed.values).toMatchObject({ requirepass: 'a\\b', user: [{ words: ['v'] }] });
-    expect(changed.notes).toEqual([
+    expect(changed.notes.slice(0, 2)).toEqual([
       expect.stringMatching(/line 1.*requirepass/),
       expect.stringMatching(/line 2.*user/),
     ]);

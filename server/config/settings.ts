@@ -1,5 +1,5 @@
 import { resolve } from 'node:path';
-import { isServiceLink } from '../formats/index.js';
+import { isServiceLink, withoutPasswords } from '../formats/index.js';
 import { beforeNul } from '../resp/index.js';
 import { rewriteConfigFile } from './config-file.js';
 import { type ConfigLine, printLine } from './config-line.js';
@@ -12,6 +12,7 @@ import { camelCase } from './setting-names.js';
 import type { SettingRow } from './setting-row.js';
 import { type GivenSetting, isOnlyOfRedis, ownName, readSettingsFile } from './settings-file.js';
 import { SETTINGS, type SettingName, type SettingValues } from './table.js';
+import { readingsOf } from './users.js';
 import { wordsOf } from './words.js';
 
 /** Settings that cannot be taken, each on a line: names the setting, the value, where it came from and what is allowed. */
@@ -75,9 +76,14 @@ export class Settings {
     for (const [i, { name }] of all.entries())
       (settings.isWithoutEffect(name) ? settings.notes : wrong).push(...objections[i]);
     if (wrong.length === 0) wrong.push(...conflictsIn(settings.values));
-    if (wrong.length > 0) throw new SettingError(wrong.join('\n'));
+    if (wrong.length > 0) throw new SettingError(withoutPasswords(wrong.join('\n')));
     settings.dropIdleBound();
-    settings.notes.push(...file.notes, ...overBudget(settings.values));
+    settings.notes.push(
+      ...file.notes,
+      ...readingsOf(settings.values.user),
+      ...overrides(inFile, environment),
+      ...overBudget(settings.values),
+    );
     if (settings.values.minReplicasToWrite > 0 && settings.values.seeds.length === 0)
       settings.notes.push('min-replicas-to-write is above 0: a single node refuses every write');
     if (file.idle.length > 0) {
@@ -325,6 +331,16 @@ function readEnvironment(env: SettingInputs['env'], wrong: string[]): GivenSetti
     if (ROWS[name] !== undefined) return [{ name, value, source: `the environment (${envName(name)})` }];
     wrong.push(`unknown setting '${key}' in the environment`);
     return [];
+  });
+}
+
+/** An image may set variables that its user has never seen. */
+function overrides(inFile: readonly GivenSetting[], environment: readonly GivenSetting[]): string[] {
+  return environment.flatMap(({ name, value, source }) => {
+    const line = inFile.findLast((one) => one.name === name);
+    if (line === undefined || line.value === value) return [];
+    const values = ROWS[name].secret ? name : `${name} is ${value}, not ${line.value}`;
+    return withoutPasswords(`${source} overrides ${line.source}: ${values}`);
   });
 }
 

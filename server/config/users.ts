@@ -17,11 +17,12 @@ export const BETWEEN = ';';
 
 export const USERS_ALLOWED =
   'a name and rules of ACL SETUSER, such as: app on >s3cret ~app:* +@read; or, for all rights, a name and a password, then if need be read and write, each with a level, such as: reports s3cret read one; a lone ; between two users';
-/** What stands behind a name in Redis's `user` lines, whose passwords come later. */
-const REDIS_SWITCHES = new Set(['on', 'off']);
-/** A line with only one of these leaves a user of Redis without access. As a password it would let anybody in, with all rights. */
-const LONE_RULE =
-  /^(on|off|nopass|reset(pass|keys|channels)?|all(keys|channels)|(all|no)commands|[+-]@all|[~&]\*)$/i;
+/** The forms of rules. Taken for a password, such a word would give all rights to anybody who guesses it. */
+const RULES = [
+  /^(on|off|nopass|reset(pass|keys|channels|dbs)?|all(keys|channels|dbs)|(all|no)commands|clearselectors)$/i,
+  /^((skip-)?sanitize-payload|(read|write|db)=[\w,]+|[#!][0-9a-f]{64}|\(.*\))$/is,
+  /^([~&<>]|%[rw]{1,2}(~|$)|[+-]@|[+-][a-z._:-]+(\||$))/i,
+];
 const ALL_RIGHTS = [/^on$/i, /^(~\*|allkeys)$/i, /^(\+@all|allcommands)$/i];
 const OTHER_RULES = /^(&\*|(all|reset)channels|(skip-)?sanitize-payload)$/i;
 /** Valkey writes it, and here every user has all databases. */
@@ -46,8 +47,8 @@ function partsOf(words: readonly string[]): string[][] {
 
 /** `reports s3cret read one`. */
 function shortLine([name, password, ...rest]: readonly string[]): UserLine | undefined {
-  if (password === undefined || name === 'default' || REDIS_SWITCHES.has(password)) return undefined;
-  if (rest.length === 0 && LONE_RULE.test(password)) return undefined;
+  if (password === undefined || name === 'default' || RULES.some((form) => form.test(password)))
+    return undefined;
   const levels = { read: DEFAULT, write: DEFAULT };
   for (let i = 0; i < rest.length; i += 2) {
     const side = rest[i].toLowerCase();
@@ -65,6 +66,16 @@ function shortLine([name, password, ...rest]: readonly string[]): UserLine | und
 function redisLine([name, ...words]: readonly string[]): UserLine {
   const rules = words.filter((word) => !ALL_DATABASES.test(word));
   return { name, words, rules, hasAllRights: passwordRule(rules) !== undefined };
+}
+
+/** For the log: how the lines were read that could be meant as a password or as a rule. */
+export function readingsOf(lines: readonly UserLine[]): string[] {
+  return lines.flatMap(({ name, words }) => {
+    if (shortLine([name, ...words]) !== undefined)
+      return `user ${name} has all rights: the word behind its name is no rule, so it is read as its password`;
+    if (words.length !== 1 || /^off$/i.test(words[0]) || name === 'default') return [];
+    return `user ${name} cannot log in: the word behind its name is read as a rule, not as a password`;
+  });
 }
 
 /** The rule that gives its password to a user with all keys and commands. undefined: it has limits, or several passwords. */

@@ -86,6 +86,7 @@ describe('an EXEC', () => {
         ['get', 'fetch'],
       ],
       isOutOfMemory: true,
+      lacksReplicas: true,
       isMonitored: true,
       reads: 'reported',
     };

@@ -111,10 +111,15 @@ function encodeCaller({
   rights,
   renames,
   isOutOfMemory,
+  lacksReplicas,
   isMonitored,
   reads,
 }: ScriptCaller): string {
-  const flags = (isOutOfMemory ? 'o' : '') + (isMonitored ? 'm' : '') + (reads === 'reported' ? 't' : '');
+  const flags =
+    (isOutOfMemory ? 'o' : '') +
+    (isMonitored ? 'm' : '') +
+    (reads === 'reported' ? 't' : '') +
+    (lacksReplicas ? 'r' : '');
   return packStrings([flags, userName, rights.isAll ? '' : rights.text, ...renames.flat()])!;
 }
 
@@ -131,6 +136,7 @@ function decodeCaller(text: string): ScriptCaller | undefined {
       rights,
       renames,
       isOutOfMemory: flags.includes('o'),
+      lacksReplicas: flags.includes('r'),
       isMonitored: flags.includes('m'),
       reads,
     }

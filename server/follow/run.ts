@@ -1,5 +1,6 @@
 import { once } from 'node:events';
-import { type NodeAddress, Progress, withoutPasswords } from '../operator/index.js';
+import { withoutPasswords } from '../formats/index.js';
+import { type NodeAddress, Progress } from '../operator/index.js';
 import { Follow } from './follow.js';
 import { type SourceGiven, sourceAddress } from './source-address.js';
 import { switchOver } from './switch.js';

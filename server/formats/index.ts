@@ -10,6 +10,7 @@ export {
   parseInt64,
   parseInteger,
 } from './numbers.js';
+export { withoutPasswords } from './passwords.js';
 export { byScore, parseScore, type Scored, scoreText, storedScore, strtod } from './score.js';
 export { isServiceLink } from './service-links.js';
 export { shownKey } from './shown-key.js';

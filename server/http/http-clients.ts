@@ -1,6 +1,7 @@
 import type { IncomingMessage } from 'node:http';
 import type { Socket } from 'node:net';
 import type { Duplex } from 'node:stream';
+import { TLSSocket } from 'node:tls';
 import { OPEN_DEFAULT, User } from '../acl/index.js';
 import type { ServerContext } from '../call/index.js';
 import type { ClientState } from '../client/index.js';
@@ -74,6 +75,19 @@ export class Visitor {
       unbind(state);
       if (refusal !== null) throw new ErrorReply(refusal);
     }
+  }
+
+  /** After `admit`. The port for clients demands a certificate, and this client has shown neither one nor a password. */
+  get lacksCertificate(): boolean {
+    const { tls, tlsAuthClients } = this.host.server.settings.values;
+    if (tls !== 'yes' || !tlsAuthClients || this.user?.login.takesAnyPassword === false) return false;
+    const { socket } = this;
+    // A resumed session of TLS 1.3 counts as authorized even without a certificate.
+    return !(
+      socket instanceof TLSSocket &&
+      socket.authorized &&
+      socket.getPeerX509Certificate() !== undefined
+    );
   }
 
   may(deed: Deed): boolean {

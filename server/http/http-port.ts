@@ -30,8 +30,12 @@ export class HttpPort {
     const listener = getRequestListener(routes(host, this.metrics).fetch, { hostname: 'localhost' });
     const serve: RequestListener = (request, response) => void listener(withKeyAside(request), response);
     const options = { requestTimeout: REQUEST_TIMEOUT_MS, maxHeaderSize: MOST_HEAD_BYTES };
+    // Probes have no certificate, so `Visitor` judges each request.
+    const asking = { requestCert: host.server.settings.values.tls !== 'no', rejectUnauthorized: false };
     this.http =
-      tls === undefined ? createServer(options, serve) : createTls({ ...options, ...tls.identity }, serve);
+      tls === undefined
+        ? createServer(options, serve)
+        : createTls({ ...options, ...asking, ...tls.identity }, serve);
     // Or Node.js would ask for each body, also for one that is going to be refused.
     this.http.on('checkContinue', serve);
     if (tls !== undefined) tls.renewed = (identity) => this.renew(identity);

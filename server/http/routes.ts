@@ -3,7 +3,7 @@ import { etag } from 'hono/etag';
 import { HTTPException } from 'hono/http-exception';
 import { LOADING_FILES } from '../call/index.js';
 import { isFit } from '../operator/index.js';
-import { answer, ErrorReply, errorAnswer, json, plain } from './answer.js';
+import { answer, ErrorReply, errorAnswer, json, plain, refuse } from './answer.js';
 import { ClusterOverview } from './cluster-overview.js';
 import { EXPOSITION_TYPE, exposition } from './exposition.js';
 import { refuseForeignSites } from './foreign-sites.js';
@@ -36,6 +36,15 @@ export function routes(host: HttpHost, metrics: Metrics): Hono<HttpEnv> {
       c.var.visitor.need(deed);
       return next();
     };
+  const certified: MiddlewareHandler<HttpEnv> = (c, next) => {
+    if (c.var.visitor.lacksCertificate)
+      refuse(
+        401,
+        'unauthorized',
+        'tls-auth-clients is yes: show a client certificate over HTTPS, or log in with a password',
+      );
+    return next();
+  };
   const limit = limitedBody(() => server.settings.values.protoMaxBulkLen);
 
   const app = new Hono<HttpEnv>()
@@ -47,7 +56,10 @@ export function routes(host: HttpHost, metrics: Metrics): Hono<HttpEnv> {
     )
     .get('/cluster', ours, known, as('KV.RING'), async ({ var: { visitor } }) => {
       const view = await overview.look(await visitor.clientAt());
-      return json(200, visitor.may(['KV.HOTKEYS']) ? view : { ...view, hotKeys: [] });
+      return json(
+        200,
+        visitor.may(['KV.HOTKEYS']) && !visitor.lacksCertificate ? view : { ...view, hotKeys: [] },
+      );
     })
     .get('/openapi.json', known, () => json(200, openApi))
     .on('GET', ['/', '/page/*'], known, as('KV.RING'), etag(), (c) => {
@@ -55,9 +67,9 @@ export function routes(host: HttpHost, metrics: Metrics): Hono<HttpEnv> {
       const file = files.get(c.req.path);
       return file === undefined ? c.notFound() : answer(200, file.type, file.text, PAGE_HEADERS);
     })
-    .get('/kv/', ours, known, getKey)
-    .put('/kv/', ours, known, limit, putKey)
-    .delete('/kv/', ours, known, limit, deleteKey);
+    .get('/kv/', ours, known, certified, getKey)
+    .put('/kv/', ours, known, certified, limit, putKey)
+    .delete('/kv/', ours, known, certified, limit, deleteKey);
 
   for (const path of new Set(app.routes.map(({ path }) => path))) {
     const allow = path === '/kv/' ? 'GET, HEAD, PUT, DELETE' : 'GET, HEAD';

@@ -1,7 +1,7 @@
 import { randomUUID } from 'node:crypto';
 import { constants } from 'node:os';
-import { size } from '../formats/index.js';
-import { type NodeAddress, Progress, withoutPasswords } from '../operator/index.js';
+import { size, withoutPasswords } from '../formats/index.js';
+import { type NodeAddress, Progress } from '../operator/index.js';
 import { openSaved, type SavedData } from '../rdb/index.js';
 import { empty, emptyingCommands } from './emptying.js';
 import { Evictions } from './evictions.js';

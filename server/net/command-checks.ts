@@ -1,11 +1,10 @@
 import { denialLine } from '../acl/index.js';
-import { LOADING_FILES, type ServerContext } from '../call/index.js';
+import { LOADING_FILES, NO_REPLICAS, type ServerContext } from '../call/index.js';
 import type { ClientState } from '../client/index.js';
 import { denialOf } from '../commands/index.js';
 import { Errors } from '../resp/index.js';
 import type { CommandRow } from '../table/index.js';
-import { lacksReplicas, NO_REPLICAS } from './min-replicas.js';
-import { isOutOfMemory } from './out-of-memory.js';
+import { isOutOfMemory, lacksReplicas } from './write-checks.js';
 
 /** They answer with messages, which CLIENT REPLY does not turn off. */
 export const SUBSCRIBING: ReadonlySet<string> = new Set([
@@ -36,7 +35,7 @@ export function objectionTo(
   if (client.subscribed && client.resp === 2 && !ALLOWED_SUBSCRIBED.has(row.spec.name))
     return Errors.onlySubscribed(row.spec.name);
   if (server.origin.isLoading && !row.spec.flags.includes('loading')) return LOADING_FILES;
-  if (lacksReplicas(row, argv, client, server)) return NO_REPLICAS;
+  if (lacksReplicas({ row, argv }, client, server)) return NO_REPLICAS;
   const { long } = server.scripts;
   return long.refuses(client) && !row.spec.flags.includes('allow_busy') ? long.busyLine : null;
 }

@@ -25,10 +25,10 @@ import {
 } from './call-traits.js';
 import { isWebBrowser, objectionTo, SUBSCRIBING } from './command-checks.js';
 import { LongReplies, type SendPart } from './long-replies.js';
-import { isOutOfMemory } from './out-of-memory.js';
 import { PendingSlots } from './pending-slots.js';
 import { RefusalPace } from './refusal-pace.js';
 import { endStream, redirect, reject } from './rejections.js';
+import { isOutOfMemory, mayReplicate } from './write-checks.js';
 
 /** What a session needs of its server. */
 export interface SessionHost {
@@ -122,7 +122,11 @@ export class Session implements CallOwner, Applicant {
   }
 
   get isPaused(): boolean {
-    return this.waiting !== null && this.host.paused(mayWrite(this.waiting));
+    return this.waiting !== null && this.pauses(this.waiting);
+  }
+
+  private pauses(call: CommandCall): boolean {
+    return this.host.paused(true) && this.host.paused(mayReplicate(call, this.client, call.server));
   }
 
   /** All that is left is a command that CLIENT PAUSE holds up. */
@@ -399,7 +403,7 @@ export class Session implements CallOwner, Applicant {
   }
 
   private isHeldUp(call: CommandCall): boolean {
-    return this.host.holdUp(mayWrite(call)) || (this.host.holdsKeys() && usesKeys(call));
+    return this.host.holdUp(mayWrite(call)) || this.pauses(call) || (this.host.holdsKeys() && usesKeys(call));
   }
 
   private launch(call: CommandCall): void {

@@ -12,7 +12,6 @@ export {
   type Reply,
   Unreachable,
 } from './node-link.js';
-export { withoutPasswords } from './passwords.js';
 export { isPassing, patiently } from './patience.js';
 export {
   addLoginOptions,

@@ -1,11 +1,6 @@
 import { Command, InvalidArgumentError } from 'commander';
-import {
-  addOperatorCommands,
-  addPortOptions,
-  type PortGiven,
-  portOf,
-  withoutPasswords,
-} from '../operator/index.js';
+import { withoutPasswords } from '../formats/index.js';
+import { addOperatorCommands, addPortOptions, type PortGiven, portOf } from '../operator/index.js';
 import { VERSION } from '../version.js';
 import type { Actions } from './actions.js';
 import { EXIT_SETTINGS } from './exit-codes.js';

@@ -6,6 +6,7 @@ import {
   TcpTransport,
   type TcpTransportOptions,
 } from '../../cluster/transport/index.js';
+import { onWork } from '../../storage/values/index.js';
 import { SettingError, type SettingValues } from '../config/index.js';
 import { announcedHost, busPortOf } from './own-address.js';
 import { systemClock, systemRandom } from './system.js';
@@ -58,5 +59,6 @@ export async function openBus(
       `this node runs already, at ${ownName}: the data folder ${values.dir} is a copy of its own`,
     );
   const pulses = new PulseThread(options, transport.boot, values.hangTimeout);
+  onWork(pulses.countWork);
   return { transport, pulses, alone, host: announcedHost(values, alone), port };
 }

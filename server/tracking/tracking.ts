@@ -1,7 +1,8 @@
-import type { ChangeListener } from '../../cluster/change-feed/index.js';
+import type { ChangeListener, ChangeOrigin } from '../../cluster/change-feed/index.js';
 import { SLOTS, slotOf } from '../../cluster/ring/index.js';
 import { type ClientState, ClientTracking, type TrackingOptions } from '../client/index.js';
 import { brokenRedirect, invalidation } from './invalidation.js';
+import { PeerEchoes } from './peer-echoes.js';
 import { PrefixTable } from './prefix-table.js';
 import { RecentChanges } from './recent-changes.js';
 import { TrackingTable } from './tracking-table.js';
@@ -13,6 +14,8 @@ export interface TrackingHost {
   maxKeys(): number;
   /** `flush` has to be called at the end of this turn. */
   plan(): void;
+  /** This node applies every step, and the client's reads find each step that any replica has applied. */
+  readsEveryStep(client: ClientState): boolean;
   readonly changes: {
     listen(listener: ChangeListener | null): void;
     follow(slot: number): void;
@@ -39,6 +42,9 @@ export class Tracking implements ChangeListener {
   private readonly prefixes = new PrefixTable();
   private readonly clients = new Set<ClientState>();
   private broadcasting = 0;
+  private readonly echoes = new PeerEchoes();
+  /** `readsEveryStep` holds for all clients; undefined: not asked since the last tick or the last new client. */
+  private dropsEchoes: boolean | undefined;
 
   constructor(private readonly host: TrackingHost) {}
 
@@ -54,6 +60,7 @@ export class Tracking implements ChangeListener {
   enable(client: ClientState, options: TrackingOptions): void {
     if (this.clients.size === 0) this.host.changes.listen(this);
     this.clients.add(client);
+    this.dropsEchoes = undefined;
     if (client.tracking === null) {
       client.tracking = new ClientTracking(options);
       if (options.bcast) this.broadcasting++;
@@ -136,13 +143,26 @@ export class Tracking implements ChangeListener {
     }
   }
 
-  changed(key: string, slot: number): void {
+  changed(key: string, slot: number, origin: ChangeOrigin = 'write'): void {
     this.recent.add(key);
-    if (this.broadcasting > 0) {
-      this.prefixes.changed(key, this.isInScript ? null : this.writer);
-      this.host.plan();
-    }
+    if (this.broadcasting > 0 && !this.isEcho(key, origin)) this.broadcast(key);
     this.invalidate(key, slot);
+  }
+
+  tick(elapsedMs: number): void {
+    this.dropsEchoes = undefined;
+    for (const key of this.echoes.takeOverdue(elapsedMs)) this.broadcast(key);
+  }
+
+  private isEcho(key: string, origin: ChangeOrigin): boolean {
+    this.dropsEchoes ??= [...this.clients].every((client) => this.host.readsEveryStep(client));
+    if (this.dropsEchoes && origin === 'proposal') this.echoes.noteApplied(key);
+    return this.dropsEchoes && origin === 'peer' && this.echoes.absorbs(key);
+  }
+
+  private broadcast(key: string): void {
+    this.prefixes.changed(key, this.isInScript ? null : this.writer);
+    this.host.plan();
   }
 
   flushed(): void {

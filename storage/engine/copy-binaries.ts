@@ -1,7 +1,8 @@
 // A step of `npm run build`: copies RocksDB's binaries beside the program, and makes their iterators verify checksums.
-import { createHash } from 'node:crypto';
+
 import { existsSync, mkdirSync, readdirSync, readFileSync, renameSync, writeFileSync } from 'node:fs';
 import { dirname, join } from 'node:path';
+import { crc32 } from 'node:zlib';
 import { BESIDE_PROGRAM, COMPILED, IN_PROJECT } from './rocksdb-binding.js';
 
 /** The licences under which the binaries may be passed on. */
@@ -15,18 +16,18 @@ const LICENCES = [
 /**
  * The binding gives every iterator `verify_checksums = false`, and has no option for it. A damaged block then ends a
  * walk early, hides rows, or crashes the process. These are the offsets of that `false` in the Linux binaries of
- * version 5.2.1, by SHA-256: `objdump -dC` shows `movb $0x0,0x2c(...)` behind `ReadOptions()` in `iterator_init`.
+ * version 5.2.1, by CRC-32: `objdump -dC` shows `movb $0x0,0x2c(...)` behind `ReadOptions()` in `iterator_init`.
  * `npm run build:rocksdb` makes the same change in the source.
  */
 const VERIFY_CHECKSUMS_AT: Readonly<Record<string, number | undefined>> = {
-  '27888aa3d9c93eda11a0960141f34bc192d534120889aeda50b6daa84880b239': 0x15dd64,
-  df4d8382d8d2722fd6934a28e9c14ac580d11e21fda373853a6db50af1e6ef77: 0x1861d3,
+  a37b9288: 0x15dd64,
+  '9c4834a5': 0x1861d3,
 };
 
 function contentOf(part: string): Buffer {
   const bytes = readFileSync(join(IN_PROJECT, part));
   if (!part.startsWith(join('prebuilds', 'linux'))) return bytes;
-  const offset = VERIFY_CHECKSUMS_AT[createHash('sha256').update(bytes).digest('hex')];
+  const offset = VERIFY_CHECKSUMS_AT[crc32(bytes).toString(16)];
   if (offset === undefined)
     throw new Error(`${part} is not from rocksdb 5.2.1: see storage/engine/copy-binaries.ts`);
   bytes[offset] = 1;

@@ -1,6 +1,17 @@
 import { spawn } from 'node:child_process';
 import { once } from 'node:events';
-import { chmod, mkdir, mkdtemp, readdir, readFile, rm, stat, writeFile } from 'node:fs/promises';
+import {
+  chmod,
+  mkdir,
+  mkdtemp,
+  readdir,
+  readFile,
+  readlink,
+  rm,
+  stat,
+  symlink,
+  writeFile,
+} from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterEach, beforeEach, describe, expect, it, vi } from 'vitest';
@@ -361,4 +372,14 @@ describe('a folder whose database is broken', () => {
     expect(await rebuild()).toBe(1);
     expect(await broken()).toEqual(['db.broken-12', 'db.broken-by-me']);
   });
+});
+
+// Node.js 26 ends a process that leaves a file handle to the garbage collector.
+it.runIf(process.platform === 'linux')('a full disk leaves no file open', async () => {
+  const folder = await open();
+  await symlink('/dev/full', `${identityFile()}.new`);
+  await expect(folder.markClean()).rejects.toThrow(/cannot be written/);
+  const files = (await readdir('/proc/self/fd')).map((fd) => readlink(`/proc/self/fd/${fd}`).catch(() => ''));
+  expect(await Promise.all(files)).not.toContain('/dev/full');
+  await folder.close();
 });

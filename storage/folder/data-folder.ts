@@ -1,5 +1,5 @@
 import { constants } from 'node:fs';
-import { access, mkdir, open, readdir, readFile, rename, rm, stat } from 'node:fs/promises';
+import { access, mkdir, readdir, readFile, rename, rm, stat, writeFile } from 'node:fs/promises';
 import { dirname, join, resolve } from 'node:path';
 import { hasCommitLog } from '../engine/commit-log-files.js';
 import { isOpenElsewhere } from '../engine/database-lock.js';
@@ -370,11 +370,9 @@ function isIncarnation(value: unknown): boolean {
 async function writeIdentity(dir: string, identity: Identity): Promise<void> {
   const path = join(dir, IDENTITY_FILE);
   try {
-    const file = await open(`${path}.new`, 'w', 0o600);
     const lifeOfLoad = identity.load === 'begun' ? identity.life : undefined;
-    await file.writeFile(`${JSON.stringify({ ...identity, lifeOfLoad }, null, 2)}\n`);
-    await file.sync();
-    await file.close();
+    const text = `${JSON.stringify({ ...identity, lifeOfLoad }, null, 2)}\n`;
+    await writeFile(`${path}.new`, text, { mode: 0o600, flush: true });
     await rename(`${path}.new`, path);
     await syncFolder(dir);
   } catch (error) {
@@ -387,9 +385,10 @@ async function lock(dir: string): Promise<() => Promise<void>> {
   const path = join(dir, LOCK_FILE);
   for (let attempt = 0; ; attempt++) {
     try {
-      const file = await open(path, 'wx', 0o600);
-      await file.writeFile(`${process.pid} ${(await birthOf(process.pid)) ?? ''}`);
-      await file.close();
+      await writeFile(path, `${process.pid} ${(await birthOf(process.pid)) ?? ''}`, {
+        flag: 'wx',
+        mode: 0o600,
+      });
       return () => rm(path, { force: true });
     } catch (error) {
       if ((error as NodeJS.ErrnoException).code !== 'EEXIST' || attempt > 0) {

@@ -1,7 +1,6 @@
 // Where values lie on the disk, and the store that caches them and writes a turn's changes as one batch.
 
 export { bodiesOf } from './bodies.js';
-export type { Certainty, WhenCertain } from './certainty.js';
 export { checked, DamagedRow, jsonRow, parseJsonRow, uncheckedBody } from './checked-row.js';
 export type { SyncMode } from './commit-host.js';
 export {
@@ -31,6 +30,7 @@ export {
 export { isLarge, isPartlyFlushed, largeOf, largeSiblings } from './large-records.js';
 export { loadAll } from './load-all.js';
 export { loadStubs } from './page-file.js';
+export type { Certainty, WhenCertain } from './record-cache.js';
 export { LOST_TEXT, type LoadWaiter, type RecordEntry } from './record-cache.js';
 export type { RecordObserver } from './record-observer.js';
 export { RecordStore } from './record-store.js';

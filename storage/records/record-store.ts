@@ -11,13 +11,13 @@ import {
 } from '../values/index.js';
 import { Bodies } from './bodies.js';
 import { BodyUpkeep } from './body-upkeep.js';
-import type { Certainty, WhenCertain } from './certainty.js';
 import type { CommitHost, CommitVisitor } from './commit-host.js';
 import { ForgottenDots } from './forgotten-dots.js';
 import { GroupCommit } from './group-commit.js';
 import type { DataKey } from './key-layout.js';
 import { inMemory } from './large-records.js';
 import { Reclaimer } from './reclaimer.js';
+import type { Certainty, WhenCertain } from './record-cache.js';
 import { type LoadWaiter, RecordCache, type RecordEntry } from './record-cache.js';
 import { RecordLoads } from './record-loads.js';
 import type { RecordObserver } from './record-observer.js';

@@ -19,6 +19,8 @@ const LOST = failed('connection lost');
 
 /** A client's connection to the process that runs on a node now. It speaks RESP. */
 export class ClientLink {
+  /** Gets what no command has asked for. */
+  onMessage: ((message: Reply) => void) | undefined;
   private readonly instance: SimInstance | undefined;
   private socket: SimSocket | undefined;
   private isClosed = false;
@@ -103,7 +105,7 @@ export class ClientLink {
   }
 
   private connect({ server }: SimInstance): SimSocket {
-    const take = (reply: Reply): void => this.awaited.shift()!(reply);
+    const take = (reply: Reply): void => (this.awaited.shift() ?? this.onMessage)!(reply);
     const parser = new RedisParser({ returnReply: take, returnError: take });
     return server!
       .connect((bytes) => parser.execute(bytes))

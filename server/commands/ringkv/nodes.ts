@@ -67,7 +67,8 @@ const where: ServerCommandSpec = {
     const topology = call.server.topology();
     if (topology === null) return call.reply.error(call.server.formingText());
     const slot = slotOf(call.argv[1]);
-    const replicas = [...topology.successors(slot)];
+    const first = topology.firstLive[slot];
+    const replicas = [...topology.successors(slot)].sort((a, b) => Number(b === first) - Number(a === first));
     call.reply.array(2);
     call.reply.integer(slot);
     call.reply.array(replicas.length);

@@ -13,7 +13,7 @@ export const REPLICATION = {
   'min-replicas-to-write': row(
     integer(0, 2 ** 31 - 1),
     '0',
-    "Refuse a write with NOREPLICAS unless this many replicas of its keys are up, beside the first. It applies to this node's clients at every level, and to all scripts but `_RO` ones. Fallbacks do not count.",
+    "Refuse a write with NOREPLICAS unless this many replicas of its keys are up, beside the first. It applies to this node's clients at every level. Fallbacks do not count.",
     mutable,
   ),
   'min-replicas-max-lag': row(

@@ -1,10 +1,17 @@
 import { slotOf } from '../../../cluster/ring/index.js';
 import type { Rights } from '../../acl/index.js';
-import { hasPeers, type ServerContext } from '../../call/index.js';
+import {
+  asksForReplicas,
+  hasPeers,
+  haveTooFewReplicas,
+  NO_REPLICAS,
+  type ServerContext,
+} from '../../call/index.js';
 import type { ClientState, ExecDone, QueuedCommand } from '../../client/index.js';
 import { logDenial } from '../../commands/index.js';
 import type { Rename } from '../../config/index.js';
 import { Errors } from '../../resp/index.js';
+import type { KeyRef } from '../../table/index.js';
 
 const UNCHECKED =
   "ERR the script has to run on another node, and until all nodes are upgraded that cannot check a user's rights";
@@ -17,6 +24,8 @@ export interface ScriptCaller {
   readonly renames: readonly Rename[];
   /** It may write, and has begun above `maxmemory` with nothing to evict. */
   readonly isOutOfMemory: boolean;
+  /** `min-replicas-to-write` refuses each of its writes. */
+  readonly lacksReplicas: boolean;
   /** Somebody runs MONITOR on the client's node. */
   readonly isMonitored: boolean;
   /** CLIENT TRACKING: a node alone remembers the keys as they are read. In a cluster they come back in the report. */
@@ -40,12 +49,18 @@ export function callerOf(
   const { name, rights } = client.user;
   const { isOverBound } = server.memory;
   const { renames } = server.table.names;
-  const isFree = rights.isAll && renames.length === 0 && !isOverBound;
+  // A transaction with other writes has passed the check as a whole.
+  const lacksReplicas =
+    asksForReplicas(server) &&
+    queued.every(({ row }) => row.isScript || !row.isWrite) &&
+    queued.some(({ row }) => row.isWrite) &&
+    haveTooFewReplicas(keysOf(queued), server);
+  const isFree = rights.isAll && !lacksReplicas && renames.length === 0 && !isOverBound;
   if (isFree && !isMonitored && client.tracking === null) return undefined;
   if (!queued.some(({ row }) => row.reaches)) return undefined;
   const reads = !remembers ? 'ignored' : hasPeers(server) ? 'reported' : 'remembered';
   const isOutOfMemory = isOverBound && queued.some(({ row }) => row.isScript && row.isWrite);
-  return { userName: name, rights, renames, isOutOfMemory, isMonitored, reads };
+  return { userName: name, rights, renames, isOutOfMemory, lacksReplicas, isMonitored, reads };
 }
 
 /** What goes to another node with the request; undefined: it would make no difference there. SORT's rights are checked on the client's node. */
@@ -56,8 +71,9 @@ export function travelling({ caller, queued }: CalledRequest): ScriptCaller | un
 }
 
 /** Why a node below `ClusterLevel.Callers` must not run the script; null: it may, though it knows no renames and sends no report. */
-export function objectionToOlder({ rights, isOutOfMemory }: ScriptCaller): string | null {
+export function objectionToOlder({ rights, isOutOfMemory, lacksReplicas }: ScriptCaller): string | null {
   if (!rights.isAll) return UNCHECKED;
+  if (lacksReplicas) return NO_REPLICAS;
   return isOutOfMemory ? Errors.outOfMemory : null;
 }
 
@@ -84,6 +100,10 @@ export function takingReports(
 /** Where its scripts can read; null: anywhere. Only a request that writes in a sharded cluster is bound to the slot of its keys. */
 function slotsOf(server: ServerContext, queued: readonly QueuedCommand[]): number[] | null {
   if (server.topology()!.unsharded || !queued.some(({ row }) => row.isWrite)) return null;
-  const refs = queued.flatMap(({ row, argv, db }) => (row.hasKeys ? row.keysOf(argv, db) : []));
+  const refs = keysOf(queued);
   return refs.length === 0 ? null : refs.map(({ key }) => slotOf(key));
+}
+
+function keysOf(queued: readonly QueuedCommand[]): KeyRef[] {
+  return queued.flatMap(({ row, argv, db }) => (row.hasKeys ? row.keysOf(argv, db) : []));
 }

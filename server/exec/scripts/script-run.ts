@@ -1,6 +1,6 @@
 import { NotAtHand } from '../../../cluster/replication/index.js';
 import { type Denial, denialLine } from '../../acl/index.js';
-import { hasPeers } from '../../call/index.js';
+import { hasPeers, NO_REPLICAS } from '../../call/index.js';
 import { Kind } from '../../client/index.js';
 import { denialOf } from '../../commands/index.js';
 import { globMatch, parseInt64 } from '../../formats/index.js';
@@ -208,6 +208,7 @@ class ScriptRun implements ScriptCalls {
     }
     if (!row.isWrite && !PUBLISHES.has(row.spec.name)) return null;
     if (this.isReader) return 'ERR Write commands are not allowed from read-only scripts.';
+    if (row.isWrite && this.step.input.caller?.lacksReplicas) return NO_REPLICAS;
     return this.lacksMemory && flags.includes('denyoom') ? Errors.outOfMemory : null;
   }
 

@@ -5,6 +5,8 @@ import { type LuaState, LuaType, type Pointer } from './state.js';
 
 /** Places on Lua's stack that one level of a reply needs. */
 const STACK_PLACES = 6;
+/** The same for a script's result. With this number its depth ends where it does in Redis. */
+const VALUE_PLACES = 4;
 
 /** Pushes a command's reply as Lua sees it (https://redis.io/docs/latest/develop/programmability/lua-api/#data-type-conversion). */
 export function pushReply(state: LuaState, L: Pointer, reply: string): void {
@@ -127,13 +129,28 @@ export function pushError(state: LuaState, L: Pointer, message: string, isCounte
   state.setField(L, -2, 'ignore_error_stats_update');
 }
 
+/** Pushes the next value of a table that is being written. False: there is none, and the table is taken off the stack. */
+type PushNext = () => boolean;
+
 /** Writes the value on top of the stack as the reply to a client, and takes it away. `resp`: what the script has set. */
 export function writeValue(state: LuaState, L: Pointer, reply: ReplyWriter, resp: number): void {
+  // No recursion: a table that contains itself goes on until Lua's stack is full, which is deeper than JavaScript's.
+  const open: PushNext[] = [];
+  do {
+    const pushNext = beginValue(state, L, reply, resp);
+    if (pushNext === undefined) state.pop(L);
+    else open.push(pushNext);
+    while (open.length > 0 && !open[open.length - 1]()) open.pop();
+  } while (open.length > 0);
+}
+
+/** Writes a plain value, or the head of one that contains others. */
+function beginValue(state: LuaState, L: Pointer, reply: ReplyWriter, resp: number): PushNext | undefined {
   const { api } = state;
   state.step();
-  if (api.lua_checkstack(L, STACK_PLACES) === 0) {
+  if (api.lua_checkstack(L, VALUE_PLACES) === 0) {
     reply.error('ERR reached lua stack limit');
-    return state.pop(L);
+    return undefined;
   }
   switch (api.lua_type(L, -1)) {
     case LuaType.string:
@@ -150,12 +167,16 @@ export function writeValue(state: LuaState, L: Pointer, reply: ReplyWriter, resp
       reply.integer(toInteger(api.lua_tonumber(L, -1)));
       break;
     case LuaType.table:
-      if (!writeNamed(state, L, reply, resp)) writeList(state, L, reply, resp);
-      break;
+      if (writeNamed(state, L, reply)) break;
+      return (
+        beginEntries(state, L, reply, 'map') ??
+        beginEntries(state, L, reply, 'set') ??
+        beginList(state, L, reply)
+      );
     default:
       reply.null();
   }
-  state.pop(L);
+  return undefined;
 }
 
 function toInteger(value: number): number | bigint {
@@ -164,17 +185,17 @@ function toInteger(value: number): number | bigint {
 }
 
 /** A table with one of the names that stand for a type of reply. */
-function writeNamed(state: LuaState, L: Pointer, reply: ReplyWriter, resp: number): boolean {
+function writeNamed(state: LuaState, L: Pointer, reply: ReplyWriter): boolean {
   for (const [name, type, write] of NAMED) {
     const isThere = state.getField(L, -1, name) === type;
-    if (isThere) write(state, L, reply, resp);
+    if (isThere) write(state, L, reply);
     state.pop(L);
     if (isThere) return true;
   }
   return false;
 }
 
-type WriteNamed = (state: LuaState, L: Pointer, reply: ReplyWriter, resp: number) => void;
+type WriteNamed = (state: LuaState, L: Pointer, reply: ReplyWriter) => void;
 
 const onOneLine = (text: string): string => text.replace(/[\r\n]/g, ' ');
 
@@ -185,8 +206,6 @@ const NAMED: readonly (readonly [name: string, type: number, write: WriteNamed])
   ['double', LuaType.number, (state, L, reply) => reply.double(doubleText(state.api.lua_tonumber(L, -1)))],
   ['big_number', LuaType.string, (state, L, reply) => writeBigNumber(reply, onOneLine(state.text(L, -1)!))],
   ['verbatim_string', LuaType.table, writeVerbatim],
-  ['map', LuaType.table, (state, L, reply, resp) => writeEntries(state, L, reply, resp, true)],
-  ['set', LuaType.table, (state, L, reply, resp) => writeEntries(state, L, reply, resp, false)],
 ];
 
 function doubleText(value: number): string {
@@ -213,24 +232,32 @@ function writeVerbatim(state: LuaState, L: Pointer, reply: ReplyWriter): void {
   state.pop(L);
 }
 
-function writeEntries(
+/** undefined: the table has no table of this name. */
+function beginEntries(
   state: LuaState,
   L: Pointer,
   reply: ReplyWriter,
-  resp: number,
-  hasValues: boolean,
-): void {
+  name: 'map' | 'set',
+): PushNext | undefined {
   const { api } = state;
-  const count = countEntries(state, L);
-  if (hasValues) reply.map(count);
-  else reply.set(count);
+  if (state.getField(L, -1, name) !== LuaType.table) return void state.pop(L);
+  reply[name](countEntries(state, L));
   api.lua_pushnil(L);
-  while (api.lua_next(L, -2) !== 0) {
-    api.lua_pushvalue(L, -2);
-    writeValue(state, L, reply, resp);
-    if (hasValues) writeValue(state, L, reply, resp);
-    else state.pop(L);
-  }
+  let isAtValue = false;
+  return () => {
+    if (isAtValue) {
+      isAtValue = false;
+      return true;
+    }
+    if (api.lua_next(L, -2) === 0) {
+      api.lua_settop(L, -3);
+      return false;
+    }
+    isAtValue = name === 'map';
+    if (!isAtValue) state.pop(L);
+    api.lua_pushvalue(L, isAtValue ? -2 : -1);
+    return true;
+  };
 }
 
 function countEntries({ api }: LuaState, L: Pointer): number {
@@ -244,7 +271,7 @@ function countEntries({ api }: LuaState, L: Pointer): number {
 }
 
 /** Up to the first place that is empty. */
-function writeList(state: LuaState, L: Pointer, reply: ReplyWriter, resp: number): void {
+function beginList(state: LuaState, L: Pointer, reply: ReplyWriter): PushNext {
   const { api } = state;
   let count = 0;
   for (let isThere = true; isThere; ) {
@@ -254,8 +281,10 @@ function writeList(state: LuaState, L: Pointer, reply: ReplyWriter, resp: number
     if (isThere) count++;
   }
   reply.array(count);
-  for (let i = 1; i <= count; i++) {
-    api.lua_rawgeti(L, -1, i);
-    writeValue(state, L, reply, resp);
-  }
+  let at = 0;
+  return () => {
+    if (++at <= count) api.lua_rawgeti(L, -1, at);
+    else state.pop(L);
+    return at <= count;
+  };
 }

@@ -18,3 +18,18 @@ it.each(['first', 'second'] as const)(
       expect(refusalMs(line), line).toBeLessThan(200);
   },
 );
+
+it.each(['auto', 'yes'] as const)('KV.WHERE names a live coordinator first, sharding %s', (sharding) => {
+  const scene = new ThreeNodes(1, { sharding });
+  const [dead, live] = scene.world.replicasOf('key');
+  const replicas = () =>
+    scene
+      .ask(live, 'KV.WHERE key')
+      .match(/[^[\] ]+/g)!
+      .slice(1);
+  const before = replicas();
+  dead.crash();
+  scene.world.runFor(NOTICED_MS);
+  expect(replicas()[0]).toBe(before[1]);
+  expect(replicas().sort()).toEqual(before.sort());
+});

@@ -1,0 +1,41 @@
+import type { User } from '../acl/index.js';
+import type { CommandTable } from '../table/index.js';
+import { denialOf } from './acl/checks.js';
+
+/** Commands of Redis, and those of RingKV that do as much. Config files written for Redis close only the first. */
+const TWINS: Readonly<Record<string, readonly string[]>> = {
+  sync: ['kv.backup'],
+  shutdown: ['kv.leave'],
+  replicaof: ['kv.follow begin'],
+  'cluster forget': ['kv.remove', 'kv.replace'],
+  get: ['kv.get', 'kv.siblings'],
+  mget: ['kv.mget'],
+  set: ['kv.put', 'cas'],
+  del: ['kv.del'],
+};
+
+/** Warnings about commands that are renamed or denied while their twins are not. */
+export function openTwins(table: CommandTable, users: Iterable<User>): string[] {
+  const hasName = (line: string): boolean => {
+    const [name] = line.split(' ');
+    return table.names.ownName(name) === name;
+  };
+  const mayRun = (user: User, line: string): boolean => {
+    const argv = [...line.split(' '), '', '', ''];
+    const row = table.find(argv);
+    return row === undefined || denialOf(user, row, argv, table)?.reason !== 'command';
+  };
+  const limited = [...users].filter(({ login, rights }) => login.isOn && !rights.isAll);
+  return Object.entries(TWINS).flatMap(([command, twins]) =>
+    twins.filter(hasName).flatMap((twin) => {
+      const [closed, open] = [command.toUpperCase(), twin.split(' ')[0].toUpperCase()];
+      if (!hasName(command))
+        return `${closed} is renamed, but ${open} does as much: add a rename-command line for it`;
+      const names = limited
+        .filter((user) => !mayRun(user, command) && mayRun(user, twin))
+        .map(({ name }) => name);
+      if (names.length === 0) return [];
+      return `${closed} is denied to ${names.join(', ')}, but ${open} does as much: add the rule -${open.toLowerCase()}`;
+    }),
+  );
+}
