@@ -166,3 +166,21 @@ it('FAILOVER never picks the importer, which warns of min-replicas-to-write', SL
   replica.process.signal('SIGCONT');
   await becomes(master, ['INFO', 'replication'], new RegExp(`master_port:${replica.port}\r`));
 });
+
+it('holds a replica that only the Sentinels know of', SLOW, async () => {
+  const { master, replica } = await masterAndReplica();
+  await stopped(await SentinelGroup.start(1, master.port, 30_000)).say(/\+slave/);
+  const move = stopped(Move.of(master, stopped(await startAs('one node')).nodes[0]));
+  await move.follow();
+  await replica.command('CONFIG', 'SET', 'masterauth', 'wrong');
+  await replica.command('CLIENT', 'KILL', 'TYPE', 'master');
+  await move.ends(0, 'switch');
+  await replica.command('REPLICAOF', 'NO', 'ONE');
+  await expectHeld(replica);
+});
+
+it('SHUTDOWN of the source does not wait out its timeout for the importer', async () => {
+  const master = stopped(await RedisServer.start(...PROMPT_SOURCE, '--shutdown-timeout', '600'));
+  await applied(master, await stopped(Move.of(master, stopped(await startAs('one node')).nodes[0])).follow());
+  expect(await master.process.stop()).toBe(0);
+});

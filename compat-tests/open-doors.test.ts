@@ -34,7 +34,7 @@ it('a rule behind the name of a user is no password, and the log says how each l
       ' ',
     );
   const lines = rules.map((rule, i) => `user u${i} ${rule}`);
-  const node = await startNode({ config: fileWith(...lines, 'user short +Zm9v/4=') });
+  const node = await startNode({ config: fileWith(...lines, 'user short +Zm9v/4=', 'user bob>old on') });
   const redis = await RedisServer.start('--include', fileWith(...lines));
   onTestFinished(() => redis.stop());
   for (const [i, rule] of rules.entries())
@@ -54,6 +54,7 @@ it('an ACL file may name all databases, modules, and whatever Redis and Valkey h
   ]);
   expect(replies.join('')).toMatch(/^\+OK\r\n\$-1\r\n-NOPERM/);
   const link = await node.connect();
+  expect(await link.command('ACL', 'SETUSER', 'any', '-config.set')).toContain('Unknown command');
   for (const program of [VALKEY, NEWEST_REDIS].filter((one) => one !== undefined)) {
     const server = await RedisServer.of(program, []);
     onTestFinished(() => server.stop());

@@ -80,7 +80,8 @@ it('an import names the maxmemory that it needs before it writes', { timeout: 12
     });
   expect(await nodes[0].command('DBSIZE')).toBe(':0\r\n');
   for (const node of nodes) await node.command('CONFIG', 'SET', 'maxmemory', '2mb');
-  await succeeded(`ringkv import ${url} --port ${port}`);
+  // The second one replaces the keys of the first.
+  for (let i = 0; i < 2; i++) await succeeded(`ringkv import ${url} --port ${port}`);
 });
 
 it('an AOF keeps hash fields whose options follow the fields', async () => {
@@ -102,6 +103,7 @@ it.each([true, false])(
       ['DEL', ''],
       ['SREM', 'drop'],
       ['CONFIG', ''],
+      ['HDEL', 'forget'],
     ];
     const { redis, link } = await startRedis(...renames.flatMap((pair) => ['--rename-command', ...pair]));
     const lines = renames.map(([from, to]) => `${from} "${to}"`).join(' ');
@@ -109,9 +111,15 @@ it.each([true, false])(
     await (await node.connect()).pipeline(commands('SET stale 1; SELECT 5; SET stale 1'));
     const move = Move.of(redis, node);
     onTestFinished(() => move.stop());
-    const importer = await move.follow('--replace');
+    const importer = await move.follow(
+      '--replace',
+      ...(isSame ? ['--rename-command', 'HDEL', 'forget'] : []),
+    );
     await link.pipeline(
       commands('SELECT 1; SET a 1; wipe; SADD s a b; drop s a; SET gone 1; EXPIREAT gone 1; INCR n'),
+    );
+    expect(importer.output.match(/the target has no \w+, which/g)).toEqual(
+      isSame ? ['the target has no SREM, which'] : null,
     );
     await applied(redis, importer);
     expect(await contentsOf([node])).toEqual(await contentsOf([redis]));

@@ -150,6 +150,7 @@ export class Frontend {
       maxKeys: () => settings.values.trackingTableMaxKeys,
       plan: turn.addOnDemand('clients', () => tracking.flush()),
       changes: cluster.changes,
+      livePeers: () => cluster.node.topology.liveReplicas(ONLY_GROUP) - 1,
       readsEveryStep: ({ readLevel }) => {
         const { ready, topology } = cluster.node;
         if (!ready || !topology.hasSteps || topology.anyFilling || topology.isReplica[ONLY_GROUP] === 0)

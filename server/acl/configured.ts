@@ -1,4 +1,4 @@
-import { printUsers, SettingError, type Settings, type UserLine } from '../config/index.js';
+import { printUsers, SettingError, type Settings, shownName, type UserLine } from '../config/index.js';
 import { fromWire, toWire } from '../resp/index.js';
 import type { CommandTable } from '../table/index.js';
 import { readAclFile } from './acl-file.js';
@@ -36,7 +36,7 @@ export function usersOfLines(settings: Settings, table: CommandTable | null): Us
     if (user instanceof User) return user;
     // Nobody comes in as a user that is off, whatever commands of modules its line names.
     if (line.name !== 'default' && line.rules[0] === 'off' && !line.rules.includes('on')) return [];
-    throw new SettingError(`user ${/^[<>#]/.test(line.name) ? '***' : line.name} is wrong: ${user}`);
+    throw new SettingError(`user ${shownName(line.name)} is wrong: ${user}`);
   });
 }
 

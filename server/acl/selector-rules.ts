@@ -108,7 +108,9 @@ function checkCommandRule(rule: string, table: CommandTable): void {
   const name = rule.slice(1);
   const isKnown = (command: string): boolean =>
     /^[\w.:-]+(\|[\w-]+)?$/.test(command) && (table.named(command) !== undefined || isAbsent(command));
-  if (CATEGORIES.includes(name) || isKnown(name) || OF_MODULES.test(name) || OF_VALKEY.test(name)) return;
+  // `-config.set` is a mistyped `-config|set`, and would deny nothing.
+  const isOfModule = OF_MODULES.test(name) && table.named(name.split('.')[0]) === undefined;
+  if (CATEGORIES.includes(name) || isKnown(name) || isOfModule || OF_VALKEY.test(name)) return;
   const bar = name.lastIndexOf('|');
   const [command, argument] = [name.slice(0, bar), name.slice(bar + 1)];
   if (bar < 0 || rule.startsWith('-') || !isKnown(command)) throw new RuleError(UNKNOWN);

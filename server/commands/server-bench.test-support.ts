@@ -49,6 +49,7 @@ export class TestDesk {
   readonly pauses: [untilMs: number, writesOnly: boolean][] = [];
   readonly tracking = new Tracking({
     client: (id) => this.clients.get(id),
+    livePeers: () => 0,
     readsEveryStep: () => false,
     maxKeys: () => this.settings.values.trackingTableMaxKeys,
     plan: () => {},

@@ -32,5 +32,5 @@ export {
 } from './table.js';
 export { LEAST_MEMORY_BYTES } from './topics/memory.js';
 export { BUS_PORT_OFFSET } from './topics/node.js';
-export { printUsers, type UserLine } from './users.js';
+export { printUsers, shownName, type UserLine } from './users.js';
 export { printWords } from './words.js';

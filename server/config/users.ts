@@ -68,13 +68,18 @@ function redisLine([name, ...words]: readonly string[]): UserLine {
   return { name, words, rules, hasAllRights: passwordRule(rules) !== undefined };
 }
 
+/** A user's name for a message, without a password that a missing blank has joined to it. */
+export function shownName(name: string): string {
+  return name.replace(/[<>#:=].*/s, '***');
+}
+
 /** For the log: how the lines were read that could be meant as a password or as a rule. */
 export function readingsOf(lines: readonly UserLine[]): string[] {
   return lines.flatMap(({ name, words }) => {
     if (shortLine([name, ...words]) !== undefined)
-      return `user ${name} has all rights: the word behind its name is no rule, so it is read as its password`;
+      return `user ${shownName(name)} has all rights: the word behind its name is no rule, so it is read as its password`;
     if (words.length !== 1 || /^off$/i.test(words[0]) || name === 'default') return [];
-    return `user ${name} cannot log in: the word behind its name is read as a rule, not as a password`;
+    return `user ${shownName(name)} cannot log in: the word behind its name is read as a rule, not as a password`;
   });
 }
 

@@ -87,7 +87,7 @@ export class Attempt {
       }
     }
     await rehearsal.tryOn(target);
-    const shortage = shortageOf(await roomsOf(target), rehearsal.bytes, true);
+    const shortage = shortageOf(await roomsOf(target), rehearsal.bytes, Number.MAX_SAFE_INTEGER);
     if (shortage !== undefined) throw new Error(`${shortage}, and room for the writes until the switch`);
   }
 

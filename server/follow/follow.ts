@@ -12,10 +12,10 @@ import {
   Marks,
   type Position,
 } from './marks.js';
-import { sideEffectsOn } from './side-effects.js';
 import { type Shard, Source } from './source.js';
 import { type SourceAddress, titleOf } from './source-address.js';
 import { CannotApply, NewCopyNeeded } from './stops.js';
+import { missingAt, sideEffectsOn } from './warnings.js';
 
 const TRY_AGAIN_AFTER_MS = 1000;
 
@@ -66,7 +66,11 @@ export class Follow {
   async untilEnded(): Promise<void> {
     const target = await Target.open(this.options.target);
     // A wrong address is reported, not waited for.
-    for (const warning of await sideEffectsOn(await this.source.shards())) this.options.say(warning);
+    for (const warning of [
+      ...(await sideEffectsOn(await this.source.shards())),
+      ...(await missingAt(target)),
+    ])
+      this.options.say(warning);
     for (; ; await wait(TRY_AGAIN_AFTER_MS)) {
       try {
         await this.tryOnce(target);

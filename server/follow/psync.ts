@@ -1,6 +1,7 @@
 import type { Socket } from 'node:net';
 import { call, commandBytes, type NodeAddress, Unreachable } from '../operator/index.js';
 import { nameOf, sourceError } from './source-address.js';
+import { asking } from './source-link.js';
 
 /** A source sends a newline every second while it makes the copy, and a PING every ten afterwards. This is Redis's `repl-timeout`. */
 const SILENCE_MS = 60_000;
@@ -31,6 +32,8 @@ export class PsyncLink {
   private readonly socket: Socket;
   private readonly chunks: AsyncIterator<Buffer>;
   private unread: Buffer = Buffer.alloc(0);
+  private wasAsked = false;
+  private isShuttingDown = false;
 
   constructor(private readonly address: NodeAddress) {
     this.socket = call(address, true, () => {});
@@ -80,15 +83,25 @@ export class PsyncLink {
   /** The next bytes of the stream. */
   async next(): Promise<Buffer> {
     if (this.unread.length === 0) await this.receive();
+    this.wasAsked ||= this.unread.includes('GETACK');
     return this.take(this.unread.length);
   }
 
   /**
-   * FAILOVER promotes the first replica that has acknowledged exactly the master's offset, so this never names the end
-   * of a command. WAIT still counts the importer, because it sends a GETACK behind the write that it waits for.
+   * FAILOVER promotes the first replica that has acknowledged exactly the master's offset, so this stays a byte
+   * short of it. WAIT still counts the importer, because it sends a GETACK behind the write that it waits for.
    */
   acknowledge(offset: number): void {
-    this.socket.write(commandBytes(['REPLCONF', 'ACK', String(Math.max(1, offset - 1))]));
+    const told = this.isShuttingDown ? offset : Math.max(1, offset - 1);
+    this.socket.write(commandBytes(['REPLCONF', 'ACK', String(told)]));
+  }
+
+  /** To be called about once a second. A source that shuts down sends GETACK, and waits for its exact offset. */
+  async lookForShutdown(): Promise<void> {
+    if (!this.wasAsked && !this.isShuttingDown) return;
+    this.wasAsked = false;
+    const info = await asking(this.address, (server) => server.ask('INFO', 'server')).catch(() => '');
+    this.isShuttingDown = String(info).includes('shutdown_in_milliseconds');
   }
 
   close(): void {

@@ -82,7 +82,10 @@ export class Replica {
       this.isConnected = true;
       // A source that has sent its copy straight to the socket waits for the first one.
       link.acknowledge(this.applied);
-      const timer = setInterval(() => link.acknowledge(this.applied), ACKNOWLEDGE_EVERY_MS);
+      const timer = setInterval(
+        () => link.lookForShutdown().then(() => link.acknowledge(this.applied)),
+        ACKNOWLEDGE_EVERY_MS,
+      );
       try {
         for (;;) this.spool(await link.next());
       } catch (error) {

@@ -1,4 +1,11 @@
-import { fieldsOf, type NodeAddress, type Reply, Unreachable } from '../operator/index.js';
+import {
+  call,
+  commandBytes,
+  fieldsOf,
+  type NodeAddress,
+  type Reply,
+  Unreachable,
+} from '../operator/index.js';
 import { nameOf, SENTINEL_FORM, SENTINEL_PASSWORD_VARIABLE, type SourceAddress } from './source-address.js';
 import { asking, type SourceLink } from './source-link.js';
 
@@ -14,6 +21,29 @@ export async function isWatched({ link }: SourceLink): Promise<boolean | undefin
   return Array.isArray(counted) ? false : undefined;
 }
 
+/** A message on that channel: the Sentinel's host, port, id and epoch, and the master's name. */
+const HELLO = /^([^,\s]+),(\d+),\w{40},\d+,([^,]+),/m;
+/** Each Sentinel sends one every two seconds. */
+const HELLO_WITHIN_MS = 10_000;
+
+/** The Sentinels that watch a server, known by their next message there. */
+export async function sentinelsOf(server: NodeAddress): Promise<Sentinels> {
+  const { user = 'default', password } = server;
+  const socket = call(server, true, () => {});
+  const timer = setTimeout(() => socket.destroy(new Error('no Sentinel was heard')), HELLO_WITHIN_MS);
+  if (password !== '' || user !== 'default') socket.write(commandBytes(['AUTH', user, password]));
+  socket.write(commandBytes(['SUBSCRIBE', HELLO_CHANNEL]));
+  try {
+    for await (const chunk of socket) {
+      const [, host, port, masterName] = HELLO.exec(String(chunk)) ?? [];
+      if (host !== undefined) return new Sentinels({ ...server, host, port: Number(port), masterName });
+    }
+    throw new Error('the connection was closed');
+  } finally {
+    clearTimeout(timer);
+  }
+}
+
 /** Finds a master through its Sentinels. Those that the first one names stand in for it. */
 export class Sentinels {
   private others: readonly NodeAddress[] = [];
@@ -23,11 +53,30 @@ export class Sentinels {
     this.name = source.masterName;
   }
 
-  async master(): Promise<NodeAddress> {
+  master(): Promise<NodeAddress> {
+    return this.askAny((sentinel) => this.ask(sentinel));
+  }
+
+  /** Also those that are not connected to the master at present. An importer has the port 0. */
+  replicas(): Promise<NodeAddress[]> {
+    return this.askAny(async (sentinel) => {
+      await this.ask(sentinel);
+      const rows = ((await sentinel.ask('SENTINEL', 'REPLICAS', this.name!)) as readonly Reply[]).map(
+        fieldsOf,
+      );
+      return rows.map((row) => this.at(row.get('ip'), row.get('port'))).filter(({ port }) => port > 0);
+    });
+  }
+
+  private at(host?: Reply, port?: Reply): NodeAddress {
+    return { ...this.source, host: String(host), port: Number(port) };
+  }
+
+  private async askAny<T>(question: (sentinel: SourceLink) => Promise<T>): Promise<T> {
     let failure: unknown;
     for (const address of [this.source, ...(this.source.moreSentinels ?? []), ...this.others]) {
       try {
-        return await asking({ ...address, user: undefined, password: '' }, (sentinel) => this.ask(sentinel));
+        return await asking({ ...address, user: undefined, password: '' }, question);
       } catch (error) {
         if (!(error instanceof Unreachable)) throw error;
         failure ??= error;
@@ -46,13 +95,8 @@ export class Sentinels {
       throw new Error(
         `the Sentinel ${nameOf(sentinel.address)} watches ${names.join(', ') || 'no master'}: the source must be ${SENTINEL_FORM}`,
       );
-    const at = (host?: Reply, port?: Reply): NodeAddress => ({
-      ...this.source,
-      host: String(host),
-      port: Number(port),
-    });
-    this.others = (await rows('SENTINELS', this.name)).map((row) => at(row.get('ip'), row.get('port')));
-    return at(
+    this.others = (await rows('SENTINELS', this.name)).map((row) => this.at(row.get('ip'), row.get('port')));
+    return this.at(
       ...((await sentinel.ask('SENTINEL', 'GET-MASTER-ADDR-BY-NAME', this.name)) as readonly Reply[]),
     );
   }

@@ -1,15 +1,19 @@
 import { setTimeout as wait } from 'node:timers/promises';
-import type { NodeAddress } from '../operator/index.js';
+import { type NodeAddress, Unreachable } from '../operator/index.js';
 import { isWatched } from './sentinels.js';
+import type { Source } from './source.js';
 import { nameOf } from './source-address.js';
 import { asking, SourceLink } from './source-link.js';
 
 const LOOK_EVERY_MS = 10;
 /** Replicas get so many looks to take their master's last writes before they pause: the importer may follow one. */
 const MOST_LOOKS = 30;
+const WITHOUT_SENTINELS =
+  'Stop the Sentinels, or send each SENTINEL REMOVE with the name of the master. Then give the master as the source';
 
 interface Standby {
-  readonly master: SourceLink;
+  /** undefined: it is not connected to one. */
+  readonly master: SourceLink | undefined;
   readonly replica: SourceLink;
 }
 
@@ -21,29 +25,44 @@ export class SourcePause {
   private constructor(
     private readonly masters: readonly SourceLink[],
     private readonly standbys: readonly Standby[],
+    /** The replicas that the cluster or the Sentinels know of, and that seem to be down. */
+    readonly unreached: readonly string[],
   ) {}
 
   /** Pauses nothing yet. Rejects if a replica that may be promoted cannot be paused. */
-  static async of(masters: readonly SourceLink[], isCluster: boolean): Promise<SourcePause> {
-    const standbys: Standby[] = [];
+  static async of(source: Source, masters: readonly SourceLink[], isCluster: boolean): Promise<SourcePause> {
+    const mayFailOver = isCluster || (await isWatched(masters[0]));
+    if (mayFailOver === false) return new SourcePause(masters, [], []);
+    const way = isCluster ? 'Stop that replica' : WITHOUT_SENTINELS;
+    const refusal = (what: string, { message }: Error): Error =>
+      new Error(
+        `${what}: ${message}. Writes to a promoted replica would be lost. ${way}, and run this command again`,
+      );
+    const members = await (mayFailOver ? source.members() : Promise.resolve([])).catch((error: Error) => {
+      throw refusal('the Sentinels cannot be asked for the replicas', error);
+    });
+    const found = new Map<string, { address: NodeAddress; master?: SourceLink }>();
+    for (const address of members) found.set(nameOf(address), { address });
     for (const master of masters) {
-      if (!isCluster && (await isWatched(master)) === false) continue;
-      for (const address of await replicasOf(master)) {
-        const replica = await openReplica(address).catch(({ message }: Error) => {
-          const [who, way] = isCluster
-            ? ['The cluster', 'Stop that replica']
-            : [
-                'A Sentinel',
-                'Stop that replica, or send SENTINEL REMOVE with the name of the master to every Sentinel',
-              ];
-          throw new Error(
-            `the replica ${nameOf(address)} cannot be paused: ${message}. ${who} could promote it, and its writes would be lost. ${way}, and run this command again`,
-          );
-        });
-        standbys.push({ master, replica });
-      }
+      found.delete(nameOf(master.address));
+      for (const address of await replicasOf(master)) found.set(nameOf(address), { address, master });
     }
-    return new SourcePause(masters, standbys);
+    const [standbys, unreached]: [Standby[], string[]] = [[], []];
+    await Promise.all(
+      Array.from(found, async ([name, { address, master }]) => {
+        try {
+          const replica = await SourceLink.open(address);
+          if (!(await replica.replication()).isMaster) standbys.push({ master, replica });
+          // A cluster may have masters without slots.
+          else if (!isCluster || master !== undefined)
+            throw new Error('the server at this address is a master');
+        } catch (error) {
+          if (master === undefined && error instanceof Unreachable) unreached.push(name);
+          else throw refusal(`the replica ${name} cannot be paused`, error as Error);
+        }
+      }),
+    );
+    return new SourcePause(masters, standbys, unreached);
   }
 
   get replicaNames(): string[] {
@@ -57,7 +76,7 @@ export class SourcePause {
     await Promise.all(this.masters.map(pause));
     await Promise.all(
       this.standbys.map(async ({ master, replica }) => {
-        const end = await master.replication();
+        const end = await (master ?? replica).replication();
         for (let look = 0; look < MOST_LOOKS && (await replica.replication()).offset < end.offset; look++)
           await wait(LOOK_EVERY_MS);
         await pause(replica);
@@ -89,10 +108,4 @@ export class SourcePause {
 async function replicasOf(master: SourceLink): Promise<NodeAddress[]> {
   const lines = (await master.replication()).text.matchAll(/^slave\d+:ip=([^,]+),port=([1-9]\d*)/gm);
   return Array.from(lines, ([, host, port]) => ({ ...master.address, host, port: Number(port) }));
-}
-
-async function openReplica(address: NodeAddress): Promise<SourceLink> {
-  const replica = await SourceLink.open(address);
-  if ((await replica.replication()).isMaster) throw new Error('the server at this address is a master');
-  return replica;
 }

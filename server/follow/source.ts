@@ -1,6 +1,6 @@
 import { SLOTS } from '../../cluster/ring/index.js';
 import { addressOfMember, fieldsOf, type NodeAddress, Unreachable } from '../operator/index.js';
-import { Sentinels } from './sentinels.js';
+import { Sentinels, sentinelsOf } from './sentinels.js';
 import { nameOf, type SourceAddress } from './source-address.js';
 import { asking, told } from './source-link.js';
 
@@ -64,6 +64,11 @@ export class Source {
       }
     }
     throw failure;
+  }
+
+  /** After `shards`. The servers that the cluster or the Sentinels know of, even if no master has them as replicas. */
+  async members(): Promise<readonly NodeAddress[]> {
+    return this.isCluster ? this.others : (this.sentinels ?? (await sentinelsOf(this.address))).replicas();
   }
 
   /** Whether these are still the shards, and no slot moves between them. Only its two masters know of a slot that moves. */

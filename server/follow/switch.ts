@@ -41,7 +41,7 @@ export async function switchOver(options: SwitchOptions): Promise<void> {
     Promise.race([work, options.interrupted, late(timeoutMs)]);
   // An importer that is down or far behind costs the writers no pause.
   await inTime(caughtUp(shards, masters, marks));
-  const pause = await inTime(SourcePause.of(masters, shards[0].name !== WHOLE));
+  const pause = await inTime(SourcePause.of(source, masters, shards[0].name !== WHOLE));
   try {
     const check = async (): Promise<void> => {
       await pause.hold(timeoutMs + SPARE_MS);
@@ -67,6 +67,8 @@ export async function switchOver(options: SwitchOptions): Promise<void> {
   say(
     `The old server holds writes for ${pauseMs / 1000} seconds. Shut it down before then: later writes there are not copied.`,
   );
+  if (pause.unreached.length > 0)
+    say(`warning: these replicas cannot be reached, and must stay down: ${pause.unreached.join(', ')}`);
   if (pause.replicaNames.length > 0)
     say(
       `So do its replicas, which could be promoted: ${pause.replicaNames.join(', ')}. Stop any Sentinels first, then these.`,

@@ -133,7 +133,11 @@ class SavedImport {
     const rooms = await roomsOf(target);
     if (rooms.length === 0) return;
     const bytes = checked.commands === 0 ? checked.bytes : await this.measure(data, target);
-    const shortage = shortageOf(rooms, bytes, this.options.existing === 'replace');
+    const freed =
+      this.options.existing === 'replace'
+        ? Number.MAX_SAFE_INTEGER
+        : checked.bytes * (await checked.rehearsal.sample.shareIn(target));
+    const shortage = shortageOf(rooms, bytes, freed);
     if (shortage !== undefined) throw new Error(`${shortage}; --partial accepts evictions`);
   }
 

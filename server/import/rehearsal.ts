@@ -1,7 +1,7 @@
 import { missingCommand } from '../operator/index.js';
 import { inPieces, isInPieces, replacementOf, type WholeKey } from './key-commands.js';
 import type { Write } from './replay.js';
-import { countedBytes } from './room.js';
+import { countedBytes, KeySample } from './room.js';
 import { type Argv, explained, type Limits, passes, type Target } from './target.js';
 import type { Writer } from './writer.js';
 
@@ -16,6 +16,7 @@ export class Rehearsal implements Writer {
   /** What the keys count for against `maxmemory`, and the expired ones among them. Commands do not count. */
   bytes = 0;
   expiredBytes = 0;
+  readonly sample = new KeySample();
   private readonly samples = new Map<string, Argv>();
   /** Of the keys that have a sample: written by RESTORE, MSET or SET. */
   private readonly shapes = new Set<string>();
@@ -27,6 +28,7 @@ export class Rehearsal implements Writer {
     const { value, expireAt, usage } = key;
     const bytes = countedBytes(key);
     this.bytes += bytes;
+    this.sample.add(key, bytes);
     if (expireAt !== 0 && expireAt <= Date.now()) this.expiredBytes += bytes;
     if ('elements' in value && isInPieces(value, key.part)) {
       for (const { commands } of inPieces(key.key, value, expireAt, key.part)) this.note(commands);

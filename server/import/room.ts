@@ -12,6 +12,7 @@ export const POSITION_BYTES = 16;
 const HEADER_BYTES = 48;
 /** The bound that is named leaves so much for errors of the estimate. */
 const SPARE = 1.05;
+const MOST_SAMPLES = 4000;
 
 /** A member's `maxmemory`, its live bytes, and its slots out of `slots`. */
 export type Room = readonly [bound: number, used: number, held: number, slots: number];
@@ -32,15 +33,35 @@ export async function roomsOf(target: Target): Promise<readonly Room[]> {
   return Array.isArray(answer) ? (answer as readonly Room[]).filter(([bound]) => bound > 0) : [];
 }
 
-/** Why so many more bytes do not fit; undefined: they do. `isReplacing`: the target is emptied first. */
-export function shortageOf(rooms: readonly Room[], bytes: number, isReplacing: boolean): string | undefined {
+/** Why so many more bytes do not fit; undefined: they do. `freed`: bytes of the target that they replace. */
+export function shortageOf(rooms: readonly Room[], bytes: number, freed: number): string | undefined {
   const short = rooms
     .map(([bound, used, held, slots]) => ({
       bound,
-      needed: boundFor((isReplacing ? 0 : used) + (bytes * held) / slots),
+      needed: boundFor(Math.max(0, used - (freed * held) / slots) + (bytes * held) / slots),
     }))
     .filter(({ bound, needed }) => needed > bound);
   if (short.length === 0) return undefined;
   const megabytes = Math.ceil((SPARE * Math.max(...short.map(({ needed }) => needed))) / 2 ** 20);
   return `the data does not fit the target's maxmemory of ${size(short[0].bound)}, since RingKV counts bytes on its disk: it needs maxmemory ${megabytes}mb or more`;
+}
+
+/** An even sample of a load's keys, which tells how much of it replaces keys that the target has. */
+export class KeySample {
+  private keys: { readonly db: number; readonly key: string; readonly bytes: number }[] = [];
+  private seen = 0;
+  private stride = 1;
+
+  add({ db, key }: WholeKey, bytes: number): void {
+    if (this.seen++ % this.stride !== 0 || this.keys.push({ db, key, bytes }) < MOST_SAMPLES) return;
+    this.keys = this.keys.filter((_, i) => i % 2 === 0);
+    this.stride *= 2;
+  }
+
+  /** From 0 to 1, by bytes. */
+  async shareIn(target: Target): Promise<number> {
+    const answers = await Promise.all(this.keys.map(({ db, key }) => target.send(db, [['EXISTS', key]])));
+    const sum = (keys: KeySample['keys']): number => keys.reduce((all, { bytes }) => all + bytes, 0);
+    return sum(this.keys.filter((_, i) => answers[i][0] === 1)) / Math.max(1, sum(this.keys));
+  }
 }

@@ -72,6 +72,8 @@ export class Target {
   static async open(address: TargetAddress, greeting: readonly Argv[] = []): Promise<Target> {
     const target = new Target(address, greeting);
     await patiently(() => target.linkTo(0));
+    if (typeof address !== 'function')
+      for (const [own, name] of address.renames ?? []) target.rename(own.toLowerCase(), name);
     // Redis logs expired and evicted keys as DEL, even if its config file takes that name away.
     if (greeting.length === 0 && !(await target.has('DEL'))) target.rename('del', 'UNLINK');
     return target;

@@ -16,6 +16,8 @@ export interface NodeAddress extends NodePort {
   readonly user?: string | undefined;
   /** Empty: none. */
   readonly password: string;
+  /** For an import: the node's `rename-command` lines. */
+  readonly renames?: readonly (readonly [from: string, to: string])[];
 }
 
 /** A reply in the shape of RESP2; an error reply is thrown. */

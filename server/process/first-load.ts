@@ -169,7 +169,7 @@ export class FirstLoad {
 
   private async refuseShortage(target: Target, moreBytes: number): Promise<void> {
     if (this.host.server.settings.values.loadPartial) return;
-    const shortage = shortageOf(await roomsOf(target), moreBytes, false);
+    const shortage = shortageOf(await roomsOf(target), moreBytes, 0);
     if (shortage !== undefined) throw new Error(`${shortage}; --load-partial accepts evictions`);
   }
 

@@ -1,7 +1,7 @@
 import { type Command, Option } from 'commander';
 import type { SourceGiven, SwitchGiven } from '../follow/index.js';
 import type { ImportOptions } from '../import/index.js';
-import { addLoginOptions, addressOf, type LoginGiven } from '../operator/index.js';
+import { addLoginOptions, addressOf, type LoginGiven, type NodeAddress } from '../operator/index.js';
 
 const URL_START = /^[\w+-]+:\/\//;
 
@@ -10,6 +10,7 @@ interface Given extends LoginGiven, SourceGiven {
   readonly replace?: true;
   readonly merge?: true;
   readonly partial?: true;
+  readonly renameCommand?: readonly string[];
   readonly users?: boolean;
 }
 
@@ -17,6 +18,7 @@ interface Given extends LoginGiven, SourceGiven {
 export function addImportCommands(program: Command, wholeNumber: (text: string) => number): void {
   const loading = (usage: string, description: string): Command =>
     addLoginOptions(program.command(usage).description(description), wholeNumber)
+      .option('--rename-command <names...>', 'a command, and the name that the cluster has for it')
       .option('--replace', 'first delete all keys and function libraries of the cluster')
       .addOption(new Option('--merge', 'write into a cluster that holds data').conflicts('replace'))
       .option(
@@ -34,7 +36,7 @@ export function addImportCommands(program: Command, wholeNumber: (text: string) 
     ]),
   );
   addSourceOptions(importing).action(async (source: string, given: Given) => {
-    if (given.follow) return (await import('../follow/run.js')).runFollow(source, given, addressOf(given));
+    if (given.follow) return (await import('../follow/run.js')).runFollow(source, given, targetOf(given));
     if (!URL_START.test(source)) return fromSaved('import', source, given);
     const { copyOfServer } = await import('../follow/server-copy.js');
     return fromSaved('import', (progress) => copyOfServer(source, given, progress), given);
@@ -54,6 +56,12 @@ export function addImportCommands(program: Command, wholeNumber: (text: string) 
     .action((file: string, given: Given) =>
       fromSaved('restore', URL_START.test(file) ? noServer : file, given),
     );
+}
+
+function targetOf(given: Given): NodeAddress {
+  const words = given.renameCommand ?? [];
+  const renames = words.flatMap((to, i) => (i % 2 === 1 && to !== '' ? [[words[i - 1], to] as const] : []));
+  return { ...addressOf(given), renames };
 }
 
 function noServer(): Promise<never> {
@@ -76,7 +84,7 @@ async function fromSaved(
   await importSaved({
     command,
     source,
-    address: addressOf(given),
+    address: targetOf(given),
     existing: given.replace ? 'replace' : given.merge && 'merge',
     partial: given.partial === true,
     startTrialNode: async (settings) => (await import('../start-node.js')).startNode({ settings }),

@@ -12,6 +12,7 @@ function setUp(): { tracking: Tracking; client: ClientState; told: string[]; fol
   client.push = (bytes) => told.push(String(bytes).split('\r\n').at(-2)!);
   const tracking = new Tracking({
     client: () => client,
+    livePeers: () => 0,
     readsEveryStep: () => false,
     maxKeys: () => 0,
     plan: () => {},

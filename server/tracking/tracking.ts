@@ -16,6 +16,7 @@ export interface TrackingHost {
   plan(): void;
   /** This node applies every step, and the client's reads find each step that any replica has applied. */
   readsEveryStep(client: ClientState): boolean;
+  livePeers(): number;
   readonly changes: {
     listen(listener: ChangeListener | null): void;
     follow(slot: number): void;
@@ -156,7 +157,7 @@ export class Tracking implements ChangeListener {
 
   private isEcho(key: string, origin: ChangeOrigin): boolean {
     this.dropsEchoes ??= [...this.clients].every((client) => this.host.readsEveryStep(client));
-    if (this.dropsEchoes && origin === 'proposal') this.echoes.noteApplied(key);
+    if (this.dropsEchoes && origin === 'proposal') this.echoes.noteApplied(key, this.host.livePeers());
     return this.dropsEchoes && origin === 'peer' && this.echoes.absorbs(key);
   }
 

@@ -1,3 +1,4 @@
+import type { Target } from '../import/index.js';
 import { isWatched } from './sentinels.js';
 import type { Shard } from './source.js';
 import { nameOf } from './source-address.js';
@@ -5,9 +6,7 @@ import { asking } from './source-link.js';
 
 /** Warnings about what the importer changes for the source by being its replica. */
 export async function sideEffectsOn(shards: readonly Shard[]): Promise<string[]> {
-  const warnings = [
-    'the source counts this importer as a replica: WAIT includes it, and SHUTDOWN waits for it up to shutdown-timeout',
-  ];
+  const warnings = ['the source counts this importer as a replica: WAIT includes it'];
   for (const { address } of shards)
     await asking(address, async (server) => {
       const name = nameOf(address);
@@ -22,4 +21,18 @@ export async function sideEffectsOn(shards: readonly Shard[]): Promise<string[]>
         );
     });
   return warnings.map((warning) => `warning: ${warning}`);
+}
+
+/** Redis sends these in place of other commands, such as SREM for SPOP, whatever `rename-command` says. */
+const SUBSTITUTES =
+  `SET UNLINK PEXPIREAT PERSIST SREM HSET HSETEX HDEL HPEXPIREAT HPERSIST LPOP RPOP LMOVE RPOPLPUSH
+  ZPOPMIN ZPOPMAX XCLAIM XGROUP`.split(/\s+/);
+
+/** Warnings about commands that would stop the import if the source sent them. */
+export async function missingAt(target: Target): Promise<string[]> {
+  const known = await Promise.all(SUBSTITUTES.map((name) => target.has(name)));
+  return SUBSTITUTES.filter((_, i) => !known[i]).map(
+    (name) =>
+      `warning: the target has no ${name}, which the source may send: give its new name with --rename-command, or take that line out until the switch`,
+  );
 }
