@@ -70,6 +70,8 @@ interface Stand {
   ticket: number;
   /** Who has given it the place; NOBODY: it has none. */
   coordinator: PeerId;
+  /** The coordinator that a visit is under way to. */
+  visited?: PeerId | undefined;
 }
 
 /**
@@ -131,9 +133,10 @@ export class BlockedClient {
   /** Whether it has to ask for a place again: another node coordinates one of its slots, or `forgetful` did and knows nothing any more. */
   missesPlace(forgetful: PeerId = NOBODY): boolean {
     const { firstLive } = this.host.topology();
-    for (const stand of this.stands)
-      if (stand.coordinator === forgetful || stand.coordinator !== firstLive[stand.slot])
-        stand.wants ??= 'place';
+    for (const stand of this.stands) {
+      const coordinator = stand.visited ?? stand.coordinator;
+      if (coordinator === forgetful || coordinator !== firstLive[stand.slot]) stand.wants ??= 'place';
+    }
     return this.stands.some(({ wants }) => wants !== null);
   }
 
@@ -165,8 +168,10 @@ export class BlockedClient {
     stand.wants = null;
     const coordinator = this.host.topology().firstLive[slot];
     this.isVisiting = true;
+    stand.visited = coordinator;
     this.command.visit({ slot, id: this.id, ticket, takes }, (place, failure, isRerouted) => {
       this.isVisiting = false;
+      stand.visited = undefined;
       if (place > 0) {
         stand.ticket = place;
         stand.coordinator = coordinator;

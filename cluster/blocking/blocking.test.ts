@@ -272,3 +272,21 @@ it('waiting costs no work but a look every five minutes', () => {
   expect(world.visits.length).toBeLessThan(110);
   expect(world.visits.some(({ takes }) => takes)).toBe(false);
 });
+
+it('a long task during the first visit causes no second one', () => {
+  const world = new World(1);
+  world.lagMs = 500;
+  world.wait();
+  world.topology.membershipVersion++;
+  world.run(3000);
+  expect(world.visits).toHaveLength(1);
+});
+
+// A search through the client's places for each key would not end within the test's time.
+it('a client of very many keys gets its places again', () => {
+  const queues = new World(1).coordinators[1];
+  for (const ticket of [0, 1])
+    for (let i = 0; i < 150_000; i++)
+      queues.join({ ...KEY, key: `${i}` }, null, { peer: NODE, id: 1 }, ticket);
+  expect(queues.size).toBe(1);
+});

@@ -1,4 +1,10 @@
-import { type CollectionType, isForGroup, type KeyRecord, STREAM } from '../../storage/values/index.js';
+import {
+  type CollectionType,
+  countWork,
+  isForGroup,
+  type KeyRecord,
+  STREAM,
+} from '../../storage/values/index.js';
 import { TICK_MS } from '../node-part.js';
 import type { PeerId } from '../rpc/index.js';
 
@@ -125,7 +131,7 @@ class Queue {
 export class WaitQueues {
   private readonly queues = new Map<string, Queue>();
   /** By client: it may wait for several keys. */
-  private readonly placesOf = new Map<number, Place[]>();
+  private readonly placesOf = new Map<number, Set<Place>>();
   private readonly changedQueues = new Set<Queue>();
   /** In the order in which they were called. */
   private calls: { readonly place: Place; readonly at: number }[] = [];
@@ -151,6 +157,7 @@ export class WaitQueues {
 
   /** From now on the client waits for the key, which holds `record`. `ticket`: what it got when it began to wait, or 0. Returns its ticket. */
   join(key: AwaitedKey, record: KeyRecord | null, waiter: Waiter, ticket: number): number {
+    countWork();
     const name = queueName(key);
     let queue = this.queues.get(name);
     if (queue === undefined) {
@@ -175,8 +182,8 @@ export class WaitQueues {
     };
     queue.add(place);
     const places = this.placesOf.get(nameOf(waiter));
-    if (places === undefined) this.placesOf.set(nameOf(waiter), [place]);
-    else places.push(place);
+    if (places === undefined) this.placesOf.set(nameOf(waiter), new Set([place]));
+    else places.add(place);
     queue.news = { record };
     this.plan(queue);
     return place.ticket;
@@ -214,7 +221,8 @@ export class WaitQueues {
   forget(peer: PeerId): boolean {
     const before = this.size;
     for (const [name, places] of this.placesOf) {
-      if (places[0].peer !== peer) continue;
+      const [first] = places;
+      if (first.peer !== peer) continue;
       for (const place of places) this.dismiss(place);
       this.placesOf.delete(name);
     }
@@ -300,9 +308,7 @@ export class WaitQueues {
 
   private remove(place: Place): void {
     place.queue.delete(place);
-    const places = this.placesOf.get(nameOf(place))!.filter((other) => other !== place);
-    if (places.length === 0) this.placesOf.delete(nameOf(place));
-    else this.placesOf.set(nameOf(place), places);
+    this.placesOf.get(nameOf(place))!.delete(place);
   }
 
   private nextTicket(): number {
