@@ -81,7 +81,7 @@ async function walk(): Promise<number> {
   let cluster: RingSystem | undefined;
   try {
     cluster = await ringkv(Number(options.nodes), settings);
-    const failures = await new Walk(cluster.ports, scale, target.ports[0]).run(lines);
+    const failures = await new Walk(cluster.ports, scale, target.ports[0], warningsOf(cluster)).run(lines);
     say(`\n${failures} rows with an error or a lost job`);
     return failures;
   } finally {
@@ -89,6 +89,16 @@ async function walk(): Promise<number> {
       if (!node.process.running) say(`A node has ended:\n${node.process.output}`);
     await Promise.all([cluster?.stop(), target.stop()]);
   }
+}
+
+function warningsOf({ nodes }: RingSystem): () => string[] {
+  const seen = nodes.map(() => 0);
+  return () =>
+    nodes.flatMap(({ process: { output } }, i) => {
+      const lines = output.slice(seen[i]).match(/^\{"level":[4-6]0.*/gm) ?? [];
+      seen[i] = output.length;
+      return lines.map((line) => `node ${i + 1}: ${line}`);
+    });
 }
 
 function linesWith(command: string): string[] {

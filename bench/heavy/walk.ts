@@ -24,6 +24,8 @@ export class Walk {
     private readonly ports: readonly number[],
     scale: number,
     redisPort: number,
+    /** The warnings that the nodes have logged since the last call. */
+    private readonly takeWarnings: () => readonly string[] = () => [],
   ) {
     this.elements = Math.ceil(ELEMENTS * scale);
     this.variables = { ...variablesFor(this.elements, Math.ceil(BYTES * scale)), $REDIS: String(redisPort) };
@@ -81,6 +83,7 @@ export class Walk {
     const error = errors[0]?.slice(0, SHOWN_CHARACTERS) ?? '';
     if (!isRight || !isQuiet)
       say(row([title, node + 1, whole(tookMs), whole(longestWaitMs), lost, errors.length, error]));
+    for (const warning of this.takeWarnings()) process.stderr.write(`${warning}\n`);
     return isRight;
   }
 }

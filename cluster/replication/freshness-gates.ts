@@ -82,7 +82,8 @@ export class FreshnessGates {
     if (incoming === undefined || !incoming.isDoubtful) return false;
     operation.pending = 1;
     incoming.confirm((isAwaited) => {
-      if (!isAwaited || operation.deadline <= this.progress.cutoff()) operation.failure ??= TOO_LATE;
+      incoming.isGivenUp = !isAwaited || operation.deadline <= this.progress.cutoff();
+      if (incoming.isGivenUp) operation.failure ??= TOO_LATE;
       this.fetched(operation);
     });
     return true;

@@ -6,7 +6,7 @@ import { Message } from './messages.js';
 import { type CallDone, type PeerCall, PeerCalls } from './peer-calls.js';
 import type { Progress } from './progress.js';
 import type { RequestNumbers } from './request-numbers.js';
-import type { StepId } from './steps.js';
+import { DECLINED, type StepId } from './steps.js';
 import { TransitAges } from './transit-ages.js';
 import type { PeerId, Transport } from './transport.js';
 import { UnreadTime } from './unread-time.js';
@@ -179,7 +179,8 @@ export class Calls {
     this.serving++;
     const call = this.incoming.take(peer, id, payload, age, budget, (answer) => {
       this.serving--;
-      if (!call.isAnswered) this.reply({ peer, type: Message.ForwardReply, id, text: answer });
+      if (!call.isAnswered)
+        this.reply({ peer, type: Message.ForwardReply, id, text: call.isGivenUp ? DECLINED : answer });
     });
     call.step = step;
     if (!call.isDoubtful) this.handlers?.forwarded(call);

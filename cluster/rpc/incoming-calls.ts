@@ -16,6 +16,8 @@ const GIVEN_UP = '0';
 export class IncomingCall {
   /** Its sender has told its client already. */
   isAnswered = false;
+  /** It will not run here. Its reply is a decline, in case its sender still waits. */
+  isGivenUp = false;
   /** Which connection with its sender it came over, or was last asked about. */
   link = 0;
   step: StepId | undefined;

@@ -297,7 +297,10 @@ it.each([
   expect((await runSeed(options)).violations).toEqual([]);
 });
 
-it('swarm seed 356: a leader that was frozen returns a step to its sender, who still waits', async () => {
-  const options = { seed: 356, minutes: 0.2, nodes: 3, mixed: true, lines: 0, twice: false };
+it.each([
+  [356, 'a leader that was frozen returns a step to its sender, who still waits'],
+  [1765, 'a coordinator returns a plain write whose busy sender has not answered in time'],
+])('swarm seed %i: %s', async (seed) => {
+  const options = { seed, minutes: 0.2, nodes: 3, mixed: true, lines: 0, twice: false };
   expect((await runSeed(options)).violations).toEqual([]);
 });
