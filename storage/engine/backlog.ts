@@ -1,3 +1,4 @@
+import { countWork } from '../values/index.js';
 import type { Done, Range, StorageEngine, WriteBatch } from './engine.js';
 import type { LogClock } from './log-clock.js';
 import type { LogFrame, LoggedRow } from './log-frame.js';
@@ -75,7 +76,10 @@ export class Backlog {
       group = { rows: new Map(), frames: [], bytes: 0, seq };
       this.groups.push(group);
     }
-    for (const row of frame.rows) group.rows.set(row.name, row);
+    for (const row of frame.rows) {
+      countWork();
+      group.rows.set(row.name, row);
+    }
     group.frames.push(frame);
     group.bytes += frame.length;
     this.bytes += frame.length;
@@ -148,6 +152,7 @@ export class Backlog {
     const batch = this.database.batch();
     const group = this.groups.at(0);
     for (const row of group?.rows.values() ?? []) {
+      countWork();
       const { key, value } = row;
       if (value === undefined) batch.del(key);
       else batch.put(key, value);

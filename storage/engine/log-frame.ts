@@ -1,4 +1,5 @@
 import zlib from 'node:zlib';
+import { countWork } from '../values/index.js';
 import type { WriteBatch } from './engine.js';
 
 /**
@@ -120,6 +121,7 @@ export class LogFrame {
 
   /** null: the key is deleted. */
   add(key: Buffer, value: Buffer | null): void {
+    countWork();
     const valueLength = value === null ? 0 : value.length;
     const bytes = ROW_HEADER_BYTES + key.length + valueLength;
     if (this.end + bytes > this.buffer.length) this.grow(bytes);

@@ -1,9 +1,11 @@
+import { countWork } from '../values/index.js';
 import type { LoggedRow } from './log-frame.js';
 
 /** A row and its key as a string. */
 export type NamedRow = readonly [name: string, row: LoggedRow];
 
 export function byName(a: NamedRow, b: NamedRow): number {
+  countWork();
   return a[0] < b[0] ? -1 : a[0] > b[0] ? 1 : 0;
 }
 

@@ -4,7 +4,7 @@ const REPORT_EVERY = 1024;
 let unreported = 0;
 let report: () => void = () => {};
 
-/** One more key or element was handled. */
+/** One more key, element or row was handled. */
 export function countWork(): void {
   if (++unreported < REPORT_EVERY) return;
   unreported = 0;
