@@ -46,6 +46,7 @@ it('also when the disk of the leader did not take them at first', () => {
   bench.disk.writeFailure = FULL;
   ticks(5);
   bench.disk.writeFailure = null;
+  bench.store.probe();
   ticks(10);
   expect(bench.loaded(KEY).record?.siblings[0].payload).toBe('v');
   expect(bench.spread).toContain('v');
