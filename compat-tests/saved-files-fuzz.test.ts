@@ -87,6 +87,9 @@ it.each(['rdb', 'aof'] as const)(
         expect(reason, input).toMatch(/^\w+ .{6}/);
         reasons.add(reason.replace(/,.*|\d+/gs, ''));
       }
+      for (const item of items)
+        if (item.kind === 'unsupported' && item.reason.startsWith('it is damaged'))
+          reasons.add(item.reason.replace(/,.*|\d+/gs, ''));
       if (isGzipped || round % 4 > 0) continue;
       const again = await outcomeOf(inChunks(bytes, () => 1 + random.below(200)));
       expect(JSON.stringify(again.items) === JSON.stringify(items), input).toBe(true);

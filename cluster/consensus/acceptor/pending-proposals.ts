@@ -243,10 +243,10 @@ export class PendingProposals {
     this.store.putRow(proposalRow(proposal), checked(row.bytes));
   }
 
-  /** What its proposals wait for may be known. */
-  lookAgain(slot: number): void {
+  /** What its proposals wait for may be known. A full disk is offered their records again only if operations wait. */
+  lookAgain(slot: number, isWaitedFor = false): void {
     for (const held of [...this.of(slot)]) {
-      const lacksRoom = held.refused === 'data' && this.store.writeError !== null;
+      const lacksRoom = !isWaitedFor && held.refused === 'data' && this.store.writeError !== null;
       if (held.open && !lacksRoom && !this.isJustChecked(held)) this.look(held);
     }
   }

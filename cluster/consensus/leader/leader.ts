@@ -261,7 +261,7 @@ export abstract class Leader {
     const { held } = this.world.acceptor;
     const open = held.of(this.slot).filter((one) => one.open);
     if (open.length === 0) return false;
-    held.lookAgain(this.slot);
+    held.lookAgain(this.slot, this.queue.length > 0);
     const left = held.of(this.slot).filter((one) => one.open);
     for (const { proposal, chosen } of left) if (!chosen) this.inherit(proposal);
     if (this.inherited.any) this.resolve();

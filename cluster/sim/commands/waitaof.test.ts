@@ -149,7 +149,12 @@ it('min-replicas-to-write refuses the keys that have too few live replicas, at a
   first.crash();
   scene.world.runFor(NOTICED_MS);
   expect(String(scene.ask(['EXEC']))).toMatch(/EXECABORT .*NOREPLICAS/);
-  for (const write of [SET, ['KV.AT', 'ONE', ...SET], ['DEL', other, KEY], ['EVAL', 'return 1', '1', KEY]])
+  for (const write of [
+    SET,
+    ['KV.AT', 'ONE', ...SET],
+    ['DEL', other, KEY],
+    ['EVAL', "return redis.call('del', KEYS[1])", '1', KEY],
+  ])
     expect(String(scene.ask(write))).toContain('NOREPLICAS');
   expect([scene.ask(['GET', KEY]), scene.ask(['SET', other, '1'])]).toEqual(['paid', 'OK']);
   first.start();

@@ -1,6 +1,7 @@
 import { CORRUPT, decodeRecord } from '../../../storage/values/record.js';
 import { unpackStrings } from '../../../storage/values/string-list.js';
 import { fnv1a, WriterTable } from '../../../storage/values/writers.js';
+import { WANTS_FINAL } from '../../replication/reads/read-answer.js';
 import { FrameReader } from '../../rpc/frame-reader.js';
 import { LENGTH_BYTES } from '../../rpc/frame-writer.js';
 import { Message } from '../../rpc/messages.js';
@@ -110,7 +111,7 @@ export class Describer {
         return { text: `command ${body.u32()} once group ${id} is safe`, keys: this.keysOf.get(asked) ?? [] };
       case Message.Read: {
         body.u32();
-        const full = body.u8() === 1;
+        const full = (body.u8() & ~WANTS_FINAL) === 1;
         const key = this.place(body);
         this.keysOf.set(asked, [key]);
         return { text: `${id} ${full ? 'record' : 'digest'} of ${key}`, keys: [key] };
