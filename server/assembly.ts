@@ -7,14 +7,14 @@ import type { Log } from '../cluster/environment.js';
 import { Assembly } from '../cluster/node/index.js';
 import { isUnwritten } from '../cluster/replication/index.js';
 import { writesStamps } from '../cluster/ring/index.js';
-import { RateLimitedLog, SocketListener } from '../cluster/transport/index.js';
+import { RateLimitedLog, type SocketListenerOptions } from '../cluster/transport/index.js';
 import { Turn } from '../cluster/turn.js';
 import { rowCacheBytes, type Settings } from './config/index.js';
 import { Frontend } from './frontend.js';
 import type { HttpPort } from './http/index.js';
 import { infoSections } from './info/index.js';
-import { BackPressure, firstClientId, otherNode } from './net/index.js';
-import { answered, type SavedRows } from './node/index.js';
+import { BackPressure, ClientPorts, firstClientId, otherNode } from './net/index.js';
+import { answered, Question, type SavedRows } from './node/index.js';
 import type { ConflictPolicies, PolicyWatch } from './policies/index.js';
 import {
   type Bus,
@@ -30,6 +30,7 @@ import {
   systemRandom,
   unloadedNote,
 } from './process/index.js';
+import { SentinelPort } from './sentinel/index.js';
 import { LOOK_EVERY_MS, type openCertificates } from './tls/index.js';
 
 const TAKEN_OUT =
@@ -59,6 +60,8 @@ export class ServerAssembly {
   readonly cluster: Assembly;
   private readonly frontend: Frontend;
   private readonly timers: NodeJS.Timeout[] = [];
+  private readonly ports: ClientPorts;
+  private readonly sentinel: SentinelPort | undefined;
   private clientPort: number;
   private http: HttpPort | undefined;
   private firstLoad: { stop(): void } | undefined;
@@ -71,6 +74,16 @@ export class ServerAssembly {
     this.limitedLog = new RateLimitedLog(log, systemClock);
     this.cluster = this.makeCluster();
     this.frontend = this.makeFrontend();
+    const { server, listener } = this.frontend;
+    const options = this.listenerOptions();
+    this.ports = new ClientPorts(
+      settings.values,
+      opened.tls,
+      { ...options, allowHalfOpen: true },
+      (socket, path) => listener.accept(socket, path),
+    );
+    if (settings.values.sentinelPort >= 0)
+      this.sentinel = new SentinelPort(server, this.cluster, log, { ...options, tls: opened.tls?.sentinel });
     const { folder } = opened.database;
     this.frontend.server.origin.isUndecided = folder.load !== undefined;
     this.frontend.backups.onSaved = async () => folder.markDump(dumpStamp(settings.values));
@@ -79,13 +92,18 @@ export class ServerAssembly {
   /** Lets clients in, and talks to the others. Resolves with the port for clients. */
   async start(): Promise<number> {
     const { values } = this.opened.settings;
-    const { listener, remote, server } = this.frontend;
+    const { remote, server } = this.frontend;
     const load = await this.prepareLoad();
     // Before the node talks to others: from then on nothing may fail, or dots would have been issued by a start that failed.
-    this.clientPort = await listener.listen(values.host, values.port, values.tcpBacklog);
+    await this.sentinel?.listen();
+    this.clientPort = await this.ports.listen();
     this.cluster.start(
       (call) => remote.run(call),
-      (question, payload, reply) => answered(server, question, payload, reply),
+      (question, payload, reply) => {
+        if (question !== Question.Sentinel) return answered(server, question, payload, reply);
+        reply(this.sentinel?.monitor.answer(payload) ?? '');
+        return true;
+      },
     );
     this.startTimers();
     if (values.httpPort >= 0) await this.openHttp();
@@ -139,14 +157,17 @@ export class ServerAssembly {
     // A node that was taken out while it started has held its clients until now.
     this.frontend.listener.wakeAll();
     const retired = new Promise<void>((resolve) => cluster.retire(resolve));
+    // Clients hear of the next node before this one ends their connections.
+    this.sentinel?.monitor.retire();
     const elsewhere = (): string | null =>
       node.ready ? otherNode(node.topology, systemRandom.next()) : null;
     const patienceMs = opened.settings.values.shutdownTimeout * 1000;
     await Promise.all([
       retired,
       this.http?.close(patienceMs),
-      this.frontend.listener.drain(patienceMs, elsewhere),
+      this.frontend.listener.drain(this.ports, patienceMs, elsewhere),
     ]);
+    this.sentinel?.close();
     // A busy peer may have sent a command late, before it read that this node stops.
     await new Promise<void>((resolve) => cluster.retire(resolve));
     // Not before: until then clients write, and may rely on the sync of every second.
@@ -201,6 +222,7 @@ export class ServerAssembly {
       busAddress: `${bus.host}:${bus.port}`,
       isNamed: values.announceHost !== '',
       clientAddress: () => `${bus.host}:${this.clientPort}`,
+      ports: () => ({ tlsPort: values.tlsPort || undefined, sentinel: this.sentinel?.monitor.facts }),
       saved: saved.facts,
       markPaged: (done) => void folder.markPaged().then(() => done(null), done),
       hasFilesToLoad: () => folder.load !== undefined,
@@ -214,7 +236,7 @@ export class ServerAssembly {
 
   private makeFrontend(): Frontend {
     const { cluster, turn, limitedLog } = this;
-    const { settings, log, saved, policies, bus, tls, database, exit } = this.opened;
+    const { settings, log, saved, policies, bus, database, exit } = this.opened;
     const { transport } = bus;
     const resume = (): void => this.frontend.listener.wakeAll();
     const backPressure = new BackPressure(cluster, database.engine, settings.values, resume);
@@ -233,18 +255,15 @@ export class ServerAssembly {
         })),
       shutdown: () => exit(0, 'SHUTDOWN'),
       firstClientId: bus.alone ? 1 : firstClientId(database.folder.nodeId),
-      socketListener: (letIn) =>
-        new SocketListener(
-          {
-            tls: tls?.clients,
-            allowHalfOpen: true,
-            // As many as there is room for: after a restart all clients come at once, and each is to be let in.
-            maxWaiting: () => Math.max(settings.values.tcpBacklog, this.frontend.listener.room),
-            refused: (from, reason) => limitedLog.warn('tls', { from, reason }, 'a client was not let in'),
-          },
-          letIn,
-        ),
     });
+  }
+
+  private listenerOptions(): SocketListenerOptions {
+    return {
+      // After a restart all clients come at once, and each is to be let in.
+      maxWaiting: () => Math.max(this.opened.settings.values.tcpBacklog, this.frontend.listener.room),
+      refused: (from, reason) => this.limitedLog.warn('tls', { from, reason }, 'a client was not let in'),
+    };
   }
 
   private infoSections(): ReturnType<typeof infoSections> {

@@ -9,7 +9,14 @@ import type { Turn } from '../cluster/turn.js';
 import { jsonRow } from '../storage/records/index.js';
 import { DenialLog, usersOf } from './acl/index.js';
 import { Backups } from './backup/index.js';
-import { FollowedImport, Origin, type ServerContext, SyncedCopies } from './call/index.js';
+import {
+  FollowedImport,
+  Origin,
+  Roles,
+  type ServerContext,
+  SharedEvents,
+  SyncedCopies,
+} from './call/index.js';
 import { commandTable, openTwins } from './commands/index.js';
 import { BlockingCommands, Executor, RemoteCommands } from './exec/index.js';
 import { HotKeys, HotReads } from './hot-keys/index.js';
@@ -37,7 +44,7 @@ const LATER_MS = 50;
 /** What a frontend stands on: real in `assembly.ts`, simulated in `cluster/sim/commands/sim-server.ts`. */
 export interface FrontendHost
   extends Pick<ServerContext, 'settings' | 'runId' | 'infoSections' | 'links' | 'shutdown'>,
-    Pick<ListenerHost, 'firstClientId' | 'socketListener'> {
+    Pick<ListenerHost, 'firstClientId'> {
   readonly cluster: Assembly;
   readonly blocking: Blocking;
   readonly transport: Transport;
@@ -47,7 +54,7 @@ export interface FrontendHost
   readonly random: Random;
   readonly log: Log;
   readonly limitedLog: RateLimitedLog;
-  readonly saved: Pick<SavedRows, 'databases' | 'libraries' | 'config' | 'origin' | 'followed'>;
+  readonly saved: Omit<SavedRows, 'facts'>;
   readonly policies: ConflictPolicies;
   readonly backPressure: Pick<BackPressure, 'holds' | 'pace'>;
 }
@@ -234,6 +241,13 @@ export class Frontend {
     return followed;
   }
 
+  private makeSharedEvents(): SharedEvents {
+    const { cluster, saved, settings, clock } = this.host;
+    const events = new SharedEvents(saved.events, cluster, settings, clock.now);
+    cluster.node.addPart(events.fact);
+    return events;
+  }
+
   private makeContext(): ServerContext {
     const { host, keyspace, ringMeter } = this;
     const { cluster, settings, policies, clock, log, limitedLog } = host;
@@ -265,6 +279,9 @@ export class Frontend {
       scripts: this.makeScripts(),
       origin: this.makeOrigin(),
       followed: this.makeFollowed(),
+      sharedEvents: this.makeSharedEvents(),
+      availability: cluster.availability,
+      roles: new Roles(cluster.availability),
       crossSlot: new CrossSlotWatch(cluster.crossSlotUses, settings.values),
       shardingObjection: () => (node.members.applicants.length > 0 ? cluster.autoSharding.objection : null),
       logOfScript: (text, isWarning) => log[isWarning ? 'warn' : 'info']({ from: 'script' }, text),
@@ -302,7 +319,7 @@ export class Frontend {
 
   private makeListener(): Listener {
     const { pause, sleep } = this;
-    const { cluster, turn, firstClientId, socketListener, backPressure } = this.host;
+    const { cluster, turn, firstClientId, backPressure } = this.host;
     const { node, regrouping, eviction } = cluster;
     const resume = (): void => this.listener.wakeAll();
     eviction.onRoom = resume;
@@ -312,7 +329,6 @@ export class Frontend {
       executor: this.executor,
       turn,
       firstClientId,
-      socketListener,
       holdUp: (isWrite) =>
         node.settling ||
         cluster.users.isAwaited ||

@@ -14,5 +14,7 @@ const actions: Actions = {
   health: async (node) => (await import('./process/healthcheck.js')).checkHealth(node),
   ready: async (...login) => (await import('./process/healthcheck.js')).checkReady(...login),
   check: async (options) => (await import('./process/check-database.js')).runCheck(options),
+  forceNewCluster: async (options) =>
+    (await import('./process/force-new-cluster.js')).forceNewCluster(options),
 };
 await runCommandLine(actions, process.argv.slice(2));

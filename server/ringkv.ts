@@ -60,7 +60,7 @@ export async function startServer(
       { maxclients: values.maxclients, fit },
       'this process may not open files for so many clients: ulimit -n',
     );
-  const database = await openDatabase(values, log);
+  const database = await openDatabase(settings, log);
   const { folder, engine } = database;
   try {
     return await assemble(settings, new BackoffLog(log, systemClock), exit, restart, database, beganAt);

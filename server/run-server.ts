@@ -100,8 +100,14 @@ function startFailure(error: unknown, { values }: Settings): string {
     port,
     address = values.host,
   } = error as NodeJS.ErrnoException & Partial<AddressInfo>;
+  const flag =
+    port === values.sentinelPort
+      ? '--sentinel-port'
+      : port === values.tlsPort
+        ? '--tls-port'
+        : '--port or --bus-port';
   if (code === 'EADDRINUSE')
-    return `port ${port} on ${address} is in use: another server runs there; give another --port or --bus-port`;
+    return `port ${port} on ${address} is in use: another server runs there; give another ${flag}`;
   if (code === 'EADDRNOTAVAIL')
     return `the address ${address} is not one of this machine: give another --host`;
   if (code === 'ENOTFOUND' || code === 'EAI_AGAIN')
@@ -118,11 +124,15 @@ function greet(log: Logger, { values }: Settings, { port, node, seconds }: Runni
     const address = host.includes(':') ? `[${host}]:${port}` : `${host}:${port}`;
     return mayMiss ? `${address} (if this machine has it)` : address;
   });
+  if (port === 0) shown.length = 0;
+  if (values.tlsPort !== 0) shown.push(`port ${values.tlsPort} with TLS`);
+  if (values.unixsocket !== '') shown.push(values.unixsocket);
   const where = first === '0.0.0.0' || first === '::' ? '127.0.0.1' : first;
   const password = values.requirepass === '' ? '' : ' --askpass';
   log.info(`RingKV ${VERSION}, node ${node.id.slice(0, 8)}, data in ${values.dir}`);
   log.info(`listening on ${shown.join(', ')} after ${seconds.toFixed(1)} s`);
   const tls = values.tls === 'yes' ? ' --tls' : '';
-  log.info(`connect with: redis-cli -h ${where} -p ${port}${tls}${password}`);
+  const target = port === 0 ? `-s ${values.unixsocket}` : `-h ${where} -p ${port}${tls}`;
+  log.info(`connect with: redis-cli ${target}${password}`);
   if (!node.ready) log.info(`keys are served once the members have met; missing: ${node.missing.join(', ')}`);
 }

@@ -7,6 +7,7 @@ export {
   proposalRow,
   readRegisters,
   type SavedRegisters,
+  WHOLE,
 } from './acceptor/register-rows.js';
 export { type Ballot, compareBallots, NO_BALLOT, proposerName, readBallot, writeBallot } from './ballot.js';
 export { Backoff, joinsAs, NO_VOTE, Resending, refusal, roundsOverMs } from './paxos.js';

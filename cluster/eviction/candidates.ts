@@ -80,9 +80,7 @@ export class Candidates {
   }
 
   private get liveKeys(): number {
-    let keys = 0;
-    for (let db = 0; db < INTERNAL_DB; db++) keys += this.counts.total(db);
-    return keys;
+    return this.counts.ofClients('total');
   }
 
   /** The key is new, or was looked at and stays. */
@@ -104,9 +102,7 @@ export class Candidates {
   countFor({ order, isVolatile }: Policy): number {
     if (order === undefined) return 0;
     if (!isVolatile) return this.liveKeys;
-    let keys = 0;
-    for (let db = 0; db < INTERNAL_DB; db++) keys += this.counts.withExpiry(db);
-    return keys;
+    return this.counts.ofClients('withExpiry');
   }
 
   /** A version with this expiry is being written. */

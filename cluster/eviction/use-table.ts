@@ -5,7 +5,7 @@ const FREE = 0;
 
 /** Names a key in the table. Keys with the same id share an entry. */
 export function useId(db: number, hash: number): number {
-  return Math.imul(hash ^ (db << 27), 0x9e3779b1) >>> 0 || 1;
+  return Math.imul(hash ^ (db << 27) ^ ((db >> 5) << 24), 0x9e3779b1) >>> 0 || 1;
 }
 
 /**

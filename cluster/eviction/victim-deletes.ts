@@ -1,4 +1,4 @@
-import { INTERNAL_DB } from '../../storage/records/index.js';
+import { DATABASES, INTERNAL_DB } from '../../storage/records/index.js';
 import {
   type KeyRecord,
   NEVER_WRITTEN,
@@ -70,7 +70,7 @@ export class VictimDeletes {
     for (let i = 0; i + 1 < texts.length; i += 2) {
       const [db, digest] = texts[i].split(' ').map(Number);
       const key = texts[i + 1];
-      if (Number.isInteger(db) && db >= 0 && db < INTERNAL_DB)
+      if (Number.isInteger(db) && db >= 0 && db < DATABASES && db !== INTERNAL_DB)
         victims.push({ db, slot: slotOf(key), key, digest });
     }
     this.deleteHere(victims, (count, hasFailed) => reply(`${count}${hasFailed ? FAILED : ''}`));

@@ -38,9 +38,11 @@ interface FollowParts extends ReadinessParts {
 /** Decides when this node asks to coordinate the slots that it is a replica of, and when it gives them back. */
 export class FollowTraffic implements NodePart {
   readonly handover: Handover;
+  readonly succession: Succession;
+  /** Clients find the leader through the Sentinel port. A handover would make them all reconnect. */
+  doClientsFollow = false;
   private readonly node: HandoverNode;
   private readonly traffic: Traffic;
-  private readonly succession: Succession;
   private readonly readiness: Readiness;
   private periodSinceMs = 0;
   /** Periods in a row that spoke for a handover. */
@@ -80,7 +82,7 @@ export class FollowTraffic implements NodePart {
   }
 
   private consider(topology: Topology): void {
-    const least = this.settings.handoverMinWrites();
+    const least = this.doClientsFollow && topology.unsharded ? 0 : this.settings.handoverMinWrites();
     const isPreferred = this.handover.isAnnounced;
     if (topology.alone || (least === 0 && !isPreferred)) return;
     const own = this.traffic.effectOf(topology, topology.self, !isPreferred);

@@ -46,12 +46,28 @@ export class Succession {
     const isStarting = line === NO_LINE && elapsedMs - this.formedMs < START_MS;
     if (isStarting && this.context.topology().missesReplica(ONLY_GROUP)) return;
     this.notBeforeMs = elapsedMs + AGAIN_MS;
-    // The time makes the term higher than those of older lines, even if only an absent member remembers them.
-    const term = Math.max(line.term + 1, Math.floor(this.context.clock.now()));
+    const term = this.nextTerm();
     this.whenFollowed(() => {
       const due = this.dueLine();
       if (due !== null && news.current === line) news.announce(term, due);
     });
+  }
+
+  /** Gives the lead to the next healthy member, and goes to the end of the line. False if there is no such member. */
+  stepDown(): boolean {
+    const topology = this.context.topology();
+    if (!hasLine(topology) || !topology.coordinates(ONLY_GROUP)) return false;
+    const { self, alive, slow, filling, voteless } = topology;
+    const others = [...topology.successors(ONLY_GROUP)].filter((one) => one !== self && alive[one] === 1);
+    const next = others.find((one) => slow[one] === 0 && filling[one] === 0 && !voteless.has(one));
+    if (next === undefined) return false;
+    this.node.members.line.announce(this.nextTerm(), [next, ...others.filter((one) => one !== next), self]);
+    return true;
+  }
+
+  /** The time makes the term higher than those of older lines, even if only an absent member remembers them. */
+  private nextTerm(): number {
+    return Math.max(this.node.members.line.current.term + 1, Math.floor(this.context.clock.now()));
   }
 
   /** The line that this node should announce; null if the line is right, or another node leads. */

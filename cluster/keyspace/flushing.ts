@@ -1,4 +1,4 @@
-import { jsonRow, metaKey, type RecordStore } from '../../storage/records/index.js';
+import { jsonRow, metaKey, type RecordStore, storedDatabases } from '../../storage/records/index.js';
 import type { Clock } from '../environment.js';
 import { Spreader } from '../facts/index.js';
 import type { WritePause } from '../replication/index.js';
@@ -185,9 +185,9 @@ export class Flushing {
     done: (f: Failure) => void,
   ): void {
     if (!this.hlc.observe(mark, this.clock.now())) return done(NOTHING_FLUSHED);
-    const marks = Array.from({ length: this.databases }, (_, one) =>
-      db === undefined || one === db ? mark : 0,
-    );
+    const stored = storedDatabases(this.databases);
+    const marks: number[] = Array(stored.at(-1)! + 1).fill(0);
+    for (const one of db === undefined ? stored : [db]) marks[one] = mark;
     let left = peers.length + 1;
     let missed = 0;
     let ownFailure: Failure = null;

@@ -12,7 +12,6 @@ export class Loads {
     private readonly node: Peers,
     private readonly counts: LiveCounts,
     private readonly engine: StorageEngine,
-    private readonly databases: number,
   ) {}
 
   /** By the members' numbers; undefined where nobody answered. */
@@ -37,8 +36,7 @@ export class Loads {
   }
 
   private own(): NodeLoad {
-    let keys = 0;
-    for (let db = 0; db < this.databases; db++) keys += this.counts.total(db);
+    const keys = this.counts.ofClients('total');
     return { keys, diskBytes: this.engine.stats().diskBytes };
   }
 }

@@ -5,7 +5,14 @@ import type { ClockGuard } from './clock-guard.js';
 import { Gossip } from './gossip.js';
 import { GOSSIP_MESSAGES, type Names, readGossip, writeGossip } from './gossip-codec.js';
 import type { GossipMessage } from './gossip-messages.js';
-import type { CrossSlotUse, MemberFacts, MemberView, RingProgress, State } from './member-view.js';
+import type {
+  CrossSlotUse,
+  MemberFacts,
+  MemberView,
+  RingProgress,
+  SentinelFacts,
+  State,
+} from './member-view.js';
 import type { PeerLoads } from './peer-loads.js';
 
 export interface GossipPartOptions extends NodeContext {
@@ -198,6 +205,8 @@ function parseFacts(text: string): MemberFacts | undefined {
       ...(typeof policies === 'string' && { policies }),
       ...(typeof release === 'string' && { release }),
       ...(diskFails === true && { diskFails }),
+      ...(Number.isInteger(said.tlsPort) && { tlsPort: said.tlsPort }),
+      ...(said.sentinel && { sentinel: sentinelOf(said.sentinel) }),
       ...(Array.isArray(slow) && { slow: slow.map(String) }),
       ...(Array.isArray(crossSlot) && { crossSlot: crossSlot.map(useOf) }),
     };
@@ -205,6 +214,10 @@ function parseFacts(text: string): MemberFacts | undefined {
   } catch {
     return undefined;
   }
+}
+
+function sentinelOf({ port, since, isUsed }: Record<string, unknown>): SentinelFacts {
+  return { port: Number(port), since: Number(since), isUsed: isUsed === true };
 }
 
 function useOf({ command, keys, prefix }: Record<string, unknown>): CrossSlotUse {

@@ -39,6 +39,8 @@ export interface Greeting {
   readonly stopping?: boolean;
   /** It coordinates all slots that it is a replica of (`cluster/handover`). */
   readonly preferred?: boolean;
+  /** Its disk is new or restored. It has yet to recover its `votes`, or its `data` as well. */
+  readonly lacks?: 'data' | 'votes' | undefined;
   /** The newest line of succession that it knows. */
   readonly line?: Line;
   /** Its folder is new, and has files of a Redis that are not loaded yet. */

@@ -12,7 +12,15 @@ export {
 export { GossipPart } from './gossip-part.js';
 export type { Greeting } from './greeting.js';
 export type { LineNews } from './line-news.js';
-export type { CrossSlotUse, MemberFacts, MemberView, NodeLoad, RingProgress, State } from './member-view.js';
+export type {
+  CrossSlotUse,
+  MemberFacts,
+  MemberView,
+  NodeLoad,
+  RingProgress,
+  SentinelFacts,
+  State,
+} from './member-view.js';
 export { MEMBERS_ROW, Members } from './members.js';
 export { Membership } from './membership.js';
 export { PeerLoads } from './peer-loads.js';

@@ -10,6 +10,9 @@ export interface MemberFacts {
   readonly ring?: RingProgress;
   /** Its disk is new, and has yet to get what is the member's. */
   readonly filling?: boolean;
+  /** Its second port for clients, which speaks TLS. */
+  readonly tlsPort?: number | undefined;
+  readonly sentinel?: SentinelFacts | undefined;
   /** Its disk refuses writes. */
   readonly diskFails?: boolean | undefined;
   /** Whom it finds slow: names (`slow-members.ts`). */
@@ -20,6 +23,15 @@ export interface MemberFacts {
   readonly release?: string | undefined;
   /** All that it knows of, while the cluster is unsharded. */
   readonly crossSlot?: readonly CrossSlotUse[] | undefined;
+}
+
+/** The Sentinel port of a member. */
+export interface SentinelFacts {
+  readonly port: number;
+  /** Since when the member has served without a break, Unix ms. A sharded cluster names the member with the earliest. */
+  readonly since: number;
+  /** A client has asked some member for the primary. */
+  readonly isUsed: boolean;
 }
 
 /** A kind of command that a sharded cluster would refuse. */

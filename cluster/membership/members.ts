@@ -44,7 +44,7 @@ export const MEMBERS_ROW = metaKey('members');
 export class Members implements RingHost {
   readonly line: LineNews;
   private readonly numbers = new PeerNumbers();
-  private readonly greetings: (Greeting | undefined)[] = [];
+  readonly greetings: (Greeting | undefined)[] = [];
   /** Peers for which the cluster has formed, by their word over the connection we have. The others cannot answer yet. */
   private readonly serving: boolean[] = [];
   private ready = false;

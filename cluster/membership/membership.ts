@@ -53,6 +53,7 @@ export class Membership {
   private stopping = false;
   /** See `Greeting`. */
   preferred = false;
+  lacks: Greeting['lacks'];
   line: Line = NO_LINE;
   /** Why the founders, who have all met, form no cluster. */
   discord: string | null = null;
@@ -221,6 +222,7 @@ export class Membership {
       formed: this.ringNow !== undefined && !this.settling,
       ...(this.stopping ? { stopping: true } : {}),
       ...(this.preferred ? { preferred: true } : {}),
+      ...(this.lacks && { lacks: this.lacks }),
       ...(this.line === NO_LINE ? {} : { line: this.line }),
       ...(this.ringNow?.replicas && { hasReplicas: true }),
       epoch: this.ringNow?.epoch ?? 0,

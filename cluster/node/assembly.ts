@@ -45,6 +45,7 @@ import { CATCH_UP_QUERY, Unwritten, UrgentCopies, WholeRecords } from '../replic
 import { type CallHandlers, Progress, RequestNumbers } from '../rpc/index.js';
 import { SNAPSHOT_QUERY, Snapshots } from '../snapshot/index.js';
 import { OwnClock, serialWriterId } from '../versions/index.js';
+import { Availability } from './availability.js';
 import { ForgettingParts } from './forgetting-parts.js';
 import { LocalStore } from './local-store.js';
 import { Node } from './node.js';
@@ -81,6 +82,7 @@ export class Assembly {
   readonly registers: Registers;
   readonly voteRecovery: VoteRecovery;
   readonly filling: Filling;
+  readonly availability: Availability;
   readonly regrouping: Regrouping;
   readonly migrationTasks: MigrationTasks;
   readonly changes: ChangeFeed;
@@ -136,6 +138,7 @@ export class Assembly {
     this.add(this.handoff);
     this.voteRecovery = this.add(this.makeVoteRecovery());
     this.filling = this.add(this.makeFilling());
+    this.availability = this.add(new Availability(this.context, this, membership, settings));
     this.names = new SerialNames(
       this.records.writers.index(serialWriterId(inputs.nodeId, inputs.startNumber)),
       () => this.records.writers.index(serialWriterId(randomId(random), 0)),
@@ -172,7 +175,7 @@ export class Assembly {
     this.eviction = this.add(new Eviction(this.context, this.node, counts, settings));
     turn.addStage('disk', () => this.eviction.look());
     this.snapshots = this.add(new Snapshots(this.context, this, settings.streamShare));
-    this.loads = new Loads(this.node, counts, engine, settings.databases);
+    this.loads = new Loads(this.node, counts, engine);
   }
 
   private add<Part extends NodePart>(part: Part): Part {
@@ -228,6 +231,7 @@ export class Assembly {
         records: 7,
         ring: this.migrationTasks.facts(),
         filling: this.filling.isFilling || undefined,
+        ...this.inputs.ports?.(),
         crossSlot: this.crossSlotUses.all.length > 0 ? this.crossSlotUses.all : undefined,
         diskFails: this.slowMembers.isDiskFailing || undefined,
         slow: this.slowMembers.accused.length > 0 ? this.slowMembers.accused : undefined,

@@ -6,7 +6,7 @@ import {
   SlotTrees,
   Summaries,
 } from '../../storage/indexes/index.js';
-import { type RecordEntry, RecordStore } from '../../storage/records/index.js';
+import { type RecordEntry, RecordStore, storedDatabases } from '../../storage/records/index.js';
 import { SLOTS, WriterTable, writerId } from '../../storage/values/index.js';
 import { Grace } from '../healing/index.js';
 import { FolderMarks, randomId } from '../membership/index.js';
@@ -53,7 +53,7 @@ export class LocalStore {
     const { settings, clock, random, log, turn, nodeId, incarnation, saved } = inputs;
     const writer = this.writers.index(writerId(nodeId, incarnation));
     this.own = new OwnWriters(writer, () => this.writers.index(writerId(randomId(random), 0)));
-    this.marks = new FlushMarks(settings.databases, saved.marks);
+    this.marks = new FlushMarks(storedDatabases(settings.databases).at(-1)! + 1, saved.marks);
     this.hlc = new HybridClock(saved.clock, settings.maxClockDrift, saved.abandoned);
     this.siblings = new SiblingWatch(this.summaries, settings.maxSiblings, clock, log);
     this.grace = new Grace(settings, clock, events.clusterLevel);

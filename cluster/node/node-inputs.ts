@@ -1,7 +1,7 @@
 import type { Done, StorageEngine } from '../../storage/engine/index.js';
 import type { Clock, Log, Random, Vitals } from '../environment.js';
 import type { ShownByPolicy } from '../keyspace/index.js';
-import type { Outlived } from '../membership/index.js';
+import type { MemberFacts, Outlived } from '../membership/index.js';
 import type { Transport } from '../rpc/index.js';
 import type { ClusterSettings } from '../settings.js';
 import type { Turn } from '../turn.js';
@@ -35,6 +35,8 @@ export interface NodeInputs {
   /** The operator set `busAddress`, so seeds must name this node by it. */
   readonly isNamed?: boolean;
   readonly clientAddress: () => string;
+  /** The other ports that clients may be told of. */
+  readonly ports?: () => Pick<MemberFacts, 'tlsPort' | 'sentinel'>;
   readonly saved: SavedFacts;
   /**
    * Peers have seen a later start of this node than its data folder knows. The node must stop, and restart with a

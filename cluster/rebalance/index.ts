@@ -5,7 +5,7 @@ export { CROSS_SLOT_ROW, CrossSlotUses, MOST_USES } from './cross-slot-uses.js';
 export { forgetMemory } from './forget-votes.js';
 export { MigrationTasks } from './migration-tasks.js';
 export { Regrouping } from './regrouping.js';
-export { RING_VOTES_ROW, readVotes, type Votes } from './ring-acceptor.js';
+export { NO_VOTES_YET, RING_VOTES_ROW, readVotes, type Votes } from './ring-acceptor.js';
 export { WAIT } from './ring-changes.js';
 export { QUORUMS_UNTOLD, RingControl, type RingControlDone } from './ring-control.js';
 export { RingDriver } from './ring-driver.js';

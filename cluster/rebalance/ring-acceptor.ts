@@ -125,3 +125,6 @@ const FORGOTTEN: Votes = { epoch: 0, ...BLANK, whole: false };
 
 /** The row of a disk that has been voted with, nobody knows how. */
 export const FORGOTTEN_VOTES = encode(FORGOTTEN);
+
+/** The row of the only member of a new cluster. */
+export const NO_VOTES_YET = encode({ ...FORGOTTEN, whole: true });

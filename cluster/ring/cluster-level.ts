@@ -53,6 +53,8 @@ export const ClusterLevel = {
   LongAnswers: 8,
   /** A leader may have a replica catch up on a key, and tell it of its own vote (`consensus/leader/lagging-keys.ts`). */
   UrgentCopies: 8,
+  /** Members share the value that `CONFIG SET` gave `notify-keyspace-events` (`server/call/shared-events.ts`). */
+  SharedEvents: 9,
 } as const;
 
 /** Whether new versions get stamps. A node that is alone has no siblings to merge, and saves the bytes. */

@@ -60,3 +60,4 @@ export {
 } from './saved-ring.js';
 export { redisSlotOf, SLOTS, setSlotPrefixes, slotOf, tagOf } from './slot.js';
 export { type Fallback, type Member, NOBODY, type ReplicaSet, Topology } from './topology.js';
+export { leaderOf, servesLevel, spareVoters, votingTrouble } from './voters.js';

@@ -73,6 +73,9 @@ export class Topology {
   slowSince = 0;
   /** By number: 1 for members whose disk is new, and has yet to get what is theirs: see `filling.ts`. */
   readonly filling: Uint8Array;
+  /** The members that have yet to recover their votes, and those that lack their data too: see `Availability`. */
+  voteless = NO_MEMBERS;
+  empty = NO_MEMBERS;
   /**
    * Goes up whenever a member comes or goes, and with every state of the ring. What this node knew to be the newest before, it must verify
    * again: somebody else may have coordinated in between.
@@ -120,16 +123,17 @@ export class Topology {
     this.alone = this.peers.length === 0;
     this.alive = new Uint8Array(members.length);
     this.slow = new Uint8Array(members.length);
-    if (before !== undefined) this.slow.set(before.slow.map((slow, member) => slow & this.inRing[member]));
-    this.anySlow = this.slow.includes(1);
-    if (before !== undefined) [this.slowSince, this.unable] = [before.slowSince, before.unable];
     this.preferred = Uint8Array.from(this.inRing, (is, member) => is & (before?.preferred[member] ?? 0));
     this.filling = new Uint8Array(members.length);
-    if (before !== undefined) this.filling.set(before.filling);
-    if (before !== undefined)
+    if (before !== undefined) {
       this.alive.set(before.alive.map((alive, member) => alive & this.inRing[member]));
-    if (before !== undefined) this.membershipVersion = before.membershipVersion + 1;
-    if (before !== undefined) [this.retired, this.line] = [before.retired, before.line];
+      this.slow.set(before.slow.map((slow, member) => slow & this.inRing[member]));
+      this.filling.set(before.filling);
+      this.membershipVersion = before.membershipVersion + 1;
+      [this.slowSince, this.unable, this.voteless] = [before.slowSince, before.unable, before.voteless];
+      [this.retired, this.line, this.empty] = [before.retired, before.line, before.empty];
+    }
+    this.anySlow = this.slow.includes(1);
     this.alive[self] = 1;
     this.standing = new Uint8Array(members.length);
     if (sloppy) for (const { name } of staying(ring)) this.standing[numbers.get(name)!] = 1;
@@ -144,9 +148,7 @@ export class Topology {
     return this.ring.epoch;
   }
 
-  /**
-   * What was begun two or more states of the ring ago is not taken: its quorums need not meet those of now. See `ring/ring-state.ts`.
-   */
+  /** Requests from two or more epochs ago are refused, because their quorums may not overlap today's. */
   isPast(epoch: number): boolean {
     return epoch + 1 < this.ring.epoch;
   }

@@ -1,6 +1,6 @@
 import { SLOTS } from '../../storage/values/index.js';
 import type { NodeContext } from '../node-part.js';
-import type { Topology } from '../ring/index.js';
+import { spareVoters, type Topology } from '../ring/index.js';
 import type { PeerId } from '../rpc/index.js';
 import { LONG_PAUSE_MS, type Question, Summary, VOTES, WRITTEN, YES } from './wire.js';
 
@@ -18,6 +18,8 @@ export type Ask = (member: PeerId, question: Question, done: (answer: string) =>
 
 export interface CutHost extends Pick<NodeContext, 'topology' | 'clock'> {
   readonly ask: Ask;
+  /** If there is no majority, one replica of each slot is enough. */
+  readonly acceptsMinority: boolean;
   readonly newName: () => string;
   /** All members have their views, and this node has yet to resume its writes. */
   readonly atMoment: () => void;
@@ -43,6 +45,7 @@ export class Cut {
   /** The name of the attempt that is under way. */
   name: string | undefined;
   private attempts = 0;
+  private isMinority = false;
   private readonly faults = new Map<PeerId, number>();
 
   constructor(
@@ -57,6 +60,7 @@ export class Cut {
     if (objection !== null) return this.done(objection);
     const topology = host.topology();
     const live = [topology.self, ...topology.peers].filter((member) => topology.alive[member] === 1);
+    this.isMinority = host.acceptsMinority && spareVoters(topology) < 0;
     const lack = this.lackOf(topology, (member) => live.includes(member));
     if (lack !== null) return this.done(`NOQUORUM ${lack} are reachable; no snapshot was taken`);
     const members = this.fittest(topology, live);
@@ -76,7 +80,7 @@ export class Cut {
       this.askAll(members, question, next, failed);
     all({ ask: 'facts' }, () => {
       tell(others, { ask: 'pause', name, ms });
-      all({ ask: 'pause', name, ms }, () =>
+      all({ ask: 'pause', name, ms, isMinority: this.isMinority || undefined }, () =>
         all({ ask: 'view', name, isEverybody: members.length > topology.peers.length }, () => {
           host.atMoment();
           tell(others, { ask: 'close', name });
@@ -153,7 +157,7 @@ export class Cut {
     for (let slot = 0; slot < (topology.unsharded || topology.alone ? 1 : SLOTS); slot++) {
       let count = 0;
       for (const replica of topology.replicas(slot)) if (counts(replica, slot)) count++;
-      const needed = topology.majorityOf(slot);
+      const needed = this.isMinority ? 1 : topology.majorityOf(slot);
       if (count < needed)
         return `${count} of ${needed} needed replicas${topology.unsharded ? '' : ` of slot ${slot}`}`;
     }

@@ -36,6 +36,8 @@ export class MemberView {
     private readonly name: string,
     private readonly context: NodeContext,
     private readonly world: SnapshotWorld,
+    /** No majority is left to decide pending proposals, so the view is taken without them. */
+    private readonly isMinority = false,
   ) {
     this.heardMs = context.clock.elapsed();
   }
@@ -113,7 +115,7 @@ export class MemberView {
   }
 
   private get isCalm(): boolean {
-    return !this.world.registers.held.isAnyOpen;
+    return this.isMinority || !this.world.registers.held.isAnyOpen;
   }
 
   /** Runs once every proposal that this node has accepted is in its records, or is an orphan. */

@@ -44,7 +44,7 @@ export class MemberViews {
   answer(from: PeerId, question: Question, reply: (answer: string) => void): void {
     if (this.isStopped) return reply('is stopping');
     if (question.ask === 'facts') return this.tellFacts(from, reply);
-    if (question.ask === 'pause') return this.pause(from, question.name, question.ms, reply);
+    if (question.ask === 'pause') return this.pause(from, question, reply);
     const view = this.views.get(question.name);
     if (view === undefined) return reply(NO_VIEW);
     view.heardMs = this.context.clock.elapsed();
@@ -71,10 +71,14 @@ export class MemberViews {
     view.close();
   }
 
-  private pause(from: PeerId, name: string, ms: number, reply: (answer: string) => void): void {
+  private pause(
+    from: PeerId,
+    { name, ms, isMinority }: Extract<Question, { ask: 'pause' }>,
+    reply: (answer: string) => void,
+  ): void {
     if (this.views.has(name)) return reply('was asked twice');
     if (this.views.size >= MAX_VIEWS) return reply(`takes part in ${MAX_VIEWS} snapshots already`);
-    const view = new MemberView(name, this.context, this.world);
+    const view = new MemberView(name, this.context, this.world, isMinority);
     this.views.set(name, view);
     view.pause(ms, reply, (done) => {
       if (!this.world.node.isUp(from)) return done(false);

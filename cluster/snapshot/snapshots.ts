@@ -52,11 +52,11 @@ export class Snapshots implements NodePart {
   }
 
   /** `done` gets the snapshot, or an error line without the `-`; perhaps before this returns. */
-  open(done: (result: Snapshot | string) => void): void {
+  open(done: (result: Snapshot | string) => void, acceptsMinority = false): void {
     const { topology, clock, random } = this.context;
     let moment: Omit<Moment, 'marks'>;
     const host = {
-      ...{ topology, clock, ask: this.ask },
+      ...{ topology, clock, acceptsMinority, ask: this.ask },
       newName: () => randomId(random),
       objection: () => this.objection,
       atMoment: () => {

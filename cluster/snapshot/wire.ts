@@ -8,7 +8,12 @@ export const SNAPSHOT_QUERY = 50;
 /** `name`: of one attempt at a cut, and of the views that it leaves. Rows' keys are in hex. */
 export type Question =
   | { readonly ask: 'facts' }
-  | { readonly ask: 'pause'; readonly name: string; readonly ms: number }
+  | {
+      readonly ask: 'pause';
+      readonly name: string;
+      readonly ms: number;
+      readonly isMinority?: boolean | undefined;
+    }
   | { readonly ask: 'view'; readonly name: string; readonly isEverybody: boolean }
   | { readonly ask: 'resume' | 'keep' | 'close' | 'awaited'; readonly name: string }
   | { readonly ask: 'read'; readonly name: string; readonly from: string; readonly to: string };

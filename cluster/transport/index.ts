@@ -5,5 +5,11 @@ export { hasDuplicateNode } from './duplicate-node.js';
 export { isLoopback, listenAddresses } from './listen-address.js';
 export { PulseThread } from './pulse-thread.js';
 export { RateLimitedLog } from './rate-limited-log.js';
-export { type Identity, type ListenerTls, SocketListener, type TlsFiles } from './socket-listener.js';
+export {
+  type Identity,
+  type ListenerTls,
+  SocketListener,
+  type SocketListenerOptions,
+  type TlsFiles,
+} from './socket-listener.js';
 export { TcpTransport, type TcpTransportOptions } from './tcp-transport.js';

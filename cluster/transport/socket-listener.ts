@@ -93,7 +93,8 @@ export class SocketListener {
     return port;
   }
 
-  private listenOn(options: ListenOptions): Promise<number> {
+  /** Listens on one address, or on the `path` of a Unix socket. */
+  listenOn(options: ListenOptions): Promise<number> {
     const { tls, allowHalfOpen = false, isOpen = () => true } = this.options;
     const server = createServer({ noDelay: true, allowHalfOpen }, (socket) => {
       if (!isOpen()) socket.resetAndDestroy();

@@ -19,7 +19,7 @@ export const ROOMS: readonly string[] = [
     'server',
     `version.ts start-node.ts resp/ formats/ plan/ page/ config/ tls/ table/ streams/ rdb/ acl/ client/
      hot-keys/ policies/ pubsub/ tracking/ scripts/ observe/ sharding/
-     call/ info/ notifications/ migration/ commands/ node/ exec/ backup/ net/ operator/ import/ follow/ http/ docs/ process/
+     call/ info/ notifications/ migration/ commands/ node/ exec/ backup/ net/ sentinel/ operator/ import/ follow/ http/ docs/ process/
      frontend.ts assembly.ts ringkv.ts run-server.ts child-node.ts main.ts`,
   ),
 ];

@@ -16,6 +16,6 @@ export { DenialLog, type Denied } from './denial-log.js';
 export { ALL_RIGHTS, type Rights, rightsFrom } from './rights.js';
 export { channelsText, keysText, type Selector } from './selector.js';
 export { hasBlanks } from './selector-rules.js';
-export { OPEN_DEFAULT, User } from './user.js';
+export { hashOf, OPEN_DEFAULT, User } from './user.js';
 export { newUser, userFrom, withRules } from './user-rules.js';
 export type { ChangeDone, ChangeSource, UserChanges, UserEdit, UserStore, Users } from './users.js';

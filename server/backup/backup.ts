@@ -38,6 +38,7 @@ export class Backup {
     private readonly host: BackupHost,
     format: RdbFormat,
     readonly contents: Contents = 'all',
+    private readonly acceptsMinority = false,
   ) {
     this.file = new RdbWriter(format);
   }
@@ -144,7 +145,7 @@ export class Backup {
         this.snapshot = result;
         if (this.cancelled === undefined) resolve(result);
         else this.cancel(this.cancelled);
-      });
+      }, this.acceptsMinority);
     });
   }
 }

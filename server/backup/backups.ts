@@ -94,8 +94,8 @@ export class Backups implements BackupCalls {
     }
   }
 
-  begin(client: ClientState, format: RdbFormat): void {
-    this.startFor(client, new Backup(this.host, format));
+  begin(client: ClientState, format: RdbFormat, acceptsMinority = false): void {
+    this.startFor(client, new Backup(this.host, format, 'all', acceptsMinority));
   }
 
   async next(client: ClientState): Promise<BackupPiece> {

@@ -23,7 +23,7 @@ export interface BackupCalls {
   /** Answers SYNC. It rejects only if nothing was sent; after that a failure ends the connection. */
   send(client: ClientState): Promise<void>;
   /** KV.BACKUP. A connection has one at a time. */
-  begin(client: ClientState, format: SettingValues['backupFormat']): void;
+  begin(client: ClientState, format: SettingValues['backupFormat'], acceptsMinority?: boolean): void;
   next(client: ClientState): Promise<BackupPiece>;
   /** The client has stored all of it. False: it has not got the last piece, and the backup has failed. */
   end(client: ClientState): boolean;

@@ -10,11 +10,16 @@ export interface ClusterNode {
   readonly busPort: number;
 }
 
-/** Where clients reach a member, by the newest that was heard of it. */
-export function clusterNode(member: Member, view: MemberView | undefined): ClusterNode {
+/** Where clients reach a member, by the newest that was heard of it. `via`: see `ClientState`. */
+export function clusterNode(member: Member, view: MemberView | undefined, via = 'port'): ClusterNode {
   const { host, port } = endpoint(view?.facts?.address ?? member.clientAddress);
   const id = redisId(view?.facts?.id ?? member.nodeId);
-  return { id, host, port, busPort: endpoint(member.busAddress).port };
+  return {
+    id,
+    host,
+    port: (via === 'tls-port' && view?.facts?.tlsPort) || port,
+    busPort: endpoint(member.busAddress).port,
+  };
 }
 
 export interface Endpoint {

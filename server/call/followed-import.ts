@@ -1,12 +1,13 @@
 import { type FactWorld, SharedFact } from '../../cluster/facts/index.js';
 import { INTERNAL_DB, metaKey } from '../../storage/records/index.js';
+import { MAX_DATABASES } from '../formats/index.js';
 
 export const IMPORT_ROW = metaKey('import');
 /** The question that carries an `ImportState` to a peer, from cluster level 5 on. */
 export const TELL_IMPORT = 85;
 
-/** The database number of an importer's marks. */
-export const MARKS_DB: number = INTERNAL_DB;
+/** The database number of an importer's marks. No client can select it. */
+export const MARKS_DB: number = MAX_DATABASES;
 
 export interface ImportState {
   /** Names the importer that may write. Unix ms, above all runs that the node knew: of two states the later one counts. */

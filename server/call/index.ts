@@ -21,6 +21,7 @@ export {
 export type { Keyspace, ScanItem } from './keyspace.js';
 export { asksForReplicas, haveTooFewReplicas, NO_REPLICAS } from './min-replicas.js';
 export { isOrigin, LOADING_FILES, ORIGIN, ORIGIN_ROW, Origin, type OriginFacts } from './origin.js';
+export { plainHost, Roles } from './roles.js';
 export {
   type Awaited,
   type BlockingCalls,
@@ -33,4 +34,5 @@ export {
   type ServerCommandSpec,
   type ServerContext,
 } from './server-call.js';
+export { EVENTS_ROW, type EventsSetting, SharedEvents, TELL_EVENTS } from './shared-events.js';
 export { SYNC_LOG, SyncedCopies } from './synced-copies.js';

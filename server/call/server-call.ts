@@ -3,6 +3,7 @@ import type { Eviction } from '../../cluster/eviction/index.js';
 import type { HandoffFigures, RepairControl } from '../../cluster/healing/index.js';
 import type { Loads } from '../../cluster/keyspace/index.js';
 import type { MemberView } from '../../cluster/membership/index.js';
+import type { Availability } from '../../cluster/node/index.js';
 import type { RingControl, RingFigures } from '../../cluster/rebalance/index.js';
 import type { Level, Topology } from '../../cluster/ring/index.js';
 import type { CollectionType, ElementMap, KeyRecord, WriterTable } from '../../storage/values/index.js';
@@ -22,6 +23,8 @@ import type { BackupCalls } from './backups.js';
 import type { FollowedImport } from './followed-import.js';
 import type { Keyspace } from './keyspace.js';
 import type { Origin } from './origin.js';
+import type { Roles } from './roles.js';
+import type { SharedEvents } from './shared-events.js';
 import type { SyncedCopies } from './synced-copies.js';
 
 /** A reply that comes later. It holds the command's place in the reply order; the connection's next commands wait. */
@@ -105,6 +108,9 @@ export interface ServerContext {
   readonly backups: BackupCalls;
   readonly origin: Origin;
   readonly followed: FollowedImport;
+  readonly sharedEvents: Pick<SharedEvents, 'share' | 'answer'>;
+  readonly availability: Pick<Availability, 'serves' | 'outageMs' | 'isOutOfService'>;
+  readonly roles: Roles;
   /** Why a node that wants to join has to wait for an operator; null: none has to. */
   shardingObjection(): string | null;
   /** A line that a script has for the server's log. */

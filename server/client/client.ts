@@ -27,6 +27,8 @@ interface SyncOptions {
  * The queue of replies and the parser are the session's own (`server/net/session.ts`).
  */
 export class ClientState {
+  /** The setting that names the place where it has connected, or `process` for HTTP and loaders. */
+  via: 'port' | 'tls-port' | 'unixsocket' | 'process' = 'port';
   name = '';
   libName = '';
   libVersion = '';

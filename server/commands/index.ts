@@ -3,6 +3,9 @@
 
 export { denialOf, logDenial, refuseByRights } from './acl/checks.js';
 export { commandTable } from './all.js';
+export { HELLO_NEEDS_AUTH, NO_PASSWORD_SET, parseHello } from './connection/auth.js';
+export { BAD_NAME, isPlainWord } from './connection/client-name.js';
+export { WRONG_PASSWORD } from './connection/password.js';
 export { parseExpireOptions } from './hashes/expire-fields.js';
 export { openTwins } from './open-twins.js';
 export { isVersionText } from './ringkv/dots.js';

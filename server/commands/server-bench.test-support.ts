@@ -9,6 +9,7 @@ import type { Transport } from '../../cluster/rpc/transport.js';
 import { usersOf } from '../acl/configured.js';
 import { DenialLog } from '../acl/denial-log.js';
 import type { Keyspace, ScanItem } from '../call/keyspace.js';
+import { Roles } from '../call/roles.js';
 import type { LinkView, ServerCall, ServerCommandSpec, ServerContext } from '../call/server-call.js';
 import { ClientState } from '../client/client.js';
 import { Settings } from '../config/settings.js';
@@ -63,6 +64,7 @@ export class TestDesk {
     this.table = new CommandTable(specs);
     this.server = {
       settings: this.settings,
+      roles: new Roles({ isOutOfService: () => false }),
       clients: this.clients,
       table: this.table,
       users: usersOf(this.settings, this.table),

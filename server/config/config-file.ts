@@ -7,6 +7,10 @@ import { replaceFile } from './replace-file.js';
 /** Of Unix, of Windows, also where a program has doubled them, and of old Macs. */
 const LINE_END = /\r*\n|\r/;
 const WILDCARD = /[*?[]/;
+export const STANDARD_INPUT = '-';
+
+/** Standard input can be read only once, and CONFIG REWRITE reads the settings again. */
+let input: Buffer | undefined;
 
 /** The lines of a config file, and of those that it includes in their place. What cannot be read is added to `wrong`. */
 export function readConfigFile(path: string, wrong: string[], within: readonly string[] = []): ConfigLine[] {
@@ -32,7 +36,8 @@ export function readConfigFile(path: string, wrong: string[], within: readonly s
 function linesOf(path: string, within: readonly string[]): string[] {
   try {
     if (within.includes(path)) throw new Error('it includes itself');
-    return textOf(readFileSync(path)).split(LINE_END);
+    if (path === STANDARD_INPUT) input ??= readFileSync(0);
+    return textOf(path === STANDARD_INPUT ? input! : readFileSync(path)).split(LINE_END);
   } catch (error) {
     throw new Error(`the config file ${path} cannot be read: ${(error as Error).message}`);
   }

@@ -10,6 +10,10 @@ export function quorumsOf(values: SettingValues): Quorums {
   return { read: parseLevel(readQuorum) ?? QUORUM, write: parseLevel(writeQuorum) ?? QUORUM, minReplicas };
 }
 
+export function hasTcpPort({ port, unixsocket }: SettingValues): boolean {
+  return port !== 0 || unixsocket === '';
+}
+
 type Rule = readonly [isBroken: boolean, what: string];
 
 /** What no single setting can know: everything that is wrong with them together. */
@@ -37,6 +41,18 @@ export function conflictsIn(values: SettingValues): string[] {
       values.aclfile !== '' && values.user.length > 0,
       'there are both an aclfile and user lines: keep all users in one of them',
     ],
+    [
+      port !== 0 && port === values.tlsPort,
+      `port and tls-port are both ${port}: say port 0 for TLS alone, or tls optional for both on one port`,
+    ],
+    [
+      !hasTcpPort(values) && !isAlone && busPort === -1,
+      'port is 0, so bus-port cannot be port + 10000: give a bus-port',
+    ],
+    [
+      !hasTcpPort(values) && values.sentinelPort >= 0,
+      'sentinel-port is set, but there is no port to send clients to: give a port',
+    ],
     [rebuild && isAlone, 'rebuild is yes, but there are no seeds: nobody could fill an empty database'],
     [
       port > 65535 - BUS_PORT_OFFSET && busPort === -1 && !isAlone,
@@ -52,7 +68,7 @@ export function unprotectedHosts(values: SettingValues): string[] {
   // The ACL file is not read here. If it leaves the default user open, connections from elsewhere are refused one by one.
   if (!protectedMode || requirepass !== '' || values.aclfile !== '' || !leavesDefaultOpen(values.user))
     return [];
-  const hosts = { host, ...(httpPort >= 0 && { 'http-host': httpHost }) };
+  const hosts = { ...(hasTcpPort(values) && { host }), ...(httpPort >= 0 && { 'http-host': httpHost }) };
   return Object.entries(hosts)
     .filter(([, list]) => !listenAddresses(list).every((one) => isLoopback(one.host)))
     .map(

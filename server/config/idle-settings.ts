@@ -93,7 +93,7 @@ const MUTABLE: readonly Group[] = [
     anyText,
     `bind-source-addr= ignore-warnings= locale-collate=
      masterauth= masteruser= proc-title-template={title},{listen-addr},{server-mode}
-     replica-announce-ip|slave-announce-ip= tls-ca-cert-dir= tls-ciphers= tls-ciphersuites= tls-client-cert-file=
+     replica-announce-ip|slave-announce-ip= tls-ciphers= tls-ciphersuites= tls-client-cert-file=
      tls-client-key-file= tls-client-key-file-pass= tls-dh-params-file= tls-key-file-pass= tls-protocols=`,
   ],
   [hostName, 'cluster-announce-hostname='],
@@ -123,7 +123,7 @@ const IMMUTABLE: readonly Group[] = [
      bgsave-cpulist|bgsave_cpulist= bio-cpulist|bio_cpulist= cluster-config-file=nodes.conf cluster-port=0
      enable-module-command=no enable-protected-configs=no io-threads=1 logfile= pidfile=
      replicaof|slaveof= server-cpulist|server_cpulist= socket-mark-id=0 supervised=no syslog-facility=local0
-     syslog-ident=redis unixsocket= unixsocketperm=0`,
+     syslog-ident=redis`,
   ],
 ];
 

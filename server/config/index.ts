@@ -1,7 +1,8 @@
 // The settings: their table, their values in a running node, config files and users.
 
 export { BROKEN_PROMISES } from './broken-promises.js';
-export { quorumsOf } from './conflicts.js';
+export { STANDARD_INPUT } from './config-file.js';
+export { hasTcpPort, quorumsOf } from './conflicts.js';
 export { type EventClass, parseClasses } from './event-classes.js';
 export { IDLE_SETTINGS, ONLY_IN_FILES } from './idle-settings.js';
 export { YES_NO } from './kinds.js';
@@ -24,7 +25,7 @@ export { serverMode } from './server-mode.js';
 export { isSecret } from './setting-names.js';
 export type { SettingRow } from './setting-row.js';
 export { envName, SettingError, Settings } from './settings.js';
-export { isOnlyOfRedis, REPEATED_FLAGS } from './settings-file.js';
+export { isOnlyOfRedis } from './settings-file.js';
 export {
   SETTINGS,
   type SettingName,
@@ -33,4 +34,4 @@ export {
 export { LEAST_MEMORY_BYTES } from './topics/memory.js';
 export { BUS_PORT_OFFSET } from './topics/node.js';
 export { printUsers, shownName, type UserLine } from './users.js';
-export { printWords } from './words.js';
+export { printWords, redisWordsOf } from './words.js';

@@ -43,7 +43,7 @@ describe('the table of conflict policies', () => {
     '"a max',
     'a" max',
     '@x max',
-    '@123 max',
+    '@1234 max',
     '"" max',
     '@3cart max',
   ])('is not: %s', (text) => expect(parseRules(text)).toBeUndefined());

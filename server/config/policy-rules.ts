@@ -36,7 +36,7 @@ export function parseRules(text: string): PolicyRule[] | undefined {
 
 function parseRule(pattern: string, policy: string): PolicyRule | undefined {
   if (!isPolicy(policy)) return undefined;
-  const parts = /^(?:@(\d{1,2})(?:\/|$))?(.*)$/s.exec(pattern);
+  const parts = /^(?:@(\d{1,3})(?:\/|$))?(.*)$/s.exec(pattern);
   if (parts === null || pattern === '') return undefined;
   const [, db, keys] = parts;
   if (db === undefined && pattern.startsWith('@')) return undefined;

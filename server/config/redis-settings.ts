@@ -77,22 +77,6 @@ const ciphers = refused(
 
 export const REDIS_SETTINGS: Readonly<Record<string, RedisSetting>> = {
   bind: { ...oldName('host'), read: (value) => value.replaceAll('::*', '::').replaceAll('*', '0.0.0.0') },
-  port: same('port', '`port`; 0 beside a `tls-port`: only TLS, on that port', (value, given) => {
-    const tlsPort = given('tls-port') ?? '0';
-    if (value !== '0' || (tlsPort === '0' && (given('unixsocket') ?? '') === '')) return value;
-    if (tlsPort === '0') throw new Error('there are no Unix sockets here: give a port');
-    return tlsPort;
-  }),
-  'tls-port': {
-    ...same('tls', '`tls yes`, if `port` is 0; there is one port for clients', (value, given) => {
-      if (value === '0') return undefined;
-      if (given('port') === '0') return 'yes';
-      throw new Error(
-        'there is one port for clients here: say port 0 to have TLS alone on the tls-port, or tls optional in place of this line to have both on port',
-      );
-    }),
-    show: (tls, { port }) => (tls === 'no' ? '0' : String(port)),
-  },
   'tls-auth-clients': {
     ...oldName('tls-auth-clients'),
     doc: 'the same; `optional` is `no`',
@@ -118,9 +102,9 @@ export const REDIS_SETTINGS: Readonly<Record<string, RedisSetting>> = {
   ),
   'min-slaves-to-write': oldName('min-replicas-to-write'),
   'min-slaves-max-lag': oldName('min-replicas-max-lag'),
-  'tls-ca-cert-dir': refused(
-    'put the certificates of that folder into one file, and name it with tls-ca-cert-file',
-    (value) => value === '',
+  sentinel: refused(
+    'every node is its own Sentinel: set sentinel-port and sentinel-name instead',
+    () => false,
   ),
   'tls-key-file-pass': refused('take the passphrase off the key (openssl pkey)', (value) => value === ''),
   'tls-ciphers': ciphers,

@@ -25,12 +25,8 @@ export interface SettingsFile {
   readonly notes: readonly string[];
 }
 
-/** Flags of redis-server that have several words, and may come several times. */
-export const REPEATED_FLAGS: ReadonlySet<string> = new Set(['include', 'rename-command']);
-
 export function isOnlyOfRedis(name: string): boolean {
-  // The percentiles have several words too.
-  if (REPEATED_FLAGS.has(name) || name === 'latency-tracking-info-percentiles') return true;
+  if (name === 'include' || name === 'rename-command') return true;
   return !Object.hasOwn(ROWS, name) && (Object.hasOwn(REDIS_SETTINGS, name) || hasNoEffect(name));
 }
 
@@ -63,7 +59,7 @@ export function readSettingsFile(path: string, flags: readonly GivenSetting[]): 
     }
   });
   return {
-    settings: wholeTables(settings),
+    settings: wholeTables(withOnlyTls(settings)),
     wrong,
     idle: lines
       .filter(({ name }) => ROWS[name] === undefined && hasNoEffect(name))
@@ -72,6 +68,17 @@ export function readSettingsFile(path: string, flags: readonly GivenSetting[]): 
       .filter(({ name, wasReadOtherwise }) => wasReadOtherwise && ROWS[name] !== undefined)
       .map(({ name, source }) => `${source}: quotes and backslashes of ${name} are read as Redis reads them`),
   };
+}
+
+/** `port 0` beside a `tls-port` becomes that port with `tls yes`. So a `port` that overrides it speaks TLS too. */
+export function withOnlyTls(settings: readonly GivenSetting[]): readonly GivenSetting[] {
+  const [port, tlsPort] = ['port', 'tls-port'].map((name) => settings.findLast((one) => one.name === name));
+  if (port?.value !== '0' || tlsPort === undefined || tlsPort.value === '0') return settings;
+  return settings.flatMap((one) => {
+    if (one === port) return { ...one, value: tlsPort.value };
+    if (one === tlsPort) return { ...one, name: 'tls', value: 'yes' };
+    return one.name === 'tls-port' ? [] : one;
+  });
 }
 
 function linesOf({ name, value, source }: GivenSetting, wrong: string[]): ConfigLine[] {

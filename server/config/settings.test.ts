@@ -64,7 +64,7 @@ describe('a config file', () => {
       'replicaof 10.0.0.1 6379',
       'rename-command FLUSHALL',
       'maxmemory-policy allkeys-mru',
-      'tls-port 6380',
+      'sentinel monitor a b 1 2',
     ];
     const said = (): string => {
       try {

@@ -1,5 +1,5 @@
 import { resolve } from 'node:path';
-import { isServiceLink, withoutPasswords } from '../formats/index.js';
+import { imagePassword, isServiceLink, withoutPasswords } from '../formats/index.js';
 import { beforeNul } from '../resp/index.js';
 import { rewriteConfigFile } from './config-file.js';
 import { type ConfigLine, printLine } from './config-line.js';
@@ -10,7 +10,7 @@ import { defaultsWithin, memoryLimitOf, overBudget } from './memory-budget.js';
 import { REDIS_SETTINGS } from './redis-settings.js';
 import { camelCase } from './setting-names.js';
 import type { SettingRow } from './setting-row.js';
-import { type GivenSetting, isOnlyOfRedis, ownName, readSettingsFile } from './settings-file.js';
+import { type GivenSetting, isOnlyOfRedis, ownName, readSettingsFile, withOnlyTls } from './settings-file.js';
 import { SETTINGS, type SettingName, type SettingValues } from './table.js';
 import { readingsOf } from './users.js';
 import { wordsOf } from './words.js';
@@ -61,7 +61,7 @@ export class Settings {
     const given = Object.entries(flags).map(([name, value]) => ({ name, value, source: `${FLAG}${name}` }));
     // Beside a `tls-port`, port 0 means what it means to Redis.
     const ofRedis = given.filter(
-      ({ name }) => isOnlyOfRedis(name) || (name === 'port' && 'tls-port' in flags),
+      ({ name }) => isOnlyOfRedis(name) || (/^(tls-)?port$/.test(name) && 'tls-port' in flags),
     );
     const environment = readEnvironment(env, wrong);
     const own = given.filter((one) => !ofRedis.includes(one));
@@ -69,12 +69,13 @@ export class Settings {
     const file = readSettingsFile(path, ofRedis);
     const isFlag = ({ source }: GivenSetting): boolean => source.startsWith(FLAG);
     const inFile = file.settings.filter((one) => !isFlag(one));
-    const all = [...inFile, ...environment, ...file.settings.filter(isFlag), ...own];
+    const all = withOnlyTls([...inFile, ...environment, ...file.settings.filter(isFlag), ...own]);
     settings.fitDefaults(all.findLast(({ name }) => name === 'memory-limit')?.value ?? 'auto');
     const objections = all.map((one) => settings.take(one));
     wrong.push(...file.wrong);
     for (const [i, { name }] of all.entries())
       (settings.isWithoutEffect(name) ? settings.notes : wrong).push(...objections[i]);
+    wrong.push(...settings.takeImagePassword());
     if (wrong.length === 0) wrong.push(...conflictsIn(settings.values));
     if (wrong.length > 0) throw new SettingError(withoutPasswords(wrong.join('\n')));
     settings.dropIdleBound();
@@ -92,6 +93,24 @@ export class Settings {
         settings.notes.push('there is no bind line: Redis would listen on all addresses, RingKV does on one');
     }
     return settings;
+  }
+
+  /** `REDIS_PASSWORD` counts only where the node would refuse to start. Elsewhere it may be meant for another server. */
+  private takeImagePassword(): string[] {
+    if (unprotectedHosts(this.values).length === 0) return [];
+    try {
+      const value = imagePassword(this.inputs.env);
+      return value === undefined ? [] : this.take({ name: 'requirepass', value, source: 'REDIS_PASSWORD' });
+    } catch (error) {
+      return [(error as Error).message];
+    }
+  }
+
+  /** The files that the settings name. A new data folder may hold them. */
+  get files(): string[] {
+    return this.get((name) => /^(config|unixsocket|tls-ca-cert-dir)$|file$/.test(name)).flatMap(
+      ([, path]) => path || [],
+    );
   }
 
   /** Before anything is set: what is given by name counts more. */
@@ -144,6 +163,8 @@ export class Settings {
 
   private shown(name: string): string {
     if (name === 'cluster-enabled') return this.values.clusterRedirects === 'yes' ? 'yes' : 'no';
+    if (name === 'tls-port' && this.values.tls !== 'no')
+      return String(this.values.tlsPort || this.values.port);
     // Backup scripts look for `dbfilename` there.
     if (name === 'dir') return resolve(this.values.dir);
     const text = this.text(ownName(name));

@@ -1,8 +1,10 @@
 // Small formats that several rooms read and write: numbers, scores, patterns and units.
 
 export { globMatch } from './glob.js';
+export { imagePassword } from './image-password.js';
 export {
   addInt64,
+  MAX_DATABASES,
   MAX_INT32,
   MIN_INT32,
   normalized,

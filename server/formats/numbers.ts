@@ -54,3 +54,6 @@ export function parseInt32(text: string): number | undefined {
   const n = parseInt64(text);
   return n === undefined || n < MIN_INT32 || n > MAX_INT32 ? undefined : Number(n);
 }
+
+/** A row's key has one byte for the database, and one value of it is for internal use. */
+export const MAX_DATABASES = 255;

@@ -16,7 +16,8 @@ function secretsIn(args: readonly string[]): string[] {
   return args.flatMap((arg) => {
     const named = SECRET_ARGUMENT.exec(arg);
     // Only a server's `--user` is followed by a password.
-    const isName = named !== null && (arg !== '--user' || /^(server|cluster|replace)$/.test(args[0]));
+    const isName =
+      named !== null && (arg !== '--user' || /^(.*server|cluster|replace|-.*|.*\.conf)$/.test(args[0]));
     isSecret = isName || (isSecret && !arg.startsWith('--'));
     return (isName ? named[1] : isSecret && arg) || [];
   });

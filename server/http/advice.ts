@@ -45,7 +45,11 @@ const down: Rule = (facts) => {
 };
 
 /** What it means to clients that somebody is away. */
-function effectOf({ ring: { withoutMajority } }: Facts): Pick<Advice, 'gravity'> & { effect: string } {
+function effectOf({
+  ring: { withoutMajority, canLose = 0 },
+}: Facts): Pick<Advice, 'gravity'> & { effect: string } {
+  if (withoutMajority === 0 && canLose < 0)
+    return { gravity: 'critical', effect: 'Too few of the others can vote.' };
   if (withoutMajority === 0)
     return {
       gravity: 'warning',
@@ -56,6 +60,16 @@ function effectOf({ ring: { withoutMajority } }: Facts): Pick<Advice, 'gravity'>
     effect: `${percent(withoutMajority)} of the keys have too few copies that are up: requests for them may fail.`,
   };
 }
+
+const voteless: Rule = ({ ring: { votingTrouble, canLose = 0 } }) => {
+  if (!votingTrouble) return undefined;
+  return {
+    gravity: canLose < 0 ? 'critical' : 'info',
+    title: canLose < 0 ? 'Writes fail: too few nodes can vote' : 'Not all nodes can vote yet',
+    text: `${votingTrouble}.`,
+    commands: [],
+  };
+};
 
 const stuck: Rule = (facts) => {
   const { waitingFor, phase, change } = facts.ring;
@@ -241,7 +255,20 @@ const versions: Rule = ({ members }) => {
 };
 
 const RULES: readonly Rule[] = [
-  ...[down, refusing, clocks, stuck, filledUp, suspect, slow, damaged, unrepaired, certificates, tooFew],
+  ...[
+    voteless,
+    down,
+    refusing,
+    clocks,
+    stuck,
+    filledUp,
+    suspect,
+    slow,
+    damaged,
+    unrepaired,
+    certificates,
+    tooFew,
+  ],
   ...[closed, late, moving, filling, versions],
 ];
 

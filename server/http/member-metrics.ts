@@ -1,3 +1,4 @@
+import { spareVoters } from '../../cluster/ring/index.js';
 import type { ServerContext } from '../call/index.js';
 import type { Metric, Sample } from './exposition.js';
 
@@ -13,8 +14,37 @@ export function memberMetrics(server: ServerContext): Metric[] {
       help: 'Members of the cluster by state, as this node sees them.',
       samples: STATES.map((state) => [{ state }, views.filter((view) => view.state === state).length]),
     },
+    ...service(server),
     ...missed(server),
     ...compared(server),
+  ];
+}
+
+function service(server: ServerContext): Metric[] {
+  const topology = server.topology();
+  const members = topology === null ? [] : [topology.self, ...topology.peers];
+  return [
+    {
+      name: 'ringkv_in_service',
+      type: 'gauge',
+      help: 'Whether this node reaches enough others for its default levels.',
+      samples: [[{}, Number(!server.availability.isOutOfService())]],
+    },
+    {
+      name: 'ringkv_tolerated_failures',
+      type: 'gauge',
+      help: 'How many more nodes the cluster can lose; negative if it has no majority.',
+      samples: topology === null ? [] : [[{}, spareVoters(topology)]],
+    },
+    {
+      name: 'ringkv_member_votes',
+      type: 'gauge',
+      help: '0 while a member with a new or restored disk cannot vote. It must catch up with the others: start those that are down.',
+      samples: members.map((one) => [
+        { member: topology!.members[one].clientAddress },
+        Number(!topology!.voteless.has(one)),
+      ]),
+    },
   ];
 }
 

@@ -1,6 +1,7 @@
 import { Hono, type MiddlewareHandler } from 'hono';
 import { etag } from 'hono/etag';
 import { HTTPException } from 'hono/http-exception';
+import { votingTrouble } from '../../cluster/ring/index.js';
 import { LOADING_FILES } from '../call/index.js';
 import { isFit } from '../operator/index.js';
 import { answer, ErrorReply, errorAnswer, json, plain, refuse } from './answer.js';
@@ -90,7 +91,10 @@ function readiness({ server, missing }: HttpHost): Response {
   const why = missing();
   if (why !== null) return plain(503, why);
   if (server.origin.isLoading) return plain(503, LOADING_FILES);
-  const { self } = server.topology()!;
+  const topology = server.topology()!;
+  if (server.availability.isOutOfService())
+    return plain(503, votingTrouble(topology) ?? 'this node reaches too few others for its default levels');
+  const { self } = topology;
   const sights = server
     .memberViews()
     .map(({ state, facts }, i) => ({ state, filling: facts?.filling === true, self: i === self }));

@@ -281,6 +281,7 @@ function ringkv({
     cluster_state: node.ready ? 'ok' : 'forming',
     members,
     members_up: up,
+    in_service: Number(!server.availability.isOutOfService()),
     replicas: node.ready ? node.topology.n : 0,
     requests_in_flight: coordinator.underWay,
     answers_awaited: coordinator.inFlight,

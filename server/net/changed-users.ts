@@ -46,8 +46,8 @@ export function logOut({ clients, stats }: ServerContext, names: ReadonlySet<str
   }
 }
 
-function hostOf({ address }: ClientState): string {
-  return address.replace(/^\[|\]?:\d+$/g, '');
+function hostOf({ address, via }: ClientState): string | undefined {
+  return via === 'unixsocket' ? undefined : address.replace(/^\[|\]?:\d+$/g, '');
 }
 
 function maySubscribe({ rights }: User, { subscriptions }: ClientState): boolean {

@@ -1,5 +1,4 @@
 import type { Socket } from 'node:net';
-import type { SocketListener } from '../../cluster/transport/index.js';
 import type { Turn } from '../../cluster/turn.js';
 import type { ServerContext } from '../call/index.js';
 import { ClientState } from '../client/index.js';
@@ -8,9 +7,11 @@ import { RequestDecoder } from '../resp/index.js';
 import { Admission } from './admission.js';
 import { follow, isKeptOut, PROTECTED } from './changed-users.js';
 import { tellToMove } from './client-migration.js';
+import type { ClientPorts } from './client-ports.js';
 import { Connection, endSoon } from './connection.js';
 import { Draining } from './draining.js';
 import { clientsThatFit } from './file-limit.js';
+import { hasToMove } from './outage.js';
 import { Session, type SessionHost } from './session.js';
 import { Uploads } from './uploads.js';
 
@@ -20,8 +21,6 @@ export interface ListenerHost {
   readonly turn: Turn;
   /** Of the first client; those that follow have the next. */
   readonly firstClientId: number;
-  /** Makes the port for clients. */
-  socketListener(letIn: (socket: Socket) => void): SocketListener;
   /** Whether commands must wait just now: a paused server, storage that lags. */
   holdUp(isWrite: boolean): boolean;
   holdsKeys(): boolean;
@@ -39,7 +38,6 @@ export class Listener implements SessionHost {
   /** Sessions that may have commands to start, and those that may have replies to write, at the end of this turn. */
   private toStart = new Set<Session>();
   private toAnswer = new Set<Session>();
-  private readonly socketListener: SocketListener;
   private nextId: number;
 
   constructor(private readonly host: ListenerHost) {
@@ -54,7 +52,6 @@ export class Listener implements SessionHost {
     this.uploads = new Uploads(() => settings.values.maxPendingWriteBytes);
     node.addPart({ beforeRing: true, tick: (_, elapsedMs) => this.tick(elapsedMs) });
     this.nextId = host.firstClientId;
-    this.socketListener = host.socketListener((socket) => this.accept(socket));
     host.turn.addStage('commands', () => this.startCommands());
     host.turn.addStage('clients', () => this.writeReplies());
     host.server.users.onChange((changes) => {
@@ -67,16 +64,11 @@ export class Listener implements SessionHost {
     return clientsThatFit(this.host.server.settings.values.maxclients) - this.clients.size;
   }
 
-  /** Resolves with the port. Rejects when the address cannot be had. */
-  listen(hostName: string, port: number, backlog: number): Promise<number> {
-    return this.socketListener.listen(hostName, port, backlog);
-  }
-
   /**
    * No new clients; resolves when all commands under way are answered and all clients gone, or after `ms`. Clients that understand it are told
    * to connect elsewhere, and go by themselves. `otherNode`: the address of one.
    */
-  drain(ms: number, otherNode: () => string | null): Promise<void> {
+  drain(ports: ClientPorts, ms: number, otherNode: () => string | null): Promise<void> {
     const { server } = this.host;
     const { movingEndpoint } = server.settings.values;
     const endpoint = movingEndpoint === 'nodes' ? otherNode : () => movingEndpoint || null;
@@ -84,7 +76,7 @@ export class Listener implements SessionHost {
     return new Promise((resolve) => {
       const host = {
         connections: () => this.connections.values(),
-        arriving: () => this.socketListener.arriving,
+        arriving: () => ports.arriving,
         elapsedMs: server.preciseNow,
         setTimer: server.setTimer,
         afterReading: setImmediate,
@@ -94,7 +86,7 @@ export class Listener implements SessionHost {
         ms,
         (connection) => moving.has(connection),
         () => {
-          void this.socketListener.close();
+          ports.close();
           resolve();
         },
       );
@@ -102,7 +94,7 @@ export class Listener implements SessionHost {
         if (tellToMove(connection.client, endpoint, draining.lastCommandsMs)) moving.add(connection);
       // Who has just come is let in first.
       setImmediate(() => {
-        this.socketListener.stopListening();
+        ports.stopListening();
         draining.look();
       });
     });
@@ -155,9 +147,20 @@ export class Listener implements SessionHost {
     }
   }
 
+  /** Subscribed and blocked clients send no command that could be refused, so they would never look for another node. */
+  private closeStranded(): void {
+    const { server } = this.host;
+    if (server.settings.values.sentinelPort < 0 || server.availability.serves()) return;
+    for (const connection of this.connections.values()) {
+      const { client } = connection;
+      if ((client.subscribed || client.blocked !== null) && hasToMove(client, server)) connection.end();
+    }
+  }
+
   private tick(elapsedMs: number): void {
     this.admission.tick(elapsedMs);
     this.uploads.tick();
+    this.closeStranded();
     if (this.admission.isHolding) this.host.turn.plan();
     if (this.executor.node.calls.unread.ofClient(elapsedMs) === 0) return;
     // The process was stopped. Unlike the time for which a command is held, that counts against the command.
@@ -190,8 +193,8 @@ export class Listener implements SessionHost {
     }
   }
 
-  /** Gives a connection a session, wherever it comes from. undefined: it is turned away. */
-  accept(socket: Socket): ClientState | undefined {
+  /** Gives a connection a session, wherever it comes from. undefined: it is turned away. `path`: of its Unix socket. */
+  accept(socket: Socket, path?: string): ClientState | undefined {
     const { server } = this.host;
     const { values } = server.settings;
     const isProtected = isKeptOut(server, socket.remoteAddress);
@@ -206,8 +209,8 @@ export class Listener implements SessionHost {
     }
     server.stats.totalConnections++;
     const id = this.nextId++;
-    const address = shownAddress(socket.remoteAddress, socket.remotePort);
-    const local = shownAddress(socket.localAddress, socket.localPort);
+    const address = shownAddress(path ?? socket.remoteAddress, socket.remotePort);
+    const local = shownAddress(path ?? socket.localAddress, socket.localPort);
     let connection: Connection | undefined;
     const client = new ClientState(
       id,
@@ -225,6 +228,7 @@ export class Listener implements SessionHost {
       authenticated: () => client.authenticated,
       maxQueryBuffer: () => values.clientQueryBufferLimit,
     });
+    client.via = viaOf(socket, path, values.tlsPort);
     client.become(server.users.default);
     client.transaction = new Transaction(client, this.executor);
     const session = new Session(client, decoder, this);
@@ -266,6 +270,12 @@ export class Listener implements SessionHost {
 export function firstClientId(nodeId: string): number {
   // 20 bits of the node's name, and room for 2^32 connections: a safe integer.
   return Number.parseInt(nodeId.slice(0, 5), 16) * 2 ** 32 + 1;
+}
+
+function viaOf({ localPort }: Socket, path: string | undefined, tlsPort: number): ClientState['via'] {
+  if (path !== undefined) return 'unixsocket';
+  if (localPort === undefined) return 'process';
+  return localPort === tlsPort ? 'tls-port' : 'port';
 }
 
 /** As CLIENT LIST writes it: an IPv6 address in brackets. */

@@ -1,7 +1,8 @@
 import type { Socket } from 'node:net';
-import { type ListenerTls, SocketListener } from '../../cluster/transport/index.js';
+import type { ListenerTls } from '../../cluster/transport/index.js';
 import type { SettingValues } from '../config/index.js';
 import { identityOf, readFiles } from '../tls/index.js';
+import { ClientPorts } from './client-ports.js';
 import { endSoon } from './connection.js';
 
 export const LOADING = 'LOADING RingKV is checking its whole database, because its last runs ended early';
@@ -11,10 +12,13 @@ export const LOADING = 'LOADING RingKV is checking its whole database, because i
  * what frees the port.
  */
 export async function openLoadingPort(values: SettingValues): Promise<() => void> {
-  const { host, port, tcpBacklog } = values;
   const sockets = new Set<Socket>();
-  const options = { tls: tlsOf(values), maxWaiting: () => tcpBacklog, refused: () => {} };
-  const socketListener = new SocketListener(options, (socket) => {
+  const tls = {
+    clients: tlsOf(values, values.tls),
+    tlsPort: tlsOf(values, values.tlsPort === 0 ? 'no' : 'yes'),
+  };
+  const options = { maxWaiting: () => values.tcpBacklog, refused: () => {} };
+  const ports = new ClientPorts(values, tls, options, (socket) => {
     sockets.add(socket);
     socket.on('error', () => {});
     socket.on('close', () => sockets.delete(socket));
@@ -23,19 +27,19 @@ export async function openLoadingPort(values: SettingValues): Promise<() => void
       endSoon(socket);
     });
   });
-  await socketListener.listen(host, port, tcpBacklog);
+  await ports.listen();
   return () => {
-    void socketListener.close();
+    ports.close();
     for (const socket of sockets) socket.destroy();
   };
 }
 
-function tlsOf(values: SettingValues): ListenerTls | undefined {
-  if (values.tls === 'no') return undefined;
+function tlsOf(values: SettingValues, use: SettingValues['tls']): ListenerTls | undefined {
+  if (use === 'no') return undefined;
   const { identity } = identityOf(readFiles(values));
   return {
     identity: () => identity,
-    optional: values.tls === 'optional',
+    optional: use === 'optional',
     asksForCertificate: () => values.tlsAuthClients,
   };
 }

@@ -50,7 +50,7 @@ export class SessionBench {
   });
   readonly server = {
     table: new CommandTable(setCommands),
-    settings: { values: { minReplicasToWrite: 0 } },
+    settings: { values: { minReplicasToWrite: 0, sentinelPort: -1 } },
     syncedCopies: { wrote: () => {} },
     stats: { finished: () => {}, failed: () => {} },
     crossSlot: { command: () => {} },

@@ -25,6 +25,7 @@ import {
 } from './call-traits.js';
 import { isWebBrowser, objectionTo, SUBSCRIBING } from './command-checks.js';
 import { LongReplies, type SendPart } from './long-replies.js';
+import { explainOutage } from './outage.js';
 import { PendingSlots } from './pending-slots.js';
 import { RefusalPace } from './refusal-pace.js';
 import { endStream, redirect, reject } from './rejections.js';
@@ -434,6 +435,7 @@ export class Session implements CallOwner, Applicant {
 
   private emit(call: CommandCall): void {
     const { client } = this;
+    explainOutage(call.reply, client, call.server);
     if (client.replyMode === 'on' || SUBSCRIBING.has(call.row.spec.name)) this.send(call.reply);
     else call.reply.take();
     if (client.replyMode === 'skip') client.replyMode = 'on';

@@ -1,3 +1,4 @@
+import { storedDatabases } from '../../storage/records/index.js';
 import type { VersionType } from '../../storage/values/index.js';
 import type { Keyspace, ScanItem } from '../call/index.js';
 
@@ -44,7 +45,7 @@ export class Databases implements Keyspace {
     private readonly cluster: StoredKeyspace,
     private readonly store: DatabasesStore,
   ) {
-    this.physical = Array.from({ length: count }, (_, db) => saved?.[db] ?? db);
+    this.physical = storedDatabases(count).map((stored, db) => saved?.[db] ?? stored);
   }
 
   private get stored(): StoredKeyspace {
@@ -54,7 +55,8 @@ export class Databases implements Keyspace {
 
   /** Why no other node can join this one: it would take each number for what it was at first. null: one can. */
   get joinObjection(): string | null {
-    const numbers = [...this.physical];
+    const unswapped = storedDatabases(this.physical.length);
+    const numbers = this.physical.map((stored) => unswapped.indexOf(stored));
     const swaps: string[] = [];
     for (let db = 0; db < numbers.length; db++) {
       const at = numbers.indexOf(db);

@@ -1,4 +1,4 @@
-import { ORIGIN, type ServerContext, SYNC_LOG, TELL_IMPORT } from '../call/index.js';
+import { ORIGIN, type ServerContext, SYNC_LOG, TELL_EVENTS, TELL_IMPORT } from '../call/index.js';
 import { reportOf } from '../info/index.js';
 import { REPORT } from '../observe/index.js';
 
@@ -10,6 +10,9 @@ export const Question = {
   SyncLog: SYNC_LOG,
   Origin: ORIGIN,
   Import: TELL_IMPORT,
+  Events: TELL_EVENTS,
+  /** `server/sentinel` answers it. */
+  Sentinel: 87,
 } as const;
 
 /** False: it is not for the server. */
@@ -25,6 +28,7 @@ export function answered(
   else if (question === Question.SyncLog) server.syncedCopies.answer(reply);
   else if (question === Question.Origin) server.origin.answer(payload, reply);
   else if (question === Question.Import) server.followed.answer(payload, reply);
+  else if (question === Question.Events) server.sharedEvents.answer(payload, reply);
   else return false;
   return true;
 }

@@ -57,7 +57,7 @@ export class Redirects {
     if (isHere || this.isNews(topology)) return null;
     // Who comes back could not follow.
     if (!isForAll && client.routing.comesBack(slot)) return null;
-    return this.moved(topology, slot);
+    return this.moved(topology, slot, client);
   }
 
   /** Who is slow may be news to other nodes, which would send the client back. */
@@ -78,10 +78,10 @@ export class Redirects {
     return this.shares;
   }
 
-  private moved(topology: Topology, slot: number): string {
+  private moved(topology: Topology, slot: number, { via }: ClientState): string {
     const owner = mastersOf(topology)[slot];
     if (owner === NOBODY) return 'CLUSTERDOWN Hash slot not served';
-    const { host, port } = clusterNode(topology.members[owner], this.server.memberViews()[owner]);
+    const { host, port } = clusterNode(topology.members[owner], this.server.memberViews()[owner], via);
     return `MOVED ${slot} ${host}:${port}`;
   }
 }

@@ -2,6 +2,8 @@ import { readFacts, type SavedFacts } from '../../cluster/node/index.js';
 import type { StorageEngine } from '../../storage/engine/index.js';
 import { DamagedRow, metaKey, parseJsonRow } from '../../storage/records/index.js';
 import {
+  EVENTS_ROW,
+  type EventsSetting,
   IMPORT_ROW,
   type ImportState,
   isImportState,
@@ -22,6 +24,8 @@ export interface SavedRows {
   readonly libraries: readonly StoredLibrary[];
   readonly origin: OriginFacts | undefined;
   readonly followed: ImportState;
+  /** Missing too if the row is damaged: the other members tell it again. */
+  readonly events?: EventsSetting | undefined;
   /** undefined too if the row is damaged: the config then counts as unchanged. */
   readonly config: SavedConfig | undefined;
 }
@@ -30,8 +34,8 @@ export interface SavedRows {
 export function readRows(engine: StorageEngine, latestMark: number): Promise<SavedRows> {
   return new Promise((resolve, reject) => {
     engine.getMany(
-      [DATABASES_ROW, LIBRARIES_ROW, KNOWN_CONFIG_ROW, ORIGIN_ROW, IMPORT_ROW],
-      (error, [databases, libraries, known, originRow, importRow]) => {
+      [DATABASES_ROW, LIBRARIES_ROW, KNOWN_CONFIG_ROW, ORIGIN_ROW, IMPORT_ROW, EVENTS_ROW],
+      (error, [databases, libraries, known, originRow, importRow, events]) => {
         if (error) return reject(error);
         readFacts(engine, latestMark, (failure, facts) => {
           if (facts === undefined) return reject(failure);
@@ -53,6 +57,7 @@ export function readRows(engine: StorageEngine, latestMark: number): Promise<Sav
               config,
               origin,
               followed,
+              events: events && (parseJsonRow(events) as EventsSetting | undefined),
             });
         });
       },

@@ -16,10 +16,20 @@ type Target = Pick<WholeFile, 'write' | 'commit' | 'discard'>;
 /** The reply to KV.BACKUP NEXT. */
 type Piece = readonly [bytes: string, keys: number, percent: number, notes: readonly string[] | null];
 
-/** `ringkv backup FILE|-`. `format` undefined: that of the node's `backup-format`. Rejects unless all of it is stored. */
-export async function backUp(address: NodeAddress, path: string, format: string | undefined): Promise<void> {
+export interface BackupOptions {
+  /** The default is the node's `backup-format`. */
+  readonly format?: string;
+  readonly minority?: boolean;
+}
+
+/** `ringkv backup FILE|-`. Rejects unless all of it is stored. */
+export async function backUp(
+  address: NodeAddress,
+  path: string,
+  { format, minority }: BackupOptions,
+): Promise<void> {
   const link = await NodeLink.open(address);
-  await link.command('KV.BACKUP', 'BEGIN', ...(format === undefined ? [] : [format]));
+  await link.command('KV.BACKUP', 'BEGIN', ...(format ? [format] : []), ...(minority ? ['MINORITY'] : []));
   const opening = targetAt(path);
   for (const [signal, code] of Object.entries(SIGNALS))
     process.once(signal, () => void opening.then((one) => one.discard()).finally(() => process.exit(code)));
@@ -33,6 +43,10 @@ export async function backUp(address: NodeAddress, path: string, format: string 
     progress.clear();
     for (const note of notes) process.stderr.write(Buffer.from(`ringkv: the backup has ${note}\n`, 'latin1'));
     process.stderr.write(`${keys} keys backed up, ${size(bytes)}, checksum verified\n`);
+  } catch (error) {
+    const { message } = error as Error;
+    if (minority || !/NOQUORUM.* needed replicas/.test(message)) throw error;
+    throw new Error(`${message}. With --minority, the nodes that are left back up what they have`);
   } finally {
     progress.clear();
     await target.discard();

@@ -16,9 +16,15 @@ export interface NodePort {
   readonly tls?: TlsFiles | undefined;
 }
 
+/** A host with a slash is the path of a Unix socket. */
+export function endpointOf({ host, port }: NodePort): { path: string } | { host: string; port: number } {
+  return host.includes('/') ? { path: host } : { host, port };
+}
+
 /** Calls a node's port for clients; `ready` runs when it may be written to. `verify`: see `tlsOptions`. Throws when a file cannot be read. */
-export function call({ host, port, tls }: NodePort, verify: boolean, ready: () => void): Socket {
-  if (tls === undefined) return connect({ host, port }, ready);
+export function call(node: NodePort, verify: boolean, ready: () => void): Socket {
+  const { host, port, tls } = node;
+  if (tls === undefined) return connect(endpointOf(node), ready);
   return connectTls({ host, port, ...tlsOptions(tls, verify) }, ready);
 }
 

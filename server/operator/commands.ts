@@ -64,7 +64,8 @@ export function addOperatorCommands(program: Command, port: (text: string) => nu
         "redis-7 is also for Valkey; without it the node's backup-format",
       ).choices(['redis-8', 'redis-7']),
     )
-    .action((file, options) => backUpTo(optionsOf(options), file, options.format));
+    .option('--minority', 'also without a majority of the nodes; acknowledged writes may then be missing')
+    .action((file, options) => backUpTo(optionsOf(options), file, options));
   asking(
     'export',
     'write all keys, function libraries and users to standard output, as commands that bring them back: for `redis-cli --pipe`',

@@ -1,7 +1,7 @@
 import { once } from 'node:events';
 import { Redis, ReplyError } from 'ioredis';
-import { shownKey } from '../formats/index.js';
-import { tlsOptions } from './call.js';
+import { MAX_DATABASES, shownKey } from '../formats/index.js';
+import { endpointOf, tlsOptions } from './call.js';
 import { commandBytes } from './command-bytes.js';
 import { libraryCommands, readPlainly, userCommands, whatIsMissing } from './export-source.js';
 import type { NodeAddress } from './node-link.js';
@@ -14,8 +14,6 @@ const BYTES_AT_ONCE = 16 << 20;
 /** What PTTL and PEXPIRETIME say of keys that do not expire, and of those that are not there. */
 const FOR_EVER = -1;
 const GONE = -2;
-/** So many databases a RingKV has at most. */
-const DATABASES = 16;
 
 type Reply = [error: Error | null, result: unknown];
 
@@ -47,10 +45,9 @@ export async function exportKeys(
   out: NodeJS.WritableStream,
   notes: ExportNotes,
 ): Promise<Exported> {
-  const { host, port, tls, user, password } = address;
+  const { tls, user, password } = address;
   const redis = new Redis({
-    host,
-    port,
+    ...endpointOf(address),
     lazyConnect: true,
     // What is missing in the middle must not look like a whole copy.
     retryStrategy: () => null,
@@ -127,9 +124,9 @@ class Exporter {
   }
 
   private async take(db: number, keys: readonly Buffer[]): Promise<void> {
-    if (db < DATABASES) return this.write(db, keys);
+    if (db < MAX_DATABASES) return this.write(db, keys);
     // Where SELECT fails, what follows would overwrite keys of the database before.
-    const why = `it is in database ${db}, and RingKV has 0 to ${DATABASES - 1}`;
+    const why = `it is in database ${db}, and RingKV has 0 to ${MAX_DATABASES - 1}`;
     for (const key of keys) this.notes.leftOut(shownKey(key), why);
   }
 

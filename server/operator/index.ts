@@ -20,6 +20,7 @@ export {
   type LoginGiven,
   type PortGiven,
   portOf,
+  withImagePassword,
 } from './port-options.js';
 export { Progress } from './progress.js';
 export { isFit, type SeenMember } from './readiness.js';

@@ -14,6 +14,8 @@ const CLOSED = 'the connection was closed';
 export interface NodeAddress extends NodePort {
   /** undefined: the default user. */
   readonly user?: string | undefined;
+  /** It is no error if the node needs no password. */
+  readonly mayBeOpen?: boolean;
   /** Empty: none. */
   readonly password: string;
   /** For an import: the node's `rename-command` lines. */
@@ -79,6 +81,7 @@ export class NodeLink {
       else if (password !== '') await link.command('AUTH', password);
       return link;
     } catch (error) {
+      if (address.mayBeOpen && /without any password/.test((error as Error).message)) return link;
       link.close();
       // A server without AUTH repeats the arguments.
       (error as Error).message = (error as Error).message.replace(/, with args beginning with:.*/s, '');

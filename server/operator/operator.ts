@@ -1,5 +1,6 @@
 import { once } from 'node:events';
 import { createWriteStream, fstatSync } from 'node:fs';
+import type { BackupOptions } from './backup.js';
 import { commandBytes } from './command-bytes.js';
 import { progressTo, RingWatch } from './follow.js';
 import { missingCommand } from './missing-command.js';
@@ -116,8 +117,8 @@ export function checkSharding(options: OperatorOptions): Promise<void> {
 }
 
 /** `ringkv backup`. */
-export function backUpTo(options: OperatorOptions, path: string, format: string | undefined): Promise<void> {
-  return told(async () => (await import('./backup.js')).backUp(options, path, format));
+export function backUpTo(options: OperatorOptions, path: string, how: BackupOptions): Promise<void> {
+  return told(async () => (await import('./backup.js')).backUp(options, path, how));
 }
 
 /** `ringkv export`. `withUsers`: see `userCommands`. */

@@ -1,5 +1,5 @@
 import type { Command } from 'commander';
-import { isServiceLink } from '../formats/index.js';
+import { imagePassword, isServiceLink } from '../formats/index.js';
 import type { NodePort } from './call.js';
 import type { NodeAddress } from './node-link.js';
 
@@ -20,7 +20,11 @@ export function addPortOptions(command: Command, port: (text: string) => number)
   const own = env['RINGKV_PORT'];
   const usual = isServiceLink('RINGKV_PORT', own) ? undefined : own;
   return command
-    .option('--host <host>', 'address of the node to ask', '127.0.0.1')
+    .option(
+      '--host <host>',
+      'address of the node to ask, or the path of its Unix socket',
+      (usual === '0' && env['RINGKV_UNIXSOCKET']) || '127.0.0.1',
+    )
     .option('--port <port>', 'its port for clients', port, Number(usual ?? DEFAULT_PORT))
     .option('--tls', 'by TLS', env['RINGKV_TLS']?.toLowerCase() === 'yes')
     .option(
@@ -33,7 +37,7 @@ export function addPortOptions(command: Command, port: (text: string) => number)
 }
 
 export function portOf({ host, port, tls, cacert, cert, key }: PortGiven): NodePort {
-  return { host, port, tls: tls ? { cacert, cert, key } : undefined };
+  return { host, port, tls: tls && !host.includes('/') ? { cacert, cert, key } : undefined };
 }
 
 export interface LoginGiven extends PortGiven {
@@ -54,5 +58,17 @@ export function addLoginOptions(command: Command, port: (text: string) => number
 export function addressOf({ user, password, ...given }: LoginGiven): NodeAddress {
   const { RINGKV_REQUIREPASS: ofDefault, REDISCLI_AUTH: ofAnybody } = process.env;
   const known = (user ?? 'default') === 'default' ? (ofDefault ?? ofAnybody) : ofAnybody;
-  return { ...portOf(given), user, password: password ?? known ?? '' };
+  return withImagePassword({ ...portOf(given), user, password: password ?? known ?? '' });
+}
+
+/** A node in the same container may have taken its password from `REDIS_PASSWORD`. */
+export function withImagePassword(address: NodeAddress): NodeAddress {
+  if (address.password !== '' || address.user !== undefined) return address;
+  try {
+    const password = imagePassword();
+    return password === undefined ? address : { ...address, password, mayBeOpen: true };
+  } catch {
+    // The node may need none. If it does, it says so.
+    return address;
+  }
 }

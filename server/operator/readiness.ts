@@ -11,7 +11,7 @@ export interface SeenMember {
 
 /**
  * Whether the cluster can do without another node: this one's disk is not one that has yet to be filled by others, and after a restart it has met
- * all whom others hear. Later, that others are away does not count against it: all would be taken out of service at once.
+ * all whom others hear. Later, only `Availability` judges whether too many others are away.
  */
 export function isFit(members: readonly SeenMember[], uptimeS: number): boolean {
   const others = members.filter(({ self }) => !self);

@@ -13,6 +13,8 @@ export interface MemberRow {
   readonly clockOffBy: number;
   /** Its disk is new, and has yet to get what is the node's. */
   readonly filling: boolean;
+  /** False while a new or restored disk has yet to catch up. */
+  readonly votes?: boolean;
   readonly role: string;
   readonly slots: number;
   /** Of all copies of slots. */
@@ -51,6 +53,12 @@ export interface RingView {
   readonly waitingFor: readonly string[];
   /** Why no node can join, and what to do; undefined: one can. */
   readonly joinObjection?: string;
+  /** The leader's address; empty if the cluster is sharded, or has no majority. Older nodes tell none of these three. */
+  readonly leader?: string;
+  /** How many more nodes may fail; negative if too many have. */
+  readonly canLose?: number;
+  /** Which nodes cannot vote, and what to do; empty if all can. */
+  readonly votingTrouble?: string;
   readonly members: readonly MemberRow[];
 }
 
@@ -71,6 +79,11 @@ export function ringView(reply: Reply): RingView {
     secondsLeft: seconds < 0 ? null : seconds,
     waitingFor: (fields.get('waiting-for') as readonly string[]) ?? [],
     ...(fields.has('join-objection') && { joinObjection: String(fields.get('join-objection')) }),
+    ...(fields.has('leader') && {
+      leader: String(fields.get('leader')),
+      canLose: number('can-lose'),
+      votingTrouble: String(fields.get('voting-trouble')),
+    }),
     members: ((fields.get('members') as readonly Reply[]) ?? []).map(memberRow),
   };
 }
@@ -88,6 +101,7 @@ function memberRow(reply: Reply): MemberRow {
     state: text('state'),
     clockOffBy: Number(fields.get('clock-off-by') ?? 0),
     filling: number('filling') === 1,
+    votes: number('votes') !== 0,
     role: text('role'),
     slots: number('slots'),
     percent: text('percent'),

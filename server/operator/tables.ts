@@ -26,6 +26,7 @@ export function statusText(view: RingView): string {
     ...changeLines(view),
     ...(view.joinObjection === undefined ? [] : [`no node can join: ${view.joinObjection}`]),
     ...copiesLines(view),
+    ...serviceLines(view),
     '',
     ...columns(head, rows),
   ].join('\n');
@@ -38,9 +39,19 @@ function copiesLines({ replicas, members }: RingView): string[] {
   return [`replicas ${replicas}: ${copies} ${copies === 1 ? 'copy' : 'copies'} of each key`];
 }
 
-function stateOf({ state, clockOffBy, filling, self }: MemberRow): string {
+function serviceLines({ leader, canLose, votingTrouble }: RingView): string[] {
+  if (canLose === undefined) return [];
+  const nodes = `${Math.abs(canLose)} more ${Math.abs(canLose) === 1 ? 'node' : 'nodes'}`;
+  const line =
+    canLose < 0
+      ? `no majority: requests fail until ${nodes} can vote. If most machines are lost for good, see ringkv force-new-cluster`
+      : `${leader ? `leader ${leader}` : 'each slot has its own leader'}; the cluster can lose ${nodes}`;
+  return votingTrouble ? [line, votingTrouble] : [line];
+}
+
+function stateOf({ state, clockOffBy, filling, votes = true, self }: MemberRow): string {
   const clock = clockOffBy === 0 ? '' : `, clock off by ${clockOffBy} ms`;
-  return `${state}${clock}${filling ? ', filling' : ''}${self ? ' (asked)' : ''}`;
+  return `${state}${clock}${filling ? ', filling' : ''}${votes ? '' : ', cannot vote'}${self ? ' (asked)' : ''}`;
 }
 
 /** `ringkv ring`: who owns how much, and what each node has still to do. */

@@ -59,6 +59,12 @@ export interface RingChangeView {
   readonly waitingFor: readonly string[];
   /** Why no node can join, and what to do; undefined: one can. */
   readonly joinObjection?: string;
+  /** Empty if the cluster is sharded, or has no majority. */
+  readonly leader?: string;
+  /** How many more nodes may fail; negative if too many have. */
+  readonly canLose?: number;
+  /** Which nodes cannot vote, and what to do; empty if all can. */
+  readonly votingTrouble?: string;
   /** The share of slots of which fewer than a majority of the replicas is up. */
   readonly withoutMajority: number;
   /** Whose the slots are, and, while they move, whose they are to be (in the phase `clearing`: whose they were). */

@@ -51,7 +51,7 @@ export async function runCheck({ dir }: { dir: string }): Promise<void> {
 }
 
 /** Opening a database makes new files, which the node has to be able to read. */
-function expectOwn(file: string): void {
+export function expectOwn(file: string): void {
   const owner = statSync(file, { throwIfNoEntry: false })?.uid;
   if (owner === undefined) throw new Error('there is none');
   const user = process.geteuid?.() ?? owner;

@@ -8,12 +8,22 @@ import { EXIT_SETTINGS } from './exit-codes.js';
 /** Probes run these every few seconds. The commands that take settings are left out, for the table of settings takes longer to load than all the rest. */
 const QUICK: ReadonlySet<string | undefined> = new Set(['health', '--version', '-V']);
 
-export async function runCommandLine(actions: Actions, args: readonly string[]): Promise<void> {
+export async function runCommandLine(actions: Actions, given: readonly string[]): Promise<void> {
+  const args = withCommand(given);
   const [asked] = args;
   const { flags, rest } =
     asked === 'server' ? (await import('./redis-flags.js')).takeRedisFlags(args) : { flags: {}, rest: args };
   const server: Actions['server'] = (own) => actions.server({ ...flags, ...own });
   await (await commandLine({ ...actions, server }, asked)).parseAsync(rest, { from: 'user' });
+}
+
+/** Containers are given the command line of redis-server, with or without the program's name. */
+function withCommand(given: readonly string[]): readonly string[] {
+  const [first = ''] = given;
+  const isNamed = /^server$|(^|\/)(redis|valkey)-server$/.test(first);
+  const args = isNamed ? given.slice(1) : given;
+  if (args[0] === '-v') return ['--version'];
+  return isNamed || /^--(?!help$|version$).|^-$|\.conf$/.test(first) ? ['server', ...args] : given;
 }
 
 /** The program's commands, of which `asked` is to be run. */

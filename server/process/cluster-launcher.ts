@@ -5,7 +5,7 @@ import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { listenAddresses } from '../../cluster/transport/listen-address.js';
 import { redisFilesNote } from '../../storage/folder/index.js';
-import { BUS_PORT_OFFSET, LEAST_MEMORY_BYTES, memoryLimitOf } from '../config/index.js';
+import { BUS_PORT_OFFSET, envName, LEAST_MEMORY_BYTES, memoryLimitOf } from '../config/index.js';
 import { EXIT_FAILED, EXIT_SETTINGS } from './exit-codes.js';
 
 export interface ClusterOptions {
@@ -59,6 +59,8 @@ export async function runCluster(options: ClusterOptions, flags: Record<string, 
   );
   const httpPort = settings[0]['http-port'];
   if (Number(httpPort) > 0) say(`in a browser: http://${shared['http-host'] ?? '127.0.0.1'}:${httpPort}`);
+  const sentinels = settings.map((one) => `${host}:${one['sentinel-port']}`);
+  if (Number(settings[0]['sentinel-port']) > 0) say(`Sentinels: ${sentinels.join(', ')}`);
   const stop = (): void => {
     for (const child of children) child.kill('SIGTERM');
   };
@@ -77,8 +79,10 @@ export function settingsOfNodes(
   shared: Readonly<Record<string, string>>,
   machineBytes = memoryLimitOf({ memoryLimit: 'auto' }),
 ): Record<string, string>[] {
-  const http = Number(shared['http-port'] ?? process.env['RINGKV_HTTP_PORT'] ?? -1);
-  const limit = shared['memory-limit'] ?? process.env['RINGKV_MEMORY_LIMIT'] ?? 'auto';
+  const given = (name: string): string | undefined => shared[name] ?? process.env[envName(name)];
+  // 0 and -1 mean the same for all.
+  const ports = ['http-port', 'sentinel-port', 'tls-port'].filter((name) => Number(given(name)) > 0);
+  const limit = given('memory-limit') ?? 'auto';
   return Array.from({ length: nodes }, (_, i) => ({
     ...shared,
     // Left to itself, each would fit itself into all of the machine.
@@ -87,8 +91,8 @@ export function settingsOfNodes(
     }),
     port: String(port + i),
     dir: join(dir, `node-${i + 1}`),
-    // 0 and -1 mean the same for all.
-    ...(http > 0 && { 'http-port': String(http + i) }),
+    ...Object.fromEntries(ports.map((name) => [name, String(Number(given(name)) + i)])),
+    ...(i > 0 && given('unixsocket') && { unixsocket: `${given('unixsocket')}.${i + 1}` }),
   }));
 }
 
@@ -108,8 +112,7 @@ function clusterSecret(dir: string): string {
 /** Settings go by the environment: a secret on the command line could be read by every user of the machine. */
 function startNode(name: string, settings: Record<string, string>): ChildProcess {
   const env = { ...process.env };
-  for (const [key, value] of Object.entries(settings))
-    env[`RINGKV_${key.toUpperCase().replaceAll('-', '_')}`] = value;
+  for (const [key, value] of Object.entries(settings)) env[envName(key)] = value;
   const main = fileURLToPath(new URL('../main.js', import.meta.url));
   const child = spawn(process.execPath, [main, 'server'], { env, stdio: ['ignore', 'pipe', 'pipe'] });
   let rest = '';

@@ -1,9 +1,18 @@
 import { existsSync, statSync } from 'node:fs';
-import { join, resolve } from 'node:path';
+import { join, relative, resolve, sep } from 'node:path';
 import type { Settings, SettingValues } from '../config/index.js';
 import { type Choice, isOwnBackup, refuseOrphans, savedIn, younger } from '../rdb/index.js';
 
 export const loadFolder = ({ loadFrom, dir }: SettingValues): string => loadFrom || dir;
+
+/** Whether an entry of the data folder is a server's config, log or the like, or leads to a file that a setting names. */
+export function belongsToServer(name: string, { values: { dir }, files }: Settings): boolean {
+  if (/\.(conf|acl|log|out|pid|sock|socket)([.~-]|$)|^conf\.d$|^\.(gitkeep|gitignore|DS_Store)$/.test(name))
+    return true;
+  // Redis takes relative paths from its data folder.
+  const paths = files.flatMap((file) => [resolve(file), resolve(dir, file)]);
+  return paths.some((path) => relative(dir, path).split(sep)[0] === name);
+}
 
 /** The paths in this folder under which Redis, with these settings, keeps its data. */
 export function redisFilesIn(folder: string, values: SettingValues): string[] {

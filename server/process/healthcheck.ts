@@ -7,13 +7,14 @@ import {
   type NodePort,
   type Reply,
   type SeenMember,
+  withImagePassword,
 } from '../operator/index.js';
 
 const PATIENCE_MS = 2000;
 
 /**
  * `ringkv health --ready`: whether clients may be sent to the node, and the next one be restarted: it is alone, or a member of a cluster that has
- * formed, loads no files, and `isFit`. Ends the process with 0 or 1.
+ * formed, loads no files, is in service, and `isFit`. Ends the process with 0 or 1.
  */
 export async function checkReady(node: NodePort, password: string, user?: string): Promise<never> {
   setTimeout(() => process.exit(1), PATIENCE_MS);
@@ -27,11 +28,11 @@ export async function checkReady(node: NodePort, password: string, user?: string
 
 /** Rejects when the node cannot be asked, or is not a member yet. It answers by itself: others may be slow. */
 async function isReady(node: NodePort, password: string, user?: string): Promise<boolean> {
-  const link = await NodeLink.open({ ...node, user, password });
+  const link = await NodeLink.open(withImagePassword({ ...node, user, password }));
   const members = (await link.command('KV.NODES')) as readonly Reply[];
-  const info = String(await link.command('INFO', 'server', 'persistence'));
+  const info = String(await link.command('INFO', 'server', 'persistence', 'ringkv'));
   const uptime = /uptime_in_seconds:(\d+)/.exec(info);
-  return !/^loading:1/m.test(info) && isFit(members.map(sightOf), Number(uptime?.[1]));
+  return !/^(loading:1|in_service:0)/m.test(info) && isFit(members.map(sightOf), Number(uptime?.[1]));
 }
 
 function sightOf(reply: Reply): SeenMember {

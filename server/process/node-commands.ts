@@ -5,7 +5,7 @@ import type { Actions } from './actions.js';
 /** The commands that run nodes, or read a node's folder. Every setting is a flag of `server`, made from the table of settings. */
 export function addNodeCommands(
   program: Command,
-  actions: Pick<Actions, 'server' | 'cluster' | 'check'>,
+  actions: Pick<Actions, 'server' | 'cluster' | 'check' | 'forceNewCluster'>,
   wholeNumber: (text: string) => number,
 ): void {
   const server = program
@@ -45,6 +45,13 @@ export function addNodeCommands(
     )
     .option('--dir <folder>', 'its data folder', process.env['RINGKV_DIR'] ?? SETTINGS.dir.byDefault)
     .action((options: { dir: string }) => actions.check(options));
+
+  program
+    .command('force-new-cluster')
+    .description('make a stopped node a cluster of its own, when most members are lost for good')
+    .requiredOption('--dir <folder>', 'its data folder')
+    .option('--dry-run', 'only tell what may be missing')
+    .action((options: { dir: string; dryRun?: boolean }) => actions.forceNewCluster(options));
 }
 
 function addSettings(command: Command, without: ReadonlySet<string>): Command {

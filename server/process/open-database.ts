@@ -6,11 +6,11 @@ import { isLoss } from '../../storage/engine/dropped-log.js';
 import { DiskEngine } from '../../storage/engine/engine-disk.js';
 import { rocksOptionsFor } from '../../storage/engine/engine-rocksdb.js';
 import { type DataFolder, isOpenToAll, openDataFolder } from '../../storage/folder/index.js';
-import { memoryLimitOf, type SettingValues } from '../config/index.js';
+import { memoryLimitOf, type Settings, type SettingValues } from '../config/index.js';
 import { LOADING, openLoadingPort } from '../net/index.js';
 import { troubleOf } from './check-database.js';
 import { DiskHealth, lossIn, Merges, wayBack, wayOut } from './disk-health.js';
-import { loadFolder, redisFilesIn } from './files-to-load.js';
+import { belongsToServer, loadFolder, redisFilesIn } from './files-to-load.js';
 
 export interface OpenDatabase {
   readonly folder: DataFolder;
@@ -35,10 +35,12 @@ export function isBroken(message: string): boolean {
 }
 
 /** Opens the node's data folder and the database in it. One that is broken is an error that names the way out, or is rebuilt. */
-export async function openDatabase(values: SettingValues, log: Logger): Promise<OpenDatabase> {
+export async function openDatabase(settings: Settings, log: Logger): Promise<OpenDatabase> {
+  const { values } = settings;
   const folder = await openDataFolder(values.dir, {
     nodeId: values.nodeId === '' ? undefined : values.nodeId,
     randomId: () => randomBytes(16).toString('hex'),
+    mayHold: (name) => belongsToServer(name, settings),
     redisFiles: () => ({
       areHere: redisFilesIn(values.dir, values).length > 0,
       areDue: redisFilesIn(loadFolder(values), values).length > 0,
@@ -65,7 +67,7 @@ export async function openDatabase(values: SettingValues, log: Logger): Promise<
   }
   // Not marked clean: it goes on under a new incarnation.
   await folder.close();
-  return openDatabase(values, log);
+  return openDatabase(settings, log);
 }
 
 async function openLoadingPorts(values: SettingValues): Promise<() => void> {

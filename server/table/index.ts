@@ -48,3 +48,4 @@ export {
   type Value,
 } from './spec.js';
 export { CommandRow, CommandTable, type RowSpec } from './table.js';
+export { unknownCommand, unknownSubcommand } from './unknown-command.js';

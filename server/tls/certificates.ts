@@ -14,8 +14,10 @@ const WARN_DAYS = 14;
  * and when they were renewed in their places. Who connects from then on meets the new ones; connections that stand are left alone.
  */
 class Certificates {
-  /** How the two ports speak; undefined: without TLS. */
+  /** How the ports speak; undefined: without TLS. */
   readonly clients: ListenerTls | undefined;
+  readonly tlsPort: ListenerTls | undefined;
+  readonly sentinel: ListenerTls | undefined;
   readonly nodes: ListenerTls | undefined;
   /** The HTTP port does not ask for each connection: it is told. */
   renewed: (identity: TlsFiles) => void = () => {};
@@ -39,14 +41,19 @@ class Certificates {
         ? undefined
         : { identity: () => this.current.identity, optional: use === 'optional', asksForCertificate };
     this.clients = port(values.tls, () => values.tlsAuthClients);
+    this.tlsPort = port(values.tlsPort === 0 ? 'no' : 'yes', () => values.tlsAuthClients);
+    this.sentinel = this.clients ?? (this.tlsPort && { ...this.tlsPort, optional: true });
     this.nodes = port(values.tlsCluster, () => true);
-    settings.onSet(['tls-cert-file', 'tls-key-file', 'tls-ca-cert-file', 'tls-auth-clients'], () => {
-      try {
-        this.take(this.read());
-      } catch (error) {
-        throw new SettingError(`Unable to update TLS configuration: ${(error as Error).message}`);
-      }
-    });
+    settings.onSet(
+      ['tls-cert-file', 'tls-key-file', 'tls-ca-cert-file', 'tls-ca-cert-dir', 'tls-auth-clients'],
+      () => {
+        try {
+          this.take(this.read());
+        } catch (error) {
+          throw new SettingError(`Unable to update TLS configuration: ${(error as Error).message}`);
+        }
+      },
+    );
   }
 
   /**
@@ -91,11 +98,13 @@ class Certificates {
   private read(): Loaded {
     const { values } = this.settings;
     const files = readFiles(values);
-    const asksClients = values.tls !== 'no' && values.tlsAuthClients;
+    const asksClients = (values.tls !== 'no' || values.tlsPort !== 0) && values.tlsAuthClients;
     const needsCa = values.tlsCluster !== 'no' ? 'tls-cluster' : asksClients && 'tls-auth-clients';
     if (needsCa && files.ca === undefined)
       throw new SettingError(
-        `tls-ca-cert-file is empty, and ${needsCa} wants to know whose certificates to believe`,
+        values.tlsCaCertDir !== ''
+          ? `tls-ca-cert-dir has no certificate that is named by its hash: run openssl rehash ${values.tlsCaCertDir}`
+          : `tls-ca-cert-file is empty, and ${needsCa} wants to know whose certificates to believe`,
       );
     const found = identityOf(files);
     if (values.tlsCluster !== 'no' && !found.isForBothEnds)
@@ -138,8 +147,8 @@ class Certificates {
 
 /** undefined: no port speaks TLS. Throws SettingError as the constructor does. */
 export function openCertificates(settings: Settings, log: Log, now: () => number): Certificates | undefined {
-  const { tls, tlsCluster, httpPort, httpTls } = settings.values;
-  const isUsed = tls !== 'no' || tlsCluster !== 'no' || (httpPort >= 0 && httpTls);
+  const { tls, tlsPort, tlsCluster, httpPort, httpTls } = settings.values;
+  const isUsed = tls !== 'no' || tlsPort !== 0 || tlsCluster !== 'no' || (httpPort >= 0 && httpTls);
   return isUsed ? new Certificates(settings, log, now) : undefined;
 }
 

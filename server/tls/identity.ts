@@ -1,5 +1,6 @@
 import { X509Certificate } from 'node:crypto';
-import { readFileSync } from 'node:fs';
+import { existsSync, readdirSync, readFileSync } from 'node:fs';
+import { join } from 'node:path';
 import { createSecureContext, type SecureContext } from 'node:tls';
 import type { Identity, TlsFiles } from '../../cluster/transport/index.js';
 import { SettingError, type SettingValues } from '../config/index.js';
@@ -10,12 +11,28 @@ const CERTIFICATE = /^(X509 |TRUSTED )?CERTIFICATE-----/;
 const BOTH_ENDS = ['1.3.6.1.5.5.7.3.1', '1.3.6.1.5.5.7.3.2'];
 
 /** What is in the files, not looked at. Throws SettingError: one is missing. */
-export function readFiles({ tlsCertFile, tlsKeyFile, tlsCaCertFile }: SettingValues): TlsFiles {
+export function readFiles({ tlsCertFile, tlsKeyFile, tlsCaCertFile, tlsCaCertDir }: SettingValues): TlsFiles {
+  const authorities = [
+    ...(tlsCaCertFile === '' ? [] : [contentOf('tls-ca-cert-file', tlsCaCertFile)]),
+    ...(tlsCaCertDir === '' ? [] : authoritiesIn(tlsCaCertDir)),
+  ];
   return {
     cert: contentOf('tls-cert-file', tlsCertFile),
     key: contentOf('tls-key-file', tlsKeyFile),
-    ca: tlsCaCertFile === '' ? undefined : contentOf('tls-ca-cert-file', tlsCaCertFile),
+    ca: authorities.length === 0 ? undefined : Buffer.from(authorities.join('\n')),
   };
+}
+
+/** As OpenSSL does, this trusts only the files that are named by a hash, and passes over dead links. */
+function authoritiesIn(folder: string): Buffer[] {
+  let names: string[];
+  try {
+    names = readdirSync(folder).filter((name) => /^[0-9a-f]{8}\.\d+$/.test(name));
+  } catch (error) {
+    throw new SettingError(`tls-ca-cert-dir cannot be read: ${(error as Error).message}`);
+  }
+  const paths = names.sort().map((name) => join(folder, name));
+  return paths.filter(existsSync).map((path) => contentOf('tls-ca-cert-dir', path));
 }
 
 function contentOf(name: string, path: string): Buffer {

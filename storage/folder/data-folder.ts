@@ -107,6 +107,8 @@ export interface DataFolderOptions {
   readonly nodeId?: string | undefined;
   /** A new 128-bit identity, 32 hex digits. */
   readonly randomId: () => string;
+  /** Whether a folder that no node has used may hold a file of this name. */
+  readonly mayHold?: (name: string) => boolean;
   /** Asked of a folder that no node has used: whether it holds files of a Redis, and may then hold anything else; whether any are to be loaded. */
   readonly redisFiles?: () => { readonly areHere: boolean; readonly areDue: boolean };
 }
@@ -168,9 +170,10 @@ async function firstIdentity(dir: string, options: DataFolderOptions): Promise<I
       `the data folder ${dir} holds a database but its ${IDENTITY_FILE} is missing: restore that file, or use an empty folder`,
     );
   const files = options.redisFiles?.();
-  if (others.length > 0 && !files?.areHere)
+  const foreign = others.find((name) => !options.mayHold?.(name));
+  if (foreign !== undefined && !files?.areHere)
     throw new Error(
-      `the folder ${dir} is not empty and not a RingKV data folder (it holds ${others[0]}): give an empty one`,
+      `the folder ${dir} is not empty and not a RingKV data folder (it holds ${foreign}): give an empty one`,
     );
   return { ...newIdentity(options.nodeId ?? options.randomId()), load: files?.areDue ? 'due' : undefined };
 }

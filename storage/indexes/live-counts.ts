@@ -4,8 +4,8 @@ import { liveBytes } from './live-bytes.js';
 
 /** Of a database in what `save` keeps: its number, the keys that have an expiry, and the sum of these. */
 const HEADER_BYTES = 17;
-/** Behind the databases in what `save` keeps: the bytes of each. */
-const TRAILER_BYTES = DATABASES * 8;
+/** `save` ends with the bytes of each database: of the first 17 if no other is used, as older builds expect. */
+const TRAILERS = [INTERNAL_DB + 1, DATABASES];
 
 /**
  * How many keys are alive per database and slot, and how many bytes they take, kept exact by telling it every change of a record. A key whose time is up
@@ -73,8 +73,16 @@ export class LiveCounts implements RecordObserver {
   /** Of the live keys of clients: see `liveBytes`. */
   get bytes(): number {
     let bytes = 0;
-    for (let db = 0; db < INTERNAL_DB; db++) bytes += Math.max(0, this.sizes[db]);
+    for (let db = 0; db < this.totals.length; db++)
+      if (db !== INTERNAL_DB) bytes += Math.max(0, this.sizes[db]);
     return bytes;
+  }
+
+  /** The sum of a figure over the databases of clients. */
+  ofClients(figure: 'total' | 'withExpiry'): number {
+    let keys = 0;
+    for (let db = 0; db < this.totals.length; db++) if (db !== INTERNAL_DB) keys += this[figure](db);
+    return keys;
   }
 
   total(db: number): number {
@@ -113,7 +121,8 @@ export class LiveCounts implements RecordObserver {
   save(): Buffer {
     const dbs = this.slots.flatMap((counts, db) => (counts ? [db] : []));
     const rowBytes = HEADER_BYTES + this.slotCount * 4;
-    const out = Buffer.alloc(dbs.length * rowBytes + (this.isMeasured ? TRAILER_BYTES : 0));
+    const sizes = this.isMeasured ? TRAILERS.find((count) => count >= this.slots.length)! : 0;
+    const out = Buffer.alloc(dbs.length * rowBytes + sizes * 8);
     dbs.forEach((db, i) => {
       const at = i * rowBytes;
       out[at] = db;
@@ -122,20 +131,20 @@ export class LiveCounts implements RecordObserver {
       for (let slot = 0; slot < this.slotCount; slot++)
         out.writeUInt32BE(this.slot(db, slot), at + HEADER_BYTES + slot * 4);
     });
-    if (this.isMeasured)
-      for (let db = 0; db < DATABASES; db++)
-        out.writeDoubleBE(this.sizes[db], dbs.length * rowBytes + db * 8);
+    for (let db = 0; db < sizes; db++) out.writeDoubleBE(this.sizes[db], dbs.length * rowBytes + db * 8);
     return out;
   }
 
   /** Adds what `save` kept. False when it does not fit, as what earlier versions kept, without sums. */
   restore(saved: Buffer): boolean {
     const rowBytes = HEADER_BYTES + this.slotCount * 4;
-    const hasBytes = saved.length >= TRAILER_BYTES && (saved.length - TRAILER_BYTES) % rowBytes === 0;
-    const end = hasBytes ? saved.length - TRAILER_BYTES : saved.length;
-    if (end % rowBytes !== 0) return false;
-    if (hasBytes) for (let db = 0; db < DATABASES; db++) this.sizes[db] += saved.readDoubleBE(end + db * 8);
-    else this.isMeasured = false;
+    const sizes = [...TRAILERS, 0].find(
+      (count) => saved.length >= count * 8 && (saved.length - count * 8) % rowBytes === 0,
+    );
+    if (sizes === undefined) return false;
+    const end = saved.length - sizes * 8;
+    if (sizes === 0) this.isMeasured = false;
+    for (let db = 0; db < sizes; db++) this.sizes[db] += saved.readDoubleBE(end + db * 8);
     for (let at = 0; at < end; at += rowBytes) {
       const db = saved[at];
       this.addExpiring(db, saved.readDoubleBE(at + 1), saved.readDoubleBE(at + 9));

@@ -24,6 +24,7 @@ export {
   quarantineKey,
   quarantineRange,
   sinceOf,
+  storedDatabases,
   tombstoneKey,
   tombstoneRange,
 } from './key-layout.js';

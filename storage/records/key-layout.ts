@@ -23,10 +23,16 @@ const ELEMENT = 0x65;
 const DROPPED = 0x67;
 
 export { SLOTS } from '../values/index.js';
-/** Behind the databases of clients: what registers keep for themselves. No flush reaches it. */
+/** The stored database that registers keep for themselves. No flush reaches it. */
 export const INTERNAL_DB = 16;
-/** At most, the internal one included. */
-export const DATABASES = INTERNAL_DB + 1;
+/** The most stored databases, the internal one included. */
+export const DATABASES = 256;
+
+/** The stored databases behind the first `count` numbers of clients, unless they were swapped. */
+export function storedDatabases(count: number): number[] {
+  return Array.from({ length: count }, (_, db) => (db < INTERNAL_DB ? db : db + 1));
+}
+
 /** Bytes in front of the key in a data key. */
 export const DATA_PREFIX_BYTES = 8;
 

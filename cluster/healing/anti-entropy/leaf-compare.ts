@@ -43,7 +43,13 @@ export function leavesOf({ from, to }: HashRange): number {
   return leafOf(to) - leafOf(from) + 1;
 }
 
-/** For each of the slots the ranges that differ from the leaves that a peer has sent. Those of the internal database come last, each behind its slot's number. */
+/** Set in a slot's number if a database's number follows it. Without it the internal database is meant. */
+export const NAMES_DATABASE = 0x8000;
+
+/**
+ * For each of the slots, the ranges that differ from the leaves that a peer has sent. The first 16 databases come
+ * behind a bit mask. The leaves of the others come last, each behind its slot's number.
+ */
 export function readDiffering(
   trees: SlotTrees,
   slots: readonly number[],
@@ -58,10 +64,16 @@ export function readDiffering(
       );
     return ranges;
   });
-  const internal = new Map<number, Sum[]>();
-  while (body.ok && body.left > 0) internal.set(body.u16(), readLeaves(body));
-  for (const [i, slot] of slots.entries())
-    differing[i].push(...differingRanges(trees, INTERNAL_DB, slot, internal.get(slot)));
+  const later = new Map<number, Map<number, Sum[]>>();
+  for (const db of trees.databases) if (db >= INTERNAL_DB) later.set(db, new Map());
+  while (body.ok && body.left > 0) {
+    const slot = body.u16();
+    const db = slot & NAMES_DATABASE ? body.u8() : INTERNAL_DB;
+    later.set(db, (later.get(db) ?? new Map()).set(slot & ~NAMES_DATABASE, readLeaves(body)));
+  }
+  for (const [db, leaves] of later)
+    for (const [i, slot] of slots.entries())
+      differing[i].push(...differingRanges(trees, db, slot, leaves.get(slot)));
   return differing;
 }
 

@@ -12,6 +12,7 @@ import type { FrameReader, PeerId, PeerTime } from '../../rpc/index.js';
 import { type AskedRange, AskedRanges } from './asked-ranges.js';
 import { around, type Found, walkHashes } from './hash-walk.js';
 import type { Intake, Taken } from './intake.js';
+import { NAMES_DATABASE } from './leaf-compare.js';
 import { GROUPS, type SharedSlots, SLOTS_PER_GROUP } from './shared-slots.js';
 import type { TreeSnapshots } from './tree-snapshots.js';
 import {
@@ -285,13 +286,9 @@ export class Responder {
     } else if (depth === Depth.Past) for (const slot of places) put(this.ground.past.of(slot));
     else {
       const { databases } = this.ground.summaries.trees;
-      const ofClients = databases.filter((db) => db !== INTERNAL_DB);
-      for (const slot of places) this.writeLeaves(out, slot, ofClients);
-      for (const slot of places) {
-        if (this.ground.summaries.trees.isEmpty(INTERNAL_DB, slot)) continue;
-        out.u16(slot);
-        this.writeSums(out, INTERNAL_DB, slot);
-      }
+      const first = databases.filter((db) => db < INTERNAL_DB);
+      for (const slot of places) this.writeLeaves(out, slot, first);
+      for (const db of databases) if (db >= INTERNAL_DB) this.writeLaterLeaves(out, db, places);
     }
   }
 
@@ -301,6 +298,16 @@ export class Responder {
     const used = databases.filter((db) => !trees.isEmpty(db, slot));
     out.u16(used.reduce((mask, db) => mask | (1 << db), 0));
     for (const db of used) this.writeSums(out, db, slot);
+  }
+
+  /** See `readDiffering`. */
+  private writeLaterLeaves(out: Out, db: number, slots: readonly number[]): void {
+    for (const slot of slots) {
+      if (this.ground.summaries.trees.isEmpty(db, slot)) continue;
+      out.u16(db === INTERNAL_DB ? slot : slot | NAMES_DATABASE);
+      if (db !== INTERNAL_DB) out.u8(db);
+      this.writeSums(out, db, slot);
+    }
   }
 
   private writeSums(out: Out, db: number, slot: number): void {

@@ -3,7 +3,7 @@ import type { KeyRecord } from '../../../storage/values/index.js';
 import { DEFAULT, type Level } from '../../ring/index.js';
 import { type RecordDots, sameRecord } from '../../versions/index.js';
 import { comesInParts } from '../large/sides.js';
-import { join, ReadAnswer, TOO_FAR, UNCONFIRMED, Want } from './read-answer.js';
+import { join, ONLY_EMPTY, ReadAnswer, TOO_FAR, UNCONFIRMED, Want } from './read-answer.js';
 import type { ReadEffects } from './read-effects.js';
 import { WriteBack } from './write-back.js';
 
@@ -232,7 +232,9 @@ export class KeyRead implements LoadWaiter {
     // The one that was to send the record is late, the others have outrun it.
     if (!full) return this.askFull(this.answers.find((answer) => answer.answered)!);
     const merged = this.merged();
-    if (!this.askDiffering(merged)) this.finish(merged);
+    if (this.askDiffering(merged)) return;
+    if (merged !== null || !this.effects.provesNothing(this, this.answers, this.needed)) this.finish(merged);
+    else if (answered === this.answers.length && !this.askNext(true)) this.fail(ONLY_EMPTY);
   }
 
   /** What all records that are there make together. */

@@ -11,7 +11,7 @@ import { comesInParts } from '../large/sides.js';
 import type { PeerRoom } from '../peer-room.js';
 import { KeyRead, type ReadOwner } from './key-read.js';
 import { PeerLatency } from './peer-latency.js';
-import { Want } from './read-answer.js';
+import { type ReadAnswer, Want } from './read-answer.js';
 import type { ReadEffects } from './read-effects.js';
 import { ReadMessages } from './read-messages.js';
 import { ShareBudget } from './share-budget.js';
@@ -164,6 +164,13 @@ export class QuorumReads implements ReadEffects<KeyRead> {
   }
 
   // --- effects of a read ---
+
+  provesNothing({ slot }: KeyRead, answers: readonly ReadAnswer[], needed: number): boolean {
+    const topology = this.context.topology();
+    if (topology.empty.size === 0 || needed === 1) return false;
+    const given = answers.filter(({ answered }) => answered);
+    return given.length < topology.sizeOf(slot) && given.every(({ replica }) => topology.empty.has(replica));
+  }
 
   ask(read: KeyRead, peer: number, want: Want): boolean {
     if (!this.isUsable(peer)) return false;

@@ -15,6 +15,7 @@ export const WANTS_FINAL = 0x80;
 export const TOO_FAR =
   'NOQUORUM the collection is too large to be read through a node that has no copy of it; nothing was read or written';
 
+export const ONLY_EMPTY = 'NOQUORUM only replicas with new disks answered; nothing was read or written';
 export const UNCONFIRMED =
   'NOQUORUM the newest version could not be confirmed by enough replicas; nothing was read or written';
 

@@ -1,12 +1,14 @@
 import type { RecordEntry } from '../../../storage/records/index.js';
 import type { KeyRecord, WriterTable } from '../../../storage/values/index.js';
-import type { Want } from './read-answer.js';
+import type { ReadAnswer, Want } from './read-answer.js';
 
 /** What a `KeyRead` does to the world: carried out by `quorum-reads.ts`. */
 export interface ReadEffects<Read> {
   readonly writers: WriterTable;
   /** The last group commit that has failed. */
   readonly failedSeq: number;
+  /** That new disks lack a key proves nothing to a quorum read, unless all replicas have answered. */
+  provesNothing(read: Read, answers: readonly ReadAnswer[], needed: number): boolean;
   /** Asks a peer; false when it cannot be reached. */
   ask(read: Read, peer: number, want: Want): boolean;
   /** Asks it in a moment which versions it has by then. */

@@ -7,7 +7,6 @@ import { ConflictPolicies } from '../../../server/policies/conflict-policies.js'
 import type { Clock } from '../../environment.js';
 import type { IncomingCall } from '../../rpc/incoming-calls.js';
 import { RateLimitedLog } from '../../transport/rate-limited-log.js';
-import type { SocketListener } from '../../transport/socket-listener.js';
 import type { HeavyWork } from '../world/heavy-work.js';
 import { simulateLongScripts } from './long-scripts.js';
 import { SimSocket } from './sim-socket.js';
@@ -58,8 +57,6 @@ export class SimServer {
       links: () => [],
       shutdown: () => {},
       firstClientId: 1,
-      // No port is opened: `connect` hands the sockets in.
-      socketListener: () => ({}) as SocketListener,
     });
     simulateLongScripts(this.frontend.server.scripts, clock, parts.random);
     if (parts.heavy !== undefined) this.chargeRuns(parts.heavy);

@@ -42,7 +42,7 @@ export function topologyRow(
     if (topology === null) return call.reply.error(call.server.formingText());
     const views = call.server.memberViews();
     const members = [...topology.members.keys()].filter((member) => topology.inRing[member] === 1);
-    const nodes = topology.members.map((member, i) => clusterNode(member, views[i]));
+    const nodes = topology.members.map((member, i) => clusterNode(member, views[i], call.client.via));
     show(call, { topology, members, views, nodes });
   });
 }

@@ -7,9 +7,9 @@ import { BAD_NAME, isPlainWord } from './client-name.js';
 import { handshakeRow } from './connection-row.js';
 import { authenticate, WRONG_PASSWORD } from './password.js';
 
-const NO_PASSWORD_SET =
+export const NO_PASSWORD_SET =
   'ERR AUTH <password> called without any password configured for the default user. Are you sure your configuration is correct?';
-const HELLO_NEEDS_AUTH =
+export const HELLO_NEEDS_AUTH =
   'NOAUTH HELLO must be called with the client already authenticated, otherwise the HELLO AUTH <user> <pass> option can be used to authenticate the client and select the RESP protocol version at the same time';
 
 const auth = handshakeRow({
@@ -37,7 +37,7 @@ interface HelloOptions {
 }
 
 /** The options, or an error text. */
-function parseHello(argv: readonly string[]): HelloOptions | string {
+export function parseHello(argv: readonly string[]): HelloOptions | string {
   const options: HelloOptions = {};
   if (argv.length > 1) {
     const version = parseInteger(argv[1]);
@@ -86,12 +86,13 @@ const hello = handshakeRow({
 });
 
 function writeGreeting({ client, reply, server }: ServerCall): void {
+  const role = server.roles.linkFor(client) === undefined ? 'master' : 'replica';
   reply.map(7);
   for (const text of ['server', 'redis', 'version', REDIS_VERSION, 'proto']) reply.bulk(text);
   reply.integer(client.resp);
   reply.bulk('id');
   reply.integer(client.id);
-  for (const text of ['mode', serverMode(server.settings), 'role', 'master', 'modules']) reply.bulk(text);
+  for (const text of ['mode', serverMode(server.settings), 'role', role, 'modules']) reply.bulk(text);
   reply.array(0);
 }
 

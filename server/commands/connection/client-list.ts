@@ -34,6 +34,7 @@ function flagsOf(client: ClientState, { stats }: ServerContext): string {
     (client.tracking?.brokenRedirect ? 'R' : '') +
     (client.tracking?.options.bcast ? 'B' : '') +
     (client.closeAfterReply ? 'c' : '') +
+    (client.via === 'unixsocket' ? 'U' : '') +
     (client.readonlyMode ? 'r' : '') +
     (client.noEvict ? 'e' : '') +
     (client.noTouch ? 'T' : '');

@@ -54,7 +54,7 @@ it('names its keys with their databases, and none where it refuses', () => {
     { db: 2, key: 'a' },
     { db: 0, key: 'a' },
   ]);
-  expect(keysOf('copy a b db 99')).toEqual([]);
+  expect(keysOf('copy a b db 999')).toEqual([]);
   expect(keysOf('copy a a')).toEqual([]);
   expect(keysOf('move a 2')).toEqual([]);
 });

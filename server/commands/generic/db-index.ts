@@ -1,9 +1,6 @@
 import type { ServerCall } from '../../call/index.js';
-import { MAX_INT32, MIN_INT32, parseInt64 } from '../../formats/index.js';
+import { MAX_DATABASES, MAX_INT32, MIN_INT32, parseInt64 } from '../../formats/index.js';
 import { Errors } from '../../resp/index.js';
-
-/** The most databases a server can be set to have: what `keysOf`, which knows no settings, takes for a database. */
-const MAX_DATABASES = 16;
 
 /** A database that may exist, undefined where the handler is going to refuse it. */
 export function possibleDb(text: string): number | undefined {

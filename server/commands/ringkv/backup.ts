@@ -22,10 +22,12 @@ export const backupCommand: ServerCommandSpec = {
   summary: 'Read a backup of the whole cluster piece by piece, as `ringkv backup` does',
   note: 'The user also needs the right to run `SYNC`',
   complexity: 'O(N) for a piece of N bytes',
-  syntax: 'KV.BACKUP BEGIN [REDIS-8 | REDIS-7] | NEXT | END',
+  syntax: 'KV.BACKUP BEGIN [REDIS-8 | REDIS-7] [MINORITY] | NEXT | END',
   run(call) {
     const { argv, client, reply, server } = call;
     const [step, ...rest] = argv.slice(1).map((word) => word.toLowerCase());
+    const acceptsMinority = step === 'begin' && rest.at(-1) === 'minority';
+    if (acceptsMinority) rest.pop();
     const [format = server.settings.values.backupFormat] = rest;
     if (rest.length > (step === 'begin' ? 1 : 0)) return reply.error(Errors.syntax);
     if (step === 'next') return next(call);
@@ -36,7 +38,7 @@ export const backupCommand: ServerCommandSpec = {
     const denied = refuseByRights(server, client, server.table.find(SYNC)!, SYNC);
     if (denied !== null) return reply.error(denied);
     if (server.topology() === null) return reply.error(server.formingText());
-    server.backups.begin(client, format);
+    server.backups.begin(client, format, acceptsMinority);
     reply.ok();
   },
 };

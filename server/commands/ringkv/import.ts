@@ -33,7 +33,9 @@ export const importCommand: ServerCommandSpec = {
     if (client.writeLevel === SERIAL) client.writeLevel = DEFAULT;
     const { databases, slotPrefixes, maxSiblings, maxmemoryPolicy } = server.settings.values;
     const views = server.memberViews();
-    const nodes = topology.alone ? [] : topology.members.map((member, i) => clusterNode(member, views[i]));
+    const nodes = topology.alone
+      ? []
+      : topology.members.map((member, i) => clusterNode(member, views[i], client.via));
     const fields = Object.entries({
       mode: topology.alone ? 'single' : modeName(topology),
       databases,

@@ -1,6 +1,14 @@
 import type { MemberView, NodeLoad } from '../../../cluster/membership/index.js';
 import { type RingFigures, type Role, rolesIn, sum } from '../../../cluster/rebalance/index.js';
-import { everybody, modeName, SLOTS, type Topology } from '../../../cluster/ring/index.js';
+import {
+  everybody,
+  leaderOf,
+  modeName,
+  SLOTS,
+  spareVoters,
+  type Topology,
+  votingTrouble,
+} from '../../../cluster/ring/index.js';
 import type { ServerCall, ServerCommandSpec } from '../../call/index.js';
 import { type ReplyWriter, toWire } from '../../resp/index.js';
 import { NO_KEYS } from '../../table/index.js';
@@ -49,7 +57,7 @@ function writeRing(
   // Without seeds a node does not listen for others.
   const swapped = server.settings.values.seeds.length === 0 ? null : server.keyspace.joinObjection;
   const objection = swapped ?? server.shardingObjection();
-  writeMap(reply, { ...figuresOf(figures), ...(objection !== null && { 'join-objection': objection }) }, 4);
+  writeMap(reply, { ...figuresOf(figures), ...(objection !== null && { 'join-objection': objection }) }, 7);
   reply.bulk('waiting-for');
   reply.array(figures.waitingFor.length);
   for (const name of figures.waitingFor) reply.bulk(name);
@@ -75,6 +83,13 @@ function writeRing(
   reply.bulk(modeName(topology));
   reply.bulk('replicas');
   reply.integer(topology.factors[0]);
+  const leader = leaderOf(topology);
+  reply.bulk('leader');
+  reply.bulk(views[leader]?.facts?.address ?? members[leader]?.clientAddress ?? '');
+  reply.bulk('can-lose');
+  reply.integer(spareVoters(topology));
+  reply.bulk('voting-trouble');
+  reply.bulk(toWire(votingTrouble(topology) ?? ''));
 }
 
 function figuresOf(figures: RingFigures): Record<string, string | number> {
@@ -127,6 +142,7 @@ function writeMember(
     bytes: progress?.bytes ?? 0,
     done: progress?.done === true || topology.ring.phase === 'stable' ? 1 : 0,
     'ringkv-version': toWire(view.facts?.release ?? ''),
+    votes: topology.voteless.has(number) ? 0 : 1,
   });
 }
 

@@ -52,16 +52,13 @@ const set: ServerCommandSpec = {
     const wrong = server.settings.set(pairs);
     if (wrong !== null) return reply.error(wrong);
     const late = call.later();
-    takeUserSettings(
-      call,
-      pairs.map(([name]) => name),
-      (error) => {
-        if (error === null) late.reply.ok();
-        else late.reply.error(error);
-        // The others have to know which keyspace notifications are wanted.
-        server.subscribers.cluster.whenHeard(() => late.done());
-      },
-    );
+    const names = pairs.map(([name]) => name);
+    takeUserSettings(call, names, (error) => {
+      if (error === null) late.reply.ok();
+      else late.reply.error(error);
+      // The others have to know which keyspace notifications are wanted.
+      server.sharedEvents.share(names, () => server.subscribers.cluster.whenHeard(() => late.done()));
+    });
   },
 };
 

@@ -1,4 +1,4 @@
-import type { ServerCommandSpec } from '../../call/index.js';
+import type { ServerCall, ServerCommandSpec } from '../../call/index.js';
 import type { InfoSections } from '../../info/index.js';
 import { NO_KEYS } from '../../table/index.js';
 
@@ -17,7 +17,8 @@ export const infoCommand: ServerCommandSpec = {
   complexity: 'O(1)',
   syntax: 'INFO [section [section ...]]',
   extraCategories: ['@dangerous'],
-  run({ argv, reply, server, client }) {
+  run(call) {
+    const { argv, reply, server, client } = call;
     const asked = argv.slice(1).map((name) => name.toLowerCase());
     const all = asked.some((name) => EVERYTHING.has(name));
     const usual = asked.length === 0 || asked.includes('default');
@@ -26,12 +27,26 @@ export const infoCommand: ServerCommandSpec = {
     for (const title of Object.keys(sections)) {
       const name = title.toLowerCase();
       if (!all && !asked.includes(name) && !(usual && !EXTRA_SECTIONS.has(name))) continue;
-      const lines = Object.entries(sections[title]).map(([field, value]) => `${field}:${value}\r\n`);
+      const fields =
+        title === 'Replication' ? { ...sections[title], ...replicaFields(call) } : sections[title];
+      const lines = Object.entries(fields).map(([field, value]) => `${field}:${value}\r\n`);
       parts.push(`# ${title}\r\n${lines.join('')}`);
     }
     reply.verbatim('txt', parts.join('\r\n'));
   },
 };
+
+function replicaFields({ server, client }: ServerCall): InfoSections[string] {
+  const link = server.roles.linkFor(client);
+  if (link === undefined) return {};
+  return {
+    role: 'slave',
+    master_host: link.host,
+    master_port: link.port,
+    master_link_status: link.isUp ? 'up' : 'down',
+    slave_read_only: 0,
+  };
+}
 
 /**
  * A Redis Cluster has one database: who has selected another is a plain client, of which some (redis-commander) would go over to a cluster mode

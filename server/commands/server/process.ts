@@ -57,7 +57,10 @@ const debug: ServerCommandSpec = {
   run(call) {
     const { argv, client, reply, server } = call;
     const allowed = server.settings.values.enableDebugCommand;
-    if (allowed === 'no' || (allowed === 'local' && !ON_LOOPBACK.test(client.address)))
+    if (
+      allowed === 'no' ||
+      (allowed === 'local' && client.via !== 'unixsocket' && !ON_LOOPBACK.test(client.address))
+    )
       return reply.error(`ERR DEBUG command not allowed: enable-debug-command is ${allowed}`);
     if (argv[1].toLowerCase() !== 'sleep' || argv.length !== 3)
       return reply.error(

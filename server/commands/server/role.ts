@@ -1,7 +1,7 @@
 import type { ServerCommandSpec } from '../../call/index.js';
 import { NO_KEYS } from '../../table/index.js';
 
-/** Every node takes writes, and none follows another: each is a master without replicas of its own, as INFO says. */
+/** See `Roles`. */
 export const roleCommand: ServerCommandSpec = {
   name: 'role',
   arity: 1,
@@ -10,10 +10,20 @@ export const roleCommand: ServerCommandSpec = {
   since: '2.8.12',
   group: 'server',
   summary: 'Tells clients that this node is a primary',
+  note: 'A node that cannot serve [reports a replica](failover.md#health-checks)',
   complexity: 'O(1)',
   syntax: 'ROLE',
   extraCategories: ['@admin', '@dangerous'],
-  run({ reply }) {
+  run({ reply, server, client }) {
+    const link = server.roles.linkFor(client);
+    if (link !== undefined) {
+      reply.array(5);
+      reply.bulk('slave');
+      reply.bulk(link.host);
+      reply.integer(link.port);
+      reply.bulk(link.isUp ? 'connected' : 'connect');
+      return reply.integer(link.isUp ? 0 : -1);
+    }
     reply.array(3);
     reply.bulk('master');
     reply.integer(0);

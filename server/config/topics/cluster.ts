@@ -1,6 +1,7 @@
 import { MAX_REPLICAS } from '../../../cluster/ring/ring-state.js';
 import { LEAST_WEIGHT, MOST_WEIGHT } from '../../../cluster/ring/ring-tokens.js';
 import { MOST_FRAME_BYTES } from '../../../cluster/transport/limits.js';
+import { MAX_DATABASES } from '../../formats/index.js';
 import { addresses, decimal, GB, integer, MB, memory, oneOf, text, yesNo } from '../kinds.js';
 import { mutable, mutableBytes, mutableMs, row } from '../setting-row.js';
 import { ringName } from './node.js';
@@ -53,7 +54,12 @@ export const CLUSTER = {
     'Keys that start with the same matching prefix share a slot, as with a {hash tag}. `bq:*: rq:` gives each bee-queue queue one slot, and all of RQ another. Fixed for the life of a cluster and of a data folder.',
     { shared: true },
   ),
-  databases: row(integer(1, 16), '16', 'Databases for SELECT.', { shared: true }),
+  databases: row(
+    integer(1, MAX_DATABASES),
+    '16',
+    'Databases for SELECT. Each one that holds keys takes about 2 MB of memory.',
+    { shared: true },
+  ),
   'cluster-redirects': row(
     oneOf('auto', 'yes', 'no'),
     'auto',

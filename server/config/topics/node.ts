@@ -14,7 +14,32 @@ export const NODE = {
     '127.0.0.1',
     'Addresses to listen on, for clients and other nodes. An address that starts with `-` is optional.',
   ),
-  port: row(integer(0, 65535), '6379', 'Port for clients; 0 = any free port.'),
+  port: row(
+    integer(0, 65535),
+    '6379',
+    'Port for clients; 0 = any free port, or none if there is a `unixsocket` or `tls-port`.',
+  ),
+  unixsocket: row(
+    text('a path of up to 103 characters', /^.{0,103}$/),
+    '',
+    'Unix socket for clients; empty = none.',
+  ),
+  unixsocketperm: row(
+    text('an octal mode, such as 770', /^0?[0-7]{1,3}$/),
+    '0',
+    'Permissions of that socket; 0 = by the umask.',
+  ),
+  'sentinel-port': row(
+    integer(-1, 65535),
+    '-1',
+    'Port that answers as a [Sentinel](failover.md), usually 26379; -1 = none, 0 = any free port.',
+  ),
+  'sentinel-name': row(
+    text('names, with blanks or commas between them', /^[^\s,]+([ ,]+[^\s,]+)*$/),
+    'mymaster',
+    'Names by which clients ask the Sentinel port for this cluster.',
+    { lines: ' ' },
+  ),
   'bus-port': row(integer(-1, 65535), '-1', 'Port for other nodes; -1 = port + 10000, 0 = any free port.'),
   'http-port': row(
     integer(-1, 65535),

@@ -8,6 +8,10 @@ export const SECURITY = {
     ...mutable,
     ...secret,
   }),
+  'sentinel-requirepass': row(text(), '', 'Password of the Sentinel port; empty = none.', {
+    ...mutable,
+    ...secret,
+  }),
   user: row(
     userTable(),
     '',
@@ -50,6 +54,11 @@ export const SECURITY = {
     'no',
     'TLS for clients on `port`; optional = accept both TLS and plain connections.',
   ),
+  'tls-port': row(
+    integer(0, 65535),
+    '0',
+    'A second port for clients, with TLS only; 0 = none. Beside `port 0` it is the only one.',
+  ),
   'tls-cluster': row(
     oneOf('no', 'optional', 'yes'),
     'no',
@@ -67,6 +76,12 @@ export const SECURITY = {
     text(),
     '',
     'Certificates of the authorities trusted for clients and other nodes, PEM.',
+    mutable,
+  ),
+  'tls-ca-cert-dir': row(
+    text(),
+    '',
+    'Folder with more such certificates, named as by `openssl rehash`.',
     mutable,
   ),
   'tls-auth-clients': row(

@@ -1,0 +1,102 @@
+import type { Greeting, Members, Membership } from '../membership/index.js';
+import type { NodeContext, NodePart } from '../node-part.js';
+import { DEFAULT, type Level, servesLevel } from '../ring/index.js';
+import type { ClusterSettings } from '../settings.js';
+
+/** A node reports that it cannot serve only after this time, so that probes pass over a failover, ms. */
+const GRACE_MS = 2000;
+
+interface Levels {
+  readonly readLevel: Level;
+  readonly writeLevel: Level;
+}
+
+const DEFAULTS: Levels = { readLevel: DEFAULT, writeLevel: DEFAULT };
+
+interface AvailabilityParts {
+  readonly node: { readonly ready: boolean; readonly members: Pick<Members, 'greetings' | 'tellAll'> };
+  readonly filling: { readonly isFilling: boolean };
+  readonly voteRecovery: { readonly complete: boolean };
+}
+
+/** Knows which members cannot vote, and whether this node can serve its clients. Probes and the Sentinel port ask it. */
+export class Availability implements NodePart {
+  /** When this node could last serve its default levels, by `Clock.elapsed`. */
+  private servedMs = Number.NEGATIVE_INFINITY;
+  /** The answers of `servesLevel` for one `membershipVersion`. */
+  private readonly served = new Map<Level, boolean>();
+  private version = 0;
+
+  constructor(
+    private readonly context: NodeContext,
+    private readonly parts: AvailabilityParts,
+    private readonly membership: Pick<Membership, 'lacks'>,
+    private readonly settings: Pick<ClusterSettings, 'readQuorum' | 'writeQuorum'>,
+  ) {
+    membership.lacks = this.ownLack;
+  }
+
+  /** Whether requests at these levels can succeed at this moment. */
+  serves({ readLevel, writeLevel }: Levels = DEFAULTS): boolean {
+    const { readQuorum, writeQuorum } = this.settings;
+    return (
+      this.parts.node.ready &&
+      this.reaches(readLevel === DEFAULT ? readQuorum() : readLevel) &&
+      this.reaches(writeLevel === DEFAULT ? writeQuorum() : writeLevel)
+    );
+  }
+
+  /** How long the node has been unable to serve its default levels, ms. Infinite if it has never served. */
+  get outageMs(): number {
+    return this.serves() ? 0 : this.context.clock.elapsed() - this.servedMs;
+  }
+
+  /** Whether a client with these levels should go to another node. */
+  isOutOfService(levels: Levels = DEFAULTS): boolean {
+    return this.outageMs >= GRACE_MS && !this.serves(levels);
+  }
+
+  formed(): void {
+    this.countVoters();
+  }
+
+  peerUp(): void {
+    this.countVoters();
+  }
+
+  tick(_: number, elapsedMs: number): void {
+    this.countVoters();
+    if (this.serves()) this.servedMs = elapsedMs;
+  }
+
+  private reaches(level: Level): boolean {
+    const topology = this.context.topology();
+    if (this.version !== topology.membershipVersion) this.served.clear();
+    this.version = topology.membershipVersion;
+    if (!this.served.has(level)) this.served.set(level, servesLevel(topology, level));
+    return this.served.get(level)!;
+  }
+
+  private get ownLack(): Greeting['lacks'] {
+    const { voteRecovery, filling } = this.parts;
+    if (voteRecovery.complete) return undefined;
+    return filling.isFilling ? 'data' : 'votes';
+  }
+
+  /** Greetings tell what a disk lacks, so a peer's first answer is never taken for that of a full one. */
+  private countVoters(): void {
+    const { members } = this.parts.node;
+    const topology = this.context.topology();
+    if (this.membership.lacks !== this.ownLack) {
+      this.membership.lacks = this.ownLack;
+      members.tellAll();
+    }
+    const lackOf = (member: number): Greeting['lacks'] =>
+      member === topology.self ? this.ownLack : members.greetings[member]?.lacks;
+    const voteless = [topology.self, ...topology.peers].filter(lackOf);
+    if (voteless.length === 0 && topology.voteless.size === 0) return;
+    topology.voteless = new Set(voteless);
+    topology.empty = new Set(voteless.filter((member) => lackOf(member) === 'data'));
+    if (topology.hasSteps) this.served.clear();
+  }
+}

@@ -1,0 +1,53 @@
+// Turns the folder of a stopped member into that of a cluster of its own, as etcd's `--force-new-cluster` does.
+import type { Done, StorageEngine } from '../../storage/engine/index.js';
+import { jsonRow } from '../../storage/records/index.js';
+import { MEMORY_ROW, WHOLE } from '../consensus/index.js';
+import { MARKS_ROW, MEMBERS_ROW } from '../membership/index.js';
+import { NO_VOTES_YET, RING_VOTES_ROW } from '../rebalance/index.js';
+import { firstRing, type Member, type SavedRing, SLOTS, Topology } from '../ring/index.js';
+import type { SavedFacts } from './saved-facts.js';
+
+export interface Survivor {
+  readonly facts: SavedFacts;
+  readonly ring: SavedRing;
+  readonly self: Member;
+  readonly others: readonly Member[];
+  /** The number of slots of which it has no complete copy. */
+  readonly missingSlots: number;
+}
+
+/** undefined if the node is no member of a cluster with others. */
+export function survivorOf(facts: SavedFacts, nodeId: string): Survivor | undefined {
+  if (facts.ring === undefined) return undefined;
+  const { members, ring, shape } = facts.ring;
+  const number = members.findIndex((member) => member.nodeId === nodeId);
+  if (number === -1 || members.length === 1) return undefined;
+  const topology = shape && new Topology(members, number, shape.replicas, shape.vnodes, false, ring);
+  let missingSlots = 0;
+  for (let slot = 0; slot < SLOTS; slot++)
+    if (topology?.sources(slot).includes(number) === false) missingSlots++;
+  const others = members.filter((_, one) => one !== number);
+  return { facts, ring: facts.ring, self: members[number], others, missingSlots };
+}
+
+/**
+ * Writes a ring with the survivor alone, in one synced batch. The cluster gets a new name, so that it and the former
+ * members refuse each other. Pending proposals stay: they may have been acknowledged, and the node adopts them.
+ */
+export function writeNewCluster(engine: StorageEngine, survivor: Survivor, name: string, done: Done): void {
+  const { self, facts } = survivor;
+  const { epoch, unsharded, replicas } = survivor.ring.ring;
+  const ring = {
+    ...firstRing([self], unsharded),
+    epoch: epoch + 1,
+    ...(replicas && { replicas: [replicas[0], replicas[0]] as const }),
+  };
+  const saved: SavedRing = { ...survivor.ring, ring, cluster: name, members: [self] };
+  const batch = engine.batch();
+  batch.put(MEMBERS_ROW, jsonRow(saved));
+  batch.put(RING_VOTES_ROW, NO_VOTES_YET);
+  batch.put(MEMORY_ROW, WHOLE);
+  // An old folder would wait for ever for peers to tell it which keys were deleted.
+  if (facts.folderMarks !== undefined) batch.put(MARKS_ROW, jsonRow({ ...facts.folderMarks, marks: {} }));
+  batch.write(true, done);
+}

@@ -1,0 +1,57 @@
+// What the members that are up, and may vote, are enough for.
+import { SLOTS } from '../../storage/values/slots.js';
+import { ONLY_GROUP } from './groups.js';
+import { type Level, QUORUM } from './levels.js';
+import { NOBODY, type Topology } from './topology.js';
+
+function slotsToCheck({ unsharded, alone }: Topology): number {
+  return unsharded || alone ? 1 : SLOTS;
+}
+
+function liveVoters(topology: Topology, slot: number): number {
+  let voters = 0;
+  for (const member of topology.replicas(slot))
+    if (topology.alive[member] === 1 && !topology.voteless.has(member)) voters++;
+  return voters;
+}
+
+/** Whether this node reaches enough replicas for requests at the level. If sharded, it must do so for most slots. */
+export function servesLevel(topology: Topology, level: Level): boolean {
+  const slots = slotsToCheck(topology);
+  let served = 0;
+  for (let slot = 0; slot < slots; slot++) {
+    const needed = topology.needed(slot, level, QUORUM);
+    const majority = topology.majorityOf(slot);
+    const lacksVotes = topology.hasSteps && needed >= majority && liveVoters(topology, slot) < majority;
+    if (!lacksVotes && topology.setOf(slot).reachable >= needed) served++;
+  }
+  return 2 * served > slots;
+}
+
+/** How many more nodes may fail before some slot has no majority of voters. Negative if that is so already. */
+export function spareVoters(topology: Topology): number {
+  if (topology.alone) return 0;
+  let spare = topology.n;
+  for (let slot = slotsToCheck(topology) - 1; slot >= 0; slot--)
+    spare = Math.min(spare, liveVoters(topology, slot) - topology.majorityOf(slot));
+  return spare;
+}
+
+/** The member that leads an unsharded cluster. `NOBODY` if the cluster is sharded, or has no majority. */
+export function leaderOf(topology: Topology): number {
+  if (topology.alone) return topology.self;
+  if (!topology.unsharded || spareVoters(topology) < 0) return NOBODY;
+  return topology.firstLiveReplica(ONLY_GROUP, topology.voteless);
+}
+
+/** Tells an operator which live members cannot vote, what they wait for, and what to do. null if all can vote. */
+export function votingTrouble({ voteless, alive, peers, members, alone }: Topology): string | null {
+  const addresses = (some: readonly number[]): string =>
+    some.map((member) => members[member].clientAddress).join(' and ');
+  const waiting = [...voteless].filter((member) => alive[member] === 1);
+  if (waiting.length === 0 || alone) return null;
+  const start = `${addresses(waiting)} cannot vote, because a new or restored disk must first catch up with`;
+  const down = addresses(peers.filter((peer) => alive[peer] === 0));
+  if (down === '') return `${start} the other nodes: keep all nodes running until that is done`;
+  return `${start} ${down}: start ${down}, with an empty folder if the data is lost`;
+}

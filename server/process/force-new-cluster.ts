@@ -1,0 +1,67 @@
+import { randomBytes } from 'node:crypto';
+import { join } from 'node:path';
+import { promisify } from 'node:util';
+import { readFacts, type Survivor, survivorOf, writeNewCluster } from '../../cluster/node/index.js';
+import { SLOTS } from '../../cluster/ring/index.js';
+import { Settings } from '../config/index.js';
+import { makeLogger } from '../observe/index.js';
+import { expectOwn } from './check-database.js';
+import { EXIT_FAILED } from './exit-codes.js';
+import { openDatabase } from './open-database.js';
+
+/** `ringkv force-new-cluster`: makes a stopped member a cluster of its own, and ends the process. */
+export async function forceNewCluster({
+  dir,
+  dryRun = false,
+}: {
+  dir: string;
+  dryRun?: boolean;
+}): Promise<void> {
+  try {
+    const survivor = await rewrite(dir, dryRun);
+    const lines = [...lossesOf(survivor), ...(dryRun ? ['Nothing was changed.'] : nextSteps(survivor))];
+    process.stdout.write(`${lines.join('\n')}\n`, () => process.exit(0));
+  } catch (error) {
+    process.stderr.write(`ringkv: the database in ${dir} was not changed: ${(error as Error).message}\n`);
+    process.exit(EXIT_FAILED);
+  }
+}
+
+async function rewrite(dir: string, dryRun: boolean): Promise<Survivor> {
+  expectOwn(join(dir, 'db', 'CURRENT'));
+  const settings = Settings.load({ flags: { dir, port: '0', 'log-level': 'error' }, env: {} });
+  const { folder, engine } = await openDatabase(settings, makeLogger(settings.values));
+  try {
+    const facts = await promisify(readFacts)(engine, Number.POSITIVE_INFINITY);
+    const survivor = survivorOf(facts!, folder.nodeId);
+    if (survivor === undefined) throw new Error('its node is not in a cluster with other members');
+    if (!dryRun) await promisify(writeNewCluster)(engine, survivor, randomBytes(8).toString('hex'));
+    return survivor;
+  } finally {
+    // The folder is not marked clean, so the node's next versions have a new incarnation.
+    await engine.close();
+    await folder.forgetQuickEnds();
+    await folder.close();
+  }
+}
+
+function lossesOf({ others, missingSlots, facts }: Survivor): string[] {
+  return [
+    `Members given up: ${others.map(({ name }) => name).join(', ')}.`,
+    'Acknowledged writes that only they had are missing: the last ones, and any made while this node was away or behind.',
+    'Deleted keys, finished jobs and removed users from those times may be back.',
+    ...(missingSlots > 0
+      ? [`This node has no copy of ${missingSlots} of ${SLOTS} slots: their keys are missing.`]
+      : []),
+    ...(facts.registers.whole
+      ? []
+      : ['This disk is new or restored and had not caught up: any key may be missing or outdated.']),
+  ];
+}
+
+function nextSteps({ self }: Survivor): string[] {
+  return [
+    `${self.name} is a cluster of its own. Start it as usual, then start new nodes with empty folders.`,
+    'It refuses the old folders of the former members. Never start those: together they would serve the old data.',
+  ];
+}
