@@ -32,7 +32,7 @@ RUN mkdir /data && chown node:node /data && \
 # By its number: Kubernetes cannot tell from a name that it is not root.
 USER 1000:1000
 VOLUME /data
-EXPOSE 6379 16379
+EXPOSE 6379 16379 26379
 HEALTHCHECK --interval=10s --timeout=3s --start-period=20s CMD ["ringkv", "health"]
 # node handles SIGTERM itself: connections are drained and the store is closed.
 ENTRYPOINT ["ringkv"]

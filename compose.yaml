@@ -19,6 +19,9 @@ x-node: &node
 x-settings: &settings
   RINGKV_SEEDS: node1:16379,node2:16379,node3:16379
   RINGKV_CLUSTER_SECRET: ${RINGKV_CLUSTER_SECRET:?put a long random text into .env, as the top of compose.yaml shows}
+  # For apps in this network: the Sentinels are node1:26379 to node3:26379.
+  RINGKV_SENTINEL_PORT: 26379
+  RINGKV_SENTINEL_NAME: mymaster
   RINGKV_HTTP_PORT: 8080
   RINGKV_HTTP_HOST: 0.0.0.0
   RINGKV_REQUIREPASS: ${RINGKV_REQUIREPASS:?put the password for clients into .env, as the top of compose.yaml shows}

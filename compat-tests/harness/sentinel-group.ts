@@ -1,8 +1,11 @@
 import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
+import { RespConnection } from './connection.js';
 import { freePorts } from './ports.js';
 import { TestProcess } from './process.js';
-import { temporaryFolder } from './servers.js';
+import { parseReply, type Reply } from './replies.js';
+import { type RingNode, temporaryFolder } from './servers.js';
+import { settles } from './waiting.js';
 
 const HOST = '127.0.0.1';
 
@@ -38,4 +41,27 @@ export class SentinelGroup {
     await Promise.all(this.processes.map((sentinel) => sentinel.stop('SIGKILL')));
     this.removeFolder();
   }
+}
+
+export async function sentinelPortOf(node: RingNode): Promise<number> {
+  return Number((await node.process.says(/"port":(\d+),"msg":"the Sentinel port is open/))[1]);
+}
+
+export async function askSentinel(node: RingNode, line: string): Promise<Reply> {
+  return parseReply(await RespConnection.once(await sentinelPortOf(node), line.split(' ')));
+}
+
+/** The one of these nodes that all of them name, once they agree and see each other. */
+export async function agreedPrimary(nodes: readonly RingNode[], name = 'mymaster'): Promise<RingNode> {
+  const namedBy = async (node: RingNode): Promise<number> => {
+    const quorum = await askSentinel(node, `SENTINEL CKQUORUM ${name}`);
+    const address = await askSentinel(node, `SENTINEL GET-MASTER-ADDR-BY-NAME ${name}`);
+    if (!String(quorum).startsWith(`OK ${nodes.length} `)) return -1;
+    return nodes.findIndex(({ port }) => String(address) === `127.0.0.1,${port}`);
+  };
+  const [named] = await settles(
+    () => Promise.all(nodes.map(namedBy)),
+    (all) => all.every((one) => one >= 0 && one === all[0]),
+  );
+  return nodes[named];
 }

@@ -13,7 +13,12 @@ export class WiredCluster {
     private readonly removeFolder: () => void,
   ) {}
 
-  static async start(count: number, settings: Record<string, string> = {}): Promise<WiredCluster> {
+  /** `ofEach`: settings of single nodes. */
+  static async start(
+    count: number,
+    settings: Record<string, string> = {},
+    ofEach: readonly Record<string, string>[] = [],
+  ): Promise<WiredCluster> {
     const ports = await freePorts(count * PORTS_PER_NODE);
     const [clientPorts, busPorts, wirePorts] = [0, 1, 2].map((i) => ports.slice(i * count, (i + 1) * count));
     const nodeIds = clientPorts.map((_, node) => (node + 1).toString(16).padStart(32, '0'));
@@ -22,7 +27,7 @@ export class WiredCluster {
     const folder = temporaryFolder();
     const seeds = wirePorts.map((port) => `127.0.0.1:${port}`).join(',');
     const nodes = nodeIds.map((nodeId, node) => {
-      const own = { 'node-id': nodeId, 'bus-port': String(busPorts[node]), seeds };
+      const own = { 'node-id': nodeId, 'bus-port': String(busPorts[node]), seeds, ...ofEach[node] };
       const dir = join(folder.path, `node-${node + 1}`);
       return new RingNode(clientPorts[node], dir, { ...own, 'cluster-secret': 'of the tests', ...settings });
     });

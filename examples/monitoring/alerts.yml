@@ -16,6 +16,20 @@ groups:
         annotations:
           summary: "{{ $value }} members are down for the others"
           action: "`ringkv status` names them. No data is lost while fewer than W copies of a key are gone."
+      - alert: RingKVOutOfService
+        expr: ringkv_in_service == 0
+        for: 1m
+        labels: { severity: critical }
+        annotations:
+          summary: "{{ $labels.instance }} reaches too few nodes that can vote"
+          action: "`ringkv status` on that node says which are missing, and what to do."
+      - alert: RingKVMemberCannotVote
+        expr: min by (member) (ringkv_member_votes) == 0
+        for: 15m
+        labels: { severity: warning }
+        annotations:
+          summary: "{{ $labels.member }} has a new or restored disk, and cannot vote yet"
+          action: It must catch up with the other nodes. Start those that are down, with empty folders if their data is lost.
       - alert: RingKVQuorumFails
         expr: rate(ringkv_timeouts_total[5m]) > 0.1
         for: 5m

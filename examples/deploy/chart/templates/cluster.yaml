@@ -1,0 +1,109 @@
+{{- $name := .Release.Name }}
+{{- $app := .Values.service }}
+{{- $domain := ternary (printf "%s.%s.svc" $name .Release.Namespace) $name .Values.qualifiedNames }}
+{{- $seeds := list }}
+{{- range until (int (min 3 .Values.nodes)) }}
+{{- $seeds = append $seeds (printf "%s-%d.%s:16379" $name . $domain) }}
+{{- end }}
+{{- $sentinel := ternary ", { name: sentinel, port: 26379 }" "" .Values.sentinel.enabled }}
+# The address for apps, redis://:password@{{ $app }}:6379. It leads to the nodes that are ready.
+apiVersion: v1
+kind: Service
+metadata: { name: {{ $app }} }
+spec:
+  selector: { app: {{ $app }} }
+  ports: [{ name: redis, port: 6379 }{{ $sentinel }}]
+---
+# Stable names for the nodes, which must find each other before they are ready.
+apiVersion: v1
+kind: Service
+metadata: { name: {{ $name }} }
+spec:
+  clusterIP: None
+  publishNotReadyAddresses: true
+  selector: { app: {{ $app }} }
+  ports: [{ name: redis, port: 6379 }, { name: bus, port: 16379 }{{ $sentinel }}]
+---
+# Refuses to evict a pod, for an upgrade or a drain, while another pod is not ready.
+apiVersion: policy/v1
+kind: PodDisruptionBudget
+metadata: { name: {{ $name }} }
+spec:
+  maxUnavailable: 1
+  selector: { matchLabels: { app: {{ $app }} } }
+---
+apiVersion: apps/v1
+kind: StatefulSet
+metadata: { name: {{ $name }} }
+spec:
+  serviceName: {{ $name }}
+  replicas: {{ .Values.nodes }}
+  # Start all pods at once, because none is ready until they have met.
+  podManagementPolicy: Parallel
+  # With Parallel, a rolling update may stop a pod while another is down. Evict the pods instead.
+  updateStrategy: { type: OnDelete, rollingUpdate: null }
+  selector: { matchLabels: { app: {{ $app }} } }
+  template:
+    metadata: { labels: { app: {{ $app }} } }
+    spec:
+      enableServiceLinks: false
+      terminationGracePeriodSeconds: 60
+      securityContext: { runAsNonRoot: true, fsGroup: 1000 }
+      affinity:
+        podAntiAffinity:
+          requiredDuringSchedulingIgnoredDuringExecution:
+            - { topologyKey: kubernetes.io/hostname, labelSelector: { matchLabels: { app: {{ $app }} } } }
+      containers:
+        - name: ringkv
+          image: {{ .Values.image }}
+          # The node sizes its caches to fit this memory. A CPU limit would make it pause.
+          resources: {{- toYaml .Values.resources | nindent 12 }}
+          env:
+            - { name: POD, valueFrom: { fieldRef: { fieldPath: metadata.name } } }
+            - { name: RINGKV_ANNOUNCE_HOST, value: $(POD).{{ $domain }} }
+            - { name: NAMESPACE, valueFrom: { fieldRef: { fieldPath: metadata.namespace } } }
+            # Where apps reconnect before a pod stops. Remove it if some apps run outside the Kubernetes cluster.
+            - { name: RINGKV_MOVING_ENDPOINT, value: {{ $app }}.$(NAMESPACE):6379 }
+            # For the probes, and for Prometheus.
+            - { name: RINGKV_HTTP_PORT, value: '8080' }
+            - { name: RINGKV_HTTP_HOST, value: 0.0.0.0 }
+            # Each seed names one node exactly as it is announced. Behind the Service's name, a node could find itself.
+            - { name: RINGKV_SEEDS, value: '{{ join "," $seeds }}' }
+            {{- if .Values.sentinel.enabled }}
+            - { name: RINGKV_SENTINEL_PORT, value: '26379' }
+            - { name: RINGKV_SENTINEL_NAME, value: {{ quote .Values.sentinel.name }} }
+            {{- end }}
+            {{- if .Values.tls.secret }}
+            - { name: RINGKV_TLS, value: 'yes' }
+            - { name: RINGKV_TLS_CLUSTER, value: 'yes' }
+            - { name: RINGKV_TLS_AUTH_CLIENTS, value: '{{ ternary "yes" "no" .Values.tls.authClients }}' }
+            - { name: RINGKV_TLS_CERT_FILE, value: /tls/tls.crt }
+            - { name: RINGKV_TLS_KEY_FILE, value: /tls/tls.key }
+            - { name: RINGKV_TLS_CA_CERT_FILE, value: /tls/ca.crt }
+            {{- end }}
+            {{- range $setting, $value := .Values.settings }}
+            {{- /* YAML reads yes as a boolean, and Helm would print a large number with an exponent. */}}
+            {{- if kindIs "bool" $value }}{{ $value = ternary "yes" "no" $value }}{{ end }}
+            {{- if not (kindIs "string" $value) }}{{ $value = toJson $value }}{{ end }}
+            - { name: RINGKV_{{ $setting | upper | replace "-" "_" }}, value: {{ quote $value }} }
+            {{- end }}
+          envFrom: [{ secretRef: { name: {{ .Values.secret }} } }]
+          ports: [{ containerPort: 6379 }, { containerPort: 16379 }, { containerPort: 8080 }]
+          readinessProbe: { httpGet: { path: /ready, port: 8080 }, timeoutSeconds: 5 }
+          livenessProbe: { httpGet: { path: /health, port: 8080 }, timeoutSeconds: 5, failureThreshold: 6 }
+          # Keep serving until the Service has stopped sending new connections to this pod.
+          lifecycle: { preStop: { exec: { command: [sleep, '5'] } } }
+          volumeMounts:
+            - { name: data, mountPath: /data }
+            {{- if .Values.tls.secret }}
+            - { name: tls, mountPath: /tls, readOnly: true }
+      volumes: [{ name: tls, secret: { secretName: {{ .Values.tls.secret }} } }]
+            {{- end }}
+  volumeClaimTemplates:
+    - metadata: { name: data }
+      spec:
+        accessModes: [ReadWriteOnce]
+        resources: { requests: { storage: {{ .Values.storage.size }} } }
+        {{- with .Values.storage.className }}
+        storageClassName: {{ . }}
+        {{- end }}

@@ -1,0 +1,36 @@
+image: REGISTRY/ringkv:VERSION
+
+# Each pod needs a machine of its own. Before you lower the number, let the last pods leave: see docs/deploying.md.
+nodes: 3
+
+# The name of the Service for apps. The pods, and the Service that names them, are called after the release.
+service: ringkv
+
+storage:
+  size: 20Gi
+  # Empty: the default class.
+  className: ''
+
+# A node sizes its caches to fit the memory limit. A CPU limit would make it pause.
+resources:
+  requests: { cpu: 1, memory: 2Gi }
+  limits: { memory: 2Gi }
+
+# An existing Secret with RINGKV_REQUIREPASS, RINGKV_CLUSTER_SECRET and, if you like, RINGKV_SENTINEL_REQUIREPASS.
+secret: ringkv
+
+# Whether nodes announce names that also resolve in other namespaces. Choose this before the first start.
+qualifiedNames: false
+
+sentinel:
+  enabled: true
+  name: mymaster
+
+tls:
+  # An existing Secret with tls.crt, tls.key and ca.crt, as cert-manager makes it. Empty: no TLS.
+  secret: ''
+  # Whether clients must show a certificate.
+  authClients: false
+
+# More settings, by their names in docs/settings.md.
+settings: {}
