@@ -7,6 +7,10 @@ export const BENCHMARKS: Programs = {
   cache: ['bench/cache/run.ts', 'eviction: hit rates beside Redis, speed, and the size of the folder'],
   cas: ['bench/cas/run.ts', 'compare-and-swap beside etcd'],
   elastic: ['bench/elastic/run.ts', 'clients while nodes join, leave, restart and are replaced'],
+  failover: [
+    'bench/failover/run.ts',
+    'applications with Sentinel configs while a machine fails, beside Redis',
+  ],
   faults: ['bench/faults/run.ts', 'clients while nodes, links and disks fail'],
   follow: ['bench/moving/follow.ts', 'the lag of three nodes that follow a Redis'],
   gossip: ['cluster/sim/gossip-main.ts', 'failure detection with up to 1,000 simulated nodes'],
