@@ -26,7 +26,7 @@ describe('messages of registers', () => {
   beforeEach(() => {
     bench = new AcceptorBench();
     frames = new Frames(10_000);
-    wire = new RegisterWire(frames.transport, bench.writers);
+    wire = new RegisterWire(frames.transport, bench.store);
     bench.put(A, bench.record('a', 5));
   });
   const body = (): Buffer => frames.sent().at(-1)!.body;

@@ -97,17 +97,18 @@ type Differing = Buffer | KeyRecord | undefined | typeof CORRUPT;
  * undefined when it is garbled.
  */
 export class RegisterWire {
+  private readonly writers: WriterTable;
+
   constructor(
     private readonly transport: Transport,
-    private readonly writers: WriterTable,
-    /** The store, from cluster level 6 on: then nobody is sent a huge record, even if it has asked for whole ones. */
-    private readonly withCopies: () => RecordStore | undefined = () => undefined,
-  ) {}
+    private readonly store: RecordStore,
+  ) {
+    this.writers = store.writers;
+  }
 
   /** For a peer that may lack what the proposal builds on. Throws `UnreadablePage`. */
   encodeAnew(proposal: Proposal): Buffer {
-    const store = this.withCopies();
-    return store === undefined ? encodeProposal(proposal, this.writers) : rebased(proposal, store).bytes;
+    return rebased(proposal, this.store).bytes;
   }
 
   sendPrepare(
@@ -292,7 +293,7 @@ export class RegisterWire {
     if (record === undefined) return CORRUPT;
     if (digestA(record, writers) === a && digestB(record, writers) === b) return undefined;
     if (record === null) return Buffer.alloc(0);
-    if (isHuge(record) && this.withCopies() !== undefined) return record;
+    if (isHuge(record)) return record;
     if (
       isBrief &&
       payloadBytes(record) > SHORT_COLLECTION &&

@@ -69,7 +69,7 @@ export class RegistersBench {
   topology = liveTopology(3);
   readonly frames = new Frames();
   readonly theirFrames = new Frames();
-  readonly theirs = new RegisterWire(this.theirFrames.transport, this.disk.writers);
+  readonly theirs = new RegisterWire(this.theirFrames.transport, this.disk.store);
   readonly hlc = new HybridClock(0, () => MAX_DRIFT);
   readonly registers: Registers;
   readonly now = NOW;

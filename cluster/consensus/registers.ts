@@ -1,13 +1,7 @@
 import type { RecordEntry } from '../../storage/records/index.js';
 import { CORRUPT, countWork, type KeyRecord } from '../../storage/values/index.js';
 import type { NodeContext } from '../node-part.js';
-import {
-  hasCopies,
-  ifReadable,
-  type Operation,
-  type SerialOperations,
-  type WritePause,
-} from '../replication/index.js';
+import { ifReadable, type Operation, type SerialOperations, type WritePause } from '../replication/index.js';
 import { ONLY_GROUP, slotOf, type Topology } from '../ring/index.js';
 import { type FrameReader, IN_DOUBT, lacksWriters, Message } from '../rpc/index.js';
 import type { HybridClock } from '../versions/index.js';
@@ -87,9 +81,7 @@ export class Registers implements SerialOperations {
 
   constructor(private readonly options: RegistersOptions) {
     const { store, clock, saved } = options;
-    this.wire = new RegisterWire(options.transport, store.writers, () =>
-      hasCopies(options.topology()) ? store : undefined,
-    );
+    this.wire = new RegisterWire(options.transport, store);
     this.held = new PendingProposals(
       store,
       () => clock.elapsed(),

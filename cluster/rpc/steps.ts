@@ -1,4 +1,4 @@
-import { ClusterLevel, ONLY_GROUP, type Topology } from '../ring/index.js';
+import { ONLY_GROUP, type Topology } from '../ring/index.js';
 
 /**
  * A *step* is a request for a register that has an id. The proposal that applies it also notes its answer in its sender's journal (`journal.ts` of
@@ -23,7 +23,7 @@ export interface StepId {
 
 /** Whether the slot has a register of its own that takes steps. */
 export function hasSlotSteps(topology: Topology, slot: number): boolean {
-  return !topology.unsharded && topology.sizeOf(slot) > 1 && topology.clusterLevel >= ClusterLevel.SlotSteps;
+  return !topology.unsharded && topology.sizeOf(slot) > 1;
 }
 
 /** Whether an unsharded cluster has a live majority, but too few of it can write. Reads then do without the register. */

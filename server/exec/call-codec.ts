@@ -15,9 +15,9 @@ export interface RemoteSettings {
   readonly readLevel: number;
   readonly writeLevel: number;
   readonly stage?: Stage | undefined;
-  /** CLIENT NO-TOUCH, from cluster level 4 on. */
+  /** CLIENT NO-TOUCH. */
   readonly noTouch?: boolean;
-  /** KV.FOLLOW JOIN, from cluster level 5 on. */
+  /** KV.FOLLOW JOIN. */
   readonly isFollower?: boolean;
 }
 

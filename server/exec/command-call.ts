@@ -1,5 +1,5 @@
 import { NotAtHand, type Operation, type Route, type WriteOrder } from '../../cluster/replication/index.js';
-import { ClusterLevel, DEFAULT, type Level, SERIAL, slotOf } from '../../cluster/ring/index.js';
+import { DEFAULT, type Level, SERIAL, slotOf } from '../../cluster/ring/index.js';
 import { doubted, ofRead } from '../../cluster/rpc/index.js';
 import { type KeyRecord, LargeVersion, SingleRecord } from '../../storage/values/index.js';
 import { hasPeers, type LateReply, runCommand, type ServerCall } from '../call/index.js';
@@ -151,8 +151,7 @@ export class CommandCall extends KeyAccess implements Routable, ServerCall {
 
   /** What goes along with it to another node. */
   get settings(): RemoteSettings {
-    const { db, readLevel, writeLevel, reply } = this;
-    const noTouch = this.noTouch && (this.server.topology()?.clusterLevel ?? 0) >= ClusterLevel.Eviction;
+    const { db, readLevel, writeLevel, reply, noTouch } = this;
     return {
       db,
       resp: reply.resp,

@@ -1,6 +1,5 @@
 import type { Node } from '../../cluster/node/index.js';
 import type { Coordinator, Request } from '../../cluster/replication/index.js';
-import { ClusterLevel } from '../../cluster/ring/index.js';
 import { isNotApplied } from '../../cluster/rpc/index.js';
 import { SMALL_STEP_KEYS } from '../config/index.js';
 import type { Routable } from './routable.js';
@@ -16,7 +15,7 @@ import type { Routable } from './routable.js';
 export function isJoint(node: Node, request: Request, slot: number, count: number): boolean {
   const { topology } = node;
   if (request.serial || request.hold !== undefined || count < 2 || count > SMALL_STEP_KEYS) return false;
-  if (topology.alone || topology.unsharded || topology.clusterLevel < ClusterLevel.Joint) return false;
+  if (topology.alone || topology.unsharded) return false;
   if (topology.sizeOf(slot) === 1 || topology.liveReplicas(slot) < topology.majorityOf(slot)) return false;
   return node.coordinator.aboveMajority(request, slot) === 0;
 }

@@ -1,6 +1,5 @@
 import type { RecordEntry } from '../../../storage/records/index.js';
-import { hasCopies, LONG_COPY_MS } from '../../replication/index.js';
-import { ClusterLevel } from '../../ring/index.js';
+import { LONG_COPY_MS } from '../../replication/index.js';
 import { hasAllOf, NO_DOTS } from '../../versions/index.js';
 import { type Ballot, NO_BALLOT } from '../ballot.js';
 import type { Rebuild, ToldChanges } from '../proposal.js';
@@ -150,9 +149,7 @@ export class PreparePhase implements Question {
     const { id, ballot, entries, own } = ask;
     // When it is sent again our records may be others: "the same as yours" is to mean one thing.
     const held = entries.map(({ db, key }, i) => ({ db, key, record: own[i] }));
-    const isBrief =
-      this.world.topology().clusterLevel >= ClusterLevel.BriefPromises &&
-      (this.fetches.get(peer) ?? 0) <= MAX_FETCHES;
+    const isBrief = (this.fetches.get(peer) ?? 0) <= MAX_FETCHES;
     if (!this.world.sendPrepare(peer, id, this.slot, ballot, held, isBrief ? this.since : undefined))
       ask.failed.add(peer);
   }
@@ -202,7 +199,7 @@ export class PreparePhase implements Question {
 
   /** The replica was asked for whole records, and tells of huge ones as briefly as before. */
   private staysBrief(peer: number): boolean {
-    return (this.fetches.get(peer) ?? 0) > MAX_FETCHES && hasCopies(this.world.topology());
+    return (this.fetches.get(peer) ?? 0) > MAX_FETCHES;
   }
 
   private fetchBases(ask: Ask, peer: number, changes: readonly ToldChanges[]): void {

@@ -1,13 +1,13 @@
 import { SLOTS } from '../../../storage/values/index.js';
 import type { NodeContext } from '../../node-part.js';
-import { hasCopies, ifReadable } from '../../replication/index.js';
+import { ifReadable } from '../../replication/index.js';
 import { type FrameReader, Message } from '../../rpc/index.js';
 import type { Acceptor } from '../acceptor/acceptor.js';
 import { MEMORY_ROW, type SavedRegisters, WHOLE } from '../acceptor/register-rows.js';
 import { NO_BALLOT } from '../ballot.js';
 import { ROUND_LIFE_MS } from '../leader/round-time.js';
 import { joinsAs, roundsOverMs } from '../paxos.js';
-import { encodeProposal, rebased } from '../proposal.js';
+import { rebased } from '../proposal.js';
 import { TakeOver, type TakeOverWorld } from './take-over.js';
 import { type Remembered, readAsk, readTold, sendTold } from './vote-recovery-wire.js';
 
@@ -182,9 +182,7 @@ export class VoteRecovery {
       if (promised === NO_BALLOT || !topology().replicas(slot).includes(peer)) continue;
       const proposals = acceptor.held.of(slot).map(({ proposal }) => ({
         ballot: proposal.ballot,
-        bytes: hasCopies(topology())
-          ? rebased(proposal, store).bytes
-          : encodeProposal(proposal, store.writers),
+        bytes: rebased(proposal, store).bytes,
       }));
       for (const proposal of proposals) bytes += proposal.bytes.length;
       slots.push({ slot, promised, proposals });

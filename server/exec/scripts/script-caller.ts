@@ -1,20 +1,10 @@
 import { slotOf } from '../../../cluster/ring/index.js';
 import type { Rights } from '../../acl/index.js';
-import {
-  asksForReplicas,
-  hasPeers,
-  haveTooFewReplicas,
-  NO_REPLICAS,
-  type ServerContext,
-} from '../../call/index.js';
+import { asksForReplicas, hasPeers, haveTooFewReplicas, type ServerContext } from '../../call/index.js';
 import type { ClientState, ExecDone, QueuedCommand } from '../../client/index.js';
 import { logDenial } from '../../commands/index.js';
 import type { Rename } from '../../config/index.js';
-import { Errors } from '../../resp/index.js';
 import type { KeyRef } from '../../table/index.js';
-
-const UNCHECKED =
-  "ERR the script has to run on another node, and until all nodes are upgraded that cannot check a user's rights";
 
 /** What the scripts of a request have to know of their client, wherever they run. It is fixed when the request begins. */
 export interface ScriptCaller {
@@ -66,15 +56,9 @@ export function callerOf(
 /** What goes to another node with the request; undefined: it would make no difference there. SORT's rights are checked on the client's node. */
 export function travelling({ caller, queued }: CalledRequest): ScriptCaller | undefined {
   if (caller === undefined || !queued.some(({ row }) => row.isScript)) return undefined;
-  const isLimited = objectionToOlder(caller) !== null || caller.renames.length > 0;
+  const isLimited =
+    !caller.rights.isAll || caller.lacksReplicas || caller.isOutOfMemory || caller.renames.length > 0;
   return isLimited || caller.isMonitored || caller.reads === 'reported' ? caller : undefined;
-}
-
-/** Why a node below `ClusterLevel.Callers` must not run the script; null: it may, though it knows no renames and sends no report. */
-export function objectionToOlder({ rights, isOutOfMemory, lacksReplicas }: ScriptCaller): string | null {
-  if (!rights.isAll) return UNCHECKED;
-  if (lacksReplicas) return NO_REPLICAS;
-  return isOutOfMemory ? Errors.outOfMemory : null;
 }
 
 /** On the client's node, before the request starts. The result passes on the scripts' reports, and then calls `done`. */

@@ -1,6 +1,6 @@
 import { partOf } from '../../../storage/values/index.js';
 import type { Denial } from '../../acl/index.js';
-import type { QueuedCommand, ScriptReport } from '../../client/index.js';
+import type { ScriptReport } from '../../client/index.js';
 import { ScriptCounts, scriptLine } from '../../observe/index.js';
 import { isError } from '../../resp/index.js';
 import type { CommandRow } from '../../table/index.js';
@@ -54,9 +54,4 @@ export class ScriptTrace {
     this.shown.push(line);
     this.shownBytes += line.length;
   }
-}
-
-/** For a script whose node is too old to report: it may have read the keys that it declares. */
-export function guessedReport({ row, argv, db }: QueuedCommand): ScriptReport {
-  return { shown: [], reads: row.keysOf(argv, db).map(({ key }) => key), denials: [] };
 }

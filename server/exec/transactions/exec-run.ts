@@ -1,5 +1,5 @@
 import { askAgain, NotAtHand, Operation } from '../../../cluster/replication/index.js';
-import { ClusterLevel, slotOf } from '../../../cluster/ring/index.js';
+import { slotOf } from '../../../cluster/ring/index.js';
 import { doubted, type Lanes } from '../../../cluster/rpc/index.js';
 import { hasPeers, withInternal } from '../../call/index.js';
 import type { ExecDone, ExecOutcome, QueuedCommand, ScriptReport } from '../../client/index.js';
@@ -15,9 +15,8 @@ import { isJoint, readsApart } from '../joint.js';
 import type { Routable } from '../routable.js';
 import { route } from '../router.js';
 import { KeyGuess } from '../scripts/dry-run.js';
-import { objectionToOlder, travelling } from '../scripts/script-caller.js';
+import { travelling } from '../scripts/script-caller.js';
 import { endOfScript, runScript, TOO_LONG } from '../scripts/script-run.js';
-import { guessedReport } from '../scripts/script-trace.js';
 import { Step, type StepInput } from '../step.js';
 import { argumentBytes, stepBytes } from '../step-memory.js';
 import { WorkingSet } from '../working-set.js';
@@ -49,8 +48,6 @@ export class ExecRun extends Step implements Routable {
   /** Of the last run. Its replies are those of the commands with keys. A run that has lacked something has not taken place. */
   private outcome: ExecOutcome | NotAtHand = NO_REPLIES;
   private readonly replies: ReplyBytes[] = [];
-  /** Why `encode` has kept it back: the reason that takes the place of the forwarder's. */
-  private unsent: string | null = null;
   /** Of scripts that have run elsewhere. */
   private remoteReports: readonly ScriptReport[] | undefined;
   /** Commands that have yet to answer, and one for the records. */
@@ -99,11 +96,8 @@ export class ExecRun extends Step implements Routable {
   encode(): string | undefined {
     const { settings, watches } = this.input;
     const caller = travelling(this.input);
-    const isOlder = caller !== undefined && this.executor.node.topology.clusterLevel < ClusterLevel.Callers;
-    this.unsent = isOlder ? objectionToOlder(caller) : null;
-    if (this.unsent !== null) return undefined;
     const sent = this.isJoint ? { ...settings, stage: 'joint' as const } : settings;
-    return encodeExec(sent, watches, this.withKeys, isOlder ? undefined : caller);
+    return encodeExec(sent, watches, this.withKeys, caller);
   }
 
   answered(answer: string): void {
@@ -113,16 +107,11 @@ export class ExecRun extends Step implements Routable {
     if (typeof outcome === 'string') this.finish(outcome);
     else if (outcome === null || this.isTrial) this.done(outcome);
     else if (outcome.length !== this.withKeys.length) this.done(GARBLED);
-    else this.startWith(outcome, reports ?? this.guessReports());
+    else this.startWith(outcome, reports);
   }
 
   wholeAnswer(): string | null {
     return this.outcome instanceof NotAtHand ? null : encodeOutcome(this.outcome, this.reports);
-  }
-
-  private guessReports(): readonly ScriptReport[] | undefined {
-    const { caller, queued } = this.input;
-    return caller && queued.filter(({ row }) => row.isScript).map(guessedReport);
   }
 
   /** See `joint.ts`. */
@@ -174,7 +163,6 @@ export class ExecRun extends Step implements Routable {
 
   run(operation: Operation): void {
     this.operation = operation;
-    this.unsent = null;
     this.dropEffects();
     const outcome = this.hasWatchedChange ? null : this.runAttributed();
     this.outcome = outcome;
@@ -209,13 +197,9 @@ export class ExecRun extends Step implements Routable {
 
   finish(failure: string | null): void {
     this.ended?.();
-    const { unsent } = this;
-    this.unsent = null;
     if (failure !== null && readsApart(this.executor.coordinator, this, failure)) return;
-    if (failure !== null) {
-      const line = unsent === null ? failure : failure.replace(/^[^;]*/, unsent);
-      return this.done(this.doubtful && line !== TOO_LONG ? doubted(line) : line);
-    }
+    if (failure !== null)
+      return this.done(this.doubtful && failure !== TOO_LONG ? doubted(failure) : failure);
     const { outcome } = this;
     if (outcome === OUT_OF_TIME) return this.done(TOO_LONG);
     if (outcome instanceof NotAtHand) return outcome.obtain(() => this.follow());

@@ -1,4 +1,4 @@
-import { ClusterLevel, SERIAL, slotOf } from '../../../cluster/ring/index.js';
+import { SERIAL, slotOf } from '../../../cluster/ring/index.js';
 import type {
   ClientState,
   ClientTransaction,
@@ -398,7 +398,7 @@ export class Transaction implements ClientTransaction {
     });
     const run = (stage?: Stage): void => new CrossSlotExec(queued, parts.all, hostFor(stage), done).start();
     const mayTear = queued.some(({ row }) => row.mayBeRefused) && queued.some(({ row }) => row.isWrite);
-    if (!mayTear || executor.node.topology.clusterLevel < ClusterLevel.Trials) return run();
+    if (!mayTear) return run();
     trySlots(queued, hostFor('trial'), (refusal) => (refusal === null ? run('tried') : done(refusal)));
   }
 }
