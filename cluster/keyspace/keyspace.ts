@@ -418,7 +418,9 @@ export class ClusterKeyspace implements NodePart {
 
   private serverOf(slot: number): number {
     const { topology } = this.node;
-    return topology.isSource(slot) ? SELF : topology.firstLiveSource(slot);
+    const server = topology.isSource(slot) ? SELF : topology.firstLiveSource(slot);
+    // A new disk would report no keys, though a replica that is away may have many.
+    return topology.empty.has(server) && topology.missesReplica(slot) ? NOBODY : server;
   }
 
   /** The first slot after `slot` that another node has to be asked for. */

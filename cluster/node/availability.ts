@@ -1,6 +1,6 @@
 import type { Greeting, Members, Membership } from '../membership/index.js';
 import type { NodeContext, NodePart } from '../node-part.js';
-import { DEFAULT, type Level, servesLevel } from '../ring/index.js';
+import { DEFAULT, type Level, QUORUM, servesLevel } from '../ring/index.js';
 import type { ClusterSettings } from '../settings.js';
 
 /** A node reports that it cannot serve only after this time, so that probes pass over a failover, ms. */
@@ -12,6 +12,7 @@ interface Levels {
 }
 
 const DEFAULTS: Levels = { readLevel: DEFAULT, writeLevel: DEFAULT };
+const MAJORITIES: Levels = { readLevel: QUORUM, writeLevel: QUORUM };
 
 interface AvailabilityParts {
   readonly node: { readonly ready: boolean; readonly members: Pick<Members, 'greetings' | 'tellAll'> };
@@ -44,6 +45,11 @@ export class Availability implements NodePart {
       this.reaches(readLevel === DEFAULT ? readQuorum() : readLevel) &&
       this.reaches(writeLevel === DEFAULT ? writeQuorum() : writeLevel)
     );
+  }
+
+  /** Whether another node may serve where this one cannot. If a level above a majority fails here, it fails everywhere. */
+  get isCutOff(): boolean {
+    return !this.serves() && !this.serves(MAJORITIES);
   }
 
   /** How long the node has been unable to serve its default levels, ms. Infinite if it has never served. */

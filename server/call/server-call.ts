@@ -109,7 +109,7 @@ export interface ServerContext {
   readonly origin: Origin;
   readonly followed: FollowedImport;
   readonly sharedEvents: Pick<SharedEvents, 'share' | 'answer'>;
-  readonly availability: Pick<Availability, 'serves' | 'outageMs' | 'isOutOfService'>;
+  readonly availability: Pick<Availability, 'serves' | 'isCutOff' | 'outageMs' | 'isOutOfService'>;
   readonly roles: Roles;
   /** Why a node that wants to join has to wait for an operator; null: none has to. */
   shardingObjection(): string | null;

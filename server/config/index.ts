@@ -1,7 +1,7 @@
 // The settings: their table, their values in a running node, config files and users.
 
 export { BROKEN_PROMISES } from './broken-promises.js';
-export { STANDARD_INPUT } from './config-file.js';
+export { readConfigFile, STANDARD_INPUT } from './config-file.js';
 export { hasTcpPort, quorumsOf } from './conflicts.js';
 export { type EventClass, parseClasses } from './event-classes.js';
 export { IDLE_SETTINGS, ONLY_IN_FILES } from './idle-settings.js';

@@ -150,7 +150,7 @@ export class Listener implements SessionHost {
   /** Subscribed and blocked clients send no command that could be refused, so they would never look for another node. */
   private closeStranded(): void {
     const { server } = this.host;
-    if (server.settings.values.sentinelPort < 0 || server.availability.serves()) return;
+    if (server.settings.values.sentinelPort < 0 || !server.availability.isCutOff) return;
     for (const connection of this.connections.values()) {
       const { client } = connection;
       if ((client.subscribed || client.blocked !== null) && hasToMove(client, server)) connection.end();

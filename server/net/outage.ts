@@ -11,7 +11,7 @@ const FAILOVER_MS = 3000;
 export function hasToMove(client: ClientState, { settings, availability }: ServerContext): boolean {
   if (settings.values.sentinelPort < 0 || client.via === 'process' || client.via === 'unixsocket')
     return false;
-  return !availability.serves() && !availability.serves(client);
+  return availability.isCutOff && !availability.serves(client);
 }
 
 /**

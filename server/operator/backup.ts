@@ -45,7 +45,7 @@ export async function backUp(
     process.stderr.write(`${keys} keys backed up, ${size(bytes)}, checksum verified\n`);
   } catch (error) {
     const { message } = error as Error;
-    if (minority || !/NOQUORUM.* needed replicas/.test(message)) throw error;
+    if (minority || !/NOQUORUM.*[1-9] of \d+ needed replicas/.test(message)) throw error;
     throw new Error(`${message}. With --minority, the nodes that are left back up what they have`);
   } finally {
     progress.clear();

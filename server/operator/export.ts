@@ -1,6 +1,6 @@
 import { once } from 'node:events';
 import { Redis, ReplyError } from 'ioredis';
-import { MAX_DATABASES, shownKey } from '../formats/index.js';
+import { shownKey } from '../formats/index.js';
 import { endpointOf, tlsOptions } from './call.js';
 import { commandBytes } from './command-bytes.js';
 import { libraryCommands, readPlainly, userCommands, whatIsMissing } from './export-source.js';
@@ -9,6 +9,8 @@ import { isPassing, patiently } from './patience.js';
 import { plainCommands, restoreCommand, restoreCommands } from './restore-commands.js';
 
 const KEYS_AT_ONCE = 200;
+/** The default of `databases`. The target of an export is not known, and may have no more. */
+const USUAL_DATABASES = 16;
 /** Of values under way, if they are as long as those before. */
 const BYTES_AT_ONCE = 16 << 20;
 /** What PTTL and PEXPIRETIME say of keys that do not expire, and of those that are not there. */
@@ -56,12 +58,16 @@ export async function exportKeys(
     ...(tls === undefined ? {} : { tls: tlsOptions(tls, true) }),
   });
   let lost: Error | undefined;
+  let refusal: Error | undefined;
   redis.on('error', (error) => {
     lost = error;
   });
   try {
     await redis.connect();
-    const exporter = new Exporter(redis, out, notes, await expiryCommand(redis));
+    const expiry = await expiryCommand(redis, (error) => {
+      refusal = error;
+    });
+    const exporter = new Exporter(redis, out, notes, expiry);
     for (const what of await whatIsMissing(redis)) notes.lacks(what);
     const libraries = await libraryCommands(redis, notes.lacks);
     for (const command of libraries) out.write(command);
@@ -71,17 +77,21 @@ export async function exportKeys(
     for (const command of users) out.write(command);
     return { keys: exporter.keys, libraries: libraries.length, users: users.length };
   } catch (error) {
-    throw lost ?? error;
+    // A node with a Sentinel port closes the connection behind NOQUORUM.
+    throw (redis.status === 'end' ? refusal : undefined) ?? lost ?? error;
   } finally {
     redis.disconnect();
   }
 }
 
 /** PTTL is for Redis before 7.0 alone: an expiry that is worked out from it is late by the reply's way, and goes by this machine's clock. */
-function expiryCommand(redis: Redis): Promise<'pexpiretime' | 'pttl'> {
+function expiryCommand(redis: Redis, refused: (error: Error) => void): Promise<'pexpiretime' | 'pttl'> {
   return redis.pexpiretime('').then(
     () => 'pexpiretime',
-    (error: Error) => (/^(ERR unknown command|NOPERM)/.test(error.message) ? 'pttl' : 'pexpiretime'),
+    (error: Error) => {
+      if (error.message.startsWith('NOQUORUM')) refused(error);
+      return /^(ERR unknown command|NOPERM)/.test(error.message) ? 'pttl' : 'pexpiretime';
+    },
   );
 }
 
@@ -124,9 +134,9 @@ class Exporter {
   }
 
   private async take(db: number, keys: readonly Buffer[]): Promise<void> {
-    if (db < MAX_DATABASES) return this.write(db, keys);
+    if (db < USUAL_DATABASES) return this.write(db, keys);
     // Where SELECT fails, what follows would overwrite keys of the database before.
-    const why = `it is in database ${db}, and RingKV has 0 to ${MAX_DATABASES - 1}`;
+    const why = `it is in database ${db}, and an export holds 0 to ${USUAL_DATABASES - 1}: use a backup`;
     for (const key of keys) this.notes.leftOut(shownKey(key), why);
   }
 

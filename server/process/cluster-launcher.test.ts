@@ -1,3 +1,6 @@
+import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
 import { expect, it } from 'vitest';
 import { settingsOfNodes } from './cluster-launcher.js';
 
@@ -20,4 +23,13 @@ it("divides the machine's memory among the nodes, unless they are given a limit"
   expect(limitOf(3, { 'memory-limit': '1gb' })).toBe('1gb');
   // No node starts with less.
   expect(limitOf(50, {})).toBe(String(384 * 2 ** 20));
+});
+
+it('counts up the ports of a config file too', () => {
+  const dir = mkdtempSync(join(tmpdir(), 'ringkv-'));
+  const config = join(dir, 'ringkv.conf');
+  writeFileSync(config, 'sentinel-port 26379\n');
+  const settings = settingsOfNodes({ nodes: 2, port: 7001, dir }, { config });
+  rmSync(dir, { recursive: true });
+  expect(settings.map((one) => one['sentinel-port'])).toEqual(['26379', '26380']);
 });

@@ -5,7 +5,13 @@ import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { listenAddresses } from '../../cluster/transport/listen-address.js';
 import { redisFilesNote } from '../../storage/folder/index.js';
-import { BUS_PORT_OFFSET, envName, LEAST_MEMORY_BYTES, memoryLimitOf } from '../config/index.js';
+import {
+  BUS_PORT_OFFSET,
+  envName,
+  LEAST_MEMORY_BYTES,
+  memoryLimitOf,
+  readConfigFile,
+} from '../config/index.js';
 import { EXIT_FAILED, EXIT_SETTINGS } from './exit-codes.js';
 
 export interface ClusterOptions {
@@ -79,7 +85,11 @@ export function settingsOfNodes(
   shared: Readonly<Record<string, string>>,
   machineBytes = memoryLimitOf({ memoryLimit: 'auto' }),
 ): Record<string, string>[] {
-  const given = (name: string): string | undefined => shared[name] ?? process.env[envName(name)];
+  const passed = (name: string): string | undefined => shared[name] ?? process.env[envName(name)];
+  // The nodes report what is wrong with the file.
+  const lines = passed('config') ? readConfigFile(passed('config')!, []) : [];
+  const given = (name: string): string | undefined =>
+    passed(name) ?? lines.findLast((line) => line.name === name)?.words[0];
   // 0 and -1 mean the same for all.
   const ports = ['http-port', 'sentinel-port', 'tls-port'].filter((name) => Number(given(name)) > 0);
   const limit = given('memory-limit') ?? 'auto';

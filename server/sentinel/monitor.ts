@@ -46,7 +46,7 @@ export class Monitor implements NodePart {
   refresh(): View | undefined {
     const { node, gossip, availability } = this.cluster;
     if (!node.ready) return undefined;
-    const isDown = !availability.serves();
+    const isDown = availability.isCutOff;
     if (isDown !== (this.since === 0)) this.serveSince(isDown ? 0 : this.latestSince());
     const views = gossip.views();
     if (views.some(({ facts }) => facts?.sentinel?.isUsed)) this.markUsed();

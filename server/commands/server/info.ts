@@ -36,9 +36,10 @@ export const infoCommand: ServerCommandSpec = {
   },
 };
 
-function replicaFields({ server, client }: ServerCall): InfoSections[string] {
+function replicaFields({ server, client, argv }: ServerCall): InfoSections[string] {
   const link = server.roles.linkFor(client);
-  if (link === undefined) return {};
+  // A load balancer may share its host with a client of replicas. Its check names the section; libraries name none.
+  if (link === undefined || (link.isUp && argv.length > 1)) return {};
   return {
     role: 'slave',
     master_host: link.host,

@@ -20,6 +20,9 @@ it.each(['auto', 'yes'] as const)(
     first.crash();
     for (const node of [second, third])
       expect(scene.ask(node, 'GET begun')).toMatch(/^NOQUORUM only replicas with new disks.*cannot vote/);
+    world.runFor(NOTICED_MS);
+    for (const walk of ['KEYS *', 'SCAN 0', 'DBSIZE', 'RANDOMKEY'])
+      expect(scene.ask(second, walk)).toMatch(/^(NOQUORUM|CLUSTERDOWN)/);
     first.start();
     world.runUntil(() => world.whole);
     expect(scene.ask(second, 'GET begun')).toBe('1');
@@ -42,6 +45,14 @@ it('only a node without a majority is out of service, and not at once', () => {
   expect([first, second].map((node) => spareVoters(node.instance!.node.topology))).toEqual([-1, 0]);
   world.network.healAll();
   expect(world.runUntil(() => !cut.isOutOfService())).toBe(true);
+});
+
+it('a node with a majority is not cut off, though its writes need all replicas', () => {
+  const { world, first, third } = new ThreeNodes(1, { writeQuorum: 3 });
+  third.crash();
+  world.runFor(2 * NOTICED_MS);
+  const { availability } = first.instance!.assembly;
+  expect([availability.isOutOfService(), availability.isCutOff]).toEqual([true, false]);
 });
 
 it.each([true, false])('a leader steps down without an error; clients follow it: %s', (doClientsFollow) => {
