@@ -101,7 +101,7 @@ async function transactions({ ports, host }: System, count: number): Promise<voi
 }
 
 /** With a client of our own, which takes no latencies. */
-function timed(
+export function timed(
   title: string,
   requests: number,
   work: (system: System, count: number) => Promise<void>,
@@ -120,7 +120,7 @@ function timed(
 }
 
 /** With redis-benchmark. */
-function benchmark(title: string, workload: Workload): Load {
+export function benchmark(title: string, workload: Workload): Load {
   const run: Load['run'] = (system, requests) => measure(system, { ...workload, requests });
   return { title, requests: workload.requests, run };
 }

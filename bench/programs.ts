@@ -27,4 +27,5 @@ export const BENCHMARKS: Programs = {
   serial: ['bench/serial/run.ts', 'linearizability while nodes are killed, stopped and cut off'],
   soak: ['bench/soak.ts', 'the mixed workload on a machine that other processes keep busy'],
   watching: ['bench/watching.ts', 'the cost of metrics and of the status page'],
+  work: ['bench/work/run.ts', 'bytes, rows, messages and syncs of one request, beside three synced Redis'],
 };

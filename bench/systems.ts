@@ -31,6 +31,23 @@ export async function redis(program = 'redis-server'): Promise<System> {
   };
 }
 
+/** The peer with the nearest promise: a primary and two replicas that sync every write. It does not wait for its replicas. */
+export async function threeRedis(): Promise<System> {
+  const flags = ['--appendonly', 'yes', '--appendfsync', 'always', '--repl-diskless-sync-delay', '0'];
+  const servers = [await Redis.startNewest(...flags)];
+  const [{ port }] = servers;
+  while (servers.length < 3) {
+    servers.push(await Redis.startNewest(...flags, '--replicaof', '127.0.0.1', String(port)));
+    await servers.at(-1)!.process.says(/Finished with success/);
+  }
+  return {
+    name: `three ${await nameOf(port)}`,
+    ports: [port],
+    pids: servers.map(({ process }) => process.pid),
+    stop: async () => void (await Promise.all(servers.map((server) => server.stop()))),
+  };
+}
+
 /** Further ones to compare with: the newest Redis by `NEWEST_REDIS`, Valkey if it is installed, Kvrocks by `KVROCKS`, and a server that runs at `PEER`. */
 export async function others(): Promise<System[]> {
   const { NEWEST_REDIS: newest, KVROCKS: kvrocks, PEER: peer } = process.env;
@@ -53,21 +70,14 @@ export async function others(): Promise<System[]> {
   return systems;
 }
 
-/** RingKV nodes with their defaults: `appendfsync everysec`, N=3 R=2 W=2 as soon as there are three, sharded with more. `build`: a built checkout. */
+/** RingKV nodes with their defaults: `appendfsync everysec`, N=3 R=2 W=2 as soon as there are three, sharded with more. `build`: a built checkout of 0.14.0 or later. */
 export async function ringkv(
   count: number,
   settings: Record<string, string> = {},
   build = '.',
 ): Promise<RingSystem> {
   const main = resolve(build, 'dist/server/main.js');
-  const { sharding = 'auto', ...others } = settings;
-  // An older build may not know the setting, and is sharded.
-  const cluster = await RingCluster.start(
-    count,
-    build === '.' ? { sharding, ...others } : others,
-    undefined,
-    main,
-  );
+  const cluster = await RingCluster.start(count, { sharding: 'auto', ...settings }, undefined, main);
   return {
     nodes: cluster.nodes,
     name: count === 1 ? 'one node' : `${count} nodes`,

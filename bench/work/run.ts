@@ -1,0 +1,110 @@
+import { readFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { Command } from 'commander';
+import { temporaryFolder } from '../../compat-tests/harness/servers.js';
+import { warmUp } from '../fill.js';
+import type { Load } from '../loads.js';
+import { type Figures, inTurn, median, medianFigures, pairedRatio } from '../measure.js';
+import { Report, whole } from '../report.js';
+import { others, type RingSystem, ringkv, type System, threeRedis } from '../systems.js';
+import { COUNTS, CountedBuild, type Counts } from './counted-build.js';
+import { WORK_LOADS } from './work-loads.js';
+
+const command = new Command('npm run bench -- work')
+  .description(
+    'Counts the work of all nodes for one request, and takes the rate beside peers and other builds.',
+  )
+  .argument('[folders...]', 'built checkouts of 0.14.0 or later')
+  .option('--nodes <n>', 'size of the cluster', Number, 3)
+  .option('--sharding <mode>', 'the setting of that name', 'auto')
+  .option('--failover', 'kill and restart the leader first, so that every key has had two writers')
+  .option('--delay <ms>', 'added to each message between nodes', Number, 0)
+  .option('--rounds <n>', 'of each load', Number, 3)
+  .option('--seconds <n>', 'of a round', Number, 2)
+  .option('--only <pattern>', 'loads whose titles match', '')
+  .option('--no-peers', 'measure RingKV alone')
+  .option('--save <section>', 'the section of RESULTS.md that the table replaces')
+  .parse();
+const options = command.opts<{
+  nodes: number;
+  sharding: string;
+  failover?: true;
+  delay: number;
+  rounds: number;
+  seconds: number;
+  only: string;
+  peers: boolean;
+  save?: string;
+}>();
+
+type Measured = System & { readonly build?: CountedBuild };
+type Run = Figures & { readonly counts: readonly number[] };
+
+const folder = temporaryFolder();
+const systems: Measured[] = [];
+try {
+  for (const checkout of ['.', ...command.args]) await startBuild(checkout);
+  if (options.peers) systems.push(...(options.nodes === 1 ? await others() : [await threeRedis()]));
+  for (const system of systems) await warmUp(system);
+  const report = new Report();
+  report.head('load', 'requests/s', ...systems.slice(1).map(({ name }) => `times ${name}`), 'µs', ...COUNTS);
+  for (const load of WORK_LOADS)
+    if (new RegExp(options.only).test(load.title)) report.row(load.title, ...(await compare(load)));
+  if (options.save !== undefined) report.save(options.save);
+} finally {
+  for (const system of systems) await system.stop();
+  folder.remove();
+}
+
+async function startBuild(checkout: string): Promise<void> {
+  const build = new CountedBuild(checkout, join(folder.path, String(systems.length)), options.delay);
+  const name: string = JSON.parse(readFileSync(join(checkout, 'package.json'), 'utf8')).version;
+  const ring = await ringkv(options.nodes, { sharding: options.sharding }, build.folder);
+  const system = { ...ring, name, build };
+  systems.push(system);
+  if (options.failover) Object.assign(system, await failOver(ring));
+}
+
+/** The lead has followed the clients to the first node. They go on at the last one. */
+async function failOver(ring: RingSystem): Promise<Pick<System, 'ports' | 'pids'>> {
+  const [leader] = ring.nodes;
+  await warmUp(ring);
+  await leader.process.stop('SIGKILL');
+  await leader.start();
+  await leader.serves();
+  return { ports: ring.ports.toReversed(), pids: ring.nodes.map(({ process }) => process.pid) };
+}
+
+/** The figures of other builds stand in brackets. */
+async function compare(load: Load): Promise<string[]> {
+  const sizes = new Map(systems.map((system) => [system, Math.ceil(load.requests / 20)]));
+  const play = async (system: Measured): Promise<Run> => {
+    const run = await counted(system, load, sizes.get(system)!);
+    sizes.set(system, Math.ceil(run.throughput * options.seconds));
+    return run;
+  };
+  // These two rounds compile the code, and find the size of a round.
+  await inTurn(systems, 2, play);
+  const [own, ...rest] = await inTurn(systems, options.rounds, play);
+  const cell = (of: (run: Run) => number): string =>
+    [own, ...rest.slice(0, command.args.length)]
+      .map((runs) => median(runs.map(of)))
+      .map((figure) => (figure >= 20 ? whole(figure) : String(Number(figure.toFixed(figure < 1 ? 2 : 1)))))
+      .reduce((text, figure) => `${text} (${figure})`);
+  return [
+    whole(medianFigures(own).throughput),
+    ...rest.map((runs) => pairedRatio(own, runs, 'throughput').toFixed(2)),
+    cell(({ cpu }) => cpu),
+    ...COUNTS.map((_, i) => cell(({ counts }) => counts[i])),
+  ];
+}
+
+async function counted(system: Measured, load: Load, requests: number): Promise<Run> {
+  const before: Counts | undefined = await system.build?.counts(system.pids);
+  const figures = await load.run(system, requests);
+  const after = await system.build?.counts(system.pids);
+  return {
+    ...figures,
+    counts: before && after ? COUNTS.map((name) => (after[name] - before[name]) / requests) : [],
+  };
+}

@@ -1,0 +1,55 @@
+import { RespConnection } from '../../compat-tests/harness/connection.js';
+import { filledKey } from '../fill.js';
+import { benchmark, LIMITER, LOADS, type Load, SCRIPT_LOADS, timed } from '../loads.js';
+import { CLIENTS, KEYS, measure, VALUE_BYTES } from '../measure.js';
+import type { System } from '../systems.js';
+
+const VALUE = 'x'.repeat(VALUE_BYTES);
+const KEY = 'key:__rand_int__';
+const LONG = { bytes: 100_000, keys: 200 };
+const WRITERS = 10;
+
+function named(...titles: readonly string[]): Load[] {
+  return titles.map((wanted) => [...LOADS, ...SCRIPT_LOADS].find(({ title }) => title === wanted)!);
+}
+
+/** Their number of requests is a first guess: a round is sized by time. */
+export const WORK_LOADS: readonly Load[] = [
+  ...named('SET', 'SET `-P 16`', 'SET, 1 client', 'GET', 'GET `-P 16`'),
+  timed('MGET beside writers', 5000, readBesideWriters),
+  ...named('HSET', 'LPUSH', 'ZADD', 'EVAL, two calls', 'BullMQ jobs'),
+  benchmark('EVAL `-P 16`', {
+    test: ['EVAL', LIMITER, '1', 'limit:__rand_int__'],
+    pipeline: 16,
+    requests: 50_000,
+  }),
+  benchmark('SET EX', { test: ['SET', KEY, VALUE, 'EX', '3600'], requests: 60_000 }),
+  benchmark('PEXPIRE', { test: ['PEXPIRE', KEY, '3600000'], requests: 60_000 }),
+  benchmark('SET of 100 KB', { test: 'set', ...LONG, requests: 4000 }),
+  benchmark('GET of 100 KB', { test: 'get', ...LONG, requests: 20_000 }),
+  timed('SET on all nodes', 60_000, writeEverywhere),
+];
+
+async function writeEverywhere(system: System, count: number): Promise<void> {
+  const { ports } = system;
+  const share = { requests: Math.ceil(count / ports.length), clients: Math.ceil(CLIENTS / ports.length) };
+  await Promise.all(ports.map((port) => measure({ ...system, ports: [port] }, { test: 'set', ...share })));
+}
+
+/** One client reads two keys while others write other keys. The processor time and the counts include the writes. */
+async function readBesideWriters(system: System, requests: number): Promise<void> {
+  let isReading = true;
+  const write = async (): Promise<void> => {
+    const connection = await RespConnection.open(system.ports[0]);
+    while (isReading)
+      await connection.command('SET', filledKey(2 + Math.floor(Math.random() * (KEYS - 2))), VALUE);
+    connection.close();
+  };
+  const writers = Array.from({ length: WRITERS }, write);
+  try {
+    await measure(system, { test: ['MGET', filledKey(0), filledKey(1)], clients: 1, requests });
+  } finally {
+    isReading = false;
+    await Promise.all(writers);
+  }
+}
