@@ -1,14 +1,17 @@
 import { countWork } from '../values/index.js';
 import type { Done, Range, StorageEngine, WriteBatch } from './engine.js';
+import { SHORT_LIVED } from './engine.js';
 import type { LogClock } from './log-clock.js';
 import type { LogFrame, LoggedRow } from './log-frame.js';
 import { byName, type NamedRow, RowIndex } from './row-index.js';
 
 /** Rows wait so long for others that go to the database with them. */
-const GATHER_MS = 20;
+const GATHER_MS = 200;
 /** Or until there are so many: to hand them over takes a millisecond or two. */
 const GATHER_ROWS = 1000;
 const GATHER_BYTES = 1 << 20;
+/** A full group waits for so many frames behind its last short-lived row. A proposal is deleted by then. */
+const SHORT_LIFE_FRAMES = 2;
 /** A larger group gets an index: many walks begin before the database has it. It is full, so its rows stay the same. */
 const INDEXED_ROWS = 8 * GATHER_ROWS;
 /** A database that has refused rows is asked again so often. */
@@ -32,6 +35,8 @@ interface Group {
   bytes: number;
   /** Of the last frame with rows in it. */
   seq: number;
+  /** Once it is full, it is handed over when the log has this frame. */
+  dueSeq: number;
   index?: RowIndex;
 }
 
@@ -58,7 +63,7 @@ export class Backlog {
 
   /** Rows come a little faster than they are taken. */
   get grows(): boolean {
-    return this.bytes > BEHIND_BYTES / 8 && this.refusal === null;
+    return this.bytes > BEHIND_BYTES / 4 && this.refusal === null;
   }
 
   /** It will be behind, unless fewer rows come. */
@@ -70,14 +75,18 @@ export class Backlog {
     return this.bytes > BEHIND_BYTES && this.refusal === null;
   }
 
-  add(frame: LogFrame, seq: number): void {
+  add(frame: LogFrame, seq: number, isSynced = false): void {
     let group = this.groups.at(-1);
     if (group === undefined || isFull(group) || (this.writing && this.groups.length === 1)) {
-      group = { rows: new Map(), frames: [], bytes: 0, seq };
+      group = { rows: new Map(), frames: [], bytes: 0, seq, dueSeq: 0 };
       this.groups.push(group);
     }
     for (const row of frame.rows) {
       countWork();
+      if (row.name.charCodeAt(0) === SHORT_LIVED) {
+        if (!row.isDeleted) group.dueSeq = seq + SHORT_LIFE_FRAMES;
+        else if (isSynced) this.cancel(row);
+      }
       group.rows.set(row.name, row);
     }
     group.frames.push(frame);
@@ -86,6 +95,11 @@ export class Backlog {
     group.seq = seq;
     this.seq = seq;
     this.plan();
+  }
+
+  /** The deletion is synced, so every replay of the log has it. The database need never get the row. */
+  private cancel(deletion: LoggedRow): void {
+    for (const { rows } of this.groups) if (rows.has(deletion.name)) rows.set(deletion.name, deletion);
   }
 
   /** The newest row of this key, if there is one. */
@@ -111,7 +125,9 @@ export class Backlog {
       if (group.rows.size > INDEXED_ROWS) {
         group.index ??= new RowIndex(group.rows);
         group.index.collect(first, end, found);
-      } else for (const [name, row] of group.rows) if (name >= first && name < end) found.push([name, row]);
+      } else
+        for (const row of group.rows.values())
+          if (row.name >= first && row.name < end) found.push([row.name, row]);
     }
     // The sort is stable, so the last row of a name is the newest.
     const newest = found.sort(byName).filter((row, i) => found[i + 1]?.[0] !== row[0]);
@@ -140,7 +156,9 @@ export class Backlog {
 
   private plan(): void {
     if (this.isOver || this.writing || this.groups.length === 0) return;
-    if (this.refusal === null && isFull(this.groups[0])) return this.handOver(false, () => {});
+    const isDue =
+      isFull(this.groups[0]) && (this.seq >= this.groups[0].dueSeq || this.bytes > BEHIND_BYTES / 4);
+    if (this.refusal === null && isDue) return this.handOver(false, () => {});
     const wait = this.refusal === null ? GATHER_MS : AGAIN_MS;
     this.timer ??= this.clock.setTimer(wait, () => this.handOver(false, () => {}));
   }
@@ -153,9 +171,7 @@ export class Backlog {
     const group = this.groups.at(0);
     for (const row of group?.rows.values() ?? []) {
       countWork();
-      const { key, value } = row;
-      if (value === undefined) batch.del(key);
-      else batch.put(key, value);
+      row.addTo(batch);
     }
     putLogged(batch, group?.seq ?? this.seq);
     batch.write(sync, (error) => {

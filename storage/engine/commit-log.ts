@@ -16,6 +16,8 @@ export interface CommitLogOptions {
 const DEFAULTS: CommitLogOptions = { longBytes: 8 << 20, turnEveryMs: 1000 };
 /** What is longer is not written while the event loop waits. */
 const AT_ONCE_BYTES = 256 * 1024;
+/** Longer frames gain less by zeros ahead of them than the zeros cost. */
+const RESERVED_FRAME_BYTES = 32 * 1024;
 const NOT_SYNCED = 'IO error: While syncing the commit log: it has failed before';
 
 /** In RocksDB's words, which those above know. */
@@ -55,7 +57,7 @@ export class CommitLog {
   }
 
   /** All or nothing: what could not be written whole is cut off again. `done` may run at once. */
-  append(bytes: Buffer, done: Done): void {
+  append(bytes: Buffer, done: Done, willSync = false): void {
     const { file } = this;
     const from = file.size;
     const end = (error: Error | null): void => {
@@ -64,6 +66,7 @@ export class CommitLog {
     };
     const began = this.clock.elapsed();
     if (bytes.length > AT_ONCE_BYTES || this.stalls.isBusy(began)) return file.appendLater(bytes, end);
+    if (willSync && bytes.length <= RESERVED_FRAME_BYTES) file.reserve(bytes.length);
     try {
       file.append(bytes);
     } catch (error) {
@@ -176,7 +179,7 @@ export class CommitLog {
       if (reader.isEmpty) continue;
       // A loss of power may have brought back what the file had before it was emptied.
       if (reader.after !== last) after = reader.after;
-      for (let frame = reader.next(); frame !== undefined; frame = reader.next()) last = frame.seq;
+      while (reader.next() !== undefined) last = reader.last;
     }
     return last < seq ? seq : Math.min(seq, after);
   }

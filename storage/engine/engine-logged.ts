@@ -37,6 +37,8 @@ export class LoggedEngine implements StorageEngine {
   private backlog: Backlog;
   /** Of the last frame. */
   private seq = 0;
+  /** The number for the next sync mark; 0: no sync has ended since the last mark. */
+  private syncedSeq = 0;
   private readonly slabs = new Slabs();
   /** Batches are written one by one. */
   private readonly waiting: Waiting[] = [];
@@ -185,8 +187,10 @@ export class LoggedEngine implements StorageEngine {
   }
 
   private sync(done: Done): void {
+    const { seq } = this;
     this.syncs++;
     this.log.sync((error) => {
+      if (error === null) this.syncedSeq = Math.max(this.syncedSeq, seq);
       this.syncs--;
       done(error);
       this.checkIdle();
@@ -208,21 +212,26 @@ export class LoggedEngine implements StorageEngine {
     const { log } = this;
     const from = log.end;
     const end = (error: Error | null): void => {
-      if (error === null) this.taken(frame, done);
+      if (error === null) this.taken(frame, sync, done);
       else this.tell(done, error);
       this.next();
     };
-    log.append(frame.seal(this.seq + 1), (error) => {
+    const appended = (error: Error | null): void => {
       if (error !== null || !sync) return end(error);
       log.sync((failure) => {
         if (failure !== null) log.cut(from);
         end(failure);
       });
-    });
+    };
+    // The first frame of a file tells which one it follows, so it must not be a mark of an earlier one.
+    const bytes = frame.seal(this.seq + 1, from === 0 ? 0 : this.syncedSeq);
+    this.syncedSeq = 0;
+    log.append(bytes, appended, sync);
   }
 
-  private taken(frame: LogFrame, done: Done): void {
-    this.backlog.add(frame, ++this.seq);
+  private taken(frame: LogFrame, isSynced: boolean, done: Done): void {
+    this.backlog.add(frame, ++this.seq, isSynced);
+    if (isSynced) this.syncedSeq = this.seq;
     this.hasFullFile ||= this.log.turn();
     if (this.hasFullFile && !this.releasing) this.release();
     if (this.backlog.isBehind) this.backlog.whenCaughtUp(() => done(null));

@@ -21,6 +21,9 @@ export function isClosed(error: Error): boolean {
   return error.message.endsWith('is closed');
 }
 
+/** The first byte of keys whose rows are deleted a few batches later. A log keeps them from its database if it can. */
+export const SHORT_LIVED = 0x75;
+
 /** One atomic group of writes. It is spent after `write`. */
 export interface WriteBatch {
   /** Bytes are copied before `put` returns: the caller may reuse both buffers. */

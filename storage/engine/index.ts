@@ -9,6 +9,7 @@ export {
   isCorruption,
   isUnreadable,
   type Range,
+  SHORT_LIVED,
   type Stepped,
   type StorageEngine,
   sizeOf,

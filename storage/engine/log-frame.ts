@@ -1,5 +1,5 @@
 import zlib from 'node:zlib';
-import { countWork } from '../values/index.js';
+import { checksum, countWork, Slices } from '../values/index.js';
 import type { WriteBatch } from './engine.js';
 
 /**
@@ -7,6 +7,8 @@ import type { WriteBatch } from './engine.js';
  *
  *     length:u32 | ~length:u32 | crc32:u32 of what follows | seq:u48 | rows
  *     a row: length of the key:u32 | length of the value + 1:u32, 0 where the key is deleted | key | value
+ *
+ * A frame without rows is a *sync mark*: all frames up to its number were synced before it was written.
  */
 export const FRAME_HEADER_BYTES = 18;
 const ROW_HEADER_BYTES = 8;
@@ -20,10 +22,14 @@ const WORTH_USING_BYTES = 8 * 1024;
 /** More slabs than these are left to the garbage collector: 4 MB. */
 const MOST_FREE_SLABS = 16;
 
+const [keys, values] = [new Slices(), new Slices()];
+
 /** Where a row lies in its frame, counted from the frame's beginning. The frame keeps it until the database has it. */
 export class LoggedRow {
   constructor(
     readonly frame: LogFrame,
+    /** The key as a string. */
+    readonly name: string,
     private readonly keyAt: number,
     private readonly valueAt: number,
     /** -1: the key is deleted. */
@@ -32,11 +38,6 @@ export class LoggedRow {
 
   get isDeleted(): boolean {
     return this.end < 0;
-  }
-
-  get name(): string {
-    const { buffer, begin } = this.frame;
-    return buffer.latin1Slice(begin + this.keyAt, begin + this.valueAt);
   }
 
   get key(): Buffer {
@@ -48,6 +49,13 @@ export class LoggedRow {
   get value(): Buffer | undefined {
     const { buffer, begin } = this.frame;
     return this.isDeleted ? undefined : buffer.subarray(begin + this.valueAt, begin + this.end);
+  }
+
+  addTo(batch: WriteBatch): void {
+    const { buffer, begin } = this.frame;
+    const key = keys.of(buffer, begin + this.keyAt, begin + this.valueAt);
+    if (this.isDeleted) batch.del(key);
+    else batch.put(key, values.of(buffer, begin + this.valueAt, begin + this.end));
   }
 }
 
@@ -101,13 +109,13 @@ function newSlab(bytes: number): Slab {
 export class LogFrame {
   readonly rows: LoggedRow[] = [];
   private slab: Slab;
-  /** Where in `buffer`. */
+  /** Where in `buffer`. Room for a sync mark lies before it. */
   begin: number;
   private end: number;
 
   constructor(private readonly slabs: Slabs) {
     this.slab = slabs.take();
-    this.begin = this.slab.used;
+    this.begin = this.slab.used + FRAME_HEADER_BYTES;
     this.end = this.begin + FRAME_HEADER_BYTES;
   }
 
@@ -133,20 +141,26 @@ export class LogFrame {
     buffer.set(key, keyAt);
     if (value !== null) buffer.set(value, valueAt);
     this.end = valueAt + valueLength;
-    this.rows.push(new LoggedRow(this, keyAt - begin, valueAt - begin, value === null ? -1 : this.length));
+    this.rows.push(
+      new LoggedRow(
+        this,
+        key.latin1Slice(),
+        keyAt - begin,
+        valueAt - begin,
+        value === null ? -1 : this.length,
+      ),
+    );
   }
 
-  /** No rows follow. Returns its bytes for the log. */
-  seal(seq: number): Buffer {
+  /** No rows follow. Returns its bytes for the log; with `syncedSeq`, behind a sync mark of that number. */
+  seal(seq: number, syncedSeq = 0): Buffer {
     const { begin, end, buffer } = this;
-    buffer.writeUInt32LE(end - begin, begin);
-    buffer.writeUInt32LE(~(end - begin) >>> 0, begin + 4);
-    buffer.writeUIntLE(seq, begin + CHECKED_FROM, 6);
-    const bytes = buffer.subarray(begin, end);
-    buffer.writeUInt32LE(zlib.crc32(bytes.subarray(CHECKED_FROM)), begin + 8);
+    const from = syncedSeq === 0 ? begin : begin - FRAME_HEADER_BYTES;
+    if (syncedSeq !== 0) writeHeader(buffer, from, begin, syncedSeq);
+    writeHeader(buffer, begin, end, seq);
     this.slab.used = end;
     this.slabs.giveBack(this.slab);
-    return bytes;
+    return buffer.subarray(from, end);
   }
 
   /** Its rows stay as they are for ever. */
@@ -165,13 +179,32 @@ export class LogFrame {
     const roomy = 2 * length + bytes;
     // The index rows behind a long value shall not have it copied again.
     this.slab = this.slabs.take(
-      length + bytes > SLAB_BYTES ? roomy + WORTH_USING_BYTES : Math.min(roomy, SLAB_BYTES),
+      FRAME_HEADER_BYTES + length + bytes > SLAB_BYTES
+        ? roomy + WORTH_USING_BYTES
+        : Math.min(roomy, SLAB_BYTES),
     );
-    this.begin = this.slab.used;
+    this.begin = this.slab.used + FRAME_HEADER_BYTES;
     this.end = this.begin + length;
     slab.buffer.copy(this.buffer, this.begin, begin, end);
     this.slabs.release(slab);
   }
+}
+
+function writeHeader(buffer: Buffer, begin: number, end: number, seq: number): void {
+  buffer.writeUInt32LE(end - begin, begin);
+  buffer.writeInt32LE(~(end - begin), begin + 4);
+  buffer.writeUIntLE(seq, begin + CHECKED_FROM, 6);
+  buffer.writeUInt32LE(checksum(buffer, begin + CHECKED_FROM, end), begin + 8);
+}
+
+/** Searches bytes in which the frames' borders are not known; -1: they hold no sync mark. */
+export function highestSyncMark(bytes: Buffer): number {
+  let highest = -1;
+  for (let at = 0; at + FRAME_HEADER_BYTES <= bytes.length; at++) {
+    if (bytes[at] !== FRAME_HEADER_BYTES || bytes.readInt32LE(at + 4) !== ~FRAME_HEADER_BYTES) continue;
+    highest = Math.max(highest, parseFrame(bytes.subarray(at, at + FRAME_HEADER_BYTES))?.seq ?? -1);
+  }
+  return highest;
 }
 
 /** What `parseFrame` finds at a place in a log. */
@@ -182,7 +215,7 @@ export interface ReadFrame {
   readonly length: number;
 }
 
-/** The last frame before this one. One without rows begins a log, and has the number of the last frame before it. */
+/** The last frame before this one. A sync mark that begins a log has the number of that frame. */
 export function seqBefore({ seq, rows }: ReadFrame): number {
   return rows.length === 0 ? seq : seq - 1;
 }

@@ -154,12 +154,14 @@ export {
   makeRecord,
   NewRecord,
   payloadBytes,
+  recordOf,
   textOf,
   UNKNOWN,
 } from './record.js';
 export { RecordScratch } from './record-scratch.js';
-export { firstVersion, SingleRecord } from './single-record.js';
+export { firstVersion, hasOneWriter, SingleRecord } from './single-record.js';
 export { DamagedSketch, isSketch, REGISTERS, Sketch } from './sketch.js';
+export { checksum, Slices } from './slices.js';
 export { SLOTS } from './slots.js';
 export {
   flagged,

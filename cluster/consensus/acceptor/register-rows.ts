@@ -1,4 +1,5 @@
 import type { StorageEngine } from '../../../storage/engine/index.js';
+import { SHORT_LIVED } from '../../../storage/engine/index.js';
 import { checked, metaKey, uncheckedBody } from '../../../storage/records/index.js';
 import { SLOTS } from '../../../storage/values/index.js';
 import type { Ballot } from '../ballot.js';
@@ -17,15 +18,18 @@ export const WHOLE = Buffer.from('whole', 'latin1');
 export const LOST = Buffer.from('lost', 'latin1');
 
 const PROMISE = 0x70;
-const PROPOSAL = 0x75;
+const PROPOSAL = SHORT_LIVED;
 const ROWS_PER_STEP = 512;
 
+const promiseRows: Buffer[] = [];
+
 export function promiseRow(slot: number): Buffer {
-  return Buffer.from([PROMISE, slot >> 8, slot & 0xff]);
+  promiseRows[slot] ??= Buffer.alloc(3, Buffer.of(PROMISE, slot >> 8, slot & 0xff));
+  return promiseRows[slot];
 }
 
 export function proposalRow({ slot, ballot }: Pick<Proposal, 'slot' | 'ballot'>): Buffer {
-  const out = Buffer.alloc(11 + ballot.proposer.length);
+  const out = Buffer.allocUnsafe(11 + ballot.proposer.length);
   out[0] = PROPOSAL;
   out.writeUInt16BE(slot, 1);
   out.writeDoubleBE(ballot.round, 3);
@@ -34,7 +38,7 @@ export function proposalRow({ slot, ballot }: Pick<Proposal, 'slot' | 'ballot'>)
 }
 
 export function promiseValue({ round, proposer }: Ballot): Buffer {
-  const body = Buffer.alloc(8 + proposer.length);
+  const body = Buffer.allocUnsafe(8 + proposer.length);
   body.writeDoubleBE(round, 0);
   body.latin1Write(proposer, 8);
   return checked(body);

@@ -4,6 +4,7 @@ import type { SimRandom } from './sim-random.js';
 
 const EMPTY = Buffer.alloc(0);
 const PAGE_BYTES = 4096;
+const SECTOR_BYTES = 512;
 
 /** What a file has of the disk that it lies on. */
 export interface FileDisk {
@@ -24,6 +25,8 @@ export class SimLogFile implements LogFile {
   private safe: Buffer;
   /** It has been cut below what is safe, and that is not synced. */
   private isCut = false;
+  /** Where the zeros end that were written ahead. */
+  private zerosEnd = 0;
   /** Syncs under way, and how much of the file as it was is still in it. */
   private readonly syncing = new Set<{ size: number }>();
   /** What the system takes for written after a sync that failed, and is not. */
@@ -38,6 +41,10 @@ export class SimLogFile implements LogFile {
 
   get size(): number {
     return this.bytes.length;
+  }
+
+  reserve(bytes: number): void {
+    if (this.size + bytes > this.zerosEnd) this.zerosEnd = this.size + bytes + PAGE_BYTES;
   }
 
   append(bytes: Buffer): void {
@@ -82,6 +89,7 @@ export class SimLogFile implements LogFile {
 
   cut(size: number): void {
     this.bytes = this.bytes.subarray(0, size);
+    this.zerosEnd = 0;
     this.isCut ||= size < this.safe.length;
     for (const one of this.syncing) one.size = Math.min(one.size, size);
     for (const hole of this.holes) hole.to = Math.min(hole.to, size);
@@ -97,6 +105,7 @@ export class SimLogFile implements LogFile {
   remove(): void {
     this.bytes = EMPTY;
     this.safe = EMPTY;
+    this.zerosEnd = 0;
     this.holes = [];
   }
 
@@ -116,6 +125,7 @@ export class SimLogFile implements LogFile {
     const { safe, bytes } = this;
     const { random } = this.disk;
     if (this.isCut) this.bytes = random.chance(0.5) ? safe : bytes;
+    else if (this.zerosEnd >= bytes.length) this.bytes = this.withoutSomeSectors();
     else {
       const kept = safe.length + random.below(bytes.length - safe.length + 1);
       const zeros = random.chance(0.3) ? random.below(bytes.length - kept + 1) : 0;
@@ -130,6 +140,17 @@ export class SimLogFile implements LogFile {
     this.holes = [];
     this.safe = this.bytes;
     this.isCut = false;
+  }
+
+  /** Sectors that are written over zeros reach the disk in any order. */
+  private withoutSomeSectors(): Buffer {
+    const found = Buffer.concat([this.onDisk(this.bytes)], this.zerosEnd);
+    for (let at = this.safe.length; at < this.size; ) {
+      const end = at + SECTOR_BYTES - (at % SECTOR_BYTES);
+      if (this.disk.random.chance(0.4)) found.subarray(at, end).fill(0);
+      at = end;
+    }
+    return found;
   }
 
   private onDisk(bytes: Buffer): Buffer {

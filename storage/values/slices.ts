@@ -1,0 +1,30 @@
+import zlib from 'node:zlib';
+
+/** Copying up to this many bytes is cheaper than making a `Buffer` for them. */
+const SHORT_BYTES = 1024;
+
+/** Lends buffers of exact lengths without making an object for each. A buffer is valid until the next call. */
+export class Slices {
+  private readonly room = Buffer.allocUnsafeSlow(SHORT_BYTES);
+  private readonly byLength = new Array<Buffer>(SHORT_BYTES + 1);
+
+  /** A buffer with any content. */
+  blank(length: number): Buffer {
+    if (length > SHORT_BYTES) return Buffer.allocUnsafe(length);
+    this.byLength[length] ??= this.room.subarray(0, length);
+    return this.byLength[length];
+  }
+
+  of(bytes: Buffer, start: number, end: number): Buffer {
+    if (end - start > SHORT_BYTES) return bytes.subarray(start, end);
+    bytes.copy(this.room, 0, start, end);
+    return this.blank(end - start);
+  }
+}
+
+const checked = new Slices();
+
+/** The CRC-32 of a part of a buffer. */
+export function checksum(bytes: Buffer, start: number, end: number, seed = 0): number {
+  return zlib.crc32(checked.of(bytes, start, end), seed);
+}
