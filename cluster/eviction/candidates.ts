@@ -10,7 +10,7 @@ import {
   type RecordEntry,
   visitRecords,
 } from '../../storage/records/index.js';
-import { CORRUPT, type KeyRecord, SLOTS } from '../../storage/values/index.js';
+import { CORRUPT, expiriesOf, type KeyRecord, SLOTS } from '../../storage/values/index.js';
 import type { NodeContext } from '../node-part.js';
 import { KeyList, type ListedKey } from './key-list.js';
 import type { KeyUses } from './key-uses.js';
@@ -271,11 +271,18 @@ export class Candidates {
     };
     this.walk({ ...range, keysOnly: true }, note, (error, next) => {
       const found: Candidate[] = [];
+      const prolonged: Candidate[] = [];
       let bytes = 0;
       const visit = (entry: RecordEntry, i: number): boolean => {
         const candidate = this.of(policy, entry, entry.record, clock.now());
+        const { expireAt } = parseExpiryKey(rows[i]);
+        if (entry.record !== undefined && !entry.record?.siblings.flatMap(expiriesOf).includes(expireAt)) {
+          store.reindex(entry, rows[i]);
+          this.expects(expireAt);
+          if (candidate !== undefined) prolonged.push(candidate);
+        }
         // The index also has the expiries of fields.
-        const isOwn = liveVersion(entry.record, store.writers)?.expireAt === parseExpiryKey(rows[i]).expireAt;
+        const isOwn = liveVersion(entry.record, store.writers)?.expireAt === expireAt;
         if (candidate !== undefined && isOwn) found.push(candidate);
         bytes += entry.bytes;
         return bytes < WINDOW_BYTES;
@@ -283,7 +290,7 @@ export class Candidates {
       visitRecords(store, keys, visit, (visited) => {
         const rest = rows[visited] ?? next;
         if (rest === undefined) this.laps++;
-        done(error, found, rest);
+        done(error, policy.order === 'ttl' && found.length > 0 ? found : found.concat(prolonged), rest);
       });
     });
   }

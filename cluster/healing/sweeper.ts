@@ -201,7 +201,7 @@ export class Sweeper {
       }
     }
     // What is lost never comes back.
-    if (record !== undefined || entry.lost) this.store.putFirst(row, null);
+    if (record !== undefined || entry.lost) this.store.reindex(entry, row);
     else this.expects(expireAt);
   }
 

@@ -3,13 +3,13 @@ import {
   isCollection,
   type KeyRecord,
   makeRecord,
+  SingleRecord,
   stampsOf,
   TOMBSTONE,
   type Version,
   visible,
   type WriterTable,
   withLatestExpiry,
-  withStamps,
 } from '../../storage/values/index.js';
 import { edited } from './collection-edit.js';
 import { type Content, unchanged } from './increment.js';
@@ -24,10 +24,11 @@ export function keptUntil(
   expireAt: number,
   writers: WriterTable,
 ): Content {
-  const { type } = visible(record, now, writers)!;
-  if (isCollection(type)) return edited(record, now, dot, type, [], writers, expireAt);
-  const content = { ...unchanged(record, now, dot, writers), expireAt };
-  return withStamps(content, newStamps(record, now, dot, content, 'expiry', writers));
+  const shown = record instanceof SingleRecord ? record : visible(record, now, writers)!;
+  if (isCollection(shown.type)) return edited(record, now, dot, shown.type, [], writers, expireAt);
+  const { type, payload } = unchanged(record, now, dot, writers);
+  const stamps = newStamps(record, now, dot, { type, payload, expireAt }, 'expiry', writers);
+  return { type, payload, expireAt, stamps };
 }
 
 /** A version whose own time has come at `now`, and that lives on by the expiry of a sibling; undefined: there is none. */

@@ -11,6 +11,7 @@ import {
   LargeVersion,
   makeRecord,
   oldestIn,
+  SingleRecord,
   sifted,
   TOMBSTONE,
   type Version,
@@ -47,7 +48,12 @@ export class FlushMarks {
   /** Without the versions, and the elements of collections, that were flushed; null when none is left. */
   admit(db: number, record: KeyRecord): KeyRecord | null {
     const mark = this.marks[db] ?? 0;
-    if (mark === 0 || record.siblings.every((version) => isNewer(version, mark))) return record;
+    if (mark === 0 || (record instanceof SingleRecord && isNewer(record, mark))) return record;
+    return this.newerThan(mark, record);
+  }
+
+  private newerThan(mark: number, record: KeyRecord): KeyRecord | null {
+    if (record.siblings.every((version) => isNewer(version, mark))) return record;
     const siblings = record.siblings.flatMap((version) => newerPart(version, mark));
     return siblings.length === 0 ? null : makeRecord(record.context, siblings);
   }

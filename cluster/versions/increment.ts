@@ -66,8 +66,8 @@ function added(
   writers: WriterTable,
 ): Content {
   const payload = encodeCounter(addShare(counter, writers.id(dot.writer), dot.hlc, amount));
-  const content: Content = { type: COUNTER, payload, expireAt };
-  return withStamps(content, newStamps(record, now, dot, content, 'value', writers));
+  const stamps = newStamps(record, now, dot, { type: COUNTER, payload, expireAt }, 'value', writers);
+  return { type: COUNTER, payload, expireAt, stamps };
 }
 
 /** What takes the place of `record` when the version `dot` writes a string and keeps the expiry that shows, which is `expireAt`. */

@@ -3,6 +3,7 @@ import {
   contextDominates,
   covers,
   type Dot,
+  hasOneWriter,
   highestOf,
   isCollection,
   joinContexts,
@@ -11,7 +12,9 @@ import {
   makeRecord,
   mix,
   NewRecord,
+  recordOf,
   SingleRecord,
+  type Stamps,
   TOMBSTONE,
   type Version,
   type VersionType,
@@ -36,8 +39,7 @@ export function highestHlc(record: KeyRecord | null): number {
 }
 
 export function merge(a: KeyRecord, b: KeyRecord, writers: WriterTable): KeyRecord {
-  if (a instanceof SingleRecord && b instanceof SingleRecord && a.writer === b.writer)
-    return b.hlc > a.hlc ? b : a;
+  if (hasOneWriter(a) && hasOneWriter(b) && a.writer === b.writer) return b.hlc > a.hlc ? b : a;
   if (a === b || isAllNewTo(a, b)) return a;
   if (isAllNewTo(b, a)) return b;
   const siblings: Version[] = [];
@@ -67,10 +69,14 @@ export function supersede(
   payload: string,
   expireAt: number,
   writers: WriterTable,
+  stamps?: Stamps,
 ): KeyRecord {
-  const isAlone = record instanceof SingleRecord && record.writer === writer && !isCollection(record.type);
-  if (record === null || isAlone) return new SingleRecord(writer, hlc, type, expireAt, payload);
-  return supersedeWith(record, { writer, hlc, type, expireAt, payload }, writers);
+  if (record === null) return new SingleRecord(writer, hlc, type, expireAt, payload, stamps);
+  if (!(record instanceof SingleRecord) || isCollection(record.type))
+    return supersedeWith(record, { writer, hlc, type, expireAt, payload, stamps }, writers);
+  const isAlone = record.writerCount === 1 && record.writer === writer;
+  const context = isAlone ? undefined : advanced(record.context, { writer, hlc }, writers);
+  return new SingleRecord(writer, hlc, type, expireAt, payload, stamps, context);
 }
 
 /** The same with what the version `dot` holds. */
@@ -82,8 +88,7 @@ export function succeeded(
 ): KeyRecord {
   if (content instanceof LargeVersion) return supersedeWith(record, content, writers);
   const { type, payload, expireAt, stamps } = content;
-  if (stamps === undefined) return supersede(record, writer, hlc, type, payload, expireAt, writers);
-  return supersedeWith(record, { writer, hlc, type, expireAt, payload, stamps }, writers);
+  return supersede(record, writer, hlc, type, payload, expireAt, writers, stamps);
 }
 
 /** The same with a version that is made already, above all the record has seen. */
@@ -91,7 +96,7 @@ export function supersedeWith(record: KeyRecord | null, version: Version, writer
   let causalContext = record?.context ?? [];
   if (record !== null)
     causalContext = joinContexts(causalContext, removedOfForgotten(record, version, writers), writers);
-  return makeRecord(advanced(causalContext, version, writers), [version]);
+  return recordOf(advanced(causalContext, version, writers), version);
 }
 
 /**
@@ -136,7 +141,8 @@ export function witnessed(record: KeyRecord, writer: number, hlc: number, writer
 export function sameRecord(a: KeyRecord | null, b: KeyRecord | null): boolean {
   if (a === b) return true;
   if (a === null || b === null) return false;
-  if (a instanceof SingleRecord && b instanceof SingleRecord) return a.hlc === b.hlc && a.writer === b.writer;
+  if (highestHlc(a) !== highestHlc(b)) return false;
+  if (hasOneWriter(a) && hasOneWriter(b)) return a.writer === b.writer;
   if (a.siblings.length !== b.siblings.length || a.context.length !== b.context.length) return false;
   for (const version of a.siblings) if (!hasDot(b.siblings, version)) return false;
   return contextDominates(a.context, b.context) && contextDominates(b.context, a.context);
@@ -144,30 +150,25 @@ export function sameRecord(a: KeyRecord | null, b: KeyRecord | null): boolean {
 
 /**
  * Two 32-bit hashes over the dots of a record and of its context, equal on all nodes, independent of order; 0,0 for no record.
- * Values are not hashed: a dot names its value. A record is asked at least when it comes and when it is replaced, so it remembers them:
+ * Values are not hashed: a dot names its value. A record is asked at least when it comes and when it is replaced, so a `NewRecord` remembers them:
  * as signed numbers, which cost no memory of their own.
  */
 export function digestA(record: KeyRecord | null, writers: WriterTable): number {
   if (record === null) return 0;
-  if (!isMade(record)) return digest(record, writers.hashA, 0x9e3779b1) >>> 0;
+  if (!(record instanceof NewRecord)) return digest(record, writers.hashA, 0x9e3779b1) >>> 0;
   if (record.digestA === 0) record.digestA = digest(record, writers.hashA, 0x9e3779b1);
   return record.digestA >>> 0;
 }
 
 export function digestB(record: KeyRecord | null, writers: WriterTable): number {
   if (record === null) return 0;
-  if (!isMade(record)) return digest(record, writers.hashB, 0x85ebca77) >>> 0;
+  if (!(record instanceof NewRecord)) return digest(record, writers.hashB, 0x85ebca77) >>> 0;
   if (record.digestB === 0) record.digestB = digest(record, writers.hashB, 0x85ebca77);
   return record.digestB >>> 0;
 }
 
-/** Not one that a test has written down. */
-function isMade(record: KeyRecord): record is SingleRecord | NewRecord {
-  return record instanceof SingleRecord || record instanceof NewRecord;
-}
-
 function digest(record: KeyRecord, hashes: readonly number[], salt: number): number {
-  if (record instanceof SingleRecord) {
+  if (hasOneWriter(record)) {
     const { writer, hlc } = record;
     return (1 + mix(hashes[writer] ^ salt, hlc) + mix(hashes[writer] + salt, hlc)) | 0;
   }

@@ -1,12 +1,12 @@
 import zlib from 'node:zlib';
 
-const CRC_BYTES = 4;
+export const CRC_BYTES = 4;
 
 /** The value of a row that must not be believed when it is damaged: its checksum, and the body. */
 export function checked(body: Buffer): Buffer {
-  const head = Buffer.alloc(CRC_BYTES);
-  head.writeUInt32BE(zlib.crc32(body));
-  return Buffer.concat([head, body]);
+  const value = Buffer.allocUnsafe(CRC_BYTES + body.length);
+  value.set(body, value.writeUInt32BE(zlib.crc32(body)));
+  return value;
 }
 
 /** The body of such a value; undefined: it is damaged. */

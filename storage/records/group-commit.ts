@@ -2,13 +2,16 @@ import type { Done, StorageEngine, WriteBatch } from '../engine/index.js';
 import {
   bytesOf,
   expiriesOf,
+  firstFieldExpiry,
   firstVersion,
+  hlcToMs,
   isCollectable,
   isGone,
   type KeyRecord,
   newestOf,
   RecordScratch,
   SingleRecord,
+  TOMBSTONE,
   type Version,
   type WriterTable,
 } from '../values/index.js';
@@ -41,11 +44,13 @@ interface Row {
 }
 
 /** What came encoded and is longer is not kept as it came: it would be in memory twice until it is written. */
-const KEPT_ENCODED_BYTES = 16 * 1024;
+const KEPT_ENCODED_BYTES = 256 * 1024;
 /** What was put quietly waits no longer once so much has gathered. */
 const QUIET_BYTES = 1024 * 1024;
 /** What a change of a large collection is taken to write. */
 const CHANGE_BYTES = 256;
+/** The row of a prolonged expiry stays if it is due within this time, ms. A key that is deleted leaves such a row behind. */
+const EARLY_ROW_MS = 24 * 3_600_000;
 const EMPTY = Buffer.alloc(0);
 const PROBE_ROW = Buffer.from('msync', 'latin1');
 
@@ -91,7 +96,7 @@ export class GroupCommit {
   private firstExpiry = Number.POSITIVE_INFINITY;
   /** Who waits for the last sync that was begun. */
   private syncing: Done[] | null = null;
-  private readonly settledWaiters: { seq: number; run: Done }[] = [];
+  private settledWaiters: { seq: number; run: Done }[] = [];
   private readonly scratch: RecordScratch;
   private readonly keys = new DataKeyScratch();
   private readonly newest = Buffer.alloc(8);
@@ -141,12 +146,21 @@ export class GroupCommit {
   }
 
   /**
-   * Index rows of expiries that the record has had and has no more, before it is added. A session that is prolonged with each request would leave
-   * one each time, until the last of them is due.
+   * Deletes the index rows of expiries that the record has no more, before it is added. An expiry that only grows keeps its row, so a session that
+   * each request prolongs costs no index rows. The sweeper moves an early row when it is due.
    */
-  dropExpiries(entry: RecordEntry, before: KeyRecord, record: KeyRecord | null): void {
-    if (before instanceof SingleRecord) this.dropExpiry(entry, before, record);
-    else for (const version of before.siblings) this.dropExpiry(entry, version, record);
+  moveExpiries(entry: RecordEntry, before: KeyRecord | null, record: KeyRecord | null): void {
+    const isInLog = entry.indexed || entry.dirtySeq <= this.committedSeq;
+    entry.indexed = isInLog && isProlonged(before, record);
+    if (entry.indexed || before === null || neverExpires(before)) return;
+    for (const version of before.siblings) this.dropExpiry(entry, version, record);
+  }
+
+  /** See `RecordStore.reindex`. */
+  reindex(entry: RecordEntry, row: Buffer): void {
+    this.putFirst(row, null);
+    for (const version of entry.record?.siblings ?? [])
+      this.putExpiry(this.gatheringBatch!, this.keyOf(entry), version);
   }
 
   private dropExpiry(entry: RecordEntry, before: Version, record: KeyRecord | null): void {
@@ -340,8 +354,8 @@ export class GroupCommit {
   private putRows(batch: WriteBatch, entry: RecordEntry, record: KeyRecord, bytes: Buffer): void {
     const key = this.keyOf(entry);
     batch.put(key, bytes);
-    if (record instanceof SingleRecord) this.putExpiry(batch, key, record);
-    else for (const version of record.siblings) this.putExpiry(batch, key, version);
+    if (!entry.indexed && !neverExpires(record))
+      for (const version of record.siblings) this.putExpiry(batch, key, version);
     if (isCollectable(record)) {
       this.newest.writeDoubleBE(newestOf(record));
       batch.put(tombstoneKey(this.options.tombstoneSince(), key), this.newest);
@@ -405,7 +419,8 @@ export class GroupCommit {
 
   private wakeSettled(seq: number, error: Error | null): void {
     if (this.settledWaiters.length === 0) return;
-    const waiting = this.settledWaiters.splice(0);
+    const waiting = this.settledWaiters;
+    this.settledWaiters = [];
     for (const waiter of waiting) {
       if (waiter.seq <= seq) waiter.run(error);
       else this.settledWaiters.push(waiter);
@@ -417,4 +432,19 @@ function sizeOf({ key, record, body }: RecordEntry): number {
   if (body !== null) return key.length + CHANGE_BYTES;
   const version = firstVersion(record);
   return key.length + (version === undefined ? 0 : bytesOf(version));
+}
+
+/** False where that takes longer to find out. */
+function neverExpires(record: KeyRecord): boolean {
+  return record instanceof SingleRecord && record.expireAt === 0 && firstFieldExpiry(record) === 0;
+}
+
+function isProlonged(before: KeyRecord | null, after: KeyRecord | null): boolean {
+  if (!hasOneExpiry(before) || !hasOneExpiry(after) || after.expireAt < before.expireAt) return false;
+  return after.expireAt === before.expireAt || before.expireAt <= hlcToMs(after.hlc) + EARLY_ROW_MS;
+}
+
+function hasOneExpiry(record: KeyRecord | null): record is SingleRecord {
+  if (!(record instanceof SingleRecord)) return false;
+  return record.expireAt !== 0 && record.type !== TOMBSTONE && firstFieldExpiry(record) === 0;
 }

@@ -1,9 +1,11 @@
+import { Slices } from '../values/index.js';
+
 /**
  * Where things lie in the engine's one key space. Data is ordered by slot, then database, then the key's hash, so that a
  * slot is one key range, a leaf of its Merkle tree will be one key range, and a SCAN cursor (slot, hash) needs no state.
  *
  *     'd' slot:u16 db:u8 hash:u32 key    -> record
- *     'x' expireAt:f64 <the data key>    -> nothing: the expiry index
+ *     'x' expireAt:f64 <the data key>    -> nothing: the expiry index; a row may be earlier than its key's expiry
  *     't' since:f64 <the data key>       -> newest:f64: the index of tombstones and of long contexts; `newest` is the reading of the first version's dot
  *     'm' name                           -> small facts of this node (clock lease, flush marks, members)
  *     'h' length:u16 name <the data key> -> sinceMs:f64 order:f64: the member of this name lacks the key's newest record
@@ -58,22 +60,13 @@ export function dataKey(slot: number, db: number, hash: number, key: string): Bu
   return out;
 }
 
-/** Up to this length keys are written into buffers that are used again. */
-const SCRATCH_KEY_BYTES = 256;
-
 /** Data keys for those who copy them: making a buffer for each costs more than writing the key. */
 export class DataKeyScratch {
-  private readonly byLength: Buffer[] = [];
+  private readonly slices = new Slices();
 
   /** Valid until the next call. */
   write(slot: number, db: number, hash: number, key: string): Buffer {
-    const { length } = key;
-    if (length > SCRATCH_KEY_BYTES) return dataKey(slot, db, hash, key);
-    let out = this.byLength[length];
-    if (out === undefined) {
-      out = Buffer.allocUnsafeSlow(DATA_PREFIX_BYTES + length);
-      this.byLength[length] = out;
-    }
+    const out = this.slices.blank(DATA_PREFIX_BYTES + key.length);
     writeDataKey(out, 0, slot, db, hash, key);
     return out;
   }

@@ -11,6 +11,7 @@ export function loadAll(
   done: () => void,
   whole = false,
 ): void {
+  if (entries.every(isLoaded)) return done();
   let left = 1;
   const one = (): void => {
     if (--left === 0) done();
@@ -23,4 +24,8 @@ export function loadAll(
     else store.load(entry, waiter);
   }
   one();
+}
+
+export function isLoaded({ record }: RecordEntry): boolean {
+  return record !== undefined;
 }

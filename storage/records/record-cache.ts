@@ -38,6 +38,7 @@ const UNSETTLED = 1 << 6;
 const HEARD = 1 << 7;
 const UNSTABLE = 1 << 8;
 const IN_ROWS = 1 << 9;
+const INDEXED = 1 << 10;
 
 /** A key's place in the cache. There are millions: what is true or false is a bit, and no number is boxed. */
 export class RecordEntry {
@@ -162,6 +163,15 @@ export class RecordEntry {
     this.flags = is ? this.flags | IN_ROWS : this.flags & ~IN_ROWS;
   }
 
+  /** The log has a row of the expiry index that leads to the record in time: see `GroupCommit.moveExpiries`. */
+  get indexed(): boolean {
+    return (this.flags & INDEXED) !== 0;
+  }
+
+  set indexed(is: boolean) {
+    this.flags = is ? this.flags | INDEXED : this.flags & ~INDEXED;
+  }
+
   /** Why a load that has just ended brought no record: a whole error line, or null. */
   get loadFailure(): string | null {
     if (this.loadError !== null) return `ERR read failed: ${this.loadError.message}`;
@@ -182,6 +192,9 @@ export class RecordEntry {
 const ENTRY_OVERHEAD = 250;
 /** And what a record costs besides that is not of the simplest kind. */
 const GENERAL_OVERHEAD = 170;
+/** And the parts that a `SingleRecord` may have. */
+const STAMPS_OVERHEAD = 96;
+const CONTEXT_OVERHEAD = 48;
 
 /** And a large collection with its body. */
 const LARGE_OVERHEAD = 1500;
@@ -265,8 +278,10 @@ export class RecordCache {
   resize(entry: RecordEntry): void {
     const { record } = entry;
     let bytes = ENTRY_OVERHEAD + entry.key.length;
-    if (record instanceof SingleRecord) bytes += record.payload.length;
-    else if (record != null) {
+    if (record instanceof SingleRecord) {
+      bytes += record.payload.length + (record.stamps === undefined ? 0 : STAMPS_OVERHEAD);
+      if (record.writerCount > 1) bytes += CONTEXT_OVERHEAD + 2 * record.writerCount * CONTEXT_BYTES;
+    } else if (record != null) {
       bytes += GENERAL_OVERHEAD + record.context.length * CONTEXT_BYTES;
       for (const version of record.siblings)
         bytes +=

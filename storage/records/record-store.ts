@@ -231,7 +231,7 @@ export class RecordStore implements CommitHost {
     this.cache.replace(entry, record);
     if (this.onChanged !== null) this.onChanged(entry, before, record);
     if (entry.corrupt) this.heal(entry);
-    if (before !== null) this.commits.dropExpiries(entry, before, record);
+    this.commits.moveExpiries(entry, before, record);
     this.commits.add(entry, encoded);
     if (entry.unsettled) this.onUnsettledPut(entry);
   }
@@ -250,6 +250,11 @@ export class RecordStore implements CommitHost {
    */
   putFirst(key: Buffer, value: Buffer | null): void {
     this.commits.putFirst(key, value);
+  }
+
+  /** Replaces a row of the expiry index by those of the entry's present expiries. The entry has its record. */
+  reindex(entry: RecordEntry, row: Buffer): void {
+    this.commits.reindex(entry, row);
   }
 
   /** `putRow` for a row that must outlive a loss of power: the group that carries it is synced, and so is all before it. */

@@ -18,13 +18,16 @@ const LONGEST = 0xffff;
 const BYTES_PER_CHAIN = 512;
 const LEAST_CHAINS = 1024;
 
-// A row: three doubles, four words, the key, the value.
+// A row: three doubles, four words, the key, the value. Behind them, as doubles: the stamps and the context, if it has them.
 const HEADER_BYTES = 40;
 const [OLDER, HLC, EXPIRE_AT] = [0, 1, 2];
 const [HASH, KIND, WRITER, LENGTHS] = [6, 7, 8, 9];
+/** The kind of a row has a byte each for the database, the type, and the numbers of doubles in the stamps and the context. */
+const MOST_WRITERS = 100;
 /** The kind of a row that is not to be found any more. */
 const GONE = 0xffffffff;
 const NOWHERE = 0;
+const NONE: readonly number[] = [];
 
 interface Segment {
   readonly bytes: Buffer;
@@ -64,12 +67,19 @@ export class RowCache {
     const [word, number] = [at >> 2, at >> 3];
     const lengths = words[word + LENGTHS];
     const payload = at + HEADER_BYTES + (lengths >>> 16);
+    const kind = words[word + KIND];
+    const stamps = (payload + (lengths & LONGEST) + 7) >> 3;
+    const context = stamps + ((kind >>> 16) & 0xff);
     return new SingleRecord(
       words[word + WRITER],
       numbers[number + HLC],
-      (words[word + KIND] >>> 8) as VersionType,
+      ((kind >>> 8) & 0xff) as VersionType,
       numbers[number + EXPIRE_AT],
       bytes.latin1Slice(payload, payload + (lengths & LONGEST)),
+      context === stamps
+        ? undefined
+        : { begunAt: numbers[stamps], valueAt: numbers[stamps + 1], expirySetAt: numbers[stamps + 2] },
+      kind >>> 24 === 0 ? undefined : Array.from(numbers.subarray(context, context + (kind >>> 24))),
     );
   }
 
@@ -84,8 +94,11 @@ export class RowCache {
   }
 
   private append({ db, key, hash }: Entry, record: SingleRecord): void {
-    const { payload } = record;
-    const size = (HEADER_BYTES + key.length + payload.length + 7) & ~7;
+    const { payload, stamps: times } = record;
+    const stamps = times === undefined ? NONE : [times.begunAt, times.valueAt, times.expirySetAt];
+    const context = record.writerCount === 1 ? NONE : record.context;
+    const texts = (HEADER_BYTES + key.length + payload.length + 7) & ~7;
+    const size = texts + 8 * (stamps.length + context.length);
     const place = this.roomFor(size);
     if (place === NOWHERE) return;
     this.next = place + size;
@@ -97,11 +110,12 @@ export class RowCache {
     numbers[number + HLC] = record.hlc;
     numbers[number + EXPIRE_AT] = record.expireAt;
     words[word + HASH] = hash;
-    words[word + KIND] = (record.type << 8) | db;
+    words[word + KIND] = (context.length << 24) | (stamps.length << 16) | (record.type << 8) | db;
     words[word + WRITER] = record.writer;
     words[word + LENGTHS] = (key.length << 16) | payload.length;
     bytes.latin1Write(key, at + HEADER_BYTES);
     bytes.latin1Write(payload, at + HEADER_BYTES + key.length);
+    if (size > texts) numbers.set(stamps.concat(context), (at + texts) >> 3);
     this.chains[chain] = place;
   }
 
@@ -161,7 +175,10 @@ export class RowCache {
 /** Whether the row cache takes its record. */
 export function isShort({ record, key, body }: Entry): boolean {
   return (
-    record instanceof SingleRecord && body === null && Math.max(record.payload.length, key.length) <= LONGEST
+    record instanceof SingleRecord &&
+    body === null &&
+    record.writerCount <= MOST_WRITERS &&
+    Math.max(record.payload.length, key.length) <= LONGEST
   );
 }
 

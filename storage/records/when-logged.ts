@@ -7,10 +7,12 @@ import type { RecordStore } from './record-store.js';
  * in several groups, and that a later one was written says nothing of those before it.
  */
 export function whenLogged(store: RecordStore, entries: readonly RecordEntry[], run: Done): void {
-  const groups = new Set<number>();
-  for (const { dirtySeq } of entries) if (dirtySeq > store.committedSeq) groups.add(dirtySeq);
-  if (groups.size === 0) return run(null);
-  let left = groups.size;
+  let groups: readonly number[] = [];
+  for (const { dirtySeq } of entries)
+    if (dirtySeq > store.committedSeq && !groups.includes(dirtySeq)) groups = groups.concat(dirtySeq);
+  if (groups.length === 0) return run(null);
+  if (groups.length === 1) return store.whenOver(groups[0], run);
+  let left = groups.length;
   let failure: Error | null = null;
   for (const seq of groups)
     store.whenOver(seq, (error) => {

@@ -1,12 +1,12 @@
 import { isTombstone, type KeyRecord, makeRecord } from './record.js';
-import { SingleRecord } from './single-record.js';
+import { firstVersion, SingleRecord } from './single-record.js';
 
 /** Writers that a context may tell of although no version of theirs is left. With more of them the record is worth pruning. */
 export const MOST_BYGONE_WRITERS = 4;
 
 /** Whether the context tells of many writers of whom no version is left: nodes that have gone, or processes of theirs that have ended. */
 export function isLong(record: KeyRecord): boolean {
-  if (record instanceof SingleRecord) return false;
+  if (record instanceof SingleRecord) return record.writerCount - 1 > MOST_BYGONE_WRITERS;
   const { context, siblings } = record;
   return (context.length >> 1) - siblings.length > MOST_BYGONE_WRITERS;
 }
@@ -16,7 +16,7 @@ export function isLong(record: KeyRecord): boolean {
  * deleted.
  */
 export function isGone(record: KeyRecord): boolean {
-  return isTombstone(record) || record.siblings.length === 0;
+  return isTombstone(record) || firstVersion(record) === undefined;
 }
 
 /** Whether the record keeps what will be of no use once nothing older is left of its key: see `cluster/healing/tombstone-collector.ts`. */

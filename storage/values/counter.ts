@@ -160,9 +160,7 @@ export function addShare(counter: Counter, writer: string, hlc: number, amount: 
   while (at < shares.length && shares[at].writer < writer) at++;
   const isKnown = at < shares.length && shares[at].writer === writer;
   const total = isKnown ? addDecimals(shares[at].total, amount) : amount;
-  const next = shares.slice();
-  next.splice(at, isKnown ? 1 : 0, { writer, hlc, total });
-  return { value, base, shares: next };
+  return { value, base, shares: shares.toSpliced(at, isKnown ? 1 : 0, { writer, hlc, total }) };
 }
 
 const DOT_BYTES = 8 + WRITER_BYTES;
@@ -177,6 +175,9 @@ function scratchOf(bytes: number): Buffer {
   return scratch;
 }
 
+/** The counter that was encoded last. The next command of a script or transaction often reads it. */
+const last: { counter?: Counter; payload: string } = { payload: '' };
+
 /** What follows of a base: nothing, its dot, its dot and when it expired. On disk: frozen. */
 const NO_BASE = 0;
 const DOT = 1;
@@ -187,7 +188,9 @@ const EXPIRED_DOT = 2;
  *
  * Numbers are decimal text. As a latin1 string, since that is what payloads are.
  */
-export function encodeCounter({ value, base, shares }: Counter): string {
+export function encodeCounter(counter: Counter): string {
+  if (counter === last.counter) return last.payload;
+  const { value, base, shares } = counter;
   const text = String(value);
   const out = scratchOf(1 + text.length + 1 + DOT_BYTES + 8 + shares.length * MOST_SHARE_BYTES);
   let at = writeBase(out, writeText(out, 0, text), base);
@@ -195,10 +198,13 @@ export function encodeCounter({ value, base, shares }: Counter): string {
     at = writeDot(out, at, share);
     at = writeText(out, at, String(share.total));
   }
-  return out.latin1Slice(0, at);
+  last.counter = counter;
+  last.payload = out.latin1Slice(0, at);
+  return last.payload;
 }
 
 export function decodeCounter(payload: string): Counter {
+  if (payload === last.payload) return last.counter!;
   const bytes = scratchOf(payload.length);
   bytes.latin1Write(payload, 0);
   const value = decimalAt(payload, 0);
@@ -230,10 +236,10 @@ export function ageOfBase(payload: string): number {
   const at = 2 + payload.charCodeAt(0);
   if (payload.length < at + DOT_BYTES) return Number.POSITIVE_INFINITY;
   const bytes = scratchOf(8);
-  bytes.latin1Write(payload.slice(at, at + 8), 0);
+  for (let i = 0; i < 8; i++) bytes[i] = payload.charCodeAt(at + i);
   const hlc = bytes.readDoubleBE(0);
   // A nothing's moment stands among the shares, before them.
-  const isNamed = payload.charCodeAt(at - 1) !== NO_BASE && writerAt(payload, at) !== FROM_NOTHING.writer;
+  const isNamed = payload.charCodeAt(at - 1) !== NO_BASE && !payload.startsWith(FROM_NOTHING.writer, at + 8);
   return hlc < 0 || isNamed ? Math.abs(hlc) : Number.POSITIVE_INFINITY;
 }
 

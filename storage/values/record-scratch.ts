@@ -1,7 +1,8 @@
-import { bodyOf, encodedBytes, encodeRecord, type KeyRecord } from './record.js';
+import { encodedBytes, encodeRecord, type KeyRecord } from './record.js';
+import { Slices } from './slices.js';
 import type { WriterTable } from './writers.js';
 
-/** Up to this length each has a buffer of its own: to cut a larger one to the length costs as much as to write the record. */
+/** `Slices` lends buffers up to this length. */
 const EXACT_BYTES = 1024;
 const USUAL_BYTES = 64 * 1024;
 /** A buffer for a huge value is not kept: the next value that needs as much may come in a month. */
@@ -10,7 +11,7 @@ const NOTHING = Buffer.alloc(0);
 
 /** Reused buffers in which records are encoded on their way out: by the group commit for the disk, and by `RecordSender` for peers. */
 export class RecordScratch {
-  private readonly exact: { readonly whole: Buffer; readonly body: Buffer }[] = [];
+  private readonly exact = new Slices();
   private large: Buffer = NOTHING;
 
   constructor(private readonly writers: WriterTable) {}
@@ -22,8 +23,8 @@ export class RecordScratch {
       const buffer = this.atLeast(bytes);
       return buffer.subarray(0, encodeRecord(record, keyHash, this.writers, buffer));
     }
-    const { whole, body } = this.exactly(bytes);
-    encodeRecord(record, keyHash, this.writers, whole, body);
+    const whole = this.exact.blank(bytes);
+    encodeRecord(record, keyHash, this.writers, whole);
     return whole;
   }
 
@@ -31,15 +32,5 @@ export class RecordScratch {
     if (bytes > KEPT_BYTES) return Buffer.allocUnsafeSlow(bytes);
     if (bytes > this.large.length) this.large = Buffer.allocUnsafeSlow(Math.max(bytes, USUAL_BYTES));
     return this.large;
-  }
-
-  private exactly(bytes: number): { readonly whole: Buffer; readonly body: Buffer } {
-    let exact = this.exact[bytes];
-    if (exact === undefined) {
-      const whole = Buffer.allocUnsafeSlow(bytes);
-      exact = { whole, body: bodyOf(whole, bytes) };
-      this.exact[bytes] = exact;
-    }
-    return exact;
   }
 }

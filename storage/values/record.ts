@@ -1,11 +1,11 @@
-import zlib from 'node:zlib';
 import { isHeadLayout } from './body-head.js';
 import { isLayout } from './collections/collection.js';
 import { bytesOf, LargeVersion } from './collections/collection-version.js';
-import { placeIn } from './context.js';
+import { highestOf, hlcIn, placeIn } from './context.js';
 import { counterText } from './counter.js';
 import type { KeyRecord, Version } from './key-record.js';
-import { SingleRecord } from './single-record.js';
+import { hasOneWriter, SingleRecord } from './single-record.js';
+import { checksum } from './slices.js';
 import { flagged, readStamps, STAMPED, STAMPS_BYTES, stampsBytes, writeStamps } from './stamps.js';
 import { COUNTER, isCollection, isVersionType, STRING, TOMBSTONE, type VersionType } from './version-type.js';
 import { WRITER_BYTES, type WriterTable } from './writers.js';
@@ -47,12 +47,24 @@ export class NewRecord implements KeyRecord {
 
 /** A record of the kind that suits it. */
 export function makeRecord(context: readonly number[], siblings: readonly Version[]): KeyRecord {
-  if (siblings.length === 1 && context.length === 2 && !(siblings[0] instanceof LargeVersion)) {
-    const [{ writer, hlc, type, expireAt, payload, stamps }] = siblings;
-    if (context[0] === writer && context[1] === hlc && stamps === undefined)
-      return new SingleRecord(writer, hlc, type, expireAt, payload);
-  }
-  return new NewRecord(context, siblings);
+  return siblings.length === 1 ? recordOf(context, siblings[0]) : new NewRecord(context, siblings);
+}
+
+/** The same for one version. */
+export function recordOf(context: readonly number[], version: Version): KeyRecord {
+  const { writer, hlc } = version;
+  if (version instanceof LargeVersion || hlcIn(context, writer) !== hlc || highestOf(context) !== hlc)
+    return new NewRecord(context, [version]);
+  const { type, expireAt, payload, stamps } = version;
+  return new SingleRecord(
+    writer,
+    hlc,
+    type,
+    expireAt,
+    payload,
+    stamps,
+    context.length > 2 ? context : undefined,
+  );
 }
 
 /** Bytes of all its values. */
@@ -81,21 +93,23 @@ const SIBLING_BYTES = 2 + 1 + 8 + 8 + 4;
 /** Bytes that `encodeRecord` will write. */
 export function encodedBytes(record: KeyRecord): number {
   if (record instanceof SingleRecord)
-    return HEADER_BYTES + 4 + CONTEXT_ENTRY_BYTES + SIBLING_BYTES + record.payload.length;
+    return (
+      HEADER_BYTES +
+      4 +
+      record.writerCount * CONTEXT_ENTRY_BYTES +
+      SIBLING_BYTES +
+      record.payload.length +
+      stampsBytes(record)
+    );
   const { context, siblings } = record;
   let rows = (context.length >> 1) * CONTEXT_ENTRY_BYTES;
   for (const version of siblings) rows += SIBLING_BYTES + stampsBytes(version);
   return HEADER_BYTES + 4 + rows + payloadBytes(record);
 }
 
-/** What the checksum of an encoded record of `length` bytes is of. */
-export function bodyOf(encoded: Buffer, length: number): Buffer {
-  return encoded.subarray(HEADER_BYTES, length);
-}
-
 /**
- * Writes `record` at the start of `out` (at least `encodedBytes` long) and returns its length. The checksum starts from the
- * key's hash: a record read under another key is as wrong as one with a flipped bit. Who has `bodyOf(out)` at hand gives it.
+ * Writes `record` into `out`, which has room for `encodedBytes` from `start` on, and returns its end. The checksum starts from the
+ * key's hash: a record read under another key is as wrong as one with a flipped bit.
  *
  *     u8 format | u32 crc32(rest), seeded with the key's hash | u16 writers | u16 siblings
  *     per writer: 18 bytes id, f64 hlc
@@ -106,28 +120,28 @@ export function encodeRecord(
   keyHash: number,
   writers: WriterTable,
   out: Buffer,
-  body?: Buffer,
+  start = 0,
 ): number {
-  out[0] = FORMAT;
+  out[start] = FORMAT;
   let at: number;
-  if (record instanceof SingleRecord) {
-    at = writeCounts(1, 1, out);
+  if (hasOneWriter(record)) {
+    at = writeCounts(1, 1, out, start);
     at = writeContextEntry(record.writer, record.hlc, writers, out, at);
     at = writeVersion(record, 0, out, at);
   } else {
     const { context, siblings } = record;
-    at = writeCounts(context.length >> 1, siblings.length, out);
+    at = writeCounts(context.length >> 1, siblings.length, out, start);
     for (let i = 0; i < context.length; i += 2)
       at = writeContextEntry(context[i], context[i + 1], writers, out, at);
     for (const version of siblings)
       at = writeVersion(version, placeIn(context, version.writer) >> 1, out, at);
   }
-  out.writeUInt32BE(zlib.crc32(body ?? bodyOf(out, at), keyHash), 1);
+  out.writeUInt32BE(checksum(out, start + HEADER_BYTES, at, keyHash), start + 1);
   return at;
 }
 
-function writeCounts(writers: number, siblings: number, out: Buffer): number {
-  return out.writeUInt16BE(siblings, out.writeUInt16BE(writers, HEADER_BYTES));
+function writeCounts(writers: number, siblings: number, out: Buffer, start: number): number {
+  return out.writeUInt16BE(siblings, out.writeUInt16BE(writers, start + HEADER_BYTES));
 }
 
 function writeContextEntry(
@@ -165,16 +179,13 @@ export function decodeRecord(
   isOwn = false,
 ): KeyRecord | typeof CORRUPT {
   if (end - start < HEADER_BYTES + 4 || bytes[start] !== FORMAT) return CORRUPT;
-  const checksum = zlib.crc32(bytes.subarray(start + HEADER_BYTES, end), keyHash);
-  if (bytes.readUInt32BE(start + 1) !== checksum) return CORRUPT;
+  if (bytes.readUInt32BE(start + 1) !== checksum(bytes, start + HEADER_BYTES, end, keyHash)) return CORRUPT;
   let at = start + HEADER_BYTES;
   const contextCount = bytes.readUInt16BE(at);
   const siblingCount = bytes.readUInt16BE(at + 2);
   at += 4;
   if (at + contextCount * CONTEXT_ENTRY_BYTES + siblingCount * SIBLING_BYTES > end) return CORRUPT;
-  const isPlain = (bytes[at + CONTEXT_ENTRY_BYTES + 2] & STAMPED) === 0;
-  if (contextCount === 1 && siblingCount === 1 && isPlain)
-    return decodeSingle(writers, bytes, at, end, isOwn);
+  if (contextCount === 1 && siblingCount === 1) return decodeSingle(writers, bytes, at, end, isOwn);
   // Of their exact lengths: a list that is pushed to takes room for 17, and these stay in the cache.
   const context = new Array<number>(2 * contextCount);
   for (let i = 0; i < contextCount; i++) {
@@ -192,20 +203,20 @@ export function decodeRecord(
     const next = type === bytes[at + 2] ? stampsAt : stampsAt + STAMPS_BYTES;
     if (place >= contextCount || next > end) return CORRUPT;
     if (!isReadable(type, length, bytes[at + SIBLING_BYTES], isOwn)) return CORRUPT;
-    const version = {
+    siblings[i] = {
       writer: context[place * 2],
       hlc: bytes.readDoubleBE(at + 3),
       type,
       expireAt: bytes.readDoubleBE(at + 11),
       payload: bytes.latin1Slice(at + SIBLING_BYTES, stampsAt),
+      stamps: next === stampsAt ? undefined : readStamps(bytes, stampsAt),
     };
-    siblings[i] = next === stampsAt ? version : { ...version, stamps: readStamps(bytes, stampsAt) };
     at = next;
   }
   return at === end ? makeRecord(context, siblings) : CORRUPT;
 }
 
-/** One writer and one version without stamps, standing at `at`. */
+/** One writer and one version, standing at `at`. */
 function decodeSingle(
   writers: WriterTable,
   bytes: Buffer,
@@ -216,15 +227,18 @@ function decodeSingle(
   const writer = writers.indexAt(bytes, at);
   const upTo = bytes.readDoubleBE(at + WRITER_BYTES);
   const version = at + CONTEXT_ENTRY_BYTES;
-  const type = bytes[version + 2];
+  const type = bytes[version + 2] & ~STAMPED;
+  const stampsAt = type === bytes[version + 2] ? end : end - STAMPS_BYTES;
   const payload = version + SIBLING_BYTES;
-  const hasForm = bytes.readUInt16BE(version) === 0 && payload + bytes.readUInt32BE(version + 19) === end;
-  if (!hasForm || !isReadable(type, end - payload, bytes[payload], isOwn)) return CORRUPT;
+  const hasForm =
+    bytes.readUInt16BE(version) === 0 && payload + bytes.readUInt32BE(version + 19) === stampsAt;
+  if (!hasForm || !isReadable(type, stampsAt - payload, bytes[payload], isOwn)) return CORRUPT;
   const hlc = bytes.readDoubleBE(version + 3);
   const expireAt = bytes.readDoubleBE(version + 11);
-  const text = bytes.latin1Slice(payload, end);
-  if (hlc === upTo) return new SingleRecord(writer, hlc, type, expireAt, text);
-  return new NewRecord([writer, upTo], [{ writer, hlc, type, expireAt, payload: text }]);
+  const text = bytes.latin1Slice(payload, stampsAt);
+  const stamps = stampsAt === end ? undefined : readStamps(bytes, stampsAt);
+  if (hlc === upTo) return new SingleRecord(writer, hlc, type, expireAt, text, stamps);
+  return new NewRecord([writer, upTo], [{ writer, hlc, type, expireAt, payload: text, stamps }]);
 }
 
 /** A collection, or what tells of its removal, in a layout of later versions is damage here: nobody could merge it. */

@@ -1,47 +1,50 @@
-import type { KeyRecord, Version } from './key-record.js';
+import { type Context, hlcIn } from './context.js';
+import type { KeyRecord, Stamps, Version } from './key-record.js';
 import type { VersionType } from './version-type.js';
 
 /**
- * The record that nearly every key has: one version, by the only writer the key ever had. It is its own only sibling: one object in
- * the heap, and one place in memory to look at, instead of the record, two arrays and what they are made of, and the version.
+ * The record that nearly every key has: one version, whose dot is the newest that the key has seen. The record is its own only sibling, so it is
+ * one object in the heap instead of six.
  */
 export class SingleRecord implements KeyRecord, Version {
-  // Private, and so no part of what is compared and copied. 0 until they are asked for: see `cluster/versions/version.ts`. Signed: greater numbers
-  // would be objects of their own.
-  #digestA = 0;
-  #digestB = 0;
+  // Private, so that a copy of the version leaves it out.
+  readonly #context: Context | undefined;
 
+  /** `context`: only if the key has had other writers too. */
   constructor(
     readonly writer: number,
     readonly hlc: number,
     readonly type: VersionType,
     readonly expireAt: number,
     readonly payload: string,
-  ) {}
+    readonly stamps: Stamps | undefined = undefined,
+    context?: Context,
+  ) {
+    this.#context = context;
+  }
 
-  get context(): readonly number[] {
-    return [this.writer, this.hlc];
+  get writerCount(): number {
+    return this.#context === undefined ? 1 : this.#context.length >> 1;
+  }
+
+  get context(): Context {
+    return this.#context ?? [this.writer, this.hlc];
   }
 
   get siblings(): readonly Version[] {
     return [this];
   }
+}
 
-  get digestA(): number {
-    return this.#digestA >>> 0;
-  }
+/** Whether the record's dot is all of its context. */
+export function hasOneWriter(record: KeyRecord | null | undefined): record is SingleRecord {
+  return record instanceof SingleRecord && record.writerCount === 1;
+}
 
-  set digestA(digest: number) {
-    this.#digestA = digest | 0;
-  }
-
-  get digestB(): number {
-    return this.#digestB >>> 0;
-  }
-
-  set digestB(digest: number) {
-    this.#digestB = digest | 0;
-  }
+/** The reading up to which the record has seen the writer's versions; 0: it has seen none. */
+export function seenOf(record: KeyRecord | null | undefined, writer: number): number {
+  if (hasOneWriter(record)) return record.writer === writer ? record.hlc : 0;
+  return record == null ? 0 : hlcIn(record.context, writer);
 }
 
 /** The version that stands first; undefined where there is none. */

@@ -2,7 +2,7 @@ import { constants } from 'node:buffer';
 
 /** From here on a part of a string is copied out of it, if it is much shorter than the whole. */
 const LONG = 1024;
-const MANY_STRINGS = 256;
+const MANY_STRINGS = 8;
 
 /** Several byte strings as one: a line of their lengths, then the strings. undefined: no string can be so long. */
 export function packStrings(strings: readonly string[]): string | undefined {
@@ -11,7 +11,7 @@ export function packStrings(strings: readonly string[]): string | undefined {
   for (const { length } of strings) sum += length;
   if (lengths.length + 1 + sum > constants.MAX_STRING_LENGTH) return undefined;
   // Joined, it is one piece in memory.
-  return [lengths, '\n', ...strings].join('');
+  return [lengths, '\n'].concat(strings).join('');
 }
 
 /** Appending is quickest for few strings, but takes two objects for each. */

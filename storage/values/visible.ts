@@ -125,6 +125,7 @@ export interface Together {
 
 /** `versions`: one at least. */
 export function together(versions: readonly Version[], now: number, writers: WriterTable): Together {
+  if (versions.length === 1) return byItself(versions[0], now, writers);
   return ofReconciled(reconciled(versions, writers), now, writers);
 }
 
@@ -150,7 +151,7 @@ export function countedFrom(
   mayBeFraction = false,
 ): (Together & { readonly counter: Counter }) | undefined {
   const { version, base, counter } = shown;
-  if (counter !== undefined) return { ...shown, counter };
+  if (counter !== undefined) return { version, base, counter, expireAt: shown.expireAt };
   if (isGone(version, now)) return { ...shown, counter: { value: 0, base, shares: [] }, expireAt: 0 };
   if (isCollection(version.type)) return undefined;
   const value = countable(version.payload) ?? (mayBeFraction ? plainDecimal(version.payload) : undefined);
@@ -312,5 +313,5 @@ export function written(versions: readonly Version[]): readonly Version[] {
 }
 
 function shownAs({ writer, hlc, stamps }: Version, payload: string, expireAt: number): Version {
-  return withStamps<Version>({ writer, hlc, type: STRING, expireAt, payload }, stamps);
+  return { writer, hlc, type: STRING, expireAt, payload, stamps };
 }
