@@ -2,7 +2,6 @@ import type { DataKey } from '../../storage/records/index.js';
 import { fnv1a, hlcToMs, type KeyRecord, type Version } from '../../storage/values/index.js';
 import type { NodeContext } from '../node-part.js';
 import type { StoredKey } from '../replication/index.js';
-import { ClusterLevel } from '../ring/index.js';
 import { type FrameReader, Message, type PeerId } from '../rpc/index.js';
 import type { ClusterSettings } from '../settings.js';
 import { liveVersion, type Policy } from './policy.js';
@@ -67,11 +66,11 @@ export class KeyUses {
     if (!isWrite && this.policy!.order === 'lrm') return;
     if (liveVersion(record, this.context.store.writers) === undefined) return;
     const id = useId(db, fnv1a(key));
-    const { self, clusterLevel, alone } = this.context.topology();
+    const { self, alone } = this.context.topology();
     if (alone) return this.note(id, now);
     for (const replica of this.context.topology().replicas(slot)) {
       if (replica === self) this.note(id, now);
-      else if (clusterLevel >= ClusterLevel.Eviction) {
+      else {
         this.untold[replica] ??= [];
         if (this.untold[replica].push(id) === USES_AT_ONCE) this.tell(replica);
       }
@@ -85,7 +84,7 @@ export class KeyUses {
     const idle = this.areCounted ? 0 : Math.min(idleMs, MAX_IDLE_MS / 2);
     for (const replica of topology.replicas(slot)) {
       if (replica === topology.self) this.set(id, idle, count);
-      else if (topology.clusterLevel >= ClusterLevel.Eviction) {
+      else {
         const out = this.context.transport.writer(replica);
         if (out === undefined) continue;
         out.begin();

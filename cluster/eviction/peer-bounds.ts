@@ -1,5 +1,4 @@
 import type { NodeContext } from '../node-part.js';
-import { ClusterLevel } from '../ring/index.js';
 import { type FrameReader, Message, type PeerId } from '../rpc/index.js';
 import { POLICIES, type Policy } from './policy.js';
 
@@ -89,7 +88,6 @@ export class PeerBounds {
   private send(): void {
     const { transport, topology, clock } = this.context;
     this.toldMs = clock.elapsed();
-    if (topology().clusterLevel < ClusterLevel.Eviction) return;
     for (const peer of topology().peers) {
       const out = transport.writer(peer, true);
       if (out === undefined) continue;

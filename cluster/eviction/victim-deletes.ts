@@ -14,7 +14,7 @@ import {
   RequestKeys,
   type StoredKey,
 } from '../replication/index.js';
-import { ClusterLevel, DEFAULT, type Level, NOBODY, slotOf } from '../ring/index.js';
+import { DEFAULT, type Level, NOBODY, slotOf } from '../ring/index.js';
 import type { CallDone, PeerId } from '../rpc/index.js';
 import { digestA } from '../versions/index.js';
 import { liveVersion } from './policy.js';
@@ -50,7 +50,7 @@ export class VictimDeletes {
 
   /** `done` may be called before this returns. */
   delete(victims: readonly Victim[], done: Deleted): void {
-    const { firstLive, self, clusterLevel } = this.context.topology();
+    const { firstLive, self } = this.context.topology();
     const parts = new Map<PeerId, Victim[]>();
     for (const victim of victims) {
       const coordinator = firstLive[victim.slot];
@@ -59,7 +59,7 @@ export class VictimDeletes {
     const part = summed(parts.size, done);
     for (const [peer, some] of parts) {
       if (peer === self) this.deleteHere(some, part);
-      else if (peer === NOBODY || clusterLevel < ClusterLevel.Eviction) part(0, true);
+      else if (peer === NOBODY) part(0, true);
       else this.ask(peer, some, part);
     }
   }

@@ -1,5 +1,5 @@
 import { jsonRow } from '../../storage/records/index.js';
-import { ClusterLevel, type Member, majority } from '../ring/index.js';
+import { type Member, majority } from '../ring/index.js';
 import type { PeerId } from '../rpc/index.js';
 import { type FactWorld, SharedFact } from './shared-fact.js';
 import {
@@ -39,16 +39,10 @@ export class FactVoter {
       row: USERS_ROW,
       merge: mergeVoted,
       // Even without a proposal: the answer may bring one.
-      isWorthTelling: () => this.isAllowed,
+      isWorthTelling: () => world.node.ready,
       tell: (peer: PeerId, _: VotedState, done: (isKept: boolean) => void) => this.exchange(peer, done),
     };
     this.fact = new SharedFact(world, kind, saved.state);
-  }
-
-  /** Whether all members understand the question. */
-  get isAllowed(): boolean {
-    const { node } = this.world;
-    return node.ready && node.topology.clusterLevel >= ClusterLevel.Facts;
   }
 
   /** Tells a peer a state. `done` gets its answer once that is merged in here; undefined: there is none. */

@@ -1,5 +1,4 @@
 import type { NodePart } from '../node-part.js';
-import { ClusterLevel } from '../ring/index.js';
 import type { PeerId } from '../rpc/index.js';
 import { type ChangeWorld, type Edit, FactChange, type FactOutcome } from './fact-change.js';
 import { FactVoter } from './fact-voter.js';
@@ -15,7 +14,6 @@ const AWAIT_JOIN_MS = 3000;
 const CARRY_AGAIN_MS = 500;
 
 const NOT_FORMED = 'CLUSTERDOWN the cluster has not formed yet; nothing was changed';
-const TOO_OLD = `ERR users can be changed once all nodes run RingKV 0.10.0 or later (cluster level ${ClusterLevel.Facts}); nothing was changed`;
 
 export interface VotedWorld extends ChangeWorld {
   readonly isConnected: (peer: PeerId) => boolean;
@@ -46,7 +44,6 @@ export class VotedFact implements NodePart {
   private readonly queue: (() => void)[] = [];
   /** When the node started, or when it got its ring. */
   private awaitedSinceMs: number | undefined;
-  private wasAllowed = false;
   private readonly carried = { epoch: 0, nextMs: 0 };
 
   constructor(
@@ -86,7 +83,6 @@ export class VotedFact implements NodePart {
   change<Result>(edit: Edit<Result>, done: (outcome: FactOutcome<Result>) => void): void {
     const { world, voter, queue } = this;
     if (!world.node.ready) return done({ failure: NOT_FORMED });
-    if (!voter.isAllowed) return done({ failure: TOO_OLD });
     if (world.node.topology.alone && queue.length === 0)
       return new FactChange(world, voter, edit, done).start();
     const end = (outcome: FactOutcome<Result>): void => {
@@ -109,7 +105,7 @@ export class VotedFact implements NodePart {
   isCarriedOver(): boolean {
     const { carried, world } = this;
     const { epoch } = world.node.topology;
-    if (this.listener === undefined || !this.voter.isAllowed || carried.epoch === epoch) return true;
+    if (this.listener === undefined || carried.epoch === epoch) return true;
     if (world.clock.elapsed() < carried.nextMs) return false;
     carried.nextMs = Number.POSITIVE_INFINITY;
     this.change(
@@ -133,7 +129,7 @@ export class VotedFact implements NodePart {
 
   formed(): void {
     if (this.listener === undefined) return;
-    if (this.voter.isAllowed) this.voter.catchUp();
+    this.voter.catchUp();
     this.isAwaited = true;
     this.awaitedSinceMs = this.world.clock.elapsed();
     this.endWaitIfHeard();
@@ -147,9 +143,7 @@ export class VotedFact implements NodePart {
     const { voter } = this;
     if (this.listener === undefined) return;
     this.endWaitIfHeard();
-    if (!voter.isAllowed) return;
-    if (!this.wasAllowed) voter.fact.spreader.hurry();
-    this.wasAllowed = true;
+    if (!this.world.node.ready) return;
     voter.catchUp();
     voter.fact.tick(nowMs, elapsedMs);
   }
@@ -165,7 +159,7 @@ export class VotedFact implements NodePart {
     this.awaitedSinceMs ??= clock.elapsed();
     const waitedMs = clock.elapsed() - this.awaitedSinceMs;
     if (!node.ready) return waitedMs < (isJoining() ? AWAIT_JOIN_MS : AWAIT_MEMBER_MS);
-    if (!this.voter.isAllowed || waitedMs >= AWAIT_PEERS_MS || this.isCompared) return false;
+    if (waitedMs >= AWAIT_PEERS_MS || this.isCompared) return false;
     return node.topology.peers.some((peer) => isConnected(peer) && !this.voter.heard.has(peer));
   }
 }

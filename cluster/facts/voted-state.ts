@@ -4,7 +4,7 @@ import { type Ballot, compareBallots, NO_BALLOT } from '../consensus/index.js';
 export const USERS_ROW = metaKey('users');
 /** Present while this disk is known to have forgotten none of its votes on the users. */
 export const CAUGHT_UP_ROW = metaKey('users caught up');
-/** The number of the question on the wire: frozen. It needs `ClusterLevel.Facts`. */
+/** The number of the question on the wire: frozen. */
 export const USERS_QUERY = 30;
 
 /** A value of a voted fact. It builds on every value that was chosen under a lower ballot. */

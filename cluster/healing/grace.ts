@@ -1,10 +1,9 @@
 import type { Clock } from '../environment.js';
-import { ClusterLevel } from '../ring/index.js';
 import type { ClusterSettings } from '../settings.js';
 
-/** `gc-grace auto` where old folders are not recognised, and for long contexts, ms. */
+/** `gc-grace auto` for long contexts, ms. */
 const LONG_MS = 72 * 3_600_000;
-/** `gc-grace auto` otherwise, ms. */
+/** `gc-grace auto` for tombstones, ms. */
 export const USUAL_GRACE_MS = 60_000;
 /** With so many new tombstones in a second they go as soon as may be. Fewer take at most 13 MB. */
 const HURRY_AT = 2000;
@@ -30,12 +29,11 @@ export class Grace {
       'gcGrace' | 'maxClockDrift' | 'requestTimeout' | 'hurryAt'
     >,
     private readonly clock: Clock,
-    private readonly clusterLevel: () => number,
   ) {}
 
-  /** The operator has left it to the node, and old folders are recognised. */
+  /** The operator has left it to the node. */
   get isShort(): boolean {
-    return this.settings.gcGrace() === 'auto' && this.clusterLevel() >= ClusterLevel.FolderMarks;
+    return this.settings.gcGrace() === 'auto';
   }
 
   get isHurried(): boolean {

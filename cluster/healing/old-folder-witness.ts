@@ -2,7 +2,6 @@ import { type RecordEntry, visitRecords } from '../../storage/records/index.js';
 import { CORRUPT, decodeRecord, fnv1a, type KeyRecord, SLOTS } from '../../storage/values/index.js';
 import { type FolderMarks, parseForgotten, type Shortfall } from '../membership/index.js';
 import type { NodeContext } from '../node-part.js';
-import { ClusterLevel } from '../ring/index.js';
 import { type FrameReader, Message, type PeerId } from '../rpc/index.js';
 import { covers } from '../versions/index.js';
 
@@ -68,9 +67,9 @@ export class OldFolderWitness {
   }
 
   linkUp(peer: PeerId): void {
-    const { marks, transport, topology } = this.world;
+    const { marks, transport } = this.world;
     const { known } = marks;
-    if (Object.keys(known.marks).length === 0 || topology().clusterLevel < ClusterLevel.FolderMarks) return;
+    if (Object.keys(known.marks).length === 0) return;
     const out = transport.writer(peer, true);
     if (out === undefined) return;
     out.begin();

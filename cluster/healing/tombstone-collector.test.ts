@@ -15,7 +15,6 @@ import {
 } from '../kit.test-support.js';
 import { FolderMarks } from '../membership/folder-marks.js';
 import { applyRecord } from '../replication/apply.js';
-import { ClusterLevel } from '../ring/cluster-level.js';
 import type { Topology } from '../ring/topology.js';
 import type { FrameReader } from '../rpc/frame-reader.js';
 import { Message } from '../rpc/messages.js';
@@ -23,7 +22,7 @@ import { hlcFromMs } from '../versions/hlc.js';
 import { digestA, digestB, merge, sameRecord } from '../versions/version.js';
 import { tombstoneSince } from './grace.js';
 import { TombstoneCollector } from './tombstone-collector.js';
-import { DROP, MARKED } from './tombstone-vote.js';
+import { DROP, KEYS_PER_ASK, MARKED } from './tombstone-vote.js';
 
 const HOUR = 3_600_000;
 const GRACE = 72 * HOUR;
@@ -51,7 +50,6 @@ class CollectorBench {
   readonly frames = new Frames();
   now = START;
   isClockRight = true;
-  level: number = ClusterLevel.FolderMarks - 1;
   readonly grace = { ms: GRACE, longMs: GRACE, isShort: false, isHurried: false };
   readonly inUse = new Set<string>();
   private readonly other = this.disk.writers.index(writerId('b'.repeat(32), 0));
@@ -65,7 +63,7 @@ class CollectorBench {
     this.foreign = this.topology.isReplica.indexOf(0);
     const { transport } = this.frames;
     this.disk.now = tombstoneSince(START, GRACE);
-    const topology = (): Topology => Object.assign(this.topology, { clusterLevel: this.level });
+    const topology = (): Topology => this.topology;
     const context = testContext({ store: this.store, topology, transport });
     this.tombstoneCollector = new TombstoneCollector(context, {
       grace: this.grace,
@@ -156,7 +154,7 @@ class CollectorBench {
   askedAll(keys: readonly string[], slot: number, about: KeyRecord, drop = false): boolean[] {
     const body = bodyOf((message) => {
       message.u32(77);
-      message.u8(drop ? DROP : this.level >= ClusterLevel.FolderMarks ? MARKED : 0);
+      message.u8(drop ? MARKED | DROP : MARKED);
       message.u16(keys.length);
       for (const key of keys) {
         message.u8(0);
@@ -165,6 +163,9 @@ class CollectorBench {
         message.u32(digestA(about, this.disk.writers));
         message.u32(digestB(about, this.disk.writers));
       }
+      if (!drop) return;
+      message.u32(0);
+      message.latin1(JSON.stringify({ upTo: 0, marks: {} }));
     });
     expect(this.tombstoneCollector.onMessage(Message.TombstoneAsk, 1, body)).toBe(true);
     this.disk.settle();
@@ -213,7 +214,7 @@ describe('the node that coordinates a deleted key', () => {
     expect(asked.every(({ drop, keys }) => !drop && keys.join() === 'k')).toBe(true);
     bench.answer(asked);
     const told = bench.heard();
-    expect(peers(told)).toEqual(otherReplicas().sort());
+    expect(peers(told.filter(({ keys }) => keys.length > 0))).toEqual(otherReplicas().sort());
     expect(told.every(({ drop }) => drop)).toBe(true);
     bench.answer(told.slice(1));
     expect(bench.rows()).toBe(1);
@@ -389,7 +390,12 @@ describe('a context that tells of many writers without a version', () => {
     expect(peers(asked)).toEqual(everybody);
     bench.answer(asked);
     const told = bench.heard();
-    expect(told.map(({ peer, drop }) => [peer, drop]).sort()).toEqual(
+    expect(
+      told
+        .filter(({ keys }) => keys.length > 0)
+        .map(({ peer, drop }) => [peer, drop])
+        .sort(),
+    ).toEqual(
       otherReplicas()
         .sort()
         .map((peer) => [peer, true]),
@@ -453,12 +459,12 @@ describe('a context that tells of many writers without a version', () => {
 });
 
 it('many tombstones go in steps, those refused stay', () => {
-  for (let i = 0; i < 600; i++) bench.put(`k${i}`, bench.record(null, 10 + i));
+  for (let i = 0; i < KEYS_PER_ASK + 100; i++) bench.put(`k${i}`, bench.record(null, 10 + i));
   bench.put('live', bench.record('yes', 5));
   let rounds = 0;
   for (bench.pass(DUE); rounds < 20; rounds++, bench.pass(50)) {
     const asked = bench.heard();
-    for (const { keys } of asked) expect(keys.length).toBeLessThanOrEqual(256);
+    for (const { keys } of asked) expect(keys.length).toBeLessThanOrEqual(KEYS_PER_ASK);
     bench.answer(asked, { 2: ['k17', 'k400'] });
     bench.answer(bench.heard());
   }
@@ -521,6 +527,8 @@ describe('a replica that is asked', () => {
   it('agrees as a replica that has the very tombstone, or nothing', () => {
     bench.put('k', tombstone(), bench.second);
     expect(bench.asked('k', bench.second, tombstone())).toBe(true);
+    // A load pins its entry, so the question that loads a key may get a no.
+    bench.asked('never seen', bench.second, tombstone());
     expect(bench.asked('never seen', bench.second, tombstone())).toBe(true);
     expect(bench.rows()).toBe(1);
   });
@@ -546,6 +554,7 @@ describe('a replica that is asked', () => {
   });
 
   it('does not agree as a fallback that has anything of the key, even the very tombstone', () => {
+    expect(bench.has('k', bench.foreign)).toBeNull();
     expect(bench.asked('k', bench.foreign, tombstone())).toBe(true);
     bench.put('k', bench.record('old', 5), bench.foreign);
     expect(bench.asked('k', bench.foreign, tombstone())).toBe(false);
@@ -562,6 +571,7 @@ describe('a replica that is asked', () => {
     bench.disk.writeFailure = null;
     const entry = bench.store.pin(0, bench.second, 'k');
     applyRecord(bench.store, entry, tombstone());
+    bench.store.unpin(entry);
     const before = bench.disk.batches.length;
     expect(bench.asked('k', bench.second, tombstone())).toBe(false);
     expect(bench.asked('k', bench.second, tombstone())).toBe(true);
@@ -591,9 +601,8 @@ describe('a replica that is asked', () => {
   });
 });
 
-describe('where folders have marks, and the grace is short', () => {
+describe('where the grace is short', () => {
   beforeEach(() => {
-    bench.level = ClusterLevel.FolderMarks;
     Object.assign(bench.grace, { ms: 3 * SECOND, isShort: true, isHurried: true });
   });
 

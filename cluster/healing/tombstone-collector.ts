@@ -17,7 +17,6 @@ import {
 } from '../../storage/values/index.js';
 import type { Forgotten } from '../membership/index.js';
 import type { NodeContext } from '../node-part.js';
-import { ClusterLevel } from '../ring/index.js';
 import { type FrameReader, Message, type PeerCall, PeerCalls, type PeerId } from '../rpc/index.js';
 import { digestA, digestB, highestHlc, hlcToMs } from '../versions/index.js';
 import { type Grace, tombstoneSince, USUAL_GRACE_MS } from './grace.js';
@@ -25,7 +24,6 @@ import {
   DROP,
   isSettled,
   KEYS_PER_ASK,
-  KEYS_PER_MARKED_ASK,
   LOADS_AT_ONCE,
   MARKED,
   TombstoneVote,
@@ -108,7 +106,7 @@ export class TombstoneCollector {
   private from = 0;
   private until = 0;
   private firstLeft = 0;
-  /** By node id, of the folders that have agreed in this round; null below their cluster level. */
+  /** By node id, of the folders that have agreed in this round; null on a node that is alone. */
   private marks: Record<string, number> | null = null;
   /** The JSON of what this round forgets. */
   private note = '';
@@ -167,10 +165,6 @@ export class TombstoneCollector {
     if (this.cursor !== null) this.walk();
   }
 
-  private get isMarked(): boolean {
-    return this.context.topology().clusterLevel >= ClusterLevel.FolderMarks;
-  }
-
   /** Looks at the next rows that are due. */
   private walk(): void {
     if (this.walking || this.stopped || this.context.store.writeError !== null || !this.mayCollect) return;
@@ -178,7 +172,7 @@ export class TombstoneCollector {
     if (this.cursor === null) this.beginWalk();
     const { from, to } = tombstoneRange(this.until, this.from);
     const iterator = this.context.store.iterate({ from: this.cursor ?? from, to, aheadBytes: AHEAD_BYTES });
-    iterator.next(this.isMarked ? KEYS_PER_MARKED_ASK : KEYS_PER_ASK, (error, rows, finished) => {
+    iterator.next(KEYS_PER_ASK, (error, rows, finished) => {
       iterator.close(() => {
         if (!this.stopped) this.look(error === null ? rows : [], error !== null || finished);
       });
@@ -279,10 +273,11 @@ export class TombstoneCollector {
   private prepare(candidates: readonly Candidate[]): void {
     const { marks } = this.options;
     this.marks = null;
-    const { alone } = this.context.topology();
-    // The mark of an old copy from before the node had peers must not rise.
-    if (alone && this.isMarked) marks.forgetsAlone();
-    if (alone || !this.isMarked) return this.context.store.sync((error) => this.begin(candidates, error));
+    if (this.context.topology().alone) {
+      // The mark of an old copy from before the node had peers must not rise.
+      marks.forgetsAlone();
+      return this.context.store.sync((error) => this.begin(candidates, error));
+    }
     marks.advance((error, mark) => {
       this.marks = { [marks.nodeId]: mark };
       this.begin(candidates, error);

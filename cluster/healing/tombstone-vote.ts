@@ -6,13 +6,11 @@ import { type FrameReader, Message } from '../rpc/index.js';
 import { digestA, digestB } from '../versions/index.js';
 
 /** Keys of one `TombstoneAsk`, at most. */
-export const KEYS_PER_ASK = 256;
-/** The same from the cluster level on at which folders have marks. */
-export const KEYS_PER_MARKED_ASK = 8192;
+export const KEYS_PER_ASK = 8192;
 /** Records that are read from the disk at once. Nearly all are tombstones, and short. */
 export const LOADS_AT_ONCE = 1024;
 
-/** Bits of a `TombstoneAsk`: all have agreed, so drop them; and it goes with the marks of folders. */
+/** Bits of a `TombstoneAsk`: all have agreed, so drop them; and it goes with the marks of folders, as every one must. */
 export const DROP = 1;
 export const MARKED = 2;
 
@@ -54,13 +52,14 @@ export class TombstoneVote {
     const request = body.u32();
     const how = body.u8();
     const count = body.u16();
-    if (!body.ok || count > (how & MARKED ? KEYS_PER_MARKED_ASK : KEYS_PER_ASK)) return false;
+    if (!body.ok || !(how & MARKED) || count > KEYS_PER_ASK) return false;
     const asked: Asked[] = [];
     for (let i = 0; i < count; i++)
       asked.push({ db: body.u8(), slot: body.u16(), key: body.latin1(), a: body.u32(), b: body.u32() });
-    if (how === (MARKED | DROP) && !this.takeNote(body)) return false;
+    const drop = (how & DROP) !== 0;
+    if (drop && !this.takeNote(body)) return false;
     if (!body.finished) return false;
-    this.judge(peer, request, how, asked);
+    this.judge(peer, request, drop, asked);
     return true;
   }
 
@@ -76,14 +75,13 @@ export class TombstoneVote {
     return true;
   }
 
-  private judge(peer: number, request: number, how: number, asked: readonly Asked[]): void {
+  private judge(peer: number, request: number, drop: boolean, asked: readonly Asked[]): void {
     const { store } = this.context;
-    const drop = (how & DROP) !== 0;
     const isInUse = drop ? () => false : this.options.keysInUse();
     const verdicts: boolean[] = [];
     const visit = (entry: RecordEntry, i: number): boolean => {
       // An operation that has the entry in hand may still bring an older record of the key.
-      const isFree = !isInUse(entry.key) && (how !== MARKED || entry.pins === 1);
+      const isFree = !isInUse(entry.key) && (drop || entry.pins === 1);
       verdicts[i] = isFree && this.agrees(entry, asked[i]);
       if (drop && verdicts[i] && entry.record != null) store.put(entry, afterCollecting(entry.record));
       return true;
@@ -93,8 +91,7 @@ export class TombstoneVote {
     const visited = (): void => {
       // What has been agreed to must be so after a loss of power too: the tombstone may have come only now.
       if (drop) store.whenSettled(answer);
-      else if (how === MARKED) this.options.marks.advance(answer);
-      else store.sync(answer);
+      else this.options.marks.advance(answer);
     };
     visitRecords(store, asked, visit, visited, false, LOADS_AT_ONCE);
   }

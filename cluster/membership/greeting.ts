@@ -1,12 +1,12 @@
 import {
   areClusterLevels,
   type ClusterLevels,
-  FIRST_LEVELS,
   isLine,
   isWeight,
   type Line,
   type Member,
   type Sharding,
+  UNNAMED_CLUSTER_LEVEL,
 } from '../ring/index.js';
 
 /** What nodes tell each other when they meet, and whenever it changes. */
@@ -95,6 +95,6 @@ export function parseGreeting(text: string): Greeting | undefined {
   if (!Array.isArray(value.addresses) || value.addresses.some((one) => typeof one !== 'string'))
     return undefined;
   if (typeof value.shared !== 'object' || value.shared === null) return undefined;
-  const { levels = FIRST_LEVELS } = value;
+  const { levels = { current: UNNAMED_CLUSTER_LEVEL, supported: UNNAMED_CLUSTER_LEVEL } } = value;
   return areClusterLevels(levels) ? ({ ...value, levels } as Greeting) : undefined;
 }

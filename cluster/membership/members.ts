@@ -1,13 +1,6 @@
 import { jsonRow, metaKey } from '../../storage/records/index.js';
 import type { NodeContext } from '../node-part.js';
-import {
-  ClusterLevel,
-  type Member,
-  namesOf,
-  type RingHost,
-  type RingState,
-  Topology,
-} from '../ring/index.js';
+import { type Member, namesOf, type RingHost, type RingState, Topology } from '../ring/index.js';
 import {
   type DialOutcome,
   type FrameReader,
@@ -71,9 +64,7 @@ export class Members implements RingHost {
     },
     private readonly events: MemberEvents,
   ) {
-    this.starts = new ProcessStarts(options.savedStarts, (nodeId) => {
-      if (membership.clusterLevel >= ClusterLevel.FolderMarks) options.marks.displace(nodeId);
-    });
+    this.starts = new ProcessStarts(options.savedStarts, (nodeId) => options.marks.displace(nodeId));
     this.dialList = new DialList(membership, context.transport);
     this.line = new LineNews(membership, this.greetings, () => this.topology, this.tellAll.bind(this));
   }

@@ -1,9 +1,7 @@
 import {
   beginsUnsharded,
-  ClusterLevel,
   clusterLevelObjection,
   everybody,
-  FIRST_LEVELS,
   firstRing,
   type LastingShape,
   type Line,
@@ -13,10 +11,12 @@ import {
   NO_LINE,
   nameOfCluster,
   namesOf,
+  OLDEST_CLUSTER_LEVEL,
   placedAlone,
   type RingState,
   type SavedRing,
   seatAll,
+  UNNAMED_CLUSTER_LEVEL,
 } from '../ring/index.js';
 import { type Greeting, memberOf, UNKNOWN_ADDRESS } from './greeting.js';
 
@@ -45,6 +45,10 @@ export class Membership {
   private readonly untried: Set<string>;
   private ringNow: RingState | undefined;
   private clusterName = '';
+  /**
+   * The level on the disk. In an older folder it stays below `clusterLevel` until a member is met. So a node that
+   * has skipped 0.14.0 by mistake can return to its cluster with that version.
+   */
   private level: number;
   /** Everybody in the ring as last met, by name. */
   private readonly faces = new Map<string, Member>();
@@ -74,7 +78,9 @@ export class Membership {
     private readonly isNamed = false,
     private readonly supportedLevel = NEWEST_CLUSTER_LEVEL,
   ) {
-    this.level = saved?.clusterLevel ?? ClusterLevel.First;
+    const level = saved?.clusterLevel ?? OLDEST_CLUSTER_LEVEL;
+    // No way leads back to members that cannot read the stamps which this node writes.
+    this.level = level === UNNAMED_CLUSTER_LEVEL ? OLDEST_CLUSTER_LEVEL : level;
     const wasUnreachable = saved?.members.every(({ name }) => NO_PORT.test(name));
     if (wasUnreachable && seeds.length > 0) this.nameless = saved;
     for (const seed of seeds) this.addresses.add(seed);
@@ -151,7 +157,7 @@ export class Membership {
   }
 
   get clusterLevel(): number {
-    return this.level;
+    return Math.max(this.level, OLDEST_CLUSTER_LEVEL);
   }
 
   /**
@@ -161,8 +167,10 @@ export class Membership {
   raiseLevel(connected: (name: string) => Greeting | undefined): boolean {
     if (this.ringNow === undefined || this.level >= this.supportedLevel) return false;
     const others = namesOf(this.ringNow).filter((name) => name !== this.ownName);
-    const told = others.map((name) => connected(name)?.levels ?? FIRST_LEVELS);
-    const common = Math.min(this.supportedLevel, ...told.map(({ supported }) => supported));
+    const told = others.flatMap((name) => connected(name)?.levels ?? []);
+    if (told.length === 0 && others.length > 0) return false;
+    const most = told.length === others.length ? this.supportedLevel : OLDEST_CLUSTER_LEVEL;
+    const common = Math.min(most, ...told.map(({ supported }) => supported));
     const level = Math.max(common, ...told.map(({ current }) => current));
     if (level <= this.level || level > this.supportedLevel) return false;
     this.level = level;
@@ -172,7 +180,7 @@ export class Membership {
   /** Why this node and that one cannot belong to one cluster, as far as their builds go; null: they can. */
   levelObjection({ levels, busAddress }: Greeting): string | null {
     return (
-      clusterLevelObjection(this.level, busAddress, levels.supported) ??
+      clusterLevelObjection(this.clusterLevel, busAddress, levels.supported) ??
       clusterLevelObjection(levels.current, this.ownName, this.supportedLevel)
     );
   }
@@ -227,7 +235,7 @@ export class Membership {
       ...(this.ringNow?.replicas && { hasReplicas: true }),
       epoch: this.ringNow?.epoch ?? 0,
       cluster: this.clusterName,
-      levels: { current: this.level, supported: this.supportedLevel },
+      levels: { current: this.clusterLevel, supported: this.supportedLevel },
     };
   }
 

@@ -1,5 +1,5 @@
 import { type NodeContext, type NodePart, TICK_MS } from '../node-part.js';
-import { ClusterLevel, type Topology } from '../ring/index.js';
+import type { Topology } from '../ring/index.js';
 import type { Calls, Forwarder, PeerId } from '../rpc/index.js';
 import type { MemberFacts } from './member-view.js';
 import { PeerHealth } from './peer-health.js';
@@ -233,8 +233,7 @@ export class SlowMembers implements NodePart {
   private doWithout(accusations: Accusations, topology: Topology): void {
     const { coordinator, calls, forwarder } = this.options.node;
     const members = slowestOf(accusations);
-    const isUnable = (member: PeerId): boolean =>
-      topology.clusterLevel >= ClusterLevel.UnableLast && accusations.get(member)?.includes(member) === true;
+    const isUnable = (member: PeerId): boolean => accusations.get(member)?.includes(member) === true;
     const news = [...members].filter((member) => topology.slow[member] === 0 && member !== topology.self);
     if (!topology.setSlow(members, [...members].filter(isUnable))) return;
     forwarder.changed();

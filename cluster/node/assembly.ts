@@ -41,7 +41,7 @@ import {
   type RingJoining,
   type RingRegister,
 } from '../rebalance/index.js';
-import { CATCH_UP_QUERY, Unwritten, UrgentCopies, WholeRecords } from '../replication/index.js';
+import { CATCH_UP_QUERY, CopySource, Unwritten, UrgentCopies } from '../replication/index.js';
 import { type CallHandlers, Progress, RequestNumbers } from '../rpc/index.js';
 import { SNAPSHOT_QUERY, Snapshots } from '../snapshot/index.js';
 import { OwnClock, serialWriterId } from '../versions/index.js';
@@ -107,7 +107,6 @@ export class Assembly {
       },
       unreadable: (error) => this.filling.unreadable(error),
       isWatched: (key) => this.node.watched.has(key),
-      clusterLevel: () => (this.node.ready ? this.node.topology.clusterLevel : 0),
       isAlone: () => this.node.ready && this.node.topology.alone && this.registers.held.size === 0,
     });
     const { store, counts } = this.records;
@@ -124,7 +123,7 @@ export class Assembly {
     this.node = this.makeNode(membership);
 
     this.add(new ProgressReports(this.context, inputs.vitals, settings));
-    this.add(new WholeRecords(this.context));
+    this.add(new CopySource(this.context));
     const ring = new RingParts(inputs, this.context, this.node, membership, () => this.gossip);
     this.ring = this.add(ring.register);
     this.control = ring.control;
@@ -227,8 +226,6 @@ export class Assembly {
         address: clientAddress(),
         policies: settings.policies,
         release: settings.release,
-        // Without this, 0.7.1 writes no collections.
-        records: 7,
         ring: this.migrationTasks.facts(),
         filling: this.filling.isFilling || undefined,
         ...this.inputs.ports?.(),

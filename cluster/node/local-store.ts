@@ -19,8 +19,6 @@ interface StoreEvents {
   readonly expires: (expireAt: number) => void;
   /** The scan that counts the records has failed. */
   readonly unreadable: (error: Error) => void;
-  /** The cluster level; 0 until the node serves. */
-  readonly clusterLevel: () => number;
   /** The node has no peers, and no proposals that a former cluster has left. */
   readonly isAlone: () => boolean;
   readonly isWatched: (key: string) => boolean;
@@ -56,7 +54,7 @@ export class LocalStore {
     this.marks = new FlushMarks(storedDatabases(settings.databases).at(-1)! + 1, saved.marks);
     this.hlc = new HybridClock(saved.clock, settings.maxClockDrift, saved.abandoned);
     this.siblings = new SiblingWatch(this.summaries, settings.maxSiblings, clock, log);
-    this.grace = new Grace(settings, clock, events.clusterLevel);
+    this.grace = new Grace(settings, clock);
     this.store = new RecordStore(inputs.engine, this.writers, this.siblings, {
       cacheBytes: settings.cacheSize,
       rowCacheBytes: settings.rowCacheSize,

@@ -293,13 +293,8 @@ export class Node {
         return this.replica.onWriteHinted(peer, body);
       case Message.WriteChange:
         return this.replica.onWriteChange(peer, body);
-      case Message.Whole:
-      case Message.SideParts:
-      case Message.WholeParts:
-      case Message.Piece:
-      case Message.PartsDiffer:
       case Message.CopyTold:
-        return this.replica.bases.onMessage(type, peer, body);
+        return this.replica.bases.copies.onTold(peer, body);
       case Message.WriteEnd:
         return this.replica.onWriteEnd(peer, body);
       case Message.WriteAnswer:

@@ -11,7 +11,7 @@ import {
   RingRegister,
   voteCutoff,
 } from '../rebalance/index.js';
-import { ClusterLevel, inModeAlone, NEWEST_CLUSTER_LEVEL } from '../ring/index.js';
+import { inModeAlone } from '../ring/index.js';
 import type { Node } from './node.js';
 import type { NodeInputs } from './node-inputs.js';
 
@@ -22,8 +22,7 @@ export function ownMembership(inputs: NodeInputs, marks: FolderMarks): Membershi
   // Without prefixes the field is left out.
   const prefixes: Record<string, string> = slotPrefixes === '' ? {} : { 'slot-prefixes': slotPrefixes };
   const boot = Math.floor(random.next() * 2 ** 48);
-  const knowsGroups = (settings.supportedLevel ?? NEWEST_CLUSTER_LEVEL) >= ClusterLevel.Groups;
-  const sharding = knowsGroups && settings.sharding !== 'yes' ? settings.sharding : undefined;
+  const sharding = settings.sharding !== 'yes' ? settings.sharding : undefined;
   // Proposals that a shrunken cluster left undecided must be settled in the mode in which they were made.
   const mayChangeMode = saved.ring !== undefined && saved.registers.proposals.length === 0;
   return new Membership(

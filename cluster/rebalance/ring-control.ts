@@ -1,6 +1,5 @@
 import type { MemberFacts, State } from '../membership/index.js';
 import {
-  ClusterLevel,
   MAX_REPLICAS,
   type Member,
   membersToBe,
@@ -96,7 +95,7 @@ export class RingControl {
         const next = stepToMode(ring, unsharded, shape);
         return next === null || typeof next === 'string'
           ? next
-          : (this.unfitFor('changing the sharding', ClusterLevel.Groups) ?? next);
+          : (this.unfitFor('changing the sharding') ?? next);
       },
       (failure) => done(failure, failure === null && topology().alone ? BY_SETTING : null),
     );
@@ -116,7 +115,7 @@ export class RingControl {
         const next = stepToReplicas(ring, replicas, shape);
         if (next === null || typeof next === 'string') return next;
         return (
-          this.unfitFor('changing the number of replicas', ClusterLevel.Replicas) ??
+          this.unfitFor('changing the number of replicas') ??
           this.unfitQuorums(replicasToBe(ring, shape.replicas), replicas, quorumsOf) ??
           next
         );
@@ -129,13 +128,11 @@ export class RingControl {
     this.world.register.change(undone, (failure) => done(failure, null));
   }
 
-  /** Why a change that takes all members and this cluster level would be begun in vain; null: it would not. */
-  private unfitFor(what: string, level: number): string | null {
-    const { members, peers, alive, clusterLevel } = this.world.topology();
+  /** Why a change that takes all members would be begun in vain; null: it would not. */
+  private unfitFor(what: string): string | null {
+    const { members, peers, alive } = this.world.topology();
     const away = peers.find((peer) => alive[peer] === 0);
-    if (away !== undefined) return `${members[away].name} is not up: ${what} takes all members`;
-    if (clusterLevel >= level) return null;
-    return `the cluster is at level ${clusterLevel}, and ${what} takes level ${level}: upgrade all members`;
+    return away === undefined ? null : `${members[away].name} is not up: ${what} takes all members`;
   }
 
   private unfitQuorums(

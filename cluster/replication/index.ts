@@ -14,13 +14,13 @@ export {
   withChange,
 } from './large/collection-change.js';
 export { type CopyOrder, LONG_COPY_MS, type Pace } from './large/copies.js';
-export { hasCopies, isHuge, isNeverWhole } from './large/huge.js';
+export { CopySource } from './large/copy-source.js';
+export { isHuge, isNeverWhole } from './large/huge.js';
 export type { Resume } from './large/missing-bases.js';
 export { ifReadable } from './large/readable.js';
 export { RecordSender } from './large/record-sender.js';
 export { mayHaveSides, sidesOf } from './large/sides.js';
 export { CATCH_UP_QUERY, UrgentCopies } from './large/urgent-copies.js';
-export { WholeRecords } from './large/whole-records.js';
 export { askAgain, NotAtHand, Operation, type Request, type Route } from './operation.js';
 export { AnswerDispatch } from './reads/answer-dispatch.js';
 export type { ReadOwner } from './reads/key-read.js';

@@ -21,7 +21,7 @@ export function modeName({ unsharded }: { readonly unsharded: boolean }): string
 /** The setting `sharding`. */
 export type Sharding = 'auto' | 'no' | 'yes';
 
-/** A founder of a cluster, and what it wants. `yes` is told as no wish, like that of an older build, which knows only sharded clusters. */
+/** A founder of a cluster, and what it wants. `yes` is told as no wish. */
 interface Founder {
   readonly busAddress: string;
   readonly sharding?: Sharding | undefined;

@@ -6,8 +6,9 @@ export {
   ClusterLevel,
   type ClusterLevels,
   clusterLevelObjection,
-  FIRST_LEVELS,
   NEWEST_CLUSTER_LEVEL,
+  OLDEST_CLUSTER_LEVEL,
+  UNNAMED_CLUSTER_LEVEL,
   writesStamps,
 } from './cluster-level.js';
 export { beginsUnsharded, mayBeIn, modeName, ONLY_GROUP, type Sharding } from './groups.js';

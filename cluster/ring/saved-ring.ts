@@ -1,5 +1,5 @@
 import { fnv1a } from '../../storage/values/writers.js';
-import { ClusterLevel } from './cluster-level.js';
+import { UNNAMED_CLUSTER_LEVEL } from './cluster-level.js';
 import { ringOf } from './ring-json.js';
 import type { RingShape } from './ring-replicas.js';
 import { everybody, firstRing, modeOf, type RingState } from './ring-state.js';
@@ -32,7 +32,7 @@ export function parseSavedRing(value: unknown): SavedRing | undefined {
     ring: kept,
     cluster,
     shape,
-    clusterLevel = ClusterLevel.First,
+    clusterLevel = UNNAMED_CLUSTER_LEVEL,
   } = value as Partial<SavedRing>;
   if (!Array.isArray(members)) return undefined;
   const named = members.map((member) => ({ ...member, tokens: member.tokens ?? member.name }));

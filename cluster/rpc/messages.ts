@@ -1,6 +1,8 @@
 /**
  * Every message between nodes, with its number on the wire: frozen. Bodies are written and read beside their handlers; all
  * strings are latin1 with a u32 length, all numbers big endian.
+ *
+ * Reserved, because released versions have used them: 55, 56, 58, 65, 67, 68 and 70.
  */
 export const Message = {
   /** group:u32 epoch:u32 db:u8 slot:u16 key record -- one record of a write group. */
@@ -73,11 +75,11 @@ export const Message = {
   RepairEnd: 29,
   /**
    * request:u32 drop:u8 count:u16, then of each key db:u8 slot:u16 key a:u32 b:u32 -- tombstones with these digests may be forgotten as far as
-   * their coordinator knows: does the receiver agree; with `drop` 1, it forgets them. From level 4 on `drop` is 2 or 3 instead. With 3
+   * their coordinator knows: with `drop` 2, does the receiver agree? With 3 it forgets them, and there
    * follow count:u32 and so many f64 for `ForgottenDots`, and the json of `Forgotten`.
    */
   TombstoneAsk: 30,
-  /** request:u32 count:u16, then of each key yes:u8; from level 4 on the answer to a question ends with nodeId mark:f64 */
+  /** request:u32 count:u16, then of each key yes:u8; the answer to a question ends with nodeId mark:f64 */
   TombstoneAnswer: 31,
   /**
    * request:u32 epoch:u32 slot:u16 ballot count:u32, then of each key db:u8 key a:u32 b:u32 -- promise that ballot (round:f64 proposer) for the slot's
@@ -137,17 +139,8 @@ export const Message = {
    * of `Write` or, with a replica, of `WriteHinted`.
    */
   WriteChange: 54,
-  /**
-   * db:u8 slot:u16 key -- I lack the record that your change builds on; and, if I have another one, a:u32 b:u32 outline
-   * (`replication/large/outline.ts`): send only the parts in which it differs; and finest:u8 if I have no smaller parts.
-   */
-  WholeAsk: 55,
-  /** db:u8 slot:u16 key record (empty: none) -- as changes to come build on it. */
-  Whole: 56,
-  /** request:u32 dots (`versions/record-dots.ts`) -- the versions that this replica has. From level 6 on also in the place of a huge record. */
+  /** request:u32 dots (`versions/record-dots.ts`) -- the versions that this replica has. Also in the place of a huge record. */
   ReadDots: 57,
-  /** db:u8 key parts:u16, then of each number:u16, then a change (`replication/large/collection-change.ts`) -- all that is in these parts of your outline. */
-  WholeParts: 58,
   /** request:u32 db:u8 slot:u16 key change -- as `Hint`, without the elements: ask me for what you lack. */
   HintOffer: 59,
   /**
@@ -163,24 +156,13 @@ export const Message = {
   WaiterCalled: 63,
   /** id:u32 -- that client of mine waits no more. */
   WaiterGone: 64,
-  /** db:u8 key parts:u16, then of each number:u16 -- these parts of your outline differ, and are large: ask with smaller ones. */
-  PartsDiffer: 65,
   /** request:u32 pushed:u8 db:u8 slot:u16 key change -- as `RepairRecord`, without the elements of a large collection: ask me for what you lack. */
   RepairOffer: 66,
-  /**
-   * db:u8 key number:u32 from:u32 elements:u32 change -- in the place of `Whole`: some of so many elements of a large collection, from this one on; ask for
-   * the next.
-   */
-  Piece: 67,
-  /** number:u32 from:u32 -- the next piece of that, please. */
-  PieceAsk: 68,
   /**
    * group:u32 request:u32 payload -- the answer to your `Forward`, whose write is in this group and in my log: yours is the last that it needs, so tell it
    * when you confirm the group. `WriteAck` then has 1 and the number of answers told.
    */
   WriteAnswer: 69,
-  /** as WholeParts -- of one of several concurrent versions; the last of them comes as `WholeParts`. */
-  SideParts: 70,
   /** fill:u8 policy:u8 bound:f64 -- how the sender stands to its `maxmemory` (`cluster/eviction`). */
   Bound: 75,
   /** id:u32... -- the sender's commands have used these keys. */
@@ -193,7 +175,7 @@ export const Message = {
   OldFolderAsk: 80,
   /** request:u32 nodeId mark:f64 json count:u16, then of each key verdict:u8 */
   OldFolderAnswer: 81,
-  /** A step of a copy of your record (`replication/large/copy-wire.ts`). From level 6 on in the place of `WholeAsk` and `PieceAsk`. */
+  /** A step of a copy of your record (`replication/large/copy-wire.ts`). */
   CopyAsk: 82,
   /** The answer to each `CopyAsk` but the last. */
   CopyTold: 83,

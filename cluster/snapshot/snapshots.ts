@@ -2,7 +2,6 @@ import { DATABASES, type RowReader, SnapshotBodies } from '../../storage/records
 import { servedBy } from '../healing/index.js';
 import { randomId } from '../membership/index.js';
 import type { NodeContext, NodePart } from '../node-part.js';
-import { ClusterLevel } from '../ring/index.js';
 import type { PeerId } from '../rpc/index.js';
 import { FlushMarks } from '../versions/index.js';
 import { type Ask, Cut, type Views } from './cut.js';
@@ -15,7 +14,6 @@ import { AWAITED, parseQuestion, parseRows, type Question, SNAPSHOT_QUERY, YES }
 import type { SnapshotWorld } from './world.js';
 
 const NOT_FORMED = 'CLUSTERDOWN the cluster has not formed yet; no snapshot was taken';
-const TOO_OLD = `ERR a cluster can be backed up once all nodes run RingKV 0.11.0 or later (cluster level ${ClusterLevel.Snapshots})`;
 const STOPPED = 'ERR the node is stopping';
 const NO_ANSWER = 'does not answer';
 /** A peer that is up and gives no answer is asked for the same rows so often. */
@@ -95,9 +93,7 @@ export class Snapshots implements NodePart {
 
   private get objection(): string | null {
     if (this.isStopped) return STOPPED;
-    if (!this.world.node.ready) return NOT_FORMED;
-    const { alone, clusterLevel } = this.context.topology();
-    return alone || clusterLevel >= ClusterLevel.Snapshots ? null : TOO_OLD;
+    return this.world.node.ready ? null : NOT_FORMED;
   }
 
   private readonly ask: Ask = (member, question, done) => {

@@ -2,7 +2,7 @@ import { constants } from 'node:buffer';
 import { type Entry, sizeOf } from '../../storage/engine/index.js';
 import { SLOTS } from '../../storage/values/index.js';
 
-/** The kind of a `Query` between nodes, from cluster level 5 on: frozen. Its payload is a `Question` as JSON. */
+/** The kind of a `Query` between nodes: frozen. Its payload is a `Question` as JSON. */
 export const SNAPSHOT_QUERY = 50;
 
 /** `name`: of one attempt at a cut, and of the views that it leaves. Rows' keys are in hex. */

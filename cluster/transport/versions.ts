@@ -5,4 +5,4 @@ export const OLDEST_HANDSHAKE = 2;
 
 /** Both nodes log it. */
 export const TOO_OLD =
-  'one of the two nodes is older than 0.7.1, the other newer: upgrade all nodes to 0.7.1 first, or stop all nodes and start them with the new version';
+  'one of the two nodes is older than 0.7.1, the other newer: upgrade all nodes to 0.7.1 and then to 0.14.0 first, or stop all nodes and start them with the new version';

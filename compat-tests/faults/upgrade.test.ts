@@ -1,4 +1,5 @@
 // @module-tag redis
+import { rmSync } from 'node:fs';
 import { resolve } from 'node:path';
 import { expect, it, onTestFailed, onTestFinished } from 'vitest';
 import { NEWEST_CLUSTER_LEVEL } from '../../cluster/ring/index.js';
@@ -6,8 +7,10 @@ import { MAIN, RingCluster, type RingNode } from '../harness/servers.js';
 import { becomes } from '../harness/waiting.js';
 import { Workload } from '../workload/workload.js';
 
-/** A built checkout of an earlier commit. */
+/** A built checkout of 0.14.0 or later. */
 const OLDER = process.env['OLDER_BUILD'];
+/** A built checkout from before 0.14.0. */
+const REFUSED = process.env['REFUSED_BUILD'];
 /** Builds up to 0.14.0 take a busy node for dead, and fail commands that wait for it. */
 const PATIENT = {
   'request-timeout': '20000',
@@ -17,28 +20,40 @@ const PATIENT = {
 };
 const ALL_UP = /(\$2\r\nup\r\n.*){3}/s;
 
-/** Builds before 0.9.0 tell no mode. */
+/** Enough for a large collection, which nodes copy from each other. */
+const MEMBERS = Array.from({ length: 5000 }, (_, i) => `member ${i}`.padEnd(100));
+
+const mainOf = (build: string): string => resolve(build, 'dist/server/main.js');
+
+async function clusterOf(main: string, count = 3): Promise<RingCluster> {
+  const cluster = await RingCluster.start(count, PATIENT, undefined, main);
+  onTestFinished(() => cluster.stop());
+  onTestFailed(() => console.error(cluster.nodes.map((node) => node.process.output.slice(-3000)).join('\n')));
+  return cluster;
+}
+
+async function restart(node: RingNode, main: string): Promise<void> {
+  expect(await node.process.stop()).toBe(0);
+  node.main = main;
+  await node.start();
+}
+
 async function modeOf(node: RingNode): Promise<string> {
-  return /^ring_mode:(\w+)/m.exec(await node.command('INFO', 'ring'))?.[1] ?? 'sharded';
+  return /^ring_mode:(\w+)/m.exec(await node.command('INFO', 'ring'))![1];
 }
 
 it.runIf(OLDER)(
   'a rolling upgrade under load, and unsharding after it, cost no error and no write',
   { timeout: 600_000 },
   async () => {
-    const older = resolve(OLDER!, 'dist/server/main.js');
-    const cluster = await RingCluster.start(3, PATIENT, undefined, older);
-    onTestFinished(() => cluster.stop());
-    const { nodes } = cluster;
-    onTestFailed(() => console.error(nodes.map((node) => node.process.output.slice(-3000)).join('\n')));
+    const older = mainOf(OLDER!);
+    const { nodes } = await clusterOf(older);
     const foundedAs = await modeOf(nodes[0]);
     const workload = await Workload.start({ addresses: () => nodes.map(({ port }) => `127.0.0.1:${port}`) });
     onTestFinished(() => workload.end());
     for (const node of nodes) {
       await workload.through(async () => {
-        expect(await node.process.stop()).toBe(0);
-        node.main = MAIN;
-        await node.start();
+        await restart(node, MAIN);
         for (const one of nodes) await becomes(one, ['KV.NODES'], ALL_UP);
         for (const one of nodes) await becomes(one, ['INFO', 'ringkv'], /^hints:0\r$/m);
       });
@@ -61,5 +76,68 @@ it.runIf(OLDER)(
     first.spawn();
     expect(await first.process.ended(), 'the older build refuses the folder').not.toBe(0);
     console.info(workload.figures());
+  },
+);
+
+it.runIf(OLDER)(
+  'an older and a new node found a cluster, which an older node joins',
+  { timeout: 120_000 },
+  async () => {
+    const cluster = await clusterOf(mainOf(OLDER!), 2);
+    const [older, newer] = cluster.nodes;
+    const [level] = /^ring_cluster_level:\d+\r$/m.exec(await older.command('INFO', 'ring'))!;
+    for (const node of cluster.nodes) {
+      await node.process.stop('SIGKILL');
+      rmSync(node.dir, { recursive: true });
+    }
+    newer.main = MAIN;
+    await cluster.startAll();
+    expect(await newer.command('SADD', 'set', ...MEMBERS)).toBe(`:${MEMBERS.length}\r\n`);
+    const joined = await cluster.join(older.main);
+    for (const node of [joined, older, newer]) {
+      await becomes(node, ['KV.NODES'], ALL_UP);
+      expect(await becomes(node, ['INFO', 'ring'], /^ring_phase:stable/m)).toContain(level);
+      expect(await node.command('SCARD', 'set')).toBe(`:${MEMBERS.length}\r\n`);
+      expect(node.process.output).not.toContain('garbled');
+    }
+  },
+);
+
+it.runIf(REFUSED)(
+  'a cluster from before 0.14.0 upgrades only with all nodes stopped',
+  { timeout: 120_000 },
+  async () => {
+    const cluster = await clusterOf(mainOf(REFUSED!));
+    const [first, second] = cluster.nodes;
+    await becomes(second, ['SADD', 'set', ...MEMBERS], /^:/);
+    await restart(first, MAIN);
+    await first.process.says(/before 0.14.0: upgrade all nodes to 0.14.0 first, or stop all nodes/);
+    await becomes(second, ['SET', 'key', 'value'], /^\+OK/);
+    for (const node of cluster.nodes) {
+      expect(await node.process.stop()).toBe(0);
+      node.main = MAIN;
+    }
+    await cluster.startAll();
+    for (const node of cluster.nodes) {
+      await becomes(
+        node,
+        ['INFO', 'ring'],
+        new RegExp(`^ring_cluster_level:${NEWEST_CLUSTER_LEVEL}\r$`, 'm'),
+      );
+      expect(await node.command('GET', 'key')).toBe('$5\r\nvalue\r\n');
+      expect(await node.command('SCARD', 'set')).toBe(`:${MEMBERS.length}\r\n`);
+    }
+  },
+);
+
+it.runIf(OLDER && REFUSED)(
+  'a node that has skipped 0.14.0 returns with that version',
+  { timeout: 120_000 },
+  async () => {
+    const { nodes } = await clusterOf(mainOf(REFUSED!));
+    await restart(nodes[0], MAIN);
+    await nodes[0].process.says(/cluster formed/);
+    await restart(nodes[0], mainOf(OLDER!));
+    for (const node of nodes) await becomes(node, ['KV.NODES'], ALL_UP);
   },
 );

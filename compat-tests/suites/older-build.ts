@@ -3,21 +3,30 @@ import { symlinkSync } from 'node:fs';
 import { join, resolve } from 'node:path';
 import { temporaryFolder } from '../harness/servers.js';
 
-/** Version 0.14.0, from which clusters upgrade without a stop. */
-const RELEASE = '328e7e3';
+/** Commits, by the variable that names their build. */
+const RELEASES = {
+  /** Version 0.14.0, from which clusters upgrade without a stop. */
+  OLDER_BUILD: '328e7e3',
+  /** Version 0.13.0, the last that is refused as a peer. */
+  REFUSED_BUILD: '40fbadf2',
+};
 
-/** Builds the release from the history and sets `OLDER_BUILD`, unless that is set already. */
+/** Builds each release from the history and sets its variable, unless that is set already. */
 export function buildOlder(): void {
-  if (process.env['OLDER_BUILD'] !== undefined) return;
+  for (const [variable, commit] of Object.entries(RELEASES)) build(variable, commit);
+}
+
+function build(variable: string, commit: string): void {
+  if (process.env[variable] !== undefined) return;
   const { path, remove } = temporaryFolder();
   process.on('exit', remove);
   const archive = join(path, 'sources.tar');
-  if (spawnSync('git', ['archive', '--output', archive, RELEASE]).status !== 0) {
-    process.on('exit', () => process.stdout.write(`SKIPPED: upgrades, since the history lacks ${RELEASE}\n`));
+  if (spawnSync('git', ['archive', '--output', archive, commit]).status !== 0) {
+    process.on('exit', () => process.stdout.write(`SKIPPED: upgrades, since the history lacks ${commit}\n`));
     return;
   }
   execFileSync('tar', ['-xf', archive], { cwd: path });
   symlinkSync(resolve('node_modules'), join(path, 'node_modules'));
   execFileSync(process.execPath, ['build.js'], { cwd: path, stdio: 'inherit' });
-  process.env['OLDER_BUILD'] = path;
+  process.env[variable] = path;
 }

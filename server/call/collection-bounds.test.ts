@@ -1,15 +1,13 @@
 import { beforeEach, expect, it } from 'vitest';
 import type { Coordinator } from '../../cluster/replication/coordinator.js';
 import { Operation } from '../../cluster/replication/operation.js';
-import { ClusterLevel } from '../../cluster/ring/cluster-level.js';
-import { begun } from '../../cluster/versions/collection-edit.js';
+import { OLDEST_CLUSTER_LEVEL } from '../../cluster/ring/index.js';
 import type { Content } from '../../cluster/versions/increment.js';
 import { collectionOf, inLargeForm } from '../../storage/values/collections/collection-version.js';
 import type { LargeElements } from '../../storage/values/collections/large-elements.js';
 import { UnreadablePage } from '../../storage/values/collections/tree-nodes.js';
 import type { Dot } from '../../storage/values/context.js';
 import { type KeyRecord, makeRecord } from '../../storage/values/record.js';
-import { type CollectionType, LIST, SET } from '../../storage/values/version-type.js';
 import { WriterTable, writerId } from '../../storage/values/writers.js';
 import { commandTable } from '../commands/all.js';
 import { CommandCall } from '../exec/command-call.js';
@@ -20,10 +18,8 @@ import type { ServerContext } from './server-call.js';
 const writers = new WriterTable();
 const dot = { writer: writers.index(writerId('1'.repeat(32), 0)), hlc: 1000 };
 let records: Record<string, KeyRecord>;
-let clusterLevel: number;
 beforeEach(() => {
   records = {};
-  clusterLevel = ClusterLevel.AnySize - 1;
 });
 
 function recordOf({ type, payload, expireAt }: Content): KeyRecord {
@@ -48,7 +44,7 @@ function run(...argv: string[]): unknown {
   const world = {
     ...server,
     settings: { values: { cacheSize: 4 << 20, maxCommandMemory: 64 << 20 }, isDefault: () => false },
-    topology: () => ({ alone: false, clusterLevel, missesReplica: () => false }),
+    topology: () => ({ alone: false, clusterLevel: OLDEST_CLUSTER_LEVEL, missesReplica: () => false }),
     physicalDatabases: () => [0],
     keyEvents: { isOn: false },
     memory: { uses: { isOn: false } },
@@ -69,39 +65,10 @@ function run(...argv: string[]): unknown {
   return call.reply.take();
 }
 
-/** As two sides of a partition make it together. */
-function tooLarge(type: CollectionType): void {
-  const elements = ['x', 'y'.repeat(2 << 20)].map(
-    (text) => (type === LIST ? ['', text] : [text, '']) as [string, string],
-  );
-  records['from'] = recordOf(begun(null, dot, type, elements, 0, writers));
-}
-
-it.each([
-  [SET, ['SMOVE', 'from', 'to', 'x'], ':1\r\n', ['SISMEMBER', 'from', 'x']],
-  [
-    LIST,
-    ['LMOVE', 'from', 'to', 'LEFT', 'RIGHT'],
-    '$1\r\nx\r\n',
-    ['LPOS', 'from', 'x', 'COUNT', '0', 'MAXLEN', '1'],
-  ],
-] as const)('what is too large loses what is moved out of it: type %i', (type, move, answer, look) => {
-  tooLarge(type);
-  expect(run(...move)).toBe(answer);
-  expect(run(...look)).toMatch(/0\r\n$/);
-  expect(run('EXISTS', 'to')).toBe(':1\r\n');
+it.each(['SADD', 'RPUSH', 'HSET'])('%s makes a collection that is larger than the cache', (name) => {
+  const many = Array.from({ length: 8 }, (_, i) => String(i).repeat(600_000));
+  expect(run(name, 'k', ...many)).toMatch(/^:[48]/);
 });
-
-it.each(['SADD', 'RPUSH', 'HSET'])(
-  '%s meets a size limit only while the cluster may have older nodes',
-  (name) => {
-    const many = Array.from({ length: 4 }, (_, i) => String(i).repeat(600_000));
-    expect(run(name, 'k', ...many)).toMatch(/^-ERR a collection takes half of cache-size .*'k'/);
-    expect(records).toEqual({});
-    clusterLevel = ClusterLevel.AnySize;
-    expect(run(name, 'k', ...many)).toMatch(/^:[24]/);
-  },
-);
 
 it('an unreadable page in the second half of a move leaves nothing of the first', () => {
   run('RPUSH', 'from', ...Array.from({ length: 1000 }, (_, i) => String(i)));

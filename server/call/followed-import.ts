@@ -3,7 +3,7 @@ import { INTERNAL_DB, metaKey } from '../../storage/records/index.js';
 import { MAX_DATABASES } from '../formats/index.js';
 
 export const IMPORT_ROW = metaKey('import');
-/** The question that carries an `ImportState` to a peer, from cluster level 5 on. */
+/** The question that carries an `ImportState` to a peer. */
 export const TELL_IMPORT = 85;
 
 /** The database number of an importer's marks. No client can select it. */

@@ -5,7 +5,6 @@ export { awaitedBy, type BlockingSpec, type ParseAwaited } from './blocking-spec
 export { type ClusterNode, clusterNode } from './cluster-node.js';
 export {
   allowed,
-  mostCollectionBytes,
   quoted,
 } from './collection-bounds.js';
 export {

@@ -1,6 +1,5 @@
 import type { Log } from '../../cluster/environment.js';
 import { type FactWorld, SharedFact } from '../../cluster/facts/index.js';
-import { ClusterLevel } from '../../cluster/ring/index.js';
 import type { PeerId } from '../../cluster/rpc/index.js';
 import { metaKey } from '../../storage/records/index.js';
 import type { Settings } from '../config/index.js';
@@ -52,7 +51,7 @@ export class Origin {
       {
         row: ORIGIN_ROW,
         merge,
-        isWorthTelling: (facts) => facts !== NONE && this.isShared,
+        isWorthTelling: (facts) => facts !== NONE && node.ready,
         tell: (peer, facts, done) =>
           node.query(peer, ORIGIN, JSON.stringify(facts), (answer) => {
             const told = parseOrigin(answer ?? '');
@@ -74,12 +73,6 @@ export class Origin {
     return (
       loaders.length > 0 || this.isUndecided || (!this.world.node.ready && this.world.loaders().length > 0)
     );
-  }
-
-  /** Whether every member's build knows this fact. */
-  get isShared(): boolean {
-    const { node } = this.world;
-    return node.ready && node.topology.clusterLevel >= ClusterLevel.Origin;
   }
 
   /** As a part of the node: before the first command is served. */
@@ -109,8 +102,8 @@ export class Origin {
 
   /** `done` gets an error line, or null when a majority has the change on disk. */
   change(news: Partial<OriginFacts>, done: Done): void {
-    if (this.isShared) this.fact.change({ ...NONE, ...news }, done);
-    else done('ERR this needs RingKV 0.11 on all members');
+    if (this.world.node.ready) this.fact.change({ ...NONE, ...news }, done);
+    else done('CLUSTERDOWN the cluster has not formed yet; nothing was changed');
   }
 
   /** `isDone`: both have on their disks what the other knew. */

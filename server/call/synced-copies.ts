@@ -1,12 +1,5 @@
 import type { Node } from '../../cluster/node/index.js';
-import {
-  ClusterLevel,
-  DEFAULT,
-  type Level,
-  parseLevel,
-  replicasNeeded,
-  SERIAL,
-} from '../../cluster/ring/index.js';
+import { DEFAULT, type Level, parseLevel, replicasNeeded, SERIAL } from '../../cluster/ring/index.js';
 import type { RecordStore } from '../../storage/records/index.js';
 import type { ClientState } from '../client/index.js';
 import type { SettingValues } from '../config/index.js';
@@ -42,7 +35,7 @@ export class SyncedCopies {
   /** Tells `progress` how many copies are known to be synced: at once, and after each member's answer. */
   sync({ writes, writeLevel }: ClientState, progress: (copies: number, isFinal: boolean) => void): void {
     const { node } = this;
-    const { peers, epoch, clusterLevel } = node.topology;
+    const { peers, epoch } = node.topology;
     const { period, sinceMs } = writes;
     if (period === 0) return progress(this.copiesAt(writeLevel), true);
     writes.reported();
@@ -62,7 +55,7 @@ export class SyncedCopies {
     tell();
     this.syncHere(take);
     for (const peer of peers) {
-      if (clusterLevel < ClusterLevel.LogSyncs || !node.isUp(peer)) take(false);
+      if (!node.isUp(peer)) take(false);
       else
         node.query(peer, SYNC_LOG, '', (ranMs) => take(!!ranMs && Number(ranMs) >= this.elapsed() - sinceMs));
     }

@@ -8,7 +8,6 @@ export { IDLE_SETTINGS, ONLY_IN_FILES } from './idle-settings.js';
 export { YES_NO } from './kinds.js';
 export {
   cacheBytes,
-  collectionBytes,
   commandBytes,
   heapGrowthWithin,
   memoryLimitOf,

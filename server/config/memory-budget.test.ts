@@ -1,5 +1,5 @@
 import { expect, it } from 'vitest';
-import { collectionBytes, defaultsWithin, rowCacheBytes } from './memory-budget.js';
+import { defaultsWithin, rowCacheBytes } from './memory-budget.js';
 import { Settings } from './settings.js';
 import { SETTINGS, type SettingName } from './table.js';
 
@@ -26,15 +26,6 @@ it('the cache grows with the memory, and a setting that is given counts more', (
 
 it('a limit that no node fits into is refused', () => {
   expect(() => load({ 'memory-limit': '100mb' })).toThrow(/memory-limit is '100mb'.*allowed/);
-});
-
-it('a collection may take 64 MB on a small machine too, unless cache-size is set', () => {
-  const settings = load({ 'memory-limit': '512mb' });
-  expect(collectionBytes(settings)).toBe(64 * MB);
-  settings.set([['cache-size', '16mb']]);
-  expect(collectionBytes(settings)).toBe(8 * MB);
-  expect(collectionBytes(load({ 'cache-size': '16mb' }))).toBe(8 * MB);
-  expect(collectionBytes(load({ 'memory-limit': '8gb' }))).toBe(256 * MB);
 });
 
 it('caches that do not fit into the limit are named at the start', () => {

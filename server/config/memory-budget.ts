@@ -9,8 +9,8 @@ const GB = 2 ** 30;
 const BASE_BYTES = 256 * MB;
 /** More decoded records would make the garbage collector's pauses long; the row cache takes the rest. */
 const MOST_CACHE_BYTES = 512 * MB;
-/** What a collection may take however small the machine is, unless `cache-size` is set. */
-const LEAST_COLLECTION_BYTES = 64 * MB;
+/** With `max-command-memory auto` a command may take so much, however small the machine is. */
+const LEAST_COMMAND_BYTES = 128 * MB;
 /** Of the machine, or what its container may take. */
 const MACHINE_BYTES = Math.min(totalmem(), cgroupLimit());
 /** V8 ends the process at this limit, and fixes it before any of our code runs: by default about half of the memory, and 4 GB at most. */
@@ -53,21 +53,12 @@ export function cacheBytes({ cacheSize }: Pick<SettingValues, 'cacheSize'>): num
   return Math.min(cacheSize, Math.max(MB, (HEAP_BYTES - BASE_HEAP_BYTES) / 2));
 }
 
-/** What one collection may take in memory, in a cluster with nodes that load it whole. */
-export function collectionBytes(settings: {
-  values: SettingValues;
-  isDefault(name: SettingName): boolean;
-}): number {
-  const byDefault = Math.max(cacheBytes(settings.values) / 2, LEAST_COLLECTION_BYTES);
-  return settings.isDefault('cache-size') ? byDefault : Math.min(byDefault, settings.values.cacheSize / 2);
-}
-
 /** What the keys and elements of one command, script or transaction may take. */
 export function commandBytes(values: Limit & Pick<SettingValues, 'cacheSize' | 'maxCommandMemory'>): number {
   if (values.maxCommandMemory !== 'auto') return values.maxCommandMemory;
   const inLimit = ((memoryLimitOf(values) - BASE_BYTES) * 2) / 3;
   const inHeap = ((HEAP_BYTES - BASE_HEAP_BYTES - cacheBytes(values)) * 2) / 3;
-  return Math.floor(Math.max(2 * LEAST_COLLECTION_BYTES, Math.min(inLimit, inHeap)));
+  return Math.floor(Math.max(LEAST_COMMAND_BYTES, Math.min(inLimit, inHeap)));
 }
 
 /** What the row cache may take. A node needs the first GB for everything else. */

@@ -29,7 +29,7 @@ const nodeReport = z.object({
     z.object({ member: z.string(), count, bytes: count, oldest: count, delivering: z.boolean() }),
   ),
   repair: z.object({ running: z.boolean(), slotsLeft: count, slotsTotal: count, failing: z.boolean() }),
-  /** Missing in versions below cluster level 5. */
+  /** Missing up to 0.10. */
   quorums: z.object({ read: z.number(), write: z.number(), minReplicas: count.optional() }).optional(),
   /** Since the start of the run with this id. Missing up to 0.11. */
   evictions: z.object({ runId: z.string(), keys: count, isUnderWay: z.boolean() }).optional(),

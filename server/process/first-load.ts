@@ -99,7 +99,6 @@ export class FirstLoad {
     // `Origin.formed` has put every founder with files among them.
     if (!origin.fact.value.loaders.includes(node.id))
       return 'this node joins a cluster that was there before it';
-    await this.until(() => origin.isShared, 'every member must be up, and run RingKV 0.11 or later');
     // Then no member serves, and all founders with files are known.
     for (const peer of node.topology.peers)
       await this.until(

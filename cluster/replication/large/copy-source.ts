@@ -7,8 +7,8 @@ import {
   makeRecord,
   type Version,
 } from '../../../storage/values/index.js';
-import type { NodeContext } from '../../node-part.js';
-import type { FrameReader } from '../../rpc/index.js';
+import type { NodeContext, NodePart } from '../../node-part.js';
+import { type FrameReader, Message } from '../../rpc/index.js';
 import { encodeDifferences, lastSent, NO_BASE } from './collection-change.js';
 import {
   type CopyAsk,
@@ -53,19 +53,16 @@ interface Lent {
 }
 
 /** Answers peers that copy a record from this node: see `copies.ts`. */
-export class CopySource {
+export class CopySource implements NodePart {
+  readonly messages = [Message.CopyAsk];
   private readonly lent = new Map<string, Lent>();
   /** Copies whose records are being loaded, with their peers. */
   private readonly loading = new Map<string, number>();
   private loans = 0;
 
-  constructor(
-    private readonly context: Pick<NodeContext, 'store' | 'transport' | 'clock'>,
-    private readonly counters: { sent: number },
-  ) {}
+  constructor(private readonly context: Pick<NodeContext, 'store' | 'transport' | 'clock'>) {}
 
-  /** False: the message is garbled. */
-  onAsk(peer: number, body: FrameReader): boolean {
+  onMessage(_type: number, peer: number, body: FrameReader): boolean {
     const ask = readCopyAsk(body);
     if (ask === undefined) return false;
     const name = `${peer} ${ask.number}`;
@@ -77,7 +74,7 @@ export class CopySource {
     return true;
   }
 
-  tick(elapsedMs: number): void {
+  tick(_nowMs: number, elapsedMs: number): void {
     for (const [name, { askedMs }] of this.lent) if (elapsedMs - askedMs > GIVEN_UP_MS) this.drop(name);
   }
 
@@ -95,7 +92,6 @@ export class CopySource {
       if (!this.loading.delete(name)) return unpin();
       const isRefused = entry.record === undefined || this.lent.size >= MOST_AT_ONCE;
       const record = isRefused ? null : lastSent(entry);
-      if (!isRefused) this.counters.sent++;
       if (record === null || largestOf(record) === undefined) {
         const versions = record?.siblings.map((one) => this.whole(record, one, hash)) ?? [];
         // A record may have a context and no version.

@@ -1,6 +1,5 @@
 import { largeSiblings, PIECES } from '../../../storage/records/index.js';
 import { type KeyRecord, type LargeVersion, payloadBytes } from '../../../storage/values/index.js';
-import { ClusterLevel } from '../../ring/index.js';
 
 /** Whether the record's large collections are longer than a piece. Such a record travels as changes and offers, and is copied (`copies.ts`). */
 export function isHuge(record: KeyRecord | null | undefined): boolean {
@@ -10,11 +9,6 @@ export function isHuge(record: KeyRecord | null | undefined): boolean {
 /** Whether it is too long for one message even where there is no other way. */
 export function isNeverWhole(record: KeyRecord): boolean {
   return isHuge(record) && payloadBytes(record) > PIECES.mostWholeBytes;
-}
-
-/** Whether all members can copy a collection, and take its dots or changes where they have asked for all of it. */
-export function hasCopies({ clusterLevel }: { readonly clusterLevel: number }): boolean {
-  return clusterLevel >= ClusterLevel.AnySize;
 }
 
 /** The record's largest collection, if it has a large one. */

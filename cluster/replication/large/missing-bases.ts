@@ -1,15 +1,7 @@
-import { largeOf, type RecordEntry, type RecordStore } from '../../../storage/records/index.js';
-import { CORRUPT, decodeRecord, fnv1a, type KeyRecord, SLOTS } from '../../../storage/values/index.js';
+import type { RecordEntry, RecordStore } from '../../../storage/records/index.js';
+import type { KeyRecord } from '../../../storage/values/index.js';
 import type { NodeContext } from '../../node-part.js';
-import { type FrameReader, Message, type Transport } from '../../rpc/index.js';
-import { digestA, digestB } from '../../versions/index.js';
-import { type CollectionChange, decodeChange, withChange } from './collection-change.js';
 import { AT_ONCE, Copies, type Copy, type Pace } from './copies.js';
-import { hasCopies } from './huge.js';
-import { elementsIn, finerOutline, outlineOf, type Part, readParts, writeOutline } from './outline.js';
-import { ifReadable } from './readable.js';
-import { ReceivedPieces } from './record-pieces.js';
-import { sidesOf } from './sides.js';
 
 /** Called once the peer's record is merged into ours, with the bytes exchanged. `isThere` is false if it never came. */
 export type Resume = (isThere: boolean, bytes: number) => void;
@@ -27,36 +19,19 @@ interface Missing {
   readonly peer: number;
   /** Pinned. */
   readonly entry: RecordEntry;
-  /** Both by `Clock.elapsed`. */
+  /** By `Clock.elapsed`. */
   readonly sinceMs: number;
-  askedMs: number;
   waiting: Waiter[];
   /** They came after `copy` had begun, and get a fetch of their own. */
   later: Waiter[];
   /** The repairs among both that did not begin it. A copy may have lost a message long before they came, so its failure is not theirs. */
   readonly joined: Waiter[];
-  /** From cluster level 6 on. It needs none of the fields about pieces and outlines. */
   copy: Copy | undefined;
   pace: Pace;
-  /** The pieces received so far. */
-  pieces: ReceivedPieces | undefined;
-  /** This node's record, or the newest of its sides; null if there is nothing to build on. */
-  base: KeyRecord | null;
-  /** Ends the hold on the pages of `base`. */
-  release: () => void;
-  /** The outline of `base` that the peer was sent; empty if it was asked for everything. */
-  outline: readonly Part[];
-  /** How often the peer was asked. */
-  asked: number;
   /** Bytes sent and received. */
   bytes: number;
 }
 
-/**
- * If this node's copy changes meanwhile, the answer may not fit. The node then asks again, and finally for
- * everything.
- */
-const MOST_ASKED = 3;
 /** More changes than this do not wait for a copy that has taken `CHANGES_WAIT_MS`. Hints bring them. */
 const MANY_CHANGES = 64;
 const CHANGES_WAIT_MS = 4000;
@@ -64,16 +39,12 @@ const CHANGES_WAIT_MS = 4000;
 /**
  * Fetches large collections when a change arrives that builds on a record which this node lacks. The sender is asked
  * once for all changes that arrive before its answer. Messages between two nodes keep their order, so the answer
- * includes them all.
- *
- * From cluster level 6 on the record is copied (`copies.ts`). Below it the request carries an outline of this node's copy, and the peer sends the
- * parts that differ (as rsync does: Tridgell and Mackerras 1996), or all of it in pieces.
+ * includes them all. `copies.ts` transfers the record.
  */
 export class MissingBases {
   private readonly missing = new Map<string, Missing>();
   readonly copies: Copies;
   private readonly store: RecordStore;
-  private readonly transport: Transport;
 
   constructor(
     private readonly context: NodeContext,
@@ -81,7 +52,6 @@ export class MissingBases {
     private readonly merge: (entry: RecordEntry, record: KeyRecord) => void,
   ) {
     this.store = context.store;
-    this.transport = context.transport;
     this.copies = new Copies(context);
   }
 
@@ -101,27 +71,19 @@ export class MissingBases {
       return void (known.copy?.isBegun && !waiter.follows ? known.later : known.waiting).push(waiter);
     }
     const entry = this.store.pin(db, slot, key);
-    const now = this.context.clock.elapsed();
     const missing = {
       peer,
       entry,
-      sinceMs: now,
-      askedMs: now,
+      sinceMs: this.context.clock.elapsed(),
       waiting: [waiter],
       later: [],
       joined: [],
       copy: undefined,
       pace: waiter.pace ?? AT_ONCE,
-      pieces: undefined,
-      base: null,
-      release: () => {},
-      outline: [],
-      asked: 0,
       bytes: 0,
     };
     this.missing.set(name, missing);
-    if (hasCopies(this.context.topology())) this.copy(name, missing);
-    else this.send(missing);
+    this.copy(name, missing);
   }
 
   private copy(name: string, missing: Missing): void {
@@ -152,183 +114,12 @@ export class MissingBases {
     });
   }
 
-  private send(missing: Missing): void {
-    const record = missing.entry.record ?? null;
-    missing.base = sidesOf(record).at(0) ?? record;
-    missing.release();
-    missing.release = this.store.bodies.hold(missing.base);
-    const own = largeOf(missing.base);
-    const isShort = missing.asked++ < MOST_ASKED;
-    const isKnown = own !== undefined && isShort;
-    const outline = isKnown ? ifReadable(() => outlineOf(own.collection.elements, this.store.writers)) : [];
-    this.sendOutline(missing, outline ?? []);
-  }
-
-  private sendOutline(missing: Missing, outline: readonly Part[], isFinest = false): void {
-    const { peer, entry } = missing;
-    const { db, slot, key } = entry;
-    const { writers } = this.store;
-    missing.outline = outline;
-    const out = this.transport.writer(peer, true);
-    if (out === undefined) return;
-    const before = out.length;
-    out.begin();
-    out.u8(Message.WholeAsk);
-    out.u8(db);
-    out.u16(slot);
-    out.latin1(key);
-    if (missing.outline.length > 0) {
-      out.u32(digestA(missing.base, writers));
-      out.u32(digestB(missing.base, writers));
-      writeOutline(out, missing.outline);
-      if (isFinest) out.u8(1);
-    }
-    out.end();
-    missing.bytes += out.length - before;
-  }
-
-  /** Returns false for a garbled message, and ignores an answer that nobody waits for. */
-  onMessage(type: number, peer: number, body: FrameReader): boolean {
-    if (type === Message.CopyTold) return this.copies.onTold(peer, body);
-    if (type === Message.Whole) return this.onWhole(peer, body);
-    if (type === Message.Piece) return this.onPiece(peer, body);
-    if (type === Message.PartsDiffer) return this.onPartsDiffer(peer, body);
-    return this.onParts(peer, body, type === Message.WholeParts);
-  }
-
-  /** The peer's whole record. */
-  private onWhole(peer: number, body: FrameReader): boolean {
-    const { left } = body;
-    const db = body.u8();
-    const slot = body.u16();
-    const key = body.latin1();
-    const bytes = body.bytes(body.left);
-    if (!body.ok || slot >= SLOTS) return false;
-    const record =
-      bytes.length === 0 ? null : decodeRecord(fnv1a(key), this.store.writers, bytes, 0, bytes.length);
-    if (record === CORRUPT) return false;
-    const name = nameOf(peer, db, key);
-    this.count(name, left);
-    this.answered(name, record);
-    return true;
-  }
-
-  /** One piece. The next is requested once this one is written. */
-  private onPiece(peer: number, body: FrameReader): boolean {
-    const { left } = body;
-    const db = body.u8();
-    const key = body.latin1();
-    const [number, from, all] = [body.u32(), body.u32(), body.u32()];
-    const piece = body.ok ? decodeChange(body.bytes(body.left), fnv1a(key), this.store.writers) : undefined;
-    if (piece === undefined) return false;
-    const name = nameOf(peer, db, key);
-    const found = this.count(name, left);
-    if (found === undefined) return true;
-    if (from === 0) {
-      found.pieces?.abandon();
-      found.pieces = new ReceivedPieces(this.store, found.entry, number);
-    }
-    const { pieces } = found;
-    if (pieces?.number !== number || pieces.count !== from) return true;
-    const isLast = from + piece.differences.length >= all;
-    pieces.add(piece, () => {
-      if (found.pieces !== pieces || this.missing.get(name) !== found) return;
-      if (isLast) this.allReceived(name, found, pieces);
-      else found.pace(left, () => this.askPiece(name, found, pieces));
-    });
-    return true;
-  }
-
-  private askPiece(name: string, found: Missing, { number, count }: ReceivedPieces): void {
-    if (this.missing.get(name) !== found) return;
-    found.askedMs = this.context.clock.elapsed();
-    const out = this.transport.writer(found.peer, true);
-    if (out === undefined) return;
-    out.begin();
-    out.u8(Message.PieceAsk);
-    out.u32(number);
-    out.u32(count);
-    out.end();
-  }
-
-  private allReceived(name: string, found: Missing, pieces: ReceivedPieces): void {
-    found.pieces = undefined;
-    pieces.end((record) => this.answered(name, record));
-  }
-
-  /** The peer wants a finer outline of these parts before it sends anything. */
-  private onPartsDiffer(peer: number, body: FrameReader): boolean {
-    const { left } = body;
-    const db = body.u8();
-    const key = body.latin1();
-    const parts = readParts(body);
-    if (!body.finished) return false;
-    const found = this.count(nameOf(peer, db, key), left);
-    if (found === undefined) return true;
-    const own = largeOf(found.base);
-    if (own === undefined) this.send(found);
-    else {
-      const { elements } = own.collection;
-      const finer = ifReadable(() => finerOutline(elements, found.outline, parts, this.store.writers));
-      if (finer === undefined) this.send(found);
-      else if (finer.length > found.outline.length) this.sendOutline(found, finer);
-      // The parts cannot be split: many elements were added to a few of them, as at the end of a queue.
-      else this.sendOutline(found, finer, true);
-    }
-    return true;
-  }
-
-  /** The parts in which one side of the peer's record differs from ours. */
-  private onParts(peer: number, body: FrameReader, isLast: boolean): boolean {
-    const { left } = body;
-    const db = body.u8();
-    const key = body.latin1();
-    const parts = readParts(body);
-    const { writers } = this.store;
-    const change = body.ok ? decodeChange(body.bytes(body.left), fnv1a(key), writers) : undefined;
-    if (change === undefined) return false;
-    const name = nameOf(peer, db, key);
-    const found = this.count(name, left);
-    if (found === undefined) return true;
-    const record = ifReadable(() => this.rebuilt(found, parts, change));
-    if (!isLast) this.take(found, record ?? null);
-    else if (record === undefined) this.send(found);
-    else this.answered(name, record);
-    return true;
-  }
-
-  /** The peer's record, rebuilt from ours; undefined if the parts do not fit. */
-  private rebuilt(
-    { base, outline }: Missing,
-    parts: readonly number[],
-    change: CollectionChange,
-  ): KeyRecord | undefined {
-    const own = largeOf(base);
-    if (own === undefined || parts.some((part) => part >= outline.length)) return undefined;
-    const there = new Set(change.differences.map(({ name }) => name));
-    const gone = elementsIn(own.collection.elements, outline, parts)
-      .filter(({ name }) => !there.has(name))
-      .map(({ name }) => ({ name, element: undefined }));
-    const differences = [...gone, ...change.differences];
-    return withChange(base, { ...change, differences }, this.store.writers);
-  }
-
-  private count(name: string, bytes: number): Missing | undefined {
-    const found = this.missing.get(name);
-    if (found !== undefined) found.bytes += bytes;
-    return found;
-  }
-
   private answered(name: string, record: KeyRecord | null): void {
     const found = this.missing.get(name);
     if (found === undefined) return;
     this.missing.delete(name);
-    this.take(found, record);
+    if (record !== null && found.entry.record !== undefined) this.merge(found.entry, record);
     this.end(found, true, found.later);
-  }
-
-  private take({ entry }: Missing, record: KeyRecord | null): void {
-    if (record !== null && entry.record !== undefined) this.merge(entry, record);
   }
 
   peerDown(peer: number): void {
@@ -338,7 +129,6 @@ export class MissingBases {
 
   /** Gives up on what was asked for at `limitMs` or before. */
   expire(limitMs: number): void {
-    this.giveUp(({ askedMs, copy }) => copy === undefined && askedMs <= limitMs);
     this.copies.expire(limitMs);
     for (const one of [...this.missing.values()]) {
       if (one.sinceMs <= limitMs) this.sendAway(one, ({ pace }) => pace !== undefined);
@@ -374,9 +164,7 @@ export class MissingBases {
 
   /** `again`: those who get a fetch of their own. */
   private end(missing: Missing, isThere: boolean, again: readonly Waiter[]): void {
-    const { peer, waiting, later, entry, bytes, pieces, release } = missing;
-    release();
-    pieces?.abandon();
+    const { peer, waiting, later, entry, bytes } = missing;
     const retried = new Set(again);
     for (const waiter of [...waiting, ...later]) {
       if (retried.has(waiter)) this.wait(peer, entry, waiter);

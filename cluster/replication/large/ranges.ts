@@ -48,7 +48,7 @@ export function bytesOnWire({ name, element }: Difference): number {
 }
 
 /** The elements from one index towards another that take about `room` bytes, and one at least. */
-export function pieceOf(elements: LargeElements, start: number, end: number, room: number): Element[] {
+function pieceOf(elements: LargeElements, start: number, end: number, room: number): Element[] {
   const usual = ELEMENT_BYTES + elements.bytes / elements.size;
   const piece: Element[] = [];
   for (let left = room, at = start; at < end; at = start + piece.length) {

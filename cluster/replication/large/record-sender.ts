@@ -25,8 +25,8 @@ export const NO_RECORD = Buffer.alloc(0);
  *
  * - a *change* against the record before, when it is written;
  * - an *offer* of its versions, in hints and read repair, where the sender does not know what the peer has;
- * - a *copy* of what differs, when a peer cannot apply a change or lacks an offer (`MissingBases` asks, `WholeRecords`
- *   answers). Below cluster level 6 that is the *parts* of an outline, or *pieces* of the whole.
+ * - a *copy* of what differs, when a peer cannot apply a change or lacks an offer (`MissingBases` asks, `CopySource`
+ *   answers).
  *
  * The bytes of a whole record are valid until the next call.
  */

@@ -2,8 +2,8 @@ import type { KeyRecord, WriterTable } from '../../../storage/values/index.js';
 import { digestA, digestB, hasAllOf, merge, NO_DOTS, type RecordDots } from '../../versions/index.js';
 
 /**
- * What a replica is asked to tell of its record. On the wire: frozen. Nodes that do not know `Dots` answer with a digest. From cluster level 6 on a
- * replica answers `Record` with its dots if the record is huge. `Whole` then asks for it all the same, and gets dots if it is too long for that.
+ * What a replica is asked to tell of its record. On the wire: frozen. A replica answers `Record` with its dots if the record is huge.
+ * `Whole` then asks for it all the same, and gets dots if it is too long for that.
  */
 export const Want = { Digest: 0, Record: 1, Dots: 2, Whole: 3 } as const;
 export type Want = (typeof Want)[keyof typeof Want];

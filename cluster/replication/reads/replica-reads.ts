@@ -4,7 +4,7 @@ import type { Clock } from '../../environment.js';
 import { ClusterLevel, type Topology } from '../../ring/index.js';
 import { type FrameReader, Message, type Transport } from '../../rpc/index.js';
 import { digestA, digestB, writeDots } from '../../versions/index.js';
-import { hasCopies, isHuge, isNeverWhole } from '../large/huge.js';
+import { isHuge, isNeverWhole } from '../large/huge.js';
 import { NO_RECORD, RecordSender } from '../large/record-sender.js';
 import type { StoredKey } from '../request-keys.js';
 import { join, WANTS_FINAL, Want } from './read-answer.js';
@@ -150,9 +150,9 @@ export class ReplicaReads {
   }
 
   private formOf(asked: number, record: KeyRecord | null): number {
-    if (asked === Want.Record) return isHuge(record) && hasCopies(this.topology()) ? Want.Dots : asked;
+    if (asked === Want.Record) return isHuge(record) ? Want.Dots : asked;
     if (asked !== Want.Whole) return asked;
-    return record !== null && isNeverWhole(record) && hasCopies(this.topology()) ? Want.Dots : Want.Record;
+    return record !== null && isNeverWhole(record) ? Want.Dots : Want.Record;
   }
 
   /** `record`: what the entry holds, or has held a moment ago. */

@@ -109,9 +109,4 @@ describe('a followed import', () => {
       expect(scene.ask(first, ...lines)).toMatch(/ERR marks are for transactions after KV.FOLLOW JOIN/);
     expect(scene.batch(first, 2)()).toBe('[OK]');
   });
-
-  it('is refused below cluster level 5', () => {
-    const scene = new Import(1, {}, 4);
-    expect(scene.ask(scene.first, 'KV.FOLLOW BEGIN 10.0.0.1:6379')).toMatch(/^ERR .* on every node$/);
-  });
 });

@@ -1,6 +1,4 @@
-import { describe, expect, it } from 'vitest';
-import { OPEN_DEFAULT, rightsFrom, User } from '../../../server/acl/index.js';
-import { ClusterLevel } from '../../ring/index.js';
+import { expect, it } from 'vitest';
 import { ThreeNodes } from '../unsharded/three-nodes.js';
 
 const LOGIN = 'AUTH app any';
@@ -22,28 +20,4 @@ it('a script whose coordinator dies before it answers has run once, with its rig
   expect(scene.ask(third, 'GET own', 'ACL LOG')).toMatch(
     /^1 \[\[count 1 reason key context lua object secret /,
   );
-});
-
-describe('while a member is too old to know the caller of a script', () => {
-  function mixed(): ThreeNodes {
-    return new ThreeNodes(1, {}, ClusterLevel.Callers - 1);
-  }
-
-  it('the script of a limited user runs on its own node, or not at all', () => {
-    const scene = mixed();
-    const { first, third } = scene;
-    const app = new User('app', OPEN_DEFAULT.login, rightsFrom('~own resetchannels +@all'));
-    for (const { instance } of [first, third]) instance!.server!.configure(app);
-    expect(scene.ask(third, LOGIN, PEEK)).toMatch(/^OK ERR .* until all nodes are upgraded .* not applied$/);
-    expect(scene.ask(first, LOGIN, PEEK)).toBe(`OK [1 ${DENIED}]`);
-    expect(scene.ask(third, LOGIN, 'SORT own STORE own')).toMatch(/^OK WRONGTYPE/);
-    expect(scene.ask(third, PEEK)).toBe('[2 nil]');
-  });
-
-  it('a full node sends no script that may write', () => {
-    const scene = mixed();
-    scene.third.eviction.maxmemory = 1;
-    scene.world.runFor(1000);
-    expect(scene.ask(scene.third, PEEK, 'GET own')).toMatch(/^OOM .* not applied nil$/);
-  });
 });

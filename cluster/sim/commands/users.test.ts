@@ -1,6 +1,5 @@
 import { describe, expect, it } from 'vitest';
 import { commandBytes } from '../../../server/operator/command-bytes.js';
-import { ClusterLevel } from '../../ring/index.js';
 import { NOTICED_MS } from '../unsharded/three-nodes.js';
 import type { SimNode } from '../world/sim-node.js';
 import { forgottenRevocation, playUsers, UserScene } from './user-scenes.js';
@@ -71,13 +70,5 @@ describe('the users of a cluster', () => {
     world.network.healAll();
     world.runFor(2 * NOTICED_MS);
     expect([app.destroyed, other.destroyed]).toEqual([true, false]);
-  });
-
-  it('cannot be changed below cluster level 4, but requirepass can', () => {
-    const scene = new UserScene(1);
-    scene.first.instance!.node.topology.clusterLevel = ClusterLevel.Groups;
-    expect(scene.ask(scene.first, 'ACL SETUSER app off', 'CONFIG SET requirepass x')).toMatch(
-      /^ERR users can be changed once all nodes run .* nothing was changed OK$/,
-    );
   });
 });

@@ -1,5 +1,4 @@
 import { describe, expect, it } from 'vitest';
-import { ClusterLevel } from '../../ring/index.js';
 import { hunt } from '../mutants/hunt.js';
 import { snapshotMutants } from '../mutants/snapshot-mutants.js';
 import { simulate } from '../simulation.js';
@@ -150,11 +149,6 @@ describe('a snapshot', () => {
     third.disk.full = true;
     scene.ask(first, 'SET key new');
     expect(new Taking(world, first).pulled().values.get('key')).toBe('new');
-  });
-
-  it('is refused below cluster level 5', () => {
-    const { world, first } = new ThreeNodes(1, {}, ClusterLevel.Facts);
-    expect(new Taking(world, first).pulled().failure).toMatch(/once all nodes run RingKV 0.11.0 or later/);
   });
 
   it.each([

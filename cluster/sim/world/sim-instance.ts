@@ -74,7 +74,7 @@ export interface SimSettings {
   readonly repairThrottle: number;
   readonly streamThrottle: number;
   readonly handoverMinWrites: number;
-  /** A rolling upgrade: founders may begin with a build of the first cluster level, and be upgraded at any start. */
+  /** A rolling upgrade: founders may begin with a build of the oldest cluster level, and be upgraded at any start. */
   readonly mixedVersions: boolean;
   /** The commit log in front of each database; null: nodes write to their databases themselves. */
   readonly commitLog: CommitLogOptions | null;

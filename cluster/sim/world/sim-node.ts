@@ -5,7 +5,7 @@ import { type FolderStart, folderStarts } from '../../../storage/folder/folder-s
 import type { Log } from '../../environment.js';
 import type { Outlived } from '../../membership/process-starts.js';
 import { forgetFacts } from '../../node/saved-facts.js';
-import { ClusterLevel } from '../../ring/index.js';
+import { OLDEST_CLUSTER_LEVEL } from '../../ring/index.js';
 import type { EvictionSettings } from '../../settings.js';
 import type { Checker } from '../checks/checker.js';
 import type { RingWatch } from '../checks/ring-watch.js';
@@ -132,7 +132,7 @@ export class SimNode {
     this.clock = clock;
     this.wellSince = world.queue.now;
     const { settings, random } = world;
-    if (settings.mixedVersions) this.installBuild(random.pick([ClusterLevel.First, undefined]));
+    if (settings.mixedVersions) this.installBuild(random.pick([OLDEST_CLUSTER_LEVEL, undefined]));
     const heavy = settings.hasHeavyValues
       ? new HeavyWork((ms, what) => world.service.isOn && this.work(ms, what))
       : undefined;

@@ -1,4 +1,3 @@
-import { ClusterLevel } from '../../../cluster/ring/index.js';
 import { MARKS_DB, type ServerCall, type ServerCommandSpec } from '../../call/index.js';
 import { NO_KEYS } from '../../table/index.js';
 import { container, helpRow } from '../container.js';
@@ -38,10 +37,7 @@ const begin: ServerCommandSpec = {
   summary: 'Keep expired keys for an importer, and disconnect any earlier one',
   syntax: 'KV.FOLLOW BEGIN source',
   run(call) {
-    const topology = call.server.topology();
-    if (topology === null) return call.reply.error(call.server.formingText());
-    if (topology.clusterLevel < ClusterLevel.FollowedImport)
-      return call.reply.error('ERR following a Redis needs RingKV 0.11.0 or later on every node');
+    if (call.server.topology() === null) return call.reply.error(call.server.formingText());
     if (!ADDRESS.test(call.argv[2])) return call.reply.error('ERR the source must be an address');
     change(call, call.argv[2]);
   },

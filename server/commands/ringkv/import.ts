@@ -1,10 +1,5 @@
 import { DEFAULT, modeName, SERIAL, SLOTS, type Topology } from '../../../cluster/ring/index.js';
-import {
-  clusterNode,
-  mostCollectionBytes,
-  type ServerCall,
-  type ServerCommandSpec,
-} from '../../call/index.js';
+import { clusterNode, type ServerCall, type ServerCommandSpec } from '../../call/index.js';
 import { Errors, toWire } from '../../resp/index.js';
 import { NO_KEYS } from '../../table/index.js';
 import { maxValueBytes } from '../strings/limits.js';
@@ -40,7 +35,8 @@ export const importCommand: ServerCommandSpec = {
       mode: topology.alone ? 'single' : modeName(topology),
       databases,
       'max-value-bytes': maxValueBytes(call),
-      'max-collection-bytes': Math.floor(mostCollectionBytes(server)),
+      // Importers take this value for no limit.
+      'max-collection-bytes': Number.MAX_SAFE_INTEGER,
       'max-siblings': maxSiblings,
       'maxmemory-policy': maxmemoryPolicy,
       'slot-prefixes': toWire(slotPrefixes),

@@ -1,11 +1,8 @@
 import { describe, expect, it } from 'vitest';
-import { ClusterLevel } from '../../../ring/cluster-level.js';
 import { Message } from '../../../rpc/messages.js';
 import { ClientLink } from '../../commands/client-link.js';
 import { forgettingMutants } from '../../mutants/forgetting-mutants.js';
 import { hunt } from '../../mutants/hunt.js';
-import { AUTO_GRACE } from '../../world/sim-instance.js';
-import { SimWorld } from '../../world/sim-world.js';
 import { Forgetting, oldCopyReturns, watchedKeyComesAndGoes } from './forgetting-scenes.js';
 
 it.each(forgettingMutants)('$name is found, in a scene that passes without it', ({ name }) => {
@@ -21,16 +18,6 @@ describe('with gc-grace auto', () => {
     expect(scene.rows(keys)).toBe(6);
     scene.world.runFor(30_000);
     expect(scene.rows(keys)).toBe(0);
-  });
-
-  it('they stay while a member runs a build that knows no marks', () => {
-    const world = new SimWorld(1, 3, { gcGraceMs: AUTO_GRACE, hurryAt: 1 });
-    world.nodes[2].setup = { ...world.nodes[2].setup, supportedLevel: ClusterLevel.FolderMarks - 1 };
-    world.form();
-    world.ask(world.nodes[0], { kind: 'set', keys: ['key'], value: 'value' });
-    world.ask(world.nodes[0], { kind: 'del', keys: ['key'] });
-    world.runFor(120_000);
-    expect(world.nodes.map(({ disk }) => disk.dataRows().length)).toEqual([1, 1, 1]);
   });
 
   it('a single node keeps no row of a string, a large hash or an expired key, also after a loss of power', () => {

@@ -1,24 +1,19 @@
 import { expect, it, onTestFinished } from 'vitest';
 import { PIECES } from '../../../../storage/records/staged-body.js';
 import { LIST } from '../../../../storage/values/version-type.js';
-import { ClusterLevel } from '../../../ring/cluster-level.js';
 import { SimWorld } from '../../world/sim-world.js';
 import { AFTER, BEFORE, KEY, membersOf, put } from '../values/large-set.test-support.js';
 import { bytesOf, differingSlots, formed, MANUAL, repair } from './repair.test-support.js';
 
-/** Below the first of them outlines and pieces take the place of copies. */
-const LEVELS = [ClusterLevel.AnySize, ClusterLevel.AnySize - 1];
-
-function twoNodes(supportedLevel: number): SimWorld {
+function twoNodes(): SimWorld {
   const world = new SimWorld(1, 2, { ...MANUAL, cacheBytes: 64 << 20 });
-  for (const node of world.nodes) node.setup = { ...node.setup, supportedLevel };
   world.form();
   return world;
 }
 
 /** Two nodes with the same set, but that one lacks the latest changes. How many bytes it takes to make them equal. */
-function bytesToRepair(led: 'by the stale one' | 'by the other', level: number) {
-  const world = twoNodes(level);
+function bytesToRepair(led: 'by the stale one' | 'by the other') {
+  const world = twoNodes();
   const [fresh, stale] = world.nodes;
   put(world, fresh, AFTER);
   put(world, stale, BEFORE);
@@ -30,48 +25,41 @@ function bytesToRepair(led: 'by the stale one' | 'by the other', level: number) 
   return bytesOf(leader) + bytesOf(leader === fresh ? stale : fresh);
 }
 
-it.each([
-  ['by the stale one', LEVELS[0]],
-  ['by the other', LEVELS[0]],
-  ['by the other', LEVELS[1]],
-] as const)(
-  'of a large set only the parts that differ are sent, in a repair led %s at level %i',
-  (led, level) => {
-    expect(bytesToRepair(led, level)).toBeLessThan(200_000);
+it.each(['by the stale one', 'by the other'] as const)(
+  'of a large set only the parts that differ are sent, in a repair led %s',
+  (led) => {
+    expect(bytesToRepair(led)).toBeLessThan(200_000);
   },
 );
 
-it.each(LEVELS)(
-  'at level %i a node that has nothing of a large set gets it in pieces, also after it died halfway',
-  (level) => {
-    const { newBytes } = PIECES;
-    onTestFinished(() => void Object.assign(PIECES, { newBytes }));
-    PIECES.newBytes = 0;
-    const world = twoNodes(level);
-    world.network.delay = () => 10;
-    const [full, empty] = world.nodes;
-    put(world, full, AFTER);
-    const frames: number[] = [];
-    world.network.observe = (_from, _to, parcel) => {
-      if (parcel.kind === 'frame') frames.push(parcel.bytes.length);
-    };
-    const isLong = (bytes: number): boolean => bytes > 100_000;
-    full.instance!.assembly.repair.repair(null, () => {});
-    world.runUntil(() => frames.filter(isLong).length >= 3);
-    empty.crash();
-    empty.start();
-    world.runUntil(() => world.whole);
-    expect(membersOf(world, empty).size).toBe(0);
-    expect(repair(world, empty)).toEqual([]);
-    expect(membersOf(world, empty)).toEqual(new Set(AFTER));
-    expect(differingSlots(world)).toEqual([]);
-    expect(Math.max(...frames)).toBeLessThan(400_000);
-    empty.crash();
-    empty.start();
-    world.runUntil(() => world.whole);
-    expect(membersOf(world, empty)).toEqual(new Set(AFTER));
-  },
-);
+it('a node that has nothing of a large set gets it in pieces, also after it died halfway', () => {
+  const { newBytes } = PIECES;
+  onTestFinished(() => void Object.assign(PIECES, { newBytes }));
+  PIECES.newBytes = 0;
+  const world = twoNodes();
+  world.network.delay = () => 10;
+  const [full, empty] = world.nodes;
+  put(world, full, AFTER);
+  const frames: number[] = [];
+  world.network.observe = (_from, _to, parcel) => {
+    if (parcel.kind === 'frame') frames.push(parcel.bytes.length);
+  };
+  const isLong = (bytes: number): boolean => bytes > 100_000;
+  full.instance!.assembly.repair.repair(null, () => {});
+  world.runUntil(() => frames.filter(isLong).length >= 3);
+  empty.crash();
+  empty.start();
+  world.runUntil(() => world.whole);
+  expect(membersOf(world, empty).size).toBe(0);
+  expect(repair(world, empty)).toEqual([]);
+  expect(membersOf(world, empty)).toEqual(new Set(AFTER));
+  expect(differingSlots(world)).toEqual([]);
+  expect(Math.max(...frames)).toBeLessThan(400_000);
+  empty.crash();
+  empty.start();
+  world.runUntil(() => world.whole);
+  expect(membersOf(world, empty)).toEqual(new Set(AFTER));
+});
 
 it('a read gives a replica what it lacks of a large set, and no more', () => {
   const world = formed(1, 2, { ...MANUAL, cacheBytes: 64 << 20 });

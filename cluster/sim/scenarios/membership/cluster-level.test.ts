@@ -1,8 +1,11 @@
 import { describe, expect, it } from 'vitest';
+import { jsonRow } from '../../../../storage/records/index.js';
+import { MEMBERS_ROW } from '../../../membership/index.js';
+import { OLDEST_CLUSTER_LEVEL } from '../../../ring/index.js';
 import type { SimNode } from '../../world/sim-node.js';
 import { SimWorld } from '../../world/sim-world.js';
 
-const [OLD, NEW] = [1, 2];
+const [OLD, NEW] = [OLDEST_CLUSTER_LEVEL, OLDEST_CLUSTER_LEVEL + 1];
 
 function install(node: SimNode, supportedLevel: number): void {
   node.setup = { ...node.setup, supportedLevel };
@@ -96,9 +99,54 @@ describe('the level of a cluster', () => {
     expect(
       c.instance!.node.members['membership'].objection(a.instance!.node.members['membership'].greeting()),
     ).toBe(
-      'the cluster is at level 2, and n3:1 runs a version of RingKV that supports level 1 at most: upgrade it',
+      'the cluster is at level 8, and n3:1 runs a version of RingKV that supports level 7 at most: upgrade it',
     );
     restart(world, c, NEW);
     expect(world.runUntil(() => world.whole)).toBe(true);
+  });
+});
+
+describe('a folder from before 0.14.0', () => {
+  const membershipOf = (node: SimNode) => node.instance!.node.members['membership'];
+  const savedLevelOf = (node: SimNode) => membershipOf(node).saved(membershipOf(node).ring!).clusterLevel;
+
+  function stoppedAt(level: number): SimWorld {
+    const world = formedOf(OLD, OLD, OLD);
+    for (const node of world.nodes) {
+      const saved = membershipOf(node).saved(membershipOf(node).ring!);
+      node.instance!.assembly.store.putSynced(MEMBERS_ROW, jsonRow({ ...saved, clusterLevel: level }));
+    }
+    world.runFor(1000);
+    for (const node of world.nodes) node.crash();
+    return world;
+  }
+
+  it('works at level 7, but keeps its own level on the disk until it meets a member', () => {
+    const world = stoppedAt(4);
+    const [a, b, c] = world.nodes;
+    restart(world, a, NEW);
+    expect([levelOf(a), savedLevelOf(a)]).toEqual([OLD, 4]);
+    restart(world, b, NEW);
+    expect([a, b].map(savedLevelOf)).toEqual([OLD, OLD]);
+    restart(world, c, NEW);
+    expect(world.nodes.map(savedLevelOf)).toEqual([NEW, NEW, NEW]);
+  });
+
+  it('leaves level 1 at once, because its members could not read stamps', () => {
+    const world = stoppedAt(1);
+    restart(world, world.nodes[0], NEW);
+    expect(savedLevelOf(world.nodes[0])).toBe(OLD);
+  });
+
+  it('judges a peer by the level that it supports, not by its current one', () => {
+    const world = stoppedAt(6);
+    restart(world, world.nodes[0], NEW);
+    const own = membershipOf(world.nodes[0]);
+    const objectionTo = (current: number, supported: number) =>
+      own.objection({ ...own.greeting(), busAddress: 'n2:1', levels: { current, supported } });
+    expect(objectionTo(1, 7)).toBeNull();
+    expect(objectionTo(6, 6)).toMatch(
+      /^n2:1 runs .* before 0.14.0: upgrade all nodes to 0.14.0 first, or stop/,
+    );
   });
 });

@@ -1,5 +1,5 @@
 import { expect, it } from 'vitest';
-import { ClusterLevel, slotOf } from '../../../ring/index.js';
+import { slotOf } from '../../../ring/index.js';
 import { hunt } from '../../mutants/hunt.js';
 import { SimWorld } from '../../world/sim-world.js';
 import { SICKNESSES, troubleBeside } from './sickness.js';
@@ -60,32 +60,25 @@ it.each([
   },
 );
 
-it.each([
-  ['the next slow one', ClusterLevel.UnableLast, 1],
-  ['the first, as an older member has it', ClusterLevel.UnableLast - 1, 0],
-])(
-  'where the first replica cannot write and the others find each other slow, all choose %s',
-  (_, supportedLevel, chosen) => {
-    const world = new SimWorld(1, 3);
-    world.nodes[2].setup = { ...world.nodes[2].setup, supportedLevel };
-    world.form();
-    const replicas = world.replicasOf('plate');
-    const [unable, second, third] = replicas;
-    const topologies = replicas.map(({ instance }) => instance!.node.topology);
-    unable.disk.full = true;
-    world.network.lag(second.address, third.address, 400);
-    const areAllSlow = (): boolean => topologies.every(({ slow }) => !slow.includes(0));
-    for (let i = 0; i < 200 && !areAllSlow(); i++)
-      world.ask(replicas[1 + (i % 2)], { kind: 'incr', keys: [`key${i}`] });
-    expect(areAllSlow()).toBe(true);
-    const coordinators = topologies.map(({ firstLive }) => firstLive[slotOf('plate')]);
-    expect(coordinators).toEqual(
-      topologies.map(({ members }) =>
-        members.findIndex(({ busAddress }) => busAddress === replicas[chosen].address),
-      ),
-    );
-  },
-);
+it('where the first replica cannot write and the others find each other slow, all choose the next slow one', () => {
+  const world = new SimWorld(1, 3);
+  world.form();
+  const replicas = world.replicasOf('plate');
+  const [unable, second, third] = replicas;
+  const topologies = replicas.map(({ instance }) => instance!.node.topology);
+  unable.disk.full = true;
+  world.network.lag(second.address, third.address, 400);
+  const areAllSlow = (): boolean => topologies.every(({ slow }) => !slow.includes(0));
+  for (let i = 0; i < 200 && !areAllSlow(); i++)
+    world.ask(replicas[1 + (i % 2)], { kind: 'incr', keys: [`key${i}`] });
+  expect(areAllSlow()).toBe(true);
+  const coordinators = topologies.map(({ firstLive }) => firstLive[slotOf('plate')]);
+  expect(coordinators).toEqual(
+    topologies.map(({ members }) =>
+      members.findIndex(({ busAddress }) => busAddress === replicas[1].address),
+    ),
+  );
+});
 
 it('a cluster that is slow all over excludes nobody', () => {
   const world = new SimWorld(1, 3);

@@ -17,9 +17,8 @@ const NO_HEALING = { maxHintsBytes: 0, repairIntervalSeconds: 0 };
 export class Resizing {
   readonly world: SimWorld;
 
-  constructor(seed: number, nodes: number, settings: Partial<SimSettings> = {}, supportedLevel?: number) {
+  constructor(seed: number, nodes: number, settings: Partial<SimSettings> = {}) {
     this.world = new SimWorld(seed, nodes, { ...NO_HEALING, ...settings });
-    this.world.nodes[0].setup = { ...this.world.nodes[0].setup, supportedLevel };
     this.world.network.delay = () => 1;
     for (const { disk } of this.world.nodes) disk.delay = () => 1;
     this.world.form();

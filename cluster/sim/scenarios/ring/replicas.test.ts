@@ -1,6 +1,5 @@
 import { describe, expect, it } from 'vitest';
 import { WAIT } from '../../../rebalance/ring-changes.js';
-import { ClusterLevel } from '../../../ring/cluster-level.js';
 import { ALL, QUORUM } from '../../../ring/levels.js';
 import type { Phase } from '../../../ring/ring-state.js';
 import { simulate } from '../../simulation.js';
@@ -181,11 +180,6 @@ describe('a change of N is refused', () => {
     scene.world.nodes[2].crash();
     scene.world.runFor(NOTICE_MS);
     expect(scene.begin(2)).toBe('n3:1 is not up: changing the number of replicas takes all members');
-  });
-
-  it('below its cluster level', () => {
-    const scene = new Resizing(1, 3, {}, ClusterLevel.Replicas - 1);
-    expect(scene.begin(5)).toMatch(/^the cluster is at level 4, and .* takes level 5: upgrade all members/);
   });
 
   it('if quorums would stop overlapping, or exceed it', () => {

@@ -5,7 +5,6 @@ import { visibleCollection } from '../../../../storage/values/visible.js';
 import type { WriterTable } from '../../../../storage/values/writers.js';
 import type { Operation, Request } from '../../../replication/operation.js';
 import { RequestKeys } from '../../../replication/request-keys.js';
-import { ClusterLevel } from '../../../ring/cluster-level.js';
 import { DEFAULT, type Level, SERIAL } from '../../../ring/levels.js';
 import { slotOf } from '../../../ring/slot.js';
 import { edited } from '../../../versions/collection-edit.js';
@@ -165,15 +164,6 @@ it('a coordinator that has swept its unconfirmed write gets it back from the rep
   second.start();
   world.runFor(70_000);
   expect(fieldsOnAll(world)).toEqual(Array(3).fill('a,later,unconfirmed'));
-});
-
-it('while a member runs 0.7.1 no version has stamps, and all merge as that member does', () => {
-  const world = new SimWorld(1, 3);
-  world.nodes[0].setup = { ...world.nodes[0].setup, supportedLevel: ClusterLevel.First };
-  apart(world, ['a']);
-  heal(world);
-  const versions = world.nodes.flatMap((node) => ran(world, node).found!.siblings);
-  expect(versions.map(({ stamps }) => stamps)).toEqual(Array(6).fill(undefined));
 });
 
 it('an EXPIRE on a minority side does not hand a lock back to its former holder', () => {
