@@ -1,15 +1,16 @@
 import { describe, expect, it } from 'vitest';
-import { StoreBench } from '../../storage/records/record-store.test-support.js';
+import type { StoreBench } from '../../storage/records/record-store.test-support.js';
 import { writerId } from '../../storage/values/writers.js';
 import { Frames, membersOf, readerOf, testContext } from '../kit.test-support.js';
 import { slotOf } from '../ring/slot.js';
 import { Topology } from '../ring/topology.js';
 import { Message } from '../rpc/messages.js';
+import { ReplicaStoreBench } from '../versions/replica-store.test-support.js';
 import { ChangeFeed } from './change-feed.js';
 
 /** Node 0, whose clients cache, and node 1, the only replica of everything. */
 class FeedBench {
-  readonly disk = new StoreBench();
+  readonly disk = new ReplicaStoreBench();
   readonly there: ChangeFeed;
   readonly here: ChangeFeed;
   readonly up = new Frames();
@@ -32,7 +33,7 @@ class FeedBench {
     this.topology = mine;
     const feed = ({ store }: StoreBench, { transport }: Frames, topology: () => Topology): ChangeFeed =>
       new ChangeFeed(testContext({ store, topology, transport }), () => {});
-    this.here = feed(new StoreBench(), this.up, () => this.topology);
+    this.here = feed(new ReplicaStoreBench(), this.up, () => this.topology);
     this.there = feed(this.disk, this.down, () => mine);
     this.here.linkUp(1);
     this.there.linkUp(0);
@@ -102,15 +103,15 @@ describe('the feed of changes', () => {
 
   it('does nothing on the way of writes as long as nobody follows', () => {
     const bench = new FeedBench();
-    expect(bench.disk.store.onChanged).toBe(null);
+    expect(bench.disk.store.listener.changed).toBe(null);
     bench.here.follow(1);
     bench.turn();
-    expect(bench.disk.store.onChanged).not.toBe(null);
+    expect(bench.disk.store.listener.changed).not.toBe(null);
     expect(bench.there.followedBy).toBe(1);
     bench.here.listen(null);
     bench.turn();
     expect(bench.there.followedBy).toBe(0);
-    expect(bench.disk.store.onChanged).toBe(null);
+    expect(bench.disk.store.listener.changed).toBe(null);
   });
 
   it.each(['linkDown', 'peerDown', 'peerUp'] as const)('counts everything as changed at %s', (event) => {

@@ -157,15 +157,17 @@ export class ChangeFeed {
   /** Costs nothing where nobody asks. */
   private hook(): void {
     const isAsked = this.listener !== null || this.watcher !== null || this.followers.size > 0;
-    this.context.store.onChanged = isAsked
-      ? (entry, before, after) => {
-          if (entry.db === INTERNAL_DB || !isVisibleChange(before, after)) return;
-          const { key, slot } = entry;
-          this.watcher?.(entry, after);
-          this.listener?.changed(key, slot, entry.unsettled ? 'proposal' : 'write');
-          this.followers.changed(key, slot);
-        }
-      : null;
+    this.context.store.attach({
+      changed: isAsked
+        ? (entry, before, after) => {
+            if (entry.db === INTERNAL_DB || !isVisibleChange(before, after)) return;
+            const { key, slot } = entry;
+            this.watcher?.(entry, after);
+            this.listener?.changed(key, slot, entry.unsettled ? 'proposal' : 'write');
+            this.followers.changed(key, slot);
+          }
+        : null,
+    });
   }
 
   /** What the peer would have told: of the slots it is a replica of, and of those where others stand in. */

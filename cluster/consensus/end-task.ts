@@ -1,6 +1,7 @@
 import { type RecordEntry, type RecordStore, whenLogged } from '../../storage/records/index.js';
 import type { Operation } from '../replication/index.js';
 import { isNotApplied, NOT_JOINT } from '../rpc/index.js';
+import { stateOf } from '../versions/index.js';
 import { NOT_KEPT } from './journal.js';
 import { hasOtherWay, type Task } from './task.js';
 
@@ -32,7 +33,7 @@ export function endTask({ store, confirm }: EndWorld, task: Task, failure: strin
     return replay === NOT_KEPT ? operation.end(REPLY_LOST) : operation.replay(replay);
   if (failure !== null || decided || operation.wrote) return operation.end(failure);
   // It was read under a lease, and forgotten since: a group commit has failed.
-  if (entries.some(({ lease }) => lease === 0)) return operation.end(UNWRITTEN);
+  if (entries.some((entry) => stateOf(entry).lease === 0)) return operation.end(UNWRITTEN);
   whenLogged(store, entries, (error) =>
     operation.end(error === null ? null : `MISCONF Errors writing to disk: ${error.message}`),
   );

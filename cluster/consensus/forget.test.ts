@@ -57,7 +57,7 @@ describe('a slot that is not this node’s any more', () => {
     bench.disk.settle();
     const read: boolean[] = [];
     const entry = bench.loaded('{t}a');
-    bench.store.whenRecordSettles(entry, (settled) => read.push(settled));
+    bench.store.listener.whenRecordSettles(entry, (settled) => read.push(settled));
     bench.acceptor.forget(SLOT);
     expect(read).toEqual([false]);
     bench.store.unpin(entry);

@@ -1,9 +1,9 @@
 import type { RecordEntry } from '../../storage/records/record-cache.js';
 import type { RecordStore } from '../../storage/records/record-store.js';
-import { StoreBench } from '../../storage/records/record-store.test-support.js';
 import { type KeyRecord, STRING } from '../../storage/values/record.js';
 import { type WriterTable, writerId } from '../../storage/values/writers.js';
 import { slotOf } from '../ring/slot.js';
+import { ReplicaStoreBench } from '../versions/replica-store.test-support.js';
 import { serialNameOf } from '../versions/serial-writers.js';
 import { supersede } from '../versions/version.js';
 import { Acceptor, type Vote } from './acceptor/acceptor.js';
@@ -39,7 +39,7 @@ export class AcceptorBench {
   mayVote: (slot: number) => boolean = () => true;
   isHopeless = false;
 
-  constructor(readonly disk = new StoreBench()) {
+  constructor(readonly disk = new ReplicaStoreBench()) {
     const { store, writers } = disk;
     this.store = store;
     this.writers = writers;
@@ -53,8 +53,10 @@ export class AcceptorBench {
       ({ key }) => void this.spread.push(key),
       () => this.isHopeless,
     );
-    store.onUnsettledPut = (entry) => this.held.changed(entry);
-    store.whenRecordSettles = (entry, run) => this.held.whenSettled(entry, run);
+    store.attach({
+      unsettledPut: (entry) => this.held.changed(entry),
+      whenRecordSettles: (entry, run) => this.held.whenSettled(entry, run),
+    });
     this.acceptor = new Acceptor(store, this.held, (slot) => this.mayVote(slot));
   }
 
@@ -121,7 +123,7 @@ export class AcceptorBench {
 
   /** Another life of the node, on what the disk has after a loss of power. */
   afterPowerLoss(): AcceptorBench {
-    const next = new AcceptorBench(new StoreBench(undefined, this.disk.diskAfterPowerLoss()));
+    const next = new AcceptorBench(new ReplicaStoreBench(undefined, this.disk.diskAfterPowerLoss()));
     next.acceptor.restore(next.saved());
     next.disk.settle();
     return next;

@@ -1,5 +1,4 @@
 import type { RecordEntry } from '../../storage/records/record-cache.js';
-import { StoreBench } from '../../storage/records/record-store.test-support.js';
 import type { KeyRecord } from '../../storage/values/record.js';
 import {
   Frames,
@@ -16,6 +15,7 @@ import { WritePause } from '../replication/write-pause.js';
 import { DEFAULT, type Level } from '../ring/levels.js';
 import { Message } from '../rpc/messages.js';
 import { HybridClock } from '../versions/hlc.js';
+import { ReplicaStoreBench } from '../versions/replica-store.test-support.js';
 import { proposerName } from './ballot.js';
 import { AcceptorBench, SLOT } from './register.test-support.js';
 import { RegisterWire } from './register-wire.js';
@@ -64,7 +64,7 @@ export function operationOf(request: Request): Operation {
 
 /** The registers of node 0 of three; the others are the test, which writes with `theirs` what node 0 reads. */
 export class RegistersBench {
-  readonly disk = new StoreBench();
+  readonly disk = new ReplicaStoreBench();
   readonly store = this.disk.store;
   topology = liveTopology(3);
   readonly frames = new Frames();

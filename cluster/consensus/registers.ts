@@ -89,8 +89,10 @@ export class Registers implements SerialOperations {
       options.spread,
       (slot) => this.isHopeless(slot),
     );
-    store.onUnsettledPut = (entry) => this.held.changed(entry);
-    store.whenRecordSettles = (entry, run, certainty) => this.held.whenSettled(entry, run, certainty);
+    store.attach({
+      unsettledPut: (entry) => this.held.changed(entry),
+      whenRecordSettles: (entry, run, certainty) => this.held.whenSettled(entry, run, certainty),
+    });
     this.acceptor = new Acceptor(store, this.held, (slot) => !this.isClosed && options.mayVote(slot));
     this.acceptor.bases.fetchFrom = options.fetchFrom;
     this.voter = new Voter(options, this.wire, this.acceptor, (proposal) => this.admits([proposal], []));

@@ -53,7 +53,7 @@ describe('a damaged record of a replica', () => {
 
   it('stays when it was only misread: nobody else may have it', () => {
     bench.onDisk('k', bench.record('own', 9));
-    bench.store.onCorrupt({ db: 0, slot: bench.slot, hash: fnv1a('k'), key: 'k' }, null);
+    bench.store.listener.corrupt({ db: 0, slot: bench.slot, hash: fnv1a('k'), key: 'k' }, null);
     tick();
     expect([bench.asked, bench.load('k'), bench.damaged.open]).toEqual([[], 'own', 0]);
   });

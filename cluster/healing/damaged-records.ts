@@ -81,8 +81,10 @@ export class DamagedRecords {
       log,
       'damaged records that no home replica has any more: they can only be overwritten or deleted',
     );
-    store.onCorrupt = (row, bytes) => this.found(row, bytes);
-    store.onHealed = ({ db, key }) => this.over(`${db} ${key}`);
+    store.attach({
+      corrupt: (row, bytes) => this.found(row, bytes),
+      healed: ({ db, key }) => this.over(`${db} ${key}`),
+    });
   }
 
   /** Records known to be damaged and not replaced yet. */
@@ -92,7 +94,7 @@ export class DamagedRecords {
 
   /** From now on there are others to ask. */
   formed(): void {
-    this.context.store.mend = (entry, done) => this.mend(entry, done);
+    this.context.store.attach({ mend: (entry, done) => this.mend(entry, done) });
   }
 
   tick(_nowMs: number, elapsedMs: number): void {

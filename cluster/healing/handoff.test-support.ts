@@ -1,5 +1,4 @@
 import { HintStore } from '../../storage/indexes/hint-store.js';
-import { StoreBench } from '../../storage/records/record-store.test-support.js';
 import type { KeyRecord } from '../../storage/values/record.js';
 import {
   bodyOf,
@@ -12,6 +11,7 @@ import {
 } from '../kit.test-support.js';
 import type { HintAnswer } from '../replication/hints.js';
 import { Message } from '../rpc/messages.js';
+import { ReplicaStoreBench } from '../versions/replica-store.test-support.js';
 import { Handoff } from './handoff.js';
 
 /** A hint that was sent. */
@@ -27,7 +27,7 @@ export interface SentHint {
  * when told. `replica` is a slot of which node 0 is a replica, `foreign` one of which it is none.
  */
 export class HandoffBench {
-  readonly disk = new StoreBench();
+  readonly disk = new ReplicaStoreBench();
   readonly store = this.disk.store;
   readonly forgotten: (KeyRecord | null)[] = [];
   topology = liveTopology(5, true);

@@ -2,6 +2,7 @@ import { beforeEach, describe, expect, it } from 'vitest';
 import { readerOf } from '../kit.test-support.js';
 import { HintAnswer } from '../replication/hints.js';
 import { Message } from '../rpc/messages.js';
+import { stateOf } from '../versions/index.js';
 import { HandoffBench } from './handoff.test-support.js';
 
 let bench: HandoffBench;
@@ -202,10 +203,12 @@ describe('what a member missed', () => {
   it('is forgotten when it is damaged here and lost', () => {
     missed('k');
     bench.damage(bench.replica, 'k');
-    bench.store.mend = (entry, done) => {
-      entry.lost = true;
-      done();
-    };
+    bench.store.attach({
+      mend: (entry, done) => {
+        entry.lost = true;
+        done();
+      },
+    });
     bench.up(target);
     expect([keysSent(), bench.hints.count]).toEqual([[], 0]);
   });
@@ -386,7 +389,7 @@ describe('a fallback', () => {
   it('hands on also what its disk did not take at first', () => {
     stoodIn('k');
     const entry = bench.disk.pinLoaded('k', bench.foreign);
-    entry.unwritten = bench.record('newer', 9);
+    stateOf(entry).unwritten = bench.record('newer', 9);
     bench.up(foreignTarget);
     for (let i = 0; i < 3; i++) {
       bench.answerAll();

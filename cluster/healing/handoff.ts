@@ -4,7 +4,7 @@ import type { KeyRecord } from '../../storage/values/index.js';
 import type { NodeContext } from '../node-part.js';
 import { HintAnswer, type Hints, RecordSender, recall } from '../replication/index.js';
 import { type FrameReader, Message, PeerCalls, PeerTime } from '../rpc/index.js';
-import { sameRecord } from '../versions/index.js';
+import { sameRecord, stateOf } from '../versions/index.js';
 import { HintDelivery } from './hint-delivery.js';
 import { TokenBucket } from './token-bucket.js';
 
@@ -357,7 +357,7 @@ export class Handoff implements Hints {
   private removeData(entry: RecordEntry): void {
     if (entry.record != null) this.options.forgot(entry.record);
     this.context.store.put(entry, null);
-    entry.verifiedEpoch = 0;
+    stateOf(entry).verifiedEpoch = 0;
   }
 
   /** Our copy fails its checksum. What others know takes its place once all of them can be asked; the hint waits for that. */

@@ -1,12 +1,13 @@
 import { beforeEach, expect, it, vi } from 'vitest';
 import { dataKey, parseExpiryKey } from '../../storage/records/key-layout.js';
-import { StoreBench } from '../../storage/records/record-store.test-support.js';
+import type { StoreBench } from '../../storage/records/record-store.test-support.js';
 import { encodeCollection } from '../../storage/values/collections/collection.js';
 import { isTombstone, type KeyRecord, makeRecord, STRING } from '../../storage/values/record.js';
 import { HASH } from '../../storage/values/version-type.js';
 import { fnv1a, writerId } from '../../storage/values/writers.js';
 import type { Clock } from '../environment.js';
 import { applyRecord } from '../replication/apply.js';
+import { ReplicaStoreBench } from '../versions/replica-store.test-support.js';
 import { digestA, digestB } from '../versions/version.js';
 import { Sweeper } from './sweeper.js';
 
@@ -25,7 +26,7 @@ let sweeper: Sweeper;
 beforeEach(() => {
   flushed = false;
   remains = null;
-  bench = new StoreBench((_db, record) => (flushed ? remains : record));
+  bench = new ReplicaStoreBench((_db, record) => (flushed ? remains : record));
   const setTimer = (_ms: number, run: () => void): void => {
     tick = run;
   };
@@ -45,10 +46,12 @@ beforeEach(() => {
   );
   bench.expires = (expireAt) => sweeper.expects(expireAt);
   // As on a node alone.
-  bench.store.mend = (entry, done) => {
-    entry.lost = true;
-    done();
-  };
+  bench.store.attach({
+    mend: (entry, done) => {
+      entry.lost = true;
+      done();
+    },
+  });
   sweeper.start([]);
 });
 

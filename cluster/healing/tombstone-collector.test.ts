@@ -1,6 +1,5 @@
 import { beforeEach, describe, expect, it } from 'vitest';
 import { dataKeyFrom, parseTombstoneKey, SLOTS, tombstoneRange } from '../../storage/records/key-layout.js';
-import { StoreBench } from '../../storage/records/record-store.test-support.js';
 import { afterCollecting } from '../../storage/values/collectable.js';
 import type { KeyRecord } from '../../storage/values/record.js';
 import { writerId } from '../../storage/values/writers.js';
@@ -19,6 +18,7 @@ import type { Topology } from '../ring/topology.js';
 import type { FrameReader } from '../rpc/frame-reader.js';
 import { Message } from '../rpc/messages.js';
 import { hlcFromMs } from '../versions/hlc.js';
+import { ReplicaStoreBench } from '../versions/replica-store.test-support.js';
 import { digestA, digestB, merge, sameRecord } from '../versions/version.js';
 import { tombstoneSince } from './grace.js';
 import { TombstoneCollector } from './tombstone-collector.js';
@@ -39,7 +39,7 @@ interface Heard {
 
 /** Node 0 of five, three replicas; what the others say is the test's. */
 class CollectorBench {
-  readonly disk = new StoreBench();
+  readonly disk = new ReplicaStoreBench();
   readonly store = this.disk.store;
   topology: Topology;
   readonly tombstoneCollector: TombstoneCollector;

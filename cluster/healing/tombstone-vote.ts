@@ -3,7 +3,7 @@ import { afterCollecting, isCollectable } from '../../storage/values/index.js';
 import { type FolderMarks, parseForgotten } from '../membership/index.js';
 import type { NodeContext } from '../node-part.js';
 import { type FrameReader, Message } from '../rpc/index.js';
-import { digestA, digestB } from '../versions/index.js';
+import { digestA, digestB, stateOf } from '../versions/index.js';
 
 /** Keys of one `TombstoneAsk`, at most. */
 export const KEYS_PER_ASK = 8192;
@@ -31,8 +31,8 @@ interface Asked {
 
 /** The copy is what the disk holds: nothing about it is on its way, or in doubt. */
 export function isSettled(store: RecordStore, entry: RecordEntry): boolean {
-  if (entry.record === undefined || entry.unwritten !== null) return false;
-  return entry.dirtySeq <= store.committedSeq && !entry.gated && !entry.unsettled;
+  if (entry.record === undefined || stateOf(entry).unwritten !== null) return false;
+  return entry.dirtySeq <= store.committedSeq && !stateOf(entry).gated && !entry.unsettled;
 }
 
 /**

@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest';
-import { StoreBench } from '../../storage/records/record-store.test-support.js';
+import type { StoreBench } from '../../storage/records/record-store.test-support.js';
 import type { Clock } from '../environment.js';
 import { membersOf, testProgress } from '../kit.test-support.js';
 import { TICK_MS } from '../node-part.js';
@@ -10,6 +10,7 @@ import type { CallDone } from '../rpc/peer-calls.js';
 import type { Peers } from '../rpc/peers.js';
 import { FlushMarks } from '../versions/flush-marks.js';
 import { HybridClock, hlcFromMs } from '../versions/hlc.js';
+import { ReplicaStoreBench } from '../versions/replica-store.test-support.js';
 import { ClusterKeyspace } from './keyspace.js';
 import { MOVED, Query } from './keyspace-questions.js';
 
@@ -51,7 +52,7 @@ function keyspaceOf(
 describe('FLUSHALL', () => {
   it('does not say OK while its mark is not on the disk', () => {
     const marks = new FlushMarks(1);
-    const bench = new StoreBench((db, record) => marks.admit(db, record));
+    const bench = new ReplicaStoreBench((db, record) => marks.admit(db, record));
     const keyspace = keyspaceOf(bench, new HybridClock(0, () => 1000), marks);
     const ends: (string | null)[] = [];
     bench.writeFailure = new Error('the disk is full');
@@ -66,7 +67,7 @@ describe('FLUSHALL', () => {
   it('lies below whatever is written after a restart, though the clock was set back', () => {
     const mark = hlcFromMs(NOW + 5000);
     const hlc = new HybridClock(0, () => 1000);
-    keyspaceOf(new StoreBench(), hlc, new FlushMarks(1, [mark]));
+    keyspaceOf(new ReplicaStoreBench(), hlc, new FlushMarks(1, [mark]));
     expect(hlc.next(NOW, 0)).toBeGreaterThan(mark);
   });
 });
@@ -74,7 +75,7 @@ describe('FLUSHALL', () => {
 describe('the keys in the cache', () => {
   /** Of a node that has found its disk empty at its start. */
   function written(): StoreBench {
-    const bench = new StoreBench();
+    const bench = new ReplicaStoreBench();
     bench.store.uncached.begin();
     bench.store.uncached.end();
     bench.put('here', 'v');
@@ -118,7 +119,7 @@ describe('the keys in the cache', () => {
   });
 
   it('are not all while nobody knows what the disk holds', () => {
-    expect(listed(new StoreBench())).toBeNull();
+    expect(listed(new ReplicaStoreBench())).toBeNull();
   });
 
   it('are not all where other nodes have slots that this one has not', () => {
@@ -155,7 +156,7 @@ describe('a replica that has yet to learn of the ring by which it is asked', () 
     };
     const node = { topology, forwarder, query } as unknown as Peers;
     const hlc = new HybridClock(0, () => 1000);
-    const keyspace = keyspaceOf(new StoreBench(), hlc, new FlushMarks(1), node, () => now);
+    const keyspace = keyspaceOf(new ReplicaStoreBench(), hlc, new FlushMarks(1), node, () => now);
     const told = { scan: '', size: '' };
     const slot = topology.isReplica.indexOf(0);
     keyspace.scan(0, slot * 2 ** 32, 10, (failure, _, [found]) => {

@@ -10,7 +10,15 @@ import { type RecordEntry, RecordStore, storedDatabases } from '../../storage/re
 import { SLOTS, WriterTable, writerId } from '../../storage/values/index.js';
 import { Grace } from '../healing/index.js';
 import { FolderMarks, randomId } from '../membership/index.js';
-import { digestA, digestB, FlushMarks, HybridClock, OwnWriters, SiblingWatch } from '../versions/index.js';
+import {
+  digestA,
+  digestB,
+  FlushMarks,
+  HybridClock,
+  OwnWriters,
+  ReplicaEntry,
+  SiblingWatch,
+} from '../versions/index.js';
 import type { NodeInputs } from './node-inputs.js';
 
 /** What the store tells and asks other parts of the node. */
@@ -56,6 +64,7 @@ export class LocalStore {
     this.siblings = new SiblingWatch(this.summaries, settings.maxSiblings, clock, log);
     this.grace = new Grace(settings, clock);
     this.store = new RecordStore(inputs.engine, this.writers, this.siblings, {
+      Entry: ReplicaEntry,
       cacheBytes: settings.cacheSize,
       rowCacheBytes: settings.rowCacheSize,
       syncMode: settings.appendfsync,

@@ -128,17 +128,19 @@ export class Node {
     this.addPart(flow);
     reads.fetchMissing = (peer, entry, done) => this.replica.bases.ask(peer, entry, done);
     this.readAnswers = new AnswerDispatch(reads, store.writers, hlc, clock, log);
-    store.onCommitBegin = (seq) => groups.commitBegins(seq);
-    store.onCommitRecord = (entry, bytes, base) => {
-      if (!this.ready) return;
-      if (base !== null && !this.topology.alone) this.replica.recent.keep(entry, base);
-      groups.commitRecord(entry, bytes, base);
-    };
-    store.onCommitSent = (seq) => groups.commitSent(seq);
-    store.onCommitEnd = (seq, error) => {
-      this.coordinator.commitEnds(seq, error);
-      this.replica.commitEnds(seq, error);
-    };
+    store.attach({
+      commitBegins: (seq) => groups.commitBegins(seq),
+      commitRecord: (entry, bytes, base) => {
+        if (!this.ready) return;
+        if (base !== null && !this.topology.alone) this.replica.recent.keep(entry, base);
+        groups.commitRecord(entry, bytes, base);
+      },
+      commitSent: (seq) => groups.commitSent(seq),
+      commitEnds: (seq, error) => {
+        this.coordinator.commitEnds(seq, error);
+        this.replica.commitEnds(seq, error);
+      },
+    });
     this.members = new Members(context, membership, options, {
       outlived: options.outlived,
       formed: (topology) => this.formed(topology),

@@ -2,6 +2,7 @@ import { beforeEach, describe, expect, it } from 'vitest';
 import { ringOf, topologyIn } from '../kit.test-support.js';
 import type { Phase } from '../ring/ring-state.js';
 import { Message } from '../rpc/messages.js';
+import { stateOf } from '../versions/index.js';
 import { slotsIn } from './migration-task.js';
 import { type MigrationNode, MigrationRing, REQUEST_MS } from './migration-tasks.test-support.js';
 
@@ -153,11 +154,11 @@ describe('slots that a node has lost', () => {
   it('keep what is in use until it is not', () => {
     ring.write(lost[0], 'k', '1', 1, 0);
     const entry = node.disk.store.pin(0, lost[0], 'k');
-    entry.gated = true;
+    stateOf(entry).gated = true;
     ring.turn(ringOf('clearing', A, B));
     ring.pass(6000);
     expect([node.keys(lost[0]), done()]).toEqual([1, false]);
-    entry.gated = false;
+    stateOf(entry).gated = false;
     node.disk.store.unpin(entry);
     ring.pass(3000);
     expect([node.keys(lost[0]), done()]).toEqual([0, true]);
@@ -166,11 +167,11 @@ describe('slots that a node has lost', () => {
   it('bring what the disk refused to a replica before they go', () => {
     ring.write(lost[0], 'k', '1', 1, 0, 1, 2, 3);
     const entry = node.disk.store.pin(0, lost[0], 'k');
-    entry.unwritten = node.record('2', 2);
+    stateOf(entry).unwritten = node.record('2', 2);
     ring.turn(ringOf('clearing', A, B));
     ring.pass(8000);
     expect([having(lost[0], 'k', '1'), having(lost[0], 'k', '2')]).toEqual([2, 1]);
-    expect([node.keys(lost[0]), entry.unwritten, entry.pins, done()]).toEqual([0, null, 0, true]);
+    expect([node.keys(lost[0]), stateOf(entry).unwritten, entry.pins, done()]).toEqual([0, null, 0, true]);
   });
 
   it('are not said to be gone while a register cannot forget', () => {

@@ -2,6 +2,7 @@ import { type Dropped, dropRows, neighbours } from '../../storage/indexes/index.
 import type { RecordEntry } from '../../storage/records/index.js';
 import { isSettled, Worker } from '../healing/index.js';
 import { recall } from '../replication/index.js';
+import { stateOf } from '../versions/index.js';
 import type { MigrationWorld } from './migration-task.js';
 
 /** Walks over the disk at once: each mostly waits for it, and for others' turns of the event loop. */
@@ -93,7 +94,7 @@ export class Dropping {
 
   /** Nothing is under way with it, and the slot is still foreign. */
   private isFree(entry: RecordEntry): boolean {
-    if (!this.isValid || entry.replicate !== null) return false;
+    if (!this.isValid || stateOf(entry).replicate !== null) return false;
     // What this disk did not take, the replicas are to see first; nobody else writes the key here any more.
     if (recall(this.world.store, entry)) return false;
     return entry.corrupt || isSettled(this.world.store, entry);

@@ -1,5 +1,5 @@
 import { metaKey } from '../../storage/records/key-layout.js';
-import { StoreBench } from '../../storage/records/record-store.test-support.js';
+import type { StoreBench } from '../../storage/records/record-store.test-support.js';
 import { proposerName } from '../consensus/ballot.js';
 import { Frames, handClock, testContext } from '../kit.test-support.js';
 import { parseRing, ringText } from '../ring/ring-json.js';
@@ -7,6 +7,7 @@ import { changed, firstRing, type RingState } from '../ring/ring-state.js';
 import type { Member } from '../ring/topology.js';
 import { FrameReader } from '../rpc/frame-reader.js';
 import { RequestNumbers } from '../rpc/request-numbers.js';
+import { ReplicaStoreBench } from '../versions/replica-store.test-support.js';
 import { RING_VOTES_ROW, readVotes } from './ring-acceptor.js';
 import type { RingChange } from './ring-proposals.js';
 import { RingRegister } from './ring-register.js';
@@ -176,7 +177,7 @@ export class RingBus {
     const life = (this.starts.get(name) ?? 0) + 1;
     this.starts.set(name, life);
     const id = nodeId ?? (life === 1 ? name : `${name}${life}`);
-    const node = new RingNode(this, name, life, first, disk ?? new StoreBench(), id);
+    const node = new RingNode(this, name, life, first, disk ?? new ReplicaStoreBench(), id);
     this.nodes.set(name, node);
     return node;
   }
@@ -191,7 +192,7 @@ export class RingBus {
     // The first ring is known from the configuration if need be; a later one must be on the disk.
     const first = ring?.epoch === 1 ? ring : undefined;
     return () => {
-      const node = this.start(name, first, new StoreBench(undefined, left), nodeId);
+      const node = this.start(name, first, new ReplicaStoreBench(undefined, left), nodeId);
       // What it went by it has acted upon: it must not go back behind that.
       if (ring !== undefined && (node.ring?.epoch ?? 0) < ring.epoch)
         this.violations.push(`${name} has forgotten ring ${ring.epoch}`);

@@ -1,8 +1,9 @@
 import { describe, expect, it } from 'vitest';
-import { StoreBench } from '../../storage/records/record-store.test-support.js';
+import type { StoreBench } from '../../storage/records/record-store.test-support.js';
 import { NO_BALLOT } from '../consensus/ballot.js';
 import { ballot } from '../consensus/register.test-support.js';
 import { advanced, changed, type RingState } from '../ring/ring-state.js';
+import { ReplicaStoreBench } from '../versions/replica-store.test-support.js';
 import { forgetMemory } from './forget-votes.js';
 import { RING_VOTES_ROW, RingAcceptor, readVotes } from './ring-acceptor.js';
 import { joining, memberNamed, RingBus, ringOfNames } from './ring-bus.test-support.js';
@@ -128,7 +129,7 @@ describe('nodes that join', () => {
   });
 
   it('do not if their disk was set back, which says so', () => {
-    const disk = new StoreBench();
+    const disk = new ReplicaStoreBench();
     forgetMemory(disk.engine, () => {});
     disk.settle();
     const [row] = rowsOf(disk);
@@ -170,7 +171,7 @@ describe('what was taken over', () => {
 
   /** The memory of x, which has lost it, and what it asks. */
   function lost() {
-    const disk = new StoreBench();
+    const disk = new ReplicaStoreBench();
     let ring: RingState = sealed;
     const acceptor = new RingAcceptor(disk.store, undefined, (epoch) => epoch === ring.epoch + 1);
     const asked: { name: string; epoch: number; id: number }[] = [];
@@ -257,7 +258,7 @@ describe('an acceptor', () => {
   }
 
   function ready() {
-    const disk = new StoreBench();
+    const disk = new ReplicaStoreBench();
     const acceptor = acceptorOf(disk);
     acceptor.adopt({ epoch: 2, promised: NO_BALLOT, accepted: null, whole: true }, () => {});
     disk.settle();
@@ -274,7 +275,7 @@ describe('an acceptor', () => {
     acceptor.accept(ballot(5), next, ({ vote }) => said.push(vote));
     expect(said).toEqual(['yes']);
     disk.settle();
-    const later = acceptorOf(new StoreBench(undefined, disk.diskAfterPowerLoss()));
+    const later = acceptorOf(new ReplicaStoreBench(undefined, disk.diskAfterPowerLoss()));
     expect(later.about(2)).toMatchObject({
       promised: ballot(5),
       accepted: { ballot: ballot(5), ring: next },

@@ -1,7 +1,6 @@
 import { expect } from 'vitest';
 import { Quarantine } from '../../storage/indexes/quarantine.js';
 import type { RecordEntry } from '../../storage/records/record-cache.js';
-import { StoreBench } from '../../storage/records/record-store.test-support.js';
 import { type KeyRecord, STRING } from '../../storage/values/record.js';
 import { RecordScratch } from '../../storage/values/record-scratch.js';
 import { fnv1a, writerId } from '../../storage/values/writers.js';
@@ -13,6 +12,7 @@ import type { Topology } from '../ring/topology.js';
 import { Message } from '../rpc/messages.js';
 import { HybridClock, hlcFromMs } from '../versions/hlc.js';
 import { OwnWriters } from '../versions/own-writers.js';
+import { ReplicaStoreBench } from '../versions/replica-store.test-support.js';
 import { digestA, digestB } from '../versions/version.js';
 import { Coordinator } from './coordinator.js';
 import type { Hints } from './hints.js';
@@ -100,7 +100,7 @@ class HintsInMemory implements Hints {
  * of it in slot `slot`, of which node 0 is the first replica.
  */
 export class CoreBench {
-  readonly disk = new StoreBench();
+  readonly disk = new ReplicaStoreBench();
   readonly store = this.disk.store;
   topology: Topology;
   readonly coordinator: Coordinator;
@@ -163,13 +163,15 @@ export class CoreBench {
     new Unwritten(store, own, () => this.topology.alone, lostSome);
     this.damaged.formed();
     const { groups } = this.coordinator;
-    store.onCommitBegin = (seq) => groups.commitBegins(seq);
-    store.onCommitRecord = (entry, bytes, base) => groups.commitRecord(entry, bytes, base);
-    store.onCommitSent = (seq) => groups.commitSent(seq);
-    store.onCommitEnd = (seq, error) => {
-      this.coordinator.commitEnds(seq, error);
-      this.replica.commitEnds(seq, error);
-    };
+    store.attach({
+      commitBegins: (seq) => groups.commitBegins(seq),
+      commitRecord: (entry, bytes, base) => groups.commitRecord(entry, bytes, base),
+      commitSent: (seq) => groups.commitSent(seq),
+      commitEnds: (seq, error) => {
+        this.coordinator.commitEnds(seq, error);
+        this.replica.commitEnds(seq, error);
+      },
+    });
   }
 
   /** A record another node has written, `age` being the ticks since the world began. */

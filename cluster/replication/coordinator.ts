@@ -2,6 +2,7 @@ import type { RecordEntry } from '../../storage/records/index.js';
 import type { KeyRecord } from '../../storage/values/index.js';
 import { DEFAULT, ONLY_GROUP, type Topology } from '../ring/index.js';
 import type { HybridClock, OwnWriters } from '../versions/index.js';
+import { stateOf } from '../versions/index.js';
 import { CommitWaiters } from './commit-waiters.js';
 import type { CoordinatorContext, CoordinatorOptions } from './coordinator-options.js';
 import { FreshnessGates } from './freshness-gates.js';
@@ -360,7 +361,7 @@ export class Coordinator extends Versioning {
       const { slot } = place;
       const entry = this.store.pin(place.db, slot, place.key);
       place.entry = entry;
-      if (!entry.gated && this.mayWrite(entry, slot, topology)) continue;
+      if (!stateOf(entry).gated && this.mayWrite(entry, slot, topology)) continue;
       // Before the gate opens: it may pass at once.
       operation.pending++;
       this.freshnessGates.wait(entry, operation, topology);
@@ -399,7 +400,7 @@ export class Coordinator extends Versioning {
   private mayWrite(entry: RecordEntry, slot: number, topology: Topology): boolean {
     if (entry.record === undefined || entry.unsettled) return false;
     if (topology.sizeOf(slot) === 1) return true;
-    return entry.verifiedEpoch === topology.membershipVersion && topology.coordinates(slot);
+    return stateOf(entry).verifiedEpoch === topology.membershipVersion && topology.coordinates(slot);
   }
 
   private finishRead(operation: Operation): void {

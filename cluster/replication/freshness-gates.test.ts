@@ -30,7 +30,7 @@ describe('a write whose key is being swapped', () => {
   beforeEach(() => {
     entry = bench.store.pin(0, bench.slot, 'k');
     readers = [];
-    bench.store.whenRecordSettles = (_, run) => void readers.push(run);
+    bench.store.attach({ whenRecordSettles: (_, run) => void readers.push(run) });
   });
 
   /** While its copy is verified another round begins. */
@@ -63,7 +63,7 @@ describe('a write whose key is being swapped', () => {
 
   it('runs on what there is where nobody is left who could settle it', () => {
     const write = overtaken();
-    bench.store.whenRecordSettles = (_, run) => run(true);
+    bench.store.attach({ whenRecordSettles: (_, run) => run(true) });
     settle(true);
     expect(write.found).toEqual(['old']);
   });
@@ -120,7 +120,7 @@ describe('a write that found its key verified, and has waited for a flush since'
   it('has all its time for a round that has begun', () => {
     const entry = bench.store.pin(0, bench.slot, 'k');
     let settle = (_: boolean) => {};
-    bench.store.whenRecordSettles = (_, run) => (settle = run);
+    bench.store.attach({ whenRecordSettles: (_, run) => (settle = run) });
     entry.unsettled = true;
     bench.coordinator.pause.end('flush');
     entry.unsettled = false;

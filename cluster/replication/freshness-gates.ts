@@ -2,6 +2,7 @@ import type { RecordEntry, RecordStore } from '../../storage/records/index.js';
 import type { Clock } from '../environment.js';
 import type { Topology } from '../ring/index.js';
 import { type Progress, renewed } from '../rpc/index.js';
+import { stateOf } from '../versions/index.js';
 import { applyRecord } from './apply.js';
 import type { Operation } from './operation.js';
 import { mayOverwrite } from './overwrite.js';
@@ -67,7 +68,7 @@ export class FreshnessGates {
       const entry = operation.places[i].entry!;
       // Without a record it is refused, or replaces what is lost.
       if (entry.record === undefined || topology.sizeOf(entry.slot) === 1) continue;
-      const isVerified = entry.verifiedEpoch === topology.membershipVersion;
+      const isVerified = stateOf(entry).verifiedEpoch === topology.membershipVersion;
       if (isVerified && !entry.unsettled) continue;
       operation.pending++;
       if (isVerified) this.waitForRound(entry, operation);
@@ -95,7 +96,7 @@ export class FreshnessGates {
    */
   private waitForRound(entry: RecordEntry, operation: Operation): void {
     this.setDeadline(operation);
-    this.store.whenRecordSettles(entry, (settled) => {
+    this.store.listener.whenRecordSettles(entry, (settled) => {
       this.noticeAbsence();
       if (!settled || operation.deadline <= this.progress.cutoff()) operation.failure ??= GAVE_UP;
       this.fetched(operation);
@@ -119,7 +120,7 @@ export class FreshnessGates {
 
   private begin(entry: RecordEntry, operation: Operation, topology: Topology): void {
     const gate: FreshnessGate = { entry, operations: [operation] };
-    entry.gated = true;
+    stateOf(entry).gated = true;
     this.open.set(entry, gate);
     entry.pins++;
     if (topology.sizeOf(entry.slot) === 1 && !entry.unsettled) {
@@ -150,7 +151,7 @@ export class FreshnessGates {
         // What could not be read, or is being read again, may hold more than the others do.
         if (failure === null && entry.record !== undefined) {
           if (record !== null) applyRecord(this.store, entry, record);
-          entry.verifiedEpoch = epoch;
+          stateOf(entry).verifiedEpoch = epoch;
         }
         this.pass(gate, failure);
       },
@@ -192,13 +193,14 @@ export class FreshnessGates {
 
   private close({ entry }: FreshnessGate): void {
     this.open.delete(entry);
-    entry.gated = false;
+    stateOf(entry).gated = false;
     this.store.unpin(entry);
   }
 }
 
 /** Whether a write may run on the entry, or be refused for what it lacks. */
-function isFresh({ record, slot, verifiedEpoch }: RecordEntry, topology: Topology): boolean {
+function isFresh(entry: RecordEntry, topology: Topology): boolean {
+  const { record, slot, verifiedEpoch } = stateOf(entry);
   return record === undefined || topology.sizeOf(slot) === 1 || verifiedEpoch === topology.membershipVersion;
 }
 

@@ -7,6 +7,7 @@ const LET_GO_AT_ONCE = 2000;
 /** The keys that a long command has dealt with so far, pinned. */
 export class Hold {
   readonly entries: RecordEntry[] = [];
+  readonly held = new Set<RecordEntry | undefined>();
   /** Who is about one of them. */
   readonly waiting: Operation[] = [];
 
@@ -60,7 +61,7 @@ export class Holds {
     }
     if (!hold.isWrite && !operation.isWrite) return false;
     for (let i = 0; i < count; i++) {
-      if (places[i].entry?.hold !== hold) continue;
+      if (!hold.held.has(places[i].entry)) continue;
       operation.pending = 1;
       hold.waiting.push(operation);
       return true;
@@ -76,18 +77,14 @@ export class Holds {
   }
 
   private keep(hold: Hold, entry: RecordEntry | undefined): void {
-    if (entry === undefined || entry.hold === hold) return;
-    entry.hold = hold;
+    if (entry === undefined || hold.held.has(entry)) return;
+    hold.held.add(entry);
     entry.pins++;
     hold.entries.push(entry);
   }
 
   private letGo(hold: Hold, soon: (run: () => void) => void): void {
-    for (const entry of hold.entries.splice(-LET_GO_AT_ONCE)) {
-      // The next long command may have it already.
-      if (entry.hold === hold) entry.hold = null;
-      this.store.unpin(entry);
-    }
+    for (const entry of hold.entries.splice(-LET_GO_AT_ONCE)) this.store.unpin(entry);
     if (hold.entries.length > 0) soon(() => this.letGo(hold, soon));
   }
 }

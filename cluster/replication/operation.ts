@@ -2,6 +2,7 @@ import { LOST_TEXT, type LoadWaiter, type RecordEntry } from '../../storage/reco
 import type { KeyRecord } from '../../storage/values/index.js';
 import type { Level } from '../ring/index.js';
 import type { Bounce, IncomingCall, Step } from '../rpc/index.js';
+import { stateOf } from '../versions/index.js';
 import type { KeyRead, ReadOwner } from './reads/key-read.js';
 import type { RequestKeys, StoredKey } from './request-keys.js';
 import type { Place, WriteOrder } from './write-order.js';
@@ -180,7 +181,10 @@ export class Operation implements LoadWaiter, ReadOwner {
   /** Of some key the record is damaged, is being read again, or could not be written. Hardly ever. */
   get hasDiskTrouble(): boolean {
     for (const { entry } of this.places)
-      if (entry !== undefined && (entry.record === undefined || entry.lost || entry.unwritten !== null))
+      if (
+        entry !== undefined &&
+        (entry.record === undefined || entry.lost || stateOf(entry).unwritten !== null)
+      )
         return true;
     return false;
   }

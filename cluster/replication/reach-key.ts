@@ -1,5 +1,6 @@
 import type { RecordStore } from '../../storage/records/index.js';
 import type { Topology } from '../ring/index.js';
+import { stateOf } from '../versions/index.js';
 import type { Holds } from './holds.js';
 import type { ReachKey } from './operation.js';
 import type { SerialOperations } from './serial-operations.js';
@@ -16,7 +17,7 @@ export function reachKey(
       return registers().reach(operation, db, slot, key);
     if (!topology().alone || holds.current !== null || store.writeError !== null) return false;
     const entry = store.pin(db, slot, key);
-    if (entry.gated || entry.unsettled || entry.record === undefined) {
+    if (stateOf(entry).gated || entry.unsettled || entry.record === undefined) {
       store.unpin(entry);
       return false;
     }

@@ -1,5 +1,5 @@
 import type { RecordEntry, RecordStore } from '../../storage/records/index.js';
-import { merge, type OwnWriters } from '../versions/index.js';
+import { merge, type OwnWriters, stateOf } from '../versions/index.js';
 import { applyRecord } from './apply.js';
 import type { Operation } from './operation.js';
 
@@ -28,16 +28,17 @@ export class Unwritten {
     /** Versions made from now on are to claim to have seen none of those made before. */
     private readonly lostSome: () => void,
   ) {
-    store.onUnwritten = (entry) => this.keep(entry);
+    store.attach({ unwritten: (entry) => this.keep(entry) });
   }
 
   private keep(entry: RecordEntry): void {
     const { store } = this;
     const record = entry.record ?? null;
     if (record === null || !this.own.madeAnyOf(record) || this.isAlone()) return;
-    if (entry.unwritten === null) entry.pins++;
-    entry.unwritten = entry.unwritten === null ? record : merge(entry.unwritten, record, store.writers);
-    const release = store.bodies.hold(entry.unwritten);
+    const { unwritten } = stateOf(entry);
+    if (unwritten === null) entry.pins++;
+    stateOf(entry).unwritten = unwritten === null ? record : merge(unwritten, record, store.writers);
+    const release = store.bodies.hold(stateOf(entry).unwritten);
     releases.get(entry)?.();
     releases.set(entry, release);
     this.kept.set(entry, entry.bytes);
@@ -48,20 +49,20 @@ export class Unwritten {
   }
 
   private compare(entry: RecordEntry): void {
-    const { record, unwritten } = entry;
+    const { record, unwritten } = stateOf(entry);
     if (unwritten !== null && record != null && this.own.knowsAsMuch(record, unwritten)) this.release(entry);
   }
 
   private makeRoom(): void {
     this.bytes = 0;
     for (const [entry, bytes] of this.kept) {
-      if (entry.unwritten === null) this.kept.delete(entry);
+      if (stateOf(entry).unwritten === null) this.kept.delete(entry);
       else this.bytes += bytes;
     }
     // So that it is not looked through again at once.
     if (this.bytes < MAX_KEPT_BYTES / 2) return;
     this.lostSome();
-    for (const entry of this.kept.keys()) if (entry.unwritten !== null) this.release(entry);
+    for (const entry of this.kept.keys()) if (stateOf(entry).unwritten !== null) this.release(entry);
     this.kept.clear();
     this.bytes = 0;
   }
@@ -76,7 +77,7 @@ export class Unwritten {
  * have seen what it has forgotten.
  */
 export function isUnwritten(entry: RecordEntry): boolean {
-  return entry.unwritten !== null;
+  return stateOf(entry).unwritten !== null;
 }
 
 /** Before an operation makes new versions: they take the place of those that others alone may have, knowing them. */
@@ -86,8 +87,9 @@ export function recallUnwritten(store: RecordStore, operation: Operation): void 
 
 /** Puts into the entry what could not be written, if there is anything: it is written with the next group commit. False: there is nothing. */
 export function recall(store: RecordStore, entry: RecordEntry): boolean {
-  if (entry.unwritten === null) return false;
-  applyRecord(store, entry, entry.unwritten);
+  const { unwritten } = stateOf(entry);
+  if (unwritten === null) return false;
+  applyRecord(store, entry, unwritten);
   letGo(store, entry);
   return true;
 }
@@ -95,6 +97,6 @@ export function recall(store: RecordStore, entry: RecordEntry): boolean {
 function letGo(store: RecordStore, entry: RecordEntry): void {
   releases.get(entry)?.();
   releases.delete(entry);
-  entry.unwritten = null;
+  stateOf(entry).unwritten = null;
   store.unpin(entry);
 }

@@ -1,6 +1,7 @@
 import type { RecordEntry } from '../../storage/records/index.js';
 import type { ReplicaSet } from '../ring/index.js';
 import type { IncomingCall } from '../rpc/index.js';
+import { stateOf } from '../versions/index.js';
 import { AckCount } from './ack-count.js';
 import type { JointWrites } from './joint-writes.js';
 import type { Carrier, Operation } from './operation.js';
@@ -72,7 +73,7 @@ export class WriteGroup implements Carrier {
   handOn(groupOf: (slot: number) => WriteGroup, neededBy: (operation: Operation) => number): void {
     for (const entry of this.entries) {
       const group = groupOf(entry.slot);
-      entry.replicate = group;
+      stateOf(entry).replicate = group;
       group.entries.push(entry);
     }
     const others = new Set(this.entries.map(({ slot }) => groupOf(slot)));

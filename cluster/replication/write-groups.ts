@@ -2,6 +2,7 @@ import type { RecordEntry } from '../../storage/records/index.js';
 import { type KeyRecord, payloadBytes } from '../../storage/values/index.js';
 import type { Fallback } from '../ring/index.js';
 import { type IncomingCall, Message, renewed } from '../rpc/index.js';
+import { stateOf } from '../versions/index.js';
 import type { CoordinatorContext } from './coordinator-options.js';
 import { DeferredGroups, lossesOf } from './deferred-groups.js';
 import type { Hints } from './hints.js';
@@ -59,31 +60,31 @@ export class WriteGroups {
 
   /** A record that was put in this turn goes to the other replicas; nobody waits for it. */
   spread(entry: RecordEntry): void {
-    if (entry.replicate !== null) return;
+    if (stateOf(entry).replicate !== null) return;
     const group = this.groupFor(entry.slot);
-    entry.replicate = group;
+    stateOf(entry).replicate = group;
     group.entries.push(entry);
   }
 
   /** The operation that runs has put a new record into the entry. */
   carry(operation: Operation, entry: RecordEntry): void {
-    const gathered = entry.replicate as WriteGroup | null;
+    const gathered = stateOf(entry).replicate as WriteGroup | null;
     const topology = this.context.topology();
     operation.group ??= gathered?.epoch === topology.epoch ? gathered : this.groupFor(entry.slot);
     const group = operation.group as WriteGroup;
     if (topology.setOf(entry.slot) !== topology.setOf(group.slot))
       return this.carryApart(operation, entry, gathered);
-    if (entry.replicate === group) return;
-    if (entry.replicate === null) {
-      entry.replicate = group;
+    if (stateOf(entry).replicate === group) return;
+    if (stateOf(entry).replicate === null) {
+      stateOf(entry).replicate = group;
       group.entries.push(entry);
       return;
     }
     // The ring has changed while this turn gathered: what had the same replicas may have others by now.
-    const before = entry.replicate as WriteGroup;
+    const before = stateOf(entry).replicate as WriteGroup;
     if (before.epoch !== group.epoch) this.handOn(before, (slot) => this.groupFor(slot));
     // Somebody came or went: what has to be confirmed together goes together.
-    const other = entry.replicate as WriteGroup;
+    const other = stateOf(entry).replicate as WriteGroup;
     if (other !== group) this.handOn(other, () => group);
   }
 
@@ -91,7 +92,7 @@ export class WriteGroups {
   private carryApart(operation: Operation, entry: RecordEntry, gathered: WriteGroup | null): void {
     if (gathered === null) this.spread(entry);
     else if (gathered.epoch !== operation.group!.epoch) this.handOn(gathered, (slot) => this.groupFor(slot));
-    const group = entry.replicate as WriteGroup;
+    const group = stateOf(entry).replicate as WriteGroup;
     if (this.joint.join(operation, group)) group.add(operation);
   }
 
@@ -121,7 +122,7 @@ export class WriteGroups {
       this.ahead.push(group);
       for (const entry of group.entries) {
         // What is written from here on is another group's.
-        entry.replicate = null;
+        stateOf(entry).replicate = null;
         const bytes = this.sender.whole(entry.record!, entry.hash);
         if (bytes !== undefined) this.sendRecord(group, entry, bytes);
         else for (const peer of participants(group)) group.cutOff.add(peer);
@@ -133,9 +134,9 @@ export class WriteGroups {
   /** One record of the group commit, encoded. */
   commitRecord(entry: RecordEntry, bytes: Buffer, base: KeyRecord | null): void {
     const topology = this.context.topology();
-    const group = entry.replicate as WriteGroup | null;
+    const group = stateOf(entry).replicate as WriteGroup | null;
     if (group !== null) {
-      entry.replicate = null;
+      stateOf(entry).replicate = null;
       if (bytes.length > 0) this.sendRecord(group, entry, bytes);
       else this.sendLarge(group, entry, base);
       for (const replica of group.set.missing) this.hints.keep(replica, entry);
@@ -152,7 +153,8 @@ export class WriteGroups {
     if (groups === undefined) return;
     for (const group of groups) {
       if (group.isSent) continue;
-      for (const entry of group.entries) if (entry.replicate === group) entry.replicate = null;
+      for (const entry of group.entries)
+        if (stateOf(entry).replicate === group) stateOf(entry).replicate = null;
       this.sendEnds(group);
     }
   }

@@ -83,7 +83,7 @@ it.each([
   const entry = bench.store.pin(0, bench.slot, 'k');
   entry.unsettled = true;
   const settled: (() => void)[] = [];
-  bench.store.whenRecordSettles = (_entry, run) => void settled.push(() => run(true));
+  bench.store.attach({ whenRecordSettles: (_entry, run) => void settled.push(() => run(true)) });
   const operation = bench.begin('k', append);
   bench.disk.settle();
   expect(operation.found).toEqual([]);

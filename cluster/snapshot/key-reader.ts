@@ -218,7 +218,7 @@ export class KeyReader {
       ? decodeRecord(row.hash, this.store.writers, value, 0, value.length, true)
       : CORRUPT;
     if (record !== CORRUPT) return record;
-    if (source.isOwn) this.store.onCorrupt(row, value);
+    if (source.isOwn) this.store.listener.corrupt(row, value);
     this.damaged(row, copy);
     if (!isNamed) this.sources.failAll(`${source.name} has a record whose key is damaged`);
     return undefined;

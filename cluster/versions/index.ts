@@ -20,6 +20,7 @@ export { KEEP_EXPIRY, type NewDot } from './new-stamps.js';
 export { OwnClock } from './own-clock.js';
 export { OwnWriters } from './own-writers.js';
 export { hasAllOf, NO_DOTS, type RecordDots, readDots, writeDots } from './record-dots.js';
+export { ReplicaEntry, stateOf } from './replica-entry.js';
 export { serialWriterId } from './serial-writers.js';
 export { SiblingWatch } from './sibling-watch.js';
 export {

@@ -1,7 +1,6 @@
 import type { Content } from '../../cluster/versions/index.js';
 import { LargeVersion } from '../../storage/values/index.js';
 import { Refusal } from '../resp/index.js';
-import type { ServerContext } from './server-call.js';
 
 /** As in Redis. */
 const MOST_ELEMENTS = 2 ** 32 - 1;
@@ -9,7 +8,7 @@ const MOST_ELEMENTS = 2 ** 32 - 1;
 const SHOWN_KEY_BYTES = 128;
 
 /** The content for `key`, unless it is too large: that ends the command. */
-export function allowed(_server: ServerContext, key: string, content: Content): Content {
+export function allowed(key: string, content: Content): Content {
   if (content instanceof LargeVersion && content.collection.elements.size > MOST_ELEMENTS)
     throw new Refusal(`ERR ${quoted(key)} would have more than ${MOST_ELEMENTS} elements`);
   return content;

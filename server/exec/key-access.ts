@@ -334,7 +334,7 @@ export abstract class KeyAccess implements Whole {
   }
 
   private allowed(key: string, content: Content): Content {
-    return this.whole.isTried ? content : allowed(this.server, key, content);
+    return this.whole.isTried ? content : allowed(key, content);
   }
 
   private writeAt(

@@ -1,6 +1,6 @@
 import { getHeapStatistics } from 'node:v8';
 import { expect, it } from 'vitest';
-import { StoreBench } from '../../storage/records/record-store.test-support.js';
+import { ReplicaStoreBench } from '../../cluster/versions/replica-store.test-support.js';
 import { SingleRecord, STRING } from '../../storage/values/index.js';
 import { shrinkHeap } from './heap.js';
 import { Rest } from './rest.js';
@@ -8,7 +8,7 @@ import { Rest } from './rest.js';
 const KEYS = 12_000;
 
 function restingNode(rowCacheBytes = 64 << 20, valueBytes = 10) {
-  const bench = new StoreBench();
+  const bench = new ReplicaStoreBench();
   Object.assign(bench, { cacheBytes: 1 << 30, rowCacheBytes });
   const node = { bench, heapBytes: 0, collections: 0, turns: [] as (() => void)[] };
   const rest = new Rest({

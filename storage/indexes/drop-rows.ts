@@ -107,7 +107,7 @@ function dropOne(store: RecordStore, entry: RecordEntry): void {
     for (const expireAt of expiriesOf(version))
       store.putRow(expiryKey(expireAt, dataKey(slot, db, hash, key)), null);
   store.put(entry, null);
-  entry.verifiedEpoch = 0;
+  entry.reset();
   // It is not to take the place of what clients ask for.
   entry.passing = true;
 }

@@ -148,7 +148,7 @@ describe('the bound', () => {
 
 describe('the group commit', () => {
   it('carries a hint together with the record that is handed over when it is kept', () => {
-    bench.store.onCommitRecord = (entry) => hints.keep('n2', entry, 1);
+    bench.store.attach({ commitRecord: (entry) => hints.keep('n2', entry, 1) });
     bench.put('k', 'value');
     expect(bench.batches).toEqual([]);
     bench.settle();
@@ -178,9 +178,11 @@ describe('the group commit', () => {
   it('of a record carries its hint once more where the one before failed', () => {
     hints.keep('n2', key('k'), 1);
     failCommit();
-    bench.store.onCommitRecord = (entry) => {
-      expect(hints.secure(entry)).toBe(true);
-    };
+    bench.store.attach({
+      commitRecord: (entry) => {
+        expect(hints.secure(entry)).toBe(true);
+      },
+    });
     bench.put('k', 'value');
     bench.settle();
     expect(bench.batches.at(-1)).toEqual({ rows: 2, sync: false });
@@ -199,7 +201,7 @@ describe('the group commit', () => {
   });
 
   it('that fails while the record is handed over leaves nothing that the next write trusts', () => {
-    bench.store.onCommitRecord = (entry) => hints.keep('n2', entry, 1);
+    bench.store.attach({ commitRecord: (entry) => hints.keep('n2', entry, 1) });
     bench.put('k', 'lost');
     bench.endTurn();
     bench.writeFailure = new Error('the disk is full');
@@ -297,10 +299,12 @@ describe('whatever happens', () => {
         const owed = new Set<string>();
         /** Asked for in a group that is not over. */
         const asked = new Map<number, string[]>();
-        world.store.onCommitEnd = (seq, error) => {
-          for (const name of asked.get(seq) ?? []) if (error === null) owed.add(name);
-          asked.delete(seq);
-        };
+        world.store.attach({
+          commitEnds: (seq, error) => {
+            for (const name of asked.get(seq) ?? []) if (error === null) owed.add(name);
+            asked.delete(seq);
+          },
+        });
         const present = (store: HintStore): string[] =>
           store
             .targets()

@@ -1,6 +1,6 @@
 import type { Done } from '../engine/index.js';
-import type { KeyRecord } from '../values/index.js';
 import type { RecordEntry } from './record-cache.js';
+import type { StoreListener } from './store-listener.js';
 
 export type SyncMode = 'always' | 'everysec' | 'no';
 
@@ -18,20 +18,11 @@ export interface GroupCommitOptions {
   readonly expires: (expireAt: number) => void;
 }
 
-/**
- * Sees each record of a group commit with its encoded bytes, valid only during the call. None are given for a record that came encoded
- * and that nobody else is to be sent (`entry.replicate` is null), and for a large collection. `base`: that one's record as it was handed over before.
- */
-export type CommitVisitor = (entry: RecordEntry, bytes: Buffer, base: KeyRecord | null) => void;
-
 /** Sees the course of each group. */
 export interface CommitHost {
   /** `flush` has to be called at the end of this turn. */
   plan(): void;
-  onCommitBegin(seq: number): void;
-  /** See `CommitVisitor`. */
-  onCommitRecord(entry: RecordEntry, bytes: Buffer, base: KeyRecord | null): void;
-  onCommitSent(seq: number): void;
+  readonly listener: StoreListener;
   /** See `forgetsAtOnce`; before `committed`. */
   vanished(entry: RecordEntry): void;
   /** In the log, or failed; `committedSeq` is `seq` already, and nothing is being written. */

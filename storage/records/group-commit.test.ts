@@ -13,14 +13,16 @@ beforeEach(() => {
   bench = new StoreBench();
   log = [];
   const { store } = bench;
-  store.onCommitBegin = (seq) => log.push(`begin ${seq}`);
-  store.onCommitRecord = (entry, bytes) => {
-    const { length } = bytes;
-    const record = length === 0 ? null : decodeRecord(entry.hash, bench.writers, bytes, 0, length);
-    log.push(`${entry.key}=${record === CORRUPT ? 'corrupt' : (record?.siblings[0].payload ?? '')}`);
-  };
-  store.onCommitSent = (seq) => log.push(`sent ${seq}`);
-  store.onCommitEnd = (seq) => log.push(`end ${seq}`);
+  store.attach({
+    commitBegins: (seq) => log.push(`begin ${seq}`),
+    commitRecord: (entry, bytes) => {
+      const { length } = bytes;
+      const record = length === 0 ? null : decodeRecord(entry.hash, bench.writers, bytes, 0, length);
+      log.push(`${entry.key}=${record === CORRUPT ? 'corrupt' : (record?.siblings[0].payload ?? '')}`);
+    },
+    commitSent: (seq) => log.push(`sent ${seq}`),
+    commitEnds: (seq) => log.push(`end ${seq}`),
+  });
 });
 
 function encoded(entry: RecordEntry, record: KeyRecord): Buffer {
@@ -89,11 +91,13 @@ describe('more than may be handed over in a turn', () => {
 
   it('takes rows about its records with it, and no others', () => {
     const { store } = bench;
-    const told = store.onCommitRecord;
-    store.onCommitRecord = (entry, bytes, base) => {
-      told(entry, bytes, base);
-      expect(store.putRow(metaKey(`about ${entry.key}`), Buffer.from('true'))).toBe(entry.dirtySeq);
-    };
+    const told = store.listener.commitRecord;
+    store.attach({
+      commitRecord: (entry, bytes, base) => {
+        told(entry, bytes, base);
+        expect(store.putRow(metaKey(`about ${entry.key}`), Buffer.from('true'))).toBe(entry.dirtySeq);
+      },
+    });
     bench.endTurn();
     expect(store.putRow(metaKey('other'), Buffer.from('true'))).toBe(2);
     store.put(b, bench.record('2', 2));
@@ -153,7 +157,7 @@ describe('a record that came encoded', () => {
   });
 
   it('is encoded for whom else it is to be sent to', () => {
-    entry.replicate = {};
+    Object.defineProperty(entry, 'needsBytes', { value: true });
     bench.store.put(entry, bench.record('v'), came('v'));
     bench.endTurn();
     expect(log).toEqual(['begin 1', 'k=v', 'sent 1']);

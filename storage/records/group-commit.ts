@@ -289,7 +289,7 @@ export class GroupCommit {
     this.gatheringSynced = false;
     this.hurried = false;
     this.gatheringBatch = null;
-    this.host.onCommitBegin(group.seq);
+    this.host.listener.commitBegins(group.seq);
     return group;
   }
 
@@ -305,12 +305,12 @@ export class GroupCommit {
       return 0;
     }
     group.bytes = Math.max(0, group.bytes - sizeOf(entry));
-    if (entry.inBatch && entry.replicate === null) {
-      this.host.onCommitRecord(entry, EMPTY, null);
+    if (entry.inBatch && !entry.needsBytes) {
+      this.host.listener.commitRecord(entry, EMPTY, null);
       return 0;
     }
     const bytes = this.putRecord(group.batch, entry, record, record);
-    this.host.onCommitRecord(entry, bytes, null);
+    this.host.listener.commitRecord(entry, bytes, null);
     return bytes.length;
   }
 
@@ -339,8 +339,8 @@ export class GroupCommit {
       return bytes;
     }
     const row = this.putRecord(group.batch, entry, record!, stored);
-    if (entry.body === null) this.host.onCommitRecord(entry, row, null);
-    else this.host.onCommitRecord(entry, EMPTY, before?.record ?? null);
+    if (entry.body === null) this.host.listener.commitRecord(entry, row, null);
+    else this.host.listener.commitRecord(entry, EMPTY, before?.record ?? null);
     return bytes + row.length;
   }
 
@@ -374,7 +374,7 @@ export class GroupCommit {
   }
 
   private write({ seq, batch, entries, rows, vanishing, overs, synced }: Group): void {
-    this.host.onCommitSent(seq);
+    this.host.listener.commitSent(seq);
     this.leaving = null;
     this.writing = true;
     // Not before: rows about a record (a hint for it, say) are added while it is handed over, and go with it.

@@ -32,7 +32,7 @@ export { isLarge, isPartlyFlushed, largeOf, largeSiblings } from './large-record
 export { loadAll } from './load-all.js';
 export { loadStubs } from './page-file.js';
 export type { Certainty, WhenCertain } from './record-cache.js';
-export { LOST_TEXT, type LoadWaiter, type RecordEntry } from './record-cache.js';
+export { FREE_FLAG, LOST_TEXT, type LoadWaiter, RecordEntry } from './record-cache.js';
 export type { RecordObserver } from './record-observer.js';
 export { RecordStore } from './record-store.js';
 export { behindRow, type RowReader, RowView } from './row-view.js';

@@ -33,12 +33,11 @@ const HOT = 1 << 1;
 const PASSING = 1 << 2;
 const CORRUPT = 1 << 3;
 const LOST = 1 << 4;
-const GATED = 1 << 5;
-const UNSETTLED = 1 << 6;
-const HEARD = 1 << 7;
-const UNSTABLE = 1 << 8;
-const IN_ROWS = 1 << 9;
-const INDEXED = 1 << 10;
+const UNSETTLED = 1 << 5;
+const IN_ROWS = 1 << 6;
+const INDEXED = 1 << 7;
+/** The lowest bit that a subclass may use. */
+export const FREE_FLAG = 1 << 8;
 
 /** A key's place in the cache. There are millions: what is true or false is a bit, and no number is boxed. */
 export class RecordEntry {
@@ -52,21 +51,8 @@ export class RecordEntry {
   pins = 0;
   loadError: Error | null = null;
   waiters: LoadWaiter[] | null = null;
-  /** The coordinator's: in which epoch of trust this replica's copy was known to be the newest. */
-  verifiedEpoch = 0;
-  /** The register's: under which lease of this node a majority was asked for it. */
-  lease = 0;
-  /** The coordinator's: what carries the record to the key's other replicas with the next group commit; null = nothing does. */
-  replicate: object | null = null;
-  /**
-   * The coordinator's: what it made and sent to others but could not write here. It must be known to the next version made under
-   * the same name, which claims to have seen it. The entry stays pinned meanwhile.
-   */
-  unwritten: KeyRecord | null = null;
-  /** The coordinator's: the long command that has dealt with the key and is not over. */
-  hold: object | null = null;
   bytes = 0;
-  private flags = HOT;
+  protected flags = HOT;
   private readonly signedHash: number;
 
   get hash(): number {
@@ -118,40 +104,13 @@ export class RecordEntry {
     this.flags = is ? this.flags | LOST : this.flags & ~LOST;
   }
 
-  /** The coordinator's: operations wait for this copy to be read and verified; newcomers queue behind them. */
-  get gated(): boolean {
-    return (this.flags & GATED) !== 0;
-  }
-
-  set gated(is: boolean) {
-    this.flags = is ? this.flags | GATED : this.flags & ~GATED;
-  }
-
-  /** The register's: this node has accepted a record for it and does not know whether it was chosen. */
+  /** A newer record may exist already, so readers wait: see `StoreListener.whenRecordSettles`. */
   get unsettled(): boolean {
     return (this.flags & UNSETTLED) !== 0;
   }
 
   set unsettled(is: boolean) {
     this.flags = is ? this.flags | UNSETTLED : this.flags & ~UNSETTLED;
-  }
-
-  /** The register's: all replicas that could tell of it have, or it was written since, under that lease. */
-  get heard(): boolean {
-    return (this.flags & HEARD) !== 0;
-  }
-
-  set heard(is: boolean) {
-    this.flags = is ? this.flags | HEARD : this.flags & ~HEARD;
-  }
-
-  /** The register's: it may be told only with a round that has written it once more. */
-  get unstable(): boolean {
-    return (this.flags & UNSTABLE) !== 0;
-  }
-
-  set unstable(is: boolean) {
-    this.flags = is ? this.flags | UNSTABLE : this.flags & ~UNSTABLE;
   }
 
   /** The row cache has this very record. */
@@ -186,6 +145,14 @@ export class RecordEntry {
   ) {
     this.signedHash = fnv1a(key) | 0;
   }
+
+  /** Whether `StoreListener.commitRecord` needs the encoded record. */
+  get needsBytes(): boolean {
+    return false;
+  }
+
+  /** The store has dropped the record, so a subclass forgets what it knew about it. */
+  reset(): void {}
 }
 
 /** What an entry costs beyond its key and payload, in bytes: measured on a heap of half a million entries. */
@@ -234,6 +201,7 @@ export class RecordCache {
     private readonly rows: RowCache,
     /** What is left of a record when what was flushed is taken out. */
     private readonly admit: (db: number, record: KeyRecord) => KeyRecord | null,
+    private readonly Entry = RecordEntry,
   ) {}
 
   get(db: number, key: string): RecordEntry | undefined {
@@ -246,7 +214,7 @@ export class RecordCache {
     let entry = map.get(key);
     if (entry === undefined) {
       // The key of a forwarded command is a part of it: the value it came with would stay as long as the entry, which outlives it.
-      entry = new RecordEntry(db, slot, copyOf(key));
+      entry = new this.Entry(db, slot, copyOf(key));
       entry.bytes = ENTRY_OVERHEAD + key.length;
       this.bytes += entry.bytes;
       this.size++;
@@ -298,10 +266,7 @@ export class RecordCache {
     entry.record = undefined;
     entry.inRows = false;
     leaveBody(entry);
-    entry.verifiedEpoch = 0;
-    // Others may have taken what this node could not write: a leader asks them for the key again.
-    entry.lease = 0;
-    entry.replicate = null;
+    entry.reset();
     this.uncached.doubt(entry.db);
     this.uncached.addKey(entry.hash);
   }

@@ -1,5 +1,6 @@
 import type { KeyRecord } from '../values/index.js';
 import type { GroupCommitOptions } from './commit-host.js';
+import type { RecordEntry } from './record-cache.js';
 
 export interface RecordStoreOptions extends GroupCommitOptions {
   /** Bound of the record cache, in bytes. Entries in use may go over it for as long as they are. */
@@ -14,4 +15,6 @@ export interface RecordStoreOptions extends GroupCommitOptions {
   readonly admit: (db: number, record: KeyRecord) => KeyRecord | null;
   /** Versions of the database up to this reading of the hybrid clock were flushed. */
   readonly flushedUpTo: (db: number) => number;
+  /** A subclass in which the store's user keeps its own state of each key. */
+  readonly Entry?: typeof RecordEntry | undefined;
 }

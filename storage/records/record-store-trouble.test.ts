@@ -28,7 +28,7 @@ describe('a commit that fails', () => {
 
   it('is told to those who wait for the group, and counts as over', () => {
     const ends: (string | undefined)[] = [];
-    bench.store.onCommitEnd = (_seq, error) => ends.push(error?.message);
+    bench.store.attach({ commitEnds: (_seq, error) => ends.push(error?.message) });
     bench.put('k', 'lost', 2);
     let settled = false;
     bench.store.whenSettled(() => {
@@ -93,7 +93,7 @@ describe('a row that is damaged on disk', () => {
   let told: [key: string, bytes: string | undefined][];
   beforeEach(async () => {
     told = [];
-    bench.store.onCorrupt = ({ key }, bytes) => told.push([key, bytes?.latin1Slice()]);
+    bench.store.attach({ corrupt: ({ key }, bytes) => told.push([key, bytes?.latin1Slice()]) });
     const { hash } = new RecordEntry(0, 0, 'k');
     await new Promise<void>((resolve) => {
       const batch = bench.engine.batch();
@@ -146,7 +146,7 @@ describe('rows the engine itself cannot read', () => {
   let told: string[];
   beforeEach(() => {
     told = [];
-    bench.store.onCorrupt = ({ key }, bytes) => told.push(`${key} ${bytes}`);
+    bench.store.attach({ corrupt: ({ key }, bytes) => told.push(`${key} ${bytes}`) });
     for (let i = 0; i < 20; i++) bench.put(`k${i}`, `v${i}`);
     bench.settle();
     bench.evict();
@@ -167,7 +167,7 @@ describe('rows the engine itself cannot read', () => {
 
   it('are healed when they are written over', () => {
     const healed: string[] = [];
-    bench.store.onHealed = ({ key }) => healed.push(key);
+    bench.store.attach({ healed: ({ key }) => healed.push(key) });
     bench.put('k3', 'new', 2);
     bench.put('k4', 'new', 2);
     expect([bench.seen('k3'), healed]).toEqual(['new', ['k3']]);

@@ -68,10 +68,15 @@ export class StoreBench {
       plan: () => this.turnEnd.push(() => this.store.flush()),
       newBody: () => ++this.bodies,
       admit,
+      Entry: this.Entry,
       flushedUpTo: (db) => this.flushedUpTo(db),
       tombstoneSince: () => this.now,
       expires: (expireAt) => this.expires(expireAt),
     });
+  }
+
+  protected get Entry(): typeof RecordEntry | undefined {
+    return undefined;
   }
 
   /** The turn of the event loop ends: gathered work is handed to the engine. */

@@ -118,13 +118,15 @@ it('a key whose life is prolonged again and again has one row in the index of ex
 it('a commit is told in order: begin, each record as it is encoded, sent, end', () => {
   const log: string[] = [];
   const { store } = bench;
-  store.onCommitBegin = (seq) => log.push(`begin ${seq}`);
-  store.onCommitRecord = (entry, bytes) => {
-    const record = decodeRecord(entry.hash, bench.writers, bytes, 0, bytes.length);
-    log.push(`${entry.key}=${record === CORRUPT ? 'corrupt' : record.siblings[0].payload}`);
-  };
-  store.onCommitSent = (seq) => log.push(`sent ${seq}, ${bench.batches.length} written`);
-  store.onCommitEnd = (seq, error) => log.push(`end ${seq} ${error} committed ${store.committedSeq}`);
+  store.attach({
+    commitBegins: (seq) => log.push(`begin ${seq}`),
+    commitRecord: (entry, bytes) => {
+      const record = decodeRecord(entry.hash, bench.writers, bytes, 0, bytes.length);
+      log.push(`${entry.key}=${record === CORRUPT ? 'corrupt' : record.siblings[0].payload}`);
+    },
+    commitSent: (seq) => log.push(`sent ${seq}, ${bench.batches.length} written`),
+    commitEnds: (seq, error) => log.push(`end ${seq} ${error} committed ${store.committedSeq}`),
+  });
   const [a, b] = [bench.pinLoaded('a'), bench.pinLoaded('b')];
   store.put(a, bench.record('1'));
   store.put(b, bench.record('x'.repeat(3)));

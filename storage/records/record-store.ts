@@ -11,19 +11,19 @@ import {
 } from '../values/index.js';
 import { Bodies } from './bodies.js';
 import { BodyUpkeep } from './body-upkeep.js';
-import type { CommitHost, CommitVisitor } from './commit-host.js';
+import type { CommitHost } from './commit-host.js';
 import { ForgottenDots } from './forgotten-dots.js';
 import { GroupCommit } from './group-commit.js';
 import type { DataKey } from './key-layout.js';
 import { inMemory } from './large-records.js';
 import { Reclaimer } from './reclaimer.js';
-import type { Certainty, WhenCertain } from './record-cache.js';
 import { type LoadWaiter, RecordCache, type RecordEntry } from './record-cache.js';
 import { RecordLoads } from './record-loads.js';
 import type { RecordObserver } from './record-observer.js';
 import type { RecordStoreOptions } from './record-store-options.js';
 import { RowCache } from './row-cache.js';
 import { StoreCounters } from './store-counters.js';
+import { NO_LISTENER, type StoreListener } from './store-listener.js';
 import { Uncached } from './uncached.js';
 
 /**
@@ -35,30 +35,7 @@ import { Uncached } from './uncached.js';
  */
 export class RecordStore implements CommitHost {
   readonly counters = new StoreCounters();
-  /** A group begins to be written; then each of its records, encoded; then all are handed over; then it is in the log or failed. */
-  onCommitBegin: (seq: number) => void = () => {};
-  onCommitRecord: CommitVisitor = () => {};
-  onCommitSent: (seq: number) => void = () => {};
-  onCommitEnd: (seq: number, error: Error | null) => void = () => {};
-  /** A pinned entry's record could not be written and is about to be forgotten. */
-  onUnwritten: (entry: RecordEntry) => void = () => {};
-  /**
-   * A row that is damaged, met by a read or by an iterator, with its bytes, valid only during the call (null: not even the engine
-   * can read it). It reads as an error until something overwrites it, and is told of every time.
-   */
-  onCorrupt: (row: DataKey, bytes: Buffer | null) => void = () => {};
-  /** A record was put of which a register has yet to find out what came of its last round (`cluster/consensus`). */
-  onUnsettledPut: (entry: RecordEntry) => void = () => {};
-  /** Runs once that is known of an unsettled entry. Perhaps before it returns. */
-  whenRecordSettles: (entry: RecordEntry, run: WhenCertain, certainty?: Certainty) => void = (_, run) =>
-    run(true);
-  /** The record of a key has changed, by other ways than a flush; null as long as nobody asks. `before` UNKNOWN: it was damaged. */
-  onChanged: ((entry: RecordEntry, before: KeyRecord | null, after: KeyRecord | null) => void) | null = null;
-  /** Puts what others know in the place of a pinned entry's damaged record, if it can; then `done`, perhaps before it returns. */
-  mend: (entry: RecordEntry, done: () => void) => void = (_, done) => done();
-  /** Something is put over a damaged record. */
-  onHealed: (entry: RecordEntry) => void = () => {};
-
+  readonly listener: Readonly<StoreListener> = { ...NO_LISTENER };
   readonly uncached: Uncached;
   readonly rows: RowCache;
   readonly forgotten: ForgottenDots;
@@ -83,7 +60,7 @@ export class RecordStore implements CommitHost {
     this.uncached = new Uncached(options.cacheBytes);
     this.forgotten = new ForgottenDots(writers);
     this.rows = new RowCache(options.rowCacheBytes);
-    this.cache = new RecordCache(options.cacheBytes, this.uncached, this.rows, options.admit);
+    this.cache = new RecordCache(options.cacheBytes, this.uncached, this.rows, options.admit, options.Entry);
     this.upkeep = new BodyUpkeep(this.cache, this, options.cacheBytes, (entry) => this.commits.add(entry));
     const reclaimer = new Reclaimer(engine, this);
     this.bodies = new Bodies(engine, this.cache.pages, reclaimer, writers, options.newBody, this.upkeep);
@@ -99,6 +76,11 @@ export class RecordStore implements CommitHost {
       unpin: (entry) => this.unpin(entry),
     });
     this.commits = new GroupCommit(engine, this.bodies, writers, this, options, this.counters);
+  }
+
+  /** A part of the node takes over its share of the listener. */
+  attach(part: Partial<StoreListener>): void {
+    Object.assign(this.listener, part);
   }
 
   get cachedRecords(): number {
@@ -199,7 +181,7 @@ export class RecordStore implements CommitHost {
   loadWhole(entry: RecordEntry, waiter: LoadWaiter): void {
     const loaded = (): void => {
       if (entry.record !== undefined || !entry.corrupt) waiter.loaded(entry);
-      else this.mend(entry, () => waiter.loaded(entry));
+      else this.listener.mend(entry, () => waiter.loaded(entry));
     };
     this.load(entry, { loaded });
   }
@@ -229,11 +211,11 @@ export class RecordStore implements CommitHost {
     this.commits.beforePut(entry);
     this.observer.changed(entry.db, entry.slot, entry.hash, before, record, entry.key);
     this.cache.replace(entry, record);
-    if (this.onChanged !== null) this.onChanged(entry, before, record);
+    this.listener.changed?.(entry, before, record);
     if (entry.corrupt) this.heal(entry);
     this.commits.moveExpiries(entry, before, record);
     this.commits.add(entry, encoded);
-    if (entry.unsettled) this.onUnsettledPut(entry);
+    if (entry.unsettled) this.listener.unsettledPut(entry);
   }
 
   /**
@@ -310,7 +292,7 @@ export class RecordStore implements CommitHost {
     const whole = fnv1a(row.key) === row.hash;
     const record = whole ? decodeRecord(row.hash, this.writers, value, 0, value.length, true) : CORRUPT;
     if (record !== CORRUPT) return this.options.admit(row.db, record);
-    this.onCorrupt(row, value);
+    this.listener.corrupt(row, value);
     return CORRUPT;
   }
 
@@ -409,7 +391,7 @@ export class RecordStore implements CommitHost {
     this.counters.corrupt++;
     if (!entry.corrupt) this.doubt(entry);
     entry.corrupt = true;
-    this.onCorrupt(entry, bytes);
+    this.listener.corrupt(entry, bytes);
   }
 
   private sound(entry: RecordEntry): void {
@@ -421,7 +403,7 @@ export class RecordStore implements CommitHost {
     this.sound(entry);
     // The row may have been misread only, and summed since then, as it is, beside what was now put.
     this.doubt(entry);
-    this.onHealed(entry);
+    this.listener.healed(entry);
   }
 
   /** The disk has no row in the place of the entry's tombstone. */
@@ -438,21 +420,21 @@ export class RecordStore implements CommitHost {
       else if (entry.body !== null) this.upkeep.changed(entry);
       this.unpin(entry);
     }
-    this.onCommitEnd(seq, error);
+    this.listener.commitEnds(seq, error);
     if (this.sealing !== null) this.plan();
   }
 
   /** The disk is asked at once, so that whoever follows the records too believes what it says. */
   private forget(entry: RecordEntry, seq: number): void {
     const lost = entry.record ?? null;
-    this.onUnwritten(entry);
+    this.listener.unwritten(entry);
     this.cache.forget(entry);
     this.askedAgain++;
     const loaded = (): void => {
       this.askedAgain--;
       const found = entry.dirtySeq === seq ? (entry.record ?? null) : null;
       this.observer.changed(entry.db, entry.slot, entry.hash, lost, found, entry.key);
-      this.onChanged?.(entry, lost, found);
+      this.listener.changed?.(entry, lost, found);
       if (entry.loadError !== null) this.doubt(entry);
     };
     this.load(entry, { loaded });

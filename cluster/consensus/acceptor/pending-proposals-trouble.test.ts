@@ -1,9 +1,9 @@
 import { beforeEach, describe, expect, it } from 'vitest';
 import { dataKey } from '../../../storage/records/key-layout.js';
 import type { RecordEntry } from '../../../storage/records/record-cache.js';
-import { StoreBench } from '../../../storage/records/record-store.test-support.js';
 import { fnv1a } from '../../../storage/values/writers.js';
 import { FlushMarks } from '../../versions/flush-marks.js';
+import { ReplicaStoreBench } from '../../versions/replica-store.test-support.js';
 import { adoptable } from '../leader/inherited-proposals.js';
 import type { Proposal } from '../proposal.js';
 import { AcceptorBench, ballot, SLOT } from '../register.test-support.js';
@@ -238,7 +238,7 @@ describe('a flush', () => {
   let marks: FlushMarks;
   beforeEach(() => {
     marks = new FlushMarks(4);
-    const disk = new StoreBench((db, record) => marks.admit(db, record));
+    const disk = new ReplicaStoreBench((db, record) => marks.admit(db, record));
     disk.flushedUpTo = (db) => marks.all[db];
     bench = new AcceptorBench(disk);
   });

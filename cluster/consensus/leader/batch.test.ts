@@ -5,6 +5,7 @@ import type { Operation, Request } from '../../replication/operation.js';
 import { RequestKeys } from '../../replication/request-keys.js';
 import { DEFAULT, type Level } from '../../ring/levels.js';
 import { HybridClock, hlcFromMs } from '../../versions/hlc.js';
+import { stateOf } from '../../versions/index.js';
 import { highestHlc, supersede } from '../../versions/version.js';
 import { AcceptorBench, SLOT } from '../register.test-support.js';
 import { operationOf } from '../registers.test-support.js';
@@ -91,7 +92,7 @@ function task(step: Step, ...keys: string[]): Task {
   for (const key of keys) step.keys.add(0, SLOT, key);
   step.deadline = 1000;
   const entries = entriesOf(keys);
-  for (const entry of entries) entry.heard = true;
+  for (const entry of entries) stateOf(entry).heard = true;
   return {
     operation: operationOf(step),
     entries,
@@ -108,7 +109,7 @@ const found = ({ operation }: Task) => (operation.request as Step).found.at(-1);
 
 function run(tasks: readonly Task[], unstable: readonly string[] = []): void {
   batch = new SlotBatch(world, tasks, { journals: new Map(), journalEntries: new Map() });
-  for (const entry of entriesOf(unstable)) entry.unstable = true;
+  for (const entry of entriesOf(unstable)) stateOf(entry).unstable = true;
   batch.run();
 }
 /** What would be proposed: keys with their values. */
@@ -243,7 +244,7 @@ describe('an operation that wrote nothing', () => {
 
   it('runs again where a replica that could tell of it has not been heard', () => {
     const idle = { ...reads(A), confirmed: true };
-    idle.entries[0].heard = false;
+    stateOf(idle.entries[0]).heard = false;
     run([idle]);
     expect(batch.again).toEqual([idle]);
     expect([idle.readsOnly, idle.confirmed]).toEqual([true, false]);

@@ -1,7 +1,7 @@
 import type { RecordEntry } from '../../../storage/records/index.js';
 import { ONLY_GROUP } from '../../ring/index.js';
 import { lacksWriters, OUT_OF_TURN } from '../../rpc/index.js';
-import { highestHlc } from '../../versions/index.js';
+import { highestHlc, stateOf } from '../../versions/index.js';
 import type { Journal } from '../journal.js';
 import { NO_VOTES, TOO_LARGE } from '../refusals.js';
 import { entriesOf, isLoneRead, isStep, type Task, tooLate } from '../task.js';
@@ -190,8 +190,9 @@ export class GroupLeader extends Leader {
 
   private readonly knows = (entry: RecordEntry): boolean => {
     if (entry.record === undefined) return false;
-    if (entry.lease !== this.lease && this.catchUp.isDone(this.lease)) entry.lease = this.lease;
-    return entry.lease === this.lease;
+    if (stateOf(entry).lease !== this.lease && this.catchUp.isDone(this.lease))
+      stateOf(entry).lease = this.lease;
+    return stateOf(entry).lease === this.lease;
   };
 }
 

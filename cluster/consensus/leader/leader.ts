@@ -1,5 +1,6 @@
 import type { RecordEntry } from '../../../storage/records/index.js';
 import { IN_DOUBT } from '../../rpc/index.js';
+import { stateOf } from '../../versions/index.js';
 import type { Vote } from '../acceptor/acceptor.js';
 import { type Ballot, compareBallots, NO_BALLOT, nextBallot } from '../ballot.js';
 import { Backoff, NO_VOTE } from '../paxos.js';
@@ -148,7 +149,8 @@ export abstract class Leader {
       this.first = this.ballot;
     }
     const isWhole = this.lease !== 0 && this.leaseReads.isWhole;
-    const isOpen = ({ lease, heard }: RecordEntry): boolean => !isWhole && (lease !== this.lease || !heard);
+    const isOpen = (entry: RecordEntry): boolean =>
+      !isWhole && (stateOf(entry).lease !== this.lease || !stateOf(entry).heard);
     const isRead = this.queue
       .first()
       .some((task) => task.readsOnly && !task.operation.request.isJoint && task.entries.some(isOpen));

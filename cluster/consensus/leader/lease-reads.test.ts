@@ -3,6 +3,7 @@ import type { RecordEntry } from '../../../storage/records/record-cache.js';
 import { CORRUPT } from '../../../storage/values/record.js';
 import { membersOf } from '../../kit.test-support.js';
 import { Topology } from '../../ring/topology.js';
+import { stateOf } from '../../versions/index.js';
 import { AcceptorBench, SLOT } from '../register.test-support.js';
 import type { LeaderWorld } from './leader-world.js';
 import { LeaseReads } from './lease-reads.js';
@@ -42,14 +43,14 @@ function told(by: readonly number[], patient = false, lease = LEASE): void {
 describe('what a leader has found of a key', () => {
   it('may be told when all replicas have said the same', () => {
     told([0, 1, 2]);
-    expect([entry.heard, entry.unstable]).toEqual([true, false]);
+    expect([stateOf(entry).heard, stateOf(entry).unstable]).toEqual([true, false]);
     told([0, 1]);
-    expect([entry.heard, entry.unstable]).toEqual([true, false]);
+    expect([stateOf(entry).heard, stateOf(entry).unstable]).toEqual([true, false]);
   });
 
   it('is not complete while a replica that is there has yet to answer', () => {
     told([0, 1]);
-    expect([entry.heard, entry.unstable]).toEqual([false, false]);
+    expect([stateOf(entry).heard, stateOf(entry).unstable]).toEqual([false, false]);
   });
 
   it.each<[string, () => void]>([
@@ -63,19 +64,19 @@ describe('what a leader has found of a key', () => {
     ['was waited for in vain', () => told([0, 1], true)],
   ])('is written once more where a replica %s', (_, happens) => {
     happens();
-    expect([entry.heard, entry.unstable]).toEqual([true, true]);
+    expect([stateOf(entry).heard, stateOf(entry).unstable]).toEqual([true, true]);
     told([0, 1]);
-    expect(entry.unstable).toBe(true);
+    expect(stateOf(entry).unstable).toBe(true);
     leaseReads.proposes([entry]);
     told([0, 1]);
-    expect([entry.heard, entry.unstable]).toEqual([true, false]);
+    expect([stateOf(entry).heard, stateOf(entry).unstable]).toEqual([true, false]);
   });
 
   it('is no less in doubt when a replica has told that its record is damaged', () => {
     const answers = new Map([0, 1, 2].map((peer) => [peer, { records: [peer === 2 ? CORRUPT : undefined] }]));
     const ask = { entries: [entry], own: [null], answers, failed: new Set(), patient: false };
     expect(leaseReads.take(ask as unknown as Ask, LEASE)).toEqual([]);
-    expect([entry.heard, entry.unstable]).toEqual([true, true]);
+    expect([stateOf(entry).heard, stateOf(entry).unstable]).toEqual([true, true]);
     answers.delete(1);
     expect(leaseReads.take(ask as unknown as Ask, LEASE)).toEqual([entry]);
   });
@@ -92,9 +93,9 @@ describe('what a leader has found of a key', () => {
   it('counts as long as this node leads', () => {
     told([0, 1, 2]);
     told([0, 1], false, LEASE + 1);
-    expect(entry.heard).toBe(true);
+    expect(stateOf(entry).heard).toBe(true);
     leaseReads.begin();
     told([0, 1], false, LEASE + 2);
-    expect(entry.heard).toBe(false);
+    expect(stateOf(entry).heard).toBe(false);
   });
 });

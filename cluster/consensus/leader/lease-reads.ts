@@ -1,5 +1,5 @@
 import type { RecordEntry } from '../../../storage/records/index.js';
-import { hlcIn } from '../../versions/index.js';
+import { hlcIn, stateOf } from '../../versions/index.js';
 import type { LeaderWorld } from './leader-world.js';
 import { type Ask, isAwaited, mergeAnswers, tellersOf } from './rounds.js';
 
@@ -54,11 +54,11 @@ export class LeaseReads {
         untold.push(entry);
         continue;
       }
-      if (entry.lease !== lease) entry.heard = this.isWritten(entry);
-      entry.lease = lease;
-      if (isHeld && isWhole && tellers === ask.answers.size) entry.unstable = false;
-      else if (!isHeld || (isHeard && !entry.heard)) entry.unstable = true;
-      entry.heard ||= isHeard;
+      if (stateOf(entry).lease !== lease) stateOf(entry).heard = this.isWritten(entry);
+      stateOf(entry).lease = lease;
+      if (isHeld && isWhole && tellers === ask.answers.size) stateOf(entry).unstable = false;
+      else if (!isHeld || (isHeard && !stateOf(entry).heard)) stateOf(entry).unstable = true;
+      stateOf(entry).heard ||= isHeard;
     }
     return untold;
   }
@@ -71,8 +71,8 @@ export class LeaseReads {
   /** A round proposes these: either it is chosen, or the lease is over. */
   proposes(entries: Iterable<RecordEntry>): void {
     for (const entry of entries) {
-      entry.unstable = false;
-      entry.heard = true;
+      stateOf(entry).unstable = false;
+      stateOf(entry).heard = true;
     }
   }
 }

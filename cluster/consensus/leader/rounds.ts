@@ -2,7 +2,7 @@ import { isLarge, type RecordEntry } from '../../../storage/records/index.js';
 import { CORRUPT, type KeyRecord } from '../../../storage/values/index.js';
 import { applyRecord, isHuge } from '../../replication/index.js';
 import type { Topology } from '../../ring/index.js';
-import { hasAllOf, type RecordDots, sameRecord } from '../../versions/index.js';
+import { hasAllOf, type RecordDots, sameRecord, stateOf } from '../../versions/index.js';
 import type { Ballot } from '../ballot.js';
 import { type Proposal, resendMs, sameProposal } from '../proposal.js';
 import type { AskAnswer } from '../register-wire.js';
@@ -183,10 +183,10 @@ const NOBODY: readonly Task[] = [];
 
 /** Those of which it is not known under this lease what there is. */
 export function unknownOf(entries: readonly RecordEntry[], ours: number): RecordEntry[] {
-  return entries.filter(({ lease, record }) => lease !== ours || record === undefined);
+  return entries.filter((entry) => stateOf(entry).lease !== ours || entry.record === undefined);
 }
 
 /** A large collection of which the other replicas have yet to be sent the latest plain changes. */
-export function isUnsent({ record, replicate }: RecordEntry): boolean {
-  return replicate !== null && isLarge(record ?? null);
+export function isUnsent(entry: RecordEntry): boolean {
+  return stateOf(entry).replicate !== null && isLarge(entry.record ?? null);
 }

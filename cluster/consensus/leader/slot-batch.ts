@@ -1,5 +1,6 @@
 import type { RecordEntry } from '../../../storage/records/index.js';
 import { payloadBytes } from '../../../storage/values/index.js';
+import { stateOf } from '../../versions/index.js';
 import { notApplied, pinAdded, type Task } from '../task.js';
 import {
   BATCH_MS,
@@ -94,8 +95,8 @@ export class SlotBatch extends Batch {
     for (const [i, { operation }] of lacking.entries()) operation.obtain = obtains[i];
   }
 
-  protected knows({ lease, record }: RecordEntry, { entries }: Task): boolean {
-    return lease === entries[0].lease && record !== undefined;
+  protected knows(entry: RecordEntry, { entries }: Task): boolean {
+    return stateOf(entry).lease === stateOf(entries[0]).lease && entry.record !== undefined;
   }
 
   /** Somebody else has written what it wanted to write. Where nobody has, all are told together: there is no next round to lose. */
@@ -112,7 +113,7 @@ export class SlotBatch extends Batch {
       this.waiting.push(task);
     } else if (
       !confirmed ||
-      (!isJoint && entries.some((entry) => !entry.heard && !this.written.has(entry)))
+      (!isJoint && entries.some((entry) => !stateOf(entry).heard && !this.written.has(entry)))
     ) {
       task.confirmed = false;
       task.readsOnly = true;
@@ -120,7 +121,7 @@ export class SlotBatch extends Batch {
       this.again.push(task);
     } else {
       // Whoever reads next must not miss what is told.
-      const unstable = entries.filter((entry) => entry.unstable && !this.written.has(entry));
+      const unstable = entries.filter((entry) => stateOf(entry).unstable && !this.written.has(entry));
       // As with a quorum read, that holds only of records, and not in a sloppy cluster.
       const anew = new Set(
         isJoint

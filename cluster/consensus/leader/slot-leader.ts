@@ -1,4 +1,5 @@
 import type { RecordEntry } from '../../../storage/records/index.js';
+import { stateOf } from '../../versions/index.js';
 import { NO_VOTES, TOO_LARGE } from '../refusals.js';
 import { entriesOf, isInOrder, type Task } from '../task.js';
 import type { Batch } from './batch.js';
@@ -62,8 +63,8 @@ export class SlotLeader extends Leader {
     return entries;
   }
 
-  private readonly knows = ({ lease, record }: RecordEntry): boolean =>
-    lease === this.lease && record !== undefined;
+  private readonly knows = (entry: RecordEntry): boolean =>
+    stateOf(entry).lease === this.lease && entry.record !== undefined;
 
   private readonly stepLacks = (task: Task): void => {
     if (!task.entries.every(this.knows)) return this.lacks(task);

@@ -151,7 +151,7 @@ describe('a replica that is asked', () => {
   it('says that its own copy is damaged, and asks nobody about it', () => {
     damage();
     let mended = 0;
-    bench.store.mend = () => void mended++;
+    bench.store.attach({ mend: () => void mended++ });
     expect([answer().vote, mended]).toEqual(['damaged', 0]);
   });
 

@@ -1,6 +1,5 @@
 import fc from 'fast-check';
 import { beforeEach, describe, expect, it } from 'vitest';
-import { StoreBench } from '../../../storage/records/record-store.test-support.js';
 import type { KeyRecord } from '../../../storage/values/record.js';
 import { RecordScratch } from '../../../storage/values/record-scratch.js';
 import { writerId } from '../../../storage/values/writers.js';
@@ -10,6 +9,7 @@ import type { FrameReader } from '../../rpc/frame-reader.js';
 import type { FrameWriter } from '../../rpc/frame-writer.js';
 import { Message } from '../../rpc/messages.js';
 import { HybridClock, hlcFromMs } from '../../versions/hlc.js';
+import { ReplicaStoreBench } from '../../versions/replica-store.test-support.js';
 import { TokenBucket } from '../token-bucket.js';
 import { AntiEntropy } from './anti-entropy.js';
 import { Ask, Depth, End } from './wire.js';
@@ -29,7 +29,7 @@ const MEMBERS = ['a', 'b', 'c'].map((name) => ({
 
 /** Node 0; its peers are the test. */
 class Bench {
-  readonly disk = new StoreBench();
+  readonly disk = new ReplicaStoreBench();
   readonly topology = new Topology(MEMBERS, 0, 2, 8);
   readonly repair: AntiEntropy;
   readonly shared: number;

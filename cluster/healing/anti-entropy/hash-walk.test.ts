@@ -1,7 +1,8 @@
 import fc from 'fast-check';
 import { expect, it } from 'vitest';
 import type { HashRange } from '../../../storage/indexes/range-list.js';
-import { StoreBench } from '../../../storage/records/record-store.test-support.js';
+import type { StoreBench } from '../../../storage/records/record-store.test-support.js';
+import { ReplicaStoreBench } from '../../versions/replica-store.test-support.js';
 import { walkHashes } from './hash-walk.js';
 
 const SLOTS = 6;
@@ -16,7 +17,7 @@ interface Row {
 }
 
 function filled(keys: number): { bench: StoreBench; rows: Row[] } {
-  const bench = new StoreBench(undefined, undefined, SLOTS);
+  const bench = new ReplicaStoreBench(undefined, undefined, SLOTS);
   const rows: Row[] = [];
   for (let i = 0; i < keys; i++) {
     const entry = bench.store.pin(i % DATABASES, (i >> 1) % SLOTS, `key${i}`);

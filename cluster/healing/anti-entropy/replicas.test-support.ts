@@ -1,7 +1,7 @@
 import type { MemoryDisk } from '../../../storage/engine/engine-memory.js';
 import { Recounter } from '../../../storage/indexes/recount.js';
 import { SLOTS } from '../../../storage/records/key-layout.js';
-import { StoreBench } from '../../../storage/records/record-store.test-support.js';
+import type { StoreBench } from '../../../storage/records/record-store.test-support.js';
 import type { KeyRecord } from '../../../storage/values/record.js';
 import { writerId } from '../../../storage/values/writers.js';
 import type { Clock } from '../../environment.js';
@@ -9,6 +9,7 @@ import { Frames, handClock, readerOf, testContext } from '../../kit.test-support
 import type { Topology } from '../../ring/topology.js';
 import { Message } from '../../rpc/messages.js';
 import { HybridClock, hlcFromMs } from '../../versions/hlc.js';
+import { ReplicaStoreBench } from '../../versions/replica-store.test-support.js';
 import { TokenBucket } from '../token-bucket.js';
 import { AntiEntropy } from './anti-entropy.js';
 
@@ -30,7 +31,7 @@ export class ReplicaBench {
     public topology: Topology,
     found?: MemoryDisk,
   ) {
-    this.disk = new StoreBench(undefined, found, SLOTS);
+    this.disk = new ReplicaStoreBench(undefined, found, SLOTS);
     const { store, summaries } = this.disk;
     this.recounter = new Recounter(store, summaries, (error) => {
       throw error;

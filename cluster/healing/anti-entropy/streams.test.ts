@@ -188,10 +188,12 @@ describe('a stream', () => {
 
     it('brings it too if it can be made good', () => {
       const { store } = ring.nodes[0].disk;
-      store.mend = (entry, done) => {
-        store.put(entry, ring.nodes[0].record('mended'));
-        done();
-      };
+      store.attach({
+        mend: (entry, done) => {
+          store.put(entry, ring.nodes[0].record('mended'));
+          done();
+        },
+      });
       stream(2, 0, slots.slice(0, 2));
       ring.pass(500);
       expect(ends).toMatchObject([{ failure: null, slotsFailed: NONE }]);

@@ -261,10 +261,12 @@ it('a read that is answered by its own copy alone, settled while it was looked a
   bench.inCache('k', bench.record('a', 1));
   const entry = bench.store.pin(0, bench.slot, 'k');
   entry.unsettled = true;
-  bench.store.whenRecordSettles = (_, run) => {
-    entry.unsettled = false;
-    run(true);
-  };
+  bench.store.attach({
+    whenRecordSettles: (_, run) => {
+      entry.unsettled = false;
+      run(true);
+    },
+  });
   const write = bench.begin('k', 'b', 1);
   bench.disk.settle();
   expect([write.found, write.ends]).toEqual([['a'], [null]]);

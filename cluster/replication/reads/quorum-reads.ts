@@ -213,7 +213,7 @@ export class QuorumReads implements ReadEffects<KeyRead> {
       else this.context.store.load(entry, read);
     };
     const certainty = read.ownIsNeeded ? 'stored' : read.level === ALL ? 'final' : 'acknowledged';
-    this.context.store.whenRecordSettles(entry, goOn, certainty);
+    this.context.store.listener.whenRecordSettles(entry, goOn, certainty);
   }
 
   ownLoaded(read: KeyRead): void {

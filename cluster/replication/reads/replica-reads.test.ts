@@ -48,7 +48,7 @@ describe('a replica that is asked for a record which is not in its log yet', () 
     bench.store.whenOver(entry.dirtySeq, () => {
       entry.unsettled = true;
     });
-    bench.store.whenRecordSettles = (_, run) => run(false);
+    bench.store.attach({ whenRecordSettles: (_, run) => run(false) });
     bench.read(ASKS, REQUEST + 1, 'k');
     bench.disk.writeFailure = new Error('the disk is full');
     bench.disk.settle();

@@ -115,7 +115,7 @@ export class ReplicaReads {
       this.failRead(question, false);
       this.store.unpin(entry);
     };
-    this.store.whenRecordSettles(entry, goOn, question.isFinal ? 'final' : 'acknowledged');
+    this.store.listener.whenRecordSettles(entry, goOn, question.isFinal ? 'final' : 'acknowledged');
   }
 
   private answerLoaded(question: Question, entry: RecordEntry): void {

@@ -5,6 +5,7 @@ import type { LeaderWorld } from '../../consensus/leader/leader-world.js';
 import { Coordinator } from '../../replication/coordinator.js';
 import { type KeyPlace, Operation, type Request } from '../../replication/operation.js';
 import { DEFAULT } from '../../ring/levels.js';
+import { stateOf } from '../../versions/index.js';
 import { SCRIPTS } from '../linearizability/serial-workload.js';
 import { SimScript } from '../world/sim-script.js';
 import { type Mutant, mutantsOf, replace } from './mutant.js';
@@ -93,7 +94,8 @@ export const scriptMutants: readonly Mutant[] = [
             function (db, slot, key) {
               const { store } = this.world;
               const entry = store.pin(db, slot, key);
-              if (entry.record !== undefined) entry.lease = this.running.task.entries[0].lease;
+              if (entry.record !== undefined)
+                stateOf(entry).lease = stateOf(this.running.task.entries[0]).lease;
               store.unpin(entry);
               return original.call(this, db, slot, key);
             },
