@@ -1,17 +1,16 @@
-import { NotAtHand, type Operation, type Route, type WriteOrder } from '../../cluster/replication/index.js';
-import { DEFAULT, type Level, SERIAL, slotOf } from '../../cluster/ring/index.js';
+import type { Operation, Route, WriteOrder } from '../../cluster/replication/index.js';
+import { DEFAULT, type Level, SERIAL } from '../../cluster/ring/index.js';
 import { doubted, ofRead } from '../../cluster/rpc/index.js';
-import { type KeyRecord, LargeVersion, SingleRecord } from '../../storage/values/index.js';
-import { hasPeers, type LateReply, runCommand, type ServerCall } from '../call/index.js';
+import type { KeyRecord } from '../../storage/values/index.js';
+import { hasPeers, type LateReply } from '../call/index.js';
 import type { ClientState } from '../client/index.js';
-import { CommandError, Refusal, type ReplyBytes, ReplyWriter } from '../resp/index.js';
+import type { ReplyBytes } from '../resp/index.js';
 import { bytesIn, type CommandRow, type Elements, isSerial, type Levels } from '../table/index.js';
 import { encodeCommand, encodeReply, type RemoteSettings } from './call-codec.js';
+import { CommandFrame, LONG_REPLY } from './command-frame.js';
 import { readsApart } from './joint.js';
-import { KeyAccess } from './key-access.js';
 import type { Routable } from './routable.js';
-import { NOT_BEGUN, STAGE_FIRST } from './staging.js';
-import { withPagesExplained } from './working-set.js';
+import { NOT_BEGUN } from './staging.js';
 
 /** Who is told how a call goes on: a session, a fan-out, a transaction or another node's request. */
 export interface CallOwner {
@@ -29,14 +28,9 @@ export function replyingTo(done: (reply: ReplyBytes) => void): CallOwner {
 }
 
 const ONE: Level = 1;
-/** A reply with more elements or bytes is sent in steps, where it can be. */
-const LONG_REPLY = { elements: 10_000, bytes: 4 << 20 };
-/** A reply that is made whole is copied once more on its way. */
-const REPLY_COPIES = 2;
-const NOTHING: readonly string[] = [];
 
-/** One command under way: what its handler sees of the world (`ServerCall`) and what the coordinator is asked for. */
-export class CommandCall extends KeyAccess implements Routable, ServerCall {
+/** A client's command on its route: the request that the coordinator gets, around the frame in which the handler runs. */
+export class CommandCall extends CommandFrame implements Routable {
   serial = false;
   overwrites = false;
   readLevel: Level = DEFAULT;
@@ -54,9 +48,6 @@ export class CommandCall extends KeyAccess implements Routable, ServerCall {
   isPipelined = false;
   /** A script in a sharded cluster that goes as a step of its slot, so that the next need not wait for its round. */
   isSlotStep = false;
-  readonly reply = new ReplyWriter();
-  argv: readonly string[] = [];
-  client!: ClientState;
   owner!: CallOwner;
   /** Its effect is past; only the reply may be outstanding. */
   hasRun = false;
@@ -68,10 +59,6 @@ export class CommandCall extends KeyAccess implements Routable, ServerCall {
   admittedBytes = 0;
   /** An earlier try of it, on another node, may have been applied. */
   doubtful = false;
-  /** The keys it reads are to be remembered for its client: CLIENT TRACKING. */
-  remembered = false;
-  /** Its keys do not count as used: CLIENT NO-TOUCH. */
-  noTouch = false;
   /** A read of a hot key whose answer is kept for others: when it began by `Clock.elapsed` (0: not such a read), and the stamp it had. */
   hotSince = 0;
   hotStamp = 0;
@@ -89,15 +76,11 @@ export class CommandCall extends KeyAccess implements Routable, ServerCall {
   restOfReply: { readonly steps: Iterator<void>; readonly record: KeyRecord | null } | null = null;
   /** Takes it over if its run has ended with `STAGE_FIRST`. */
   storeLong: ((call: CommandCall) => void) | undefined;
-  private mustStage = false;
   private isLate = false;
+
   init(argv: readonly string[], row: CommandRow, client: ClientState, owner: CallOwner, now: number): void {
-    this.argv = argv;
-    this.row = row;
-    this.client = client;
+    this.load(argv, row, client, now);
     this.owner = owner;
-    this.now = now;
-    this.isWrite = row.isWrite;
     this.overwrites = row.spec.overwrites?.(argv) === true;
     this.takeSettings(client);
     this.hasRun = false;
@@ -113,17 +96,11 @@ export class CommandCall extends KeyAccess implements Routable, ServerCall {
     this.restOfReply = null;
     this.isLate = false;
     this.staging = NOT_BEGUN;
-    this.whole = this;
-    this.placesThere = null;
-    this.notices = null;
-    this.keys.clear();
     this.leaveRoute();
   }
 
-  /** What it was about need not stay in memory until it is used again. */
-  letGo(): void {
-    this.argv = NOTHING;
-    this.keys.letGo();
+  override letGo(): void {
+    super.letGo();
     this.leaveRoute();
   }
 
@@ -187,40 +164,15 @@ export class CommandCall extends KeyAccess implements Routable, ServerCall {
     this.serial = true;
   }
 
-  get isInner(): boolean {
-    return this.whole !== this;
-  }
-
-  whenCertain(tell: () => void): void {
-    const { whole } = this;
-    whole.notices ??= [];
-    whole.notices.push(tell);
-  }
-
-  restoreUse(key: string, idleMs: number | undefined, frequency: number | undefined): void {
-    const { uses } = this.server.memory;
-    const stored = { db: this.physical[this.db], slot: slotOf(key), key };
-    if (uses.isOn) this.whenCertain(() => uses.restore(stored, idleMs, frequency));
-  }
-
-  replyInSteps(elements: Elements, count: number, steps: Iterator<void>): void {
-    const { reply } = this;
-    const bytes = bytesIn(elements, count);
-    const isLong = count > LONG_REPLY.elements || bytes > LONG_REPLY.bytes;
+  override replyInSteps(elements: Elements, count: number, steps: Iterator<void>): void {
+    const isLong = count > LONG_REPLY.elements || bytesIn(elements, count) > LONG_REPLY.bytes;
     // A register may run it again, and keeps its answer.
-    if (isLong && this.mayReplyInSteps && !this.isWrite && !this.serial && this.keys.count === 1) {
+    if (isLong && this.mayReplyInSteps && !this.isWrite && !this.serial && this.keys.count === 1)
       this.restOfReply = { steps, record: this.record(0) };
-      return;
-    }
-    if (count > LONG_REPLY.elements) elements.meter?.expect(REPLY_COPIES * bytes);
-    for (let isDone = false; !isDone; ) {
-      const { length } = reply;
-      isDone = steps.next().done === true;
-      elements.meter?.take(REPLY_COPIES * (reply.length - length));
-    }
+    else super.replyInSteps(elements, count, steps);
   }
 
-  later(): LateReply {
+  override later(): LateReply {
     this.isLate = true;
     return { reply: this.reply, done: () => this.finish(null) };
   }
@@ -234,8 +186,8 @@ export class CommandCall extends KeyAccess implements Routable, ServerCall {
     if (this.serial || this.isPromoted) this.reply.take();
     if (this.hotSince > 0)
       this.server.hotReads.keep(this.keys.at(0), this.record(0), this.hotStamp, this.hotSince);
-    if (this.client.tracking === null) this.runHandler();
-    else this.runTracked();
+    this.execute(operation);
+    if (this.restOfReply !== null && this.reply.errorLine !== undefined) this.restOfReply = null;
     // What goes through a register takes effect when the register says so.
     if (!this.serial && !this.mustStage) this.markRun();
   }
@@ -267,6 +219,7 @@ export class CommandCall extends KeyAccess implements Routable, ServerCall {
   }
 
   wholeAnswer(): string {
+    if (this.reply.short !== null) return this.reply.short;
     const reply = this.reply.take();
     this.reply.raw(reply);
     return encodeReply(reply);
@@ -322,75 +275,11 @@ export class CommandCall extends KeyAccess implements Routable, ServerCall {
     if (!this.isLate) this.finish(null);
   }
 
-  private runHandler(): void {
-    if (this.whole === this) this.workingSet.clear();
-    try {
-      if (!this.needsDraft) return this.handle();
-      const lacking = this.operation!.runAsDraft(() => this.handle());
-      if (lacking instanceof NotAtHand) throw lacking;
-    } catch (thrown) {
-      if (thrown instanceof NotAtHand) throw thrown;
-      // Commands read before they write: nothing has been done.
-      if (this.placesThere === null && this.operation?.wrote) throw thrown;
-      this.reply.take();
-      this.restOfReply = null;
-      this.mustStage = thrown === STAGE_FIRST;
-      if (this.mustStage) return;
-      const error = withPagesExplained(thrown);
-      const told = error instanceof CommandError ? error : this.failed(error as Error);
-      if (told instanceof Refusal && this.operation?.isDraft) throw told;
-      this.reply.error(told.message);
-    }
-  }
-
-  private handle(): void {
-    const { keyEvents, memory } = this.server;
-    if (memory.uses.isOn && this.row.usesKeys) this.noteUses();
-    if (keyEvents.isOn && this.keys.count > 0) keyEvents.run(this);
-    else runCommand(this);
-  }
-
-  /** With a large collection a write may fail after its first change: at a page that is unreadable, or for lack of memory. */
-  private get needsDraft(): boolean {
-    if (!this.isWrite || this.operation === null || this.operation.isDraft) return false;
-    for (let i = 0; i < this.keys.count; i++) {
-      const record = this.record(i);
-      if (record !== null && !(record instanceof SingleRecord) && record.siblings.some(isLarge)) return true;
-    }
-    return false;
-  }
-
-  protected get mayGiveWay(): boolean {
+  protected override get mayGiveWay(): boolean {
     const isAlone = this.server.topology()?.alone === true && !this.serial && this.incoming === undefined;
     // A piece of a long transaction cannot wait for the end of that.
     const isFree = this.staging !== NOT_BEGUN || (this.hold === undefined && this.storeLong !== undefined);
     return isAlone && isFree && !this.isInner && this.operation?.isDraft === true;
-  }
-
-  private noteUses(): void {
-    const { keys, server, now } = this;
-    if (this.noTouch && this.row.spec.name !== 'touch') return;
-    for (let i = 0; i < keys.count; i++)
-      server.memory.uses.touch(keys.at(i), this.record(i), this.isWrite, now);
-  }
-
-  /** Most likely a text became longer than JavaScript allows. */
-  private failed(error: Error): CommandError {
-    this.server.failed(this.row.spec.name, error);
-    const reason = `ERR ${this.row.spec.name} failed: ${error.message}`;
-    return this.operation?.isDraft ? new Refusal(reason) : new CommandError(reason);
-  }
-
-  private runTracked(): void {
-    const { client } = this;
-    const { tracking } = this.server;
-    tracking.writing(client, () => this.runHandler());
-    if (!this.remembered) return;
-    const { draftReads } = this.whole;
-    for (let i = 0; i < this.keys.count; i++) {
-      if (draftReads === undefined) tracking.remember(client, this.keys.at(i).key, this.keys.at(i).slot);
-      else draftReads.add(this.placeThere(i));
-    }
   }
 
   markRun(): void {
@@ -398,8 +287,4 @@ export class CommandCall extends KeyAccess implements Routable, ServerCall {
     this.hasRun = true;
     this.owner.ran(this);
   }
-}
-
-function isLarge(version: unknown): boolean {
-  return version instanceof LargeVersion;
 }

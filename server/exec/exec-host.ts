@@ -5,6 +5,7 @@ import type { ServerContext } from '../call/index.js';
 import type { ReplyBytes } from '../resp/index.js';
 import type { CommandRow } from '../table/index.js';
 import type { CommandCall } from './command-call.js';
+import type { CommandFrame } from './command-frame.js';
 import type { LargeSteps } from './large-steps.js';
 
 /** What a command under way asks of the `Executor` that has started it. */
@@ -15,6 +16,8 @@ export interface ExecHost {
   readonly work: LongWork;
   readonly writeWork: Pick<LongWork, 'soon'>;
   readonly largeSteps: LargeSteps;
+  /** Frames that steps have used, and may use again. */
+  readonly frames: CommandFrame[];
   newCall(): CommandCall;
   /** A call that does a part of `whole`, for its client, in its database and at its levels. It is not started. */
   partOf(

@@ -11,6 +11,7 @@ import { Redirects } from '../node/index.js';
 import type { ReplyBytes } from '../resp/index.js';
 import type { KeyRef } from '../table/index.js';
 import { CommandCall, replyingTo } from './command-call.js';
+import type { CommandFrame } from './command-frame.js';
 import type { ExecHost } from './exec-host.js';
 import { isJoint } from './joint.js';
 import { haveDatabases } from './key-access.js';
@@ -35,6 +36,7 @@ export class Executor implements ExecHost {
   readonly redirects: Redirects;
   readonly largeSteps: LargeSteps;
   readonly work: LongWork;
+  readonly frames: CommandFrame[] = [];
   /** The same for pieces that write. */
   readonly writeWork: Pick<LongWork, 'soon'>;
 

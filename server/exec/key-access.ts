@@ -257,7 +257,9 @@ export abstract class KeyAccess implements Whole {
   }
 
   /** Whether it is by itself on a node alone, and has written nothing yet. */
-  protected abstract get mayGiveWay(): boolean;
+  protected get mayGiveWay(): boolean {
+    return false;
+  }
 
   private stage(
     key: string,

@@ -4,11 +4,12 @@ import { type KeyRecord, visible } from '../../storage/values/index.js';
 import { ALL_RIGHTS, type Rights } from '../acl/index.js';
 import type { ClientState, QueuedCommand, ScriptReport, WatchedKey } from '../client/index.js';
 import { SMALL_STEP_KEYS } from '../config/index.js';
-import { CommandError } from '../resp/index.js';
+import { CommandError, type ReplyBytes } from '../resp/index.js';
 import type { OwnWrite, ScriptNeeds } from '../scripts/index.js';
 import type { KeyRef } from '../table/index.js';
 import type { RemoteSettings } from './call-codec.js';
 import { type CallOwner, type CommandCall, NOBODY_ELSE } from './command-call.js';
+import { CommandFrame } from './command-frame.js';
 import type { ExecHost } from './exec-host.js';
 import { haveDatabases, type Whole } from './key-access.js';
 import type { ScriptCaller } from './scripts/script-caller.js';
@@ -27,6 +28,9 @@ export interface StepInput {
   readonly watches: readonly WatchedKey[];
   readonly caller?: ScriptCaller | undefined;
 }
+
+const hasKeys = ({ row }: QueuedCommand): boolean => row.hasKeys;
+const keysOf = ({ row, argv, db }: QueuedCommand): KeyRef[] => row.keysOf(argv, db);
 
 /** A PUBLISH of a script, which comes behind so many notices. */
 interface Publish extends QueuedCommand {
@@ -69,7 +73,7 @@ export abstract class Step implements Request, Whole {
     readonly needs: ScriptNeeds,
   ) {
     this.workingSet = new WorkingSet(executor.server, !this.isTried);
-    this.withKeys = input.queued.filter(({ row }) => row.hasKeys);
+    this.withKeys = input.queued.every(hasKeys) ? input.queued : input.queued.filter(hasKeys);
   }
 
   abstract run(operation: Operation): void;
@@ -79,9 +83,10 @@ export abstract class Step implements Request, Whole {
 
   /** The keys that it watches, and those that its commands name. */
   get declared(): KeyRef[] {
-    const refs: KeyRef[] = [...this.input.watches];
-    for (const { argv, row, db } of this.withKeys) for (const ref of row.keysOf(argv, db)) refs.push(ref);
-    return refs.filter(({ db }) => this.physical[db] !== undefined);
+    const { withKeys, physical, input } = this;
+    const named = withKeys.length === 1 ? keysOf(withKeys[0]) : withKeys.flatMap(keysOf);
+    const refs = input.watches.length === 0 ? named : [...input.watches, ...named];
+    return haveDatabases(refs, physical) ? refs : refs.filter(({ db }) => physical[db] !== undefined);
   }
 
   get hasWatchedChange(): boolean {
@@ -105,40 +110,65 @@ export abstract class Step implements Request, Whole {
     return !this.executor.node.topology.alone && (this.isWrite || (this.serial && !this.isJoint));
   }
 
-  /** Runs a command that is no script. Throws `NotAtHand` where a record is lacking. */
-  runCommand(command: QueuedCommand, resp = this.input.settings.resp, owner = NOBODY_ELSE): CommandCall {
+  /** Runs a command that has keys and is no script. Throws `NotAtHand` where a record is lacking. */
+  runCommand(command: QueuedCommand, resp = this.input.settings.resp): ReplyBytes {
+    const refs = command.row.keysOf(command.argv, command.db);
+    if (!haveDatabases(refs, this.physical)) return this.startCall(command, resp).reply.take();
+    const places = refs.map((ref) => this.placeOf(ref));
+    const frame = this.takeFrame(command);
+    frame.reply.resp = resp;
+    for (const place of places) {
+      const { db, slot, key } = this.keys.at(place);
+      frame.keys.add(db, slot, key);
+    }
+    frame.join(this, places);
+    frame.execute(this.operation);
+    if (command.isOfScript) this.workingSet.releaseReads();
+    return this.endFrame(frame);
+  }
+
+  /** Starts a command without keys, which may answer later. */
+  startCall(command: QueuedCommand, resp = this.input.settings.resp, owner = NOBODY_ELSE): CommandCall {
     const call = this.newCall(command, owner);
     call.reply.resp = resp;
-    const refs = call.row.hasKeys ? call.row.keysOf(call.argv, call.db) : [];
-    if (haveDatabases(refs, this.physical)) {
-      call.physical = this.physical;
-      call.takeKeys(refs);
-      // All its writes are this transaction's: they travel together, and are confirmed together.
-      call.join(
-        this,
-        refs.map((ref) => this.placeOf(ref)),
-      );
-      call.run(this.operation);
-      if (command.isOfScript) this.workingSet.releaseReads();
-      call.finish(null);
-    } else {
-      call.join(this, []);
-      call.runWithoutKeys();
-    }
+    call.join(this, []);
+    call.runWithoutKeys();
     return call;
   }
 
-  newCall({ argv, row, db, isOfScript }: QueuedCommand, owner: CallOwner = NOBODY_ELSE): CommandCall {
+  newCall(command: QueuedCommand, owner: CallOwner = NOBODY_ELSE): CommandCall {
     const call = this.executor.newCall();
-    call.init(argv, row, this.input.client, owner, this.now);
-    call.db = db;
-    call.noTouch ||= this.input.settings.noTouch === true;
-    call.isFollower = this.input.settings.isFollower === true;
-    call.reply.resp = this.input.settings.resp;
-    const reads = this.input.caller?.reads;
-    if (isOfScript) call.remembered = row.isRead && (reads ?? 'remembered') === 'remembered';
-    else if (reads !== undefined) call.remembered = row.isRead && reads !== 'ignored';
+    call.init(command.argv, command.row, this.input.client, owner, this.now);
+    this.applySettings(call, command);
     return call;
+  }
+
+  takeFrame(command: QueuedCommand): CommandFrame {
+    const { frames, server, coordinator } = this.executor;
+    const frame = frames.pop() ?? new CommandFrame(server, coordinator);
+    frame.load(command.argv, command.row, this.input.client, this.now);
+    frame.physical = this.physical;
+    this.applySettings(frame, command);
+    return frame;
+  }
+
+  /** Returns the frame's reply. */
+  protected endFrame(frame: CommandFrame): ReplyBytes {
+    if (!frame.isCaptured) {
+      frame.letGo();
+      this.executor.frames.push(frame);
+    }
+    return frame.reply.take();
+  }
+
+  private applySettings(frame: CommandFrame, { row, db, isOfScript }: QueuedCommand): void {
+    const { client, settings, caller } = this.input;
+    frame.db = db;
+    frame.noTouch = client.noTouch || settings.noTouch === true;
+    frame.isFollower = settings.isFollower === true;
+    frame.reply.resp = settings.resp;
+    const reads = caller?.reads ?? (isOfScript || client.tracking?.remembers ? 'remembered' : 'ignored');
+    frame.remembered = row.isRead && (isOfScript ? reads === 'remembered' : reads !== 'ignored');
   }
 
   /** Those of its scripts. */
@@ -180,7 +210,7 @@ export abstract class Step implements Request, Whole {
       if (isThere(before) === isThere(now)) continue;
       const { key } = this.keys.at(i);
       const command = { argv: ['type', key], row: server.table.named('type')!, db };
-      const type = isThere(now) ? this.runCommand(command, 2).reply.take() : null;
+      const type = isThere(now) ? this.runCommand(command, 2) : null;
       writes.push({ key, type: type === null ? null : String(type).slice(1, -2) });
     }
     return writes;

@@ -24,7 +24,7 @@ export class PopOutcome {
 
   /** Whether the reply may come from a run on another node than the slot's coordinator. */
   get isRerouted(): boolean {
-    return this.forwarded !== undefined && (this.forwarded.doubtful || this.forwarded.passedBy.size > 0);
+    return this.forwarded !== undefined && (this.forwarded.doubtful || this.forwarded.passedBy !== undefined);
   }
 
   /** Whether a linearizable call may have taken an element that is missing from this reply. */

@@ -57,7 +57,7 @@ export class KeyGuess extends DryRun {
   guess(real: Operation): void {
     for (const [i, { db, key }] of real.places.entries()) this.add(db, key, real.record(i));
     try {
-      runScript(this, this.newCall(this.input.queued[0]));
+      runScript(this, this.takeFrame(this.input.queued[0]));
     } catch {
       // However it ends on keys that are made up, the real run decides.
     }

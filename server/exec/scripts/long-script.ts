@@ -133,8 +133,8 @@ class LongScriptRun implements LongScript {
 
   private async runCommand(run: OptimisticRun, command: QueuedCommand): Promise<ReplyBytes> {
     const { resp } = run.input.settings;
-    if (!command.row.isScript) return run.patiently(() => run.runCommand(command).reply.take());
-    const call = run.newCall(command);
+    if (!command.row.isScript) return run.patiently(() => run.runCommand(command));
+    const call = run.takeFrame(command);
     const trace = run.newTrace();
     const prepared = await run.patiently(() => prepareScript(run, call, trace));
     if (typeof prepared === 'string') {

@@ -10,9 +10,9 @@ import {
 import { hasPeers } from '../../call/index.js';
 import type { QueuedCommand, WatchedKey } from '../../client/index.js';
 import { commandBytes, SMALL_STEP_KEYS } from '../../config/index.js';
+import type { ReplyBytes } from '../../resp/index.js';
 import { effectOf, JoinedCommands, ScriptNeeds } from '../../scripts/index.js';
 import type { KeyRef } from '../../table/index.js';
-import type { CallOwner, CommandCall } from '../command-call.js';
 import { haveDatabases } from '../key-access.js';
 import type { Step } from '../step.js';
 import { fingerprint, isChanged, type WatchDone, WatchRead } from '../transactions/watch-read.js';
@@ -135,19 +135,17 @@ export class OptimisticRun extends DryRun {
     return true;
   }
 
-  override runCommand(command: QueuedCommand, resp?: 2 | 3, owner?: CallOwner): CommandCall {
+  override runCommand(command: QueuedCommand, resp?: 2 | 3): ReplyBytes {
     this.wantKeysOf(command);
     const { writes } = this.operation;
-    const call = super.runCommand(command, resp, owner);
+    const reply = super.runCommand(command, resp);
     this.notices = null;
-    if (this.operation.writes === writes) return call;
-    const reply = asText(call.reply.take());
-    call.reply.raw(reply);
-    const argv = effectOf(command.row.spec.name, command.argv, reply);
+    if (this.operation.writes === writes) return reply;
+    const argv = effectOf(command.row.spec.name, command.argv, asText(reply));
     if (argv === null)
       throw new RunAborted(`ERR a long script cannot change anything with '${command.row.spec.name}'`);
     this.addEffect([...argv], command.db);
-    return call;
+    return reply;
   }
 
   /** Counts what stays in memory until the end. */

@@ -16,7 +16,8 @@ import {
   withOwnWrites,
 } from '../../scripts/index.js';
 import { type CommandRow, countedKeys } from '../../table/index.js';
-import { type CommandCall, replyingTo } from '../command-call.js';
+import { replyingTo } from '../command-call.js';
+import type { CommandFrame } from '../command-frame.js';
 import { NOT_LOCAL, type Step } from '../step.js';
 import type { ScriptTrace } from './script-trace.js';
 
@@ -36,7 +37,7 @@ const NOTICE = 2;
 const PUBLISHES: ReadonlySet<string> = new Set(['publish', 'spublish']);
 
 /** Runs the script of an EVAL or its like, and writes the one reply. What it throws says that nothing may be left of the run. */
-export function runScript(step: Step, call: CommandCall): void {
+export function runScript(step: Step, call: CommandFrame): void {
   const trace = step.newTrace();
   const prepared = prepareScript(step, call, trace);
   if (typeof prepared === 'string') return call.reply.error(prepared);
@@ -63,7 +64,7 @@ export interface Prepared {
 }
 
 /** All that a run needs, or an error line. Throws `NotAtHand` for a script that other nodes may know. */
-export function prepareScript(step: Step, call: CommandCall, trace: ScriptTrace): Prepared | string {
+export function prepareScript(step: Step, call: CommandFrame, trace: ScriptTrace): Prepared | string {
   const { argv, server } = call;
   const isFunction = call.row.spec.name.startsWith('fcall');
   const program = isFunction
@@ -101,7 +102,7 @@ export function endOfScript(thrown: unknown): string {
   return `ERR the script ended with ${(thrown as Error).message}; ${ENDED}`;
 }
 
-function programOf({ needs, rights }: Step, { argv, row, server }: CommandCall): Program | string {
+function programOf({ needs, rights }: Step, { argv, row, server }: CommandFrame): Program | string {
   const { scripts } = server;
   if (!row.spec.name.startsWith('evalsha')) {
     const script = scripts.take(argv[1], rights);
@@ -130,7 +131,7 @@ class ScriptRun implements ScriptCalls {
 
   constructor(
     private readonly step: Step,
-    private readonly whole: CommandCall,
+    private readonly whole: CommandFrame,
     private readonly trace: ScriptTrace,
     private readonly isReader: boolean,
     /** Until its first write: from there on it may not be stopped half-way. */
@@ -163,7 +164,7 @@ class ScriptRun implements ScriptCalls {
     if (PUBLISHES.has(row.spec.name)) return this.publish(argv, row);
     try {
       const command = { argv, row, db: this.db, isOfScript: true } as const;
-      if (row.hasKeys) return asText(this.step.runCommand(command, this.resp).reply.take());
+      if (row.hasKeys) return asText(this.step.runCommand(command, this.resp));
       const { name } = row.spec;
       const reply = name === 'scan' ? this.scan(argv, row) : this.runWithoutKeys(argv, row);
       if (!LOOKS_AT_ALL.has(name)) return reply;
@@ -233,7 +234,7 @@ class ScriptRun implements ScriptCalls {
         needs.spentMs += whole.server.preciseNow() - startMs;
         tell(asText(reply));
       });
-      step.runCommand({ argv: asked, row, db }, 2, owner);
+      step.startCall({ argv: asked, row, db }, 2, owner);
     };
     throw new NotAtHand((done) => needs.scans.read(db, argv, ask, done));
   }
@@ -249,7 +250,7 @@ class ScriptRun implements ScriptCalls {
     const { client } = this.whole;
     const { db } = client;
     client.db = this.db;
-    const call = this.step.runCommand({ argv, row, db: this.db }, this.resp);
+    const call = this.step.startCall({ argv, row, db: this.db }, this.resp);
     this.db = client.db;
     client.db = db;
     if (call.done) return asText(call.reply.take());

@@ -8,7 +8,7 @@ import { CommandError, isError, Refusal, type ReplyBytes } from '../../resp/inde
 import { ScriptNeeds, ScriptTimeout } from '../../scripts/index.js';
 import { isSerial, type KeyRef } from '../../table/index.js';
 import { decodeAnswer, encodeExec, encodeOutcome, GARBLED } from '../call-codec.js';
-import { type CommandCall, replyingTo } from '../command-call.js';
+import { replyingTo } from '../command-call.js';
 import { DraftReads } from '../draft-reads.js';
 import type { ExecHost } from '../exec-host.js';
 import { isJoint, readsApart } from '../joint.js';
@@ -210,8 +210,11 @@ export class ExecRun extends Step implements Routable {
       while (told < command.behind) this.notices![told++]();
       this.newCall(command).runWithoutKeys();
     }
-    if (outcome !== NO_REPLIES) this.runAll(outcome);
-    this.finishOne();
+    if (outcome.length === this.input.queued.length) this.done(outcome, this.remoteReports ?? this.reports);
+    else {
+      if (outcome !== NO_REPLIES) this.runAll(outcome);
+      this.finishOne();
+    }
     for (const tell of this.notices?.slice(told) ?? []) tell();
   }
 
@@ -235,7 +238,7 @@ export class ExecRun extends Step implements Routable {
 
   /** Of a command with keys. */
   private replyTo(command: QueuedCommand): ReplyBytes {
-    const reply = (command.row.isScript ? this.runScript(command) : this.runCommand(command)).reply.take();
+    const reply = command.row.isScript ? this.runScript(command) : this.runCommand(command);
     // The source has run it without an error. The importer's mark must not pass it.
     if (this.input.settings.isFollower && isError(reply))
       throw new Refusal(`${String(reply).slice(1, -2)} (in ${command.row.spec.name.toUpperCase()})`);
@@ -319,16 +322,16 @@ export class ExecRun extends Step implements Routable {
       new KeyGuess(this).guess(this.operation!);
   }
 
-  private runScript(command: QueuedCommand): CommandCall {
-    const call = this.newCall(command);
+  private runScript(command: QueuedCommand): ReplyBytes {
+    const frame = this.takeFrame(command);
     try {
-      runScript(this, call);
+      runScript(this, frame);
     } catch (thrown) {
       if (thrown instanceof NotAtHand) throw thrown;
       if (thrown instanceof ScriptTimeout && this.mayTakeLong) throw OUT_OF_TIME;
       throw new CommandError(endOfScript(thrown));
     }
-    return call;
+    return this.endFrame(frame);
   }
 
   /** It runs again, with what was lacking. */
@@ -346,8 +349,8 @@ export class ExecRun extends Step implements Routable {
   private runAll(withKeys?: readonly ReplyBytes[]): void {
     let taken = 0;
     for (const [i, command] of this.input.queued.entries()) {
-      if (withKeys !== undefined && command.row.hasKeys) {
-        this.replies[i] = withKeys[taken++];
+      if (command.row.hasKeys) {
+        this.replies[i] = withKeys?.[taken++] ?? this.runCommand(command);
         continue;
       }
       this.unfinished++;
@@ -355,7 +358,7 @@ export class ExecRun extends Step implements Routable {
         this.replies[i] = reply;
         this.finishOne();
       });
-      this.runCommand(command, this.input.settings.resp, owner);
+      this.startCall(command, this.input.settings.resp, owner);
     }
   }
 

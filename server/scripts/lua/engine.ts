@@ -47,6 +47,8 @@ export type Functions = ReadonlyMap<string, LuaFunction>;
 interface Loaded {
   readonly state: LuaState;
   readonly sandbox: Sandbox;
+  /** The thread of the last run, which the stack of the main thread keeps alive; 0: there is none. */
+  thread: Pointer;
   readonly watch: (L: Pointer) => void;
   /** By the scripts' names: places in the registry. */
   readonly scripts: Map<string, number>;
@@ -159,7 +161,7 @@ export class LuaEngine {
     this.loaded?.libraries.clear();
   }
 
-  /** Runs something on a thread of its own: one that was left in the middle of a call cannot be used again. */
+  /** Runs something on the Lua thread. A thread that was left in the middle of a call is replaced. */
   private within<T>(loaded: Loaded, run: (L: Pointer) => T): T {
     const { state, watch } = loaded;
     const { api, main } = state;
@@ -168,9 +170,13 @@ export class LuaEngine {
     this.deadline = maxMs > 0 ? this.elapsed() + maxMs : Number.POSITIVE_INFINITY;
     let isSound = true;
     try {
-      const L = api.lua_newthread(main);
+      const L = loaded.thread || api.lua_newthread(main);
+      loaded.thread = 0;
       watch(L);
-      return run(L);
+      const result = run(L);
+      api.lua_settop(L, 0);
+      loaded.thread = L;
+      return result;
     } catch (thrown) {
       isSound = !BROKEN.some((kind) => thrown instanceof kind);
       throw thrown;
@@ -179,7 +185,7 @@ export class LuaEngine {
       watch(0);
       api.stackRestore(stack);
       if (!isSound || state.bytes > KEPT_BYTES) this.loaded = undefined;
-      else api.lua_settop(main, 0);
+      else if (loaded.thread === 0) api.lua_settop(main, 0);
     }
   }
 
@@ -220,6 +226,7 @@ export class LuaEngine {
     this.loaded = {
       state,
       sandbox,
+      thread: 0,
       watch: state.watcher(LOOK_EVERY),
       scripts: new Map(),
       libraries: new Map(),

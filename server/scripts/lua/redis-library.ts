@@ -1,4 +1,5 @@
 import { scoreText } from '../../formats/index.js';
+import { isError } from '../../resp/index.js';
 import { sha1hex } from '../script-text.js';
 import { toInt } from './c-integers.js';
 import { pushError, pushReply } from './replies.js';
@@ -121,6 +122,7 @@ function command(state: LuaState, L: Pointer, calls: ScriptCalls, raises: boolea
     return 0;
   }
   const reply = calls.command(argv);
+  if (state.isResultUnused(L) && !isError(reply)) return 0;
   api.lua_settop(L, 0);
   pushReply(state, L, reply);
   return raises && reply.startsWith('-') ? api.lua_error(L) : 1;
@@ -131,12 +133,12 @@ function argumentsOf(state: LuaState, L: Pointer): string[] | string {
   const { api } = state;
   const count = api.lua_gettop(L);
   if (count === 0) return 'ERR Please specify at least one argument for this redis lib call';
-  const argv: string[] = [];
+  const argv = new Array<string>(count);
   for (let i = 1; i <= count; i++) {
     const text =
       api.lua_type(L, i) === LuaType.number ? numberText(api.lua_tonumber(L, i)) : state.text(L, i);
     if (text === undefined) return 'ERR Lua redis lib command arguments must be strings or integers';
-    argv.push(text);
+    argv[i - 1] = text;
   }
   return argv;
 }
