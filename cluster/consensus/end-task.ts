@@ -34,6 +34,7 @@ export function endTask({ store, confirm }: EndWorld, task: Task, failure: strin
   if (failure !== null || decided || operation.wrote) return operation.end(failure);
   // It was read under a lease, and forgotten since: a group commit has failed.
   if (entries.some((entry) => stateOf(entry).lease === 0)) return operation.end(UNWRITTEN);
+  if (entries.every(({ dirtySeq }) => dirtySeq <= store.committedSeq)) return operation.end(null);
   whenLogged(store, entries, (error) =>
     operation.end(error === null ? null : `MISCONF Errors writing to disk: ${error.message}`),
   );

@@ -6,6 +6,8 @@ const LONG_ANSWER = 32 << 10;
 /** When the answers in a journal take this many bytes, all further ones but the short ones count as long. */
 const MAX_BYTES = 2 << 20;
 const SHORT_ANSWER = 256;
+/** A leader that has missed more of a sender's steps trims the journal before it notes another. */
+const MAX_GAP = 1024;
 
 /** Stands for an answer that no proposal could carry. No reply looks like this marker or the next. Both are frozen. */
 export const NOT_KEPT = '';
@@ -20,6 +22,8 @@ interface Note {
   readonly fits: boolean;
   /** It goes into the journal's key. The others are of steps that have changed nothing, and that may as well run again. */
   isKept: boolean;
+  /** It has run in a `ReadBatch`, on chosen records alone. */
+  isEarly: boolean;
 }
 
 /**
@@ -39,29 +43,44 @@ export class Journal {
   private readonly long: number[] = [];
   private floor = 0;
   private bytes = 0;
-  private notes = new Map<number, Note>();
+  /** By step number, from `first` on. */
+  private notes: (Note | undefined)[] = [];
+  private first: number;
 
   /** `saved`: what its key holds. */
   constructor(saved: string | undefined) {
     const parts = (saved !== undefined && unpackStrings(saved)) || ['0'];
     this.floor = Number(parts[0]);
-    for (let i = 1; i < parts.length; i += 2)
-      this.notes.set(Number(parts[i]), { answer: parts[i + 1], after: 0, fits: true, isKept: true });
+    const numbers = parts.filter((_, i) => i % 2 === 1).map(Number);
+    this.first = numbers.reduce((least, number) => Math.min(least, number), this.floor);
+    for (const [i, number] of numbers.entries())
+      this.notes[number - this.first] = {
+        answer: parts[2 * i + 2],
+        after: 0,
+        fits: true,
+        isKept: true,
+        isEarly: false,
+      };
   }
 
   /** The step is about to run. False: its sender has given it up, or has its answer. */
   admits({ number, floor }: StepId): boolean {
     this.floor = Math.max(this.floor, floor);
+    if (this.floor > this.first + this.notes.length + MAX_GAP) this.trim();
     return number >= this.floor;
   }
 
   hasRun(number: number): boolean {
-    return this.notes.has(number);
+    return this.noteOf(number) !== undefined;
+  }
+
+  noteOf(number: number): Note | undefined {
+    return number < this.first ? undefined : this.notes[number - this.first];
   }
 
   /** undefined: it is to run. */
   answerOf(number: number): string | undefined {
-    return this.notes.get(number)?.answer;
+    return this.noteOf(number)?.answer;
   }
 
   /** Whether the step would run again. No write of its connection may run until the sender has the answer. */
@@ -78,7 +97,13 @@ export class Journal {
     const isNeeded = wrote || isOfSlot || (isRetry && mayWrite);
     // A read behind a dropped one runs again too: otherwise it would show an older state than that one.
     const drops = !isNeeded && (!fits || (isRetry && answer.length > LONG_ANSWER) || this.isDropped(after));
-    this.notes.set(number, { answer: drops ? undefined : answer, after, fits, isKept: false });
+    this.notes[number - this.first] = {
+      answer: drops ? undefined : answer,
+      after,
+      fits,
+      isKept: false,
+      isEarly: false,
+    };
     if (drops) return;
     this.bytes += answer.length;
     if (wrote || isRetry) this.keep(number);
@@ -87,7 +112,7 @@ export class Journal {
   /** Also those before it on its connection: run again, they would see what it has written. */
   keep(last: number): void {
     for (let number = last; ; ) {
-      const note = this.notes.get(number);
+      const note = this.noteOf(number);
       if (note?.answer === undefined || note.isKept) return;
       note.isKept = true;
       this.isChanged = true;
@@ -96,11 +121,15 @@ export class Journal {
     }
   }
 
+  get hasLongAnswers(): boolean {
+    return this.long.length > 0;
+  }
+
   /** Hands each long answer that must be kept to `put`, once. `put` returns false if it cannot give it a key. */
   moveLongAnswers(put: (number: number, answer: string) => boolean): void {
     while (this.long.length > 0) {
       const number = this.long.pop()!;
-      const note = this.notes.get(number);
+      const note = this.noteOf(number);
       if (note?.answer === undefined) continue;
       const isMoved = put(number, note.answer);
       if (!isMoved && note.fits) continue;
@@ -111,22 +140,23 @@ export class Journal {
 
   /** Forgets what its sender does not wait for any more. */
   trim(): void {
-    const notes = new Map<number, Note>();
+    const { notes, first, floor } = this;
     this.bytes = 0;
-    for (const [number, note] of this.notes) {
-      if (number < this.floor && note.answer === IN_OWN_KEY) this.obsolete.push(number);
-      if (number < this.floor) continue;
-      notes.set(number, note);
-      this.bytes += note.answer?.length ?? 0;
+    for (let i = 0; i < notes.length; i++) {
+      if (first + i >= floor) this.bytes += notes[i]?.answer?.length ?? 0;
+      else if (notes[i]?.answer === IN_OWN_KEY) this.obsolete.push(first + i);
     }
-    this.notes = notes;
+    if (floor > first) this.notes = notes.slice(floor - first);
+    this.first = floor;
   }
 
   /** What its key is to hold. */
   save(): string {
     this.isChanged = false;
     const parts = [String(this.floor)];
-    for (const [number, { answer, isKept }] of this.notes) if (isKept) parts.push(String(number), answer!);
+    const { notes, first } = this;
+    for (let i = 0; i < notes.length; i++)
+      if (notes[i]?.isKept) parts.push(String(first + i), notes[i]!.answer!);
     return packStrings(parts)!;
   }
 }

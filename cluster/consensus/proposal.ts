@@ -1,4 +1,4 @@
-import type { RecordStore } from '../../storage/records/index.js';
+import type { RecordEntry, RecordStore } from '../../storage/records/index.js';
 import {
   CORRUPT,
   decodeRecord,
@@ -6,6 +6,8 @@ import {
   encodeRecord,
   fnv1a,
   type KeyRecord,
+  Slices,
+  seenOf,
   WRITER_BYTES,
   type WriterTable,
 } from '../../storage/values/index.js';
@@ -19,7 +21,6 @@ import {
   isNeverWhole,
 } from '../replication/index.js';
 import { mayBeIn } from '../ring/index.js';
-import { hlcIn } from '../versions/index.js';
 import type { Ballot } from './ballot.js';
 
 /** One key's new record, as a round of its slot's register proposes it. */
@@ -31,7 +32,9 @@ export interface ProposalKey {
   readonly writer: number;
   readonly hlc: number;
   /** Of a large collection: the record that it was made from. Who has that needs only what has changed. */
-  readonly base?: KeyRecord;
+  readonly base?: KeyRecord | undefined;
+  /** Set by the leader that made it. It is the key's entry only while it is pinned. */
+  readonly entry?: RecordEntry;
 }
 
 /** What one round proposes: whole records of keys of one slot, accepted all or none. */
@@ -124,12 +127,12 @@ function encodeKeys(
   });
   const out = Buffer.allocUnsafe(bytes);
   let at = out.writeUInt32BE(keys.length, 0);
-  keys.forEach(({ db, key, record, writer, hlc }, i) => {
+  keys.forEach(({ db, key, record, writer, hlc, entry }, i) => {
     out[at++] = db;
     at = out.writeUInt32BE(key.length, at);
     at += out.latin1Write(key, at);
-    at += out.latin1Write(writers.id(writer), at);
-    at = out.writeDoubleBE(hlc, at);
+    out.set(writers.bytes(writer), at);
+    at = out.writeDoubleBE(hlc, at + WRITER_BYTES);
     const change = changes[i];
     if (change !== undefined) {
       at = out.writeUInt32BE(IS_CHANGE + change.length, at);
@@ -138,9 +141,25 @@ function encodeKeys(
     }
     const length = encodedBytes(record);
     at = out.writeUInt32BE(length, at);
-    at += encodeRecord(record, fnv1a(key), writers, out.subarray(at, at + length));
+    at = encodeRecord(record, entry?.hash ?? fnv1a(key), writers, out, at);
   });
   return out;
+}
+
+const records = new Slices();
+
+/** Visits the whole records in an encoded proposal that begins at `start`, without decoding them. A buffer is valid during its visit. */
+export function eachEncoded(
+  bytes: Buffer,
+  start: number,
+  visit: (index: number, record?: Buffer) => void,
+): void {
+  for (let i = 0, at = start + COUNT_BYTES; at < bytes.length; i++) {
+    const head = at + KEY_HEAD_BYTES + bytes.readUInt32BE(at + 1);
+    const length = bytes.readUInt32BE(head - 4);
+    at = head + (length & ~IS_CHANGE);
+    visit(i, length >= IS_CHANGE ? undefined : records.of(bytes, head, at));
+  }
 }
 
 /** Makes the record of a key from a change; undefined: what it builds on is not there. */
@@ -158,7 +177,7 @@ export function changedKeys(bytes: Buffer): Pick<ProposalKey, 'db' | 'key'>[] {
     if (head > bytes.length) break;
     const length = bytes.readUInt32BE(head - 4);
     if (length >= IS_CHANGE) found.push({ db: bytes[at], key: bytes.latin1Slice(at + 5, keyEnd) });
-    at = head + (length % IS_CHANGE);
+    at = head + (length & ~IS_CHANGE);
   }
   return found;
 }
@@ -185,7 +204,7 @@ export function decodeProposal(
     const writer = writers.indexAt(bytes, keyEnd);
     const hlc = bytes.readDoubleBE(keyEnd + WRITER_BYTES);
     const length = bytes.readUInt32BE(head - 4);
-    const end = head + (length % IS_CHANGE);
+    const end = head + (length & ~IS_CHANGE);
     if (end > bytes.length || !mayBeIn(slot, key) || !(hlc > 0)) return undefined;
     const hash = fnv1a(key);
     if (length >= IS_CHANGE) {
@@ -196,7 +215,7 @@ export function decodeProposal(
     } else {
       const record = decodeRecord(hash, writers, bytes, head, end);
       // Nobody would ever know what came of a dot that its own record has not.
-      if (record === CORRUPT || hlcIn(record.context, writer) !== hlc) return undefined;
+      if (record === CORRUPT || seenOf(record, writer) !== hlc) return undefined;
       keys.push({ db, key, record, writer, hlc });
     }
     at = end;

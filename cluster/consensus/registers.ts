@@ -1,10 +1,17 @@
 import type { RecordEntry } from '../../storage/records/index.js';
 import { CORRUPT, countWork, type KeyRecord } from '../../storage/values/index.js';
 import type { NodeContext } from '../node-part.js';
-import { ifReadable, type Operation, type SerialOperations, type WritePause } from '../replication/index.js';
+import {
+  ifReadable,
+  type Operation,
+  type SerialOperations,
+  type StoredKey,
+  type WritePause,
+} from '../replication/index.js';
 import { ONLY_GROUP, slotOf, type Topology } from '../ring/index.js';
 import { type FrameReader, IN_DOUBT, lacksWriters, Message } from '../rpc/index.js';
 import type { HybridClock } from '../versions/index.js';
+import { highestHlc } from '../versions/index.js';
 import { AbandonedProposals } from './abandoned-proposals.js';
 import { Acceptor } from './acceptor/acceptor.js';
 import { PendingProposals } from './acceptor/pending-proposals.js';
@@ -66,7 +73,7 @@ export class Registers implements SerialOperations {
   /** What others know of keys whose records here are damaged. */
   readonly recoveries: DamagedKeyRecovery;
   private readonly leaders = new Map<number, Leader>();
-  private readonly planned = new Set<Leader>();
+  private planned: Leader[] = [];
   /** Those that time may change something for. */
   private readonly active = new Set<Leader>();
   /** Who asked or proposed under a number. */
@@ -118,7 +125,7 @@ export class Registers implements SerialOperations {
 
   /** Takes an operation whose keys are all in one group, of which this node is a replica. Others are refused. */
   begin(operation: Operation): void {
-    const { store, topology, clock } = this.options;
+    const { topology, clock } = this.options;
     this.counters.operations++;
     const { unsharded, hasSteps, isReplica } = topology();
     const { step, keys } = operation.request;
@@ -131,11 +138,7 @@ export class Registers implements SerialOperations {
     operation.mayWait = true;
     if (lacksWriters(topology()) && isLoneRead(operation))
       return new DisklessRead(this.options, operation).collect();
-    const entries: RecordEntry[] = [];
-    for (let i = 0; i < operation.count; i++) {
-      const { db, slot, key } = operation.places[i];
-      entries.push(store.pin(db, slot, key));
-    }
+    const entries = operation.places.map(this.pin);
     const leader = this.leaderOf(group);
     leader.take({
       operation,
@@ -145,9 +148,12 @@ export class Registers implements SerialOperations {
       confirmed: false,
       passedOver: false,
       decided: false,
+      replay: undefined,
     });
     this.plan(leader);
   }
+
+  private readonly pin = ({ db, slot, key }: StoredKey): RecordEntry => this.options.store.pin(db, slot, key);
 
   writerOf(db: number, key: string): number {
     return this.options.names.of(db, key);
@@ -165,9 +171,10 @@ export class Registers implements SerialOperations {
 
   /** The end of a turn: what waits goes on. */
   flush(): void {
-    if (this.formedMs === undefined || this.planned.size === 0) return;
-    const leaders = [...this.planned];
-    this.planned.clear();
+    if (this.formedMs === undefined || this.planned.length === 0) return;
+    const leaders = this.planned;
+    this.planned = [];
+    for (const leader of leaders) leader.isPlanned = false;
     for (const leader of leaders) leader.advance();
   }
 
@@ -258,7 +265,8 @@ export class Registers implements SerialOperations {
 
   private onPromise(peer: number, body: FrameReader): boolean {
     const request = body.u32();
-    const question = this.recoveries.calls.get(peer, request) ?? this.askers.get(request)?.preparePhase;
+    const question =
+      this.recoveries.calls.get(peer, request) ?? this.askers.get(request)?.questionOf(request);
     // Late: nobody is interested any more.
     if (question === undefined) return body.ok;
     const answer = this.wire.readPromise(body, question.slot, question.entries, question.rebuild);
@@ -276,10 +284,10 @@ export class Registers implements SerialOperations {
   private admits(proposals: readonly Proposal[], records: readonly ToldRecord[]): boolean {
     const { hlc, clock, log } = this.options;
     const now = clock.now();
-    const all = [...records, ...proposals.flatMap(({ keys }) => keys.map(({ record }) => record))];
-    const isSane = all.every(
-      (record) => record == null || record === CORRUPT || hlc.observeAll(record.context, now),
-    );
+    const isNear = (record: ToldRecord): boolean =>
+      record === CORRUPT || hlc.observe(highestHlc(record ?? null), now);
+    const isSane =
+      records.every(isNear) && proposals.every(({ keys }) => keys.every(({ record }) => isNear(record)));
     if (!isSane) log.warn({}, 'a register told of a version from a clock too far ahead of ours');
     return isSane;
   }
@@ -317,7 +325,8 @@ export class Registers implements SerialOperations {
   }
 
   private plan(leader: Leader): void {
-    this.planned.add(leader);
+    if (!leader.isPlanned) this.planned.push(leader);
+    leader.isPlanned = true;
     this.active.add(leader);
     this.options.plan();
   }

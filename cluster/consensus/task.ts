@@ -56,10 +56,13 @@ export function isInOrder({ operation }: Task): boolean {
 }
 
 /** Whether it is a read that needs no journal: see `DisklessRead`. */
-export function isLoneRead({ isWrite, request: { step, repeatable } }: Operation): boolean {
-  return (
-    (!isWrite || repeatable === 'reads') && (step === undefined || (step.id.after === 0 && !step.id.isRetry))
-  );
+export function isLoneRead(operation: Operation): boolean {
+  const id = operation.request.step?.id;
+  return isRead(operation) && (id === undefined || (id.after === 0 && !id.isRetry));
+}
+
+export function isRead({ isWrite, request }: Operation): boolean {
+  return !isWrite || request.repeatable === 'reads';
 }
 
 /** A joint request that can go on as a plain one: no earlier try of it may have been applied. */

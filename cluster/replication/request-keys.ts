@@ -14,7 +14,7 @@ const KEPT_KEYS = 8;
 export class RequestKeys {
   count = 0;
   /** What stands behind the first `count` is left from a command before. */
-  private readonly list: { db: number; slot: number; key: string }[] = [];
+  private list: { db: number; slot: number; key: string }[] = [];
   /** Of more than a few keys: their places, by database. */
   private placeOfKey: Map<string, number>[] | null = null;
 
@@ -35,7 +35,9 @@ export class RequestKeys {
 
   add(db: number, slot: number, key: string): void {
     const index = this.count++;
-    if (index === this.list.length) this.list.push({ db, slot, key });
+    // A list that is pushed to takes room for 17.
+    if (this.list.length === 0) this.list = [{ db, slot, key }];
+    else if (index === this.list.length) this.list.push({ db, slot, key });
     else {
       const kept = this.list[index];
       kept.db = db;

@@ -379,7 +379,7 @@ export class Topology {
   firstLiveReplica(slot: number, except: ReadonlySet<number> = NO_MEMBERS): number {
     const list = this.listOf(slot);
     const replicas = this.successors(slot);
-    if (except.size === 0 && this.isNeeded(replicas, [], list.majority)) return this.self;
+    if (this.retired && except.size === 0 && this.isNeeded(replicas, [], list.majority)) return this.self;
     const preferred = this.firstPreferred(list, this.preferred);
     if (preferred !== NOBODY && !except.has(preferred)) return preferred;
     return this.firstLiveOf(except.size > 0 ? replicas.filter((replica) => !except.has(replica)) : replicas);

@@ -13,7 +13,7 @@ export abstract class ForwardedRequest {
   /** A try of it has ended without an outcome. */
   wasLost = false;
   /** Replicas that have handed it on: they cannot lead the slot's register just now. */
-  readonly passedBy = new Set<number>();
+  passedBy: Set<number> | undefined;
   /** Of a write that later ones of its connection follow without waiting for its answer. */
   traveller: Traveller | null = null;
   /** It is to go as a step (`steps.ts`), and its request has a `wholeAnswer`. */

@@ -322,7 +322,7 @@ export class Forwarder {
   /** A failover may be under way; later on it is no use to keep everybody waiting. */
   private waitForSomebody(request: ForwardedRequest): void {
     const now = this.elapsedMs();
-    if (request.passedBy.size > 0) return this.waitForLeader(request, now);
+    if (request.passedBy !== undefined) return this.waitForLeader(request, now);
     if (now - this.changedMs < this.requestTimeout()) this.wait(request, NO_REPLICA);
     else this.fail(request, NO_REPLICA);
   }
@@ -342,7 +342,7 @@ export class Forwarder {
   }
 
   private askAllAgain(request: ForwardedRequest): void {
-    request.passedBy.clear();
+    request.passedBy = undefined;
     this.retryAt = Math.min(this.retryAt, this.elapsedMs() + LEADER_AGAIN_MS);
     // Of no slot: plain requests need no leader, and go past it.
     this.wait(request, LEADERLESS, null);
@@ -357,7 +357,7 @@ export class Forwarder {
     const isRefused = bounce === DECLINED && request.isJointWrite && !request.doubtful;
     if (isRefused || bounce === NOT_JOINT) return this.fail(request, NOT_TAKEN);
     if (bounce === IN_DOUBT) request.lose();
-    if (request.serial && bounce !== OUT_OF_TURN) request.passedBy.add(owner);
+    if (request.serial && bounce !== OUT_OF_TURN) request.passedBy = new Set(request.passedBy).add(owner);
     if (!this.isLate(request)) this.counters.retried++;
     this.again(request, bounce === IN_DOUBT ? TEXTS.timeout : NOBODYS);
   }

@@ -1,3 +1,4 @@
+import { ONLY_GROUP } from '../ring/index.js';
 import type { PeerId } from './transport.js';
 
 /** A write in its lane. */
@@ -40,6 +41,12 @@ export class Lane {
   answeredMs = Number.NEGATIVE_INFINITY;
 
   constructor(private readonly emptied: () => void) {}
+
+  /** An empty lane is used again. */
+  renew(): void {
+    this.hasWrites = false;
+    this.answeredMs = Number.NEGATIVE_INFINITY;
+  }
 
   enter(): Traveller {
     const traveller = { lane: this, place: this.entered++, step: 0, goOn: null };
@@ -113,11 +120,18 @@ export class Lanes {
   /** Given up whenever it is empty: see `renew-map.ts`. */
   private bySlot: Map<number, Lane> | null = null;
 
+  /** The lane of an unsharded cluster's steps. Nearly every write takes it, so it is kept. */
+  private first: Lane | undefined;
+
   enter(slot: number): Traveller {
     return this.of(slot).enter();
   }
 
   of(slot: number): Lane {
+    if (slot === ONLY_GROUP) {
+      this.first ??= new Lane(() => this.first!.renew());
+      return this.first;
+    }
     this.bySlot ??= new Map();
     let lane = this.bySlot.get(slot);
     if (lane === undefined) {

@@ -1,7 +1,7 @@
 // Where values lie on the disk, and the store that caches them and writes a turn's changes as one batch.
 
 export { bodiesOf } from './bodies.js';
-export { checked, DamagedRow, jsonRow, parseJsonRow, uncheckedBody } from './checked-row.js';
+export { CRC_BYTES, checked, DamagedRow, jsonRow, parseJsonRow, uncheckedBody } from './checked-row.js';
 export type { SyncMode } from './commit-host.js';
 export {
   allElements,

@@ -159,7 +159,7 @@ export {
   UNKNOWN,
 } from './record.js';
 export { RecordScratch } from './record-scratch.js';
-export { firstVersion, hasOneWriter, SingleRecord } from './single-record.js';
+export { firstVersion, hasOneWriter, SingleRecord, seenOf } from './single-record.js';
 export { DamagedSketch, isSketch, REGISTERS, Sketch } from './sketch.js';
 export { checksum, Slices } from './slices.js';
 export { SLOTS } from './slots.js';

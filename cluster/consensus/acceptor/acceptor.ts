@@ -138,8 +138,9 @@ export class Acceptor {
     promised.waiting = waiting;
     const isFirstVote = !this.held.mayHaveVoted(proposal);
     // The row first: the proposal may be put away, and its row be deleted, before `hold` returns.
-    this.store.putSynced(proposalRow(proposal), checked(row.bytes));
-    const held = this.held.hold(row.proposal, isSafe ? hasChanges : changedKeys(row.bytes).length > 0);
+    const value = checked(row.bytes);
+    this.store.putSynced(proposalRow(proposal), value);
+    const held = this.held.hold(row.proposal, isSafe ? hasChanges : changedKeys(row.bytes).length > 0, value);
     this.persist(slot, promised, (kept) =>
       this.held.whenLooked(held, () => {
         // Thrown away it is no vote: our records may know of what its proposer knows to be flushed.

@@ -1,6 +1,7 @@
 import type { Done } from '../../../storage/engine/index.js';
 import {
   type Certainty,
+  CRC_BYTES,
   checked,
   loadAll,
   type RecordEntry,
@@ -8,14 +9,21 @@ import {
   type WhenCertain,
   whenLogged,
 } from '../../../storage/records/index.js';
-import { type KeyRecord, SingleRecord } from '../../../storage/values/index.js';
+import { hasOneWriter, type KeyRecord, SingleRecord, seenOf } from '../../../storage/values/index.js';
 import { applyRecord, ifReadable } from '../../replication/index.js';
 import { slotOf } from '../../ring/index.js';
-import { contextDominates, hlcIn, sameRecord } from '../../versions/index.js';
+import { contextDominates, hlcIn, sameRecord, stateOf } from '../../versions/index.js';
 import { compareBallots } from '../ballot.js';
-import { changedKeys, type Proposal, rebased, sameProposal } from '../proposal.js';
+import {
+  changedKeys,
+  eachEncoded,
+  type Proposal,
+  type ProposalKey,
+  rebased,
+  sameProposal,
+} from '../proposal.js';
 import { knowsMoreSerial } from '../serial-names.js';
-import { FEW_KEYS, keyOf, type Pending } from './pending.js';
+import { FEW_KEYS, isOpen, keyOf, NONE, type Pending, proposalsOf } from './pending.js';
 import { proposalRow } from './register-rows.js';
 import { WaitingReaders } from './waiting-readers.js';
 
@@ -36,8 +44,7 @@ export type Resolved = (proposal: Proposal, chosen: boolean) => void;
 export class PendingProposals {
   /** Proposals that were taken in since the start. */
   taken = 0;
-  private readonly bySlot = new Map<number, Pending[]>();
-  private readonly byEntry = new Map<RecordEntry, readonly Pending[]>();
+  private readonly bySlot = new Map<number, readonly Pending[]>();
   private readonly readers: WaitingReaders;
   /** Entries with proposals that are still being read from the disk. */
   private readonly heldBack = new Set<RecordEntry>();
@@ -53,9 +60,9 @@ export class PendingProposals {
     /** See `WaitingReaders`. */
     isHopeless: (slot: number) => boolean,
   ) {
-    const proposalsOf = (entry: RecordEntry): readonly Pending[] | undefined =>
-      this.heldBack.has(entry) ? undefined : (this.byEntry.get(entry) ?? NONE);
-    this.readers = new WaitingReaders(store, elapsedMs, proposalsOf, isHopeless);
+    const known = (entry: RecordEntry): readonly Pending[] | undefined =>
+      this.heldBack.has(entry) ? undefined : proposalsOf(entry);
+    this.readers = new WaitingReaders(store, elapsedMs, known, isHopeless);
   }
 
   /** All proposals of this slot, also those whose outcome is known and not yet safe on the disk. */
@@ -100,13 +107,14 @@ export class PendingProposals {
   }
 
   /** Keeps what was accepted. Of the same content only the latest ballot counts: another replica's memory, or an old row, may tell of one before. */
-  hold(proposal: Proposal, isChange = false): Pending {
+  hold(proposal: Proposal, isChange = false, row?: Buffer): Pending {
     const same = this.openWith(proposal);
-    if (same === undefined) return this.holdNew(proposal, isChange);
+    if (same === undefined) return this.holdNew(proposal, isChange, row);
     if (same.refused === 'vote') same.refused = null;
     const order = compareBallots(same.proposal.ballot, proposal.ballot);
     if (order !== 0) this.deleteRow(order < 0 ? same.proposal : proposal, same);
-    if (order < 0) Object.assign(same, { proposal, isChange }).releases.push(...this.holdPages(proposal));
+    if (order < 0)
+      Object.assign(same, { proposal, isChange, row: undefined }).releases.push(...this.holdPages(proposal));
     this.look(same);
     return same;
   }
@@ -122,11 +130,12 @@ export class PendingProposals {
     return this.of(proposal.slot).find((held) => held.open && sameProposal(held.proposal, proposal));
   }
 
-  private holdNew(proposal: Proposal, isChange: boolean): Pending {
-    const entries = proposal.keys.map(({ db, key }) => this.store.pin(db, slotOf(key), key));
+  private holdNew(proposal: Proposal, isChange: boolean, row: Buffer | undefined): Pending {
+    const entries = proposal.keys.map(this.pin);
     const held: Pending = {
       proposal,
       isChange,
+      row: row !== undefined && row.length <= KEPT_ROW_BYTES ? row : undefined,
       entries,
       sinceMs: this.elapsedMs(),
       open: true,
@@ -140,15 +149,21 @@ export class PendingProposals {
       releases: this.holdPages(proposal),
     };
     this.taken++;
-    append(this.bySlot, proposal.slot, held);
     const alone = [held];
+    this.bySlot.set(proposal.slot, this.of(proposal.slot).concat(alone));
     for (const entry of entries) {
-      this.byEntry.set(entry, this.byEntry.get(entry)?.concat(held) ?? alone);
+      stateOf(entry).proposals = stateOf(entry).proposals?.concat(alone) ?? alone;
       entry.unsettled = true;
     }
     this.look(held);
     return held;
   }
+
+  private readonly pin = ({ db, key, entry }: ProposalKey): RecordEntry => {
+    if (entry === undefined || entry.pins === 0) return this.store.pin(db, slotOf(key), key);
+    entry.pins++;
+    return entry;
+  };
 
   private holdPages({ keys }: Proposal): (() => void)[] {
     const large = keys.filter(({ record }) => !(record instanceof SingleRecord));
@@ -173,7 +188,7 @@ export class PendingProposals {
    * gone soon.
    */
   forget(slot: number): boolean {
-    for (const held of [...this.of(slot)]) {
+    for (const held of this.of(slot)) {
       if (!held.open) continue;
       held.open = false;
       this.putAway(held);
@@ -195,9 +210,7 @@ export class PendingProposals {
 
   /** A record has changed: what its proposals wait for may be known. */
   changed(entry: RecordEntry): void {
-    const list = this.byEntry.get(entry);
-    if (list === undefined) return;
-    for (const held of list) {
+    for (const held of proposalsOf(entry)) {
       if (held.open && this.mayDecide(held, entry)) this.check(held);
       // The disk is about to lose what its row builds on.
       if (held.open && held.isChange && !this.keepsBase(held, entry)) this.writeWhole(held);
@@ -212,14 +225,14 @@ export class PendingProposals {
 
   /** What the proposals that this node holds have made of the key. */
   recordsOf(entry: RecordEntry): KeyRecord[] {
-    return (this.byEntry.get(entry) ?? NONE).map((held) => keyOf(held, entry).record);
+    return proposalsOf(entry).map((held) => keyOf(held, entry).record);
   }
 
   /** Whether a chosen proposal is about to make this the entry's record. Its row stays on the disk until the data row has it. */
   isComing(entry: RecordEntry, record: KeyRecord): boolean {
     if (entry.record === undefined || !contextDominates(record.context, entry.record?.context ?? NO_CONTEXT))
       return false;
-    return (this.byEntry.get(entry) ?? NONE).some(
+    return proposalsOf(entry).some(
       (held) => held.open && held.chosen && sameRecord(keyOf(held, entry).record, record),
     );
   }
@@ -245,7 +258,7 @@ export class PendingProposals {
 
   /** What its proposals wait for may be known. A full disk is offered their records again only if operations wait. */
   lookAgain(slot: number, isWaitedFor = false): void {
-    for (const held of [...this.of(slot)]) {
+    for (const held of this.of(slot)) {
       const lacksRoom = !isWaitedFor && held.refused === 'data' && this.store.writeError !== null;
       if (held.open && !lacksRoom && !this.isJustChecked(held)) this.look(held);
     }
@@ -281,14 +294,7 @@ export class PendingProposals {
   }
 
   private look(held: Pending): void {
-    let missing = 0;
-    const waiter = { loaded: () => (--missing === 0 ? this.check(held) : undefined) };
-    for (const entry of held.entries) {
-      if (entry.record !== undefined) continue;
-      missing++;
-      this.store.load(entry, waiter);
-    }
-    if (missing === 0) this.check(held);
+    loadAll(this.store, held.entries, () => this.check(held));
   }
 
   private check(held: Pending): void {
@@ -309,10 +315,11 @@ export class PendingProposals {
     let isVoid = true;
     for (let i = 0; i < entries.length; i++) {
       const { writer, hlc, record, db } = keys[i];
-      const context = entries[i].record?.context ?? NO_CONTEXT;
-      if (hlcIn(context, writer) >= hlc || store.forgotten.covers(entries[i], writer, hlc)) return 'chosen';
-      if (knowsMoreSerial(context, record.context, store.writers, store.flushedUpTo(db))) isOrphan = true;
-      if (store.admit(db, record) !== null) isVoid = false;
+      const own = entries[i].record;
+      if (seenOf(own, writer) >= hlc || store.forgotten.covers(entries[i], writer, hlc)) return 'chosen';
+      if (own != null && !(hasOneWriter(own) && own.writer === writer))
+        isOrphan ||= knowsMoreSerial(own.context, record.context, store.writers, store.flushedUpTo(db));
+      isVoid &&= store.admit(db, record) === null;
     }
     if (isOrphan) return 'orphan';
     // All of it was flushed: nothing is left to be settled.
@@ -328,9 +335,13 @@ export class PendingProposals {
   }
 
   private keep(held: Pending): void {
-    const { proposal, entries, spreads } = held;
-    for (let i = 0; i < entries.length; i++)
-      if (applyRecord(this.store, entries[i], proposal.keys[i].record) && spreads) this.replicate(entries[i]);
+    const { proposal, entries, spreads, row } = held;
+    const apply = (i: number, encoded?: Buffer): void => {
+      if (applyRecord(this.store, entries[i], proposal.keys[i].record, encoded) && spreads)
+        this.replicate(entries[i]);
+    };
+    if (row === undefined) for (let i = 0; i < entries.length; i++) apply(i);
+    else eachEncoded(row, CRC_BYTES, apply);
     this.whenKept(entries, (error) => {
       if (error === null) this.putAway(held);
       else this.reopen(held);
@@ -353,9 +364,11 @@ export class PendingProposals {
     const { proposal, entries } = held;
     this.deleteRow(proposal, held);
     for (const release of held.releases) release();
-    takeOut(this.bySlot, proposal.slot, held);
+    const left = without(this.of(proposal.slot), held);
+    if (left === null) this.bySlot.delete(proposal.slot);
+    else this.bySlot.set(proposal.slot, left);
     for (const entry of entries) {
-      takeOut(this.byEntry, entry, held);
+      stateOf(entry).proposals = without(proposalsOf(entry), held);
       this.store.unpin(entry);
     }
   }
@@ -387,26 +400,18 @@ export class PendingProposals {
   /** One proposal of these entries is over. The readers of entries that have no other open proposal go on. */
   private markSettled(entries: readonly RecordEntry[], settled: boolean): void {
     for (const entry of entries)
-      if (!this.heldBack.has(entry) && !this.byEntry.get(entry)?.some(({ open }) => open))
-        entry.unsettled = false;
+      if (!this.heldBack.has(entry) && !proposalsOf(entry).some(isOpen)) entry.unsettled = false;
     this.readers.release(settled);
   }
 }
 
-const NONE: readonly Pending[] = [];
+/** A longer row is not kept in memory beside its records. */
+const KEPT_ROW_BYTES = 4 << 20;
 const NO_CONTEXT: readonly number[] = [];
 
 /** Repeated checks of a larger proposal look at this many keys in a millisecond. */
 const KEYS_PER_MS = 50;
 
-function append<K>(map: Map<K, Pending[]>, key: K, held: Pending): void {
-  const list = map.get(key);
-  if (list === undefined) map.set(key, [held]);
-  else list.push(held);
-}
-
-function takeOut<K>(map: Map<K, readonly Pending[]>, key: K, held: Pending): void {
-  const left = map.get(key)!.filter((other) => other !== held);
-  if (left.length === 0) map.delete(key);
-  else map.set(key, left);
+function without(list: readonly Pending[], held: Pending): readonly Pending[] | null {
+  return list.length === 1 ? null : list.toSpliced(list.indexOf(held), 1);
 }

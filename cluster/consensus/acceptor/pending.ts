@@ -1,4 +1,5 @@
 import type { RecordEntry } from '../../../storage/records/index.js';
+import { stateOf } from '../../versions/index.js';
 import type { Proposal, ProposalKey } from '../proposal.js';
 
 /** Among more keys than this, a key is found through a Map. */
@@ -10,6 +11,8 @@ export interface Pending {
   proposal: Proposal;
   /** Its row on the disk holds only what it changes (`proposal-bases.ts`). */
   isChange: boolean;
+  /** The value of that row, unless it is long. The data rows take their bytes from it. */
+  row: Buffer | undefined;
   /** Of its keys, in their order, pinned. */
   readonly entries: readonly RecordEntry[];
   /** By `Clock.elapsed`. */
@@ -39,4 +42,14 @@ export function keyOf(held: Pending, entry: RecordEntry): ProposalKey {
   if (entries.length <= FEW_KEYS) return proposal.keys[entries.indexOf(entry)];
   held.places ??= new Map(entries.map((one, i) => [one, i]));
   return proposal.keys[held.places.get(entry)!];
+}
+
+export const NONE: readonly Pending[] = [];
+
+export function proposalsOf(entry: RecordEntry): readonly Pending[] {
+  return (stateOf(entry).proposals as readonly Pending[] | null) ?? NONE;
+}
+
+export function isOpen({ open }: Pending): boolean {
+  return open;
 }

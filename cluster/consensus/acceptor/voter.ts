@@ -197,6 +197,10 @@ export class Voter {
 
   /** Runs behind what the leader has sent before. False: never. */
   private inTurn(peer: number, slot: number, run: () => void): boolean {
+    if (!this.inOrder.isBusy(peer, slot)) {
+      run();
+      return true;
+    }
     return this.inOrder.add(peer, slot, (done) => {
       run();
       done();

@@ -1,9 +1,17 @@
 import { isLarge, type RecordEntry } from '../../../storage/records/index.js';
-import { type KeyRecord, NEVER_WRITTEN, STRING, TOMBSTONE, visible } from '../../../storage/values/index.js';
+import {
+  hasOneWriter,
+  type KeyRecord,
+  NEVER_WRITTEN,
+  STRING,
+  seenOf,
+  TOMBSTONE,
+  visible,
+} from '../../../storage/values/index.js';
 import { canBuildOn, isHuge, type Operation } from '../../replication/index.js';
 import { ClusterLevel } from '../../ring/index.js';
 import { MAX_WAIT_MS, type StepId } from '../../rpc/index.js';
-import { highestHlc, hlcIn, supersede, witnessed } from '../../versions/index.js';
+import { highestHlc, supersede, witnessed } from '../../versions/index.js';
 import { Journal, NOT_KEPT } from '../journal.js';
 import { bytesToSend, type ProposalKey } from '../proposal.js';
 import { isInOrder, pinAdded, type Task } from '../task.js';
@@ -50,6 +58,8 @@ export abstract class Batch<State extends Journals = Journals> {
   /** They changed nothing and are to run again on what a majority has confirmed, or have not had their turn. */
   readonly again: Task[] = [];
   protected bytes = 0;
+  /** By `Clock.elapsed`. */
+  protected readonly begunMs: number;
   private isDry = false;
   private running: { task: Task; wrote: boolean } | undefined;
 
@@ -57,7 +67,9 @@ export abstract class Batch<State extends Journals = Journals> {
     protected readonly world: BatchWorld,
     protected readonly tasks: readonly Task[],
     protected readonly state: State,
-  ) {}
+  ) {
+    this.begunMs = world.elapsedMs();
+  }
 
   /** It cannot be proposed: no message carries so much. */
   get isTooLarge(): boolean {
@@ -77,7 +89,7 @@ export abstract class Batch<State extends Journals = Journals> {
     const hlc = this.world.hlc.next(now(), highestHlc(before));
     const type = payload === null ? TOMBSTONE : STRING;
     const record = supersede(before, writer, hlc, type, payload ?? '', expireAt, store.writers);
-    this.propose(entry, { db, key, record, writer, hlc });
+    this.propose(entry, record, writer, hlc);
   }
 
   /** Proposes the journals that have changed. */
@@ -106,7 +118,7 @@ export abstract class Batch<State extends Journals = Journals> {
     const answer = request.wholeAnswer!();
     if (answer === null) return;
     journal.note(id, answer, wrote, isWrite);
-    this.writeLongAnswers(journal, this.state.journalEntries.get(id.journal)!);
+    if (journal.hasLongAnswers) this.writeLongAnswers(journal, this.state.journalEntries.get(id.journal)!);
   }
 
   /** No replica is asked for these keys: if a proposal with one of them had been chosen, the journal would say so. */
@@ -134,8 +146,7 @@ export abstract class Batch<State extends Journals = Journals> {
     const { task } = this.running!;
     const { db, key } = task.entries[index];
     const writer = this.world.names.of(db, key);
-    const hlc = hlcIn(record.context, writer);
-    this.propose(task.entries[index], { db, key, record, writer, hlc });
+    this.propose(task.entries[index], record, writer, seenOf(record, writer));
     task.operation.places[index].found = record;
     this.running!.wrote = true;
   }
@@ -183,7 +194,7 @@ export abstract class Batch<State extends Journals = Journals> {
       journal = new Journal(visible(record ?? null, 0, this.world.store.writers)?.payload);
       journals.set(name, journal);
     }
-    journal.usedMs = this.world.elapsedMs();
+    journal.usedMs = this.begunMs;
     return journal;
   }
 
@@ -204,12 +215,12 @@ export abstract class Batch<State extends Journals = Journals> {
     return wrote;
   }
 
-  protected propose(entry: RecordEntry, proposed: ProposalKey): void {
-    const own = entry.record ?? null;
-    const isChange = isHuge(proposed.record)
-      ? own !== null && canBuildOn(own, proposed.record)
-      : isLarge(own) && isLarge(proposed.record);
-    const proposalKey = isChange ? { ...proposed, base: entry.record! } : proposed;
+  protected propose(entry: RecordEntry, record: KeyRecord, writer: number, hlc: number): void {
+    const { db, key, record: own = null } = entry;
+    const isChange = isHuge(record)
+      ? own !== null && canBuildOn(own, record)
+      : isLarge(record) && isLarge(own);
+    const proposalKey = { db, key, record, writer, hlc, base: isChange ? own! : undefined, entry };
     const before = this.written.get(entry);
     this.written.set(entry, proposalKey);
     this.bytes +=
@@ -231,7 +242,7 @@ export abstract class Batch<State extends Journals = Journals> {
       record === null
         ? supersede(null, writer, reading, TOMBSTONE, NEVER_WRITTEN, 0, store.writers)
         : witnessed(record, writer, reading, store.writers);
-    this.propose(entry, { db, key, record: touched, writer, hlc: reading });
+    this.propose(entry, touched, writer, reading);
   }
 
   protected refusal({ operation, entries }: Task): string | null {
@@ -247,7 +258,8 @@ export abstract class Batch<State extends Journals = Journals> {
     const now = world.now();
     for (const { record } of entries) {
       if (record == null) continue;
-      if (record.context.length >= MAX_CONTEXT) return 'the key has been written under too many names';
+      if (!hasOneWriter(record) && record.context.length >= MAX_CONTEXT)
+        return 'the key has been written under too many names';
       if (!world.hlc.observe(highestHlc(record), now)) return TOO_FAR_AHEAD;
     }
     return null;

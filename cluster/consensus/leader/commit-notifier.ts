@@ -1,6 +1,7 @@
 import type { Vote } from '../acceptor/acceptor.js';
 import { type Proposal, travelMs } from '../proposal.js';
 import type { LeaderWorld } from './leader-world.js';
+import { otherReplicas } from './round-time.js';
 import type { Round } from './rounds.js';
 
 /** A replica that has not accepted a chosen proposal by then is sent its records, ms; a large proposal has longer. */
@@ -53,17 +54,15 @@ export class CommitNotifier {
   /** The round was chosen. False: its records have to go to the other replicas. */
   chosen({ id, proposal, yes, failed }: Round): boolean {
     const { world, slot } = this;
-    const { alive, self } = world.topology();
-    const others = [...world.topology().replicas(slot)].filter((replica) => replica !== self);
-    const told = others.filter((replica) => alive[replica] === 1);
+    const told = otherReplicas(world.topology(), slot);
     // Also where its records follow, which may take long: who has accepted it would lead meanwhile, to find out what came of it.
     for (const replica of told) world.sendSettled(replica, proposal);
-    if (told.length < others.length || others.some((replica) => failed.has(replica))) {
+    if (told.length + 1 < world.topology().sizeOf(slot) || failed.size > 0) {
       world.over(id);
       this.missedMs = world.elapsedMs();
       return false;
     }
-    const late = new Set(others.filter((replica) => !yes.has(replica)));
+    const late = new Set(told.filter((replica) => !yes.has(replica)));
     if (late.size === 0) world.over(id);
     else this.rounds.set(id, { proposal, late, sinceMs: world.elapsedMs() });
     if (this.rounds.size > MAX_LATE) this.trim();

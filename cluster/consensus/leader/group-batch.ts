@@ -24,11 +24,11 @@ export interface GroupState extends Journals {
  */
 export class GroupBatch extends Batch<GroupState> {
   /** By journal: the numbers of steps that wait in their places. */
-  private readonly held = new Map<number, Set<number>>();
+  private held: Map<number, Set<number>> | undefined;
   private lacksKeys = false;
 
   run(): void {
-    const untilMs = this.world.elapsedMs() + BATCH_MS;
+    const untilMs = this.begunMs + BATCH_MS;
     const { tasks, world } = this;
     let next = 0;
     while (next < tasks.length && this.bytes < PROPOSAL_BYTES && world.elapsedMs() <= untilMs)
@@ -59,10 +59,10 @@ export class GroupBatch extends Batch<GroupState> {
     return proposed !== undefined && bytesToSend(proposed) >= PROPOSAL_BYTES;
   }
 
-  private runTask(task: Task): void {
+  protected runTask(task: Task): void {
     const { operation } = task;
     const id = operation.request.step?.id;
-    if (task.isHeld || (id !== undefined && this.held.get(id.journal)?.has(id.after)))
+    if (task.isHeld || (id !== undefined && this.held?.get(id.journal)?.has(id.after)))
       return this.hold(task, id);
     task.replay = undefined;
     const journal = id && this.journalOf(id);
@@ -120,6 +120,7 @@ export class GroupBatch extends Batch<GroupState> {
   private hold(task: Task, id: StepId | undefined): void {
     this.again.push(task);
     if (id === undefined) return;
+    this.held ??= new Map();
     const numbers = this.held.get(id.journal) ?? new Set();
     this.held.set(id.journal, numbers.add(id.number));
   }

@@ -2,17 +2,21 @@ import type { RecordEntry } from '../../../storage/records/index.js';
 import { ONLY_GROUP } from '../../ring/index.js';
 import { lacksWriters, OUT_OF_TURN } from '../../rpc/index.js';
 import { highestHlc, stateOf } from '../../versions/index.js';
+import { NO_BALLOT } from '../ballot.js';
 import type { Journal } from '../journal.js';
 import { NO_VOTES, TOO_LARGE } from '../refusals.js';
-import { entriesOf, isLoneRead, isStep, type Task, tooLate } from '../task.js';
+import { entriesOf, isLoneRead, isRead, isStep, type Task, tooLate } from '../task.js';
 import { TOO_FAR_AHEAD } from './batch.js';
 import { CatchUp } from './catch-up.js';
 import { Chain } from './chain.js';
+import { LeaseCheck, ReadBatch } from './early-reads.js';
 import { GroupBatch } from './group-batch.js';
 import { pinJournals } from './internal-keys.js';
 import { LaggingKeys } from './lagging-keys.js';
 import { Leader, type LeaderHost } from './leader.js';
+import type { Question } from './prepare-phase.js';
 import type { Ask } from './rounds.js';
+import { noteProgress } from './waiting.js';
 
 /** A journal is read from its key anew after so long without a step, ms. */
 const FORGET_MS = 5000;
@@ -29,8 +33,10 @@ export class GroupLeader extends Leader {
   private readonly journals = new Map<number, Journal>();
   /** The replicas that have promised since this node leads. */
   private readonly promised = new Set<number>();
-  /** It has proposed a link since it leads: while it goes on leading, no proposal of an earlier leader can be chosen any more. */
-  private isLinked = false;
+  /** The round of its first link. Once that is chosen, no proposal of an earlier leader can be chosen any more. */
+  private linkRound = Number.POSITIVE_INFINITY;
+  private readonly leaseCheck: LeaseCheck;
+  private hasNewReads = false;
   /** They have run, changed nothing, and wait for the lease to be confirmed. */
   private confirming: Task[] = [];
   /** It has fetched something since the last batch. It does not wait for those that came meanwhile: under load there are always more. */
@@ -41,6 +47,12 @@ export class GroupLeader extends Leader {
   constructor(world: LeaderHost) {
     super(ONLY_GROUP, world);
     this.catchUp = new CatchUp(world);
+    this.leaseCheck = new LeaseCheck(ONLY_GROUP, world, {
+      takeId: () => world.takeId(this),
+      ended: ({ tasks }) => this.confirmed(tasks),
+      lost: (promised) => this.lose(promised),
+      hopeless: () => this.lose(NO_BALLOT),
+    });
     this.lagging = new LaggingKeys(world, () => {
       this.queue.unpark();
       world.plan(this);
@@ -52,16 +64,25 @@ export class GroupLeader extends Leader {
   }
 
   override get idle(): boolean {
-    return super.idle && this.journals.size === 0;
+    return super.idle && this.journals.size === 0 && this.confirming.length === 0;
   }
 
   get isCaughtUp(): boolean {
     return this.lease !== 0 && this.catchUp.isDone(this.lease);
   }
 
+  private get isLinked(): boolean {
+    return this.ballot.round > this.linkRound;
+  }
+
+  override questionOf(id: number): Question {
+    return id === this.leaseCheck.id ? this.leaseCheck : this.preparePhase;
+  }
+
   /** The disk is asked at once, beside the round that is under way. */
   override take(task: Task): void {
     super.take(task);
+    this.hasNewReads ||= isRead(task.operation);
     for (const entry of task.entries) if (entry.record === undefined) this.world.store.load(entry, NOBODY);
   }
 
@@ -75,7 +96,44 @@ export class GroupLeader extends Leader {
       this.giveBack(({ operation }) => isLoneRead(operation));
     }
     if (!this.busy && lagging.arePossible) this.queue.park(({ entries }) => entries.some(lagging.delays));
+    if (this.hasNewReads) this.readEarly();
     super.advance();
+  }
+
+  private readEarly(): void {
+    const { world, journals, lacks } = this;
+    this.hasNewReads = false;
+    const isSteady = this.isLinked && !this.inherited.any && world.leaseVersion() === this.membershipVersion;
+    if (!isSteady || this.senders.isAsking || world.store.writeError !== null || world.isPaused(this)) return;
+    const tasks = this.queue.first();
+    const journalEntries = pinJournals(world.store, tasks);
+    const batch = new ReadBatch(world, tasks, { journals, journalEntries, knows: this.knowsSettled, lacks });
+    this.run(batch, tasks);
+    for (const entry of journalEntries.values()) world.store.unpin(entry);
+    this.confirm(batch.waiting);
+  }
+
+  private run(batch: GroupBatch, tasks: readonly Task[]): void {
+    this.queue.leave(tasks.length);
+    this.isRunning = true;
+    batch.run();
+    this.isRunning = false;
+    this.queue.putFirst(batch.again);
+  }
+
+  /** One check is under way at a time, beside the rounds. It counts for the tasks that had run when it began. */
+  private confirm(tasks: readonly Task[]): void {
+    this.confirming = this.confirming.concat(tasks);
+    if (this.confirming.length === 0 || this.leaseCheck.id !== undefined) return;
+    const { round, proposer } = this.ballot;
+    this.leaseCheck.start({ round: round - 1, proposer }, [], this.confirming, false, this.first);
+  }
+
+  private confirmed(tasks: readonly Task[]): void {
+    noteProgress(this.world, tasks[0]);
+    this.confirming = this.confirming.slice(tasks.length);
+    for (const task of tasks) this.world.end(task, null);
+    this.confirm([]);
   }
 
   /** Returns waiting tasks to their senders, which route them anew. */
@@ -88,13 +146,14 @@ export class GroupLeader extends Leader {
   private parkLongCopies(): void {
     const copies = this.inherited.any ? [] : this.preparePhase.longCopies;
     for (const [entry, peer] of copies) this.lagging.copyFrom(peer, entry);
-    if (copies.length > 0) this.preparePhase.drop();
+    if (copies.length > 0) this.leave('preparing');
   }
 
   override tick(now: number): void {
     for (const [name, { usedMs }] of this.journals) if (now - usedMs > FORGET_MS) this.journals.delete(name);
-    if (this.lease !== 0 && this.isLinked) this.catchUp.goOn(this.lease, this.promised);
+    if (this.isLinked) this.catchUp.goOn(this.lease, this.promised);
     this.parkLongCopies();
+    this.leaseCheck.tick(now);
     super.tick(now);
     // An idle leader gets no further tick.
     if (super.idle) this.keep([]);
@@ -104,21 +163,20 @@ export class GroupLeader extends Leader {
   override peerDown(peer: number): void {
     this.promised.delete(peer);
     super.peerDown(peer);
+    this.leaseCheck.peerDown(peer);
   }
 
   protected override asked(ask: Ask): void {
     for (const peer of ask.answers.keys()) this.promised.add(peer);
-    const tasks = this.confirming;
-    this.confirming = [];
-    for (const task of tasks) this.world.end(task, null);
   }
 
   protected override leaseEnded(): void {
+    this.leaseCheck.drop();
     this.queue.putFirst(this.confirming);
     this.confirming = [];
     this.journals.clear();
     this.promised.clear();
-    this.isLinked = false;
+    this.linkRound = Number.POSITIVE_INFINITY;
   }
 
   protected runNext(): void {
@@ -132,11 +190,10 @@ export class GroupLeader extends Leader {
     const own = [...chain.entries, ...journalEntries.values()];
     this.keep(own);
     const tasks = this.atHand(first, own);
-    if (tasks.length === 0 || this.waitsForUnsent(tasks) || this.senders.delays(tasks)) return;
+    if (tasks.length === 0 || this.mustWait(tasks)) return;
     this.hasFetched = false;
     if (!world.hlc.observe(highestHlc(chain.entries[1].record ?? null), world.now()))
       return this.handOn(`NOQUORUM ${TOO_FAR_AHEAD}`);
-    this.queue.leave(tasks.length);
     const { journals, lacks, lagging } = this;
     const knows = lagging.arePossible
       ? (entry: RecordEntry) => this.knows(entry) && !lagging.delays(entry)
@@ -144,10 +201,7 @@ export class GroupLeader extends Leader {
     // Until its first link a leader may adopt what another has proposed.
     if (!this.isLinked) journals.clear();
     const batch = new GroupBatch(world, tasks, { journals, journalEntries, knows, lacks });
-    this.isRunning = true;
-    batch.run();
-    this.isRunning = false;
-    this.queue.putFirst(batch.again);
+    this.run(batch, tasks);
     if (batch.waiting.length > 0) this.conclude(batch, chain);
     else if (batch.again.length < tasks.length) world.plan(this);
   }
@@ -159,11 +213,11 @@ export class GroupLeader extends Leader {
       return this.refuseLargest(batch);
     }
     if (batch.written.size === 0 && this.isLinked) {
-      this.confirming = batch.waiting;
-      return this.preparePhase.start(this.ballot, [], batch.waiting, false, this.first);
+      this.confirm(batch.waiting);
+      return this.world.plan(this);
     }
     chain.link(batch);
-    this.isLinked = true;
+    this.linkRound = Math.min(this.linkRound, this.ballot.round);
     for (const task of batch.waiting) task.decided = true;
     this.propose({ slot: this.slot, ballot: this.ballot, keys: [...batch.written.values()] }, batch.waiting);
   }
@@ -187,6 +241,8 @@ export class GroupLeader extends Leader {
     else this.askFor(unknown);
     return [];
   }
+
+  private readonly knowsSettled = (entry: RecordEntry): boolean => !entry.unsettled && this.knows(entry);
 
   private readonly knows = (entry: RecordEntry): boolean => {
     if (entry.record === undefined) return false;

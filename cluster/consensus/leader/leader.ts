@@ -2,6 +2,7 @@ import type { RecordEntry } from '../../../storage/records/index.js';
 import { IN_DOUBT } from '../../rpc/index.js';
 import { stateOf } from '../../versions/index.js';
 import type { Vote } from '../acceptor/acceptor.js';
+import { isOpen } from '../acceptor/pending.js';
 import { type Ballot, compareBallots, NO_BALLOT, nextBallot } from '../ballot.js';
 import { Backoff, NO_VOTE } from '../paxos.js';
 import { type Proposal, sameProposal } from '../proposal.js';
@@ -14,7 +15,7 @@ import { InheritedProposals } from './inherited-proposals.js';
 import { votesFirst } from './lagging-keys.js';
 import type { LeaderCalls } from './leader-world.js';
 import { LeaseReads } from './lease-reads.js';
-import { PreparePhase } from './prepare-phase.js';
+import { PreparePhase, type Question } from './prepare-phase.js';
 import { RetryQueue } from './retry-queue.js';
 import {
   type Ask,
@@ -36,22 +37,33 @@ import { expireTasks, leaveToOthers, noteProgress, PATIENCE_MS, VoteShortage } f
 export type LeaderHost = BatchWorld & LeaderCalls<Leader>;
 
 /**
+ * A leader waits for one thing at a time. Only `advance` leaves `ready`, and the event on the right returns there.
+ *
+ *     loading         for records from its own disk         they have come
+ *     preparing       for promises, and records of others   `askEnds`, `hesitate`, `lose`
+ *     asking senders  whether old operations are wanted     the answers, or a tick
+ *     proposing       for the votes on `round`              `chosen`, `lose`
+ */
+type State = 'ready' | 'loading' | 'preparing' | 'asking senders' | 'proposing';
+
+/**
  * Leads the register of one group on this node: a proposer of CASPaxos (Rystsov 2018) for all keys of the group at once.
  *
  * Its lease is a ballot that a majority of the replicas has promised, this node among them. What a majority holds of a key under it, merged, is what
  * there is. Operations run here, one after the other, and what they write is one proposal to all replicas under that ballot. A replica that accepts it
  * has promised the next ballot, so the next round needs no asking.
- *
- * One thing is under way at a time; what comes meanwhile goes together in the next round.
  */
 export abstract class Leader {
+  /** `advance` is due at the end of this turn. */
+  isPlanned = false;
+  private state: State = 'ready';
   /** This node holds the lease under this number; 0: it does not. */
   protected lease = 0;
   /** The lease's ballot for what comes next. */
   protected ballot: Ballot = NO_BALLOT;
   /** The ballot the lease was got with: its own rounds have ballots from here on. */
   protected first: Ballot = NO_BALLOT;
-  private membershipVersion = 0;
+  protected membershipVersion = 0;
   protected readonly queue = new RetryQueue();
   protected readonly inherited = new InheritedProposals();
   /** Pinned: of the inherited proposals' keys. */
@@ -64,7 +76,6 @@ export abstract class Leader {
   protected readonly senders: SenderCheck;
   private readonly shortage = new VoteShortage();
   private round: Round | null = null;
-  private loading = false;
   /** For what is unsent: once, since more may come all the time. */
   private hasWaited = false;
   private readonly doubts = new Doubts();
@@ -95,7 +106,23 @@ export abstract class Leader {
   }
 
   get busy(): boolean {
-    return this.preparePhase.busy || this.round !== null || this.loading || this.senders.busy;
+    return this.state !== 'ready';
+  }
+
+  private enter(state: State): void {
+    if (this.busy) throw new Error(`a leader that is ${this.state} has begun ${state}`);
+    this.state = state;
+  }
+
+  protected leave(state: State): void {
+    if (this.state !== state) return;
+    this.state = 'ready';
+    this.round = null;
+    this.preparePhase.drop();
+  }
+
+  questionOf(_id: number): Question {
+    return this.preparePhase;
   }
 
   get waiting(): number {
@@ -113,6 +140,7 @@ export abstract class Leader {
 
   /** Goes on, if nothing is under way. */
   advance(): void {
+    if (!this.senders.busy) this.leave('asking senders');
     if (this.busy || (this.queue.length === 0 && !this.wanted && !this.inherited.any)) return;
     const topology = this.world.topology();
     // Its vote, which it would count as one of a majority, is none any more.
@@ -149,16 +177,18 @@ export abstract class Leader {
       this.first = this.ballot;
     }
     const isWhole = this.lease !== 0 && this.leaseReads.isWhole;
-    const isOpen = (entry: RecordEntry): boolean =>
+    const isUnheard = (entry: RecordEntry): boolean =>
       !isWhole && (stateOf(entry).lease !== this.lease || !stateOf(entry).heard);
     const isRead = this.queue
       .first()
-      .some((task) => task.readsOnly && !task.operation.request.isJoint && task.entries.some(isOpen));
+      .some((task) => task.readsOnly && !task.operation.request.isJoint && task.entries.some(isUnheard));
+    this.enter('preparing');
     this.preparePhase.start(this.ballot, entries, [...this.queue.waiting], isRead, this.first);
   }
 
   /** Too few vote though enough are there: some may have started only now. Operations wait a while, but joint ones have another way. */
   private hesitate(reason: string): void {
+    this.leave('preparing');
     const now = this.world.elapsedMs();
     this.failWaiting(reason, this.shortage.impatient(this.queue.waiting, now));
     this.lease = 0;
@@ -168,6 +198,7 @@ export abstract class Leader {
 
   private askEnds(ask: Ask): void {
     const { world } = this;
+    this.leave('preparing');
     if (this.lease === 0) {
       this.lease = world.takeLease();
       this.leaseReads.begin();
@@ -189,7 +220,7 @@ export abstract class Leader {
 
   private endRound(): Round | null {
     const { round } = this;
-    this.round = null;
+    this.leave('proposing');
     if (round !== null) this.world.over(round.id);
     return round;
   }
@@ -251,20 +282,20 @@ export abstract class Leader {
 
   protected leaseEnded(): void {}
 
-  /** What was written plainly goes to the other replicas before what builds on it. */
-  protected waitsForUnsent(tasks: readonly Task[]): boolean {
+  /** The last check before tasks run. Plain writes that they build on must have been sent, and their senders must still wait. */
+  protected mustWait(tasks: readonly Task[]): boolean {
     const isAny = !this.hasWaited && tasks.some(({ entries }) => entries.some(isUnsent));
     this.hasWaited = isAny && this.isLoading(entriesOf(tasks), true);
-    return this.hasWaited;
+    if (!this.hasWaited && this.senders.delays(tasks)) this.enter('asking senders');
+    return this.hasWaited || this.busy;
   }
 
   /** Proposals accepted here whose outcome this node does not know: they come first. */
   private isUnsettled(): boolean {
     const { held } = this.world.acceptor;
-    const open = held.of(this.slot).filter((one) => one.open);
-    if (open.length === 0) return false;
+    if (!held.of(this.slot).some(isOpen)) return false;
     held.lookAgain(this.slot, this.queue.length > 0);
-    const left = held.of(this.slot).filter((one) => one.open);
+    const left = held.of(this.slot).filter(isOpen);
     for (const { proposal, chosen } of left) if (!chosen) this.inherit(proposal);
     if (this.inherited.any) this.resolve();
     // What was chosen here and cannot be put away yet, since the disk is being read again, will be.
@@ -274,6 +305,7 @@ export abstract class Leader {
   protected propose(proposal: Proposal, tasks: Task[]): void {
     const { world } = this;
     const round = newRound(world, world.takeId(this), proposal, tasks);
+    this.enter('proposing');
     this.round = round;
     this.wanted = false;
     // By the time it is their turn, what was confirmed may be old.
@@ -341,7 +373,7 @@ export abstract class Leader {
 
   private chosen(round: Round): void {
     const { world } = this;
-    this.round = null;
+    this.leave('proposing');
     this.ballot = nextBallot(round.proposal.ballot);
     noteProgress(world, round.tasks[0] ?? this.queue.waiting[0]);
     const isTold = this.commitNotifier.chosen(round);
@@ -354,9 +386,9 @@ export abstract class Leader {
   // --- losing ---
 
   /** Somebody else leads, or nobody can tell: what was proposed is in doubt. */
-  private lose(promised: Ballot): void {
+  protected lose(promised: Ballot): void {
     const { world } = this;
-    this.preparePhase.drop();
+    this.leave('preparing');
     const round = this.endRound();
     this.lease = 0;
     this.leaseEnded();
@@ -451,9 +483,9 @@ export abstract class Leader {
   protected isLoading(entries: readonly RecordEntry[], andSending = false): boolean {
     const missing = entries.filter((one) => one.record === undefined || (andSending && isUnsent(one)));
     if (missing.length === 0) return false;
-    this.loading = true;
+    this.enter('loading');
     this.world.load(missing, (failure) => {
-      this.loading = false;
+      this.leave('loading');
       if (failure !== null) this.failWaiting(failure, hindered(this.queue.waiting, missing));
       else this.world.plan(this);
     });

@@ -65,8 +65,9 @@ export class PreparePhase implements Question {
     private readonly events: PrepareEvents,
   ) {}
 
-  get busy(): boolean {
-    return this.ask !== null;
+  /** The number of the present question; undefined: there is none. */
+  get id(): number | undefined {
+    return this.ask?.id;
   }
 
   /** The keys of the present question, so that its answers can be read. */
@@ -105,8 +106,10 @@ export class PreparePhase implements Question {
     for (const entry of entries) entry.pins++;
     this.ask = ask;
     this.since = first.round;
-    this.fetching.clear();
-    this.fetches.clear();
+    if (this.fetches.size > 0) {
+      this.fetching.clear();
+      this.fetches.clear();
+    }
     world.acceptor.prepare(slot, ballot, (vote) => {
       const proposals = world.acceptor.held.of(slot).map(({ proposal }) => proposal);
       this.take(ask, world.self(), { ...vote, proposals, records: [] });
@@ -154,7 +157,7 @@ export class PreparePhase implements Question {
       ask.failed.add(peer);
   }
 
-  private take(ask: Ask, peer: number, answer: AskAnswer): void {
+  protected take(ask: Ask, peer: number, answer: AskAnswer): void {
     if (this.ask !== ask || ask.answers.has(peer)) return;
     ask.time.heard(peer);
     if (answer.vote === 'no') return this.events.lost(answer.promised);
@@ -253,7 +256,7 @@ export class PreparePhase implements Question {
 
   private release(ask: Ask): void {
     this.ask = null;
-    this.behind.clear();
+    if (this.behind.size > 0) this.behind.clear();
     this.world.over(ask.id);
     for (const entry of [...ask.entries, ...this.bases.splice(0)]) this.world.store.unpin(entry);
   }

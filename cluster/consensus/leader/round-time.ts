@@ -6,7 +6,10 @@ import type { LeaderWorld } from './leader-world.js';
 /** The other replicas of the slot that can be asked. */
 export function otherReplicas(topology: Topology, slot: number): number[] {
   const { alive, self } = topology;
-  return [...topology.replicas(slot)].filter((replica) => replica !== self && alive[replica] === 1);
+  const others: number[] = [];
+  for (const replica of topology.replicas(slot))
+    if (replica !== self && alive[replica] === 1) others.push(replica);
+  return others;
 }
 
 /**

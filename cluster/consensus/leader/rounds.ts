@@ -124,6 +124,7 @@ export function isAwaited(topology: Topology, slot: number, ask: Ask): boolean {
 /** Whether those that have failed leave no majority with this node in it. */
 export function isHopeless(topology: Topology, slot: number, failed: ReadonlySet<number>): boolean {
   if (failed.has(topology.self)) return true;
+  if (failed.size === 0 && !topology.missesReplica(slot)) return false;
   const possible = otherReplicas(topology, slot).filter((peer) => !failed.has(peer)).length + 1;
   return possible < topology.majorityOf(slot);
 }

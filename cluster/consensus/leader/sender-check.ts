@@ -30,6 +30,11 @@ export class SenderCheck {
     return this.ticksLeft > 0 && this.unanswered.size > 0;
   }
 
+  /** Old operations are about to run, and no read may pass them. */
+  get isAsking(): boolean {
+    return this.awaited !== null;
+  }
+
   tick(): void {
     if (this.ticksLeft > 0) this.ticksLeft--;
   }

@@ -43,7 +43,7 @@ export class SlotLeader extends Leader {
     const journalEntries = this.keepJournals(tasks);
     const unknown = unknownOf([...journalEntries.values(), ...entriesOf(tasks)], this.lease);
     if (unknown.length > 0) return this.askFor(unknown);
-    if (this.waitsForUnsent(tasks) || this.senders.delays(tasks)) return;
+    if (this.mustWait(tasks)) return;
     this.isTurnOfSteps = false;
     this.queue.takeOut(tasks);
     const batch = new SlotStepBatch(world, tasks, { journals: new Map(), journalEntries, knows, lacks });
@@ -88,7 +88,7 @@ export class SlotLeader extends Leader {
     const stale = open.length === tasks.length || open.some((task) => task.passedOver);
     if (stale) for (const entry of entriesOf(open)) unknown.add(entry);
     if (unknown.size > 0 || stale) return this.askFor([...unknown]);
-    if (this.waitsForUnsent(tasks) || this.senders.delays(tasks)) return;
+    if (this.mustWait(tasks)) return;
     this.isTurnOfSteps = true;
     this.queue.takeOut(tasks);
     const batch = new SlotBatch(this.world, tasks, { journals: new Map(), journalEntries });

@@ -295,7 +295,7 @@ export class SimInstance {
       'commands forwarded': node.forwardsUnderWay,
       'groups coming in': node.replica.openGroups,
       // Those that wait for their next write, having failed to reach the disk, are not in use.
-      'records in use': store.count(({ pins, unwritten }) => pins > 0 && unwritten === null),
+      'records in use': store.count((entry) => entry.pins > 0 && !isUnwritten(entry)),
       'bytes for the disk': store.gatheringBytes,
       hints: hints.count,
       'damaged records': damaged.open,
