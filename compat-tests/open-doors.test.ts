@@ -107,7 +107,7 @@ it('HTTPS serves keys only with a certificate or a password where clients need a
 });
 
 it.each([
-  'server "--requirepass hunter2"',
+  'server "--requirepass hunter2" --port none',
   'server --requirepass:hunter2',
   'server --requirepasshunter2',
   'server --requirepass two hunter2',

@@ -38,7 +38,7 @@ describe("the operator's commands", () => {
     const shown = await ringkv(['status', '--port', port]);
     expect(shown).toMatchObject({ code: 0, err: '' });
     expect(shown.out).toMatch(
-      /^1 of 1 nodes up, ring 1 \(stable\), unsharded\nreplicas 3: 1 copy of each key\n\nnode /,
+      /^1 of 1 nodes up, ring 1 \(stable\), unsharded\nreplicas 3: 1 copy of each key\nleader .*\n\nnode /,
     );
     const { out } = await ringkv(['ring', '--json', '--port', port]);
     expect(JSON.parse(out)).toMatchObject({

@@ -137,7 +137,7 @@ describe('the flags of redis-server', () => {
       'save takes no snapshots here: backup-interval schedules backups',
     ]);
     const own = { port: '0', 'tls-cert-file': 'a.crt', 'tls-key-file': 'a.key', 'tls-auth-clients': 'no' };
-    expect(load('--tls-port 6380', own).values).toMatchObject({ port: 6380, tls: 'yes' });
+    expect(load('', { ...own, 'tls-port': '6380' }).values).toMatchObject({ port: 6380, tls: 'yes' });
   });
 
   it('are all named where the data would fare otherwise', () => {

@@ -55,6 +55,7 @@ export class Membership {
   /** It knows the ring from an earlier run, or was told it, and has not tried all members yet. */
   private settling = false;
   private stopping = false;
+  private readonly isNew: boolean;
   /** See `Greeting`. */
   preferred = false;
   lacks: Greeting['lacks'];
@@ -78,6 +79,7 @@ export class Membership {
     private readonly isNamed = false,
     private readonly supportedLevel = NEWEST_CLUSTER_LEVEL,
   ) {
+    this.isNew = saved === undefined;
     const level = saved?.clusterLevel ?? OLDEST_CLUSTER_LEVEL;
     // No way leads back to members that cannot read the stamps which this node writes.
     this.level = level === UNNAMED_CLUSTER_LEVEL ? OLDEST_CLUSTER_LEVEL : level;
@@ -245,6 +247,15 @@ export class Membership {
       const greeting = this.greetingOf(name);
       return greeting?.loads === true && greeting.nodeId === nodeId ? nodeId : [];
     });
+  }
+
+  /** Whether the first ring was made with this process in it. Its disk is new, but has lost nothing. */
+  get isFounding(): boolean {
+    return (
+      this.isNew &&
+      this.ring?.epoch === 1 &&
+      this.ring.current.some((one) => one.nodeId === this.own().nodeId)
+    );
   }
 
   /** The latest of the node of that name. */

@@ -31,7 +31,7 @@ export class Availability implements NodePart {
   constructor(
     private readonly context: NodeContext,
     private readonly parts: AvailabilityParts,
-    private readonly membership: Pick<Membership, 'lacks'>,
+    private readonly membership: Pick<Membership, 'lacks' | 'isFounding'>,
     private readonly settings: Pick<ClusterSettings, 'readQuorum' | 'writeQuorum'>,
   ) {
     membership.lacks = this.ownLack;
@@ -86,7 +86,7 @@ export class Availability implements NodePart {
   private get ownLack(): Greeting['lacks'] {
     const { voteRecovery, filling } = this.parts;
     if (voteRecovery.complete) return undefined;
-    return filling.isFilling ? 'data' : 'votes';
+    return filling.isFilling && !this.membership.isFounding ? 'data' : 'votes';
   }
 
   /** Greetings tell what a disk lacks, so a peer's first answer is never taken for that of a full one. */

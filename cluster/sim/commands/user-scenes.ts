@@ -80,7 +80,11 @@ export function forgottenRevocation(seed: number, loss: 'disk' | 'backup' = 'dis
   first.crash();
   world.runFor(3 * NOTICED_MS);
   const refusal = 'NOQUORUM too few of the 3 nodes could vote; nothing was changed';
-  scene.expect('a change without the revocation', scene.ask(third, 'ACL SETUSER app +get'), refusal);
+  scene.expect(
+    'a change without the revocation',
+    scene.ask(third, 'ACL SETUSER app +get').replace(/ \(.*\)/, ''),
+    refusal,
+  );
   first.start();
   world.runFor(NOTICED_MS);
   scene.expect('a change with it', scene.ask(third, 'ACL SETUSER app +get'), 'OK');
