@@ -17,13 +17,14 @@ export class PageCache {
   readonly counters = { reads: 0, pagesRead: 0, pagesWritten: 0, checkpoints: 0 };
   /** With the bytes that each one counts for. */
   private readonly pages = new Map<CachedPage, number>();
+  private hasEvicted = false;
   private hand = this.pages.keys();
 
   constructor(readonly limit: () => number) {}
 
-  /** Pages are being evicted, or soon will be. */
+  /** Pages have been evicted, or soon will be. The limit rises at each checkpoint, which brings no page back. */
   get isFull(): boolean {
-    return this.bytes > FULL_SHARE * Math.min(this.limit(), PAGE_CACHE.mostBytes);
+    return this.hasEvicted || this.bytes > FULL_SHARE * Math.min(this.limit(), PAGE_CACHE.mostBytes);
   }
 
   add(page: CachedPage, bytes: number): void {
@@ -40,6 +41,7 @@ export class PageCache {
 
   trim(): void {
     for (const limit = Math.min(this.limit(), PAGE_CACHE.mostBytes); this.bytes > limit; ) {
+      this.hasEvicted = true;
       const { done, value: page } = this.hand.next();
       if (done === true) this.hand = this.pages.keys();
       else if (page.isHot) page.isHot = false;
