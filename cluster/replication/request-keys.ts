@@ -6,7 +6,7 @@ export interface StoredKey {
 }
 
 /** More keys than this are found through a Map instead of by looking at each. */
-const FEW_KEYS = 8;
+const FEW_KEYS = 24;
 /** Kept for the next command when a request is used again: most commands have few keys. */
 const KEPT_KEYS = 8;
 

@@ -1,3 +1,5 @@
+import { giveBuffer, takeBuffer } from '../../storage/values/index.js';
+
 /** Every message starts with its length, a u32. */
 export const LENGTH_BYTES = 4;
 
@@ -127,6 +129,7 @@ export class FrameWriter {
     if (lent === undefined || taken.buffer !== lent.buffer.buffer) return;
     this.lent = undefined;
     if (lent.buffer.length <= KEPT_CAPACITY) this.spare = lent;
+    else giveBuffer(lent.buffer);
   }
 
   private use(memory: Memory): void {
@@ -146,6 +149,7 @@ export class FrameWriter {
   private grow(needed: number): void {
     const larger = newMemory(Math.max(needed, this.buffer.length * 2));
     this.buffer.copy(larger.buffer, 0, 0, this.at);
+    giveBuffer(this.buffer);
     this.use(larger);
   }
 }
@@ -156,6 +160,6 @@ interface Memory {
 }
 
 function newMemory(capacity: number): Memory {
-  const buffer = Buffer.allocUnsafeSlow(capacity);
-  return { buffer, view: new DataView(buffer.buffer, buffer.byteOffset, capacity) };
+  const buffer = takeBuffer(capacity);
+  return { buffer, view: new DataView(buffer.buffer, buffer.byteOffset, buffer.length) };
 }

@@ -1,3 +1,4 @@
+import { giveBuffer, takeBuffer } from '../../storage/values/index.js';
 import { LENGTH_BYTES } from '../rpc/frame-writer.js';
 
 /** false: deliver nothing more. */
@@ -64,7 +65,9 @@ export class MessageSplitter {
     const { held, have } = this;
     this.have = 0;
     if (held.length > KEPT_RESERVE) this.held = NOTHING;
-    return this.deliver(held, LENGTH_BYTES, have);
+    const goesOn = this.deliver(held, LENGTH_BYTES, have);
+    if (held !== this.held) giveBuffer(held);
+    return goesOn;
   }
 
   /** Copies `chunk[from..to)`, a part of a message of `target` bytes. Returns `to`. */
@@ -73,8 +76,9 @@ export class MessageSplitter {
     if (needed > this.held.length) {
       const room = Math.min(target, Math.max(FIRST_RESERVE, this.held.length * 2));
       const capacity = Math.max(needed, room, LEAST_RESERVE);
-      const larger = Buffer.allocUnsafeSlow(capacity);
+      const larger = takeBuffer(capacity);
       this.held.copy(larger, 0, 0, this.have);
+      giveBuffer(this.held);
       this.held = larger;
     }
     chunk.copy(this.held, this.have, from, to);

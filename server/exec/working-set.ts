@@ -27,7 +27,7 @@ export class WorkingSet {
   private read = 0;
   private written = 0;
   /** By database and key. */
-  private writtenByKey: Map<string, number> | undefined;
+  private writtenByKey: Map<string, number>[] | undefined;
 
   constructor(
     private readonly server: ServerContext,
@@ -86,19 +86,19 @@ export class WorkingSet {
     for (const edit of edits)
       if (typeof edit.to === 'string')
         added += overhead + edit.to.length + ('name' in edit ? edit.name.length : 0);
-    const before = this.writtenByKey?.get(`${db} ${key}`) ?? 0;
+    const before = this.writtenByKey?.[db]?.get(key) ?? 0;
     const old = large === undefined ? 0 : Math.min(before + pagesOf(large, edits), memoryOfAll(large));
     this.wrote(db, key, old + added);
   }
 
   /** All that was written of the key takes so much. */
   wrote(db: number, key: string, bytes: number): void {
-    const name = `${db} ${key}`;
-    this.writtenByKey ??= new Map();
-    const more = bytes - (this.writtenByKey.get(name) ?? 0);
+    this.writtenByKey ??= [];
+    this.writtenByKey[db] ??= new Map();
+    const more = bytes - (this.writtenByKey[db].get(key) ?? 0);
     this.expect(key, more);
     this.written += more;
-    this.writtenByKey.set(name, bytes);
+    this.writtenByKey[db].set(key, bytes);
   }
 }
 
@@ -117,10 +117,8 @@ function pagesOf(large: LargeElements, edits: readonly Edit[]): number {
   if (large.home === undefined) return 0;
   const pages = new Set<number>();
   let bytes = 0;
-  for (const name of ahead(
-    { large },
-    edits.flatMap((edit) => ('name' in edit ? edit.name : [])),
-  )) {
+  const names = edits.filter((edit) => 'name' in edit).map(({ name }) => name);
+  for (const name of names.length > 1 ? ahead({ large }, names) : names) {
     const { home, page, weight, size } = large.tree.nodeFor(large.placeOf(name), 0);
     if (home === undefined || pages.has(page)) continue;
     pages.add(page);

@@ -1,5 +1,6 @@
 import { slotOf } from '../../cluster/ring/index.js';
 import type { CommandCall, Executor } from '../exec/index.js';
+import { countedKeys } from '../table/index.js';
 import type { Admission, Applicant } from './admission.js';
 import type { Hold } from './pending-slots.js';
 
@@ -69,7 +70,8 @@ export function mayWrite({ row, argv, client, server }: CommandCall): boolean {
 /** A script that names no key begins on this node, so it has no place among steps. */
 export function isStep(call: CommandCall, executor: Executor): boolean {
   const { row, argv, db } = call;
-  return executor.isStep(call) && (!row.reaches || row.keysOf(argv, db).length > 0);
+  if (!executor.isStep(call)) return false;
+  return !row.reaches || (row.isScript ? countedKeys(2, argv) : row.keysOf(argv, db)).length > 0;
 }
 
 /** Whether it would wait in the forwarder. It takes whatever way there is afterwards, and could overtake the commands before it. */

@@ -14,8 +14,9 @@ export interface SlowEntry {
 
 /** SLOWLOG (https://redis.io/docs/latest/commands/slowlog/): the newest slow commands, a bounded number of them. */
 export class SlowLog {
-  /** Newest first. */
-  entries: SlowEntry[] = [];
+  /** Oldest first. Under load every command may be slow, so old entries are dropped in bulk. */
+  private all: SlowEntry[] = [];
+  length = 0;
   private nextId = 0;
 
   constructor(
@@ -23,11 +24,16 @@ export class SlowLog {
     private readonly nowMs: () => number,
   ) {}
 
+  /** Newest first. */
+  get entries(): SlowEntry[] {
+    return this.all.slice(this.all.length - this.length).reverse();
+  }
+
   add(argv: readonly string[], usec: number, client: ClientState): void {
     const at = Math.floor(this.nowMs() / 1000);
     const { address, name } = client;
     const { slowlogMaxLen, slowlogEntryMaxArgc, slowlogEntryMaxStringLen } = this.values;
-    this.entries.unshift({
+    this.all.push({
       id: this.nextId++,
       at,
       usec,
@@ -35,11 +41,13 @@ export class SlowLog {
       address,
       name,
     });
-    if (this.entries.length > slowlogMaxLen) this.entries.length = slowlogMaxLen;
+    this.length = Math.min(this.length + 1, slowlogMaxLen);
+    if (this.all.length > 2 * this.length) this.all.splice(0, this.all.length - this.length);
   }
 
   reset(): void {
-    this.entries = [];
+    this.all = [];
+    this.length = 0;
   }
 }
 
@@ -52,7 +60,10 @@ export function shownCommand(
   return shortened(redacted(argv), maxArguments, maxChars);
 }
 
+const WITH_SECRETS = /^(kv\.at|auth|hello|migrate|acl|config)$/i;
+
 function redacted(argv: readonly string[]): readonly string[] {
+  if (!WITH_SECRETS.test(argv[0])) return argv;
   let inner = 0;
   while (inner + 2 < argv.length && argv[inner].toLowerCase() === 'kv.at') inner += 2;
   if (inner > 0) return argv.slice(0, inner).concat(redacted(argv.slice(inner)));

@@ -1,3 +1,4 @@
+import { performance } from 'node:perf_hooks';
 import type { Clock, Random } from '../../cluster/environment.js';
 
 /** The real clock and the real dice: the only place where the program reaches for them on behalf of the protocol core. */

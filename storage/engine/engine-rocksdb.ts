@@ -359,8 +359,8 @@ const MEND_EVERY_MS = 500;
 /** RocksDB's words for ENOSPC. */
 const NO_SPACE = /No space left on device/;
 
-/** The backlog hands over about 1 MB at a time. */
-const BATCH_ROOM_BYTES = 2 << 20;
+/** The backlog hands over 1 to 3 MB at a time. */
+const BATCH_ROOM_BYTES = 4 << 20;
 const PROPERTIES = [
   'estimate-num-keys',
   'cur-size-all-mem-tables',

@@ -1,5 +1,5 @@
 import zlib from 'node:zlib';
-import { checksum, countWork, Slices } from '../values/index.js';
+import { checksum, countWork, giveBuffer, Slices, takeBuffer } from '../values/index.js';
 import type { WriteBatch } from './engine.js';
 
 /**
@@ -88,7 +88,8 @@ export class Slabs {
   release(slab: Slab): void {
     if (--slab.frames > 0 || slab.isLent) return;
     slab.used = 0;
-    if (!this.free.includes(slab)) this.giveBack(slab);
+    if (slab.buffer.length > SLAB_BYTES) giveBuffer(slab.buffer);
+    else if (!this.free.includes(slab)) this.giveBack(slab);
   }
 }
 
@@ -102,7 +103,7 @@ interface Slab {
 }
 
 function newSlab(bytes: number): Slab {
-  return { buffer: Buffer.allocUnsafeSlow(bytes), used: 0, frames: 0, isLent: false };
+  return { buffer: takeBuffer(bytes), used: 0, frames: 0, isLent: false };
 }
 
 /** A batch as the log will have it. Rows are copied into it as they come. */

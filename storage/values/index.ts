@@ -163,6 +163,7 @@ export { firstVersion, hasOneWriter, SingleRecord, seenOf } from './single-recor
 export { DamagedSketch, isSketch, REGISTERS, Sketch } from './sketch.js';
 export { checksum, Slices } from './slices.js';
 export { SLOTS } from './slots.js';
+export { giveBuffer, takeBuffer } from './spare-buffers.js';
 export {
   flagged,
   readStamps,

@@ -52,7 +52,7 @@ const len: ServerCommandSpec = {
   complexity: 'O(1)',
   syntax: 'SLOWLOG LEN',
   run({ reply, server }) {
-    reply.integer(server.stats.slowLog.entries.length);
+    reply.integer(server.stats.slowLog.length);
   },
 };
 

@@ -31,8 +31,8 @@ export function slotForSteps({ argv, row, serial, server }: CommandCall): number
 export function startScript(executor: ExecHost, call: CommandCall, lanes?: Lanes): void {
   const { argv, row, db, client, settings, now } = call;
   const { server } = executor;
-  // For the order of a pipeline; the records are the transaction's.
-  call.takeKeys(row.keysOf(argv, db));
+  // For the order of a pipeline, which a register keeps by itself. The records are the transaction's.
+  if (call.slotHold !== 'step' || !row.isScript) call.takeKeys(row.keysOf(argv, db));
   if (call.remembered && !row.isScript)
     for (let i = 0; i < call.keys.count; i++)
       server.tracking.expect(client, call.keys.at(i).key, call.keys.at(i).slot);

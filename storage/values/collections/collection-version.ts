@@ -1,5 +1,4 @@
 import type { Stamps, Version } from '../key-record.js';
-import { withStamps } from '../stamps.js';
 import {
   type CollectionType,
   HASH,
@@ -85,7 +84,7 @@ export function collectionVersion(
   } else if (elements.size > LARGE.above)
     return largeVersion({ writer, hlc, type, expireAt, stamps }, collection, writers);
   const payload = encodeCollection(collection, writers, type);
-  return inLargeForm(withStamps({ writer, hlc, type, expireAt, payload }, stamps), writers);
+  return inLargeForm({ writer, hlc, type, expireAt, payload, stamps }, writers);
 }
 
 /** Whether it may hold a large collection that is still encoded. */

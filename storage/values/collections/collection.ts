@@ -55,8 +55,10 @@ const SHORT_TEXT = 24;
 /** Small collections are encoded here. */
 const SCRATCH = Buffer.allocUnsafeSlow(32 * 1024);
 const SCRATCH_VIEW = new DataView(SCRATCH.buffer);
+const READING = new DataView(new ArrayBuffer(8));
 /** A longer collection is not kept for the next command. */
 const REMEMBERED_BYTES = 1 << 20;
+const RECENT_COLLECTIONS = 16;
 const COUNTED = 1;
 const EXPIRES = 2;
 
@@ -79,14 +81,14 @@ export function encodeCollection(
   let oldest = 0;
   let firstExpiry = 0;
   let last = '';
-  for (const [name, element] of elements) {
+  forEach(elements, (element, name) => {
     last = name;
     bytes += ELEMENT_BYTES + 8 + name.length + element.payload.length + stampsBytes(element);
     const age = ageOf(element);
     if (oldest === 0 || age < oldest) oldest = age;
     const { expireAt } = element;
     if (expireAt !== 0 && (firstExpiry === 0 || expireAt < firstExpiry)) firstExpiry = expireAt;
-  }
+  });
   const out = bytes <= SCRATCH.length ? SCRATCH : Buffer.allocUnsafe(bytes);
   const view = out === SCRATCH ? SCRATCH_VIEW : new DataView(out.buffer, out.byteOffset, bytes);
   out[0] = firstExpiry !== 0 ? EXPIRING : isNewerStream(ofType, last) ? NEWER_STREAM : LAYOUT;
@@ -98,7 +100,7 @@ export function encodeCollection(
     at = out.writeDoubleBE(context[i + 1], at + WRITER_BYTES);
   }
   let place = 0;
-  for (const [name, element] of elements) {
+  forEach(elements, (element, name) => {
     const { type, writer, hlc, expireAt, payload } = element;
     at = writeText(name, out, at);
     out[at++] = flagged((type === COUNTER ? COUNTED : 0) | (expireAt === 0 ? 0 : EXPIRES), element);
@@ -108,28 +110,47 @@ export function encodeCollection(
     at += 10;
     if (expireAt !== 0) at = out.writeDoubleBE(expireAt, at);
     at = writeStamps(element, out, writeText(payload, out, at));
-  }
+  });
   const encoded = out.latin1Slice(0, at);
-  if (at > REMEMBERED_BYTES) return encoded;
-  previous = latest;
-  latest = { encoded, writers, collection };
+  // A tree is not remembered: its pages may be freed.
+  if (at <= REMEMBERED_BYTES && elements instanceof Map) remember({ encoded, writers, collection });
   return encoded;
 }
 
-/** A command looks at a collection and then changes it, and the next one often does the same with the same. Nobody changes what is here. */
-let latest: { encoded: string; writers: WriterTable; collection: Collection } | undefined;
-/** What the one that was encoded last takes the place of, mostly. */
-let previous: typeof latest;
+/** Makes no pair for each element, as the iterator of a `Map` does. */
+export function forEach(elements: ElementMap, visit: (element: Version, name: string) => void): void {
+  if (elements instanceof Map) elements.forEach(visit);
+  else for (const [name, element] of elements) visit(element, name);
+}
+
+interface Decoded {
+  readonly encoded: string;
+  readonly writers: WriterTable;
+  readonly collection: Collection;
+}
+
+/** The collections that were used last, the newest first. A script goes back and forth between a few keys. Nobody changes these. */
+const recent: Decoded[] = [];
+
+function remember(one: Decoded): Collection {
+  if (recent.length > 1 && recent[1].encoded.length > SCRATCH.length) recent.length = 1;
+  if (recent.unshift(one) > RECENT_COLLECTIONS) recent.pop();
+  return one.collection;
+}
+
+function recall(encoded: string, writers: WriterTable): Collection | undefined {
+  for (const one of recent) if (one.encoded === encoded && one.writers === writers) return one.collection;
+  return undefined;
+}
 
 export function decodeCollection(encoded: string, writers: WriterTable): Collection {
-  if (latest?.encoded !== encoded || latest.writers !== writers)
-    latest = { encoded, writers, collection: decoded(encoded, writers) };
-  return latest.collection;
+  return recall(encoded, writers) ?? remember({ encoded, writers, collection: decoded(encoded, writers) });
 }
 
 /** The context of an encoded collection alone. */
 export function contextIn(encoded: string, writers: WriterTable): Context {
-  if (previous?.encoded === encoded && previous.writers === writers) return previous.collection.context;
+  const known = recall(encoded, writers);
+  if (known !== undefined) return known.context;
   const start = contextStart(encoded.charCodeAt(0));
   const entries = (encoded.charCodeAt(start) << 8) | encoded.charCodeAt(start + 1);
   const bytes = Buffer.from(encoded.slice(0, start + 2 + entries * CONTEXT_ENTRY_BYTES), 'latin1');
@@ -242,7 +263,8 @@ export function oldestElement(encoded: string): number {
 }
 
 function readingAt(encoded: string, at: number): number {
-  return Buffer.from(encoded.slice(at, at + 8), 'latin1').readDoubleBE(0);
+  for (let i = 0; i < 8; i++) READING.setUint8(i, encoded.charCodeAt(at + i));
+  return READING.getFloat64(0);
 }
 
 /** Whether a payload that begins with this byte is in a layout that is known here. */
@@ -264,5 +286,7 @@ export function inNameOrder(elements: ElementMap): ElementMap {
     last = name;
   }
   if (isOrdered) return elements;
-  return new Map([...elements].sort(([a], [b]) => (a < b ? -1 : 1)));
+  const sorted = new Map<string, Version>();
+  for (const name of [...elements.keys()].sort()) sorted.set(name, elements.get(name)!);
+  return sorted;
 }

@@ -1,6 +1,6 @@
 import type { Version } from '../key-record.js';
 import { liesByName, type VersionType } from '../version-type.js';
-import { type ElementMap, inNameOrder } from './collection.js';
+import { type ElementMap, forEach, inNameOrder } from './collection.js';
 import { LARGE } from './collection-version.js';
 import { LargeElements } from './large-elements.js';
 
@@ -49,7 +49,8 @@ export function changed(before: ElementMap, change: (draft: Draft) => void): Ele
     change(draft);
     return draft.elements;
   }
-  const draft = new Map(before);
+  const draft = new Map<string, Version>();
+  forEach(before, (element, name) => draft.set(name, element));
   change(draft);
   return draft;
 }

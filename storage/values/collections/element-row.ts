@@ -1,5 +1,6 @@
 import zlib from 'node:zlib';
 import type { Version } from '../key-record.js';
+import { checksum } from '../slices.js';
 import { flagged, readStamps, STAMPED, STAMPS_BYTES, stampsBytes, writeStamps } from '../stamps.js';
 import { COUNTER, STRING } from '../version-type.js';
 import { countWork } from '../work.js';
@@ -33,7 +34,7 @@ function writeElement(
   out.writeDoubleBE(expireAt, out.writeDoubleBE(hlc, start + 5 + WRITER_BYTES));
   const at = writeStamps(element, out, start + HEAD_BYTES);
   const end = payload === '' ? at : at + out.latin1Write(payload, at);
-  out.writeUInt32BE(zlib.crc32(out.subarray(start + 4, end), fnv1a(name)), start);
+  out.writeUInt32BE(checksum(out, start + 4, end, fnv1a(name)), start);
   return end;
 }
 
@@ -98,7 +99,7 @@ export function decodeElement(
   const kind = bytes[4] & ~STAMPED;
   const payloadAt = kind === bytes[4] ? HEAD_BYTES : HEAD_BYTES + STAMPS_BYTES;
   if (bytes.length < payloadAt || kind > COUNTED) return undefined;
-  if (bytes.readUInt32BE(0) !== zlib.crc32(bytes.subarray(4), fnv1a(name))) return undefined;
+  if (bytes.readUInt32BE(0) !== checksum(bytes, 4, bytes.length, fnv1a(name))) return undefined;
   const hlc = bytes.readDoubleBE(5 + WRITER_BYTES);
   const expireAt = bytes.readDoubleBE(13 + WRITER_BYTES);
   const type = kind === COUNTED ? COUNTER : STRING;
