@@ -5,7 +5,7 @@ import { temporaryFolder } from '../../compat-tests/harness/servers.js';
 import { warmUp } from '../fill.js';
 import type { Load } from '../loads.js';
 import { type Figures, inTurn, median, medianFigures, pairedRatio } from '../measure.js';
-import { Report, whole } from '../report.js';
+import { head, Report, whole } from '../report.js';
 import { others, type RingSystem, ringkv, type System, threeRedis } from '../systems.js';
 import { COUNTS, CountedBuild, type Counts } from './counted-build.js';
 import { WORK_LOADS } from './work-loads.js';
@@ -47,7 +47,9 @@ try {
   if (options.peers) systems.push(...(options.nodes === 1 ? await others() : [await threeRedis()]));
   for (const system of systems) await warmUp(system);
   const report = new Report();
-  report.head('load', 'requests/s', ...systems.slice(1).map(({ name }) => `times ${name}`), 'µs', ...COUNTS);
+  report.say(
+    head(['load', 'requests/s', ...systems.slice(1).map(({ name }) => `times ${name}`), 'µs', ...COUNTS]),
+  );
   for (const load of WORK_LOADS)
     if (new RegExp(options.only).test(load.title)) report.row(load.title, ...(await compare(load)));
   if (options.save !== undefined) report.save(options.save);

@@ -1,7 +1,9 @@
 import { beforeEach, expect, it, vi } from 'vitest';
+import { expiryRange } from '../../storage/records/index.js';
 import { dataKey, parseExpiryKey } from '../../storage/records/key-layout.js';
 import type { StoreBench } from '../../storage/records/record-store.test-support.js';
 import { encodeCollection } from '../../storage/values/collections/collection.js';
+import { hlcFromMs, SingleRecord } from '../../storage/values/index.js';
 import { isTombstone, type KeyRecord, makeRecord, STRING } from '../../storage/values/record.js';
 import { HASH } from '../../storage/values/version-type.js';
 import { fnv1a, writerId } from '../../storage/values/writers.js';
@@ -261,4 +263,27 @@ it('hands over hashes with expired fields until they are taken, and finds them a
   for (let i = 0; i < 240; i++) sweep();
   expect(fieldsSwept).toHaveLength(3);
   expect(entry.record!.siblings[0].payload).toBe(payload);
+});
+
+it('moves the index row of a prolonged key only when the row is due, and sweeps the key in time', () => {
+  const indexed = (): number[] => {
+    let times: number[] = [];
+    bench.store.iterate(expiryRange(2 * NOW)).next(10, (_, rows) => {
+      times = rows.map(({ key }) => parseExpiryKey(key).expireAt - NOW);
+    });
+    bench.settle();
+    return times;
+  };
+  const sweepAt = (ms: number): void => {
+    now = NOW + ms;
+    tick();
+    bench.settle();
+  };
+  for (const ms of [1000, 5000, 9000])
+    bench.writeAt(0, 'k', new SingleRecord(bench.writer, hlcFromMs(NOW) + ms, STRING, NOW + ms, 'v'));
+  expect(indexed()).toEqual([1000]);
+  sweepAt(3000);
+  expect([indexed(), sweeper.counters.expired]).toEqual([[9000], 0]);
+  sweepAt(11_000);
+  expect([indexed(), sweeper.counters.expired]).toEqual([[], 1]);
 });

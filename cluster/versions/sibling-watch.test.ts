@@ -1,5 +1,5 @@
 import { beforeEach, describe, expect, it } from 'vitest';
-import type { RecordObserver } from '../../storage/records/record-observer.js';
+import type { RecordObserver } from '../../storage/records/store-listener.js';
 import { type KeyRecord, STRING, type Version } from '../../storage/values/record.js';
 import type { Clock } from '../environment.js';
 import { SiblingWatch } from './sibling-watch.js';

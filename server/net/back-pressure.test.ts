@@ -34,8 +34,8 @@ it('while the database stalls, a node alone holds new writes up before any batch
     batch.put(Buffer.from(`key ${i}`), Buffer.alloc(1 << 20));
     expect(await new Promise((resolve) => batch.write(false, resolve))).toBe(null);
   }
-  // Long commands wait 12 MB sooner.
-  expect(waitingSince).toBe(4);
+  // Long commands wait 8 MB sooner.
+  expect(waitingSince).toBe(8);
   node.topology.alone = false;
   expect(pressure.holds()).toBe(false);
   node.topology.alone = true;

@@ -68,3 +68,19 @@ it('finds the newest rows of a range in order, also among those of a very large 
   expect(backlog.rowsIn({ ...range, reverse: true }).map(([name]) => name)).toEqual(expected.toReversed());
   expect(backlog.rowsIn(range).flatMap(([name, row]) => (row.value ? name : []))).toEqual(['30']);
 });
+
+it.each([
+  [true, undefined],
+  [false, valueFor('u1')],
+])(
+  'keeps a short-lived row from the database only if its deletion is synced: %s',
+  async (isSynced, stored) => {
+    log('u1', ...Array.from({ length: 110 }, (_, i) => `filler ${i}`));
+    const frame = new LogFrame(slabs);
+    frame.add(Buffer.from('u1'), null);
+    frame.seal(++seq);
+    backlog.add(frame, seq, isSynced);
+    await new Promise((resolve) => backlog.settle(resolve, 1));
+    expect(await getMany(database, 'u1')).toEqual([stored]);
+  },
+);

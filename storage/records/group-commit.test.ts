@@ -164,8 +164,8 @@ describe('a record that came encoded', () => {
   });
 
   it('is in memory only once when it is long', () => {
-    const long = 'x'.repeat(20_000);
-    bench.store.put(entry, bench.record(long), came('y'.repeat(20_000)));
+    const long = 'x'.repeat(300_000);
+    bench.store.put(entry, bench.record(long), came('y'.repeat(300_000)));
     bench.settle();
     expect(onDisk(entry)).toBe(long);
   });

@@ -19,10 +19,10 @@ import { inMemory } from './large-records.js';
 import { Reclaimer } from './reclaimer.js';
 import { type LoadWaiter, RecordCache, type RecordEntry } from './record-cache.js';
 import { RecordLoads } from './record-loads.js';
-import type { RecordObserver } from './record-observer.js';
 import type { RecordStoreOptions } from './record-store-options.js';
 import { RowCache } from './row-cache.js';
 import { StoreCounters } from './store-counters.js';
+import type { RecordObserver } from './store-listener.js';
 import { NO_LISTENER, type StoreListener } from './store-listener.js';
 import { Uncached } from './uncached.js';
 

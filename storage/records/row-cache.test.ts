@@ -45,6 +45,17 @@ describe('the row cache', () => {
     );
   });
 
+  it('keeps the stamps and the other writers of a record', () => {
+    const rows = new RowCache(() => MB);
+    const entry = entryOf('k');
+    const stamps = { begunAt: 1, valueAt: 2, expirySetAt: 3 };
+    entry.record = new SingleRecord(3, 1e15, STRING, 5, 'value', stamps, [3, 1e15, 1, 7]);
+    rows.leaves(entry);
+    leave(rows, 'next', 'value');
+    const found = rows.find(entryOf('k'))!;
+    expect([found, found.context]).toEqual([entry.record, [3, 1e15, 1, 7]]);
+  });
+
   it('gives up the oldest when it is full, and takes no more than it may', () => {
     let most = 4 * MB;
     const rows = new RowCache(() => most);

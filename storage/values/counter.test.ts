@@ -63,7 +63,10 @@ describe('a counter', () => {
           ...NOTHING,
           base: hlc === 0 ? FROM_NOTHING : { hlc, writer: WRITERS[0], expiredAt },
         });
-        expect(decodeCounter(encodeCounter(counter))).toEqual(counter);
+        const payload = encodeCounter(counter);
+        // The counter that was encoded last is remembered, and would not be decoded.
+        encodeCounter({ ...counter, value: counter.value === 1 ? 2 : 1 });
+        expect(decodeCounter(payload)).toEqual(counter);
         expect(counterText(encodeCounter(counter))).toBe(textOfCounter(counter));
       }),
     );

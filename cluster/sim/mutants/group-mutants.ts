@@ -5,11 +5,13 @@ import { Journal } from '../../consensus/journal.js';
 import type { Batch } from '../../consensus/leader/batch.js';
 import { CatchUp } from '../../consensus/leader/catch-up.js';
 import { Chain } from '../../consensus/leader/chain.js';
+import { ReadBatch } from '../../consensus/leader/early-reads.js';
 import { GroupLeader } from '../../consensus/leader/group-leader.js';
 import { Leader } from '../../consensus/leader/leader.js';
 import { PreparePhase } from '../../consensus/leader/prepare-phase.js';
 import { VoteRecovery } from '../../consensus/recovery/vote-recovery.js';
 import { Registers } from '../../consensus/registers.js';
+import type { Task } from '../../consensus/task.js';
 import { Regrouping } from '../../rebalance/regrouping.js';
 import { Coordinator } from '../../replication/coordinator.js';
 import { ONLY_GROUP } from '../../ring/index.js';
@@ -19,6 +21,7 @@ import { Lane } from '../../rpc/lanes.js';
 import type { StepId } from '../../rpc/steps.js';
 import { longPopAnswerLost, longReadAnswerLost } from '../scenarios/requests/long-answer-scenes.js';
 import { simulate } from '../simulation.js';
+import { readsBesideRound } from '../unsharded/early-read-scenes.js';
 import { promptPlan } from '../unsharded/prompt-plan.js';
 import {
   coordinatorIsBack,
@@ -154,6 +157,18 @@ export const groupMutants: readonly Mutant[] = [
           if (isConfirmation) this.events.ended({ answers: new Map(), failed: new Set(), entries, tasks });
           else start.call(this, ballot, entries, tasks, ...rest);
         },
+    ),
+  ),
+  mutant('reads behind syncs', 'a read waits for the round of other keys', readsBesideRound, () =>
+    replace(GroupLeader.prototype, 'readEarly', () => () => {}),
+  ),
+  mutant('read past its key', 'a read passes a round that writes its key', readsBesideRound, () =>
+    replace(
+      ReadBatch.prototype,
+      'mayRunEarly',
+      () =>
+        ({ operation }: Task) =>
+          !operation.isWrite,
     ),
   ),
   mutant(

@@ -29,8 +29,8 @@ it('a collection is decoded as it was encoded', () => {
     fc.property(fc.array(fc.tuple(text, element), { maxLength: 20 }), (elements) => {
       const collection = { context: WRITERS.flatMap((writer) => [writer, 5]), elements: new Map(elements) };
       const encoded = encodeCollection(collection, writers);
-      // What was encoded last is remembered.
-      encodeCollection(EMPTY, writers);
+      // The collections that were encoded last are remembered.
+      for (let i = 0; i < 16; i++) encodeCollection(EMPTY, writers);
       const decoded = decodeCollection(encoded, writers);
       expect(decoded).toEqual(collection);
       expect([...decoded.elements.keys()]).toEqual([...collection.elements.keys()]);
