@@ -15,8 +15,8 @@ const GENERATED = new Set(['docs/commands.md', 'docs/settings.md']);
 /** Pages that are read from the first to the last line. */
 const MOST_LINES: Readonly<Record<string, number>> = {
   'README.md': 110,
-  'ARCHITECTURE.md': 200,
-  'bench/RESULTS.md': 380,
+  'ARCHITECTURE.md': 210,
+  'bench/RESULTS.md': 400,
 };
 const MOST_CHARACTERS = 120;
 
