@@ -2,10 +2,13 @@ import type { KeyRecord } from '../../storage/values/index.js';
 import type { NodeContext } from '../node-part.js';
 import type { Operation, QuorumReads, ReadOwner } from '../replication/index.js';
 import { ALL, type Level, ONLY_GROUP, QUORUM, SERIAL } from '../ring/index.js';
+import { Effect, Failure } from '../rpc/index.js';
 import { sameRecord } from '../versions/index.js';
 
-const KEEPS_CHANGING =
-  'NOQUORUM too few disks have room for a vote, and the keys keep changing; nothing was read';
+const KEEPS_CHANGING = Failure.of(
+  'NOQUORUM too few disks have room for a vote, and the keys keep changing',
+  Effect.NothingRead,
+);
 
 export interface DisklessWorld extends Pick<NodeContext, 'store' | 'topology' | 'clock' | 'progress'> {
   readonly reads: () => Pick<QuorumReads, 'start'>;
@@ -59,7 +62,7 @@ export class DisklessRead implements ReadOwner {
     if (--this.unanswered > 0) return;
     const { operation, world } = this;
     this.known = operation.count;
-    if (operation.failure !== null) this.end(operation.failure);
+    if (operation.failure !== null) this.end(Failure.parse(operation.failure));
     else if (!this.hasChanged) this.run();
     else if (operation.deadline <= world.progress.cutoff()) this.end(KEEPS_CHANGING);
     else world.clock.defer(this.collect);
@@ -75,7 +78,7 @@ export class DisklessRead implements ReadOwner {
     else obtain(this.collect);
   }
 
-  private end(failure: string | null): void {
+  private end(failure: Failure | null): void {
     this.operation.end(failure);
     for (const release of this.releases) release();
   }

@@ -4,6 +4,7 @@ import { readerOf } from '../kit.test-support.js';
 import type { Request } from '../replication/operation.js';
 import { RequestKeys } from '../replication/request-keys.js';
 import { DEFAULT, type Level } from '../ring/levels.js';
+import type { Failure } from '../rpc/index.js';
 import { Message } from '../rpc/messages.js';
 import { NO_BALLOT } from './ballot.js';
 import { ballot, SLOT } from './register.test-support.js';
@@ -27,8 +28,8 @@ class ReadOperation implements Request {
 
   run(): void {}
 
-  finish(failure: string | null): void {
-    this.ends.push(failure);
+  finish(failure: Failure | null): void {
+    this.ends.push(failure?.line ?? null);
   }
 }
 

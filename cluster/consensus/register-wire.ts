@@ -74,11 +74,7 @@ export interface PrepareMessage {
   readonly since?: number;
 }
 
-export interface AcceptMessage {
-  readonly request: number;
-  readonly epoch: number;
-  readonly slot: number;
-  readonly ballot: Ballot;
+export interface AcceptMessage extends Omit<PrepareMessage, 'keys' | 'since'> {
   /** undefined: it has changes, and what these build on has to be looked for (`proposal-bases.ts`). */
   readonly proposal: Proposal | undefined;
   /** It as it came, valid only during the call. */
@@ -121,10 +117,8 @@ export class RegisterWire {
     since?: number,
   ): boolean {
     const { writers } = this;
-    const out = this.transport.writer(peer, true);
+    const out = this.begin(peer, Message.Prepare);
     if (out === undefined) return false;
-    out.begin();
-    out.u8(Message.Prepare);
     out.u32(id);
     out.u32(epoch);
     out.u16(slot);
@@ -178,10 +172,8 @@ export class RegisterWire {
     // A recovery takes a record that is told as damaged for one that is lost for good.
     if (encoded.length < proposals.length || records.includes(null))
       return this.sendPromise(peer, request, { vote: 'none', promised }, [], [], []);
-    const out = this.transport.writer(peer, true);
+    const out = this.begin(peer, Message.Promise);
     if (out === undefined) return;
-    out.begin();
-    out.u8(Message.Promise);
     out.u32(request);
     out.u8(ANSWERS.indexOf(vote));
     writeBallot(out, promised);
@@ -206,7 +198,7 @@ export class RegisterWire {
     const vote = ANSWERS[body.u8()];
     const promised = readBallot(body);
     const changes: ToldChanges[] = [];
-    const proposals = this.readProposals(body, slot, changes, rebuild);
+    const proposals = readProposals(body, slot, this.writers, rebuild && changes, rebuild);
     const dots = new Map<number, RecordDots>();
     const records = this.readRecords(body, entries, rebuild && dots);
     if (vote === undefined || promised === undefined || proposals === undefined || records === undefined)
@@ -217,10 +209,8 @@ export class RegisterWire {
   }
 
   sendAccept(peer: number, id: number, epoch: number, { slot, ballot }: Proposal, bytes: Buffer): boolean {
-    const out = this.transport.writer(peer, true);
+    const out = this.begin(peer, Message.Accept);
     if (out === undefined) return false;
-    out.begin();
-    out.u8(Message.Accept);
     out.u32(id);
     out.u32(epoch);
     out.u16(slot);
@@ -242,10 +232,8 @@ export class RegisterWire {
   }
 
   sendVote(peer: number, request: number, { vote, promised }: Vote): void {
-    const out = this.transport.writer(peer, true);
+    const out = this.begin(peer, Message.Accepted);
     if (out === undefined) return;
-    out.begin();
-    out.u8(Message.Accepted);
     out.u32(request);
     out.u8(VOTES.indexOf(vote));
     writeBallot(out, promised);
@@ -260,20 +248,16 @@ export class RegisterWire {
   }
 
   sendSettled(peer: number, { slot, ballot }: Proposal): void {
-    const out = this.transport.writer(peer, true);
+    const out = this.begin(peer, Message.Settled);
     if (out === undefined) return;
-    out.begin();
-    out.u8(Message.Settled);
     out.u16(slot);
     writeBallot(out, ballot);
     out.end();
   }
 
   sendLeaderVote(peer: number, epoch: number, { slot, ballot }: Proposal): void {
-    const out = this.transport.writer(peer, true);
+    const out = this.begin(peer, Message.LeaderVote);
     if (out === undefined) return;
-    out.begin();
-    out.u8(Message.LeaderVote);
     out.u32(epoch);
     out.u16(slot);
     writeBallot(out, ballot);
@@ -285,6 +269,13 @@ export class RegisterWire {
     const slot = body.u16();
     const ballot = readBallot(body);
     return body.finished && ballot !== undefined ? { slot, ballot } : undefined;
+  }
+
+  private begin(peer: number, type: number): FrameWriter | undefined {
+    const out = this.transport.writer(peer, true);
+    out?.begin();
+    out?.u8(type);
+    return out;
   }
 
   /** The entry's record, encoded, if it is another than the one with these digests; empty when there is none. Not encoded: its dots suffice. null: a page cannot be read. */
@@ -318,26 +309,6 @@ export class RegisterWire {
     }
   }
 
-  private readProposals(
-    body: FrameReader,
-    slot: number,
-    changes: ToldChanges[],
-    rebuild?: Rebuild,
-  ): Proposal[] | undefined {
-    const proposals: Proposal[] = [];
-    const count = body.u16();
-    for (let i = 0; i < count; i++) {
-      const ballot = readBallot(body);
-      const bytes = body.bytes(body.u32());
-      const proposal = ballot && decodeProposal(bytes, slot, ballot, this.writers, rebuild);
-      if (proposal !== undefined) proposals.push(proposal);
-      else if (ballot !== undefined && rebuild !== undefined && changedKeys(bytes).length > 0)
-        changes.push({ ballot, bytes: Buffer.from(bytes) });
-      else return undefined;
-    }
-    return proposals;
-  }
-
   private readRecords(
     body: FrameReader,
     entries: readonly RecordEntry[],
@@ -369,4 +340,25 @@ export class RegisterWire {
     }
     return records;
   }
+}
+
+/** Reads a list of proposals. Those that build on records which this node lacks go to `changes`; without that list they are garbled. */
+export function readProposals(
+  body: FrameReader,
+  slot: number,
+  writers: WriterTable,
+  changes?: ToldChanges[],
+  rebuild?: Rebuild,
+): Proposal[] | undefined {
+  const proposals: Proposal[] = [];
+  for (let left = body.u16(); left > 0; left--) {
+    const ballot = readBallot(body);
+    const bytes = body.bytes(body.u32());
+    const proposal = ballot && decodeProposal(bytes, slot, ballot, writers, rebuild);
+    if (proposal !== undefined) proposals.push(proposal);
+    else if (ballot !== undefined && changes !== undefined && changedKeys(bytes).length > 0)
+      changes.push({ ballot, bytes: Buffer.from(bytes) });
+    else return undefined;
+  }
+  return proposals;
 }

@@ -13,6 +13,7 @@ import { Operation, type Request, type Route } from '../replication/operation.js
 import { RequestKeys } from '../replication/request-keys.js';
 import { WritePause } from '../replication/write-pause.js';
 import { DEFAULT, type Level } from '../ring/levels.js';
+import type { Failure } from '../rpc/index.js';
 import { Message } from '../rpc/messages.js';
 import { HybridClock } from '../versions/hlc.js';
 import { ReplicaStoreBench } from '../versions/replica-store.test-support.js';
@@ -47,8 +48,8 @@ export class PutOperation implements Request {
     this.put(operation.record(0), operation);
   }
 
-  finish(failure: string | null): void {
-    this.ends.push(failure);
+  finish(failure: Failure | null): void {
+    this.ends.push(failure?.line ?? null);
   }
 }
 

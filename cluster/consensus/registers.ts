@@ -1,4 +1,5 @@
 import type { RecordEntry } from '../../storage/records/index.js';
+import { loadAll } from '../../storage/records/index.js';
 import { CORRUPT, countWork, type KeyRecord } from '../../storage/values/index.js';
 import type { NodeContext } from '../node-part.js';
 import {
@@ -9,8 +10,7 @@ import {
   type WritePause,
 } from '../replication/index.js';
 import { ONLY_GROUP, slotOf, type Topology } from '../ring/index.js';
-import { type FrameReader, IN_DOUBT, lacksWriters, Message } from '../rpc/index.js';
-import type { HybridClock } from '../versions/index.js';
+import { Failure, type FrameReader, IN_DOUBT, lacksWriters, Message } from '../rpc/index.js';
 import { highestHlc } from '../versions/index.js';
 import { AbandonedProposals } from './abandoned-proposals.js';
 import { Acceptor } from './acceptor/acceptor.js';
@@ -22,37 +22,23 @@ import { type EndWorld, endTask } from './end-task.js';
 import type { Batch } from './leader/batch.js';
 import { GroupLeader } from './leader/group-leader.js';
 import type { Leader, LeaderHost } from './leader/leader.js';
+import type { LeaderContext } from './leader/leader-world.js';
 import { otherReplicas } from './leader/round-time.js';
-import { NOT_REPLICA } from './leader/rounds.js';
 import { SlotLeader } from './leader/slot-leader.js';
-import { loadLogged } from './load-logged.js';
 import { encodeProposal, type Proposal } from './proposal.js';
 import { DamagedKeyRecovery } from './recovery/damaged-key-recovery.js';
-import { TOO_LARGE } from './refusals.js';
+import { NOT_REPLICA, TOO_LARGE } from './refusals.js';
 import { RegisterWire, type ToldRecord } from './register-wire.js';
-import type { SerialNames } from './serial-names.js';
-import { spreadProposal } from './spread-proposal.js';
 import { isLoneRead, notApplied, type Task } from './task.js';
 
 const CROSS_SLOT = "CROSSSLOT Keys in request don't hash to the same slot";
 
-export interface RegistersOptions extends NodeContext, EndWorld, DisklessWorld {
-  readonly hlc: HybridClock;
-  readonly names: SerialNames;
-  readonly proposer: string;
-  /** ms */
-  readonly requestTimeout: () => number;
+export interface RegistersOptions extends NodeContext, LeaderContext, EndWorld, DisklessWorld {
   readonly saved: SavedRegisters;
   /** `flush` has to be called at the end of this turn. */
   readonly plan: () => void;
   /** The entry's record, put in this turn, has to go to the key's other replicas. */
   readonly spread: (entry: RecordEntry) => void;
-  readonly repairWith: LeaderHost['repairWith'];
-  readonly fetchFrom: LeaderHost['fetchFrom'];
-  readonly copies: LeaderHost['copies'];
-  readonly diskLags: LeaderHost['diskLags'];
-  readonly ping: LeaderHost['ping'];
-  readonly leaseVersion: LeaderHost['leaseVersion'];
   readonly pause: WritePause;
   readonly mayVote: (slot: number) => boolean;
   /** Something that was saved of that slot cannot be read. */
@@ -131,7 +117,7 @@ export class Registers implements SerialOperations {
     const { step, keys } = operation.request;
     if (step !== undefined && !(step.id.isOfSlot ? !unsharded : hasSteps))
       return operation.move(notApplied(NOT_REPLICA, operation));
-    if (!unsharded && !keys.inOneSlot) return operation.end(CROSS_SLOT);
+    if (!unsharded && !keys.inOneSlot) return operation.end(Failure.of(CROSS_SLOT));
     const group = unsharded ? ONLY_GROUP : keys.slot;
     if (isReplica[group] === 0) return operation.move(notApplied(NOT_REPLICA, operation));
     if (operation.deadline === 0) operation.deadline = clock.elapsed() + this.options.requestTimeout();
@@ -245,7 +231,7 @@ export class Registers implements SerialOperations {
   waitsFor(peer: number): number {
     const now = this.options.clock.elapsed();
     let waitsMs = 0;
-    for (const leader of this.active) waitsMs = Math.max(waitsMs, leader.waitsFor(peer, now));
+    for (const leader of this.active) waitsMs = Math.max(waitsMs, leader.commitNotifier.waitsFor(peer, now));
     return waitsMs;
   }
 
@@ -360,33 +346,21 @@ export class Registers implements SerialOperations {
     const { options } = this;
     const { store, clock } = options;
     return {
-      store,
+      ...options,
       acceptor: this.acceptor,
-      progress: options.progress,
-      copies: options.copies,
-      diskLags: options.diskLags,
-      ping: options.ping,
-      leaseVersion: options.leaseVersion,
-      hlc: options.hlc,
-      names: options.names,
-      proposer: options.proposer,
-      topology: options.topology,
       self: () => options.topology().self,
       now: () => clock.now(),
       elapsedMs: () => clock.elapsed(),
       formedMs: () => this.formedMs ?? clock.elapsed(),
       chance: () => options.random.next(),
-      requestTimeout: options.requestTimeout,
       takeId: (leader) => this.takeId(leader),
       over: (id) => this.askers.delete(id),
       takeLease: () => this.nextLease++,
       plan: (leader) => this.plan(leader),
       isPaused: (leader) => options.pause.delays(leader, () => this.plan(leader)),
-      load: (entries, done) => loadLogged(store, entries, done),
       pinAll: (proposals) =>
         proposals.flatMap(({ keys }) => keys.map(({ db, key }) => store.pin(db, slotOf(key), key))),
       encode: (proposal) => ifReadable(() => encodeProposal(proposal, store.writers, true)),
-      fetchFrom: options.fetchFrom,
       sendPrepare: (peer, id, slot, ballot, entries, since) => {
         this.counters.asks++;
         return (
@@ -408,15 +382,31 @@ export class Registers implements SerialOperations {
       isHeldUp: (peer) => options.transport.isHeldUp(peer),
       sendOwnVote: (peer, proposal) => this.wire.sendLeaderVote(peer, options.topology().epoch, proposal),
       sendSettled: (peer, proposal) => this.wire.sendSettled(peer, proposal),
-      spread: (proposal) => spreadProposal(this.world, proposal, options.spread),
+      spread: (proposal) => this.spread(proposal),
       runs: (batch, operation) => this.run(batch, operation),
       end: (task, failure) => this.end(task, failure),
-      repairWith: options.repairWith,
-      move: ({ operation, entries }, reason, bounce) => {
+      move: ({ operation, entries }, failure, bounce) => {
         for (const entry of entries) store.unpin(entry);
-        operation.move(reason, bounce);
+        operation.move(failure, bounce);
       },
     };
+  }
+
+  private spread(proposal: Proposal): void {
+    const { store, spread } = this.options;
+    // What this node's disk has yet to take of it follows when it does.
+    this.held.chosen(proposal, true);
+    const entries = this.world.pinAll([proposal]);
+    loadAll(store, entries, () => {
+      for (const entry of entries) {
+        // It is long on the disk, perhaps, and travels with what is put.
+        if (entry.record != null) {
+          store.put(entry, entry.record);
+          spread(entry);
+        }
+        store.unpin(entry);
+      }
+    });
   }
 
   /** A replica with a full queue is left out of a round, unless the majority needs it. Then the round waits for it. */
@@ -434,7 +424,7 @@ export class Registers implements SerialOperations {
     this.running = undefined;
   }
 
-  private end(task: Task, failure: string | null): void {
+  private end(task: Task, failure: Failure | null): void {
     const { request, needed } = task.operation;
     // A refusal would not tell the sender what came of an earlier try, but another leader may. None would take a step
     // that is too large, or one whose level cannot be reached.

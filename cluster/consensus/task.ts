@@ -1,5 +1,6 @@
 import type { RecordEntry, RecordStore } from '../../storage/records/index.js';
 import type { Operation } from '../replication/index.js';
+import { Effect, Failure } from '../rpc/index.js';
 
 /** An operation on its way through a register. */
 export interface Task {
@@ -34,8 +35,8 @@ const MAX_KEYS = 10_000;
 
 const LOST = 'NOQUORUM it is not known in time whether the round of the register was completed';
 
-export function notApplied(reason: string, { isWrite }: Operation): string {
-  return `${reason}; ${isWrite ? 'the write was not applied' : 'nothing was read or written'}`;
+export function notApplied(reason: string, { isWrite }: Operation): Failure {
+  return Failure.of(reason, isWrite ? Effect.NotApplied : Effect.Untouched);
 }
 
 /** Pins the keys that its last run has found itself lacking. */
@@ -71,13 +72,13 @@ export function hasOtherWay({ operation: { request } }: Task): boolean {
 }
 
 /** For one whose turn has not come. */
-export function tooLate({ operation }: Task): string {
+export function tooLate({ operation }: Task): Failure {
   return notApplied(LOST, operation);
 }
 
 /** For one of a round that was proposed. */
-export function inDoubt({ operation }: Task): string {
-  return `${LOST}; ${operation.isWrite ? 'the write may have been applied' : 'nothing was read'}`;
+export function inDoubt({ operation }: Task): Failure {
+  return Failure.of(LOST, operation.isWrite ? Effect.InDoubt : Effect.NothingRead);
 }
 
 /** Those of the list whose turn it is: no more than one question should ask for. */

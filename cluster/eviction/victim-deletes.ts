@@ -15,7 +15,7 @@ import {
   type StoredKey,
 } from '../replication/index.js';
 import { DEFAULT, type Level, NOBODY, slotOf } from '../ring/index.js';
-import type { CallDone, PeerId } from '../rpc/index.js';
+import type { CallDone, Failure, PeerId } from '../rpc/index.js';
 import { digestA } from '../versions/index.js';
 import { liveVersion } from './policy.js';
 
@@ -153,7 +153,7 @@ class Delete implements Request {
     }
   }
 
-  finish(failure: string | null): void {
+  finish(failure: Failure | null): void {
     if (failure !== null) return this.done(0, true);
     for (const victim of this.deleted) this.deletes.onEvicted(victim);
     this.done(this.deleted.length, false);

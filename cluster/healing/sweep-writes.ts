@@ -3,6 +3,7 @@ import { UnreadablePage } from '../../storage/values/index.js';
 import type { Clock } from '../environment.js';
 import { type Coordinator, type Operation, type Request, RequestKeys } from '../replication/index.js';
 import { DEFAULT, type Level } from '../ring/index.js';
+import type { Failure } from '../rpc/index.js';
 
 /** Keys that are written at once. At the bound the sweeper asks again. */
 const MOST_UNDER_WAY = 512;
@@ -47,7 +48,7 @@ class SweepWrite implements Request {
   constructor(
     public now: number,
     private readonly write: Write,
-    readonly finish: (failure: string | null) => void,
+    readonly finish: (failure: Failure | null) => void,
   ) {}
 
   run(operation: Operation): void {

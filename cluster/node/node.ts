@@ -26,6 +26,7 @@ import {
   type CallHandlers,
   Calls,
   DECLINED,
+  Failure,
   Forwarder,
   FrameReader,
   type IncomingCall,
@@ -240,7 +241,7 @@ export class Node {
       return call.step === undefined ? decline() : call.reply(OUT_OF_TURN);
     const refusal = this.refusal(now);
     // A refusal would not tell the sender what came of an earlier try.
-    if (refusal !== null) return call.step?.isRetry ? decline() : request.finish(refusal);
+    if (refusal !== null) return call.step?.isRetry ? decline() : request.finish(Failure.parse(refusal));
     // Decline after a delay: when no replica can lead, the sender asks them all in turn.
     if (request.serial)
       request.moved = (bounce = DECLINED) =>
@@ -255,7 +256,7 @@ export class Node {
       giveUp: decline,
     };
     // If it were declined, the request would come back at once.
-    if (!this.forwarder.hold(waiter)) request.finish(NOT_REPLICA);
+    if (!this.forwarder.hold(waiter)) request.finish(Failure.parse(NOT_REPLICA));
   }
 
   private mayCoordinate({ keys, serial }: Request): boolean {

@@ -1,6 +1,10 @@
+import { Effect, Failure } from '../rpc/index.js';
 import type { Operation } from './operation.js';
 
-const NOT_IN_THE_LOG = "NOQUORUM this node's disk did not confirm the value in time; nothing was read";
+const NOT_IN_THE_LOG = Failure.of(
+  "NOQUORUM this node's disk did not confirm the value in time",
+  Effect.NothingRead,
+);
 
 /**
  * Reads that saw what is on its way to the log. They are answered when it is there: the reader would have seen a value that a crash can take
@@ -24,7 +28,7 @@ export class CommitWaiters {
     this.waiting = [];
     for (const waiter of waiting) {
       if (error !== null && waiter.from <= seq)
-        waiter.operation.end(`MISCONF Errors writing to disk: ${error.message}`);
+        waiter.operation.end(Failure.of(`MISCONF Errors writing to disk: ${error.message}`));
       else if (waiter.seq <= seq) waiter.operation.end(null);
       else this.waiting.push(waiter);
     }

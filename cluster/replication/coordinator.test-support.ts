@@ -9,6 +9,7 @@ import { type AskOthers, DamagedRecords } from '../healing/damaged-records.js';
 import { bodyOf, Frames, handClock, liveTopology, readerOf, testContext } from '../kit.test-support.js';
 import { DEFAULT, type Level } from '../ring/levels.js';
 import type { Topology } from '../ring/topology.js';
+import type { Failure } from '../rpc/index.js';
 import { Message } from '../rpc/messages.js';
 import { HybridClock, hlcFromMs } from '../versions/hlc.js';
 import { OwnWriters } from '../versions/own-writers.js';
@@ -69,8 +70,8 @@ export class TestOperation implements Request {
     }
   }
 
-  finish(failure: string | null): void {
-    this.ends.push(failure);
+  finish(failure: Failure | null): void {
+    this.ends.push(failure?.line ?? null);
   }
 }
 

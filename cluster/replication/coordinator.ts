@@ -204,7 +204,7 @@ export class Coordinator extends Versioning {
   fetched(operation: Operation): void {
     if (--operation.pending > 0) return;
     if (operation.isConfirming)
-      return operation.failure === null ? this.finishRead(operation) : operation.end(operation.failure);
+      return operation.failure === null ? this.finishRead(operation) : operation.fail(operation.failure);
     if (
       operation.request.serial &&
       operation.failure === null &&
@@ -223,7 +223,7 @@ export class Coordinator extends Versioning {
     if (operation.failure !== null) {
       this.sequencer.ends(operation);
       this.release(operation);
-      return operation.end(operation.failure);
+      return operation.fail(operation.failure);
     }
     if (this.holds.current !== null && this.holds.delays(operation)) return;
     if (operation.isWrite && this.flow.waiters.delays(operation)) return this.setDeadline(operation);
@@ -411,7 +411,7 @@ export class Coordinator extends Versioning {
       const { dirtySeq, entry } = operation.places[i];
       // Found in our own copy, which has been read again since; an entry shows what there is now.
       if (entry === undefined && dirtySeq > operation.begunSeq && dirtySeq <= failedSeq)
-        return operation.end(TAKEN_BACK);
+        return operation.fail(TAKEN_BACK);
       if (dirtySeq <= committedSeq) continue;
       if (dirtySeq > seq) seq = dirtySeq;
       if (dirtySeq < from) from = dirtySeq;

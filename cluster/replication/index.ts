@@ -21,7 +21,7 @@ export { ifReadable } from './large/readable.js';
 export { RecordSender } from './large/record-sender.js';
 export { mayHaveSides, sidesOf } from './large/sides.js';
 export { CATCH_UP_QUERY, UrgentCopies } from './large/urgent-copies.js';
-export { askAgain, NotAtHand, Operation, type Request, type Route } from './operation.js';
+export { askAgain, Drafts, NotAtHand, Operation, type Request, type Route } from './operation.js';
 export { AnswerDispatch } from './reads/answer-dispatch.js';
 export type { ReadOwner } from './reads/key-read.js';
 export { LOOK_MS, type QuorumReads } from './reads/quorum-reads.js';

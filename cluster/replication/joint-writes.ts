@@ -1,9 +1,10 @@
+import type { Failure } from '../rpc/index.js';
 import type { Carrier, Operation } from './operation.js';
 
 interface JointWrite {
   /** That have yet to confirm their part. */
   readonly groups: Set<Carrier>;
-  failure: string | null;
+  failure: Failure | null;
 }
 
 /** Operations whose keys have different replicas: each is in several groups, and ends with the last of them. */
@@ -33,7 +34,7 @@ export class JointWrites {
   }
 
   /** The group's word on an operation. */
-  end(operation: Operation, group: Carrier, failure: string | null): void {
+  end(operation: Operation, group: Carrier, failure: Failure | null): void {
     const joint = this.open.size > 0 ? this.open.get(operation) : undefined;
     if (joint === undefined) return operation.end(failure);
     joint.failure ??= failure;

@@ -1,7 +1,7 @@
 import { LOST_TEXT, type LoadWaiter, type RecordEntry } from '../../storage/records/index.js';
 import type { KeyRecord } from '../../storage/values/index.js';
 import type { Level } from '../ring/index.js';
-import type { Bounce, IncomingCall, Step } from '../rpc/index.js';
+import { type Bounce, Failure, type IncomingCall, type Step } from '../rpc/index.js';
 import { stateOf } from '../versions/index.js';
 import type { KeyRead, ReadOwner } from './reads/key-read.js';
 import type { RequestKeys, StoredKey } from './request-keys.js';
@@ -56,8 +56,8 @@ export interface Request extends Route {
   answer?(): string | null;
   /** Of a step that has run: what its sender is told if all goes well. Null: it has yet to be done in another way, before the steps behind it. */
   wholeAnswer?(): string | null;
-  /** `failure` is a whole error line without the `-`: the outcome is that, whatever `run` replied. */
-  finish(failure: string | null): void;
+  /** A failure is the outcome, whatever `run` replied. */
+  finish(failure: Failure | null): void;
   /** In the place of `run` and `finish`, for a read of one key with nothing to wait for. It saves the operation. */
   readAtOnce?(record: KeyRecord | null): void;
 }
@@ -118,6 +118,35 @@ export class NotAtHand {
   constructor(readonly obtain: (done: () => void) => void = (done) => done()) {}
 }
 
+/** The overlay of a tentative run: its new records, by the places of their keys. A draft of null hides its key. */
+export class Drafts {
+  /** How often a draft was set. */
+  writes = 0;
+  /** Most runs write one key or none, and need no map. */
+  private firstPlace = -1;
+  private first: KeyRecord | null = null;
+  private others: Map<number, KeyRecord | null> | undefined;
+
+  get(place: number): KeyRecord | null | undefined {
+    return place === this.firstPlace ? this.first : this.others?.get(place);
+  }
+
+  set(place: number, record: KeyRecord | null): void {
+    if (this.writes++ === 0) this.firstPlace = place;
+    if (place === this.firstPlace) this.first = record;
+    else {
+      this.others ??= new Map();
+      this.others.set(place, record);
+    }
+  }
+
+  /** In the order of the keys' first writes. `self` is the visitor's `this`, which saves a closure. */
+  forEach(visit: (record: KeyRecord | null, place: number) => void, self?: object): void {
+    if (this.writes > 0) visit.call(self, this.first, this.firstPlace);
+    this.others?.forEach(visit, self);
+  }
+}
+
 /** Takes writes to their replicas, and ends the operations that have made them: a `WriteGroup`. */
 export interface Carrier {
   /** The state of the ring that it goes by. */
@@ -147,7 +176,7 @@ export class Operation implements LoadWaiter, ReadOwner {
   needed = 0;
   wrote = false;
   /** New records of its keys, by their places, that it has yet to write; null: it writes at once. */
-  private drafts: Map<number, KeyRecord | null> | null = null;
+  private drafts: Drafts | null = null;
   /** It has run, and what it saw is being confirmed. */
   isConfirming = false;
   /** Its register lets it wait in its place for what a run lacks, */
@@ -221,7 +250,7 @@ export class Operation implements LoadWaiter, ReadOwner {
    * nothing is left of a run that was lacking something, or that throws.
    */
   runAsDraft<Result>(work: () => Result): Result | NotAtHand {
-    this.drafts = new Map();
+    this.drafts = new Drafts();
     try {
       const result = work();
       this.writeDrafts();
@@ -238,10 +267,15 @@ export class Operation implements LoadWaiter, ReadOwner {
     return this.drafts !== null;
   }
 
-  /** The drafts so far, by their places. They will not be written. */
-  takeDrafts(): ReadonlyMap<number, KeyRecord | null> {
+  /** How often the run has written a draft. */
+  get draftWrites(): number {
+    return this.drafts?.writes ?? 0;
+  }
+
+  /** The drafts so far. They will not be written. */
+  takeDrafts(): Drafts {
     const { drafts } = this;
-    this.drafts = new Map();
+    this.drafts = new Drafts();
     return drafts!;
   }
 
@@ -260,15 +294,24 @@ export class Operation implements LoadWaiter, ReadOwner {
   private writeDrafts(): void {
     const { drafts } = this;
     this.drafts = null;
-    for (const [index, record] of drafts!) this.owner.replace(this, index, record!);
+    drafts!.forEach(this.writeDraft, this);
+  }
+
+  private writeDraft(record: KeyRecord | null, index: number): void {
+    this.owner.replace(this, index, record!);
   }
 
   /** The coordinator's word on how it ended. */
-  end(failure: string | null): void {
+  end(failure: Failure | null): void {
     const { step } = this.request;
     this.owner.ended(this.request);
     this.request.finish(failure);
     step?.finished();
+  }
+
+  /** Ends with an error line, as the store and quorum reads give it. */
+  fail(line: string): void {
+    this.end(Failure.parse(line));
   }
 
   /** It is a step, and an earlier try of it was applied. */
@@ -278,7 +321,7 @@ export class Operation implements LoadWaiter, ReadOwner {
   }
 
   /** This node does not lead its slot any more, and has done nothing of it. `failure` is what it is told if nobody takes it elsewhere. */
-  move(failure: string, bounce?: Bounce): void {
+  move(failure: Failure, bounce?: Bounce): void {
     const { moved } = this.request;
     if (moved === undefined) return this.end(failure);
     this.owner.ended(this.request);

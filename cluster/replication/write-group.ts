@@ -1,6 +1,7 @@
 import type { RecordEntry } from '../../storage/records/index.js';
 import type { ReplicaSet } from '../ring/index.js';
 import type { IncomingCall } from '../rpc/index.js';
+import { Effect, Failure } from '../rpc/index.js';
 import { stateOf } from '../versions/index.js';
 import { AckCount } from './ack-count.js';
 import type { JointWrites } from './joint-writes.js';
@@ -132,7 +133,7 @@ export class WriteGroup implements Carrier {
       const state = this.acks.state(operation.needed);
       if (state === 'won') this.joint.end(operation, this, null);
       else if (state === 'lost')
-        this.joint.end(operation, this, lostText(this.acks, operation.needed, localError));
+        this.joint.end(operation, this, lostWrite(this.acks, operation.needed, localError));
       else still.push(operation);
     }
     return true;
@@ -153,7 +154,7 @@ export class WriteGroup implements Carrier {
     this.operations = waiting.filter((operation) => operation.deadline > cutoff);
     for (const operation of waiting)
       if (operation.deadline <= cutoff)
-        this.joint.end(operation, this, lostText(this.acks, operation.needed, null));
+        this.joint.end(operation, this, lostWrite(this.acks, operation.needed, null));
     return late;
   }
 
@@ -162,14 +163,17 @@ export class WriteGroup implements Carrier {
     const left = this.operations;
     this.operations = [];
     for (const operation of left)
-      this.joint.end(operation, this, lostText(this.acks, operation.needed, null));
+      this.joint.end(operation, this, lostWrite(this.acks, operation.needed, null));
   }
 }
 
-function lostText(acks: AckCount, needed: number, localError: Error | null): string {
+function lostWrite(acks: AckCount, needed: number, localError: Error | null): Failure {
   if (localError !== null && acks.replicas === 1) {
     // A log that took part of it may still turn out to hold all of it.
-    return `MISCONF Errors writing to disk: ${localError.message}; the write may have been applied`;
+    return Failure.of(`MISCONF Errors writing to disk: ${localError.message}`, Effect.InDoubt);
   }
-  return `NOQUORUM ${acks.yes} of ${needed} needed replicas confirmed the write; it may have been applied`;
+  return Failure.of(
+    `NOQUORUM ${acks.yes} of ${needed} needed replicas confirmed the write`,
+    Effect.ItInDoubt,
+  );
 }

@@ -1,4 +1,5 @@
 import type { Topology } from '../ring/index.js';
+import type { Failure } from './failure.js';
 import type { Traveller } from './lanes.js';
 import type { Bounce, Step, StepWindow } from './steps.js';
 
@@ -62,6 +63,5 @@ export abstract class ForwardedRequest {
   /** This node coordinates the slot itself; `moved` and `step` are for its operation (see `Route`). */
   abstract runHere(moved: (bounce?: Bounce) => void, step?: Step): void;
   abstract answered(answer: string): void;
-  /** `failure` is a whole error line. */
-  abstract failed(failure: string): void;
+  abstract failed(failure: Failure): void;
 }

@@ -1,7 +1,7 @@
 import { beforeEach, describe, expect, it } from 'vitest';
 import { testProgress } from '../kit.test-support.js';
 import { NOBODY, type Topology } from '../ring/topology.js';
-import { doubted, ofRead } from './failures.js';
+import { Failure } from './failure.js';
 import { ForwardedRequest } from './forwarded-request.js';
 import { Forwarder } from './forwarder.js';
 import { Lanes } from './lanes.js';
@@ -28,8 +28,8 @@ class TestRequest extends ForwardedRequest {
     this.ends.push(answer);
   }
 
-  failed(failure: string): void {
-    this.ends.push(failure);
+  failed(failure: Failure): void {
+    this.ends.push(failure.line);
   }
 }
 
@@ -405,7 +405,7 @@ it.each([
   "NOQUORUM the key's coordinator did not answer in time; the write may have been applied",
   'NOQUORUM the write came to its coordinator too late; it was not applied',
 ])('a read that fails has read nothing: %s', (text) => {
-  expect(ofRead(text)).toMatch(/; nothing was read$/);
+  expect(Failure.parse(text).ofRead().line).toMatch(/; nothing was read$/);
 });
 
 it.each([
@@ -414,8 +414,8 @@ it.each([
   'NOQUORUM the write came to its coordinator too late; it was not applied',
   'MISCONF Errors writing to disk: the key is being read again; nothing was applied',
 ])('an earlier try makes of %s that it may have been applied', (text) => {
-  expect(doubted(text)).toMatch(/; the write may have been applied$/);
-  expect(doubted(text)).not.toMatch(/not applied|nothing was/);
+  expect(Failure.parse(text).doubted().line).toMatch(/; the write may have been applied$/);
+  expect(Failure.parse(text).doubted().line).not.toMatch(/not applied|nothing was/);
 });
 
 describe('writes of one connection to one slot', () => {

@@ -1,15 +1,14 @@
 import { NOBODY, type Topology } from '../ring/index.js';
+import { Effect, Failure } from './failure.js';
 import {
-  doubted,
-  isNotApplied,
   LEADERLESS,
   NO_REPLICA,
   NOBODYS,
   NOT_TAKEN,
+  OF_CALL,
   OVERTAKEN,
-  TEXTS,
   TOO_OLD,
-} from './failures.js';
+} from './forward-failures.js';
 import type { ForwardedRequest } from './forwarded-request.js';
 import type { Lanes } from './lanes.js';
 import type { CallDone, CallFailure } from './peer-calls.js';
@@ -135,7 +134,7 @@ export class Forwarder {
     }
     if (lanes !== undefined) request.traveller = lanes.enter(request.slot);
     if (request.traveller !== null && request.repeatable !== 'reads') request.traveller.lane.hasWrites = true;
-    if (this.holds(request.slot)) this.wait(request, TEXTS['not-sent']);
+    if (this.holds(request.slot)) this.wait(request, OF_CALL['not-sent']);
     else this.attempt(request);
   }
 
@@ -217,7 +216,7 @@ export class Forwarder {
     const { traveller } = request;
     if (traveller?.lane.isOvertaken(traveller, request.doubtful)) return this.fail(request, OVERTAKEN);
     if (traveller?.lane.admits(traveller, owner) === false) {
-      traveller.goOn = () => this.again(request, TEXTS['not-sent']);
+      traveller.goOn = () => this.again(request, OF_CALL['not-sent']);
       return;
     }
     if (owner === SELF) {
@@ -244,14 +243,14 @@ export class Forwarder {
     const hasSteps = this.hasSteps(request);
     // The cluster has no journals any more. Without one it goes alone, and only if that is its first try.
     if (!hasSteps && request.doubtful) return this.fail(request, NOBODYS);
-    if (request.doubtful && !this.mayRetry(request)) return this.fail(request, TEXTS.timeout);
+    if (request.doubtful && !this.mayRetry(request)) return this.fail(request, OF_CALL.timeout);
     const window = hasSteps ? this.windowOf(request) : null;
     // No journal keeps the order of reads that do without the register.
     const goesAlone = window === null || (request.repeatable === 'reads' && lacksWriters(this.topology()));
     if (
       traveller?.lane.admits(traveller, owner, goesAlone ? -1 - traveller.place : window.journal) === false
     ) {
-      traveller.goOn = () => this.again(request, TEXTS['not-sent']);
+      traveller.goOn = () => this.again(request, OF_CALL['not-sent']);
       return;
     }
     if (window === null) {
@@ -286,7 +285,7 @@ export class Forwarder {
   private sendTo(owner: PeerId, request: ForwardedRequest, id?: StepId): void {
     const { traveller } = request;
     const payload = owner === SELF ? '' : request.payload();
-    if (payload === undefined) return this.fail(request, TEXTS['too-long']);
+    if (payload === undefined) return this.fail(request, OF_CALL['too-long']);
     const isLarge = payload.length > LARGE_STEP;
     this.underWay++;
     traveller?.lane.sent(owner, id?.journal);
@@ -334,7 +333,7 @@ export class Forwarder {
     if (live < needed)
       return this.fail(
         request,
-        `NOQUORUM ${live} of ${needed} needed home replicas are reachable; the write was not applied`,
+        Failure.of(`NOQUORUM ${live} of ${needed} needed home replicas are reachable`, Effect.NotApplied),
       );
     request.leaderlessMs ||= now;
     if (now - request.leaderlessMs >= LEADERLESS_MS) this.fail(request, LEADERLESS);
@@ -359,7 +358,7 @@ export class Forwarder {
     if (bounce === IN_DOUBT) request.lose();
     if (request.serial && bounce !== OUT_OF_TURN) request.passedBy = new Set(request.passedBy).add(owner);
     if (!this.isLate(request)) this.counters.retried++;
-    this.again(request, bounce === IN_DOUBT ? TEXTS.timeout : NOBODYS);
+    this.again(request, bounce === IN_DOUBT ? OF_CALL.timeout : NOBODYS);
   }
 
   private isLate(request: ForwardedRequest): boolean {
@@ -375,7 +374,7 @@ export class Forwarder {
   }
 
   /** `failure` is what it is told if its time runs out. */
-  private again(request: ForwardedRequest, failure: string): void {
+  private again(request: ForwardedRequest, failure: Failure): void {
     if (this.isLate(request)) this.fail(request, failure);
     else if (this.holds(request.slot)) this.wait(request, failure);
     else this.attempt(request);
@@ -384,7 +383,7 @@ export class Forwarder {
   private failed(request: ForwardedRequest, owner: PeerId, failure: CallFailure, isStep: boolean): void {
     if (failure === 'crowded') {
       this.retryAt = 0;
-      return this.wait(request, TEXTS[failure]);
+      return this.wait(request, OF_CALL[failure]);
     }
     const mayResend = isStep && request.suspectLosses < MAX_SUSPECT_LOSSES;
     if (mayResend && (failure === 'connection-lost' || failure === 'slow' || failure === 'timeout')) {
@@ -395,16 +394,16 @@ export class Forwarder {
       request.hasLostLeader = true;
     } else if (!isStep && failure === 'connection-lost' && request.repeatable !== 'no') {
       if (request.repeatable === 'yes') request.doubtful = true;
-    } else if (failure !== 'not-sent' && failure !== 'slow') return this.fail(request, TEXTS[failure]);
-    if (this.isLate(request)) return this.fail(request, TEXTS[failure]);
+    } else if (failure !== 'not-sent' && failure !== 'slow') return this.fail(request, OF_CALL[failure]);
+    if (this.isLate(request)) return this.fail(request, OF_CALL[failure]);
     this.counters.retried++;
     const isOver = failure === 'slow' || failure === 'timeout' || this.ownerOf(request) !== owner;
     if (isOver && !this.holds(request.slot)) this.attempt(request);
     // Nobody is sure yet that it is dead.
-    else this.wait(request, TEXTS[failure]);
+    else this.wait(request, OF_CALL[failure]);
   }
 
-  private wait(request: ForwardedRequest, failure: string, slot: number | null = request.slot): void {
+  private wait(request: ForwardedRequest, failure: Failure, slot: number | null = request.slot): void {
     this.waitingRequests++;
     this.keep({
       slot,
@@ -425,7 +424,7 @@ export class Forwarder {
     return isOfSlot ? hasSlotSteps(this.topology(), slot) : this.topology().hasSteps;
   }
 
-  private fail(request: ForwardedRequest, failure: string): void {
+  private fail(request: ForwardedRequest, failure: Failure): void {
     const { awaitsOutcome, doubtful, isStep } = request;
     if (awaitsOutcome && doubtful && isStep && this.hasSteps(request) && this.mayRetry(request)) {
       request.deadline = this.elapsedMs() + this.requestTimeout();
@@ -433,9 +432,9 @@ export class Forwarder {
     }
     const { traveller } = request;
     request.window?.end(request.number);
-    const line = request.doubtful ? doubted(failure) : failure;
-    traveller?.lane.leave(traveller, isNotApplied(line) ? 'not applied' : 'in doubt');
-    request.failed(line);
+    const told = request.doubtful ? failure.doubted() : failure;
+    traveller?.lane.leave(traveller, told.isNotApplied ? 'not applied' : 'in doubt');
+    request.failed(told);
     traveller?.lane.move();
   }
 }

@@ -2,7 +2,7 @@
 // forwarded to their coordinator. The connections are handed in as a `Transport`.
 
 export { type CallHandlers, Calls, NO_ROOM, TOO_LONG } from './calls.js';
-export { doubted, isNotApplied, ofRead } from './failures.js';
+export { Effect, Failure } from './failure.js';
 export { ForwardedRequest } from './forwarded-request.js';
 export { Forwarder, type TopologyWaiter } from './forwarder.js';
 export { FrameReader } from './frame-reader.js';

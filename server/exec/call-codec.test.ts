@@ -6,7 +6,7 @@ import { rightsFrom } from '../acl/index.js';
 import { stringCommands } from '../commands/strings/strings.js';
 import { CommandTable } from '../table/table.js';
 import {
-  decodeOutcome,
+  decodeAnswer,
   decodeRequest,
   encodeCommand,
   encodeExec,
@@ -156,18 +156,18 @@ describe('an outcome', () => {
     ['no replies', []],
     ['replies', ['+OK\r\n', '$-1\r\n', '$3\r\na\r\n\r\n']],
   ])('arrives as it was: %s', (_, outcome) => {
-    expect(decodeOutcome(encodeOutcome(outcome))).toEqual(outcome);
+    expect(decodeAnswer(encodeOutcome(outcome)).outcome).toEqual(outcome);
   });
 
   it('has every reply whole, however many chunks it was written in', () => {
-    expect(decodeOutcome(encodeOutcome(['+OK\r\n', ['$2\r\n', 'ab', '\r\n']]))).toEqual([
+    expect(decodeAnswer(encodeOutcome(['+OK\r\n', ['$2\r\n', 'ab', '\r\n']])).outcome).toEqual([
       '+OK\r\n',
       '$2\r\nab\r\n',
     ]);
   });
 
   it.each([TOO_LONG, NO_ROOM])('that could not be sent is the error in its place: %s', (answer) => {
-    expect(decodeOutcome(answer)).toMatch(/^ERR the command was run, but .*\w$/);
+    expect(decodeAnswer(answer).outcome).toMatch(/^ERR the command was run, but .*\w$/);
   });
 
   it.each([
@@ -177,6 +177,6 @@ describe('an outcome', () => {
     packStrings(['error'])!,
     '-ERR a garbled command from another node\r\n',
   ])('that is garbled is an error: %j', (answer) =>
-    expect(decodeOutcome(answer)).toBe('ERR a garbled answer from another node'),
+    expect(decodeAnswer(answer).outcome).toBe('ERR a garbled answer from another node'),
   );
 });

@@ -211,10 +211,6 @@ export function decodeAnswer(answer: string): { outcome: ExecOutcome; reports?: 
   return { outcome: parts?.[0] === 'aborted' ? null : (parts?.[1] ?? GARBLED) };
 }
 
-export function decodeOutcome(answer: string): ExecOutcome {
-  return decodeAnswer(answer).outcome;
-}
-
 function decodeExec(
   settings: RemoteSettings,
   parts: string[],

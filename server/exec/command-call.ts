@@ -1,6 +1,6 @@
 import type { Operation, Route, WriteOrder } from '../../cluster/replication/index.js';
 import { DEFAULT, type Level, SERIAL } from '../../cluster/ring/index.js';
-import { doubted, ofRead } from '../../cluster/rpc/index.js';
+import { Failure } from '../../cluster/rpc/index.js';
 import type { KeyRecord } from '../../storage/values/index.js';
 import { hasPeers, type LateReply } from '../call/index.js';
 import type { ClientState } from '../client/index.js';
@@ -239,11 +239,17 @@ export class CommandCall extends CommandFrame implements Routable {
     // What a try on this node replied that its register handed on.
     this.reply.take();
     this.notices = null;
-    this.reply.raw(this.doubtful && answer.startsWith('-') ? doubted(answer) : answer);
+    const failure = this.doubtful ? Failure.inReply(answer) : undefined;
+    this.reply.raw(failure === undefined ? answer : `-${failure.doubted().line}\r\n`);
     this.finish(null);
   }
 
-  finish(failure: string | null): void {
+  /** Ends the call with an error line. */
+  fail(line: string): void {
+    this.finish(Failure.parse(line));
+  }
+
+  finish(failure: Failure | null): void {
     if (this.mustStage) {
       this.mustStage = false;
       if (failure === null && this.hold === undefined) return this.storeLong!(this);
@@ -252,7 +258,9 @@ export class CommandCall extends CommandFrame implements Routable {
       this.reply.take();
       this.restOfReply = null;
       if (readsApart(this.coordinatorOfRecords, this, failure)) return;
-      this.reply.error(this.isWrite ? (this.doubtful ? doubted(failure) : failure) : ofRead(failure));
+      this.reply.error(
+        (this.isWrite ? (this.doubtful ? failure.doubted() : failure) : failure.ofRead()).line,
+      );
     }
     if (this.endsHotReads) this.server.hotReads.written(this.keys);
     if (this.isWrite && failure === null && this.inStats && !this.isInner) this.noteWrite();

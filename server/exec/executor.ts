@@ -109,7 +109,7 @@ export class Executor implements ExecHost {
     const known = typeof row === 'string' ? this.server.table.none : row;
     call.init(argv, known, client, replyingTo(done), this.server.nowMs());
     call.takeLevels({ readLevel: level, writeLevel: level });
-    if (typeof row === 'string') call.finish(row);
+    if (typeof row === 'string') call.fail(row);
     else this.start(call);
   }
 
@@ -135,7 +135,7 @@ export class Executor implements ExecHost {
   admit(call: CommandCall): void {
     const refusal = this.objection(call);
     if (refusal === null) this.startAdmitted(call);
-    else call.finish(refusal);
+    else call.fail(refusal);
   }
 
   /** A call with keys that has been let in, or a part of one. */
@@ -178,7 +178,7 @@ export class Executor implements ExecHost {
     this.largeSteps.add({
       keys,
       argumentBytes: argumentBytes(call.argv),
-      refuse: (line) => (mayCut ? cut() : call.finish(line)),
+      refuse: (line) => (mayCut ? cut() : call.fail(line)),
       start: (ended, textBytes) => {
         call.owner = {
           ran: () => owner.ran(call),

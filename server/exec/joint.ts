@@ -1,6 +1,6 @@
 import type { Node } from '../../cluster/node/index.js';
 import type { Coordinator, Request } from '../../cluster/replication/index.js';
-import { isNotApplied } from '../../cluster/rpc/index.js';
+import type { Failure } from '../../cluster/rpc/index.js';
 import { SMALL_STEP_KEYS } from '../config/index.js';
 import type { Routable } from './routable.js';
 
@@ -21,19 +21,19 @@ export function isJoint(node: Node, request: Request, slot: number, count: numbe
 }
 
 /** Where the register cannot serve a joint read, each key gets a quorum read, which needs no leader and no votes. False: the failure stands. */
-export function readsApart(coordinator: Coordinator, request: Routable, failure: string): boolean {
+export function readsApart(coordinator: Coordinator, request: Routable, failure: Failure): boolean {
   if (request.isWrite || !goesOnPlainly(request, failure)) return false;
   coordinator.begin(request);
   return true;
 }
 
 /** The same for a joint write that was not applied. True: it is a plain one, and is to be routed again. */
-export function writesApart(request: Routable, failure: string): boolean {
-  return request.isWrite && isNotApplied(failure) && goesOnPlainly(request, failure);
+export function writesApart(request: Routable, failure: Failure): boolean {
+  return request.isWrite && failure.isNotApplied && goesOnPlainly(request, failure);
 }
 
-function goesOnPlainly(request: Routable, failure: string): boolean {
-  if (!request.isJoint || failure.startsWith('OVERLOADED')) return false;
+function goesOnPlainly(request: Routable, failure: Failure): boolean {
+  if (!request.isJoint || failure.code === 'OVERLOADED') return false;
   request.isJoint = false;
   request.serial = false;
   request.deadline = 0;

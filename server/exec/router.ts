@@ -1,5 +1,5 @@
 import { ONLY_GROUP, type Topology } from '../../cluster/ring/index.js';
-import { type Bounce, ForwardedRequest, type Lanes, type Step } from '../../cluster/rpc/index.js';
+import { type Bounce, Failure, ForwardedRequest, type Lanes, type Step } from '../../cluster/rpc/index.js';
 import { Errors } from '../resp/index.js';
 import type { Levels } from '../table/index.js';
 import type { ExecHost } from './exec-host.js';
@@ -14,7 +14,7 @@ export function route(host: ExecHost, request: Routable, lanes?: Lanes): void {
   const { topology, forwarder, coordinator } = host.node;
   const { keys, serial } = request;
   if (topology.alone || !(request.isWrite || serial)) coordinator.begin(request);
-  else if (!topology.unsharded && !keys.inOneSlot) request.finish(Errors.crossSlot);
+  else if (!topology.unsharded && !keys.inOneSlot) request.finish(Failure.of(Errors.crossSlot));
   // Linearizable requests always use the forwarder, which can retry on another leader.
   else if (!serial && forwarder.runsHere(keys.slot)) coordinator.begin(request);
   else forwarder.start(new Forwarded(host, request, lanes !== undefined), lanes);
@@ -72,7 +72,7 @@ export class Forwarded extends ForwardedRequest {
     this.request.answered(answer);
   }
 
-  failed(failure: string): void {
+  failed(failure: Failure): void {
     if (writesApart(this.request, failure)) route(this.host, this.request);
     else this.request.finish(failure);
   }

@@ -1,5 +1,6 @@
 import { type Operation, type Request, RequestKeys, type Route } from '../../cluster/replication/index.js';
 import { DEFAULT, type Level, slotOf } from '../../cluster/ring/index.js';
+import type { Failure } from '../../cluster/rpc/index.js';
 import { type KeyRecord, visible } from '../../storage/values/index.js';
 import { ALL_RIGHTS, type Rights } from '../acl/index.js';
 import type { ClientState, QueuedCommand, ScriptReport, WatchedKey } from '../client/index.js';
@@ -77,7 +78,7 @@ export abstract class Step implements Request, Whole {
   }
 
   abstract run(operation: Operation): void;
-  abstract finish(failure: string | null): void;
+  abstract finish(failure: Failure | null): void;
   /** Adds these keys to its own, or throws `NotAtHand`. */
   protected abstract reach(refs: readonly KeyRef[]): void;
 

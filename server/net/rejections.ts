@@ -10,7 +10,7 @@ export function reject(call: CommandCall, objection: string): void {
   call.row.rejectedCalls++;
   call.inStats = false;
   const isExec = call.argv[0].toLowerCase() === 'exec' && !objection.startsWith('ERR unknown command');
-  call.finish(isExec ? client.transaction.abort(objection) : objection);
+  call.fail(isExec ? client.transaction.abort(objection) : objection);
 }
 
 /** Makes an unused call the last reply to a client that has broken the protocol. An empty message sends no reply. */
@@ -20,7 +20,8 @@ export function endStream(call: CommandCall, client: ClientState, owner: CallOwn
   call.startedAt = server.preciseNow();
   client.closeAfterReply = true;
   if (message === '') server.stats.inputLimitCloses++;
-  call.finish(message === '' ? null : message);
+  if (message === '') call.finish(null);
+  else call.fail(message);
 }
 
 /** Sends the client to another node. The call need not wait for its turn: inside a transaction nothing is under way. */
@@ -30,5 +31,5 @@ export function redirect(call: CommandCall, line: string): void {
   else transaction.spoil();
   call.row.rejectedCalls++;
   call.inStats = false;
-  call.finish(line);
+  call.fail(line);
 }

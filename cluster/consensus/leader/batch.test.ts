@@ -4,6 +4,7 @@ import { makeRecord, NEVER_WRITTEN, STRING, TOMBSTONE } from '../../../storage/v
 import type { Operation, Request } from '../../replication/operation.js';
 import { RequestKeys } from '../../replication/request-keys.js';
 import { DEFAULT, type Level } from '../../ring/levels.js';
+import type { Failure } from '../../rpc/index.js';
 import { HybridClock, hlcFromMs } from '../../versions/hlc.js';
 import { stateOf } from '../../versions/index.js';
 import { highestHlc, supersede } from '../../versions/version.js';
@@ -80,7 +81,7 @@ beforeEach(() => {
       running = operation;
       operation.request.run(operation);
     },
-    end: (_: Task, failure: string | null) => void refused.push(failure),
+    end: (_: Task, failure: Failure | null) => void refused.push(failure?.line ?? null),
   } as unknown as BatchWorld;
 });
 

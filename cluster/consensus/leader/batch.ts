@@ -10,7 +10,7 @@ import {
 } from '../../../storage/values/index.js';
 import { canBuildOn, isHuge, type Operation } from '../../replication/index.js';
 import { ClusterLevel } from '../../ring/index.js';
-import { MAX_WAIT_MS, type StepId } from '../../rpc/index.js';
+import { Effect, Failure, MAX_WAIT_MS, type StepId } from '../../rpc/index.js';
 import { highestHlc, supersede, witnessed } from '../../versions/index.js';
 import { Journal, NOT_KEPT } from '../journal.js';
 import { bytesToSend, type ProposalKey } from '../proposal.js';
@@ -30,7 +30,7 @@ export interface Journals {
   readonly journalEntries: JournalEntries;
 }
 
-export const GIVEN_UP = 'NOQUORUM the node that sent it waits no longer; the write may have been applied';
+export const GIVEN_UP = Failure.of('NOQUORUM the node that sent it waits no longer', Effect.InDoubt);
 export const TOO_FAR_AHEAD =
   "the key's newest version is further ahead of this node's clock than max-clock-drift";
 /** What one proposal carries, about, in bytes: operations behind it go in the next round. */
@@ -245,10 +245,10 @@ export abstract class Batch<State extends Journals = Journals> {
     this.propose(entry, touched, writer, reading);
   }
 
-  protected refusal({ operation, entries }: Task): string | null {
+  protected refusal({ operation, entries }: Task): Failure | null {
     const reason = this.hindrance(operation, entries);
     if (reason === null) return null;
-    return `NOQUORUM ${reason}; ${operation.isWrite ? 'the write was not applied' : 'nothing was read'}`;
+    return Failure.of(`NOQUORUM ${reason}`, operation.isWrite ? Effect.NotApplied : Effect.NothingRead);
   }
 
   private hindrance({ deadline }: Operation, entries: readonly RecordEntry[]): string | null {

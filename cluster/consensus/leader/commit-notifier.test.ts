@@ -82,7 +82,7 @@ describe('a proposal that was chosen', () => {
     const payload = 'x'.repeat(10_000_000);
     const record = makeRecord([1, 2], [{ writer: 1, hlc: 2, type: STRING, expireAt: 0, payload }]);
     const proposal = { ...PROPOSAL, keys: [{ record }] } as unknown as Proposal;
-    commitNotifier.chosen({ ...round([0, 1]), proposal });
+    commitNotifier.chosen(Object.assign(round([0, 1]), { proposal }));
     commitNotifier.tick(8000);
     expect(commitNotifier.busy).toBe(true);
     commitNotifier.tick(8400);

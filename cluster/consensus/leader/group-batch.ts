@@ -1,6 +1,6 @@
 import type { RecordEntry } from '../../../storage/records/index.js';
 import { ONLY_GROUP } from '../../ring/index.js';
-import { OUT_OF_TURN, type StepId } from '../../rpc/index.js';
+import { type Failure, OUT_OF_TURN, type StepId } from '../../rpc/index.js';
 import { IN_OWN_KEY, type Journal } from '../journal.js';
 import { bytesToSend } from '../proposal.js';
 import { notApplied, pinAdded, type Task } from '../task.js';
@@ -110,7 +110,7 @@ export class GroupBatch extends Batch<GroupState> {
   }
 
   /** A level above a majority. */
-  private unreachable({ operation }: Task): string | null {
+  private unreachable({ operation }: Task): Failure | null {
     if (operation.needed === 0) return null;
     const live = this.world.topology().liveReplicas(ONLY_GROUP);
     if (live >= operation.needed) return null;

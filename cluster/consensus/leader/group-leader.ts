@@ -92,7 +92,7 @@ export class GroupLeader extends Leader {
     // Steps follow the lead when it moves. Two leaders would keep undoing each other's long steps.
     else this.giveBack((task) => isStep(task) && task.sinceMs < this.ledMs);
     if (lacksWriters(world.topology())) {
-      this.returnDoubts();
+      this.doubts.returnSteps(world);
       this.giveBack(({ operation }) => isLoneRead(operation));
     }
     if (!this.busy && lagging.arePossible) this.queue.park(({ entries }) => entries.some(lagging.delays));

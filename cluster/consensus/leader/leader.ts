@@ -1,13 +1,12 @@
 import type { RecordEntry } from '../../../storage/records/index.js';
-import { IN_DOUBT } from '../../rpc/index.js';
-import { stateOf } from '../../versions/index.js';
 import type { Vote } from '../acceptor/acceptor.js';
 import { isOpen } from '../acceptor/pending.js';
 import { type Ballot, compareBallots, NO_BALLOT, nextBallot } from '../ballot.js';
+import { loadLogged } from '../load-logged.js';
 import { Backoff, NO_VOTE } from '../paxos.js';
 import { type Proposal, sameProposal } from '../proposal.js';
-import { DAMAGED, NO_VOTES, NOT_VOTING } from '../refusals.js';
-import { entriesOf, hindered, inDoubt, needing, notApplied, type Task } from '../task.js';
+import { DAMAGED, NO_VOTES, NOT_REPLICA, NOT_VOTING } from '../refusals.js';
+import { entriesOf, hindered, needing, notApplied, type Task } from '../task.js';
 import type { BatchWorld } from './batch.js';
 import { CommitNotifier } from './commit-notifier.js';
 import { Duel } from './duel.js';
@@ -17,20 +16,7 @@ import type { LeaderCalls } from './leader-world.js';
 import { LeaseReads } from './lease-reads.js';
 import { PreparePhase, type Question } from './prepare-phase.js';
 import { RetryQueue } from './retry-queue.js';
-import {
-  type Ask,
-  Doubts,
-  endIfUnknowable,
-  isHopeless,
-  isUnsent,
-  mayResend,
-  NOT_REPLICA,
-  newRound,
-  type Round,
-  resendRound,
-  sendRound,
-  unknownOf,
-} from './rounds.js';
+import { type Ask, Doubts, endIfUnknowable, isHopeless, isUnsent, Round, unknownOf } from './rounds.js';
 import { SenderCheck } from './sender-check.js';
 import { expireTasks, leaveToOthers, noteProgress, PATIENCE_MS, VoteShortage } from './waiting.js';
 
@@ -72,13 +58,13 @@ export abstract class Leader {
   private wanted = false;
   private isRetired = false;
   readonly preparePhase: PreparePhase;
-  private readonly commitNotifier: CommitNotifier;
+  readonly commitNotifier: CommitNotifier;
   protected readonly senders: SenderCheck;
   private readonly shortage = new VoteShortage();
   private round: Round | null = null;
   /** For what is unsent: once, since more may come all the time. */
   private hasWaited = false;
-  private readonly doubts = new Doubts();
+  protected readonly doubts = new Doubts();
   private readonly backoff = new Backoff();
   private readonly duel: Duel;
 
@@ -176,12 +162,7 @@ export abstract class Leader {
       this.ballot = { round, proposer: world.proposer };
       this.first = this.ballot;
     }
-    const isWhole = this.lease !== 0 && this.leaseReads.isWhole;
-    const isUnheard = (entry: RecordEntry): boolean =>
-      !isWhole && (stateOf(entry).lease !== this.lease || !stateOf(entry).heard);
-    const isRead = this.queue
-      .first()
-      .some((task) => task.readsOnly && !task.operation.request.isJoint && task.entries.some(isUnheard));
+    const isRead = this.leaseReads.isAnyUnheard(this.queue.first(), this.lease);
     this.enter('preparing');
     this.preparePhase.start(this.ballot, entries, [...this.queue.waiting], isRead, this.first);
   }
@@ -218,11 +199,9 @@ export abstract class Leader {
     if (!this.isLoading(ask.entries)) this.advance();
   }
 
-  private endRound(): Round | null {
-    const { round } = this;
+  private endRound(): void {
+    if (this.round !== null) this.world.over(this.round.id);
     this.leave('proposing');
-    if (round !== null) this.world.over(round.id);
-    return round;
   }
 
   private inherit(proposal: Proposal): void {
@@ -304,7 +283,7 @@ export abstract class Leader {
 
   protected propose(proposal: Proposal, tasks: Task[]): void {
     const { world } = this;
-    const round = newRound(world, world.takeId(this), proposal, tasks);
+    const round = new Round(world, world.takeId(this), proposal, tasks);
     this.enter('proposing');
     this.round = round;
     this.wanted = false;
@@ -316,14 +295,14 @@ export abstract class Leader {
     if (bytes === undefined) return this.refusedHere(round, NO_VOTE);
     const isVoteFirst = this.commitNotifier.hasStraggler && votesFirst(world, proposal);
     world.acceptor.accept(proposal, bytes, (vote) => {
-      if (isVoteFirst && vote.vote === 'yes' && this.round === round) sendRound(world, round, bytes, true);
+      if (isVoteFirst && vote.vote === 'yes' && this.round === round) round.send(bytes, true);
       if (isNow && vote.vote !== 'yes') refused = vote;
       else this.voted(round, world.self(), vote);
     });
     isNow = false;
     if (this.round !== round) return;
     if (refused !== null) return this.refusedHere(round, refused);
-    if (!isVoteFirst) sendRound(world, round, bytes, false);
+    if (!isVoteFirst) round.send(bytes, false);
     this.roundMayEnd(round);
   }
 
@@ -344,29 +323,16 @@ export abstract class Leader {
   private voted(round: Round, peer: number, { vote, promised }: Vote): void {
     if (this.round !== round) return;
     if (vote === 'no') return this.lose(promised);
-    round.time.heard(peer);
-    if (vote === 'lacks' && mayResend(round, peer) && this.world.sendAccept(peer, round.id, round.proposal))
-      return;
-    if (vote === 'none' || vote === 'lacks') {
-      round.failed.add(peer);
-      // Whether our own disk has it nobody knows.
-      if (peer === this.world.self()) this.world.names.orphaned(round.proposal.keys);
-    } else {
-      round.failed.delete(peer);
-      round.yes.add(peer);
-    }
-    this.roundMayEnd(round);
+    if (round.count(peer, vote)) this.roundMayEnd(round);
   }
 
   private roundMayEnd(round: Round): void {
     if (this.round !== round) return;
-    const { topology, self } = this.world;
-    const needed = topology().majorityOf(this.slot);
-    if (round.yes.size >= needed && round.yes.has(self())) {
+    if (round.hasMajority) {
       if (round.time.areVotesFresh(() => this.roundMayEnd(round))) this.chosen(round);
       return;
     }
-    if (!isHopeless(topology(), this.slot, round.failed)) return;
+    if (!isHopeless(this.world.topology(), this.slot, round.failed)) return;
     endIfUnknowable(round, this.world);
     this.lose(NO_BALLOT);
   }
@@ -387,9 +353,9 @@ export abstract class Leader {
 
   /** Somebody else leads, or nobody can tell: what was proposed is in doubt. */
   protected lose(promised: Ballot): void {
-    const { world } = this;
+    const { world, round } = this;
     this.leave('preparing');
-    const round = this.endRound();
+    this.endRound();
     this.lease = 0;
     this.leaseEnded();
     this.inherited.clear();
@@ -420,14 +386,9 @@ export abstract class Leader {
   /** This node cannot lead: what waits goes to another replica, which may, or is told the reason where it can go nowhere. */
   protected handOn(reason: string): void {
     this.wanted = false;
-    this.returnDoubts();
-    const tasks = this.queue.everybody();
-    this.queue.takeOut(tasks);
+    this.doubts.returnSteps(this.world);
+    const tasks = this.queue.takeOut(this.queue.everybody());
     for (const task of tasks) this.world.move(task, notApplied(reason, task.operation));
-  }
-
-  protected returnDoubts(): void {
-    for (const task of this.doubts.takeSteps()) this.world.move(task, inDoubt(task), IN_DOUBT);
   }
 
   /** What came of a proposal that this node holds. */
@@ -448,16 +409,7 @@ export abstract class Leader {
     this.preparePhase.peerDown(peer);
     this.commitNotifier.peerDown(peer);
     const { round } = this;
-    round?.time.peerDown(peer);
-    if (round !== null && !round.yes.has(peer)) {
-      round.failed.add(peer);
-      this.roundMayEnd(round);
-    }
-  }
-
-  /** See `CommitNotifier`. */
-  waitsFor(peer: number, now: number): number {
-    return this.commitNotifier.waitsFor(peer, now);
+    if (round?.losesVoteOf(peer)) this.roundMayEnd(round);
   }
 
   /** Some times a second: what nobody waits for any more ends, what was lost on its way is sent again. */
@@ -469,11 +421,11 @@ export abstract class Leader {
     if (round?.time.isOwnDiskLate()) leaveToOthers(this.world, round);
     if (round === null) this.preparePhase.tick(now);
     else if (round.time.isOver) this.lose(NO_BALLOT);
-    else resendRound(this.world, round, now);
+    else round.resend(now);
     this.advance();
   }
 
-  private failWaiting(reason: string, tasks: readonly Task[] = this.queue.everybody()): void {
+  private failWaiting(reason: string, tasks: readonly Task[]): void {
     this.wanted = false;
     this.queue.takeOut(tasks);
     for (const task of tasks) this.world.end(task, notApplied(reason, task.operation));
@@ -484,7 +436,7 @@ export abstract class Leader {
     const missing = entries.filter((one) => one.record === undefined || (andSending && isUnsent(one)));
     if (missing.length === 0) return false;
     this.enter('loading');
-    this.world.load(missing, (failure) => {
+    loadLogged(this.world.store, missing, (failure) => {
       this.leave('loading');
       if (failure !== null) this.failWaiting(failure, hindered(this.queue.waiting, missing));
       else this.world.plan(this);

@@ -1,5 +1,6 @@
 import type { RecordEntry } from '../../../storage/records/index.js';
 import { hlcIn, stateOf } from '../../versions/index.js';
+import type { Task } from '../task.js';
 import type { LeaderWorld } from './leader-world.js';
 import { type Ask, isAwaited, mergeAnswers, tellersOf } from './rounds.js';
 
@@ -74,5 +75,15 @@ export class LeaseReads {
       stateOf(entry).unstable = false;
       stateOf(entry).heard = true;
     }
+  }
+
+  /** Whether a task reads a key of which not all replicas have told under this lease. */
+  isAnyUnheard(tasks: readonly Task[], lease: number): boolean {
+    if (lease !== 0 && this.isWhole) return false;
+    const isUnheard = (entry: RecordEntry): boolean =>
+      stateOf(entry).lease !== lease || !stateOf(entry).heard;
+    return tasks.some(
+      (task) => task.readsOnly && !task.operation.request.isJoint && task.entries.some(isUnheard),
+    );
   }
 }

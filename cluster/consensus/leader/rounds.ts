@@ -2,11 +2,12 @@ import { isLarge, type RecordEntry } from '../../../storage/records/index.js';
 import { CORRUPT, type KeyRecord } from '../../../storage/values/index.js';
 import { applyRecord, isHuge } from '../../replication/index.js';
 import type { Topology } from '../../ring/index.js';
+import { Effect, Failure, IN_DOUBT } from '../../rpc/index.js';
 import { hasAllOf, type RecordDots, sameRecord, stateOf } from '../../versions/index.js';
 import type { Ballot } from '../ballot.js';
 import { type Proposal, resendMs, sameProposal } from '../proposal.js';
 import type { AskAnswer } from '../register-wire.js';
-import { isStep, type Task, takeLate } from '../task.js';
+import { inDoubt, isStep, type Task, takeLate } from '../task.js';
 import type { LeaderWorld } from './leader-world.js';
 import { otherReplicas, RoundTime } from './round-time.js';
 
@@ -65,50 +66,76 @@ export function mergeAnswers(
 }
 
 /** A proposal to all replicas. */
-export interface Round {
-  readonly id: number;
-  readonly proposal: Proposal;
-  tasks: Task[];
-  /** See `resendMs`; undefined until it is needed. */
-  workMs?: number;
-  readonly yes: Set<number>;
-  /** How often each replica has said that it lacks what the proposal builds on. */
-  lacking?: Map<number, number>;
-  readonly failed: Set<number>;
+export class Round {
+  readonly yes = new Set<number>();
+  readonly failed = new Set<number>();
   readonly time: RoundTime;
-}
+  /** See `resendMs`; undefined until it is needed. */
+  private workMs: number | undefined;
+  /** How often each replica has said that it lacks what the proposal builds on. */
+  private lacking: Map<number, number> | undefined;
 
-export function newRound(world: LeaderWorld, id: number, proposal: Proposal, tasks: Task[]): Round {
-  const yes = new Set<number>();
-  const failed = new Set<number>();
-  return { id, proposal, tasks, yes, failed, time: new RoundTime(world, proposal.slot, yes, failed) };
-}
-
-/** Sends the encoded proposal to the other replicas. `withOwnVote`: see `votesFirst`. */
-export function sendRound(
-  world: LeaderWorld,
-  { id, proposal, failed }: Round,
-  bytes: Buffer,
-  withOwnVote: boolean,
-): void {
-  for (const peer of otherReplicas(world.topology(), proposal.slot)) {
-    if (!world.sendAccept(peer, id, proposal, bytes)) failed.add(peer);
-    else if (withOwnVote) world.sendOwnVote(peer, proposal);
+  constructor(
+    private readonly world: LeaderWorld,
+    readonly id: number,
+    readonly proposal: Proposal,
+    public tasks: Task[],
+  ) {
+    this.time = new RoundTime(world, proposal.slot, this.yes, this.failed);
   }
-}
 
-/** Sends the proposal again to the replicas that may have missed it. */
-export function resendRound(world: LeaderWorld, round: Round, now: number): void {
-  round.workMs ??= resendMs(round.proposal);
-  world.sendAgain(round.time.again(now, round.workMs), round.id, round.proposal);
-}
+  /** A majority has accepted, this node among them. */
+  get hasMajority(): boolean {
+    const { world, yes } = this;
+    return yes.size >= world.topology().majorityOf(this.proposal.slot) && yes.has(world.self());
+  }
 
-/** Notes that the replica lacks the base. Returns whether it is sent the proposal in another form: of a huge collection that is a change too. */
-export function mayResend(round: Round, peer: number): boolean {
-  round.lacking ??= new Map();
-  const times = (round.lacking.get(peer) ?? 0) + 1;
-  round.lacking.set(peer, times);
-  return times <= MAX_RESENDS || !round.proposal.keys.some(({ record }) => isHuge(record));
+  /** Sends the encoded proposal to the other replicas. `withOwnVote`: see `votesFirst`. */
+  send(bytes: Buffer, withOwnVote: boolean): void {
+    const { world, id, proposal } = this;
+    for (const peer of otherReplicas(world.topology(), proposal.slot)) {
+      if (!world.sendAccept(peer, id, proposal, bytes)) this.failed.add(peer);
+      else if (withOwnVote) world.sendOwnVote(peer, proposal);
+    }
+  }
+
+  /** Sends the proposal again to the replicas that may have missed it. */
+  resend(now: number): void {
+    this.workMs ??= resendMs(this.proposal);
+    this.world.sendAgain(this.time.again(now, this.workMs), this.id, this.proposal);
+  }
+
+  /** Counts a vote. False: the replica is asked again instead. */
+  count(peer: number, vote: 'yes' | 'none' | 'lacks'): boolean {
+    const { world, id, proposal } = this;
+    this.time.heard(peer);
+    if (vote === 'lacks' && this.mayResend(peer) && world.sendAccept(peer, id, proposal)) return false;
+    if (vote === 'yes') {
+      this.failed.delete(peer);
+      this.yes.add(peer);
+    } else {
+      this.failed.add(peer);
+      // Nobody knows whether our own disk has the proposal.
+      if (peer === world.self()) world.names.orphaned(proposal.keys);
+    }
+    return true;
+  }
+
+  /** The peer is down. False: it has accepted already. */
+  losesVoteOf(peer: number): boolean {
+    this.time.peerDown(peer);
+    if (this.yes.has(peer)) return false;
+    this.failed.add(peer);
+    return true;
+  }
+
+  /** Notes that the replica lacks the base. Returns whether it is sent the proposal in another form: of a huge collection that is a change too. */
+  private mayResend(peer: number): boolean {
+    this.lacking ??= new Map();
+    const times = (this.lacking.get(peer) ?? 0) + 1;
+    this.lacking.set(peer, times);
+    return times <= MAX_RESENDS || !this.proposal.keys.some(({ record }) => isHuge(record));
+  }
 }
 
 /** Replicas that can be asked and may still answer. */
@@ -138,12 +165,13 @@ export function endIfUnknowable(round: Round, world: Pick<LeaderWorld, 'topology
   const { slot } = round.proposal;
   const needed = topology.majorityOf(slot);
   if (!round.failed.has(topology.self) && topology.liveReplicas(slot) >= needed) return;
-  const failure = `NOQUORUM ${round.yes.size} of ${needed} needed home replicas confirmed the write; it may have been applied`;
+  const failure = Failure.of(
+    `NOQUORUM ${round.yes.size} of ${needed} needed home replicas confirmed the write`,
+    Effect.ItInDoubt,
+  );
   for (const task of round.tasks) if (!isStep(task)) world.end(task, failure);
   round.tasks = round.tasks.filter(isStep);
 }
-
-export const NOT_REPLICA = 'NOQUORUM this node is no home replica of the key: no round can be led here';
 
 /** Operations of rounds that were neither won nor certainly lost. */
 export class Doubts {
@@ -165,12 +193,13 @@ export class Doubts {
     return found.flatMap(({ tasks }) => tasks);
   }
 
-  takeSteps(): Task[] {
+  /** Steps go back to their senders, which can ask another leader for the outcome. */
+  returnSteps(world: Pick<LeaderWorld, 'move'>): void {
     const steps = this.rounds.flatMap(({ tasks }) => tasks.filter(isStep));
     this.rounds = this.rounds
       .map(({ proposal, tasks }) => ({ proposal, tasks: tasks.filter((task) => !isStep(task)) }))
       .filter(({ tasks }) => tasks.length > 0);
-    return steps;
+    for (const task of steps) world.move(task, inDoubt(task), IN_DOUBT);
   }
 
   takeLate(now: number): Task[] {

@@ -1,7 +1,8 @@
 import { SLOTS, type WriterTable } from '../../../storage/values/index.js';
 import { type FrameReader, Message, type Transport } from '../../rpc/index.js';
 import { type Ballot, readBallot, writeBallot } from '../ballot.js';
-import { changedKeys, decodeProposal, type Proposal, type ToldChanges } from '../proposal.js';
+import type { Proposal, ToldChanges } from '../proposal.js';
+import { readProposals } from '../register-wire.js';
 
 /** What a node remembers of one slot, as it is told: proposals are encoded. */
 export interface Remembered {
@@ -90,18 +91,9 @@ function readSlots(body: FrameReader, writers: WriterTable): ToldSlot[] | undefi
   for (let i = 0; i < count; i++) {
     const slot = body.u16();
     const promised = readBallot(body);
-    const proposals: Proposal[] = [];
     const changes: ToldChanges[] = [];
-    for (let left = body.u16(); left > 0; left--) {
-      const ballot = readBallot(body);
-      const bytes = body.bytes(body.u32());
-      const proposal = ballot && decodeProposal(bytes, slot, ballot, writers);
-      if (proposal !== undefined) proposals.push(proposal);
-      else if (ballot !== undefined && changedKeys(bytes).length > 0)
-        changes.push({ ballot, bytes: Buffer.from(bytes) });
-      else return undefined;
-    }
-    if (promised === undefined || slot >= SLOTS) return undefined;
+    const proposals = readProposals(body, slot, writers, changes);
+    if (proposals === undefined || promised === undefined || slot >= SLOTS) return undefined;
     slots.push({ slot, promised, proposals, ...(changes.length > 0 && { changes }) });
   }
   return slots;

@@ -4,6 +4,7 @@ import type { Operation, Request } from '../../replication/operation.js';
 import { RequestKeys } from '../../replication/request-keys.js';
 import { type Level, SERIAL } from '../../ring/levels.js';
 import { slotOf } from '../../ring/slot.js';
+import type { Failure } from '../../rpc/index.js';
 import { edited } from '../../versions/collection-edit.js';
 import type { Checker } from '../checks/checker.js';
 import { dotOf, sightOf } from '../checks/sight.js';
@@ -60,8 +61,8 @@ class GameCall implements Request {
     this.dots.push(dotOf(after.siblings[0]));
   }
 
-  finish(failure: string | null): void {
-    this.done(failure === null ? { failure, dots: this.dots, sights: [] } : failed(failure));
+  finish(failure: Failure | null): void {
+    this.done(failure === null ? { failure, dots: this.dots, sights: [] } : failed(failure.line));
   }
 }
 

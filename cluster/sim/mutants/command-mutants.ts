@@ -50,7 +50,7 @@ export const commandMutants: readonly Mutant[] = [
         (start) =>
           function (call) {
             const isRefused = call.row.spec.group === 'hash' && this.node.topology.inRing.includes(0);
-            if (isRefused) call.finish('ERR a member has yet to agree; nothing was applied');
+            if (isRefused) call.fail('ERR a member has yet to agree; nothing was applied');
             else start.call(this, call);
           },
       ),

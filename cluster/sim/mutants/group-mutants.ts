@@ -17,6 +17,7 @@ import { Coordinator } from '../../replication/coordinator.js';
 import { ONLY_GROUP } from '../../ring/index.js';
 import type { ForwardedRequest } from '../../rpc/forwarded-request.js';
 import { Forwarder } from '../../rpc/forwarder.js';
+import { Failure } from '../../rpc/index.js';
 import { Lane } from '../../rpc/lanes.js';
 import type { StepId } from '../../rpc/steps.js';
 import { longPopAnswerLost, longReadAnswerLost } from '../scenarios/requests/long-answer-scenes.js';
@@ -113,7 +114,7 @@ export const groupMutants: readonly Mutant[] = [
     (seed) => simulate(promptPlan({ seed, seconds: PROMPT_SECONDS }, { ...STEPS, thinkMs: 300 })).violations,
     () =>
       replace<
-        { fail(request: ForwardedRequest, failure: string): void },
+        { fail(request: ForwardedRequest, failure: Failure): void },
         [ForwardedRequest, number, string],
         void
       >(
@@ -121,7 +122,7 @@ export const groupMutants: readonly Mutant[] = [
         'failed',
         (failed) =>
           function (request, owner, failure) {
-            if (request.isStep) this.fail(request, 'NOQUORUM the write may have been applied');
+            if (request.isStep) this.fail(request, Failure.parse('NOQUORUM the write may have been applied'));
             else failed.call(this, request, owner, failure);
           },
       ),

@@ -8,7 +8,7 @@ import { WriteGroups } from '../../replication/write-groups.js';
 import { ALL } from '../../ring/levels.js';
 import { ReplicaSets } from '../../ring/replica-sets.js';
 import type { FrameReader } from '../../rpc/frame-reader.js';
-import { type ForwardedRequest, Forwarder } from '../../rpc/index.js';
+import { Failure, type ForwardedRequest, Forwarder } from '../../rpc/index.js';
 import type { CallFailure } from '../../rpc/peer-calls.js';
 import { earlyAnswers } from '../scenarios/requests/early-answers.js';
 import { type Mutant, replace } from './mutant.js';
@@ -133,7 +133,9 @@ export const quorumMutants: readonly Mutant[] = [
             const { request } = operation;
             const finish = request.finish.bind(request);
             request.finish = (failure) =>
-              finish(failure?.replace('may have been applied', 'was not applied') ?? null);
+              finish(
+                failure && Failure.parse(failure.line.replace('may have been applied', 'was not applied')),
+              );
             original.call(this, operation);
           },
       ),

@@ -15,6 +15,7 @@ import type { AskAnswer } from '../../consensus/register-wire.js';
 import { Registers } from '../../consensus/registers.js';
 import type { Task } from '../../consensus/task.js';
 import type { Topology } from '../../ring/topology.js';
+import { Failure } from '../../rpc/index.js';
 import {
   dataRowsRefused,
   deposedLeaderReads,
@@ -269,12 +270,16 @@ export const registerMutants: readonly Mutant[] = [
       ),
   ),
   mutant('doubts denied', 'what may have been applied is said not to have been', IN_ROUNDS, () =>
-    replace<object, [Task, string | null], void>(
+    replace<object, [Task, Failure | null], void>(
       Registers.prototype,
       'end',
       (original) =>
         function (task, failure) {
-          original.call(this, task, failure?.replace(/(it|the write) may have been/, '$1 was not') ?? null);
+          original.call(
+            this,
+            task,
+            failure && Failure.parse(failure.line.replace(/(it|the write) may have been/, '$1 was not')),
+          );
         },
     ),
   ),

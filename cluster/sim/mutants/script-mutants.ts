@@ -23,7 +23,6 @@ const IN_ROUNDS = ['proposer dies in a round', 'proposer pauses in a round', 'pr
 
 interface Drafting {
   readonly places: readonly KeyPlace[];
-  drafts: Map<number, KeyRecord>;
   writeDrafts(): void;
 }
 
@@ -54,14 +53,12 @@ export const scriptMutants: readonly Mutant[] = [
     ),
   ),
   mutant('script in part', 'of the keys there are a script changes only the first', IN_ROUNDS, () =>
-    replace<Drafting, [], void>(
+    replace<Drafting, [KeyRecord, number], void>(
       Operation.prototype,
-      'writeDrafts',
+      'writeDraft',
       (original) =>
-        function () {
-          const isDone = (place: number): boolean => place === 0 || this.places[place].record === null;
-          this.drafts = new Map([...this.drafts].filter(([place]) => isDone(place)));
-          original.call(this);
+        function (record, place) {
+          if (place === 0 || this.places[place].record === null) original.call(this, record, place);
         },
     ),
   ),

@@ -16,6 +16,7 @@ import { type Request as KeyRequest, Operation } from '../../replication/operati
 import { RequestKeys } from '../../replication/request-keys.js';
 import { type Level, SERIAL } from '../../ring/levels.js';
 import { slotOf } from '../../ring/slot.js';
+import type { Failure } from '../../rpc/index.js';
 import type { PeerId } from '../../rpc/transport.js';
 import { type Edit, edited } from '../../versions/collection-edit.js';
 import { keptUntil } from '../../versions/expiry-edit.js';
@@ -174,11 +175,11 @@ export class SimCall implements SimOperation {
     this.finish(null);
   }
 
-  finish(failure: string | null): void {
+  finish(failure: Failure | null): void {
     const { keys } = this.request;
     if (this.finished) this.checker.violation(`an operation on ${keys} finished twice`, keys[0]);
     this.finished = true;
-    this.done(failure === null ? this.outcome : failed(failure));
+    this.done(failure === null ? this.outcome : failed(failure.line));
   }
 
   answer(): string {

@@ -1,6 +1,6 @@
 import { SERIAL } from '../../ring/levels.js';
 import { slotOf } from '../../ring/slot.js';
-import { doubted, ForwardedRequest } from '../../rpc/index.js';
+import { Failure, ForwardedRequest } from '../../rpc/index.js';
 import { failed, isRead, type Outcome, type Request, type SimOperation } from './sim-call.js';
 
 /** A simulated client's write on its way to its coordinator. */
@@ -28,13 +28,13 @@ export class SimForward extends ForwardedRequest {
     this.ended(JSON.parse(answer) as Outcome);
   }
 
-  failed(failure: string): void {
-    this.done(failed(failure));
+  failed(failure: Failure): void {
+    this.done(failed(failure.line));
   }
 
   private ended(outcome: Outcome): void {
     const { failure } = outcome;
-    this.done(failure !== null && this.doubtful ? failed(doubted(failure)) : outcome);
+    this.done(failure !== null && this.doubtful ? failed(Failure.parse(failure).doubted().line) : outcome);
   }
 }
 

@@ -4,6 +4,7 @@ import { askAgain, NotAtHand, Operation } from '../../replication/operation.js';
 import { RequestKeys } from '../../replication/request-keys.js';
 import { type Level, SERIAL } from '../../ring/levels.js';
 import { slotOf } from '../../ring/slot.js';
+import type { Failure } from '../../rpc/index.js';
 import type { Checker } from '../checks/checker.js';
 import { dotOf, type Sight, sightOf } from '../checks/sight.js';
 import { runScript, type ScriptKeys } from '../linearizability/script.js';
@@ -102,13 +103,13 @@ export class SimScript implements SimOperation, ScriptKeys {
     this.setup.coordinator.write(this.operation, place, type, value ?? '', expireAt);
   }
 
-  finish(failure: string | null): void {
+  finish(failure: Failure | null): void {
     const { outcome } = this;
     if (failure === null && outcome instanceof NotAtHand) return outcome.obtain(() => this.runAgain());
     const { checker, request, done } = this.setup;
     if (this.finished) checker.violation(`a script on ${request.keys} finished twice`, request.keys[0]);
     this.finished = true;
-    done(failure === null ? (outcome as Outcome) : failed(failure));
+    done(failure === null ? (outcome as Outcome) : failed(failure.line));
   }
 
   private runAgain(): void {

@@ -1,9 +1,10 @@
 import type { ForwardedRequest } from '../../../cluster/rpc/index.js';
+import { Failure } from '../../../cluster/rpc/index.js';
 import type { ReplyBytes } from '../../resp/index.js';
 import type { CommandCall } from '../command-call.js';
 
-/** An error of the cluster. Unlike a command's own error, it says nothing about earlier tries. */
-const CLUSTER_ERROR = /^-(NOQUORUM|OVERLOADED|CLUSTERDOWN|MISCONF)/;
+/** Errors of the cluster. Unlike a command's own error, they say nothing about earlier tries. */
+const CLUSTER_CODES = ['NOQUORUM', 'OVERLOADED', 'CLUSTERDOWN', 'MISCONF'];
 const REPLY_LOST = '-ERR the command was run';
 
 /**
@@ -30,7 +31,8 @@ export class PopOutcome {
   /** Whether a linearizable call may have taken an element that is missing from this reply. */
   isLost(reply: ReplyBytes): boolean {
     if (!this.forwarded?.awaitsOutcome || typeof reply !== 'string') return false;
-    if (!CLUSTER_ERROR.test(reply)) return reply.startsWith(REPLY_LOST);
-    return this.forwarded.doubtful || reply.includes('may have been applied');
+    const failure = Failure.inReply(reply);
+    if (failure === undefined || !CLUSTER_CODES.includes(failure.code)) return reply.startsWith(REPLY_LOST);
+    return this.forwarded.doubtful || failure.isInDoubt;
   }
 }

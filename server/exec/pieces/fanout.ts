@@ -1,10 +1,11 @@
 import { slotOf, type Topology } from '../../../cluster/ring/index.js';
+import { Failure } from '../../../cluster/rpc/index.js';
 import type { ReplyBytes } from '../../resp/index.js';
 import type { CommandCall } from '../command-call.js';
 import type { ExecHost } from '../exec-host.js';
 import { Forwarded } from '../router.js';
 import { LongCommand } from './long-command.js';
-import { AT_ONCE, isTooLate } from './pieces.js';
+import { AT_ONCE } from './pieces.js';
 
 /**
  * A write of independent keys (DEL, MSET) in a cluster, long or short: each piece has a part for each node that coordinates some of its keys. As across
@@ -97,8 +98,8 @@ export class Fanout extends LongCommand {
 
   /** A long command is not in vain because some replica was late: its keys are tried once more, each by itself. */
   private mayRepeat({ overwrites, row }: CommandCall, reply: ReplyBytes): boolean {
-    if (!this.hasSeveralPieces || !isTooLate(reply)) return false;
-    return (overwrites && row.answersAlike) || (reply as string).includes('was not applied');
+    const failure = this.hasSeveralPieces ? Failure.inReply(reply) : undefined;
+    return failure?.lacksQuorum === true && ((overwrites && row.answersAlike) || failure.isNotApplied);
   }
 }
 

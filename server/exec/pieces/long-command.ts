@@ -1,9 +1,9 @@
-import { doubted } from '../../../cluster/rpc/index.js';
+import { Failure } from '../../../cluster/rpc/index.js';
 import { SMALL_STEP_KEYS } from '../../config/index.js';
 import type { ReplyBytes } from '../../resp/index.js';
 import type { CommandCall } from '../command-call.js';
 import type { ExecHost } from '../exec-host.js';
-import { isTooLate, Pieces } from './pieces.js';
+import { Pieces } from './pieces.js';
 
 /** A command with more arguments is run in pieces. */
 const LONG_ARGUMENTS = 2048;
@@ -59,7 +59,7 @@ export class LongCommand extends Pieces {
     // Where others are asked one of them may be late: once.
     const start = (isLastTry: boolean): void => {
       const part = executor.partOf(whole, args, (reply) => {
-        if (!isLastTry && isTooLate(reply)) return start(true);
+        if (!isLastTry && Failure.inReply(reply)?.lacksQuorum) return start(true);
         this.take(reply, index);
         ended();
       });
@@ -103,7 +103,8 @@ export class LongCommand extends Pieces {
   protected answer(): void {
     const { whole, join, failure } = this;
     // What was not done to one key may have been done to another.
-    if (failure !== null) return whole.finish(this.parts > 1 ? doubted(failure, 'a part of it') : failure);
+    if (failure !== null && this.parts > 1) return whole.finish(Failure.parse(failure).doubtedInPart());
+    if (failure !== null) return whole.fail(failure);
     if (join === 'ok') whole.reply.ok();
     else if (join === 'sum') whole.reply.integer(this.sum);
     else {

@@ -81,8 +81,9 @@ export class LongStore extends Pieces implements Staging {
   protected answer(): void {
     const { whole, failure } = this;
     this.letGo();
-    if (failure === null) whole.reply.raw(this.reply);
-    whole.finish(failure);
+    if (failure !== null) return whole.fail(failure);
+    whole.reply.raw(this.reply);
+    whole.finish(null);
   }
 
   private letGo(): void {

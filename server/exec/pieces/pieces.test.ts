@@ -4,6 +4,7 @@ import type { Node } from '../../../cluster/node/node.js';
 import { CoreBench } from '../../../cluster/replication/coordinator.test-support.js';
 import { slotOf } from '../../../cluster/ring/slot.js';
 import { Topology } from '../../../cluster/ring/topology.js';
+import { Failure } from '../../../cluster/rpc/index.js';
 import { visible } from '../../../storage/values/visible.js';
 import type { ServerContext } from '../../call/server-call.js';
 import { ClientState } from '../../client/client.js';
@@ -144,7 +145,10 @@ describe('a long command of several nodes', () => {
     let begun = 0;
     coordinator.begin = (operation) => {
       if (begun++ > 0) begin(operation);
-      else operation.finish('NOQUORUM 1 of 2 needed replicas confirmed the write; it may have been applied');
+      else
+        operation.finish(
+          Failure.parse('NOQUORUM 1 of 2 needed replicas confirmed the write; it may have been applied'),
+        );
     };
     const all = Array.from({ length: 5000 }, (_, i) => `k${i}`);
     const keys = all.filter((key) => topology.isReplica[slotOf(key)] === 1);

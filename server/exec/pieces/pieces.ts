@@ -1,5 +1,4 @@
 import type { Hold } from '../../../cluster/replication/index.js';
-import type { ReplyBytes } from '../../resp/index.js';
 import type { ExecHost } from '../exec-host.js';
 
 /** Pieces of which the replicas have yet to confirm what they wrote, or the disk to bring what they read. */
@@ -7,11 +6,6 @@ export const AT_ONCE = 4;
 
 /** Nobody is connected any more, and the disk is to come to rest. */
 const STOPPED = 'ERR the node has stopped; a part of it was not applied';
-
-/** Replicas did not answer a piece of it in time: it need not be in vain for that. */
-export function isTooLate(reply: ReplyBytes): boolean {
-  return typeof reply === 'string' && reply.startsWith('-NOQUORUM ');
-}
 
 /**
  * A request that is too long for one turn, run piece after piece until one fails. Others have their turn between any two. On a node alone it holds its

@@ -10,18 +10,9 @@ import { runScript } from './script-run.js';
 /** A guess finds so many times the keys that are known to be needed: one that is wrong costs little. */
 const GUESS_FACTOR = 8;
 
-class CountingOperation extends Operation {
-  writes = 0;
-
-  override draft(index: number, next: KeyRecord): boolean {
-    this.writes++;
-    return super.draft(index, next);
-  }
-}
-
 /** Runs the commands of a real step on records of its own, which nobody else ever sees. It is never given to the coordinator. */
 export abstract class DryRun extends Step {
-  protected override readonly operation: CountingOperation;
+  protected override readonly operation: Operation;
   /** No client sees what it reads. */
   readonly draftReads: Whole['draftReads'] = { add: () => {} };
 
@@ -29,7 +20,7 @@ export abstract class DryRun extends Step {
     super(real.executor, real.input, now, physical, needs);
     this.isWrite = real.isWrite;
     this.serial = real.serial && !real.isJoint;
-    this.operation = new CountingOperation(this, real.executor.coordinator);
+    this.operation = new Operation(this, real.executor.coordinator);
     // From here on its writes are drafts, for ever.
     this.operation.takeDrafts();
   }

@@ -1,5 +1,6 @@
-import { NotAtHand } from '../../../cluster/replication/index.js';
+import { Drafts, NotAtHand } from '../../../cluster/replication/index.js';
 import { DEFAULT, type Level, QUORUM, SERIAL } from '../../../cluster/ring/index.js';
+import { Failure } from '../../../cluster/rpc/index.js';
 import {
   type ElementMap,
   type KeyRecord,
@@ -49,7 +50,7 @@ export class OptimisticRun extends DryRun {
   private readonly releases: (() => void)[] = [];
   override readonly draftReads = { add: (place: number): void => this.remember(place) };
   /** By place: the draft that a tracking client has read last. */
-  private readonly draftsRead = new Map<number, KeyRecord | null>();
+  private readonly draftsRead = new Drafts();
 
   constructor(
     real: Step,
@@ -137,10 +138,10 @@ export class OptimisticRun extends DryRun {
 
   override runCommand(command: QueuedCommand, resp?: 2 | 3): ReplyBytes {
     this.wantKeysOf(command);
-    const { writes } = this.operation;
+    const { draftWrites } = this.operation;
     const reply = super.runCommand(command, resp);
     this.notices = null;
-    if (this.operation.writes === writes) return reply;
+    if (this.operation.draftWrites === draftWrites) return reply;
     const argv = effectOf(command.row.spec.name, command.argv, asText(reply));
     if (argv === null)
       throw new RunAborted(`ERR a long script cannot change anything with '${command.row.spec.name}'`);
@@ -203,7 +204,7 @@ export class OptimisticRun extends DryRun {
     return new Promise((resolve, reject) => {
       const done: WatchDone = (outcome) =>
         typeof outcome === 'string'
-          ? reject(new RunAborted(outcome.replace(/; nothing was read$/, '')))
+          ? reject(new RunAborted(Failure.parse(outcome).reasonOfRead))
           : resolve(read.records);
       const read = new WatchRead(executor, { ...input.settings, readLevel }, refs, now, done, physical);
       read.serial = false;

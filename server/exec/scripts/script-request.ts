@@ -41,7 +41,7 @@ export function startScript(executor: ExecHost, call: CommandCall, lanes?: Lanes
   const caller = callerOf(server, client, queued, call.remembered);
   const input = { client, settings, queued, watches: [], caller };
   const answer = takingReports(server, input, (outcome) => {
-    if (typeof outcome === 'string') return call.finish(outcome);
+    if (typeof outcome === 'string') return call.fail(outcome);
     call.reply.raw(outcome![0]);
     call.finish(null);
   });

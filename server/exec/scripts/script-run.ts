@@ -1,4 +1,5 @@
 import { NotAtHand } from '../../../cluster/replication/index.js';
+import { Failure } from '../../../cluster/rpc/index.js';
 import { type Denial, denialLine } from '../../acl/index.js';
 import { hasPeers, NO_REPLICAS } from '../../call/index.js';
 import { Kind } from '../../client/index.js';
@@ -54,7 +55,7 @@ export function finalReply(reply: ReplyBytes, trace: ScriptTrace): ReplyBytes {
 }
 
 function refusalOf(errorReply: string): Refusal {
-  return new Refusal(errorReply.slice(1, -2).replace(/; nothing was read$/, ''));
+  return new Refusal(Failure.inReply(errorReply)!.reasonOfRead);
 }
 
 export interface Prepared {

@@ -1,8 +1,8 @@
 import { slotOf } from '../../../cluster/ring/index.js';
+import { Failure } from '../../../cluster/rpc/index.js';
 import type { ExecDone, QueuedCommand } from '../../client/index.js';
 import { isError, isRefusal, type ReplyBytes, reasonOf } from '../../resp/index.js';
 import { replyAt } from '../call-codec.js';
-import { isTooLate } from '../pieces/pieces.js';
 
 /** What runs the parts; `done` is called once. */
 export interface CrossSlotHost {
@@ -144,7 +144,8 @@ export class CrossSlotExec {
     if (isAlone) return this.host.alone(commands[0], (reply) => end(() => reply));
     const run = (isLastTry: boolean): void =>
       this.host.together(commands, (outcome) => {
-        if (!isLastTry && typeof outcome === 'string' && mayRepeat(commands, outcome)) return run(true);
+        if (!isLastTry && typeof outcome === 'string' && mayRepeat(commands, Failure.parse(outcome)))
+          return run(true);
         end((i) => replyAt(outcome!, i));
       });
     // One slot of very many may be late without all being in vain.
@@ -196,9 +197,8 @@ function inSingleSlots(command: QueuedCommand): readonly QueuedCommand[] {
 }
 
 /** Its replicas did not answer in time, and nothing was done, or nothing but reading. */
-function mayRepeat(commands: readonly QueuedCommand[], failure: string): boolean {
-  if (!isTooLate(`-${failure}`)) return false;
-  return failure.includes('was not applied') || !commands.some(({ row }) => row.isWrite);
+function mayRepeat(commands: readonly QueuedCommand[], failure: Failure): boolean {
+  return failure.lacksQuorum && (failure.isNotApplied || !commands.some(({ row }) => row.isWrite));
 }
 
 /** Each once. */

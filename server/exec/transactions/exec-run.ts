@@ -1,6 +1,7 @@
 import { askAgain, NotAtHand, Operation } from '../../../cluster/replication/index.js';
 import { slotOf } from '../../../cluster/ring/index.js';
-import { doubted, type Lanes } from '../../../cluster/rpc/index.js';
+import type { Lanes } from '../../../cluster/rpc/index.js';
+import { Failure } from '../../../cluster/rpc/index.js';
 import { hasPeers, withInternal } from '../../call/index.js';
 import type { ExecDone, ExecOutcome, QueuedCommand, ScriptReport } from '../../client/index.js';
 import { SMALL_STEP_KEYS } from '../../config/index.js';
@@ -104,7 +105,7 @@ export class ExecRun extends Step implements Routable {
     this.ended?.();
     const { outcome, reports } = decodeAnswer(answer);
     this.isJoint = false;
-    if (typeof outcome === 'string') this.finish(outcome);
+    if (typeof outcome === 'string') this.finish(Failure.parse(outcome));
     else if (outcome === null || this.isTrial) this.done(outcome);
     else if (outcome.length !== this.withKeys.length) this.done(GARBLED);
     else this.startWith(outcome, reports);
@@ -137,7 +138,7 @@ export class ExecRun extends Step implements Routable {
     executor.largeSteps.add({
       keys,
       argumentBytes: this.withKeys.reduce((sum, { argv }) => sum + argumentBytes(argv), 0),
-      refuse: (line) => this.finish(line),
+      refuse: (line) => this.finish(Failure.parse(line)),
       start: (ended) => {
         this.ended = ended;
         route(executor, this, lanes);
@@ -195,11 +196,10 @@ export class ExecRun extends Step implements Routable {
     operation.obtain = lacks.obtain;
   }
 
-  finish(failure: string | null): void {
+  finish(failure: Failure | null): void {
     this.ended?.();
     if (failure !== null && readsApart(this.executor.coordinator, this, failure)) return;
-    if (failure !== null)
-      return this.done(this.doubtful && failure !== TOO_LONG ? doubted(failure) : failure);
+    if (failure !== null) return this.done((this.doubtful ? failure.doubted() : failure).line);
     const { outcome } = this;
     if (outcome === OUT_OF_TIME) return this.done(TOO_LONG);
     if (outcome instanceof NotAtHand) return outcome.obtain(() => this.follow());

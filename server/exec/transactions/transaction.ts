@@ -1,4 +1,5 @@
 import { SERIAL, slotOf } from '../../../cluster/ring/index.js';
+import { Failure } from '../../../cluster/rpc/index.js';
 import type {
   ClientState,
   ClientTransaction,
@@ -359,7 +360,7 @@ export class Transaction implements ClientTransaction {
     run.begin = (next) => {
       if (next.keys.count === 0) return next.start();
       const objection = executor.objection(call);
-      if (objection !== null) return next.finish(objection);
+      if (objection !== null) return next.finish(Failure.parse(objection));
       next.serial ||= becomesStep(executor, next, true);
       if (next.mayBeJoint) next.makeJoint();
       next.route();

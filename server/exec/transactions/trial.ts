@@ -24,11 +24,11 @@ export class Trial {
 
   /** Takes the operation's drafts away from it. */
   take(operation: Operation): void {
-    for (const [index, record] of operation.takeDrafts()) {
+    operation.takeDrafts().forEach((record, index) => {
       const { db, key } = operation.places[index];
       if (!this.records.has(db)) this.records.set(db, new Map());
       this.records.get(db)!.set(key, record);
-    }
+    });
   }
 
   /** These stored databases are empty for the rest of the trial. */

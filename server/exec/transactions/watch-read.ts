@@ -1,6 +1,6 @@
 import { type Operation, RequestKeys, type Route } from '../../../cluster/replication/index.js';
 import { DEFAULT, type Level, slotOf } from '../../../cluster/ring/index.js';
-import { ofRead } from '../../../cluster/rpc/index.js';
+import type { Failure } from '../../../cluster/rpc/index.js';
 import {
   type KeyRecord,
   UnreadablePage,
@@ -10,7 +10,7 @@ import {
 } from '../../../storage/values/index.js';
 import { hasPeers } from '../../call/index.js';
 import type { KeyRef } from '../../table/index.js';
-import { decodeOutcome, encodeWatch, GARBLED, type RemoteSettings } from '../call-codec.js';
+import { decodeAnswer, encodeWatch, GARBLED, type RemoteSettings } from '../call-codec.js';
 import type { ExecHost } from '../exec-host.js';
 import type { Routable } from '../routable.js';
 
@@ -87,12 +87,12 @@ export class WatchRead implements Routable {
   }
 
   answered(answer: string): void {
-    const outcome = decodeOutcome(answer);
+    const outcome = decodeAnswer(answer).outcome;
     if (typeof outcome === 'string') this.done(outcome);
     else this.done(outcome?.length === this.refs.length ? outcome.map(String) : GARBLED);
   }
 
-  finish(failure: string | null): void {
-    this.done(failure === null ? this.states : ofRead(failure));
+  finish(failure: Failure | null): void {
+    this.done(failure === null ? this.states : failure.ofRead().line);
   }
 }

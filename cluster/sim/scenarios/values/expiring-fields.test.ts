@@ -4,6 +4,7 @@ import type { Operation, Request } from '../../../replication/operation.js';
 import { RequestKeys } from '../../../replication/request-keys.js';
 import { DEFAULT, type Level } from '../../../ring/levels.js';
 import { slotOf } from '../../../ring/slot.js';
+import type { Failure } from '../../../rpc/index.js';
 import { type Edit, edited } from '../../../versions/collection-edit.js';
 import { WORLD_BEGINS } from '../../world/sim-clock.js';
 import type { SimNode } from '../../world/sim-node.js';
@@ -41,8 +42,8 @@ class Change implements Request {
     );
   }
 
-  finish(failure: string | null): void {
-    this.outcome = failure;
+  finish(failure: Failure | null): void {
+    this.outcome = failure?.line ?? null;
   }
 }
 

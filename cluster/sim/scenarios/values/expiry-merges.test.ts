@@ -7,6 +7,7 @@ import type { Operation, Request } from '../../../replication/operation.js';
 import { RequestKeys } from '../../../replication/request-keys.js';
 import { DEFAULT, type Level, SERIAL } from '../../../ring/levels.js';
 import { slotOf } from '../../../ring/slot.js';
+import type { Failure } from '../../../rpc/index.js';
 import { edited } from '../../../versions/collection-edit.js';
 import { keptUntil } from '../../../versions/expiry-edit.js';
 import type { Content } from '../../../versions/increment.js';
@@ -73,8 +74,8 @@ class Command implements Request {
     this.found = operation.record(0);
   }
 
-  finish(failure: string | null): void {
-    this.outcome = failure;
+  finish(failure: Failure | null): void {
+    this.outcome = failure?.line ?? null;
   }
 }
 

@@ -1,0 +1,19 @@
+import { expect, it } from 'vitest';
+import { Effect, Failure } from './failure.js';
+
+it.each(Object.values(Effect))('a failure that says "%s" survives the wire', (effect) => {
+  const failure = Failure.of('NOQUORUM too few', effect);
+  expect([failure.code, failure.line]).toEqual(['NOQUORUM', `NOQUORUM too few; ${effect}`]);
+  expect(Failure.inReply(`-${failure.line}\r\n`)).toEqual(failure);
+});
+
+it('the line that hands a long script back stays as it is', () => {
+  const line = 'ERR the script ran for longer than busy-reply-threshold allows; nothing of it was applied';
+  expect(Failure.parse(line).doubted().ofRead().line).toBe(line);
+});
+
+it('a piece that was not applied leaves the whole in doubt', () => {
+  const whole = Failure.of('NOQUORUM too few', Effect.NotApplied).doubtedInPart();
+  expect([whole.isNotApplied, whole.isInDoubt]).toEqual([false, true]);
+  expect(whole.line).toBe('NOQUORUM too few; a part of it may have been applied');
+});

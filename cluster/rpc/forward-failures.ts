@@ -1,0 +1,31 @@
+// The failures of requests that found no coordinator, or got no answer.
+import { Effect, Failure } from './failure.js';
+import type { CallFailure } from './peer-calls.js';
+
+export const NO_REPLICA = Failure.of('NOQUORUM no replica of this key is reachable', Effect.NotApplied);
+export const LEADERLESS = Failure.of(
+  'NOQUORUM no home replica of this key that is reachable can lead a round',
+  Effect.NotApplied,
+);
+export const TOO_OLD = Failure.of(
+  'NOQUORUM the request waited too long before this node could begin it',
+  Effect.NotApplied,
+);
+export const NOBODYS = Failure.of('NOQUORUM no node that was asked holds this key', Effect.NotApplied);
+export const NOT_TAKEN = Failure.of("NOQUORUM the slot's register cannot take it", Effect.NotApplied);
+export const OVERTAKEN = Failure.of(
+  "NOQUORUM a later command of this connection reached the key's coordinator first",
+  Effect.NotApplied,
+);
+
+export const OF_CALL: Readonly<Record<CallFailure, Failure>> = {
+  'not-sent': Failure.of("NOQUORUM the key's coordinator is not reachable", Effect.NotApplied),
+  crowded: Failure.of(
+    "OVERLOADED try again, too much is queued for the key's coordinator",
+    Effect.NotApplied,
+  ),
+  'too-long': Failure.of('ERR the request is longer than bus-max-frame-bytes', Effect.NotApplied),
+  timeout: Failure.of("NOQUORUM the key's coordinator did not answer in time", Effect.InDoubt),
+  'connection-lost': Failure.of("NOQUORUM the key's coordinator was lost before it answered", Effect.InDoubt),
+  slow: Failure.of("NOQUORUM the key's coordinator is slow", Effect.NothingRead),
+};
