@@ -6,10 +6,10 @@ import type { ScriptCalls } from './lua/redis-library.js';
 import { type Asked, type Job, type JobEnd, type Shared, Signal } from './lua-thread.js';
 
 /** A batch is sent when it has so many commands or bytes, */
-const BATCH_COMMANDS = 1024;
+const BATCH_COMMANDS = 16_384;
 const BATCH_BYTES = 1 << 20;
 /** or after so many looks at the clock: an error in it may be what ends a loop. */
-const BATCH_LOOKS = 100;
+const BATCH_LOOKS = 200;
 
 const { signals, replies } = workerData as Shared;
 /** Commands whose replies the script does not look at. A change of threads costs more than most of them. */

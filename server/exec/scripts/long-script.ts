@@ -165,11 +165,13 @@ class LongScriptRun implements LongScript {
     const joined = new JoinedCommands();
     const { caller } = run.input;
     const mayJoin = !server.keyEvents.isOn && !caller?.isMonitored && !caller?.renames.length;
-    const commands: string[][] = [];
-    for (const argv of batch) {
-      if (mayJoin && joined.join(argv)) trace.counts.ran(server.table.find(argv)!);
-      else commands.push(argv);
-    }
+    const commands = batch
+      .filter((argv) => !(mayJoin && joined.join(argv)))
+      .flatMap((argv) => {
+        const pieces = joined.piecesOf(argv);
+        for (let i = pieces.length; i < joined.countOf(argv); i++) trace.counts.ran(server.table.find(argv)!);
+        return pieces;
+      });
     const { count } = run.keys;
     await run.prefetch(commands, calls.db);
     const serveAll = (): Promise<string> => this.serveAll(run, calls, commands);
@@ -197,13 +199,15 @@ class LongScriptRun implements LongScript {
 
   /** Null: a key has changed. */
   private async apply(run: OptimisticRun): Promise<ExecOutcome> {
-    const { executor, input, effects, publishes, reads } = run;
+    const { executor, input, publishes, reads } = run;
     // It only reads, and its keys may be in any slots.
     if (!run.isWrite && !run.serial) return (await run.isCurrent()) ? [] : null;
     const exec = run.newCall({ argv: ['exec'], row: executor.server.table.none, db: 0 });
     exec.now = executor.server.nowMs();
     exec.startedAt = executor.server.preciseNow();
     exec.takeLevels(input.settings);
+    const effects = await run.effectsInPieces();
+    this.endIfKilled();
     this.isApplying = true;
     const outcome = await new Promise<ExecOutcome>((resolve) =>
       input.client.transaction.place(exec, [...effects, ...publishes], reads, resolve),

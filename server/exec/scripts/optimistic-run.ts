@@ -41,8 +41,8 @@ export class OptimisticRun extends DryRun {
   /** Every key that it has touched, as it found it. */
   readonly reads: WatchedKey[] = [];
   /** Commands that do to these keys what the run has done. */
-  readonly effects: QueuedCommand[] = [];
-  private readonly joined = new JoinedCommands(hasPeers(this.executor.server));
+  private readonly effects: (QueuedCommand & { argv: string[] })[] = [];
+  private readonly joined = new JoinedCommands();
   private wanted: readonly KeyRef[] = [];
   /** When the first field expires that it has found, Unix ms: a watch does not notice that. */
   private fieldsLastUntil = Number.POSITIVE_INFINITY;
@@ -147,6 +147,16 @@ export class OptimisticRun extends DryRun {
       throw new RunAborted(`ERR a long script cannot change anything with '${command.row.spec.name}'`);
     this.addEffect([...argv], command.db);
     return reply;
+  }
+
+  async effectsInPieces(): Promise<QueuedCommand[]> {
+    const all: QueuedCommand[] = [];
+    for (const effect of this.effects) {
+      const pieces = this.joined.piecesOf(effect.argv);
+      for (const argv of pieces) all.push(pieces.length === 1 ? effect : { ...effect, argv });
+      if (pieces.length > 1) await new Promise<void>((resolve) => this.executor.work.soon(resolve));
+    }
+    return all;
   }
 
   /** Counts what stays in memory until the end. */

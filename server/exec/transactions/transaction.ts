@@ -32,6 +32,8 @@ const RUN_INSIDE_MULTI = new Set(['exec', 'discard', 'multi', 'watch', 'quit', '
 
 /** Of more commands than this some are looked at, and others have their turn. */
 const LONG_EXEC = 1024;
+/** The same for the arguments of a long script's writes, whose commands are joined. */
+const LONG_EFFECTS = 20_000;
 /** Commands whose slots are found, and replies put together, in one go. */
 const SORTED_AT_ONCE = 4000;
 const REPLIES_AT_ONCE = 20_000;
@@ -294,7 +296,13 @@ export class Transaction implements ClientTransaction {
     const atOnce = (): void => this.placeAtOnce(call, queued, watches, done);
     // An importer's mark and commands reach the disk together.
     if (!node.ready || call.isFollower) return atOnce();
-    if (queued.length <= LONG_EXEC && !(node.topology.alone && flushesBesideDrafts(queued))) return atOnce();
+    const isOfLongScript =
+      queued[0]?.isOfScript && queued.reduce((sum, { argv }) => sum + argv.length, 0) > LONG_EFFECTS;
+    if (
+      queued.length <= LONG_EXEC &&
+      !(node.topology.alone && (isOfLongScript || flushesBesideDrafts(queued)))
+    )
+      return atOnce();
     if (node.topology.alone) {
       const objection = this.executor.objection(call);
       if (objection !== null) return done(objection);
