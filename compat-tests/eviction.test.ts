@@ -97,6 +97,24 @@ describe('one node', () => {
     expect(await bytesOn(node)).toBe(0);
   });
 
+  it('evicts by the expiry that a key has after it was prolonged', async () => {
+    const [node] = cluster.nodes;
+    const [long, short] = [names('long', 2000), names('short', 2000)];
+    await bound(node, 0, 'noeviction');
+    await node.command('FLUSHALL');
+    await write(node, long, () => ['EX', '100']);
+    await write(node, long, () => ['EX', '1000000']);
+    await write(node, short, () => ['EX', '1000']);
+    const most = Math.floor(0.9 * (await bytesOn(node)));
+    await bound(node, most, 'volatile-ttl');
+    await settles(
+      () => bytesOn(node),
+      (bytes) => bytes <= most,
+    );
+    expect(await node.command('EXISTS', ...long)).toBe(':2000\r\n');
+    await node.command('FLUSHALL');
+  });
+
   it('keeps its bound under a pipeline, and the keys that are read', async () => {
     await bound(node, BOUND, 'allkeys-lfu');
     const hot = names('hot', 50);

@@ -25,6 +25,8 @@ export interface Candidate extends ListedKey {
 /** Keys that are compared with each other. Fewer where their rows are longer together, but no fewer than `maxmemory-samples`. */
 const WINDOW_KEYS = 2000;
 const WINDOW_BYTES = 4 << 20;
+/** An index row that is early by less than this still tells a key's place, ms. A key in constant use has no exact row. */
+const NEARLY_MS = 1000;
 /** Where less than this share of the keys has an expiry, they are found through the expiry index. */
 const FEW_EXPIRE = 1 / 4;
 /** A key that is so much less cold than the last victims were is spared: the hand may be amid the hot keys of one hash tag. */
@@ -271,26 +273,31 @@ export class Candidates {
     };
     this.walk({ ...range, keysOnly: true }, note, (error, next) => {
       const found: Candidate[] = [];
-      const prolonged: Candidate[] = [];
+      let hasMoved = false;
       let bytes = 0;
       const visit = (entry: RecordEntry, i: number): boolean => {
         const candidate = this.of(policy, entry, entry.record, clock.now());
         const { expireAt } = parseExpiryKey(rows[i]);
-        if (entry.record !== undefined && !entry.record?.siblings.flatMap(expiriesOf).includes(expireAt)) {
-          store.reindex(entry, rows[i]);
-          this.expects(expireAt);
-          if (candidate !== undefined) prolonged.push(candidate);
-        }
+        const isEarly =
+          entry.record !== undefined && !entry.record?.siblings.flatMap(expiriesOf).includes(expireAt);
+        if (isEarly) store.reindex(entry, rows[i]);
+        hasMoved ||= isEarly;
         // The index also has the expiries of fields.
-        const isOwn = liveVersion(entry.record, store.writers)?.expireAt === expireAt;
+        const earlyMs = (liveVersion(entry.record, store.writers)?.expireAt ?? 0) - expireAt;
+        const isOwn = isEarly ? policy.order !== 'ttl' || earlyMs < NEARLY_MS : earlyMs === 0;
         if (candidate !== undefined && isOwn) found.push(candidate);
         bytes += entry.bytes;
         return bytes < WINDOW_BYTES;
       };
       visitRecords(store, keys, visit, (visited) => {
+        // The rows of prolonged keys have moved to their true places, which may lie in this window too.
+        if (hasMoved && found.length === 0 && error === null)
+          return store.whenSettled((failure) =>
+            failure ? done(failure, [], undefined) : this.readIndex(policy, range, done),
+          );
         const rest = rows[visited] ?? next;
         if (rest === undefined) this.laps++;
-        done(error, policy.order === 'ttl' && found.length > 0 ? found : found.concat(prolonged), rest);
+        done(error, found, rest);
       });
     });
   }
