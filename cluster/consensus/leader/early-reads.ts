@@ -20,6 +20,11 @@ export class ReadBatch extends GroupBatch {
   /** The waiting writes must not run, not even dry. */
   protected override dryRun(): void {}
 
+  /** A step that the reads have passed still needs the note of the step before it. */
+  protected override trimJournals(): void {
+    if (this.again.length === 0) super.trimJournals();
+  }
+
   private mayRunEarly({ operation, entries }: Task): boolean {
     const { knows, journals, journalEntries } = this.state;
     if (!isRead(operation) || !entries.every(knows)) return false;

@@ -45,6 +45,10 @@ export class GroupBatch extends Batch<GroupState> {
       this.runTask(tasks[next++]);
     while (next < tasks.length) this.again.push(tasks[next++]);
     if (this.lacksKeys) this.dryRun(this.again, this.world.elapsedMs() + BATCH_MS);
+    this.trimJournals();
+  }
+
+  protected trimJournals(): void {
     for (const [name, journal] of this.state.journals)
       if (this.state.journalEntries.has(name)) journal.trim();
   }

@@ -5,7 +5,7 @@ import { highestHlc, stateOf } from '../../versions/index.js';
 import { NO_BALLOT } from '../ballot.js';
 import type { Journal } from '../journal.js';
 import { NO_VOTES, TOO_LARGE } from '../refusals.js';
-import { entriesOf, isLoneRead, isRead, isStep, type Task, tooLate } from '../task.js';
+import { entriesOf, isRead, isStep, type Task, tooLate } from '../task.js';
 import { TOO_FAR_AHEAD } from './batch.js';
 import { CatchUp } from './catch-up.js';
 import { Chain } from './chain.js';
@@ -15,7 +15,7 @@ import { pinJournals } from './internal-keys.js';
 import { LaggingKeys } from './lagging-keys.js';
 import { Leader, type LeaderHost } from './leader.js';
 import type { Question } from './prepare-phase.js';
-import type { Ask } from './rounds.js';
+import type { Ask, Round } from './rounds.js';
 import { noteProgress } from './waiting.js';
 
 /** A journal is read from its key anew after so long without a step, ms. */
@@ -39,6 +39,9 @@ export class GroupLeader extends Leader {
   private hasNewReads = false;
   /** They have run, changed nothing, and wait for the lease to be confirmed. */
   private confirming: Task[] = [];
+  /** How many of them had run when the present check began, and when the present round did. */
+  private beforeCheck = 0;
+  private beforeRound = 0;
   /** It has fetched something since the last batch. It does not wait for those that came meanwhile: under load there are always more. */
   private hasFetched = false;
   /** When this node last was the one that all members send their steps to. */
@@ -49,7 +52,7 @@ export class GroupLeader extends Leader {
     this.catchUp = new CatchUp(world);
     this.leaseCheck = new LeaseCheck(ONLY_GROUP, world, {
       takeId: () => world.takeId(this),
-      ended: ({ tasks }) => this.confirmed(tasks),
+      ended: () => this.confirmed(),
       lost: (promised) => this.lose(promised),
       hopeless: () => this.lose(NO_BALLOT),
     });
@@ -64,7 +67,7 @@ export class GroupLeader extends Leader {
   }
 
   override get idle(): boolean {
-    return super.idle && this.journals.size === 0 && this.confirming.length === 0;
+    return super.idle && this.journals.size === 0 && this.leaseCheck.id === undefined;
   }
 
   get isCaughtUp(): boolean {
@@ -93,7 +96,7 @@ export class GroupLeader extends Leader {
     else this.giveBack((task) => isStep(task) && task.sinceMs < this.ledMs);
     if (lacksWriters(world.topology())) {
       this.doubts.returnSteps(world);
-      this.giveBack(({ operation }) => isLoneRead(operation));
+      this.giveBack(({ operation }) => isRead(operation) && !operation.request.step?.id.isRetry);
     }
     if (!this.busy && lagging.arePossible) this.queue.park(({ entries }) => entries.some(lagging.delays));
     if (this.hasNewReads) this.readEarly();
@@ -126,14 +129,26 @@ export class GroupLeader extends Leader {
     this.confirming = this.confirming.concat(tasks);
     if (this.confirming.length === 0 || this.leaseCheck.id !== undefined) return;
     const { round, proposer } = this.ballot;
-    this.leaseCheck.start({ round: round - 1, proposer }, [], this.confirming, false, this.first);
+    this.beforeCheck = this.confirming.length;
+    this.leaseCheck.start({ round: round - 1, proposer }, [], [], false, this.first);
   }
 
-  private confirmed(tasks: readonly Task[]): void {
+  private confirmed(): void {
+    const tasks = this.takeConfirming(this.beforeCheck);
     noteProgress(this.world, tasks[0]);
-    this.confirming = this.confirming.slice(tasks.length);
     for (const task of tasks) this.world.end(task, null);
     this.confirm([]);
+  }
+
+  /** They share the round's outcome. Otherwise one could run again after a later step of its connection was answered. */
+  protected override roundEnds(round: Round): void {
+    if (this.beforeRound > 0) round.tasks = this.takeConfirming(this.beforeRound).concat(round.tasks);
+  }
+
+  private takeConfirming(count: number): Task[] {
+    this.beforeCheck = Math.max(0, this.beforeCheck - count);
+    this.beforeRound = Math.max(0, this.beforeRound - count);
+    return this.confirming.splice(0, count);
   }
 
   /** Returns waiting tasks to their senders, which route them anew. */
@@ -172,8 +187,7 @@ export class GroupLeader extends Leader {
 
   protected override leaseEnded(): void {
     this.leaseCheck.drop();
-    this.queue.putFirst(this.confirming);
-    this.confirming = [];
+    this.queue.putFirst(this.takeConfirming(this.confirming.length));
     this.journals.clear();
     this.promised.clear();
     this.linkRound = Number.POSITIVE_INFINITY;
@@ -217,6 +231,7 @@ export class GroupLeader extends Leader {
       return this.world.plan(this);
     }
     chain.link(batch);
+    this.beforeRound = this.confirming.length;
     this.linkRound = Math.min(this.linkRound, this.ballot.round);
     for (const task of batch.waiting) task.decided = true;
     this.propose({ slot: this.slot, ballot: this.ballot, keys: [...batch.written.values()] }, batch.waiting);

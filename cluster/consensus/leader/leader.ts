@@ -103,6 +103,7 @@ export abstract class Leader {
   protected leave(state: State): void {
     if (this.state !== state) return;
     this.state = 'ready';
+    if (this.round !== null) this.roundEnds(this.round);
     this.round = null;
     this.preparePhase.drop();
   }
@@ -260,6 +261,8 @@ export abstract class Leader {
   protected asked(_ask: Ask): void {}
 
   protected leaseEnded(): void {}
+
+  protected roundEnds(_round: Round): void {}
 
   /** The last check before tasks run. Plain writes that they build on must have been sent, and their senders must still wait. */
   protected mustWait(tasks: readonly Task[]): boolean {

@@ -22,7 +22,7 @@ import { Lane } from '../../rpc/lanes.js';
 import type { StepId } from '../../rpc/steps.js';
 import { longPopAnswerLost, longReadAnswerLost } from '../scenarios/requests/long-answer-scenes.js';
 import { simulate } from '../simulation.js';
-import { readsBesideRound } from '../unsharded/early-read-scenes.js';
+import { readBeforeRound, readsBesideRound } from '../unsharded/early-read-scenes.js';
 import { promptPlan } from '../unsharded/prompt-plan.js';
 import {
   coordinatorIsBack,
@@ -162,6 +162,12 @@ export const groupMutants: readonly Mutant[] = [
   ),
   mutant('reads behind syncs', 'a read waits for the round of other keys', readsBesideRound, () =>
     replace(GroupLeader.prototype, 'readEarly', () => () => {}),
+  ),
+  mutant(
+    'read behind its successor',
+    'a read runs again after a later command was answered',
+    readBeforeRound,
+    () => replace(GroupLeader.prototype, 'roundEnds', () => () => {}),
   ),
   mutant('read past its key', 'a read passes a round that writes its key', readsBesideRound, () =>
     replace(

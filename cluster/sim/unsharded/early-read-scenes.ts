@@ -13,6 +13,7 @@ export function readsBesideRound(seed: number): readonly string[] {
   world.runFor(5);
   const behindWrite = scene.send(first, 'SET d 2', 'MGET a d');
   const ofWrittenKey = scene.send(first, 'MGET a c');
+  const behindRead = scene.send(second, 'MGET a b', 'INCR n', 'INCR n');
   const began = world.queue.now;
   for (const node of [first, second])
     scene.expect('other keys', scene.ask(node, 'MGET a b', 'GET b'), '[1 1] 1');
@@ -21,5 +22,30 @@ export function readsBesideRound(seed: number): readonly string[] {
   // Followers may show a round's writes before its leader knows that it was chosen.
   scene.expect('a key of the round', ofWrittenKey(), '[1 2]');
   scene.expect('behind a write', behindWrite(), 'OK [1 2]');
+  scene.expect('behind a read', behindRead(), '[1 1] 1 2');
+  scene.expect('steps sent again', String(second.instance!.node.forwarder.counters.retried), '0');
   return scene.violations;
+}
+
+/** A read waits for a check of the lease while the next command of its connection rides a round. Then the leader is cut off. */
+export function readBeforeRound(seed: number): readonly string[] {
+  return [1.5, 2, 2.4].flatMap((cutAfterMs) => {
+    const scene = new ThreeNodes(seed);
+    const { world, first, second } = scene;
+    scene.ask(first, 'MSET a 1 b 1 k 1');
+    world.runFor(1000);
+    scene.send(first, 'MGET a b');
+    world.runFor(0.3);
+    const pipeline = scene.send(first, 'MGET k a', 'SET k x NX GET');
+    scene.send(first, 'SET k 2');
+    world.runFor(cutAfterMs);
+    scene.isolate(first);
+    world.runFor(100);
+    scene.putFirst(second);
+    scene.send(second, 'SET z 1');
+    world.runFor(200);
+    world.network.healAll();
+    scene.expect('a pipeline', pipeline(), '[1 1] 1');
+    return scene.violations;
+  });
 }

@@ -1,5 +1,6 @@
 import { describe, expect, it } from 'vitest';
 import { answersLost } from './step-scenes.js';
+import { ThreeNodes } from './three-nodes.js';
 
 // The scenes of mutants are played in `mutants/hunt.test.ts`, with the mistake and without.
 describe('a step whose coordinator dies before it has answered is applied once, and gets its reply', () => {
@@ -11,4 +12,9 @@ describe('a step whose coordinator dies before it has answered is applied once, 
   ])('%s', (_, pipeline, due, check) => {
     expect(answersLost(pipeline, due, check)(1)).toEqual([]);
   });
+});
+
+it('answers a transaction with a MIGRATE of no keys', () => {
+  const scene = new ThreeNodes(1);
+  expect(scene.ask(scene.first, 'MULTI', 'MIGRATE nowhere 1  0 100 KEYS', 'EXEC')).toBe('OK QUEUED [NOKEY]');
 });

@@ -38,6 +38,7 @@ function run(call: ServerCall): void {
   if (call.keys.count > 0) throw new Refusal('ERR MIGRATE is not allowed in transactions and scripts');
   const wanted = parse(call.argv);
   if (typeof wanted === 'string') return call.reply.error(wanted);
+  if (wanted.keys.length === 0) return call.reply.simple('NOKEY');
   const late = call.later();
   const answer = (line: string): void => {
     late.reply.raw(`${line.replace(/[\r\n]+/g, ' ')}\r\n`);

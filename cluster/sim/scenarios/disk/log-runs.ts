@@ -60,7 +60,7 @@ class Runs {
       this.write();
       if (random.chance(0.8)) this.until(() => this.underWay === 0);
       if (random.chance(0.2)) this.sync();
-      if (random.chance(0.2)) queue.runUntil(queue.now + random.below(60));
+      if (random.chance(0.2)) queue.runUntil(queue.now + random.below(600));
       if (!random.chance(0.1)) continue;
       this.until(() => this.underWay === 0);
       this.compare(this.rows(), this.written);
