@@ -215,17 +215,21 @@ export class Forwarder {
     if (request.isStep && this.needsJournal(request, owner)) return this.attemptStep(request, owner);
     const { traveller } = request;
     if (traveller?.lane.isOvertaken(traveller, request.doubtful)) return this.fail(request, OVERTAKEN);
-    if (traveller?.lane.admits(traveller, owner) === false) {
-      traveller.goOn = () => this.again(request, OF_CALL['not-sent']);
-      return;
-    }
-    if (owner === SELF) {
-      traveller?.lane.leave(traveller, 'done');
-      request.traveller = null;
-      request.runHere((bounce = DECLINED) => this.declined(request, SELF, bounce));
-    } else if (owner === NOBODY) this.waitForSomebody(request);
+    if (traveller?.lane.admits(traveller, owner) === false) return this.waitInLane(request);
+    if (owner === SELF) this.runPlainly(request);
+    else if (owner === NOBODY) this.waitForSomebody(request);
     else this.sendTo(owner, request);
     traveller?.lane.move();
+  }
+
+  private waitInLane(request: ForwardedRequest): void {
+    request.traveller!.goOn = () => this.again(request, OF_CALL['not-sent']);
+  }
+
+  private runPlainly(request: ForwardedRequest): void {
+    request.traveller?.lane.leave(request.traveller, 'done');
+    request.traveller = null;
+    request.runHere((bounce = DECLINED) => this.declined(request, SELF, bounce));
   }
 
   /** A lone request that this node leads needs none: the node finds out by itself what became of its round, as long as it stays a replica. */
@@ -247,12 +251,8 @@ export class Forwarder {
     const window = hasSteps ? this.windowOf(request) : null;
     // No journal keeps the order of reads that do without the register.
     const goesAlone = window === null || (request.repeatable === 'reads' && lacksWriters(this.topology()));
-    if (
-      traveller?.lane.admits(traveller, owner, goesAlone ? -1 - traveller.place : window.journal) === false
-    ) {
-      traveller.goOn = () => this.again(request, OF_CALL['not-sent']);
-      return;
-    }
+    if (traveller?.lane.admits(traveller, owner, goesAlone ? -1 - traveller.place : window.journal) === false)
+      return this.waitInLane(request);
     if (window === null) {
       request.isStep = false;
       return this.attempt(request);

@@ -1,4 +1,4 @@
-import { giveBuffer, takeBuffer } from '../../storage/values/index.js';
+import { giveBuffer, takeBuffer } from '../../storage/values/spare-buffers.js';
 
 /** Every message starts with its length, a u32. */
 export const LENGTH_BYTES = 4;

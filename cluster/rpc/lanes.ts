@@ -124,7 +124,7 @@ export class Lanes {
   private first: Lane | undefined;
 
   enter(slot: number): Traveller {
-    return this.of(slot).enter();
+    return (slot === ONLY_GROUP && this.first !== undefined ? this.first : this.of(slot)).enter();
   }
 
   of(slot: number): Lane {

@@ -1,4 +1,4 @@
-import { giveBuffer, takeBuffer } from '../../storage/values/index.js';
+import { giveBuffer, takeBuffer } from '../../storage/values/spare-buffers.js';
 import { LENGTH_BYTES } from '../rpc/frame-writer.js';
 
 /** false: deliver nothing more. */

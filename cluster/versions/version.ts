@@ -170,13 +170,13 @@ export function digestB(record: KeyRecord | null, writers: WriterTable): number 
 function digest(record: KeyRecord, hashes: readonly number[], salt: number): number {
   if (hasOneWriter(record)) {
     const { writer, hlc } = record;
-    return (1 + mix(hashes[writer] ^ salt, hlc) + mix(hashes[writer] + salt, hlc)) | 0;
+    return (1 + mix(hashes[writer] ^ salt, hlc) + mix((hashes[writer] + salt) | 0, hlc)) | 0;
   }
   let sum = 1;
   const { context, siblings } = record;
   for (let i = 0; i < context.length; i += 2)
     sum = (sum + mix(hashes[context[i]] ^ salt, context[i + 1])) | 0;
-  for (const version of siblings) sum = (sum + mix(hashes[version.writer] + salt, version.hlc)) | 0;
+  for (const version of siblings) sum = (sum + mix((hashes[version.writer] + salt) | 0, version.hlc)) | 0;
   return sum;
 }
 

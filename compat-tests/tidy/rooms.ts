@@ -35,6 +35,7 @@ const PAST_THE_FACE: readonly (readonly [from: RegExp, to: RegExp])[] = [
   [/^server\/(config\/|process\/cluster-launcher\.ts$)/, /^cluster\/(ring|transport)\/[^/]*$/],
   // The pulse thread loads only what a connection needs.
   [/^cluster\/transport\//, /^cluster\/rpc\/frame-writer\.ts$/],
+  [/^cluster\/(transport\/|rpc\/frame-writer)/, /^storage\/values\/spare-buffers\.ts$/],
   // Only who opens the disk loads the code for RocksDB and files.
   [/^(server\/process|storage\/folder)\//, /^storage\/engine\//],
   // A test: it looks into the parts, and its mutants break them.

@@ -9,7 +9,8 @@ import type { RecordStore } from './record-store.js';
 export function whenLogged(store: RecordStore, entries: readonly RecordEntry[], run: Done): void {
   let groups: readonly number[] = [];
   for (const { dirtySeq } of entries)
-    if (dirtySeq > store.committedSeq && !groups.includes(dirtySeq)) groups = groups.concat(dirtySeq);
+    if (dirtySeq > store.committedSeq && !groups.includes(dirtySeq))
+      groups = groups.length === 0 ? [dirtySeq] : [...groups, dirtySeq];
   if (groups.length === 0) return run(null);
   if (groups.length === 1) return store.whenOver(groups[0], run);
   let left = groups.length;

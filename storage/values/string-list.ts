@@ -11,6 +11,7 @@ export function packStrings(strings: readonly string[]): string | undefined {
   for (const { length } of strings) sum += length;
   if (lengths.length + 1 + sum > constants.MAX_STRING_LENGTH) return undefined;
   // Joined, it is one piece in memory.
+  if (strings.length === 2) return [lengths, '\n', strings[0], strings[1]].join('');
   return [lengths, '\n'].concat(strings).join('');
 }
 

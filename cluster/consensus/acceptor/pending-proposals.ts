@@ -150,9 +150,9 @@ export class PendingProposals {
     };
     this.taken++;
     const alone = [held];
-    this.bySlot.set(proposal.slot, this.of(proposal.slot).concat(alone));
+    this.bySlot.set(proposal.slot, plus(this.of(proposal.slot), alone));
     for (const entry of entries) {
-      stateOf(entry).proposals = stateOf(entry).proposals?.concat(alone) ?? alone;
+      stateOf(entry).proposals = plus(proposalsOf(entry), alone);
       entry.unsettled = true;
     }
     this.look(held);
@@ -411,6 +411,11 @@ const NO_CONTEXT: readonly number[] = [];
 
 /** Repeated checks of a larger proposal look at this many keys in a millisecond. */
 const KEYS_PER_MS = 50;
+
+/** Nearly always one proposal at most comes before, and `concat` is slow. */
+function plus(list: readonly Pending[], alone: readonly Pending[]): readonly Pending[] {
+  return list.length === 0 ? alone : list.length === 1 ? [list[0], alone[0]] : list.concat(alone);
+}
 
 function without(list: readonly Pending[], held: Pending): readonly Pending[] | null {
   return list.length === 1 ? null : list.toSpliced(list.indexOf(held), 1);
