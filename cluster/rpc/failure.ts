@@ -59,6 +59,11 @@ export class Failure {
     return this.code === 'NOQUORUM';
   }
 
+  /** Whether a command has thrown a `Refusal`, here or on another node. */
+  get isRefusal(): boolean {
+    return this.effects.at(-1) === Effect.NothingApplied && this.texts.at(-1) === '';
+  }
+
   get isInDoubt(): boolean {
     return !this.effects.every(isCertain);
   }

@@ -1,3 +1,4 @@
+import type { Failure } from '../../cluster/rpc/index.js';
 import type { Denial } from '../acl/index.js';
 import type { ReplyBytes } from '../resp/index.js';
 import type { Call, CommandRow, KeyRef } from '../table/index.js';
@@ -15,8 +16,8 @@ export interface WatchedKey extends KeyRef {
   readonly state: string;
 }
 
-/** An error line, null when a watched key had changed, or a reply per command. */
-export type ExecOutcome = string | null | readonly ReplyBytes[];
+/** A failure, null when a watched key had changed, or a reply per command. */
+export type ExecOutcome = Failure | null | readonly ReplyBytes[];
 /** `reports`: one for each script, if it has run for a caller who needs them. */
 export type ExecDone = (outcome: ExecOutcome, reports?: readonly ScriptReport[]) => void;
 

@@ -1,6 +1,7 @@
 import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { NO_ROOM, TOO_LONG } from '../../cluster/rpc/calls.js';
+import { Failure } from '../../cluster/rpc/index.js';
 import { packStrings } from '../../storage/values/string-list.js';
 import { rightsFrom } from '../acl/index.js';
 import { stringCommands } from '../commands/strings/strings.js';
@@ -152,7 +153,7 @@ describe('a garbled request', () => {
 describe('an outcome', () => {
   it.each([
     ['an abort', null],
-    ['an error line', 'NOQUORUM no'],
+    ['an error line', Failure.of('NOQUORUM no')],
     ['no replies', []],
     ['replies', ['+OK\r\n', '$-1\r\n', '$3\r\na\r\n\r\n']],
   ])('arrives as it was: %s', (_, outcome) => {
@@ -167,7 +168,10 @@ describe('an outcome', () => {
   });
 
   it.each([TOO_LONG, NO_ROOM])('that could not be sent is the error in its place: %s', (answer) => {
-    expect(decodeAnswer(answer).outcome).toMatch(/^ERR the command was run, but .*\w$/);
+    expect(decodeAnswer(answer).outcome).toHaveProperty(
+      'line',
+      expect.stringMatching(/^ERR the command was run, but .*\w$/),
+    );
   });
 
   it.each([
@@ -177,6 +181,6 @@ describe('an outcome', () => {
     packStrings(['error'])!,
     '-ERR a garbled command from another node\r\n',
   ])('that is garbled is an error: %j', (answer) =>
-    expect(decodeAnswer(answer).outcome).toBe('ERR a garbled answer from another node'),
+    expect(decodeAnswer(answer).outcome).toHaveProperty('line', 'ERR a garbled answer from another node'),
   );
 });

@@ -1,6 +1,6 @@
 import { constants } from 'node:buffer';
 import type { Visit } from '../../cluster/blocking/index.js';
-import { NO_ROOM, TOO_LONG } from '../../cluster/rpc/index.js';
+import { Failure, NO_ROOM, TOO_LONG } from '../../cluster/rpc/index.js';
 import { packStrings, unpackStrings } from '../../storage/values/index.js';
 import { ALL_RIGHTS, type Denial, type Rights, rightsFrom } from '../acl/index.js';
 import type { ExecOutcome, QueuedCommand, ScriptReport, WatchedKey } from '../client/index.js';
@@ -45,7 +45,11 @@ export type RemoteRequest = { readonly settings: RemoteSettings } & (
     }
 );
 
-export const GARBLED = 'ERR a garbled answer from another node';
+export const GARBLED = Failure.of('ERR a garbled answer from another node');
+/** A script has used up its turn, and goes on as a long script on its client's node. That node knows it by its text: frozen. */
+export const TURN_USED_UP = Failure.of(
+  'ERR the script ran for longer than busy-reply-threshold allows; nothing of it was applied',
+);
 
 const COMMAND = 'c';
 const EXEC = 'x';
@@ -154,13 +158,13 @@ function decodeRights(text: string): Rights | undefined {
 
 /** What could not be done has its error in the place of each reply. */
 export function replyAt(outcome: NonNullable<ExecOutcome>, index: number): ReplyBytes {
-  return typeof outcome === 'string' ? `-${outcome}\r\n` : outcome[index];
+  return outcome instanceof Failure ? `-${outcome.line}\r\n` : outcome[index];
 }
 
 /** Of an EXEC. That of a WATCH has a state for each key in the place of the replies. */
 export function encodeOutcome(outcome: ExecOutcome, reports?: readonly ScriptReport[]): string {
   if (outcome === null) return packStrings(['aborted'])!;
-  const parts = typeof outcome === 'string' ? ['error', outcome] : repliesOf(outcome, reports);
+  const parts = outcome instanceof Failure ? ['error', outcome.line] : repliesOf(outcome, reports);
   return (parts && packStrings(parts)) ?? TOO_LONG;
 }
 
@@ -203,12 +207,14 @@ function lengthOf(reply: ReplyBytes): number {
 }
 
 export function decodeAnswer(answer: string): { outcome: ExecOutcome; reports?: readonly ScriptReport[] } {
-  if (answer === TOO_LONG || answer === NO_ROOM) return { outcome: answer.slice(1, -2) };
+  if (answer === TOO_LONG || answer === NO_ROOM) return { outcome: Failure.inReply(answer)! };
   const parts = unpackStrings(answer);
   if (parts?.[0] === 'ok') return { outcome: parts.slice(1) };
   if (parts?.[0] === 'reported' && parts.length > 1)
     return { outcome: parts.slice(2), reports: decodeReports(parts[1]) };
-  return { outcome: parts?.[0] === 'aborted' ? null : (parts?.[1] ?? GARBLED) };
+  if (parts?.[0] === 'aborted') return { outcome: null };
+  if (parts?.[1] === undefined) return { outcome: GARBLED };
+  return { outcome: parts[1] === TURN_USED_UP.line ? TURN_USED_UP : Failure.parse(parts[1]) };
 }
 
 function decodeExec(

@@ -194,7 +194,7 @@ describe('a long MULTI', () => {
     betweenTurns = () => {
       if (core.disk.reads.length > 0) core.disk.readFailure = null;
     };
-    expect(await exec(2000)).toMatch('the disk is ill');
+    expect(await exec(2000)).toHaveProperty('line', expect.stringContaining('the disk is ill'));
     expect(textIn('k1999')).toBe(undefined);
   });
 

@@ -1,3 +1,4 @@
+import { Failure } from '../../../cluster/rpc/index.js';
 import type { ClientState, ExecDone, ExecOutcome, QueuedCommand, ScriptReport } from '../../client/index.js';
 import { isError, Refusal, type ReplyBytes } from '../../resp/index.js';
 import {
@@ -8,9 +9,10 @@ import {
   type ScriptThread,
   UNKILLABLE,
 } from '../../scripts/index.js';
+import { TURN_USED_UP } from '../call-codec.js';
 import { ExecRun } from '../transactions/exec-run.js';
 import { OptimisticRun, RunAborted } from './optimistic-run.js';
-import { ENDED, finalReply, type Prepared, prepareScript, TOO_LONG } from './script-run.js';
+import { ENDED, finalReply, type Prepared, prepareScript } from './script-run.js';
 import type { ScriptTrace } from './script-trace.js';
 
 /** Tries that others may spoil once `busy-reply-threshold` has passed. */
@@ -30,7 +32,7 @@ export function endOrGoOn(
   reports: readonly ScriptReport[] | undefined,
   done: ExecDone,
 ): void {
-  if (outcome === TOO_LONG) run.executor.server.scripts.long.add(new LongScriptRun(run, done));
+  if (outcome === TURN_USED_UP) run.executor.server.scripts.long.add(new LongScriptRun(run, done));
   else done(outcome, reports);
 }
 
@@ -65,7 +67,7 @@ class LongScriptRun implements LongScript {
   async run(): Promise<() => void> {
     const outcome = await this.tryAll()
       .catch((thrown: Error) => this.withoutBatches(thrown))
-      .catch((thrown: Error) => this.failure(thrown));
+      .catch((thrown: Error) => Failure.parse(this.failure(thrown)));
     await this.thread?.close();
     return () => this.answer(outcome);
   }
@@ -98,7 +100,7 @@ class LongScriptRun implements LongScript {
 
   /** The commands without keys run as in any transaction that has run elsewhere. */
   private answer(outcome: ExecOutcome): void {
-    if (outcome === null || typeof outcome === 'string') return this.done(outcome);
+    if (outcome === null || outcome instanceof Failure) return this.done(outcome);
     const { executor, input } = this.first;
     new ExecRun(executor, { ...input, watches: [] }, executor.server.nowMs(), this.done).startWith(
       outcome,
@@ -120,7 +122,7 @@ class LongScriptRun implements LongScript {
         this.endIfKilled();
         const outcome = run.hasExpiredFields ? null : await long.waitFor(() => this.apply(run));
         if (outcome === null) continue;
-        if (typeof outcome === 'string') return outcome;
+        if (outcome instanceof Failure) return outcome;
         run.countCalls();
         this.reports = run.reports;
         return replies;
@@ -213,8 +215,10 @@ class LongScriptRun implements LongScript {
       input.client.transaction.place(exec, [...effects, ...publishes], reads, resolve),
     );
     this.isApplying = false;
-    const failed = typeof outcome === 'string' ? undefined : outcome?.find(isError);
-    return failed === undefined ? outcome : `${String(failed).slice(1).split(/;|\r/)[0]}; ${IN_PART}`;
+    const failed = outcome instanceof Failure ? undefined : outcome?.find(isError);
+    return failed === undefined
+      ? outcome
+      : Failure.parse(`${String(failed).slice(1).split(/;|\r/)[0]}; ${IN_PART}`);
   }
 }
 

@@ -213,9 +213,7 @@ export class OptimisticRun extends DryRun {
     const readLevel = this.levelOfReads;
     return new Promise((resolve, reject) => {
       const done: WatchDone = (outcome) =>
-        typeof outcome === 'string'
-          ? reject(new RunAborted(Failure.parse(outcome).reasonOfRead))
-          : resolve(read.records);
+        outcome instanceof Failure ? reject(new RunAborted(outcome.reasonOfRead)) : resolve(read.records);
       const read = new WatchRead(executor, { ...input.settings, readLevel }, refs, now, done, physical);
       read.serial = false;
       executor.coordinator.begin(read);

@@ -1,14 +1,14 @@
 import { ONLY_GROUP, slotOf } from '../../../cluster/ring/index.js';
-import { hasSlotSteps, type Lanes } from '../../../cluster/rpc/index.js';
+import { Failure, hasSlotSteps, type Lanes } from '../../../cluster/rpc/index.js';
 import { hasPeers } from '../../call/index.js';
 import type { ExecDone } from '../../client/index.js';
 import { countedKeys } from '../../table/index.js';
+import { TURN_USED_UP } from '../call-codec.js';
 import type { CommandCall } from '../command-call.js';
 import type { ExecHost } from '../exec-host.js';
 import { ExecRun } from '../transactions/exec-run.js';
 import { endOrGoOn } from './long-script.js';
 import { callerOf, takingReports } from './script-caller.js';
-import { TOO_LONG } from './script-run.js';
 
 /** Whether keys in any slot may be touched: then nothing of its connection overtakes it. In a sharded cluster they are where the declared ones are. */
 export function mayTouchAnything({ argv, row, server }: CommandCall): boolean {
@@ -41,14 +41,14 @@ export function startScript(executor: ExecHost, call: CommandCall, lanes?: Lanes
   const caller = callerOf(server, client, queued, call.remembered);
   const input = { client, settings, queued, watches: [], caller };
   const answer = takingReports(server, input, (outcome) => {
-    if (typeof outcome === 'string') return call.fail(outcome);
+    if (outcome instanceof Failure) return call.finish(outcome);
     call.reply.raw(outcome![0]);
     call.finish(null);
   });
   const done: ExecDone = (outcome, reports) => {
     // The steps behind a long script wait for its end.
     const release =
-      outcome === TOO_LONG ? lanes?.of(call.isSlotStep ? call.keys.slot : ONLY_GROUP).hold() : undefined;
+      outcome === TURN_USED_UP ? lanes?.of(call.isSlotStep ? call.keys.slot : ONLY_GROUP).hold() : undefined;
     endOrGoOn(run, outcome, reports, (...last) => {
       answer(...last);
       release?.(server.preciseNow());

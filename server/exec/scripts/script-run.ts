@@ -17,6 +17,7 @@ import {
   withOwnWrites,
 } from '../../scripts/index.js';
 import { type CommandRow, countedKeys } from '../../table/index.js';
+import { TURN_USED_UP } from '../call-codec.js';
 import { replyingTo } from '../command-call.js';
 import type { CommandFrame } from '../command-frame.js';
 import { NOT_LOCAL, type Step } from '../step.js';
@@ -25,8 +26,6 @@ import type { ScriptTrace } from './script-trace.js';
 const NO_SCRIPT = 'NOSCRIPT No matching script. Please use EVAL.';
 const FLUSHES = 'ERR FLUSHALL, FLUSHDB and SWAPDB are not allowed from script';
 export const ENDED = 'nothing of it was applied';
-/** How a run ends that has used up its turn. The node of its client knows it by this text and goes on with it, so the text is frozen. */
-export const TOO_LONG = `ERR the script ran for longer than busy-reply-threshold allows; ${ENDED}`;
 /** Errors of ours that a script may catch: a Redis Cluster gives the first too, Lua itself raises the second, and the third asks for a merge. */
 const CATCHABLE = new RegExp(
   `^-(${NOT_LOCAL}|ERR Error running script \\S+, not enough memory|SIBLINGS \\d+ concurrent versions)`,
@@ -99,7 +98,7 @@ export function prepareScript(step: Step, call: CommandFrame, trace: ScriptTrace
 /** What the client is told of a script that ended in its middle. */
 export function endOfScript(thrown: unknown): string {
   if (thrown instanceof Refusal) return thrown.message;
-  if (thrown instanceof ScriptTimeout) return TOO_LONG;
+  if (thrown instanceof ScriptTimeout) return TURN_USED_UP.line;
   return `ERR the script ended with ${(thrown as Error).message}; ${ENDED}`;
 }
 

@@ -1,4 +1,5 @@
 import { beforeEach, expect, it } from 'vitest';
+import { Failure } from '../../../cluster/rpc/index.js';
 import type { ExecDone, QueuedCommand } from '../../client/client-transaction.js';
 import type { CommandRow } from '../../table/table.js';
 import { CrossSlotExec, Parts } from './cross-slot-exec.js';
@@ -44,7 +45,7 @@ function run(texts: readonly string[], width = 10): void {
 function end(name: string, ...replies: string[]): void {
   const done = open.get(name)!;
   open.delete(name);
-  done(name.startsWith('alone') ? replies[0] : replies);
+  done(replies);
 }
 
 it('what lies in one slot goes together, and the slots side by side; replies come in their order', () => {
@@ -71,7 +72,7 @@ it('what has no keys, or those of several slots, runs when all before it is done
 it('a slot that fails has its error in the place of each reply; no more go at once than are allowed', () => {
   run(['SET a', 'SET b', 'SET a', 'SET c'], 4);
   expect(open.size).toBe(3);
-  open.get('SET a, SET a')!('NOQUORUM why; the write was not applied');
+  open.get('SET a, SET a')!(Failure.parse('NOQUORUM why; the write was not applied'));
   end('SET b', '2');
   end('SET c', '4');
   const error = '-NOQUORUM why; the write was not applied\r\n';
@@ -88,10 +89,10 @@ it('of very many commands no more are under way than are allowed, or those of on
 it('of very many commands those of a slot that was late are tried once more, unless they may have been applied', () => {
   const late = 'NOQUORUM too late; the write was not applied';
   run(['SET a', 'SET b', 'SET c'], 2);
-  open.get('SET a')!(late);
-  open.get('SET a')!(late);
-  open.get('SET b')!(late);
+  open.get('SET a')!(Failure.parse(late));
+  open.get('SET a')!(Failure.parse(late));
+  open.get('SET b')!(Failure.parse(late));
   end('SET b', '2');
-  open.get('SET c')!('NOQUORUM too late; it may have been applied');
+  open.get('SET c')!(Failure.parse('NOQUORUM too late; it may have been applied'));
   expect(ended).toEqual([`-${late}\r\n`, '2', '-NOQUORUM too late; it may have been applied\r\n']);
 });

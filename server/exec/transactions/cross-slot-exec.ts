@@ -1,7 +1,7 @@
 import { slotOf } from '../../../cluster/ring/index.js';
 import { Failure } from '../../../cluster/rpc/index.js';
 import type { ExecDone, QueuedCommand } from '../../client/index.js';
-import { isError, isRefusal, type ReplyBytes, reasonOf } from '../../resp/index.js';
+import { isError, type ReplyBytes, reasonOf } from '../../resp/index.js';
 import { replyAt } from '../call-codec.js';
 
 /** What runs the parts; `done` is called once. */
@@ -69,13 +69,13 @@ export class CrossSlotExec {
   private underWay = 0;
   private isAlone = false;
   private starting = false;
-  private refusal: string | null = null;
+  private refusal: Failure | null = null;
 
   constructor(
     private readonly queued: readonly QueuedCommand[],
     private readonly parts: readonly Part[],
     private readonly host: CrossSlotHost,
-    private readonly done: (outcome: readonly ReplyBytes[] | string) => void,
+    private readonly done: (outcome: Failure | readonly ReplyBytes[]) => void,
   ) {}
 
   start(): void {
@@ -96,19 +96,19 @@ export class CrossSlotExec {
     this.done(this.refusal === null ? this.replies : this.outcomeOf(this.refusal));
   }
 
-  private noteRefusal(line: string): void {
-    if (this.refusal !== null || !isRefusal(line) || !this.queued.some(({ row }) => row.isWrite)) return;
-    this.refusal = line;
+  private noteRefusal(failure: Failure | undefined): void {
+    if (this.refusal !== null || !failure?.isRefusal || !this.queued.some(({ row }) => row.isWrite)) return;
+    this.refusal = failure;
     this.next = this.parts.length;
   }
 
-  private outcomeOf(refusal: string): string {
+  private outcomeOf(refusal: Failure): Failure {
     const applied: number[] = [];
     const doubtful: number[] = [];
     this.replies.forEach((reply, place) => {
       if (!this.queued[place].row.isWrite) return;
       const error = isError(reply) ? String(reply) : '';
-      if (error.includes('may have been applied')) doubtful.push(place + 1);
+      if (Failure.inReply(reply)?.isInDoubt) doubtful.push(place + 1);
       // A script that ends with an error of Redis's keeps what it has written.
       else if (
         error === '' ||
@@ -119,7 +119,7 @@ export class CrossSlotExec {
     if (applied.length + doubtful.length === 0) return refusal;
     const lists = [`applied commands: ${rangesOf(applied)}`];
     if (doubtful.length > 0) lists.push(`commands that may have been applied: ${rangesOf(doubtful)}`);
-    return `${reasonOf(refusal)}; the transaction was applied in part (${lists.join('; ')})`;
+    return Failure.of(`${reasonOf(refusal.line)}; the transaction was applied in part (${lists.join('; ')})`);
   }
 
   private mayStart({ isAlone, places }: Part): boolean {
@@ -135,8 +135,7 @@ export class CrossSlotExec {
       places.forEach((place, i) => {
         this.replies[place] = replyOf(i);
       });
-      const first = this.replies[places[0]];
-      if (isError(first)) this.noteRefusal(String(first).slice(1, -2));
+      this.noteRefusal(Failure.inReply(this.replies[places[0]]));
       this.underWay -= places.length;
       this.isAlone = false;
       this.start();
@@ -144,8 +143,7 @@ export class CrossSlotExec {
     if (isAlone) return this.host.alone(commands[0], (reply) => end(() => reply));
     const run = (isLastTry: boolean): void =>
       this.host.together(commands, (outcome) => {
-        if (!isLastTry && typeof outcome === 'string' && mayRepeat(commands, Failure.parse(outcome)))
-          return run(true);
+        if (!isLastTry && outcome instanceof Failure && mayRepeat(commands, outcome)) return run(true);
         end((i) => replyAt(outcome!, i));
       });
     // One slot of very many may be late without all being in vain.
@@ -170,15 +168,15 @@ function rangesOf(numbers: readonly number[]): string {
 export function trySlots(
   queued: readonly QueuedCommand[],
   host: CrossSlotHost,
-  done: (refusal: string | null) => void,
+  done: (refusal: Failure | null) => void,
 ): void {
   const all = queued.flatMap(inSingleSlots);
   const doubtful = new Set(all.filter(({ row }) => row.mayBeRefused).flatMap(slotsOf));
   const commands = all.filter((command) => doubtful.has(slotsOf(command)[0]));
-  let refusal: string | null = null;
+  let refusal: Failure | null = null;
   const together: CrossSlotHost['together'] = (part, ended) =>
     host.together(part, (outcome) => {
-      if (typeof outcome === 'string' && isRefusal(outcome)) refusal ??= outcome;
+      if (outcome instanceof Failure && outcome.isRefusal) refusal ??= outcome;
       ended(part.map(() => ''));
     });
   new CrossSlotExec(commands, new Parts(commands).all, { ...host, together }, () => done(refusal)).start();

@@ -8,7 +8,7 @@ import { SMALL_STEP_KEYS } from '../../config/index.js';
 import { CommandError, isError, Refusal, type ReplyBytes } from '../../resp/index.js';
 import { ScriptNeeds, ScriptTimeout } from '../../scripts/index.js';
 import { isSerial, type KeyRef } from '../../table/index.js';
-import { decodeAnswer, encodeExec, encodeOutcome, GARBLED } from '../call-codec.js';
+import { decodeAnswer, encodeExec, encodeOutcome, GARBLED, TURN_USED_UP } from '../call-codec.js';
 import { replyingTo } from '../command-call.js';
 import { DraftReads } from '../draft-reads.js';
 import type { ExecHost } from '../exec-host.js';
@@ -17,7 +17,7 @@ import type { Routable } from '../routable.js';
 import { route } from '../router.js';
 import { KeyGuess } from '../scripts/dry-run.js';
 import { travelling } from '../scripts/script-caller.js';
-import { endOfScript, runScript, TOO_LONG } from '../scripts/script-run.js';
+import { endOfScript, runScript } from '../scripts/script-run.js';
 import { Step, type StepInput } from '../step.js';
 import { argumentBytes, stepBytes } from '../step-memory.js';
 import { WorkingSet } from '../working-set.js';
@@ -105,7 +105,7 @@ export class ExecRun extends Step implements Routable {
     this.ended?.();
     const { outcome, reports } = decodeAnswer(answer);
     this.isJoint = false;
-    if (typeof outcome === 'string') this.finish(Failure.parse(outcome));
+    if (outcome instanceof Failure) this.finish(outcome);
     else if (outcome === null || this.isTrial) this.done(outcome);
     else if (outcome.length !== this.withKeys.length) this.done(GARBLED);
     else this.startWith(outcome, reports);
@@ -199,11 +199,11 @@ export class ExecRun extends Step implements Routable {
   finish(failure: Failure | null): void {
     this.ended?.();
     if (failure !== null && readsApart(this.executor.coordinator, this, failure)) return;
-    if (failure !== null) return this.done((this.doubtful ? failure.doubted() : failure).line);
+    if (failure !== null) return this.done(this.doubtful ? failure.doubted() : failure);
     const { outcome } = this;
-    if (outcome === OUT_OF_TIME) return this.done(TOO_LONG);
+    if (outcome === OUT_OF_TIME) return this.done(TURN_USED_UP);
     if (outcome instanceof NotAtHand) return outcome.obtain(() => this.follow());
-    if (outcome === null || typeof outcome === 'string' || this.isTrial) return this.done(outcome);
+    if (outcome === null || outcome instanceof Failure || this.isTrial) return this.done(outcome);
     this.countCalls();
     let told = 0;
     for (const command of this.publishes) {
@@ -287,7 +287,7 @@ export class ExecRun extends Step implements Routable {
       return this.input.client.tracking === null ? this.operation!.runAsDraft(work) : this.draftTracked(work);
     } catch (thrown) {
       if (!(thrown instanceof CommandError)) throw thrown;
-      return thrown.message;
+      return Failure.parse(thrown.message);
     } finally {
       this.draftReads = undefined;
     }

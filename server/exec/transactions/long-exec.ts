@@ -1,3 +1,4 @@
+import { Failure } from '../../../cluster/rpc/index.js';
 import type { ExecDone, QueuedCommand } from '../../client/index.js';
 import type { ReplyBytes } from '../../resp/index.js';
 import { replyAt } from '../call-codec.js';
@@ -44,7 +45,8 @@ export class LongExec extends Pieces {
     const piece = { ...input, queued, watches };
     const done = takingReports(executor.server, piece, (outcome) => {
       // Nothing follows on a trial that has failed, nor where the watched keys were not looked at.
-      if (typeof outcome === 'string' && (trial !== null || (at === 0 && !hasRun))) this.failure ??= outcome;
+      if (outcome instanceof Failure && (trial !== null || (at === 0 && !hasRun)))
+        this.failure ??= outcome.line;
       else if (outcome !== null && trial === null)
         for (let i = 0; i < queued.length; i++) this.replies[at + i] = replyAt(outcome, i);
       ended();
@@ -69,7 +71,7 @@ export class LongExec extends Pieces {
   }
 
   protected answer(): void {
-    this.done(this.failure ?? (this.aborted ? null : this.replies));
+    this.done(this.failure !== null ? Failure.parse(this.failure) : this.aborted ? null : this.replies);
   }
 }
 

@@ -165,10 +165,10 @@ export class Transaction implements ClientTransaction {
       const named = new Set(keys);
       const isOfThis = ({ db, key }: KeyRef): boolean => db === call.db && named.has(key);
       this.unguarded = this.unguarded.filter((ref) => !isOfThis(ref));
-      if (typeof outcome === 'string') {
+      if (outcome instanceof Failure) {
         // In Redis it cannot fail: who sends it in a pipeline does not look.
         for (const key of keys) this.unguarded.push({ db: call.db, key });
-        late.reply.error(outcome);
+        late.reply.error(outcome.line);
       } else {
         keys.forEach((key, i) => {
           if (this.isWatched(call.db, key)) return;
@@ -213,9 +213,9 @@ export class Transaction implements ClientTransaction {
     this.place(call, queued, watches, (outcome) => {
       this.letGo(kept.splice(0));
       const { stats } = this.executor.server;
-      if (typeof outcome === 'string') {
-        stats.finishedTogether(queued, call, outcome);
-        late.reply.error(outcome);
+      if (outcome instanceof Failure) {
+        stats.finishedTogether(queued, call, outcome.line);
+        late.reply.error(outcome.line);
       } else if (outcome === null) {
         late.reply.nullArray();
       } else if (rechecked !== null) {
@@ -241,7 +241,7 @@ export class Transaction implements ClientTransaction {
   private lookAt(call: CommandCall, keys: readonly string[], done: WatchDone): void {
     const { executor } = this;
     const objection = this.executor.objection(call);
-    if (objection !== null) return done(objection);
+    if (objection !== null) return done(Failure.parse(objection));
     const refs = keys.map((key) => ({ db: call.db, key }));
     let ended: (() => void) | undefined;
     const read = new WatchRead(executor, call.settings, refs, call.now, (outcome) => {
@@ -253,7 +253,12 @@ export class Transaction implements ClientTransaction {
       ended = release;
       route(executor, read);
     };
-    executor.largeSteps.add({ keys: read.keys, argumentBytes: argumentBytes(keys), refuse: done, start });
+    executor.largeSteps.add({
+      keys: read.keys,
+      argumentBytes: argumentBytes(keys),
+      refuse: (line) => done(Failure.parse(line)),
+      start,
+    });
   }
 
   /** Whether CLIENT TRACKING applies to any of the commands. */
@@ -305,7 +310,7 @@ export class Transaction implements ClientTransaction {
       return atOnce();
     if (node.topology.alone) {
       const objection = this.executor.objection(call);
-      if (objection !== null) return done(objection);
+      if (objection !== null) return done(Failure.parse(objection));
       this.executor.server.syncedCopies.wrote(this.client, call.writeLevel, call.startedAt);
       return new LongExec(this.executor, this.inputOf(call, queued, watches), done).start();
     }
@@ -342,13 +347,15 @@ export class Transaction implements ClientTransaction {
     if (run.keys.count === 0) return this.startWithoutKeys(call, run);
     if (hotReads.on) hotReads.written(run.keys);
     const objection = this.executor.objection(call);
-    if (objection !== null) return done(objection);
+    if (objection !== null) return done(Failure.parse(objection));
     if (node.topology.alone) return run.start();
-    if (queued.some(isFlush)) return done(FLUSH_WITH_KEYS);
+    if (queued.some(isFlush)) return done(Failure.parse(FLUSH_WITH_KEYS));
     if (!node.topology.unsharded && !run.keys.inOneSlot) {
-      if (!this.mayBeCut(call, queued, watches)) return done(Errors.crossSlot);
+      if (!this.mayBeCut(call, queued, watches)) return done(Failure.parse(Errors.crossSlot));
       const parts = new Parts(queued);
-      return parts.canBeCut ? this.runCrossSlot(call, queued, parts, end) : done(Errors.crossSlot);
+      return parts.canBeCut
+        ? this.runCrossSlot(call, queued, parts, end)
+        : done(Failure.parse(Errors.crossSlot));
     }
     this.expectChanges(queued);
     run.serial ||= becomesStep(executor, { ...input.settings, isWrite: run.repeatable === 'no' }, true);

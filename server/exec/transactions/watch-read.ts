@@ -1,6 +1,6 @@
 import { type Operation, RequestKeys, type Route } from '../../../cluster/replication/index.js';
 import { DEFAULT, type Level, slotOf } from '../../../cluster/ring/index.js';
-import type { Failure } from '../../../cluster/rpc/index.js';
+import { Failure } from '../../../cluster/rpc/index.js';
 import {
   type KeyRecord,
   UnreadablePage,
@@ -39,8 +39,8 @@ export function isChanged(then: string, now: string): boolean {
   return then !== now && !(now === '' && then.startsWith(GONE));
 }
 
-/** An error line, or what EXEC will compare with, one `fingerprint` per key. */
-export type WatchDone = (outcome: string | readonly string[]) => void;
+/** A failure, or what EXEC will compare with, one `fingerprint` per key. */
+export type WatchDone = (outcome: Failure | readonly string[]) => void;
 
 /**
  * WATCH: what its keys hold. On a cluster it is asked of their slot's register, as EXEC will ask: so that nothing which was acknowledged
@@ -88,11 +88,11 @@ export class WatchRead implements Routable {
 
   answered(answer: string): void {
     const outcome = decodeAnswer(answer).outcome;
-    if (typeof outcome === 'string') this.done(outcome);
+    if (outcome instanceof Failure) this.done(outcome);
     else this.done(outcome?.length === this.refs.length ? outcome.map(String) : GARBLED);
   }
 
   finish(failure: Failure | null): void {
-    this.done(failure === null ? this.states : failure.ofRead().line);
+    this.done(failure === null ? this.states : failure.ofRead());
   }
 }
