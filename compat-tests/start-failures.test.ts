@@ -269,7 +269,7 @@ describe('a wrong setting', () => {
   it('is named with its line of the config file', async () => {
     const config = join(folder.path, 'ringkv.conf');
     for (const [line, text] of [
-      ['databases 99', "databases is '99' in"],
+      ['databases 999', "databases is '999' in"],
       ['nonsense 1', "unknown setting 'nonsense' in"],
     ]) {
       writeFileSync(config, `# a comment\n\n${line}\n`);
