@@ -103,7 +103,9 @@ async function compare(load: Load): Promise<string[]> {
 
 async function counted(system: Measured, load: Load, requests: number): Promise<Run> {
   const before: Counts | undefined = await system.build?.counts(system.pids);
-  const figures = await load.run(system, requests);
+  const figures = await load.run(system, requests).catch((cause) => {
+    throw new Error(`${load.title} failed on ${system.name}`, { cause });
+  });
   const after = await system.build?.counts(system.pids);
   return {
     ...figures,
