@@ -157,6 +157,12 @@ export class CommitLog {
     this.isBroken = false;
   }
 
+  /** Makes `clear` durable. Otherwise a power loss could bring back dropped frames, whose numbers new frames reuse. */
+  syncCleared(done: Done): void {
+    this.otherUnsynced = true;
+    this.sync(done);
+  }
+
   close(): void {
     this.file.close();
     this.other.close();

@@ -259,9 +259,12 @@ export class LoggedEngine implements StorageEngine {
   private renew(done: Done): void {
     this.backlog.settle((refusal) => {
       if (refusal !== null) return done(refusal);
+      const hadFrames = this.log.bytes > 0;
       const error = errorOf(() => this.log.clear(this.seq));
-      if (error === null) this.hasFullFile = false;
-      done(error);
+      if (error !== null) return done(error);
+      this.hasFullFile = false;
+      if (hadFrames) this.log.syncCleared(done);
+      else done(null);
     });
   }
 

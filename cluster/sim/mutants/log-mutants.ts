@@ -6,7 +6,7 @@ import type { LogClock } from '../../../storage/engine/log-clock.js';
 import type { LogFile } from '../../../storage/engine/log-file.js';
 import type { ReadFrame } from '../../../storage/engine/log-frame.js';
 import { LogReader } from '../../../storage/engine/log-reader.js';
-import { logRuns } from '../scenarios/disk/log-runs.js';
+import { FAILING_SYNCS, type LogLoad, logRuns, NO_SYNCS } from '../scenarios/disk/log-runs.js';
 import { type Mutant, mutantsOf, replace, type Undo } from './mutant.js';
 
 /** What is private in a log. */
@@ -38,9 +38,9 @@ const inCluster = mutantsOf(
 );
 
 /** For what other replicas would make up for, or what only the log promises. */
-function alone(name: string, mistake: string, make: () => Undo, rots = false): Mutant {
+function alone(name: string, mistake: string, make: () => Undo, rots = false, load?: LogLoad): Mutant {
   const scenario = (seed: number): string[] =>
-    Array.from({ length: RUNS_OF_A_SEED }, (_, i) => logRuns(seed * RUNS_OF_A_SEED + i, rots)).flat();
+    Array.from({ length: RUNS_OF_A_SEED }, (_, i) => logRuns(seed * RUNS_OF_A_SEED + i, rots, load)).flat();
   return { name, mistake, faults: [], scenario, make };
 }
 
@@ -118,8 +118,12 @@ export const logMutants: readonly Mutant[] = [
         },
     ),
   ),
-  alone('frames behind a gap', 'frames behind a missing one are replayed', () =>
-    replace(log, 'framesAfter', () => everyFrame),
+  alone(
+    'frames behind a gap',
+    'frames behind a missing one are replayed',
+    () => replace(log, 'framesAfter', () => everyFrame),
+    false,
+    NO_SYNCS,
   ),
   alone('log older than the database', 'a log that has lost more than the database is replayed', () =>
     replace<Log, [number], number>(
@@ -148,18 +152,23 @@ export const logMutants: readonly Mutant[] = [
         },
     ),
   ),
-  alone('syncs side by side', 'a sync is believed though another one beside it has failed', () =>
-    replace<Log, [Done], void>(
-      log,
-      'sync',
-      () =>
-        function (done) {
-          this.syncFiles((error) => {
-            this.isBroken ||= error !== null;
-            done(error);
-          });
-        },
-    ),
+  alone(
+    'syncs side by side',
+    'a sync is believed though another one beside it has failed',
+    () =>
+      replace<Log, [Done], void>(
+        log,
+        'sync',
+        () =>
+          function (done) {
+            this.syncFiles((error) => {
+              this.isBroken ||= error !== null;
+              done(error);
+            });
+          },
+      ),
+    false,
+    FAILING_SYNCS,
   ),
   alone('older file not synced', 'only the newer file of the log is synced', () =>
     replace<Log, [Done], void>(

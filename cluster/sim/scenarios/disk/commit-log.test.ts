@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest';
-import { logRuns } from './log-runs.js';
+import { FAILING_SYNCS, logRuns, NO_SYNCS } from './log-runs.js';
 
 const SEEDS = Array.from({ length: 60 }, (_, i) => i + 1);
 
@@ -18,6 +18,14 @@ describe('a log in front of a database', () => {
 
   it('tells of damage in the older file, though the newer one goes on where the database ends (seed 1794)', () => {
     expect(logRuns(1794, true)).toEqual([]);
+  });
+
+  it('loses nothing when the power fails soon after a failed sync', () => {
+    expect(SEEDS.flatMap((seed) => logRuns(seed, false, FAILING_SYNCS))).toEqual([]);
+  });
+
+  it('replays no frame that an earlier start has dropped (seed 181)', () => {
+    expect(logRuns(181, false, NO_SYNCS)).toEqual([]);
   });
 
   it('tells what damage costs', () => {

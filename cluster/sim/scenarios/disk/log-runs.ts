@@ -8,9 +8,29 @@ import { SimRandom } from '../../world/sim-random.js';
 const LAST = 'last';
 const KEYS = ['a', 'b', 'c', 'd', 'e', 'f', 'g', LAST];
 const RUNS = 5;
-const BATCHES = 40;
 const SHORT_LOG = { longBytes: 600, turnEveryMs: 30 };
 const PATIENCE_MS = 60_000;
+
+/** How one run uses its disk. All figures but `batches` are chances. */
+export interface LogLoad {
+  readonly batches: number;
+  readonly diskFills: number;
+  readonly writeSyncs: number;
+  readonly syncFollows: number;
+  readonly pauses: number;
+}
+
+const MIXED: LogLoad = { batches: 40, diskFills: 0.05, writeSyncs: 0.2, syncFollows: 0.2, pauses: 0.2 };
+/** Runs end soon after a failed sync, while other syncs are under way. */
+export const FAILING_SYNCS: LogLoad = {
+  batches: 4,
+  diskFills: 0.4,
+  writeSyncs: 0,
+  syncFollows: 1,
+  pauses: 0,
+};
+/** Runs end soon after the files have changed places, with neither of them synced. */
+export const NO_SYNCS: LogLoad = { batches: 12, diskFills: 0, writeSyncs: 0, syncFollows: 0, pauses: 0 };
 
 type Row = readonly [key: string, value: string | null];
 
@@ -18,8 +38,8 @@ type Row = readonly [key: string, value: string | null];
  * One database and its log, over several runs that end in every way; says where a run does not find what the one before had promised. In a cluster
  * other replicas make up for much of that. `rots`: the log may be damaged when its process is gone, and what that costs must be told.
  */
-export function logRuns(seed: number, rots = false): string[] {
-  const runs = new Runs(new SimRandom(seed), rots);
+export function logRuns(seed: number, rots = false, load = MIXED): string[] {
+  const runs = new Runs(new SimRandom(seed), rots, load);
   for (let i = 0; i < RUNS && runs.wrong.length === 0; i++) runs.runOnce();
   return runs.wrong;
 }
@@ -40,13 +60,14 @@ class Runs {
   constructor(
     private readonly random: SimRandom,
     private readonly rots: boolean,
+    private readonly load: LogLoad,
   ) {
     this.disk = new SimDisk(random);
     this.disk.delay = () => random.below(random.chance(0.9) ? 3 : 60);
   }
 
   runOnce(): void {
-    const { disk, queue, random } = this;
+    const { disk, queue, random, load } = this;
     const died = (error: unknown): void => void this.wrong.push(`it died of ${(error as Error).stack}`);
     const clock = new ProcessClock(queue, () => 0, died);
     disk.full = false;
@@ -54,13 +75,13 @@ class Runs {
     const error = this.wait<Error | null>((done) => this.engine.start(done));
     if (error !== null) throw error;
     this.takeOver();
-    for (let i = 0; i < BATCHES; i++) {
-      disk.full = random.chance(disk.full ? 0.7 : 0.05);
+    for (let i = 0; i < load.batches; i++) {
+      disk.full = random.chance(disk.full ? 0.7 : load.diskFills);
       disk.slowMs = random.chance(0.01) ? 30 : 0;
       this.write();
       if (random.chance(0.8)) this.until(() => this.underWay === 0);
-      if (random.chance(0.2)) this.sync();
-      if (random.chance(0.2)) queue.runUntil(queue.now + random.below(600));
+      if (random.chance(load.syncFollows)) this.sync();
+      if (random.chance(load.pauses)) queue.runUntil(queue.now + random.below(600));
       if (!random.chance(0.1)) continue;
       this.until(() => this.underWay === 0);
       this.compare(this.rows(), this.written);
@@ -81,7 +102,7 @@ class Runs {
     const batch = this.engine.batch();
     for (const [key, value] of rows)
       value === null ? batch.del(Buffer.from(key)) : batch.put(Buffer.from(key), Buffer.from(value));
-    const sync = random.chance(0.2);
+    const sync = random.chance(this.load.writeSyncs);
     this.underWay++;
     batch.write(sync, (error) => {
       this.underWay--;
