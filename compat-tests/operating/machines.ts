@@ -157,7 +157,7 @@ export class Machines implements Target {
   async until(machine: string, holds: (view: RingView) => boolean): Promise<RingView> {
     const deadline = Date.now() + PATIENCE_MS;
     for (;;) {
-      const reply = await this.command(machine, 'KV.RING').then(parseReply, String);
+      const reply = await this.command(machine, 'KV.RING', 'VOTES').then(parseReply, String);
       const view = Array.isArray(reply) ? ringView(reply) : undefined;
       if (view !== undefined && holds(view)) return view;
       if (Date.now() > deadline)

@@ -34,7 +34,7 @@ export class ClusterOverview {
 
   private async gather(client: InnerClient): Promise<ClusterView> {
     const { server } = this;
-    const ring = ringView(inText(sound(await client.command('KV.RING'))));
+    const ring = ringView(inText(sound(await client.command('KV.RING', 'VOTES'))));
     const [reports, hot] = await Promise.all([
       new Promise<Reports>((resolve) => server.reports(resolve)),
       new Promise<ClusterView['hotKeys']>((resolve) =>

@@ -1,5 +1,5 @@
 import { setTimeout as pause } from 'node:timers/promises';
-import { addressOfMember, type NodeAddress, NodeLink, Unreachable } from './node-link.js';
+import { addressOfMember, type NodeAddress, NodeLink, type Reply, Unreachable } from './node-link.js';
 import { type RingView, ringView } from './ring-view.js';
 import { progressLine } from './tables.js';
 
@@ -54,7 +54,7 @@ export class RingWatch {
   private async ask(): Promise<RingView> {
     try {
       this.link ??= await this.openAny();
-      return ringView(await this.link.command('KV.RING'));
+      return ringView(await askRing(this.link));
     } catch (error) {
       if (error instanceof Unreachable) this.link = undefined;
       throw error;
@@ -78,6 +78,14 @@ export class RingWatch {
     this.others = view.members.map(({ address }) => addressOfMember(this.first, address));
     return view;
   }
+}
+
+/** Nodes before 0.16.0 lack the option. */
+function askRing(link: NodeLink): Promise<Reply> {
+  return link.command('KV.RING', 'VOTES').catch((error: Error) => {
+    if (!error.message.startsWith('ERR syntax')) throw error;
+    return link.command('KV.RING');
+  });
 }
 
 /** Another node may answer, or this one later. */

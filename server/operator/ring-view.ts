@@ -53,7 +53,7 @@ export interface RingView {
   readonly waitingFor: readonly string[];
   /** Why no node can join, and what to do; undefined: one can. */
   readonly joinObjection?: string;
-  /** The leader's address; empty if the cluster is sharded, or has no majority. Older nodes tell none of these three. */
+  /** The leader's address; empty if the cluster is sharded, or has no majority. Only `KV.RING VOTES` tells these three. */
   readonly leader?: string;
   /** How many more nodes may fail; negative if too many have. */
   readonly canLose?: number;
@@ -66,6 +66,7 @@ export function ringView(reply: Reply): RingView {
   const fields = fieldsOf(reply);
   const number = (name: string): number => Number(fields.get(name));
   const seconds = number('seconds-left');
+  const voteless = (fields.get('cannot-vote') as readonly string[]) ?? [];
   return {
     epoch: number('epoch'),
     phase: String(fields.get('phase')),
@@ -84,11 +85,11 @@ export function ringView(reply: Reply): RingView {
       canLose: number('can-lose'),
       votingTrouble: String(fields.get('voting-trouble')),
     }),
-    members: ((fields.get('members') as readonly Reply[]) ?? []).map(memberRow),
+    members: ((fields.get('members') as readonly Reply[]) ?? []).map((row) => memberRow(row, voteless)),
   };
 }
 
-function memberRow(reply: Reply): MemberRow {
+function memberRow(reply: Reply, voteless: readonly string[]): MemberRow {
   const fields = fieldsOf(reply);
   const number = (name: string): number => Number(fields.get(name));
   const text = (name: string): string => String(fields.get(name));
@@ -101,7 +102,7 @@ function memberRow(reply: Reply): MemberRow {
     state: text('state'),
     clockOffBy: Number(fields.get('clock-off-by') ?? 0),
     filling: number('filling') === 1,
-    votes: number('votes') !== 0,
+    votes: !voteless.includes(text('bus')),
     role: text('role'),
     slots: number('slots'),
     percent: text('percent'),

@@ -6,7 +6,9 @@ import { Redis } from 'ioredis';
 import { createSentinel } from 'redis';
 
 const [library, addresses] = process.argv.slice(2);
-const sentinels = addresses.split(',').map((one) => ({ host: one.split(':')[0], port: Number(one.split(':')[1]) }));
+const sentinels = addresses
+  .split(',')
+  .map((one) => ({ host: one.split(':')[0], port: Number(one.split(':')[1]) }));
 const name = 'mymaster';
 /** Libraries report each lost connection, and then connect again. */
 const ignore = () => {};
@@ -27,7 +29,10 @@ const WRITERS = {
   bullmq() {
     const connection = { sentinels, name };
     const queue = new Queue('jobs', { connection }).on('error', ignore);
-    new Worker('jobs', async ({ data }) => console.log('done', data.number), { connection }).on('error', ignore);
+    new Worker('jobs', async ({ data }) => console.log('done', data.number), { connection }).on(
+      'error',
+      ignore,
+    );
     return (number) => queue.add('job', { number });
   },
 };

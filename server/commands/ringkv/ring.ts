@@ -16,6 +16,7 @@ import { NO_KEYS } from '../../table/index.js';
 /**
  * `KV.RING` -> the state of the ring, how far the change is that is under way, and a map per member: who it is, what it owns, what it
  * carries, what it has still to do. `KV.RING SLOTS` -> `[first, last, [addresses of the replicas, best first]]` for runs of slots.
+ * `KV.RING VOTES` adds the leader and the members that can vote.
  */
 const ring: ServerCommandSpec = {
   name: 'kv.ring',
@@ -27,20 +28,21 @@ const ring: ServerCommandSpec = {
   summary: 'Show who owns how much of the ring, what each node carries, and how far a change of it is',
   complexity:
     'O(N) where N is the number of members, which are asked; with SLOTS O(S) where S is the number of slots',
-  syntax: 'KV.RING [SLOTS]',
+  syntax: 'KV.RING [SLOTS | VOTES]',
   run(call) {
     const { argv, reply, server } = call;
-    if (argv.length > 2 || (argv.length === 2 && argv[1].toUpperCase() !== 'SLOTS'))
+    const form = argv[1]?.toUpperCase();
+    if (argv.length > 2 || (form !== undefined && form !== 'SLOTS' && form !== 'VOTES'))
       return reply.error('ERR syntax error');
     const topology = server.topology();
     if (topology === null) return reply.error(server.formingText());
-    if (argv.length === 2) return writeSlots(reply, topology);
+    if (form === 'SLOTS') return writeSlots(reply, topology);
     const late = call.later();
     server.loads((loads) => {
       // The ring may have changed meanwhile, and this node be in it no more. Loads are by number, which a member keeps.
       const latest = server.topology();
       if (latest === null) late.reply.error(server.formingText());
-      else writeRing(late.reply, call, latest, loads);
+      else writeRing(late.reply, call, latest, loads, form === 'VOTES');
       late.done();
     });
   },
@@ -51,13 +53,18 @@ function writeRing(
   { server }: ServerCall,
   topology: Topology,
   loads: readonly (NodeLoad | undefined)[],
+  withVotes: boolean,
 ): void {
   const views = server.memberViews();
   const figures = server.ringFigures()!;
   // Without seeds a node does not listen for others.
   const swapped = server.settings.values.seeds.length === 0 ? null : server.keyspace.joinObjection;
   const objection = swapped ?? server.shardingObjection();
-  writeMap(reply, { ...figuresOf(figures), ...(objection !== null && { 'join-objection': objection }) }, 7);
+  writeMap(
+    reply,
+    { ...figuresOf(figures), ...(objection !== null && { 'join-objection': objection }) },
+    withVotes ? 8 : 4,
+  );
   reply.bulk('waiting-for');
   reply.array(figures.waitingFor.length);
   for (const name of figures.waitingFor) reply.bulk(name);
@@ -83,6 +90,11 @@ function writeRing(
   reply.bulk(modeName(topology));
   reply.bulk('replicas');
   reply.integer(topology.factors[0]);
+  if (withVotes) writeVotes(reply, topology, views);
+}
+
+function writeVotes(reply: ReplyWriter, topology: Topology, views: readonly MemberView[]): void {
+  const { members, voteless } = topology;
   const leader = leaderOf(topology);
   reply.bulk('leader');
   reply.bulk(views[leader]?.facts?.address ?? members[leader]?.clientAddress ?? '');
@@ -90,6 +102,9 @@ function writeRing(
   reply.integer(spareVoters(topology));
   reply.bulk('voting-trouble');
   reply.bulk(toWire(votingTrouble(topology) ?? ''));
+  reply.bulk('cannot-vote');
+  reply.array(voteless.size);
+  for (const number of voteless) reply.bulk(members[number].busAddress);
 }
 
 function figuresOf(figures: RingFigures): Record<string, string | number> {
@@ -142,7 +157,6 @@ function writeMember(
     bytes: progress?.bytes ?? 0,
     done: progress?.done === true || topology.ring.phase === 'stable' ? 1 : 0,
     'ringkv-version': toWire(view.facts?.release ?? ''),
-    votes: topology.voteless.has(number) ? 0 : 1,
   });
 }
 
