@@ -18,6 +18,7 @@ export {
   type Level,
   levelName,
   majority,
+  ONE,
   parseLevel,
   QUORUM,
   type Quorums,

@@ -5,12 +5,13 @@
 export type Level = number;
 
 export const DEFAULT: Level = 0;
+export const ONE: Level = 1;
 export const QUORUM: Level = -1;
 export const ALL: Level = -2;
 /** Linearizable, through the slot's register (`consensus/`): a majority of the replicas, never of fallbacks. */
 export const SERIAL: Level = -3;
 
-const NAMES: Readonly<Record<string, Level>> = { DEFAULT, ONE: 1, TWO: 2, QUORUM, ALL, SERIAL };
+const NAMES: Readonly<Record<string, Level>> = { DEFAULT, ONE, TWO: 2, QUORUM, ALL, SERIAL };
 
 /** From `ONE`, `TWO`, `QUORUM`, `ALL`, `SERIAL`, `DEFAULT` (any case) or a positive number; undefined when it is none of them. */
 export function parseLevel(text: string): Level | undefined {

@@ -8,9 +8,9 @@ import {
   type WriterTable,
   written,
 } from '../../storage/values/index.js';
-import { CollectionView } from '../exec/index.js';
 import { type ConflictPolicies, hasRivals, isLive } from '../policies/index.js';
 import type { RdbWriter, Sibling } from '../rdb/index.js';
+import { CollectionView } from '../table/index.js';
 
 /** Writes records as a plain client would read them at one moment, and beside that the versions that nothing has merged. */
 export class KeyWriter {

@@ -60,6 +60,7 @@ const VISIT = 'b';
 /** In front of the settings. */
 const NO_TOUCH = 'n';
 const FOLLOWER = 'f';
+const HEAD = /^(f)?(n)?(\d+) ([23]) (-?\d+) (-?\d+)(?: (trial|tried|joint))?$/;
 
 export function encodeCommand(
   settings: RemoteSettings,
@@ -110,15 +111,8 @@ export function decodeRequest(payload: string, table: CommandTable): RemoteReque
   return request && { ...request, caller: caller! };
 }
 
-function encodeCaller({
-  userName,
-  rights,
-  renames,
-  isOutOfMemory,
-  lacksReplicas,
-  isMonitored,
-  reads,
-}: ScriptCaller): string {
+function encodeCaller(caller: ScriptCaller): string {
+  const { userName, rights, renames, isOutOfMemory, lacksReplicas, isMonitored, reads } = caller;
   const flags =
     (isOutOfMemory ? 'o' : '') +
     (isMonitored ? 'm' : '') +
@@ -134,17 +128,8 @@ function decodeCaller(text: string): ScriptCaller | undefined {
   const rights = decodeRights(rules);
   const renames = names.flatMap((from, i) => (i % 2 === 0 ? [[from, names[i + 1]] as const] : []));
   const reads = flags.includes('t') ? 'reported' : 'ignored';
-  return (
-    rights && {
-      userName,
-      rights,
-      renames,
-      isOutOfMemory: flags.includes('o'),
-      lacksReplicas: flags.includes('r'),
-      isMonitored: flags.includes('m'),
-      reads,
-    }
-  );
+  const [isOutOfMemory, lacksReplicas, isMonitored] = ['o', 'r', 'm'].map((flag) => flags.includes(flag));
+  return rights && { userName, rights, renames, isOutOfMemory, lacksReplicas, isMonitored, reads };
 }
 
 function decodeRights(text: string): Rights | undefined {
@@ -259,21 +244,15 @@ function parseHead(text = ''): RemoteSettings | undefined {
 }
 
 function settingsIn(text: string): RemoteSettings | undefined {
-  if (text.startsWith(FOLLOWER)) {
-    const settings = settingsIn(text.slice(FOLLOWER.length));
-    return settings && { ...settings, isFollower: true };
-  }
-  if (text.startsWith(NO_TOUCH)) {
-    const settings = settingsIn(text.slice(NO_TOUCH.length));
-    return settings && { ...settings, noTouch: true };
-  }
-  const words = text.split(' ');
+  const [, follower, noTouch, ...words] = HEAD.exec(text) ?? [];
+  if (words.length === 0) return undefined;
   const [db, resp, readLevel, writeLevel] = words.map(Number);
-  if (![db, resp, readLevel, writeLevel].every(Number.isInteger) || (resp !== 2 && resp !== 3))
-    return undefined;
-  const stage = words[4];
-  if (stage === undefined) return { db, resp, readLevel, writeLevel };
-  return stage === 'trial' || stage === 'tried' || stage === 'joint'
-    ? { db, resp, readLevel, writeLevel, stage }
-    : undefined;
+  const levels = {
+    db,
+    resp: resp as RespVersion,
+    readLevel,
+    writeLevel,
+    stage: words[4] as Stage | undefined,
+  };
+  return { ...levels, ...(noTouch && { noTouch: true }), ...(follower && { isFollower: true }) };
 }

@@ -1,5 +1,5 @@
 import type { Operation, Route, WriteOrder } from '../../cluster/replication/index.js';
-import { DEFAULT, type Level, SERIAL } from '../../cluster/ring/index.js';
+import { DEFAULT, type Level, ONE, SERIAL } from '../../cluster/ring/index.js';
 import { Failure } from '../../cluster/rpc/index.js';
 import type { KeyRecord } from '../../storage/values/index.js';
 import { hasPeers, type LateReply } from '../call/index.js';
@@ -26,8 +26,6 @@ export const NOBODY_ELSE: CallOwner = { ran: () => {}, finished: () => {} };
 export function replyingTo(done: (reply: ReplyBytes) => void): CallOwner {
   return { ran: NOBODY_ELSE.ran, finished: (call) => done(call.reply.take()) };
 }
-
-const ONE: Level = 1;
 
 /** A client's command on its route: the request that the coordinator gets, around the frame in which the handler runs. */
 export class CommandCall extends CommandFrame implements Routable {
@@ -128,16 +126,9 @@ export class CommandCall extends CommandFrame implements Routable {
 
   /** What goes along with it to another node. */
   get settings(): RemoteSettings {
-    const { db, readLevel, writeLevel, reply, noTouch } = this;
-    return {
-      db,
-      resp: reply.resp,
-      readLevel,
-      writeLevel,
-      stage: this.isJoint ? 'joint' : undefined,
-      noTouch,
-      isFollower: this.isFollower,
-    };
+    const { db, readLevel, writeLevel, reply, noTouch, isFollower } = this;
+    const stage = this.isJoint ? 'joint' : undefined;
+    return { db, resp: reply.resp, readLevel, writeLevel, stage, noTouch, isFollower };
   }
 
   /** In the place of its client's own. */
@@ -257,7 +248,7 @@ export class CommandCall extends CommandFrame implements Routable {
     if (failure !== null) {
       this.reply.take();
       this.restOfReply = null;
-      if (readsApart(this.coordinatorOfRecords, this, failure)) return;
+      if (readsApart(this.coordinator, this, failure)) return;
       this.reply.error(
         (this.isWrite ? (this.doubtful ? failure.doubted() : failure) : failure.ofRead()).line,
       );

@@ -2,7 +2,7 @@ import type { Clock } from '../../cluster/environment.js';
 import { LongWork } from '../../cluster/long-work.js';
 import type { Node } from '../../cluster/node/index.js';
 import type { Coordinator } from '../../cluster/replication/index.js';
-import { DEFAULT, type Level, parseLevel, replicasNeeded, slotOf } from '../../cluster/ring/index.js';
+import { DEFAULT, type Level, ONE, parseLevel, replicasNeeded, slotOf } from '../../cluster/ring/index.js';
 import type { Lanes } from '../../cluster/rpc/index.js';
 import { LOADING_FILES, type ServerContext } from '../call/index.js';
 import type { ClientState } from '../client/index.js';
@@ -21,11 +21,8 @@ import { isLong, LongCommand } from './pieces/long-command.js';
 import { LongStore } from './pieces/long-store.js';
 import { becomesStep, Forwarded, route } from './router.js';
 import { startScript } from './scripts/script-request.js';
-import { argumentBytes, registerRefusal } from './step-memory.js';
+import { registerRefusal } from './step-memory.js';
 
-/** ONE: of which this node, being a replica, is the one. */
-const ONE: Level = 1;
-const THIS_REPLICA = ONE;
 /** A command that can run in pieces does so beyond this many bytes: a message between nodes carries 512 MB. */
 const MOST_MESSAGE_BYTES = 480 << 20;
 /** A key takes about this much in a proposal, beside its name and value. */
@@ -175,23 +172,17 @@ export class Executor implements ExecHost {
       call.isPromoted = false;
       this.split(call);
     };
-    this.largeSteps.add({
-      keys,
-      argumentBytes: argumentBytes(call.argv),
-      refuse: (line) => (mayCut ? cut() : call.fail(line)),
-      start: (ended, textBytes) => {
-        call.owner = {
-          ran: () => owner.ran(call),
-          finished: () => {
-            ended();
-            call.owner = owner;
-            owner.finished(call);
-          },
-        };
-        if (mayCut && textBytes + keys.count * MESSAGE_KEY_BYTES > MOST_MESSAGE_BYTES) cut();
-        else route(this, call);
+    call.owner = {
+      ran: () => owner.ran(call),
+      finished: () => {
+        this.largeSteps.end(call);
+        call.owner = owner;
+        owner.finished(call);
       },
-    });
+    };
+    const start = (textBytes: number): void =>
+      mayCut && textBytes + keys.count * MESSAGE_KEY_BYTES > MOST_MESSAGE_BYTES ? cut() : route(this, call);
+    this.largeSteps.add(call, [call], start, mayCut ? cut : undefined);
   }
 
   /** Whether the call goes through the register of an unsharded cluster. Its keys need not be taken yet. */
@@ -284,7 +275,7 @@ export class Executor implements ExecHost {
     if (call.isWrite || call.serial || call.readLevel !== DEFAULT) return;
     const { topology } = this.node;
     for (let i = 0; i < call.keys.count; i++) if (!topology.isSource(call.keys.at(i).slot)) return;
-    call.readLevel = THIS_REPLICA;
+    call.readLevel = ONE;
   }
 
   /** A part of a collection that this node has no copy of: all of it would have to come here. Or its copy is still on the way. */

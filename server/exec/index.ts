@@ -2,7 +2,6 @@
 // transactions, scripts and commands that wait.
 
 export { BlockingCommands } from './blocking/blocking-commands.js';
-export { CollectionView } from './collection-view.js';
 export type { CallOwner, CommandCall } from './command-call.js';
 export { Executor } from './executor.js';
 export { runsAlone } from './pieces/long-command.js';

@@ -32,25 +32,28 @@ import {
   type VersionType,
   visible,
   visibleCollection,
+  type WriterTable,
   written,
 } from '../../storage/values/index.js';
 import { allowed, type ServerContext } from '../call/index.js';
 import { type ConflictPolicy, isLive } from '../policies/index.js';
 import { wrongType } from '../resp/index.js';
-import type {
-  CommandRow,
-  Edit,
-  Elements,
-  Forecast,
-  KeyRef,
-  NewElement,
-  Staged,
-  Value,
+import {
+  CollectionView,
+  type CommandRow,
+  type Edit,
+  type Elements,
+  type Forecast,
+  type KeyRef,
+  memoryOfAll,
+  type NewElement,
+  NO_ELEMENTS,
+  type Staged,
+  type Value,
 } from '../table/index.js';
-import { CollectionView, NO_ELEMENTS } from './collection-view.js';
-import type { DraftReads } from './draft-reads.js';
+import type { DraftReads } from '../tracking/index.js';
 import type { Staging } from './staging.js';
-import { memoryOfAll, WorkingSet } from './working-set.js';
+import { WorkingSet } from './working-set.js';
 
 /** A command by itself that changes no more elements needs little memory. */
 const FEW_EDITS = 64;
@@ -93,13 +96,17 @@ export abstract class KeyAccess implements Whole {
 
   constructor(
     readonly server: ServerContext,
-    protected readonly coordinatorOfRecords: Coordinator,
+    protected readonly coordinator: Coordinator,
   ) {
     this.workingSet = new WorkingSet(server);
   }
 
   get expiredUpTo(): number {
     return this.isFollower ? 0 : this.now;
+  }
+
+  private get writers(): WriterTable {
+    return this.coordinator.writers;
   }
 
   /** Takes the keys the row names. */
@@ -138,13 +145,12 @@ export abstract class KeyAccess implements Whole {
 
   look(key: string, db = this.db): Value | undefined {
     const { expiredUpTo: now, server } = this;
-    const { writers } = this.coordinatorOfRecords;
     const index = this.placeOf(key, db);
     const record = this.record(index);
     const policy = this.policyOf(record, index, db);
     const value =
       policy === null
-        ? visible(record, now, writers)
+        ? visible(record, now, this.writers)
         : server.policies.resolve(policy, written(record!.siblings), key, now);
     this.countRead(value !== undefined);
     return value;
@@ -153,12 +159,12 @@ export abstract class KeyAccess implements Whole {
   typeOf(key: string): VersionType {
     if (!this.exists(key)) return TOMBSTONE;
     const record = this.record(this.placeOf(key));
-    return visible(record, this.expiredUpTo, this.coordinatorOfRecords.writers)?.type ?? STRING;
+    return visible(record, this.expiredUpTo, this.writers)?.type ?? STRING;
   }
 
   elements(key: string, type: CollectionType): Elements {
     const record = this.record(this.placeOf(key));
-    const shown = visibleCollection(record, this.expiredUpTo, this.coordinatorOfRecords.writers);
+    const shown = visibleCollection(record, this.expiredUpTo, this.writers);
     if (shown === undefined) return this.read(key) === undefined ? NO_ELEMENTS : wrongType();
     this.countRead(true);
     return shown.newest.type === type ? this.viewOf(key, shown.collection.elements) : wrongType();
@@ -189,9 +195,8 @@ export abstract class KeyAccess implements Whole {
   write(key: string, payload: string, expireAt: number, db = this.db): void {
     if (expireAt !== KEEP_EXPIRY) return this.writeAt(this.placeOf(key, db), STRING, payload, expireAt);
     const until = this.look(key, db)?.expireAt ?? 0;
-    const { writers } = this.coordinatorOfRecords;
     this.changeAt(this.placeOf(key, db), (record, dot) =>
-      rewritten(record, this.expiredUpTo, dot, payload, until, writers),
+      rewritten(record, this.expiredUpTo, dot, payload, until, this.writers),
     );
   }
 
@@ -202,7 +207,7 @@ export abstract class KeyAccess implements Whole {
         typeof amount === 'object' ? amount.sum : BigInt(this.read(key, db)?.payload ?? 0) + BigInt(amount);
       return this.write(key, String(sum), KEEP_EXPIRY, db);
     }
-    this.coordinatorOfRecords.increment(this.operation!, this.placeThere(index), amount, this.expiredUpTo);
+    this.coordinator.increment(this.operation!, this.placeThere(index), amount, this.expiredUpTo);
   }
 
   edit(key: string, type: CollectionType, all: readonly Edit[], kept?: readonly string[]): void {
@@ -210,16 +215,15 @@ export abstract class KeyAccess implements Whole {
     const index = this.placeOf(key);
     const edits = neededEdits(all, server.topology()?.missesReplica(this.keys.at(index).slot) === true);
     if (edits.length === 0 && kept === undefined) return;
-    const { writers } = this.coordinatorOfRecords;
     // A full stream can still be read by groups, acknowledged and trimmed, as in a Redis that is out of memory.
     const isBounded = type !== STREAM || this.row.spec.flags.includes('denyoom');
     const adds = isBounded && edits.some(({ to }) => to !== null);
     if (this.whole !== this || edits.length > FEW_EDITS) {
-      const before = visibleCollection(this.record(index), now, writers)?.collection.elements;
+      const before = visibleCollection(this.record(index), now, this.writers)?.collection.elements;
       this.whole.workingSet.edit(this.db, key, before instanceof LargeElements ? before : undefined, edits);
     }
     this.changeAt(index, (record, dot) => {
-      const content = edited(record, now, dot, type, edits, writers, undefined, kept);
+      const content = edited(record, now, dot, type, edits, this.writers, undefined, kept);
       // A removal is never refused: it may be the second half of a move, and what two sides of a partition have made together may be too large.
       return adds ? this.allowed(key, content) : content;
     });
@@ -228,7 +232,7 @@ export abstract class KeyAccess implements Whole {
   put(key: string, value: Value, expireAt: number, db = this.db): void {
     const { type } = value;
     if (!isCollection(type)) return this.write(key, value.payload, expireAt, db);
-    const { elements } = collectionOf(value, this.coordinatorOfRecords.writers);
+    const { elements } = collectionOf(value, this.writers);
     const large = elements instanceof LargeElements ? elements : undefined;
     const isLong = large !== undefined && isLongToStore(large.size, large.bytes);
     const staged = isLong
@@ -276,7 +280,7 @@ export abstract class KeyAccess implements Whole {
       elements,
       scores: scored?.scores,
       records: Array.from({ length: this.keys.count }, (_, i) => this.record(i)),
-      nextDot: () => this.coordinatorOfRecords.nextDot(this.operation!, index),
+      nextDot: () => this.coordinator.nextDot(this.operation!, index),
     });
   }
 
@@ -287,19 +291,16 @@ export abstract class KeyAccess implements Whole {
     expireAt: number,
     db = this.db,
   ): void {
-    const { writers } = this.coordinatorOfRecords;
-    if ('dot' in elements)
-      return this.coordinatorOfRecords.change(
-        this.operation!,
-        this.placeOf(key, db),
-        (record, dot) =>
-          this.allowed(key, begunWith(record, dot, type, elements.elements, expireAt, writers)),
-        elements.dot,
-      );
+    const index = this.placeOf(key, db);
+    if ('dot' in elements) {
+      const contentOf = (record: KeyRecord | null, dot: NewDot): Content =>
+        this.allowed(key, begunWith(record, dot, type, elements.elements, expireAt, this.writers));
+      return this.coordinator.change(this.operation!, index, contentOf, elements.dot);
+    }
     if (Array.isArray(elements)) this.expectStored(key, elements.length);
     const all = counted(this.whole.workingSet, db, key, elements, (count) => this.expectStored(key, count));
-    this.changeAt(this.placeOf(key, db), (record, dot) =>
-      this.allowed(key, begun(record, dot, type, all, expireAt, writers)),
+    this.changeAt(index, (record, dot) =>
+      this.allowed(key, begun(record, dot, type, all, expireAt, this.writers)),
     );
   }
 
@@ -309,8 +310,7 @@ export abstract class KeyAccess implements Whole {
     // What a policy has made of several strings is a new value.
     if (this.policyOf(record, index, db) !== null)
       return this.writeAt(index, STRING, this.look(key, db)!.payload, expireAt);
-    const { writers } = this.coordinatorOfRecords;
-    this.changeAt(index, (_, dot) => keptUntil(record!, this.expiredUpTo, dot, expireAt, writers));
+    this.changeAt(index, (_, dot) => keptUntil(record!, this.expiredUpTo, dot, expireAt, this.writers));
   }
 
   /** A new version takes the place of what `context` covers and of nothing else; null deletes that, and hides nothing that was written meanwhile. */
@@ -322,16 +322,15 @@ export abstract class KeyAccess implements Whole {
 
   /** What counts of a context that the client has given back; null: it is too far ahead of this node's clock. */
   admitContext(key: string, context: Context): readonly number[] | null {
-    return this.coordinatorOfRecords.admitContext(context, this.recordOf(key));
+    return this.coordinator.admitContext(context, this.recordOf(key));
   }
 
   remove(key: string, db = this.db): boolean {
     const index = this.placeOf(key, db);
     if (!this.isThere(index, db)) return false;
-    const { writers } = this.coordinatorOfRecords;
-    const shown = visibleCollection(this.record(index), this.expiredUpTo, writers);
+    const shown = visibleCollection(this.record(index), this.expiredUpTo, this.writers);
     if (shown === undefined) this.writeAt(index, TOMBSTONE, '', 0);
-    else this.changeAt(index, (record, dot) => removed(record, shown.collection, dot, writers));
+    else this.changeAt(index, (record, dot) => removed(record, shown.collection, dot, this.writers));
     return true;
   }
 
@@ -346,11 +345,11 @@ export abstract class KeyAccess implements Whole {
     expireAt: number,
     over: Context | null = null,
   ): void {
-    this.coordinatorOfRecords.write(this.operation!, this.placeThere(index), type, payload, expireAt, over);
+    this.coordinator.write(this.operation!, this.placeThere(index), type, payload, expireAt, over);
   }
 
   private changeAt(index: number, contentOf: (record: KeyRecord | null, dot: NewDot) => Content): void {
-    this.coordinatorOfRecords.change(this.operation!, this.placeThere(index), contentOf);
+    this.coordinator.change(this.operation!, this.placeThere(index), contentOf);
   }
 
   /** Where its key is among those of the operation. */
@@ -365,7 +364,7 @@ export abstract class KeyAccess implements Whole {
   private isThere(index: number, db: number): boolean {
     const record = this.record(index);
     if (this.policyOf(record, index, db) === null)
-      return visible(record, this.expiredUpTo, this.coordinatorOfRecords.writers) !== undefined;
+      return visible(record, this.expiredUpTo, this.writers) !== undefined;
     return record!.siblings.some((version) => isLive(version, this.expiredUpTo));
   }
 

@@ -1,19 +1,22 @@
 import type { LongWork } from '../../cluster/long-work.js';
-import type { RequestKeys } from '../../cluster/replication/index.js';
+import type { Request } from '../../cluster/replication/index.js';
+import { Failure } from '../../cluster/rpc/index.js';
 import { loadAll, type RecordEntry, type RecordStore } from '../../storage/records/index.js';
 import type { ServerContext } from '../call/index.js';
-import { loadedBytes, registerRefusal } from './step-memory.js';
+import { argumentBytes, loadedBytes, registerRefusal } from './step-memory.js';
 
 /** Records that are in memory together while a step is measured. */
 const KEYS_AT_ONCE = 512;
 
+export type Commands = readonly { readonly argv: readonly string[] }[];
+
 /** A request for a register, with more than `SMALL_STEP_KEYS` keys. */
-export interface LargeStep {
-  readonly keys: RequestKeys;
-  readonly argumentBytes: number;
-  /** The step fits, with arguments and stored values of `textBytes`. The next step waits for the call of `ended`. */
-  start(ended: () => void, textBytes: number): void;
-  refuse(line: string): void;
+interface LargeStep {
+  readonly request: Request;
+  readonly sentBytes: number;
+  /** The step fits, with arguments and stored values of `textBytes`. */
+  start(textBytes: number): void;
+  refuse(failure: Failure): void;
 }
 
 /**
@@ -33,20 +36,39 @@ export class LargeSteps {
     private readonly work: LongWork,
   ) {}
 
-  add(step: LargeStep): void {
-    const refusal = registerRefusal(this.server, step.keys.count, step.argumentBytes);
-    if (refusal !== null) step.refuse(refusal.message);
-    else if (this.queue.push(step) === 1) this.measure(step, 0, step.argumentBytes);
+  /** Once the step has started, the next one waits for `end`. */
+  add(
+    request: Request,
+    commands: Commands,
+    start: LargeStep['start'],
+    refuse: LargeStep['refuse'] = (failure) => request.finish(failure),
+  ): void {
+    const sentBytes = commands.reduce((sum, { argv }) => sum + argumentBytes(argv), 0);
+    const step = { request, sentBytes, start, refuse };
+    if (this.fits(step, sentBytes) && this.queue.push(step) === 1) this.measure(step, 0, sentBytes);
+  }
+
+  /** Does nothing for a request that is no large step. */
+  end(request: Request): void {
+    if (this.queue[0]?.request !== request) return;
+    this.queue.shift();
+    const [next] = this.queue;
+    if (next !== undefined) this.work.soon(() => this.measure(next, 0, next.sentBytes));
+  }
+
+  /** Refuses a step that does not fit. */
+  private fits({ request, refuse }: LargeStep, textBytes: number): boolean {
+    const refusal = registerRefusal(this.server, request.keys.count, textBytes);
+    if (refusal === null) return true;
+    this.end(request);
+    refuse(Failure.parse(refusal.message));
+    return false;
   }
 
   private measure(step: LargeStep, from: number, textBytes: number): void {
-    const { keys } = step;
-    const refusal = registerRefusal(this.server, keys.count, textBytes);
-    if (refusal !== null) {
-      this.end(step);
-      return step.refuse(refusal.message);
-    }
-    if (from >= keys.count) return step.start(() => this.end(step), textBytes);
+    const { keys } = step.request;
+    if (!this.fits(step, textBytes)) return;
+    if (from >= keys.count) return step.start(textBytes);
     const store = this.store();
     const { isReplica } = this.server.topology()!;
     const entries: RecordEntry[] = [];
@@ -59,12 +81,5 @@ export class LargeSteps {
       for (const entry of entries) store.unpin(entry);
       this.work.soon(() => this.measure(step, from + KEYS_AT_ONCE, bytes));
     });
-  }
-
-  private end(step: LargeStep): void {
-    if (this.queue[0] !== step) return;
-    this.queue.shift();
-    const [next] = this.queue;
-    if (next !== undefined) this.work.soon(() => this.measure(next, 0, next.argumentBytes));
   }
 }

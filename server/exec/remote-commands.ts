@@ -66,7 +66,7 @@ export class RemoteCommands implements CallOwner {
     const { clients, executor } = this;
     if (clients[peer] !== undefined) return clients[peer];
     const noBuffers = () => ({ output: 0, input: 0 });
-    clients[peer] = new ClientState(
+    const client = new ClientState(
       0,
       'another node',
       '',
@@ -75,8 +75,9 @@ export class RemoteCommands implements CallOwner {
       () => {},
       noBuffers,
     );
-    clients[peer].transaction = new Transaction(clients[peer], executor);
-    return clients[peer];
+    client.transaction = new Transaction(client, executor);
+    clients[peer] = client;
+    return client;
   }
 
   private callFor(

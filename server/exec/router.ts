@@ -1,9 +1,11 @@
 import { ONLY_GROUP, type Topology } from '../../cluster/ring/index.js';
 import { type Bounce, Failure, ForwardedRequest, type Lanes, type Step } from '../../cluster/rpc/index.js';
+import { SMALL_STEP_KEYS } from '../config/index.js';
 import { Errors } from '../resp/index.js';
 import type { Levels } from '../table/index.js';
 import type { ExecHost } from './exec-host.js';
 import { writesApart } from './joint.js';
+import type { Commands } from './large-steps.js';
 import type { Routable } from './routable.js';
 
 /**
@@ -18,6 +20,12 @@ export function route(host: ExecHost, request: Routable, lanes?: Lanes): void {
   // Linearizable requests always use the forwarder, which can retry on another leader.
   else if (!serial && forwarder.runsHere(keys.slot)) coordinator.begin(request);
   else forwarder.start(new Forwarded(host, request, lanes !== undefined), lanes);
+}
+
+/** Like `route`, but a large step is measured first. Its request calls `largeSteps.end` when it is over. */
+export function routeAnySize(host: ExecHost, request: Routable, commands: Commands, lanes?: Lanes): void {
+  if (!request.serial || request.keys.count <= SMALL_STEP_KEYS) route(host, request, lanes);
+  else host.largeSteps.add(request, commands, () => route(host, request, lanes));
 }
 
 /**

@@ -7,7 +7,7 @@ import {
 import { hasPeers, quoted, type ServerContext } from '../call/index.js';
 import { commandBytes } from '../config/index.js';
 import { Refusal } from '../resp/index.js';
-import { ahead, type Edit, type Meter } from '../table/index.js';
+import { ahead, type Edit, type Meter, memoryOfAll } from '../table/index.js';
 import { hasOlderPeers } from './step-memory.js';
 
 /** `max-command-memory` is never less. */
@@ -106,10 +106,6 @@ function tooManyStored(key: string, count: number, most: string): Refusal {
   return new Refusal(
     `ERR this would write at least ${count} elements to ${quoted(key)} at once, and max-stored-elements is ${most}: write them in smaller steps`,
   );
-}
-
-export function memoryOfAll({ bytes, size }: LargeElements): number {
-  return bytes + size * ELEMENT_OVERHEAD;
 }
 
 /** The memory of the saved leaves in which the edits lie. */

@@ -10,8 +10,8 @@ import {
   STREAM,
   STRING,
 } from '../../storage/values/index.js';
-import { CollectionView } from '../exec/collection-view.js';
 import { idOf } from '../streams/index.js';
+import { CollectionView } from '../table/collection-view.js';
 import { RdbWriter } from './rdb-writer.js';
 
 function view(type: CollectionType, count: number, text: string): CollectionView {

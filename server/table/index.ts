@@ -3,6 +3,7 @@
 
 export { ABSENT_COMMANDS, isAbsent } from './absent-commands.js';
 export { CATEGORIES, categoriesOf } from './categories.js';
+export { CollectionView, memoryOfAll, NO_ELEMENTS } from './collection-view.js';
 export { countedKeys } from './counted-keys.js';
 export {
   ahead,

@@ -1,7 +1,7 @@
 import type { ServerCall } from '../../../server/call/server-call.js';
 import { streamCommands } from '../../../server/commands/streams/streams.js';
-import { CollectionView, NO_ELEMENTS } from '../../../server/exec/collection-view.js';
 import { ReplyWriter } from '../../../server/resp/reply.js';
+import { CollectionView, NO_ELEMENTS } from '../../../server/table/collection-view.js';
 import type { ElementMap } from '../../../storage/values/collections/collection.js';
 import type { Edit } from '../../versions/collection-edit.js';
 

@@ -1,5 +1,4 @@
-import type { ForwardedRequest } from '../../../cluster/rpc/index.js';
-import { Failure } from '../../../cluster/rpc/index.js';
+import { Failure, type ForwardedRequest } from '../../../cluster/rpc/index.js';
 import type { ReplyBytes } from '../../resp/index.js';
 import type { CommandCall } from '../command-call.js';
 

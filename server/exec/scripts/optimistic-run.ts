@@ -1,5 +1,5 @@
 import { Drafts, NotAtHand } from '../../../cluster/replication/index.js';
-import { DEFAULT, type Level, QUORUM, SERIAL } from '../../../cluster/ring/index.js';
+import { DEFAULT, type Level, ONE, QUORUM, SERIAL } from '../../../cluster/ring/index.js';
 import { Failure } from '../../../cluster/rpc/index.js';
 import {
   type ElementMap,
@@ -28,7 +28,6 @@ const ENTRY_BYTES = 256;
 const ARGUMENT_BYTES = 32;
 /** Keys of one read. */
 const KEYS_AT_ONCE = 1024;
-const THIS_REPLICA: Level = 1;
 
 /** An error line that ends an `OptimisticRun`. */
 export class RunAborted extends Error {}
@@ -204,7 +203,7 @@ export class OptimisticRun extends DryRun {
     const { settings, watches } = this.input;
     if (!this.isCoordinated) return settings.readLevel === SERIAL ? DEFAULT : settings.readLevel;
     const isLong = this.keys.count >= KEYS_AT_ONCE + watches.length;
-    return isLong && this.isFirstTry ? THIS_REPLICA : QUORUM;
+    return isLong && this.isFirstTry ? ONE : QUORUM;
   }
 
   private read(refs: readonly KeyRef[]): Promise<readonly (KeyRecord | null)[]> {

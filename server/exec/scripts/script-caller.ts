@@ -88,6 +88,6 @@ function slotsOf(server: ServerContext, queued: readonly QueuedCommand[]): numbe
   return refs.length === 0 ? null : refs.map(({ key }) => slotOf(key));
 }
 
-function keysOf(queued: readonly QueuedCommand[]): KeyRef[] {
+export function keysOf(queued: readonly QueuedCommand[]): KeyRef[] {
   return queued.flatMap(({ row, argv, db }) => (row.hasKeys ? row.keysOf(argv, db) : []));
 }

@@ -1,25 +1,24 @@
 import { askAgain, NotAtHand, Operation } from '../../../cluster/replication/index.js';
 import { slotOf } from '../../../cluster/ring/index.js';
-import type { Lanes } from '../../../cluster/rpc/index.js';
-import { Failure } from '../../../cluster/rpc/index.js';
+import { Failure, type Lanes } from '../../../cluster/rpc/index.js';
 import { hasPeers, withInternal } from '../../call/index.js';
 import type { ExecDone, ExecOutcome, QueuedCommand, ScriptReport } from '../../client/index.js';
 import { SMALL_STEP_KEYS } from '../../config/index.js';
 import { CommandError, isError, Refusal, type ReplyBytes } from '../../resp/index.js';
 import { ScriptNeeds, ScriptTimeout } from '../../scripts/index.js';
 import { isSerial, type KeyRef } from '../../table/index.js';
+import { DraftReads } from '../../tracking/index.js';
 import { decodeAnswer, encodeExec, encodeOutcome, GARBLED, TURN_USED_UP } from '../call-codec.js';
 import { replyingTo } from '../command-call.js';
-import { DraftReads } from '../draft-reads.js';
 import type { ExecHost } from '../exec-host.js';
 import { isJoint, readsApart } from '../joint.js';
 import type { Routable } from '../routable.js';
-import { route } from '../router.js';
+import { routeAnySize } from '../router.js';
 import { KeyGuess } from '../scripts/dry-run.js';
 import { travelling } from '../scripts/script-caller.js';
 import { endOfScript, runScript } from '../scripts/script-run.js';
 import { Step, type StepInput } from '../step.js';
-import { argumentBytes, stepBytes } from '../step-memory.js';
+import { stepBytes } from '../step-memory.js';
 import { WorkingSet } from '../working-set.js';
 import { Trial } from './trial.js';
 
@@ -53,8 +52,6 @@ export class ExecRun extends Step implements Routable {
   private remoteReports: readonly ScriptReport[] | undefined;
   /** Commands that have yet to answer, and one for the records. */
   private unfinished = 1;
-  /** Set for a `LargeStep`: lets the next one start. */
-  private ended: (() => void) | undefined;
 
   constructor(
     executor: ExecHost,
@@ -102,7 +99,7 @@ export class ExecRun extends Step implements Routable {
   }
 
   answered(answer: string): void {
-    this.ended?.();
+    this.executor.largeSteps.end(this);
     const { outcome, reports } = decodeAnswer(answer);
     this.isJoint = false;
     if (outcome instanceof Failure) this.finish(outcome);
@@ -133,17 +130,7 @@ export class ExecRun extends Step implements Routable {
 
   /** Takes the run to the node where it belongs. */
   route(lanes?: Lanes): void {
-    const { executor, keys } = this;
-    if (!this.serial || keys.count <= SMALL_STEP_KEYS) return route(executor, this, lanes);
-    executor.largeSteps.add({
-      keys,
-      argumentBytes: this.withKeys.reduce((sum, { argv }) => sum + argumentBytes(argv), 0),
-      refuse: (line) => this.finish(Failure.parse(line)),
-      start: (ended) => {
-        this.ended = ended;
-        route(executor, this, lanes);
-      },
-    });
+    routeAnySize(this.executor, this, this.withKeys, lanes);
   }
 
   /** Runs everything here. A step needs its journal even if it has yet to find its keys. */
@@ -197,7 +184,7 @@ export class ExecRun extends Step implements Routable {
   }
 
   finish(failure: Failure | null): void {
-    this.ended?.();
+    this.executor.largeSteps.end(this);
     if (failure !== null && readsApart(this.executor.coordinator, this, failure)) return;
     if (failure !== null) return this.done(this.doubtful ? failure.doubted() : failure);
     const { outcome } = this;

@@ -7,17 +7,15 @@ import type {
   QueuedCommand,
   WatchedKey,
 } from '../../client/index.js';
-import { SMALL_STEP_KEYS } from '../../config/index.js';
 import { Errors, type ReplyBytes } from '../../resp/index.js';
 import type { CommandRow, KeyRef } from '../../table/index.js';
 import type { Stage } from '../call-codec.js';
 import type { CommandCall } from '../command-call.js';
 import type { Executor } from '../executor.js';
-import { becomesStep, inOneGroup, route } from '../router.js';
+import { becomesStep, inOneGroup, routeAnySize } from '../router.js';
 import { endOrGoOn } from '../scripts/long-script.js';
-import { callerOf, takingReports } from '../scripts/script-caller.js';
+import { callerOf, keysOf, takingReports } from '../scripts/script-caller.js';
 import type { StepInput } from '../step.js';
-import { argumentBytes } from '../step-memory.js';
 import { CrossSlotExec, type CrossSlotHost, Parts, trySlots } from './cross-slot-exec.js';
 import { ExecRun } from './exec-run.js';
 import { LongExec } from './long-exec.js';
@@ -91,7 +89,7 @@ export class Transaction implements ClientTransaction {
 
   /** Of all queued commands. */
   get keys(): KeyRef[] {
-    return this.queued?.flatMap(({ row, argv, db }) => (row.hasKeys ? row.keysOf(argv, db) : [])) ?? [];
+    return keysOf(this.commands);
   }
 
   /** Whether the command is to be queued instead of run. */
@@ -243,22 +241,11 @@ export class Transaction implements ClientTransaction {
     const objection = this.executor.objection(call);
     if (objection !== null) return done(Failure.parse(objection));
     const refs = keys.map((key) => ({ db: call.db, key }));
-    let ended: (() => void) | undefined;
-    const read = new WatchRead(executor, call.settings, refs, call.now, (outcome) => {
-      ended?.();
+    const read: WatchRead = new WatchRead(executor, call.settings, refs, call.now, (outcome) => {
+      executor.largeSteps.end(read);
       done(outcome);
     });
-    if (!read.serial || keys.length <= SMALL_STEP_KEYS) return route(executor, read);
-    const start = (release: () => void): void => {
-      ended = release;
-      route(executor, read);
-    };
-    executor.largeSteps.add({
-      keys: read.keys,
-      argumentBytes: argumentBytes(keys),
-      refuse: (line) => done(Failure.parse(line)),
-      start,
-    });
+    routeAnySize(executor, read, [call]);
   }
 
   /** Whether CLIENT TRACKING applies to any of the commands. */

@@ -1,6 +1,5 @@
-import { type ElementMap, LargeElements, textOf } from '../../storage/values/index.js';
-import { copies, type Elements, type Meter, walk } from '../table/index.js';
-import { memoryOfAll } from './working-set.js';
+import { ELEMENT_OVERHEAD, type ElementMap, LargeElements, textOf } from '../../storage/values/index.js';
+import { copies, type Elements, type Meter, walk } from './elements.js';
 
 /** A collection's elements as commands see them. */
 export class CollectionView implements Elements {
@@ -49,6 +48,10 @@ export class CollectionView implements Elements {
   private countAll(): void {
     this.meter?.take(memoryOfAll(this.large!));
   }
+}
+
+export function memoryOfAll({ bytes, size }: LargeElements): number {
+  return bytes + size * ELEMENT_OVERHEAD;
 }
 
 export const NO_ELEMENTS: Elements = new CollectionView(new Map());
