@@ -1,6 +1,4 @@
-import type { FrameReader, Transport } from '../rpc/index.js';
-
-type Frame = NonNullable<ReturnType<Transport['writer']>>;
+import type { FrameReader, FrameWriter } from '../rpc/index.js';
 
 /**
  * The number of a round of a register (Lamport's ballot): rounds first, then who proposes. The proposer is one process of one node, so
@@ -39,7 +37,7 @@ export function nextBallot({ round, proposer }: Ballot): Ballot {
   return { round: round + 1, proposer };
 }
 
-export function writeBallot(out: Frame, { round, proposer }: Ballot): void {
+export function writeBallot(out: FrameWriter, { round, proposer }: Ballot): void {
   out.f64(round);
   out.latin1(proposer);
 }

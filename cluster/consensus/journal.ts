@@ -14,16 +14,19 @@ export const NOT_KEPT = '';
 /** Stands for an answer that is in a key of its own. */
 export const IN_OWN_KEY = '@';
 
-interface Note {
-  /** undefined: the step changed nothing, and its answer was dropped. If it is sent again, it runs again. */
-  answer: string | undefined;
-  readonly after: number;
-  /** The journal had room for the answer. */
-  readonly fits: boolean;
+class Note {
   /** It goes into the journal's key. The others are of steps that have changed nothing, and that may as well run again. */
-  isKept: boolean;
+  isKept = false;
   /** It has run in a `ReadBatch`, on chosen records alone. */
-  isEarly: boolean;
+  isEarly = false;
+
+  constructor(
+    /** undefined: the step changed nothing, and its answer was dropped. If it is sent again, it runs again. */
+    public answer: string | undefined,
+    readonly after = 0,
+    /** The journal had room for the answer. */
+    readonly fits = true,
+  ) {}
 }
 
 /**
@@ -54,13 +57,7 @@ export class Journal {
     const numbers = parts.filter((_, i) => i % 2 === 1).map(Number);
     this.first = numbers.reduce((least, number) => Math.min(least, number), this.floor);
     for (const [i, number] of numbers.entries())
-      this.notes[number - this.first] = {
-        answer: parts[2 * i + 2],
-        after: 0,
-        fits: true,
-        isKept: true,
-        isEarly: false,
-      };
+      this.notes[number - this.first] = Object.assign(new Note(parts[2 * i + 2]), { isKept: true });
   }
 
   /** The step is about to run. False: its sender has given it up, or has its answer. */
@@ -97,13 +94,7 @@ export class Journal {
     const isNeeded = wrote || isOfSlot || (isRetry && mayWrite);
     // A read behind a dropped one runs again too: otherwise it would show an older state than that one.
     const drops = !isNeeded && (!fits || (isRetry && answer.length > LONG_ANSWER) || this.isDropped(after));
-    this.notes[number - this.first] = {
-      answer: drops ? undefined : answer,
-      after,
-      fits,
-      isKept: false,
-      isEarly: false,
-    };
+    this.notes[number - this.first] = new Note(drops ? undefined : answer, after, fits);
     if (drops) return;
     this.bytes += answer.length;
     if (wrote || isRetry) this.keep(number);

@@ -20,7 +20,7 @@ import {
   isHuge,
   isNeverWhole,
 } from '../replication/index.js';
-import { mayBeIn } from '../ring/index.js';
+import { mayBeIn, slotOf } from '../ring/index.js';
 import type { Ballot } from './ballot.js';
 
 /** One key's new record, as a round of its slot's register proposes it. */
@@ -53,13 +53,13 @@ export function sameProposal(a: Proposal, b: Proposal): boolean {
   });
 }
 
+/** The entries of these keys, in their order, pinned. */
+export function pinKeys(store: RecordStore, keys: readonly Pick<ProposalKey, 'db' | 'key'>[]): RecordEntry[] {
+  return keys.map(({ db, key }) => store.pin(db, slotOf(key), key));
+}
+
 /** What a slow wire carries, bytes per ms: 10 Mbit/s. */
 const SLOW_WIRE = 1250;
-
-/** A large proposal is sent again no sooner than this, ms: most wires are ten times as fast as the slowest. */
-export function resendMs(proposal: Proposal): number {
-  return travelMs(proposal) / 10;
-}
 
 /** For so much longer, ms, may one replica wait for a large proposal that another has got. */
 export function travelMs({ keys }: Proposal): number {
@@ -110,8 +110,8 @@ export function rebased(proposal: Proposal, store: RecordStore): { proposal: Pro
   return { proposal: { ...proposal, keys }, bytes: encodeKeys(keys, changes, writers) };
 }
 
-/** A proposal that has changes, as it came. */
-export interface ToldChanges {
+/** A proposal as it travels. One that has changes stays so until their bases are there. */
+export interface EncodedProposal {
   readonly ballot: Ballot;
   readonly bytes: Buffer;
 }

@@ -104,7 +104,12 @@ describe('what this replica holds of a key is told to the leader of another', ()
 
   /** Always under the same ballot: its promise is on the disk after the first time. */
   function ask(): void {
-    bench.theirs.sendPrepare(0, NUMBER, 1, SLOT, ballot(7), [{ db: 0, key: KEY, record: null }]);
+    bench.theirs.sendPrepare(0, 1, {
+      request: NUMBER,
+      slot: SLOT,
+      ballot: ballot(7),
+      keys: [{ db: 0, key: KEY, record: null }],
+    });
     bench.take(1, Message.Prepare, bench.written());
   }
 

@@ -34,7 +34,7 @@ describe('messages of registers', () => {
 
   it('carry a question: the ballot, and digests of what the asker has of each key', () => {
     const entries = [bench.loaded(A), bench.loaded(B)];
-    expect(wire.sendPrepare(1, 9, 1, SLOT, ballot(3), entries)).toBe(true);
+    expect(wire.sendPrepare(1, 1, { request: 9, slot: SLOT, ballot: ballot(3), keys: entries })).toBe(true);
     const record = entries[0].record!;
     expect(wire.readPrepare(reader(body()))).toEqual({
       request: 9,
@@ -108,7 +108,9 @@ describe('messages of registers', () => {
     expect(wire.sendAccept(1, 9, 1, large, bytesOf(large))).toBe(false);
     expect(frames.sent()).toEqual([]);
     frames.deaf.add(1);
-    expect(wire.sendPrepare(1, 9, 1, SLOT, ballot(3), [bench.loaded(A)])).toBe(false);
+    expect(
+      wire.sendPrepare(1, 1, { request: 9, slot: SLOT, ballot: ballot(3), keys: [bench.loaded(A)] }),
+    ).toBe(false);
     expect(wire.sendAccept(1, 9, 1, large, bytesOf(large))).toBe(false);
     wire.sendPromise(1, 9, NONE, [], [], []);
     wire.sendVote(1, 9, NONE);
@@ -158,7 +160,12 @@ describe('what comes over a connection', () => {
 
   const entryA = () => [{ db: 0, key: A, a: 0, b: 0 }];
   function prepare(): Buffer {
-    bench.theirs.sendPrepare(0, 9, 1, SLOT, ballot(50), [bench.loaded(A), bench.loaded(B)]);
+    bench.theirs.sendPrepare(0, 1, {
+      request: 9,
+      slot: SLOT,
+      ballot: ballot(50),
+      keys: [bench.loaded(A), bench.loaded(B)],
+    });
     return bench.written();
   }
   function accept(): Buffer {
@@ -230,9 +237,14 @@ describe('what comes over a connection', () => {
   });
 
   it('closes it when it asks about a slot that there is not, or keys that are not of the slot', () => {
-    bench.theirs.sendPrepare(0, 9, 1, 16384, ballot(50), []);
+    bench.theirs.sendPrepare(0, 1, { request: 9, slot: 16384, ballot: ballot(50), keys: [] });
     expect(bench.take(1, Message.Prepare, bench.written())).toBe(false);
-    bench.theirs.sendPrepare(0, 9, 1, SLOT + 1, ballot(50), [bench.loaded(A)]);
+    bench.theirs.sendPrepare(0, 1, {
+      request: 9,
+      slot: SLOT + 1,
+      ballot: ballot(50),
+      keys: [bench.loaded(A)],
+    });
     expect(bench.take(1, Message.Prepare, bench.written())).toBe(false);
   });
 

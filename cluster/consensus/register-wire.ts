@@ -18,11 +18,11 @@ import { type Ballot, readBallot, writeBallot } from './ballot.js';
 import {
   changedKeys,
   decodeProposal,
+  type EncodedProposal,
   encodeProposal,
   type Proposal,
   type Rebuild,
   rebased,
-  type ToldChanges,
 } from './proposal.js';
 
 /**
@@ -38,7 +38,7 @@ export interface AskAnswer {
   /** By the places of their keys: collections of which a brief answer tells only the versions. In `records` they are null. */
   readonly dots?: ReadonlyMap<number, RecordDots>;
   /** Proposals beside `proposals`, whose changes build on what the reader does not have. */
-  readonly changes?: readonly ToldChanges[];
+  readonly changes?: readonly EncodedProposal[];
 }
 
 /** undefined: the same as ours. CORRUPT: it is damaged there, so that replica has no say in what there is of the key. */
@@ -64,15 +64,17 @@ export interface AskedKey {
   readonly b: number;
 }
 
-export interface PrepareMessage {
+/** A question for promises. Its sender names the keys with their records, and the receiver reads their digests. */
+export interface Prepare<Key = KeyHeld> {
   readonly request: number;
-  readonly epoch: number;
   readonly slot: number;
   readonly ballot: Ballot;
-  readonly keys: readonly AskedKey[];
+  readonly keys: readonly Key[];
   /** It asks for a brief answer. The asker knows that its own proposals from this round on were chosen. */
   readonly since?: number;
 }
+
+export type PrepareMessage = Prepare<AskedKey> & { readonly epoch: number };
 
 export interface AcceptMessage extends Omit<PrepareMessage, 'keys' | 'since'> {
   /** undefined: it has changes, and what these build on has to be looked for (`proposal-bases.ts`). */
@@ -82,7 +84,7 @@ export interface AcceptMessage extends Omit<PrepareMessage, 'keys' | 'since'> {
 }
 
 /** A key, and what one holds of it: an entry, or what an entry held when a question began. */
-export type KeyHeld = Pick<RecordEntry, 'db' | 'key' | 'record'>;
+type KeyHeld = Pick<RecordEntry, 'db' | 'key' | 'record'>;
 /** What is told of a key that was asked for: an entry, or what an entry held a moment ago. */
 type KeyTold = Pick<RecordEntry, 'record' | 'hash'>;
 
@@ -93,38 +95,21 @@ type Differing = Buffer | KeyRecord | undefined | typeof CORRUPT;
  * undefined when it is garbled.
  */
 export class RegisterWire {
-  private readonly writers: WriterTable;
-
   constructor(
     private readonly transport: Transport,
     private readonly store: RecordStore,
-  ) {
-    this.writers = store.writers;
-  }
+  ) {}
 
-  /** For a peer that may lack what the proposal builds on. Throws `UnreadablePage`. */
-  encodeAnew(proposal: Proposal): Buffer {
-    return rebased(proposal, this.store).bytes;
-  }
-
-  sendPrepare(
-    peer: number,
-    id: number,
-    epoch: number,
-    slot: number,
-    ballot: Ballot,
-    entries: readonly KeyHeld[],
-    since?: number,
-  ): boolean {
-    const { writers } = this;
+  sendPrepare(peer: number, epoch: number, { request, slot, ballot, keys, since }: Prepare): boolean {
+    const { writers } = this.store;
     const out = this.begin(peer, Message.Prepare);
     if (out === undefined) return false;
-    out.u32(id);
+    out.u32(request);
     out.u32(epoch);
     out.u16(slot);
     writeBallot(out, ballot);
-    out.u32(entries.length);
-    for (const { db, key, record } of entries) {
+    out.u32(keys.length);
+    for (const { db, key, record } of keys) {
       out.u8(db);
       out.latin1(key);
       out.u32(digestA(record ?? null, writers));
@@ -161,13 +146,13 @@ export class RegisterWire {
     entries: readonly KeyTold[],
     isBrief = false,
   ): void {
-    // Before the frame's buffer is asked for.
-    const encoded = proposals.flatMap(
-      (proposal) =>
-        ifReadable(() =>
-          isBrief ? encodeProposal(proposal, this.writers, true) : this.encodeAnew(proposal),
-        ) ?? [],
-    );
+    const { store } = this;
+    const encode = (proposal: Proposal): EncodedProposal => ({
+      ballot: proposal.ballot,
+      bytes: isBrief ? encodeProposal(proposal, store.writers, true) : rebased(proposal, store).bytes,
+    });
+    // Encoding has to be over before the frame's buffer is asked for.
+    const encoded = proposals.flatMap((proposal) => ifReadable(() => encode(proposal)) ?? []);
     const records = entries.map((entry, i) => this.differing(entry, keys[i], isBrief));
     // A recovery takes a record that is told as damaged for one that is lost for good.
     if (encoded.length < proposals.length || records.includes(null))
@@ -177,12 +162,7 @@ export class RegisterWire {
     out.u32(request);
     out.u8(ANSWERS.indexOf(vote));
     writeBallot(out, promised);
-    out.u16(proposals.length);
-    proposals.forEach(({ ballot }, i) => {
-      writeBallot(out, ballot);
-      out.u32(encoded[i].length);
-      out.bytes(encoded[i], 0, encoded[i].length);
-    });
+    writeProposals(out, encoded);
     out.u32(records.length);
     for (const record of records) this.writeRecord(out, record as Differing);
     out.end();
@@ -197,8 +177,8 @@ export class RegisterWire {
   ): AskAnswer | undefined {
     const vote = ANSWERS[body.u8()];
     const promised = readBallot(body);
-    const changes: ToldChanges[] = [];
-    const proposals = readProposals(body, slot, this.writers, rebuild && changes, rebuild);
+    const changes: EncodedProposal[] = [];
+    const proposals = readProposals(body, slot, this.store.writers, rebuild && changes, rebuild);
     const dots = new Map<number, RecordDots>();
     const records = this.readRecords(body, entries, rebuild && dots);
     if (vote === undefined || promised === undefined || proposals === undefined || records === undefined)
@@ -226,7 +206,7 @@ export class RegisterWire {
     const ballot = readBallot(body);
     const bytes = body.bytes(body.left);
     if (!body.ok || ballot === undefined) return undefined;
-    const proposal = decodeProposal(bytes, slot, ballot, this.writers);
+    const proposal = decodeProposal(bytes, slot, ballot, this.store.writers);
     if (proposal === undefined && changedKeys(bytes).length === 0) return undefined;
     return { request, epoch, slot, ballot, proposal, bytes };
   }
@@ -247,18 +227,11 @@ export class RegisterWire {
     return body.finished && vote !== undefined && promised !== undefined ? { vote, promised } : undefined;
   }
 
-  sendSettled(peer: number, { slot, ballot }: Proposal): void {
-    const out = this.begin(peer, Message.Settled);
+  /** With an epoch the message is a `LeaderVote`, which names a round in the same way. */
+  sendSettled(peer: number, { slot, ballot }: Proposal, epoch?: number): void {
+    const out = this.begin(peer, epoch === undefined ? Message.Settled : Message.LeaderVote);
     if (out === undefined) return;
-    out.u16(slot);
-    writeBallot(out, ballot);
-    out.end();
-  }
-
-  sendLeaderVote(peer: number, epoch: number, { slot, ballot }: Proposal): void {
-    const out = this.begin(peer, Message.LeaderVote);
-    if (out === undefined) return;
-    out.u32(epoch);
+    if (epoch !== undefined) out.u32(epoch);
     out.u16(slot);
     writeBallot(out, ballot);
     out.end();
@@ -280,7 +253,7 @@ export class RegisterWire {
 
   /** The entry's record, encoded, if it is another than the one with these digests; empty when there is none. Not encoded: its dots suffice. null: a page cannot be read. */
   private differing({ record, hash }: KeyTold, { a, b }: AskedKey, isBrief: boolean): Differing | null {
-    const { writers } = this;
+    const { writers } = this.store;
     if (record === undefined) return CORRUPT;
     if (digestA(record, writers) === a && digestB(record, writers) === b) return undefined;
     if (record === null) return Buffer.alloc(0);
@@ -305,7 +278,7 @@ export class RegisterWire {
     } else {
       out.u8(DOTS);
       out.u16(record.siblings.length);
-      writeDots(out, record, this.writers);
+      writeDots(out, record, this.store.writers);
     }
   }
 
@@ -314,13 +287,14 @@ export class RegisterWire {
     entries: readonly RecordEntry[],
     dots: Map<number, RecordDots> | undefined,
   ): ToldRecord[] | undefined {
+    const { writers } = this.store;
     const count = body.u32();
     const records: ToldRecord[] = [];
     if (count > entries.length) return undefined;
     for (let i = 0; i < count; i++) {
       const form = body.u8();
       if (form === DOTS && dots !== undefined) {
-        const told = readDots(body, this.writers, body.u16());
+        const told = readDots(body, writers, body.u16());
         if (told === undefined) return undefined;
         dots.set(i, told);
         records.push(null);
@@ -334,11 +308,20 @@ export class RegisterWire {
       const bytes = body.bytes(body.u32());
       if (!body.ok) return undefined;
       const { hash } = entries[i];
-      const record = bytes.length === 0 ? null : decodeRecord(hash, this.writers, bytes, 0, bytes.length);
+      const record = bytes.length === 0 ? null : decodeRecord(hash, writers, bytes, 0, bytes.length);
       if (record === CORRUPT) return undefined;
       records.push(record);
     }
     return records;
+  }
+}
+
+export function writeProposals(out: FrameWriter, proposals: readonly EncodedProposal[]): void {
+  out.u16(proposals.length);
+  for (const { ballot, bytes } of proposals) {
+    writeBallot(out, ballot);
+    out.u32(bytes.length);
+    out.bytes(bytes, 0, bytes.length);
   }
 }
 
@@ -347,7 +330,7 @@ export function readProposals(
   body: FrameReader,
   slot: number,
   writers: WriterTable,
-  changes?: ToldChanges[],
+  changes?: EncodedProposal[],
   rebuild?: Rebuild,
 ): Proposal[] | undefined {
   const proposals: Proposal[] = [];

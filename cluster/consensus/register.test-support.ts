@@ -55,9 +55,14 @@ export class AcceptorBench {
     );
     store.attach({
       unsettledPut: (entry) => this.held.changed(entry),
-      whenRecordSettles: (entry, run) => this.held.whenSettled(entry, run),
+      whenRecordSettles: (entry, run) => this.held.readers.add(entry, run),
     });
-    this.acceptor = new Acceptor(store, this.held, (slot) => this.mayVote(slot));
+    this.acceptor = new Acceptor(
+      store,
+      this.held,
+      (slot) => this.mayVote(slot),
+      (_peer, _entry, done) => done(false),
+    );
   }
 
   private serialWriter(digit: string): number {

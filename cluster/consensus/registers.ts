@@ -1,5 +1,4 @@
-import type { RecordEntry } from '../../storage/records/index.js';
-import { loadAll } from '../../storage/records/index.js';
+import { loadAll, type RecordEntry } from '../../storage/records/index.js';
 import { CORRUPT, countWork, type KeyRecord } from '../../storage/values/index.js';
 import type { NodeContext } from '../node-part.js';
 import {
@@ -9,12 +8,13 @@ import {
   type StoredKey,
   type WritePause,
 } from '../replication/index.js';
-import { ONLY_GROUP, slotOf, type Topology } from '../ring/index.js';
+import { ONLY_GROUP, type Topology } from '../ring/index.js';
 import { Failure, type FrameReader, IN_DOUBT, lacksWriters, Message } from '../rpc/index.js';
 import { highestHlc } from '../versions/index.js';
 import { AbandonedProposals } from './abandoned-proposals.js';
 import { Acceptor } from './acceptor/acceptor.js';
 import { PendingProposals } from './acceptor/pending-proposals.js';
+import type { FetchFrom } from './acceptor/proposal-bases.js';
 import type { SavedRegisters } from './acceptor/register-rows.js';
 import { Voter } from './acceptor/voter.js';
 import { DisklessRead, type DisklessWorld } from './diskless-read.js';
@@ -25,7 +25,7 @@ import type { Leader, LeaderHost } from './leader/leader.js';
 import type { LeaderContext } from './leader/leader-world.js';
 import { otherReplicas } from './leader/round-time.js';
 import { SlotLeader } from './leader/slot-leader.js';
-import { encodeProposal, type Proposal } from './proposal.js';
+import { encodeProposal, type Proposal, pinKeys, rebased } from './proposal.js';
 import { DamagedKeyRecovery } from './recovery/damaged-key-recovery.js';
 import { NOT_REPLICA, TOO_LARGE } from './refusals.js';
 import { RegisterWire, type ToldRecord } from './register-wire.js';
@@ -40,6 +40,7 @@ export interface RegistersOptions extends NodeContext, LeaderContext, EndWorld, 
   /** The entry's record, put in this turn, has to go to the key's other replicas. */
   readonly spread: (entry: RecordEntry) => void;
   readonly pause: WritePause;
+  readonly fetchFrom: FetchFrom;
   readonly mayVote: (slot: number) => boolean;
   /** Something that was saved of that slot cannot be read. */
   readonly doubt: (slot: number) => void;
@@ -84,15 +85,15 @@ export class Registers implements SerialOperations {
     );
     store.attach({
       unsettledPut: (entry) => this.held.changed(entry),
-      whenRecordSettles: (entry, run, certainty) => this.held.whenSettled(entry, run, certainty),
+      whenRecordSettles: (entry, run, certainty) => this.held.readers.add(entry, run, certainty),
     });
-    this.acceptor = new Acceptor(store, this.held, (slot) => !this.isClosed && options.mayVote(slot));
-    this.acceptor.bases.fetchFrom = options.fetchFrom;
+    const mayVote = (slot: number): boolean => !this.isClosed && options.mayVote(slot);
+    this.acceptor = new Acceptor(store, this.held, mayVote, options.fetchFrom);
     this.voter = new Voter(options, this.wire, this.acceptor, (proposal) => this.admits([proposal], []));
     this.messages = [Message.Promise, Message.Accepted, ...this.voter.messages];
     this.abandoned = new AbandonedProposals(options, this.acceptor);
     this.world = this.makeWorld();
-    this.recoveries = new DamagedKeyRecovery(this.world, this.acceptor, options.requests);
+    this.recoveries = new DamagedKeyRecovery(this.world, options.requests);
     this.acceptor.restore(saved, options.doubt);
   }
 
@@ -201,7 +202,7 @@ export class Registers implements SerialOperations {
       return this.options.clock.defer(() => this.whenCurrent(run));
     const last = this.held.of(ONLY_GROUP).findLast(({ open }) => open);
     if (last === undefined || !this.isUnsharded) run();
-    else this.held.whenSettled(last.entries.at(-1)!, run);
+    else this.held.readers.add(last.entries.at(-1)!, run);
   }
 
   /** Something of that slot is remembered here. */
@@ -237,7 +238,7 @@ export class Registers implements SerialOperations {
 
   tick(_: number, elapsedMs: number): void {
     const cutoff = this.options.progress.cutoff();
-    this.held.expire(cutoff - this.options.requestTimeout());
+    this.held.readers.expire(cutoff - this.options.requestTimeout());
     this.held.tidy();
     this.recoveries.calls.expire(cutoff);
     this.settleOld(elapsedMs);
@@ -337,13 +338,13 @@ export class Registers implements SerialOperations {
       const leader = this.leaderOf(slot);
       if (leader.busy) continue;
       this.counters.settledLate++;
-      leader.want();
+      leader.wanted = true;
       this.plan(leader);
     }
   }
 
   private makeWorld(): LeaderHost {
-    const { options } = this;
+    const { options, wire } = this;
     const { store, clock } = options;
     return {
       ...options,
@@ -353,26 +354,27 @@ export class Registers implements SerialOperations {
       elapsedMs: () => clock.elapsed(),
       formedMs: () => this.formedMs ?? clock.elapsed(),
       chance: () => options.random.next(),
-      takeId: (leader) => this.takeId(leader),
+      takeId: (leader) => {
+        const id = options.requests.next();
+        this.askers.set(id, leader);
+        return id;
+      },
       over: (id) => this.askers.delete(id),
       takeLease: () => this.nextLease++,
       plan: (leader) => this.plan(leader),
       isPaused: (leader) => options.pause.delays(leader, () => this.plan(leader)),
-      pinAll: (proposals) =>
-        proposals.flatMap(({ keys }) => keys.map(({ db, key }) => store.pin(db, slotOf(key), key))),
       encode: (proposal) => ifReadable(() => encodeProposal(proposal, store.writers, true)),
-      sendPrepare: (peer, id, slot, ballot, entries, since) => {
+      sendPrepare: (peer, question) => {
         this.counters.asks++;
         return (
-          this.hasRoom(peer, slot) &&
-          this.wire.sendPrepare(peer, id, options.topology().epoch, slot, ballot, entries, since)
+          this.hasRoom(peer, question.slot) && wire.sendPrepare(peer, options.topology().epoch, question)
         );
       },
       sendAccept: (peer, id, proposal, bytes) => {
         this.counters.proposals++;
         if (!this.hasRoom(peer, proposal.slot)) return false;
-        const sent = bytes ?? ifReadable(() => this.wire.encodeAnew(proposal));
-        return sent !== undefined && this.wire.sendAccept(peer, id, options.topology().epoch, proposal, sent);
+        const sent = bytes ?? ifReadable(() => rebased(proposal, store).bytes);
+        return sent !== undefined && wire.sendAccept(peer, id, options.topology().epoch, proposal, sent);
       },
       sendAgain: (peers, id, proposal) => {
         if (!peers.some((peer) => this.hasRoom(peer, proposal.slot))) return;
@@ -380,8 +382,8 @@ export class Registers implements SerialOperations {
         for (const peer of peers) this.world.sendAccept(peer, id, proposal, bytes);
       },
       isHeldUp: (peer) => options.transport.isHeldUp(peer),
-      sendOwnVote: (peer, proposal) => this.wire.sendLeaderVote(peer, options.topology().epoch, proposal),
-      sendSettled: (peer, proposal) => this.wire.sendSettled(peer, proposal),
+      sendOwnVote: (peer, proposal) => wire.sendSettled(peer, proposal, options.topology().epoch),
+      sendSettled: (peer, proposal) => wire.sendSettled(peer, proposal),
       spread: (proposal) => this.spread(proposal),
       runs: (batch, operation) => this.run(batch, operation),
       end: (task, failure) => this.end(task, failure),
@@ -396,7 +398,7 @@ export class Registers implements SerialOperations {
     const { store, spread } = this.options;
     // What this node's disk has yet to take of it follows when it does.
     this.held.chosen(proposal, true);
-    const entries = this.world.pinAll([proposal]);
+    const entries = pinKeys(store, proposal.keys);
     loadAll(store, entries, () => {
       for (const entry of entries) {
         // It is long on the disk, perhaps, and travels with what is put.
@@ -419,7 +421,7 @@ export class Registers implements SerialOperations {
 
   private run(batch: Batch, operation: Operation): void {
     this.running = batch;
-    if (operation.mayWait) this.keysRun += operation.count;
+    this.keysRun += operation.count;
     operation.request.run(operation);
     this.running = undefined;
   }
@@ -432,11 +434,5 @@ export class Registers implements SerialOperations {
     if (isOpen && needed <= this.options.topology().liveReplicas(ONLY_GROUP))
       this.world.move(task, failure, IN_DOUBT);
     else endTask(this.options, task, failure);
-  }
-
-  private takeId(leader: Leader): number {
-    const id = this.options.requests.next();
-    this.askers.set(id, leader);
-    return id;
   }
 }

@@ -76,7 +76,12 @@ describe('a node that is no replica of a slot any more', () => {
 
 it('the only replica of a slot promises nothing to who does not know yet that it is', () => {
   replicasAre(0);
-  bench.theirs.sendPrepare(1, 5, bench.topology.epoch - 1, SLOT, ballot(9), []);
+  bench.theirs.sendPrepare(1, bench.topology.epoch - 1, {
+    request: 5,
+    slot: SLOT,
+    ballot: ballot(9),
+    keys: [],
+  });
   bench.take(1, Message.Prepare, bench.written());
   bench.settle();
   expect(bench.registers.remembers(SLOT)).toBe(false);

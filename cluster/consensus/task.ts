@@ -106,9 +106,15 @@ export function needing(tasks: readonly Task[], entries: ReadonlySet<RecordEntry
   return tasks.filter((task) => task.entries.some((entry) => entries.has(entry)));
 }
 
-/** Takes out of the list who waits no longer. */
-export function takeLate(tasks: Task[], now: number): Task[] {
-  const late = tasks.filter(({ operation }) => operation.deadline <= now);
-  for (const task of late) tasks.splice(tasks.indexOf(task), 1);
-  return late;
+export function isLate({ operation }: Task, cutoff: number): boolean {
+  return operation.deadline <= cutoff;
+}
+
+/** Moves the tasks that are meant out of the list. */
+export function takeFrom(tasks: Task[], isMeant: (task: Task) => boolean): Task[] {
+  const taken = tasks.filter(isMeant);
+  let kept = 0;
+  for (const task of tasks) if (!isMeant(task)) tasks[kept++] = task;
+  tasks.length = kept;
+  return taken;
 }

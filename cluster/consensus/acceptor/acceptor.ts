@@ -1,11 +1,10 @@
 import { checked, type RecordStore } from '../../../storage/records/index.js';
 import { ifReadable } from '../../replication/index.js';
-import { slotOf } from '../../ring/index.js';
 import { type Ballot, compareBallots, NO_BALLOT, nextBallot } from '../ballot.js';
 import { NO_VOTE, refusal } from '../paxos.js';
-import { changedKeys, decodeProposal, type Proposal, rebased } from '../proposal.js';
+import { changedKeys, decodeProposal, type Proposal, pinKeys, rebased } from '../proposal.js';
 import type { PendingProposals } from './pending-proposals.js';
-import { ProposalBases } from './proposal-bases.js';
+import { type FetchFrom, ProposalBases } from './proposal-bases.js';
 import {
   promiseRow,
   promiseValue,
@@ -26,16 +25,16 @@ export interface Vote {
   readonly promised: Ballot;
 }
 
-interface Promised {
-  ballot: Ballot;
+class Promised {
+  ballot = NO_BALLOT;
   /** What of it the disk has. */
-  safe: Ballot;
+  safe = NO_BALLOT;
   /** What was accepted last, by this process. */
-  accepted: Ballot;
+  accepted = NO_BALLOT;
   /** The disk has that, and its proposal. */
-  kept: boolean;
+  kept = false;
   /** Who waits for that to be on the disk; null: it is there, or could not be written. */
-  waiting: ((vote: Vote) => void)[] | null;
+  waiting: ((vote: Vote) => void)[] | null = null;
 }
 
 /**
@@ -55,8 +54,9 @@ export class Acceptor {
     readonly held: PendingProposals,
     /** Whether this node knows all that it ever promised and accepted in a slot. */
     private readonly remembersAll: (slot: number) => boolean,
+    fetchFrom: FetchFrom,
   ) {
-    this.bases = new ProposalBases(store, held);
+    this.bases = new ProposalBases(store, held, fetchFrom);
   }
 
   mayVote(slot: number): boolean {
@@ -65,7 +65,7 @@ export class Acceptor {
 
   /** Takes over what the disk remembers. `doubt` is told of slots with proposals that cannot be read. */
   restore({ promises, proposals }: SavedRegisters, doubt: (slot: number) => void = () => {}): void {
-    for (const [slot, ballot] of promises) this.promises.set(slot, { ...UNPROMISED, ballot, safe: ballot });
+    for (const [slot, ballot] of promises) Object.assign(this.promiseOf(slot), { ballot, safe: ballot });
     const changes: SavedProposal[] = [];
     for (const saved of proposals) {
       const { slot, ballot, bytes } = saved;
@@ -80,9 +80,7 @@ export class Acceptor {
   /** What builds on records that have yet to be read. Meanwhile this node neither votes in these slots nor tells of these keys. */
   private restoreChanges(changes: SavedProposal[], doubt: (slot: number) => void): void {
     const { held, store, bases } = this;
-    const entries = changes.flatMap(({ bytes }) =>
-      changedKeys(bytes).map(({ db, key }) => store.pin(db, slotOf(key), key)),
-    );
+    const entries = changes.flatMap(({ bytes }) => pinKeys(store, changedKeys(bytes)));
     for (const { slot } of changes) this.restoring.add(slot);
     held.holdBack(entries);
     // One may build on another: in the order of their ballots.
@@ -199,7 +197,7 @@ export class Acceptor {
   private promiseOf(slot: number): Promised {
     let promised = this.promises.get(slot);
     if (promised === undefined) {
-      promised = { ...UNPROMISED };
+      promised = new Promised();
       this.promises.set(slot, promised);
     }
     return promised;
@@ -215,12 +213,3 @@ export class Acceptor {
     });
   }
 }
-
-const UNPROMISED: Promised = {
-  ballot: NO_BALLOT,
-  safe: NO_BALLOT,
-  accepted: NO_BALLOT,
-  kept: false,
-  waiting: null,
-};
-export const LACKS_BASE: Vote = { vote: 'lacks', promised: NO_BALLOT };

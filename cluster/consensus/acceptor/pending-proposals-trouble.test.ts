@@ -151,7 +151,7 @@ describe('who reads a key', () => {
     entry = bench.loaded(A);
   });
   const read = (name: string): void =>
-    bench.held.whenSettled(entry, (settled) => void answers.push(`${name} ${settled}`));
+    bench.held.readers.add(entry, (settled) => void answers.push(`${name} ${settled}`));
 
   it('need not wait when nothing is unsettled about it', () => {
     hold(3, bench.key(B, 5));
@@ -161,7 +161,7 @@ describe('who reads a key', () => {
 
   it('waits until the proposal was chosen, and sees it then', () => {
     const { keys } = hold(3, bench.key(A, 5));
-    bench.held.whenSettled(entry, () => void answers.push(entry.record!.siblings[0].payload));
+    bench.held.readers.add(entry, () => void answers.push(entry.record!.siblings[0].payload));
     expect([answers, bench.held.size]).toEqual([[], 2]);
     bench.put(A, keys[0].record);
     expect(answers).toEqual([`${A}=5`]);
@@ -198,12 +198,12 @@ describe('who reads a key', () => {
     read('early');
     bench.elapsed = 200;
     read('late');
-    bench.held.expire(99);
+    bench.held.readers.expire(99);
     expect(answers).toEqual([]);
-    bench.held.expire(100);
+    bench.held.readers.expire(100);
     expect(answers).toEqual(['early false']);
     expect(bench.held.size).toBe(2);
-    bench.held.expire(200);
+    bench.held.readers.expire(200);
     expect(answers).toEqual(['early false', 'late false']);
   });
 
@@ -213,13 +213,13 @@ describe('who reads a key', () => {
     bench.isHopeless = true;
     read('after');
     expect(answers).toEqual(['after true']);
-    bench.held.expire(Number.NEGATIVE_INFINITY);
+    bench.held.readers.expire(Number.NEGATIVE_INFINITY);
     expect(answers).toEqual(['after true', 'before true']);
   });
 
   it('may ask again from its answer', () => {
     const { keys } = hold(3, bench.key(A, 5));
-    bench.held.whenSettled(entry, () => read('again'));
+    bench.held.readers.add(entry, () => read('again'));
     bench.put(A, keys[0].record);
     expect(answers).toEqual(['again true']);
   });

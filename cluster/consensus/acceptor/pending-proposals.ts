@@ -1,12 +1,10 @@
 import type { Done } from '../../../storage/engine/index.js';
 import {
-  type Certainty,
   CRC_BYTES,
   checked,
   loadAll,
   type RecordEntry,
   type RecordStore,
-  type WhenCertain,
   whenLogged,
 } from '../../../storage/records/index.js';
 import { hasOneWriter, type KeyRecord, SingleRecord, seenOf } from '../../../storage/values/index.js';
@@ -23,12 +21,9 @@ import {
   sameProposal,
 } from '../proposal.js';
 import { knowsMoreSerial } from '../serial-names.js';
-import { FEW_KEYS, isOpen, keyOf, NONE, type Pending, proposalsOf } from './pending.js';
+import { FEW_KEYS, isOpen, keyOf, NONE, Pending, proposalsOf } from './pending.js';
 import { proposalRow } from './register-rows.js';
 import { WaitingReaders } from './waiting-readers.js';
-
-/** What came of a proposal: it was chosen, or will never be. */
-export type Resolved = (proposal: Proposal, chosen: boolean) => void;
 
 /**
  * The proposals this node has accepted and not yet put away. Whether one was chosen is told by what data rows hold, since only chosen versions
@@ -45,7 +40,7 @@ export class PendingProposals {
   /** Proposals that were taken in since the start. */
   taken = 0;
   private readonly bySlot = new Map<number, readonly Pending[]>();
-  private readonly readers: WaitingReaders;
+  readonly readers: WaitingReaders;
   /** Entries with proposals that are still being read from the disk. */
   private readonly heldBack = new Set<RecordEntry>();
   /** Rows that could not be deleted, and what was kept in them. */
@@ -54,7 +49,8 @@ export class PendingProposals {
   constructor(
     private readonly store: RecordStore,
     private readonly elapsedMs: () => number,
-    private readonly resolved: Resolved,
+    /** Is told that a proposal was chosen, or never will be. */
+    private readonly resolved: (proposal: Proposal, chosen: boolean) => void,
     /** The entry's record, just put, has to go to the key's other replicas. */
     private readonly replicate: (entry: RecordEntry) => void,
     /** See `WaitingReaders`. */
@@ -79,7 +75,7 @@ export class PendingProposals {
 
   /** Some proposal is neither in the records nor dropped. */
   get isAnyOpen(): boolean {
-    for (const list of this.bySlot.values()) if (list.some(({ open }) => open)) return true;
+    for (const list of this.bySlot.values()) if (list.some(isOpen)) return true;
     return false;
   }
 
@@ -89,10 +85,11 @@ export class PendingProposals {
 
   /** Whether the proposal, accepted under this very ballot, is among them. */
   has(proposal: Proposal): boolean {
-    const { round, proposer } = proposal.ballot;
-    return this.of(proposal.slot).some(
-      ({ proposal: { ballot } }) => ballot.round === round && ballot.proposer === proposer,
-    );
+    return this.under(proposal) !== undefined;
+  }
+
+  private under({ slot, ballot }: Pick<Proposal, 'slot' | 'ballot'>): Pending | undefined {
+    return this.of(slot).find(({ proposal }) => compareBallots(proposal.ballot, ballot) === 0);
   }
 
   /** Whether the content of the proposal is held, under whatever ballot, and its outcome not known. */
@@ -132,22 +129,8 @@ export class PendingProposals {
 
   private holdNew(proposal: Proposal, isChange: boolean, row: Buffer | undefined): Pending {
     const entries = proposal.keys.map(this.pin);
-    const held: Pending = {
-      proposal,
-      isChange,
-      row: row !== undefined && row.length <= KEPT_ROW_BYTES ? row : undefined,
-      entries,
-      sinceMs: this.elapsedMs(),
-      open: true,
-      chosen: false,
-      spreads: false,
-      orphan: false,
-      refused: null,
-      lacking: 0,
-      checkedMs: 0,
-      places: undefined,
-      releases: this.holdPages(proposal),
-    };
+    const kept = row !== undefined && row.length <= KEPT_ROW_BYTES ? row : undefined;
+    const held = new Pending(proposal, isChange, kept, entries, this.elapsedMs(), this.holdPages(proposal));
     this.taken++;
     const alone = [held];
     this.bySlot.set(proposal.slot, plus(this.of(proposal.slot), alone));
@@ -198,8 +181,8 @@ export class PendingProposals {
   }
 
   /** The proposal that was accepted here under this ballot was chosen, as its leader says. With `spreads` its records are to go to the other replicas. */
-  chosen({ slot, ballot }: Pick<Proposal, 'slot' | 'ballot'>, spreads: boolean): void {
-    const held = this.of(slot).find(({ proposal }) => compareBallots(proposal.ballot, ballot) === 0);
+  chosen(round: Pick<Proposal, 'slot' | 'ballot'>, spreads: boolean): void {
+    const held = this.under(round);
     if (held === undefined) return;
     // Also where the data rows have it already: should the disk not take them, it is settled once more.
     held.spreads ||= spreads;
@@ -269,16 +252,6 @@ export class PendingProposals {
     return (
       length > FEW_KEYS && lacking === -1 && !chosen && this.elapsedMs() < checkedMs + length / KEYS_PER_MS
     );
-  }
-
-  /** Runs once enough is known about the entry's proposals, or nobody can settle them. Perhaps before it returns. */
-  whenSettled(entry: RecordEntry, run: WhenCertain, certainty: Certainty = 'stored'): void {
-    this.readers.add(entry, run, certainty);
-  }
-
-  /** See `WaitingReaders`. */
-  expire(limitMs: number): void {
-    this.readers.expire(limitMs);
   }
 
   /** Once the disk writes again: what it did not delete must not be found at a start long after, when nothing tells what came of it. */

@@ -6,35 +6,38 @@ import type { Proposal, ProposalKey } from '../proposal.js';
 export const FEW_KEYS = 2048;
 
 /** A proposal this node has accepted, until its disk has forgotten it again. */
-export interface Pending {
-  /** The ballot is the latest it was accepted under. */
-  proposal: Proposal;
-  /** Its row on the disk holds only what it changes (`proposal-bases.ts`). */
-  isChange: boolean;
-  /** The value of that row, unless it is long. The data rows take their bytes from it. */
-  row: Buffer | undefined;
-  /** Of its keys, in their order, pinned. */
-  readonly entries: readonly RecordEntry[];
-  /** By `Clock.elapsed`. */
-  readonly sinceMs: number;
+export class Pending {
   /** It has not been put away: who reads its keys waits. */
-  open: boolean;
+  open = true;
   /** Its leader has said that it was chosen. */
-  chosen: boolean;
+  chosen = false;
   /** This node sees to it that the other replicas get its records. */
-  spreads: boolean;
+  spreads = false;
   /** It was dropped as one that will never be chosen. */
-  orphan: boolean;
+  orphan = false;
   /** The write that the disk has refused: that of this node's only vote for it, or that of its records. */
-  refused: 'vote' | 'data' | null;
-  /** End the holds on the pages of its records. */
-  readonly releases: (() => void)[];
+  refused: 'vote' | 'data' | null = null;
   /** The place of the record that the last check lacked; -1: it had all records, and they decided nothing. */
-  lacking: number;
+  lacking = 0;
   /** When it was last checked, by `Clock.elapsed`. */
-  checkedMs: number;
+  checkedMs = 0;
   /** The places of its entries, made on first use. */
   places: Map<RecordEntry, number> | undefined;
+
+  constructor(
+    /** The ballot is the latest it was accepted under. */
+    public proposal: Proposal,
+    /** Its row on the disk holds only what it changes (`proposal-bases.ts`). */
+    public isChange: boolean,
+    /** The value of that row, unless it is long. The data rows take their bytes from it. */
+    public row: Buffer | undefined,
+    /** Of its keys, in their order, pinned. */
+    readonly entries: readonly RecordEntry[],
+    /** By `Clock.elapsed`. */
+    readonly sinceMs: number,
+    /** End the holds on the pages of its records. */
+    readonly releases: (() => void)[],
+  ) {}
 }
 
 export function keyOf(held: Pending, entry: RecordEntry): ProposalKey {

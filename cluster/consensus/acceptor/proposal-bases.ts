@@ -4,8 +4,18 @@ import { type CollectionChange, isHuge, withChange } from '../../replication/ind
 import { slotOf } from '../../ring/index.js';
 import { contextDominates, hlcIn, sameRecord } from '../../versions/index.js';
 import type { Ballot } from '../ballot.js';
-import { changedKeys, decodeProposal, type Proposal, type Rebuild, type ToldChanges } from '../proposal.js';
+import {
+  changedKeys,
+  decodeProposal,
+  type EncodedProposal,
+  type Proposal,
+  pinKeys,
+  type Rebuild,
+} from '../proposal.js';
 import type { PendingProposals } from './pending-proposals.js';
+
+/** Merges into the entry what the peer's data rows have of it; of a large collection only the parts that differ travel. */
+export type FetchFrom = (peer: number, entry: RecordEntry, done: (isThere: boolean) => void) => void;
 
 /**
  * Of a large collection a proposal holds only what has changed, on the wire and in its row on the disk. What it builds on is in the data rows, or in
@@ -17,16 +27,10 @@ import type { PendingProposals } from './pending-proposals.js';
  * the base's place before the proposal is settled (`PendingProposals.changed`).
  */
 export class ProposalBases {
-  /** See `LeaderWorld`. */
-  fetchFrom: (peer: number, entry: RecordEntry, done: (isThere: boolean) => void) => void = (
-    _peer,
-    _entry,
-    done,
-  ) => done(false);
-
   constructor(
     private readonly store: RecordStore,
     private readonly held: PendingProposals,
+    readonly fetchFrom: FetchFrom,
   ) {}
 
   /**
@@ -40,7 +44,7 @@ export class ProposalBases {
     done: (proposal: Proposal | undefined, behind: readonly RecordEntry[]) => void,
   ): void {
     const { store } = this;
-    const entries = changedKeys(bytes).map(({ db, key }) => store.pin(db, slotOf(key), key));
+    const entries = pinKeys(store, changedKeys(bytes));
     const behind: RecordEntry[] = [];
     const end = (proposal: Proposal | undefined): void => {
       done(proposal, behind);
@@ -72,7 +76,7 @@ export class ProposalBases {
   obtain(
     peer: number,
     slot: number,
-    { ballot, bytes }: ToldChanges,
+    { ballot, bytes }: EncodedProposal,
     done: (proposal: Proposal | undefined) => void,
   ): void {
     this.complete(bytes, slot, ballot, (proposal) => {
@@ -84,12 +88,11 @@ export class ProposalBases {
   /** Fetches the peer's records of the keys that have changes. Their entries are pinned until `done` returns. */
   fetchBases(
     peer: number,
-    told: readonly ToldChanges[],
+    told: readonly EncodedProposal[],
     done: (entries: readonly RecordEntry[]) => void,
   ): void {
     const { store } = this;
-    const keys = told.flatMap(({ bytes }) => changedKeys(bytes));
-    const entries = keys.map(({ db, key }) => store.pin(db, slotOf(key), key));
+    const entries = told.flatMap(({ bytes }) => pinKeys(store, changedKeys(bytes)));
     let left = entries.length;
     const fetched = (): void => {
       if (--left > 0) return;

@@ -1,9 +1,8 @@
-import type { StorageEngine } from '../../../storage/engine/index.js';
-import { SHORT_LIVED } from '../../../storage/engine/index.js';
+import { type Done, SHORT_LIVED, type StorageEngine } from '../../../storage/engine/index.js';
 import { checked, metaKey, uncheckedBody } from '../../../storage/records/index.js';
 import { SLOTS } from '../../../storage/values/index.js';
 import type { Ballot } from '../ballot.js';
-import type { Proposal } from '../proposal.js';
+import type { EncodedProposal, Proposal } from '../proposal.js';
 
 /**
  *     'p' slot:u16                        -> crc:u32 round:f64 proposer: what this node has promised
@@ -44,11 +43,7 @@ export function promiseValue({ round, proposer }: Ballot): Buffer {
   return checked(body);
 }
 
-export interface SavedProposal {
-  readonly slot: number;
-  readonly ballot: Ballot;
-  readonly bytes: Buffer;
-}
+export type SavedProposal = EncodedProposal & { readonly slot: number };
 
 /** What the disk remembers of this node's part in registers. */
 export interface SavedRegisters {
@@ -70,9 +65,19 @@ export function readRegisters(
   const promises = new Map<number, Ballot>();
   const proposals: SavedProposal[] = [];
   const damaged = new Set<number>();
-  walk(engine, PROMISE, promiseVisitor(promises, damaged), (error) => {
+  const addPromise: Visitor = (slot, key, body) => {
+    if (key.length !== 3) return;
+    if (body === undefined || body.length < 8) damaged.add(slot);
+    else promises.set(slot, ballotAt(body, 0));
+  };
+  const addProposal: Visitor = (slot, key, body) => {
+    if (key.length < 11) return;
+    if (body === undefined) damaged.add(slot);
+    else proposals.push({ slot, ballot: ballotAt(key, 3), bytes: body });
+  };
+  walk(engine, PROMISE, addPromise, (error) => {
     if (error !== null) return done(error, undefined);
-    walk(engine, PROPOSAL, proposalVisitor(proposals, damaged), (failure) => {
+    walk(engine, PROPOSAL, addProposal, (failure) => {
       if (failure !== null) return done(failure, undefined);
       engine.getMany([MEMORY_ROW], (failed, [row]) => {
         const whole = row?.equals(WHOLE) === true;
@@ -83,41 +88,20 @@ export function readRegisters(
   });
 }
 
-type Visitor = (key: Buffer, value: Buffer) => void;
-
-function promiseVisitor(promises: Map<number, Ballot>, damaged: Set<number>): Visitor {
-  return (key, value) => {
-    if (key.length !== 3) return;
-    const slot = key.readUInt16BE(1);
-    const body = uncheckedBody(value);
-    if (slot >= SLOTS) return;
-    if (body === undefined || body.length < 8) damaged.add(slot);
-    else promises.set(slot, { round: body.readDoubleBE(0), proposer: body.latin1Slice(8) });
-  };
+function ballotAt(bytes: Buffer, at: number): Ballot {
+  return { round: bytes.readDoubleBE(at), proposer: bytes.latin1Slice(at + 8) };
 }
 
-function proposalVisitor(proposals: SavedProposal[], damaged: Set<number>): Visitor {
-  return (key, value) => {
-    if (key.length < 11) return;
-    const slot = key.readUInt16BE(1);
-    const body = uncheckedBody(value);
-    if (slot >= SLOTS) return;
-    const ballot = { round: key.readDoubleBE(3), proposer: key.latin1Slice(11) };
-    if (body === undefined) damaged.add(slot);
-    else proposals.push({ slot, ballot, bytes: body });
-  };
-}
+/** `body` is undefined if the row's checksum is wrong. */
+type Visitor = (slot: number, key: Buffer, body: Buffer | undefined) => void;
 
-function walk(
-  engine: StorageEngine,
-  prefix: number,
-  visit: Visitor,
-  done: (error: Error | null) => void,
-): void {
+function walk(engine: StorageEngine, prefix: number, visit: Visitor, done: Done): void {
   const rows = engine.iterate({ from: Buffer.from([prefix]), to: Buffer.from([prefix + 1]) });
   const step = (): void => {
     rows.next(ROWS_PER_STEP, (error, entries, finished) => {
-      for (const { key, value } of entries) visit(key, value);
+      for (const { key, value } of entries)
+        if (key.length >= 3 && key.readUInt16BE(1) < SLOTS)
+          visit(key.readUInt16BE(1), key, uncheckedBody(value));
       if (error === null && !finished) step();
       else rows.close(() => done(error));
     });

@@ -1,15 +1,13 @@
 import { loadAll, type RecordEntry, whenLogged } from '../../../storage/records/index.js';
 import { SLOTS } from '../../../storage/values/index.js';
-import type { Clock } from '../../environment.js';
+import type { NodeContext } from '../../node-part.js';
 import { LONG_COPY_MS } from '../../replication/index.js';
-import { slotOf } from '../../ring/index.js';
 import { type FrameReader, Message } from '../../rpc/index.js';
 import { NO_BALLOT } from '../ballot.js';
-import type { LeaderWorld } from '../leader/leader-world.js';
 import { NO_VOTE } from '../paxos.js';
-import type { Proposal } from '../proposal.js';
+import { type Proposal, pinKeys } from '../proposal.js';
 import type { AcceptMessage, PrepareMessage, RegisterWire } from '../register-wire.js';
-import { type Acceptor, LACKS_BASE, type Vote } from './acceptor.js';
+import type { Acceptor, Vote } from './acceptor.js';
 import { LeaderMessages } from './leader-messages.js';
 
 /** A base that is missing is fetched from the leader so often: its disk may not have been handed the base at the first time. Then the leader sends all. */
@@ -23,9 +21,7 @@ export class Voter {
   private readonly inOrder: LeaderMessages;
 
   constructor(
-    private readonly world: Pick<LeaderWorld, 'store' | 'topology' | 'fetchFrom'> & {
-      readonly clock: Clock;
-    },
+    private readonly world: Pick<NodeContext, 'store' | 'topology' | 'clock'>,
     private readonly wire: RegisterWire,
     private readonly acceptor: Acceptor,
     /** Nothing in it is too far ahead of this node's clock. */
@@ -60,7 +56,7 @@ export class Voter {
       since !== undefined && proposer === ballot.proposer && round >= since;
     this.acceptor.prepare(slot, ballot, (vote) => {
       if (vote.vote !== 'yes') return refuse(vote);
-      const entries = keys.map(({ db, key }) => store.pin(db, slotOf(key), key));
+      const entries = pinKeys(store, keys);
       const loaded = (): void => {
         // What is known to be chosen is in the records.
         const open = this.acceptor.held.of(slot).filter((held) => held.open && !isKnown(held.proposal));
@@ -81,7 +77,7 @@ export class Voter {
   /** What there is here of a key: its record as it is, and proposals that have to do with it, settled or not. Nobody is waited for. */
   private tell(peer: number, { request, slot, keys }: PrepareMessage): void {
     const { store } = this.world;
-    const entries = keys.map(({ db, key }) => store.pin(db, slotOf(key), key));
+    const entries = pinKeys(store, keys);
     const loaded = (): void => {
       const held = this.acceptor.held
         .of(slot)
@@ -151,7 +147,7 @@ export class Voter {
       takesLong();
     });
     for (const entry of entries)
-      this.world.fetchFrom(peer, entry, (isThere) => {
+      this.acceptor.bases.fetchFrom(peer, entry, (isThere) => {
         areThere &&= isThere;
         missing.delete(entry);
         this.copying.delete(entry);
@@ -169,7 +165,7 @@ export class Voter {
   ): void {
     const answer = (vote: Vote): void => this.wire.sendVote(peer, request, vote);
     if (!this.isAsked(slot, epoch)) answer(NO_VOTE);
-    else if (proposal === undefined) answer(LACKS_BASE);
+    else if (proposal === undefined) answer({ vote: 'lacks', promised: NO_BALLOT });
     else if (!this.admits(proposal)) answer(NO_VOTE);
     else this.acceptor.accept(proposal, bytes, answer);
   }

@@ -32,8 +32,8 @@ export class WaitingReaders {
     return this.readers.length;
   }
 
-  /** May call `run` before it returns. */
-  add(entry: RecordEntry, run: WhenCertain, certainty: Certainty): void {
+  /** Calls `run` once enough is known about the entry's proposals, or nobody can settle them; perhaps at once. */
+  add(entry: RecordEntry, run: WhenCertain, certainty: Certainty = 'stored'): void {
     if (!entry.unsettled) return run(true);
     const reader = { entry, certainty, sinceMs: this.elapsedMs(), run };
     if (!this.serveUnsettled(reader)) this.readers.push(reader);

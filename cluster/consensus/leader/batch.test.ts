@@ -109,7 +109,12 @@ const reads = (...keys: string[]): Task => task(new Step(() => []), ...keys);
 const found = ({ operation }: Task) => (operation.request as Step).found.at(-1);
 
 function run(tasks: readonly Task[], unstable: readonly string[] = []): void {
-  batch = new SlotBatch(world, tasks, { journals: new Map(), journalEntries: new Map() });
+  batch = new SlotBatch(world, tasks, {
+    journals: new Map(),
+    journalEntries: new Map(),
+    knows: ({ record }) => record !== undefined,
+    lacks: () => {},
+  });
   for (const entry of entriesOf(unstable)) stateOf(entry).unstable = true;
   batch.run();
 }

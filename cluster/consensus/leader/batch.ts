@@ -23,11 +23,16 @@ export interface BatchWorld extends LeaderWorld {
   runs(batch: Batch, operation: Operation): void;
 }
 
-export interface Journals {
+/** What a batch needs of its leader. */
+export interface BatchState {
   /** By their names. They are ahead of their keys by steps that have changed nothing. */
   readonly journals: Map<number, Journal>;
   /** The keys of the journals that the batch's steps name, pinned and known. */
   readonly journalEntries: JournalEntries;
+  /** Whether the entry holds what there is of its key, under the lease. */
+  knows(entry: RecordEntry): boolean;
+  /** The task has run, lacked something, and left no trace. It keeps its place. */
+  lacks(task: Task): void;
 }
 
 export const GIVEN_UP = Failure.of('NOQUORUM the node that sent it waits no longer', Effect.InDoubt);
@@ -50,7 +55,7 @@ const MAX_CONTEXT = 1 << 16;
  * Operations that run one after the other on the records a leader holds, each on what those before it have made. Nothing they write is seen
  * by anybody else before the round that proposes it is over.
  */
-export abstract class Batch<State extends Journals = Journals> {
+export abstract class Batch {
   /** What the round has to propose. */
   written = new Map<RecordEntry, ProposalKey>();
   /** Whose outcome is that of the round; with nothing written they can be told at once. */
@@ -66,7 +71,7 @@ export abstract class Batch<State extends Journals = Journals> {
   constructor(
     protected readonly world: BatchWorld,
     protected readonly tasks: readonly Task[],
-    protected readonly state: State,
+    protected readonly state: BatchState,
   ) {
     this.begunMs = world.elapsedMs();
   }
@@ -77,9 +82,6 @@ export abstract class Batch<State extends Journals = Journals> {
   }
 
   abstract run(): void;
-
-  /** Whether the entry holds what there is of its key, under the lease that the task runs under. */
-  protected abstract knows(entry: RecordEntry, task: Task): boolean;
 
   /** Proposes a string for a key that no operation names; null deletes the key. */
   put(entry: RecordEntry, payload: string | null, expireAt = 0): void {
@@ -153,11 +155,10 @@ export abstract class Batch<State extends Journals = Journals> {
 
   /** The operation that runs turns out to need one more key. False: other replicas would have to be asked for it first. */
   reach(db: number, slot: number, key: string): boolean {
-    const { task } = this.running!;
-    const { operation, entries } = task;
+    const { operation, entries } = this.running!.task;
     if (slot !== entries[0].slot && !this.world.topology().unsharded) return false;
     const entry = this.world.store.pin(db, slot, key);
-    if (!(this.isDry || this.knows(entry, task)) || this.hindrance(operation, [entry]) !== null) {
+    if (!(this.isDry || this.state.knows(entry)) || this.hindrance(operation, [entry]) !== null) {
       this.world.store.unpin(entry);
       return false;
     }

@@ -78,7 +78,7 @@ it('a leader whose lease is taken between its rounds goes on under the same name
     ticks(20);
     answer();
     expect(operation.ends).toEqual([null]);
-    bench.theirs.sendPrepare(0, 9, 1, SLOT, ballot(100 * i), []);
+    bench.theirs.sendPrepare(0, 1, { request: 9, slot: SLOT, ballot: ballot(100 * i), keys: [] });
     bench.take(2, Message.Prepare, bench.written());
     bench.settle();
   }

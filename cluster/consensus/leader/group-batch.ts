@@ -1,28 +1,19 @@
-import type { RecordEntry } from '../../../storage/records/index.js';
 import { ONLY_GROUP } from '../../ring/index.js';
 import { type Failure, OUT_OF_TURN, type StepId } from '../../rpc/index.js';
 import { IN_OWN_KEY, type Journal } from '../journal.js';
 import { bytesToSend } from '../proposal.js';
 import { notApplied, pinAdded, type Task } from '../task.js';
-import { BATCH_MS, Batch, GIVEN_UP, type Journals, MAX_PROPOSAL_BYTES, PROPOSAL_BYTES } from './batch.js';
+import { BATCH_MS, Batch, GIVEN_UP, MAX_PROPOSAL_BYTES, PROPOSAL_BYTES } from './batch.js';
 
 /** A round takes about a millisecond for this many bytes. A batch may run that much longer to save a round. */
 const ROUND_BYTES_PER_MS = 25_000;
-
-/** What a batch needs of its leader. */
-export interface GroupState extends Journals {
-  /** Whether the entry holds what there is of its key, under the lease. */
-  knows(entry: RecordEntry): boolean;
-  /** The task has run, lacked something, and left no trace. It keeps its place. */
-  lacks(task: Task): void;
-}
 
 /**
  * A batch of the only group. All its operations, readers too, have the outcome of the batch.
  *
  * Promise: a step runs only behind the one before it on its connection.
  */
-export class GroupBatch extends Batch<GroupState> {
+export class GroupBatch extends Batch {
   /** By journal: the numbers of steps that wait in their places. */
   private held: Map<number, Set<number>> | undefined;
   private lacksKeys = false;
@@ -51,10 +42,6 @@ export class GroupBatch extends Batch<GroupState> {
   protected trimJournals(): void {
     for (const [name, journal] of this.state.journals)
       if (this.state.journalEntries.has(name)) journal.trim();
-  }
-
-  protected knows(entry: RecordEntry): boolean {
-    return this.state.knows(entry);
   }
 
   /** Whether the task writes one key, whose long value the batch proposes already. */

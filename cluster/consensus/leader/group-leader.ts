@@ -224,7 +224,10 @@ export class GroupLeader extends Leader {
     batch.writeJournals();
     if (batch.isTooLarge) {
       this.journals.clear();
-      return this.refuseLargest(batch);
+      // A batch ends with the operation that fills it. Those before it run again.
+      this.world.end(batch.waiting.pop()!, TOO_LARGE);
+      this.queue.putFirst(batch.waiting);
+      return this.world.plan(this);
     }
     if (batch.written.size === 0 && this.isLinked) {
       this.confirm(batch.waiting);
@@ -234,14 +237,7 @@ export class GroupLeader extends Leader {
     this.beforeRound = this.confirming.length;
     this.linkRound = Math.min(this.linkRound, this.ballot.round);
     for (const task of batch.waiting) task.decided = true;
-    this.propose({ slot: this.slot, ballot: this.ballot, keys: [...batch.written.values()] }, batch.waiting);
-  }
-
-  /** A batch ends with the operation that fills it. Those before it run again. */
-  private refuseLargest({ waiting }: GroupBatch): void {
-    this.world.end(waiting.pop()!, TOO_LARGE);
-    this.queue.putFirst(waiting);
-    this.world.plan(this);
+    this.propose([...batch.written.values()], batch.waiting);
   }
 
   /** The first of the tasks that can run now. With none, what they lack is being fetched. */

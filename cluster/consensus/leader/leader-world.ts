@@ -1,12 +1,10 @@
-import type { RecordEntry } from '../../../storage/records/index.js';
 import type { NodeContext } from '../../node-part.js';
 import type { UrgentCopies } from '../../replication/index.js';
 import type { Bounce, Failure } from '../../rpc/index.js';
 import type { HybridClock } from '../../versions/index.js';
 import type { Acceptor } from '../acceptor/acceptor.js';
-import type { Ballot } from '../ballot.js';
 import type { Proposal } from '../proposal.js';
-import type { KeyHeld } from '../register-wire.js';
+import type { Prepare } from '../register-wire.js';
 import type { SerialNames } from '../serial-names.js';
 import type { Task } from '../task.js';
 
@@ -23,8 +21,6 @@ export interface LeaderContext extends Pick<NodeContext, 'store' | 'progress' | 
   requestTimeout(): number;
   /** This node's disk keeps a round waiting, so another replica should lead. */
   diskLags(): void;
-  /** Merges into the entry what the peer's data rows have of it; of a large collection only the parts that differ travel. */
-  fetchFrom(peer: number, entry: RecordEntry, done: (isThere: boolean) => void): void;
   /** See `Calls`. */
   ping(peer: number, done: (isAnswered: boolean) => void): void;
   /** Makes the data rows of this node and the peer equal; `failure` is null when they are. */
@@ -45,20 +41,10 @@ export interface LeaderWorld extends LeaderContext {
   /** No more answers to that question or proposal are wanted. */
   over(id: number): void;
   takeLease(): number;
-  /** The entries of all keys of the proposals, in their order, pinned. */
-  pinAll(proposals: readonly Proposal[]): RecordEntry[];
   /** Of large collections only what has changed. undefined: a page cannot be read. */
   encode(proposal: Proposal): Buffer | undefined;
   // Each false: it cannot be sent.
-  /** `since`: see `PrepareMessage`. */
-  sendPrepare(
-    peer: number,
-    id: number,
-    slot: number,
-    ballot: Ballot,
-    entries: readonly KeyHeld[],
-    since?: number,
-  ): boolean;
+  sendPrepare(peer: number, question: Prepare): boolean;
   /** `bytes`: from `encode`; without them it goes whole, or `rebased`. */
   sendAccept(peer: number, id: number, proposal: Proposal, bytes?: Buffer): boolean;
   /** See `Message.LeaderVote`. */

@@ -1,10 +1,11 @@
 import type { RecordEntry } from '../../../storage/records/index.js';
+import { stateOf } from '../../versions/index.js';
 import type { Vote } from '../acceptor/acceptor.js';
 import { isOpen } from '../acceptor/pending.js';
 import { type Ballot, compareBallots, NO_BALLOT, nextBallot } from '../ballot.js';
 import { loadLogged } from '../load-logged.js';
 import { Backoff, NO_VOTE } from '../paxos.js';
-import { type Proposal, sameProposal } from '../proposal.js';
+import { type Proposal, pinKeys, sameProposal } from '../proposal.js';
 import { DAMAGED, NO_VOTES, NOT_REPLICA, NOT_VOTING } from '../refusals.js';
 import { entriesOf, hindered, needing, notApplied, type Task } from '../task.js';
 import type { BatchWorld } from './batch.js';
@@ -16,9 +17,9 @@ import type { LeaderCalls } from './leader-world.js';
 import { LeaseReads } from './lease-reads.js';
 import { PreparePhase, type Question } from './prepare-phase.js';
 import { RetryQueue } from './retry-queue.js';
-import { type Ask, Doubts, endIfUnknowable, isHopeless, isUnsent, Round, unknownOf } from './rounds.js';
+import { type Ask, endIfUnknowable, isUnsent, Round } from './rounds.js';
 import { SenderCheck } from './sender-check.js';
-import { expireTasks, leaveToOthers, noteProgress, PATIENCE_MS, VoteShortage } from './waiting.js';
+import { Doubts, expireTasks, leaveToOthers, noteProgress, PATIENCE_MS, VoteShortage } from './waiting.js';
 
 export type LeaderHost = BatchWorld & LeaderCalls<Leader>;
 
@@ -55,7 +56,8 @@ export abstract class Leader {
   /** Pinned: of the inherited proposals' keys. */
   private kept: readonly RecordEntry[] = [];
   protected readonly leaseReads: LeaseReads;
-  private wanted = false;
+  /** Proposals of this slot are to be settled, though nobody waits for it. */
+  wanted = false;
   private isRetired = false;
   readonly preparePhase: PreparePhase;
   readonly commitNotifier: CommitNotifier;
@@ -118,11 +120,6 @@ export abstract class Leader {
 
   take(task: Task): void {
     this.queue.add(task);
-  }
-
-  /** Proposals of this slot are to be settled, though nobody waits for it. */
-  want(): void {
-    this.wanted = true;
   }
 
   /** Goes on, if nothing is under way. */
@@ -200,11 +197,6 @@ export abstract class Leader {
     if (!this.isLoading(ask.entries)) this.advance();
   }
 
-  private endRound(): void {
-    if (this.round !== null) this.world.over(this.round.id);
-    this.leave('proposing');
-  }
-
   private inherit(proposal: Proposal): void {
     const { ballot } = proposal;
     // Rounds of this lease are known to have been chosen: the next one began only then.
@@ -219,20 +211,19 @@ export abstract class Leader {
    * chosen: it is proposed again, before anything else.
    */
   private resolve(): void {
-    const { world, slot } = this;
-    const proposals = this.inherited.inOrder();
-    const entries = world.pinAll(proposals);
+    const { store } = this.world;
+    const entries = this.inherited.inOrder().flatMap(({ keys }) => pinKeys(store, keys));
     this.keep(entries);
     if (this.inherited.dropCovered(entries)) {
       this.keep([]);
       return this.advance();
     }
-    const unknown = unknownOf([...new Set(entries)], this.lease);
+    const unknown = [...new Set(entries)].filter((entry) => !this.isKnown(entry));
     if (unknown.length > 0) return this.askFor(unknown);
-    const adopted = this.inherited.takeNext(entries, world.store);
+    const adopted = this.inherited.takeNext(entries, store);
     this.keep([]);
     // One at a time: who has seen a dot of a proposal takes all of it for chosen.
-    if (adopted.length > 0) this.propose({ slot, ballot: this.ballot, keys: adopted }, []);
+    if (adopted.length > 0) this.propose(adopted, []);
     else this.advance();
   }
 
@@ -247,6 +238,10 @@ export abstract class Leader {
 
   /** Runs the operations whose turn it is, or fetches what they need. There is a lease, and nothing is under way. */
   protected abstract runNext(): void;
+
+  /** Whether the entry holds what there is of its key, under the lease. */
+  protected readonly isKnown = (entry: RecordEntry): boolean =>
+    stateOf(entry).lease === this.lease && entry.record !== undefined;
 
   /** The task waits in its place until it has what its last run lacked. */
   protected readonly lacks = (task: Task): void => {
@@ -284,8 +279,9 @@ export abstract class Leader {
     return left.length > 0;
   }
 
-  protected propose(proposal: Proposal, tasks: Task[]): void {
+  protected propose(keys: Proposal['keys'], tasks: Task[]): void {
     const { world } = this;
+    const proposal = { slot: this.slot, ballot: this.ballot, keys };
     const round = new Round(world, world.takeId(this), proposal, tasks);
     this.enter('proposing');
     this.round = round;
@@ -311,7 +307,8 @@ export abstract class Leader {
 
   /** Our own acceptor does not take it: nobody has been asked, so nobody will ever hold it. */
   private refusedHere(round: Round, { vote, promised }: Vote): void {
-    this.endRound();
+    this.world.over(round.id);
+    this.leave('proposing');
     this.queue.putFirst(round.tasks);
     if (vote === 'no') return this.lose(promised);
     this.hesitate(NOT_VOTING);
@@ -331,11 +328,11 @@ export abstract class Leader {
 
   private roundMayEnd(round: Round): void {
     if (this.round !== round) return;
-    if (round.hasMajority) {
+    if (round.time.hasMajority) {
       if (round.time.areVotesFresh(() => this.roundMayEnd(round))) this.chosen(round);
       return;
     }
-    if (!isHopeless(this.world.topology(), this.slot, round.failed)) return;
+    if (!round.time.isHopeless) return;
     endIfUnknowable(round, this.world);
     this.lose(NO_BALLOT);
   }
@@ -358,7 +355,8 @@ export abstract class Leader {
   protected lose(promised: Ballot): void {
     const { world, round } = this;
     this.leave('preparing');
-    this.endRound();
+    if (round !== null) world.over(round.id);
+    this.leave('proposing');
     this.lease = 0;
     this.leaseEnded();
     this.inherited.clear();
@@ -399,7 +397,7 @@ export abstract class Leader {
     // Another leader has decided the round that is under way, and no vote has told so yet.
     if (this.round !== null && sameProposal(this.round.proposal, proposal)) this.lose(NO_BALLOT);
     this.duel.end();
-    const tasks = this.doubts.take(proposal);
+    const tasks = this.doubts.takeOut(() => true, proposal);
     if (tasks.length === 0) return;
     if (chosen) for (const task of tasks) this.world.end(task, null);
     // Certainly not applied: they run again.
@@ -411,8 +409,7 @@ export abstract class Leader {
     this.duel.end();
     this.preparePhase.peerDown(peer);
     this.commitNotifier.peerDown(peer);
-    const { round } = this;
-    if (round?.losesVoteOf(peer)) this.roundMayEnd(round);
+    if (this.round?.time.peerDown(peer)) this.roundMayEnd(this.round);
   }
 
   /** Some times a second: what nobody waits for any more ends, what was lost on its way is sent again. */

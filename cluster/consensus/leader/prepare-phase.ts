@@ -2,12 +2,12 @@ import type { RecordEntry } from '../../../storage/records/index.js';
 import { LONG_COPY_MS } from '../../replication/index.js';
 import { hasAllOf, NO_DOTS } from '../../versions/index.js';
 import { type Ballot, NO_BALLOT } from '../ballot.js';
-import type { Rebuild, ToldChanges } from '../proposal.js';
+import type { EncodedProposal, Rebuild } from '../proposal.js';
 import type { AskAnswer } from '../register-wire.js';
 import type { Task } from '../task.js';
 import type { LeaderWorld } from './leader-world.js';
-import { otherReplicas, RoundTime } from './round-time.js';
-import { type Ask, awaited, isAwaited, isHopeless, tellersOf } from './rounds.js';
+import { otherReplicas } from './round-time.js';
+import { Ask, awaited, isAwaited, tellersOf } from './rounds.js';
 
 /** A patient question waits so long for those that no majority needs, ms. */
 const PATIENT_MS = 50;
@@ -89,19 +89,7 @@ export class PreparePhase implements Question {
     first: Ballot,
   ): void {
     const { world, slot } = this;
-    const answers = new Map<number, AskAnswer>();
-    const failed = new Set<number>();
-    const ask: Ask = {
-      id: this.events.takeId(),
-      ballot,
-      entries,
-      own: entries.map(({ record }) => record ?? null),
-      tasks,
-      answers,
-      failed,
-      time: new RoundTime(world, slot, answers, failed),
-      patient,
-    };
+    const ask = new Ask(world, slot, this.events.takeId(), ballot, entries, tasks, patient);
     // They must stay what the cache knows by these keys while they are asked for.
     for (const entry of entries) entry.pins++;
     this.ask = ask;
@@ -124,12 +112,7 @@ export class PreparePhase implements Question {
   }
 
   peerDown(peer: number): void {
-    const { ask } = this;
-    if (ask === null) return;
-    ask.time.peerDown(peer);
-    if (ask.answers.has(peer)) return;
-    ask.failed.add(peer);
-    this.mayEnd(ask);
+    if (this.ask?.time.peerDown(peer)) this.mayEnd(this.ask);
   }
 
   /** Some times a second: what was not answered for a while is asked again, or done without. */
@@ -144,16 +127,21 @@ export class PreparePhase implements Question {
   }
 
   drop(): void {
-    if (this.ask !== null) this.release(this.ask);
+    const { ask } = this;
+    if (ask === null) return;
+    this.ask = null;
+    if (this.behind.size > 0) this.behind.clear();
+    this.world.over(ask.id);
+    for (const entry of [...ask.entries, ...this.bases.splice(0)]) this.world.store.unpin(entry);
   }
 
   private send(ask: Ask, peer: number): void {
     if (this.fetching.has(peer)) return;
-    const { id, ballot, entries, own } = ask;
+    const { id: request, ballot, entries, own } = ask;
     // When it is sent again our records may be others: "the same as yours" is to mean one thing.
-    const held = entries.map(({ db, key }, i) => ({ db, key, record: own[i] }));
-    const isBrief = (this.fetches.get(peer) ?? 0) <= MAX_FETCHES;
-    if (!this.world.sendPrepare(peer, id, this.slot, ballot, held, isBrief ? this.since : undefined))
+    const keys = entries.map(({ db, key }, i) => ({ db, key, record: own[i] }));
+    const since = this.wasAskedWhole(peer) ? undefined : this.since;
+    if (!this.world.sendPrepare(peer, { request, slot: this.slot, ballot, keys, since }))
       ask.failed.add(peer);
   }
 
@@ -161,7 +149,7 @@ export class PreparePhase implements Question {
     if (this.ask !== ask || ask.answers.has(peer)) return;
     ask.time.heard(peer);
     if (answer.vote === 'no') return this.events.lost(answer.promised);
-    if (answer.vote === 'lacks' && this.staysBrief(peer)) this.fetchBases(ask, peer, answer.changes!);
+    if (answer.vote === 'lacks' && this.wasAskedWhole(peer)) this.fetchBases(ask, peer, answer.changes!);
     else if (answer.vote === 'lacks') this.askWhole(ask, peer);
     else if (answer.vote === 'yes') {
       ask.failed.delete(peer);
@@ -186,13 +174,13 @@ export class PreparePhase implements Question {
 
   private catchUp(ask: Ask, peer: number, entries: readonly RecordEntry[]): void {
     const fetches = (this.fetches.get(peer) ?? 0) + 1;
-    if (fetches > MAX_FETCHES && !this.staysBrief(peer)) return this.askWhole(ask, peer);
+    if (fetches > MAX_FETCHES && !this.wasAskedWhole(peer)) return this.askWhole(ask, peer);
     this.fetches.set(peer, fetches);
     this.fetching.add(peer);
     let left = entries.length;
     for (const entry of entries) {
       this.behind.set(entry, peer);
-      this.world.fetchFrom(peer, entry, () => {
+      this.world.acceptor.bases.fetchFrom(peer, entry, () => {
         if (this.ask !== ask) return;
         this.behind.delete(entry);
         if (--left === 0) this.fetched(ask, peer);
@@ -200,12 +188,12 @@ export class PreparePhase implements Question {
     }
   }
 
-  /** The replica was asked for whole records, and tells of huge ones as briefly as before. */
-  private staysBrief(peer: number): boolean {
+  /** The replica was asked for whole records. It tells of huge ones as briefly as before. */
+  private wasAskedWhole(peer: number): boolean {
     return (this.fetches.get(peer) ?? 0) > MAX_FETCHES;
   }
 
-  private fetchBases(ask: Ask, peer: number, changes: readonly ToldChanges[]): void {
+  private fetchBases(ask: Ask, peer: number, changes: readonly EncodedProposal[]): void {
     if (this.fetching.has(peer)) return;
     this.fetching.add(peer);
     this.world.acceptor.bases.fetchBases(peer, changes, (entries) => {
@@ -226,16 +214,16 @@ export class PreparePhase implements Question {
 
   private askWhole(ask: Ask, peer: number): void {
     // Late copies of the brief answer must not bring the whole one again.
-    if ((this.fetches.get(peer) ?? 0) > MAX_FETCHES) return;
+    if (this.wasAskedWhole(peer)) return;
     this.fetches.set(peer, MAX_FETCHES + 1);
     this.send(ask, peer);
   }
 
   private mayEnd(ask: Ask): void {
     if (this.ask !== ask) return;
-    const { topology, self, store, requestTimeout } = this.world;
+    const { topology, store, requestTimeout } = this.world;
     const needed = topology().majorityOf(this.slot);
-    if (ask.answers.size >= needed && ask.answers.has(self())) {
+    if (ask.time.hasMajority) {
       const { lasted } = ask.time;
       const { slot } = this;
       if (ask.patient && lasted < PATIENT_MS && isAwaited(topology(), slot, ask)) return;
@@ -245,19 +233,12 @@ export class PreparePhase implements Question {
       if (isUntold && awaited(topology(), slot, ask).length > 0) return;
       if (!ask.time.areVotesFresh(() => this.mayEnd(ask))) return;
       for (const entry of ask.entries) entry.pins++;
-      this.release(ask);
+      this.drop();
       this.events.ended(ask);
       for (const entry of ask.entries) store.unpin(entry);
-    } else if (isHopeless(topology(), this.slot, ask.failed)) {
-      this.release(ask);
+    } else if (ask.time.isHopeless) {
+      this.drop();
       this.events.hopeless(ask.answers.size, needed);
     }
-  }
-
-  private release(ask: Ask): void {
-    this.ask = null;
-    if (this.behind.size > 0) this.behind.clear();
-    this.world.over(ask.id);
-    for (const entry of [...ask.entries, ...this.bases.splice(0)]) this.world.store.unpin(entry);
   }
 }

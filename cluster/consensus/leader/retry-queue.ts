@@ -1,4 +1,4 @@
-import { firstOf, type Task, takeLate } from '../task.js';
+import { firstOf, isLate, type Task, takeFrom } from '../task.js';
 
 /** Of those that a round has beaten, so many are told with it. */
 export const TOLD_AT_ONCE = 4;
@@ -83,7 +83,7 @@ export class RetryQueue {
   /** Takes out who waits no longer. */
   takeLate(now: number): Task[] {
     this.recall(this.beaten.length);
-    return [...takeLate(this.parked, now), ...takeLate(this.tasks, now)];
+    return [this.parked, this.tasks].flatMap((tasks) => takeFrom(tasks, (task) => isLate(task, now)));
   }
 
   /** All of them, the beaten and the parked as well. */

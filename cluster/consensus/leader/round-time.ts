@@ -26,7 +26,8 @@ type World = Pick<
 >;
 
 /**
- * Times a prepare or a proposal: when to send it again, when to give it up, and whether its votes are too old.
+ * Follows the votes on a prepare or a proposal: whether they suffice or are too old, when to send it again, and when
+ * to give it up.
  *
  * A large proposal may take longer than `ROUND_LIFE_MS`, and would take as long again if it began anew. So the leader
  * renews old votes with a ping: a voter that answers, and was never lost in between, is the process that voted.
@@ -44,7 +45,7 @@ export class RoundTime {
     private readonly world: World,
     private readonly slot: number,
     private readonly voted: Pick<ReadonlySet<number>, 'has' | 'keys' | 'size'>,
-    private readonly failed: ReadonlySet<number>,
+    private readonly failed: Set<number>,
   ) {
     this.startedMs = world.elapsedMs();
     this.sending = new Resending(this.startedMs);
@@ -53,6 +54,22 @@ export class RoundTime {
   /** ms */
   get lasted(): number {
     return this.world.elapsedMs() - this.startedMs;
+  }
+
+  /** A majority has voted, this node among them. */
+  get hasMajority(): boolean {
+    const topology = this.world.topology();
+    return this.voted.size >= topology.majorityOf(this.slot) && this.voted.has(topology.self);
+  }
+
+  /** The replicas that have failed leave no majority with this node in it. */
+  get isHopeless(): boolean {
+    const { failed, slot } = this;
+    const topology = this.world.topology();
+    if (failed.has(topology.self)) return true;
+    if (failed.size === 0 && !topology.missesReplica(slot)) return false;
+    const possible = otherReplicas(topology, slot).filter((peer) => !failed.has(peer)).length + 1;
+    return possible < topology.majorityOf(slot);
   }
 
   /** Whether the round has to be given up. */
@@ -75,8 +92,11 @@ export class RoundTime {
     if (this.world.topology().alive[peer] === 0) this.hasLostVoter = true;
   }
 
-  peerDown(peer: number): void {
+  /** Returns whether the peer's vote was still missing. */
+  peerDown(peer: number): boolean {
     if (this.voted.has(peer)) this.hasLostVoter = true;
+    else this.failed.add(peer);
+    return !this.voted.has(peer);
   }
 
   /** Whether all votes count. If not, old ones are renewed where they can be, and `renewed` is called for each. */

@@ -2,12 +2,12 @@ import { isLarge, type RecordEntry } from '../../../storage/records/index.js';
 import { CORRUPT, type KeyRecord } from '../../../storage/values/index.js';
 import { applyRecord, isHuge } from '../../replication/index.js';
 import type { Topology } from '../../ring/index.js';
-import { Effect, Failure, IN_DOUBT } from '../../rpc/index.js';
+import { Effect, Failure } from '../../rpc/index.js';
 import { hasAllOf, type RecordDots, sameRecord, stateOf } from '../../versions/index.js';
 import type { Ballot } from '../ballot.js';
-import { type Proposal, resendMs, sameProposal } from '../proposal.js';
+import { type Proposal, travelMs } from '../proposal.js';
 import type { AskAnswer } from '../register-wire.js';
-import { inDoubt, isStep, type Task, takeLate } from '../task.js';
+import { isStep, type Task, takeFrom } from '../task.js';
 import type { LeaderWorld } from './leader-world.js';
 import { otherReplicas, RoundTime } from './round-time.js';
 
@@ -15,19 +15,27 @@ import { otherReplicas, RoundTime } from './round-time.js';
 const MAX_RESENDS = 2;
 
 /** A question to all replicas. */
-export interface Ask {
-  readonly id: number;
-  readonly ballot: Ballot;
-  readonly entries: readonly RecordEntry[];
+export class Ask {
   /** Our own records when it was asked. */
   readonly own: readonly (KeyRecord | null)[];
-  /** Who waited when it was asked. */
-  readonly tasks: readonly Task[];
-  readonly answers: Map<number, AskAnswer>;
-  readonly failed: Set<number>;
+  readonly answers = new Map<number, AskAnswer>();
+  readonly failed = new Set<number>();
   readonly time: RoundTime;
-  /** Not only a majority is to answer, but for a while all who can. */
-  readonly patient: boolean;
+
+  constructor(
+    world: LeaderWorld,
+    slot: number,
+    readonly id: number,
+    readonly ballot: Ballot,
+    readonly entries: readonly RecordEntry[],
+    /** The tasks that waited when it was asked. */
+    readonly tasks: readonly Task[],
+    /** Not only a majority is to answer, but for a while all who can. */
+    readonly patient: boolean,
+  ) {
+    this.own = entries.map(({ record }) => record ?? null);
+    this.time = new RoundTime(world, slot, this.answers, this.failed);
+  }
 }
 
 /** How many of those that have answered can tell of the entry of that number: at the others its record is damaged. */
@@ -70,7 +78,7 @@ export class Round {
   readonly yes = new Set<number>();
   readonly failed = new Set<number>();
   readonly time: RoundTime;
-  /** See `resendMs`; undefined until it is needed. */
+  /** A large proposal is sent again no sooner than this, ms: most wires are ten times as fast as the slowest. */
   private workMs: number | undefined;
   /** How often each replica has said that it lacks what the proposal builds on. */
   private lacking: Map<number, number> | undefined;
@@ -84,12 +92,6 @@ export class Round {
     this.time = new RoundTime(world, proposal.slot, this.yes, this.failed);
   }
 
-  /** A majority has accepted, this node among them. */
-  get hasMajority(): boolean {
-    const { world, yes } = this;
-    return yes.size >= world.topology().majorityOf(this.proposal.slot) && yes.has(world.self());
-  }
-
   /** Sends the encoded proposal to the other replicas. `withOwnVote`: see `votesFirst`. */
   send(bytes: Buffer, withOwnVote: boolean): void {
     const { world, id, proposal } = this;
@@ -101,7 +103,7 @@ export class Round {
 
   /** Sends the proposal again to the replicas that may have missed it. */
   resend(now: number): void {
-    this.workMs ??= resendMs(this.proposal);
+    this.workMs ??= travelMs(this.proposal) / 10;
     this.world.sendAgain(this.time.again(now, this.workMs), this.id, this.proposal);
   }
 
@@ -118,14 +120,6 @@ export class Round {
       // Nobody knows whether our own disk has the proposal.
       if (peer === world.self()) world.names.orphaned(proposal.keys);
     }
-    return true;
-  }
-
-  /** The peer is down. False: it has accepted already. */
-  losesVoteOf(peer: number): boolean {
-    this.time.peerDown(peer);
-    if (this.yes.has(peer)) return false;
-    this.failed.add(peer);
     return true;
   }
 
@@ -148,14 +142,6 @@ export function isAwaited(topology: Topology, slot: number, ask: Ask): boolean {
   return awaited(topology, slot, ask).some((peer) => topology.slow[peer] === 0);
 }
 
-/** Whether those that have failed leave no majority with this node in it. */
-export function isHopeless(topology: Topology, slot: number, failed: ReadonlySet<number>): boolean {
-  if (failed.has(topology.self)) return true;
-  if (failed.size === 0 && !topology.missesReplica(slot)) return false;
-  const possible = otherReplicas(topology, slot).filter((peer) => !failed.has(peer)).length + 1;
-  return possible < topology.majorityOf(slot);
-}
-
 /**
  * Tells the operations of a hopeless round at once that they are in doubt, unless the leader can still find out the outcome: a replica that is there
  * may have refused only because it is a phase of the ring ahead. Steps are left to their senders.
@@ -169,51 +155,7 @@ export function endIfUnknowable(round: Round, world: Pick<LeaderWorld, 'topology
     `NOQUORUM ${round.yes.size} of ${needed} needed home replicas confirmed the write`,
     Effect.ItInDoubt,
   );
-  for (const task of round.tasks) if (!isStep(task)) world.end(task, failure);
-  round.tasks = round.tasks.filter(isStep);
-}
-
-/** Operations of rounds that were neither won nor certainly lost. */
-export class Doubts {
-  private rounds: { readonly proposal: Proposal; readonly tasks: Task[] }[] = [];
-
-  get waiting(): number {
-    return this.rounds.reduce((sum, { tasks }) => sum + tasks.length, 0);
-  }
-
-  add({ proposal, tasks }: Round): void {
-    if (tasks.length > 0) this.rounds.push({ proposal, tasks });
-  }
-
-  /** Who waited for what would come of the proposal. */
-  take(proposal: Proposal): readonly Task[] {
-    const found = this.rounds.filter((round) => sameProposal(round.proposal, proposal));
-    if (found.length === 0) return NOBODY;
-    this.rounds = this.rounds.filter((round) => !found.includes(round));
-    return found.flatMap(({ tasks }) => tasks);
-  }
-
-  /** Steps go back to their senders, which can ask another leader for the outcome. */
-  returnSteps(world: Pick<LeaderWorld, 'move'>): void {
-    const steps = this.rounds.flatMap(({ tasks }) => tasks.filter(isStep));
-    this.rounds = this.rounds
-      .map(({ proposal, tasks }) => ({ proposal, tasks: tasks.filter((task) => !isStep(task)) }))
-      .filter(({ tasks }) => tasks.length > 0);
-    for (const task of steps) world.move(task, inDoubt(task), IN_DOUBT);
-  }
-
-  takeLate(now: number): Task[] {
-    const late = this.rounds.flatMap(({ tasks }) => takeLate(tasks, now));
-    if (late.length > 0) this.rounds = this.rounds.filter(({ tasks }) => tasks.length > 0);
-    return late;
-  }
-}
-
-const NOBODY: readonly Task[] = [];
-
-/** Those of which it is not known under this lease what there is. */
-export function unknownOf(entries: readonly RecordEntry[], ours: number): RecordEntry[] {
-  return entries.filter((entry) => stateOf(entry).lease !== ours || entry.record === undefined);
+  for (const task of takeFrom(round.tasks, (one) => !isStep(one))) world.end(task, failure);
 }
 
 /** A large collection of which the other replicas have yet to be sent the latest plain changes. */

@@ -20,7 +20,7 @@ export class SlotBatch extends Batch {
   /** Others have changed first what they wanted to change. They are told later. */
   readonly beaten: Task[] = [];
   /** They have run, lacked something, and left no trace. They are among `again`. */
-  readonly lacking: Task[] = [];
+  private readonly lacking: Task[] = [];
 
   run(): void {
     const idle: Task[] = [];
@@ -45,6 +45,7 @@ export class SlotBatch extends Batch {
       else this.again.push(task);
     }
     this.again.push(...tasks.slice(next));
+    for (const task of this.lacking) this.state.lacks(task);
   }
 
   /** The first try of a step has come late: its sender has sent it again, or waits no longer. */
@@ -93,10 +94,6 @@ export class SlotBatch extends Batch {
     const obtains = lacking.map(({ operation }) => operation.obtain);
     this.dryRun(lacking, world.elapsedMs() + BATCH_MS);
     for (const [i, { operation }] of lacking.entries()) operation.obtain = obtains[i];
-  }
-
-  protected knows(entry: RecordEntry, { entries }: Task): boolean {
-    return stateOf(entry).lease === stateOf(entries[0]).lease && entry.record !== undefined;
   }
 
   /** Somebody else has written what it wanted to write. Where nobody has, all are told together: there is no next round to lose. */

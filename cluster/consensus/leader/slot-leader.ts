@@ -1,11 +1,8 @@
-import type { RecordEntry } from '../../../storage/records/index.js';
-import { stateOf } from '../../versions/index.js';
 import { NO_VOTES, TOO_LARGE } from '../refusals.js';
 import { entriesOf, isInOrder, type Task } from '../task.js';
 import type { Batch } from './batch.js';
 import { type JournalEntries, pinJournals } from './internal-keys.js';
 import { Leader } from './leader.js';
-import { unknownOf } from './rounds.js';
 import { SlotBatch } from './slot-batch.js';
 import { SlotStepBatch } from './slot-step-batch.js';
 
@@ -38,10 +35,10 @@ export class SlotLeader extends Leader {
   }
 
   private runSteps(tasks: readonly Task[], othersWait: boolean): void {
-    const { world, knows, stepLacks: lacks } = this;
+    const { world, isKnown: knows, stepLacks: lacks } = this;
     if (world.store.writeError !== null) return this.handOn(NO_VOTES);
     const journalEntries = this.keepJournals(tasks);
-    const unknown = unknownOf([...journalEntries.values(), ...entriesOf(tasks)], this.lease);
+    const unknown = [...journalEntries.values(), ...entriesOf(tasks)].filter((entry) => !knows(entry));
     if (unknown.length > 0) return this.askFor(unknown);
     if (this.mustWait(tasks)) return;
     this.isTurnOfSteps = false;
@@ -63,26 +60,24 @@ export class SlotLeader extends Leader {
     return entries;
   }
 
-  private readonly knows = (entry: RecordEntry): boolean =>
-    stateOf(entry).lease === this.lease && entry.record !== undefined;
-
   private readonly stepLacks = (task: Task): void => {
-    if (!task.entries.every(this.knows)) return this.lacks(task);
+    if (!task.entries.every(this.isKnown)) return this.lacks(task);
     task.isHeld = true;
     this.lookers.push(task);
   };
 
   private proposeAll({ written, waiting }: Batch): void {
     this.leaseReads.proposes(written.keys());
-    this.propose({ slot: this.slot, ballot: this.ballot, keys: [...written.values()] }, waiting);
+    this.propose([...written.values()], waiting);
   }
 
   private runOthers(tasks: readonly Task[]): void {
+    const { world, isKnown: knows, lacks } = this;
     // A round that lacks its leader's vote ends in doubt.
-    if (this.world.store.writeError !== null && tasks.some((task) => !task.readsOnly))
+    if (world.store.writeError !== null && tasks.some((task) => !task.readsOnly))
       return this.handOn(NO_VOTES);
     const journalEntries = this.keepJournals(tasks);
-    const unknown = new Set(unknownOf([...entriesOf(tasks), ...journalEntries.values()], this.lease));
+    const unknown = new Set([...entriesOf(tasks), ...journalEntries.values()].filter((one) => !knows(one)));
     // What only reads is told on the word of a majority given after it had come.
     const open = tasks.filter((task) => task.readsOnly && !task.confirmed);
     const stale = open.length === tasks.length || open.some((task) => task.passedOver);
@@ -91,14 +86,13 @@ export class SlotLeader extends Leader {
     if (this.mustWait(tasks)) return;
     this.isTurnOfSteps = true;
     this.queue.takeOut(tasks);
-    const batch = new SlotBatch(this.world, tasks, { journals: new Map(), journalEntries });
+    const batch = new SlotBatch(world, tasks, { journals: new Map(), journalEntries, knows, lacks });
     batch.run();
     this.queue.putFirst(batch.again);
-    for (const task of batch.lacking) this.lacks(task);
     this.queue.putAside(batch.beaten);
-    if (batch.isTooLarge) for (const task of batch.waiting) this.world.end(task, TOO_LARGE);
+    if (batch.isTooLarge) for (const task of batch.waiting) world.end(task, TOO_LARGE);
     else if (batch.written.size > 0) return this.proposeAll(batch);
-    else for (const task of batch.waiting) this.world.end(task, null);
+    else for (const task of batch.waiting) world.end(task, null);
     this.advance();
   }
 }

@@ -1,9 +1,10 @@
 // How long operations wait at a leader, and what they are told when they have waited too long.
 import { IN_DOUBT, OUT_OF_TURN } from '../../rpc/index.js';
-import { hasOtherWay, inDoubt, isStep, type Task, takeLate, tooLate } from '../task.js';
+import { type Proposal, sameProposal } from '../proposal.js';
+import { hasOtherWay, inDoubt, isLate, isStep, type Task, takeFrom, tooLate } from '../task.js';
 import type { LeaderWorld } from './leader-world.js';
 import type { RetryQueue } from './retry-queue.js';
-import type { Doubts, Round } from './rounds.js';
+import type { Round } from './rounds.js';
 
 /** Operations wait this long for replicas that are up and do not vote yet, ms. */
 export const PATIENCE_MS = 1500;
@@ -30,7 +31,13 @@ export function expireTasks(
     if (isStep(task) && isSendersToEnd) world.move(task, tooLate(task), OUT_OF_TURN);
     else world.end(task, tooLate(task));
   }
-  for (const task of [...takeLate(round?.tasks ?? [], cutoff), ...doubts.takeLate(cutoff)]) {
+  const isOver = (task: Task): boolean => isLate(task, cutoff);
+  endInDoubt(world, [...takeFrom(round?.tasks ?? [], isOver), ...doubts.takeOut(isOver)]);
+}
+
+/** Ends tasks that were proposed. Steps go back to their senders, which can ask another leader for the outcome. */
+function endInDoubt(world: LeaderWorld, tasks: readonly Task[]): void {
+  for (const task of tasks) {
     if (isStep(task)) world.move(task, inDoubt(task), IN_DOUBT);
     else world.end(task, inDoubt(task));
   }
@@ -39,9 +46,33 @@ export function expireTasks(
 /** The round waits only for this node's disk. Its steps learn their outcome sooner from another leader. */
 export function leaveToOthers(world: LeaderWorld, round: Round): void {
   world.diskLags();
-  const steps = round.tasks.filter(isStep);
-  round.tasks = round.tasks.filter((task) => !isStep(task));
-  for (const task of steps) world.move(task, inDoubt(task), IN_DOUBT);
+  endInDoubt(world, takeFrom(round.tasks, isStep));
+}
+
+/** Operations of rounds that were neither won nor certainly lost. */
+export class Doubts {
+  private rounds: { readonly proposal: Proposal; readonly tasks: Task[] }[] = [];
+
+  get waiting(): number {
+    return this.rounds.reduce((sum, { tasks }) => sum + tasks.length, 0);
+  }
+
+  add({ proposal, tasks }: Round): void {
+    if (tasks.length > 0) this.rounds.push({ proposal, tasks });
+  }
+
+  returnSteps(world: LeaderWorld): void {
+    endInDoubt(world, this.takeOut(isStep));
+  }
+
+  /** Takes out the tasks that are meant; with `of`, only those that wait for this proposal. */
+  takeOut(isMeant: (task: Task) => boolean, of?: Proposal): Task[] {
+    const rounds = this.rounds.filter(({ proposal }) => of === undefined || sameProposal(proposal, of));
+    if (rounds.length === 0) return [];
+    const taken = rounds.flatMap(({ tasks }) => takeFrom(tasks, isMeant));
+    this.rounds = this.rounds.filter(({ tasks }) => tasks.length > 0);
+    return taken;
+  }
 }
 
 /** A period in which enough replicas are up, but too few of them vote. */

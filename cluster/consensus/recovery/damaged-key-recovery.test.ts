@@ -112,7 +112,7 @@ describe('a replica that asks the others what it knew of a key', () => {
 
 describe('a replica that is asked', () => {
   const answer = (under = NO_BALLOT): AskAnswer => {
-    bench.theirs.sendPrepare(0, 9, 1, SLOT, under, [holding(null)]);
+    bench.theirs.sendPrepare(0, 1, { request: 9, slot: SLOT, ballot: under, keys: [holding(null)] });
     expect(bench.take(1, Message.Prepare, bench.written())).toBe(true);
     bench.disk.settle();
     const [{ body }] = bench.sent(Message.Promise);

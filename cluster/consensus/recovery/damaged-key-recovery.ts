@@ -2,17 +2,15 @@ import { loadAll, type RecordEntry } from '../../../storage/records/index.js';
 import { CORRUPT, type KeyRecord } from '../../../storage/values/index.js';
 import { type AskOthers, LOST } from '../../healing/index.js';
 import { type CopyOrder, ifReadable } from '../../replication/index.js';
-import { slotOf } from '../../ring/index.js';
 import { type PeerCall, PeerCalls, type RequestNumbers } from '../../rpc/index.js';
 import { hasAllOf, merge, NO_DOTS } from '../../versions/index.js';
-import type { Acceptor } from '../acceptor/acceptor.js';
 import { rebuilt } from '../acceptor/proposal-bases.js';
 import { NO_BALLOT } from '../ballot.js';
 import { InheritedProposals } from '../leader/inherited-proposals.js';
 import type { LeaderWorld } from '../leader/leader-world.js';
 import type { Question } from '../leader/prepare-phase.js';
 import { otherReplicas } from '../leader/round-time.js';
-import { changedKeys, decodeProposal, type Rebuild } from '../proposal.js';
+import { changedKeys, decodeProposal, pinKeys, type Rebuild } from '../proposal.js';
 import type { AskAnswer } from '../register-wire.js';
 
 /** What is asked of all other replicas of a key. */
@@ -42,11 +40,7 @@ export class DamagedKeyRecovery {
   copy: (order: CopyOrder) => void = ({ done }) => done(undefined, 0);
 
   constructor(
-    private readonly world: Pick<
-      LeaderWorld,
-      'store' | 'topology' | 'elapsedMs' | 'requestTimeout' | 'sendPrepare'
-    >,
-    private readonly acceptor: Acceptor,
+    private readonly world: LeaderWorld,
     requests: RequestNumbers,
   ) {
     this.calls = new PeerCalls(requests, ({ recovery }) => this.fail(recovery));
@@ -60,7 +54,7 @@ export class DamagedKeyRecovery {
     const recovery: Recovery = { entry, needed: peers.length, answers: [], done, isFailed: false };
     const deadline = elapsedMs() + requestTimeout();
     for (const peer of peers) {
-      const id = this.calls.add({
+      const request = this.calls.add({
         peer,
         deadline,
         slot,
@@ -70,7 +64,7 @@ export class DamagedKeyRecovery {
         answered: this.answered,
         recovery,
       });
-      if (!sendPrepare(peer, id, slot, NO_BALLOT, [entry])) return this.fail(recovery);
+      if (!sendPrepare(peer, { request, slot, ballot: NO_BALLOT, keys: [entry] })) return this.fail(recovery);
     }
   };
 
@@ -122,16 +116,15 @@ export class DamagedKeyRecovery {
     all: KeyRecord | null,
     done: (isKept: boolean) => void,
   ): void {
-    const { acceptor, world } = this;
-    const { store } = world;
-    const slot = world.topology().groupOf(entry.slot);
+    const { acceptor, store, topology } = this.world;
+    const slot = topology().groupOf(entry.slot);
     const isDamaged = ({ db, key }: { db: number; key: string }): boolean =>
       db === entry.db && key === entry.key;
     const rebuild: Rebuild = (key, change) =>
       isDamaged(key) ? rebuilt(key, change, all, [], store.writers) : acceptor.bases.rebuild(key, change);
     const changes = answers.flatMap(({ changes = [] }) => changes);
     const keys = changes.flatMap(({ bytes }) => changedKeys(bytes)).filter((key) => !isDamaged(key));
-    const others = keys.map(({ db, key }) => store.pin(db, slotOf(key), key));
+    const others = pinKeys(store, keys);
     loadAll(store, others, () => {
       const made = changes.flatMap(
         ({ ballot, bytes }) => decodeProposal(bytes, slot, ballot, store.writers, rebuild) ?? [],

@@ -1,18 +1,14 @@
-import type { RecordStore } from '../../../storage/records/index.js';
 import { SLOTS } from '../../../storage/values/index.js';
+import type { NodeContext } from '../../node-part.js';
 import { ifReadable } from '../../replication/index.js';
-import type { RequestNumbers, Transport } from '../../rpc/index.js';
 import type { Acceptor } from '../acceptor/acceptor.js';
-import { sendAsk, type Told, type ToldSlot } from './vote-recovery-wire.js';
+import { sendAsk, type Told } from './vote-recovery-wire.js';
 
 /** An unanswered question is asked again after so long, ms. */
 const ASK_AGAIN_MS = 1000;
 
-export interface TakeOverWorld {
-  readonly store: RecordStore;
-  readonly transport: Transport;
+export interface TakeOverWorld extends NodeContext {
   readonly acceptor: () => Acceptor;
-  readonly requests: RequestNumbers;
 }
 
 /**
@@ -67,7 +63,7 @@ export class TakeOver {
     const { failedSeq } = store;
     const changes = told.slots
       .filter(({ slot }) => this.wants(slot))
-      .flatMap(({ slot, promised, changes = [] }) => changes.map((one) => ({ slot, promised, one })));
+      .flatMap(({ slot, promised, changes }) => changes.map((one) => ({ slot, promised, one })));
     const next = (): void => {
       const change = changes.shift();
       if (change === undefined) {
@@ -86,7 +82,9 @@ export class TakeOver {
   }
 
   private takeRest({ slots, next }: Told): void {
-    const seq = this.adopt(slots);
+    let seq = 0;
+    for (const { slot, promised, proposals } of slots)
+      if (this.wants(slot)) seq = this.world.acceptor().adopt(slot, promised, proposals);
     const taken = (error: Error | null): void => {
       if (error !== null || next <= this.from) return;
       this.from = next;
@@ -101,13 +99,5 @@ export class TakeOver {
     const { transport, requests } = this.world;
     if (this.request === 0) this.request = requests.next();
     if (sendAsk(transport, this.peer, this.request, this.from)) this.askedMs = now;
-  }
-
-  /** Returns the number of the group commit that carries the last of it; 0: there is nothing. */
-  private adopt(slots: readonly ToldSlot[]): number {
-    let seq = 0;
-    for (const { slot, promised, proposals } of slots)
-      if (this.wants(slot)) seq = this.world.acceptor().adopt(slot, promised, proposals);
-    return seq;
   }
 }

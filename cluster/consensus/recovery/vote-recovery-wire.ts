@@ -1,22 +1,22 @@
 import { SLOTS, type WriterTable } from '../../../storage/values/index.js';
 import { type FrameReader, Message, type Transport } from '../../rpc/index.js';
 import { type Ballot, readBallot, writeBallot } from '../ballot.js';
-import type { Proposal, ToldChanges } from '../proposal.js';
-import { readProposals } from '../register-wire.js';
+import type { EncodedProposal, Proposal } from '../proposal.js';
+import { readProposals, writeProposals } from '../register-wire.js';
 
 /** What a node remembers of one slot, as it is told: proposals are encoded. */
 export interface Remembered {
   readonly slot: number;
   readonly promised: Ballot;
-  readonly proposals: readonly { readonly ballot: Ballot; readonly bytes: Buffer }[];
+  readonly proposals: readonly EncodedProposal[];
 }
 
-export interface ToldSlot {
+interface ToldSlot {
   readonly slot: number;
   readonly promised: Ballot;
   readonly proposals: readonly Proposal[];
   /** Further proposals, of huge collections: they build on the teller's data rows. */
-  readonly changes?: readonly ToldChanges[];
+  readonly changes: readonly EncodedProposal[];
 }
 
 /** One part of what a peer remembers. */
@@ -65,12 +65,7 @@ export function sendTold(
   for (const { slot, promised, proposals } of told.slots) {
     out.u16(slot);
     writeBallot(out, promised);
-    out.u16(proposals.length);
-    for (const { ballot, bytes } of proposals) {
-      writeBallot(out, ballot);
-      out.u32(bytes.length);
-      out.bytes(bytes, 0, bytes.length);
-    }
+    writeProposals(out, proposals);
   }
   out.end();
 }
@@ -80,21 +75,14 @@ export function readTold(body: FrameReader, writers: WriterTable): Told | undefi
   const fresh = body.u8() === 1;
   const whole = body.u8() === 1;
   const next = body.u16();
-  const slots = readSlots(body, writers);
-  if (slots === undefined || !body.finished || next > SLOTS) return undefined;
-  return { request, fresh, whole, next, slots };
-}
-
-function readSlots(body: FrameReader, writers: WriterTable): ToldSlot[] | undefined {
   const slots: ToldSlot[] = [];
-  const count = body.u16();
-  for (let i = 0; i < count; i++) {
+  for (let left = body.u16(); left > 0; left--) {
     const slot = body.u16();
     const promised = readBallot(body);
-    const changes: ToldChanges[] = [];
+    const changes: EncodedProposal[] = [];
     const proposals = readProposals(body, slot, writers, changes);
     if (proposals === undefined || promised === undefined || slot >= SLOTS) return undefined;
-    slots.push({ slot, promised, proposals, ...(changes.length > 0 && { changes }) });
+    slots.push({ slot, promised, proposals, changes });
   }
-  return slots;
+  return body.finished && next <= SLOTS ? { request, fresh, whole, next, slots } : undefined;
 }

@@ -1,8 +1,6 @@
 import { SLOTS } from '../../../storage/values/index.js';
-import type { NodeContext } from '../../node-part.js';
 import { ifReadable } from '../../replication/index.js';
 import { type FrameReader, Message } from '../../rpc/index.js';
-import type { Acceptor } from '../acceptor/acceptor.js';
 import { MEMORY_ROW, type SavedRegisters, WHOLE } from '../acceptor/register-rows.js';
 import { NO_BALLOT } from '../ballot.js';
 import { ROUND_LIFE_MS } from '../leader/round-time.js';
@@ -19,8 +17,7 @@ const COMPARE_AGAIN_MS = 1000;
 const SLOTS_PER_ANSWER = 512;
 const BYTES_PER_ANSWER = 1 << 20;
 
-export interface VoteRecoveryOptions extends NodeContext {
-  readonly acceptor: () => Acceptor;
+export interface VoteRecoveryOptions extends TakeOverWorld {
   /** 32 hex digits. */
   readonly nodeId: string;
   readonly saved: SavedRegisters;
@@ -29,15 +26,13 @@ export interface VoteRecoveryOptions extends NodeContext {
 }
 
 /** What a member has told a node that is without its memory. */
-class Teller {
+class Teller extends TakeOver {
   /** There is nothing that this node could have forgotten of what it did together with the member. */
   fresh = false;
   comparing = false;
   /** Since it told everything, the data rows were compared as well. */
   compared = false;
   compareAtMs = 0;
-
-  constructor(readonly takeOver: TakeOver) {}
 }
 
 /** Somebody else's: see `VoteRecovery.takeOver`. */
@@ -70,7 +65,6 @@ export class VoteRecovery {
   private wanted: Wanted[] = [];
   /** Members that were seen to be without memory, over the connection there is, when this node got its own. */
   private knownEmpty = new Set<number>();
-  private readonly world: TakeOverWorld;
   private isSaving = false;
   /** Set when enough is known and has yet to be on the disk: members that are without memory themselves. */
   private ready: readonly number[] | undefined;
@@ -81,7 +75,6 @@ export class VoteRecovery {
   constructor(private readonly options: VoteRecoveryOptions) {
     this.whole = options.saved.whole;
     this.unsure = new Set(options.saved.damaged);
-    this.world = options;
   }
 
   mayVote(slot: number): boolean {
@@ -104,7 +97,7 @@ export class VoteRecovery {
    * has all its memory.
    */
   takeOver(peer: number, wants: (slot: number) => boolean, done: (isWhole: boolean) => void): void {
-    this.wanted.push({ takeOver: new TakeOver(this.world, peer, wants), done });
+    this.wanted.push({ takeOver: new TakeOver(this.options, peer, wants), done });
   }
 
   tick(_: number, elapsedMs: number): void {
@@ -112,7 +105,7 @@ export class VoteRecovery {
     if (!this.mayTakeOver && elapsedMs - this.startedMs > WAIT_MS) {
       this.mayTakeOver = true;
       // What was asked before may be answered only now, with what was known before those rounds were over.
-      for (const { takeOver } of this.tellers.values()) takeOver.askAnew();
+      for (const teller of this.tellers.values()) teller.askAnew();
     }
     const { alive, isReplica } = this.options.topology();
     for (const { takeOver } of this.wanted) if (alive[takeOver.peer] === 1) takeOver.tick(elapsedMs);
@@ -125,8 +118,8 @@ export class VoteRecovery {
     for (const peer of peers) {
       if (alive[peer] === 0) continue;
       const teller = this.tellerOf(peer);
-      if (teller.takeOver.complete) this.compare(peer, teller, elapsedMs);
-      else teller.takeOver.tick(elapsedMs);
+      if (teller.complete) this.compare(peer, teller, elapsedMs);
+      else teller.tick(elapsedMs);
     }
   }
 
@@ -140,14 +133,13 @@ export class VoteRecovery {
 
   peerUp(peer: number): void {
     if (this.complete || this.isSaving || !this.peers().includes(peer)) return;
-    const { takeOver } = this.tellerOf(peer);
-    if (takeOver.complete) return;
-    takeOver.ask(Number.NEGATIVE_INFINITY);
+    const teller = this.tellerOf(peer);
+    if (!teller.complete) teller.ask(Number.NEGATIVE_INFINITY);
   }
 
   linkDown(peer: number): void {
     this.knownEmpty.delete(peer);
-    this.tellers.get(peer)?.takeOver.askAnew();
+    this.tellers.get(peer)?.askAnew();
     for (const { takeOver } of this.wanted) if (takeOver.peer === peer) takeOver.askAnew();
   }
 
@@ -199,9 +191,9 @@ export class VoteRecovery {
       return true;
     }
     const teller = this.tellers.get(peer);
-    if (teller === undefined || !teller.takeOver.hears(told)) return true;
+    if (teller === undefined || !teller.hears(told)) return true;
     if (told.fresh) teller.fresh = true;
-    if (this.mayTakeOver) teller.takeOver.take(told);
+    if (this.mayTakeOver) teller.take(told);
     const peers = this.peers();
     // Nobody has ever voted for anything together with this node: the cluster is new.
     if (!this.whole && !this.isSaving && peers.every((other) => this.tellers.get(other)?.fresh === true))
@@ -243,7 +235,7 @@ export class VoteRecovery {
         const teller = replica === self ? undefined : this.tellers.get(replica);
         if (teller === undefined || !teller.compared) continue;
         known++;
-        if (teller.takeOver.isWhole) knownWhole++;
+        if (teller.isWhole) knownWhole++;
       }
       const needed = topology.meeting(slot, topology.majorityOf(slot));
       if (known === replicas.length - 1 || knownWhole >= needed) regained[slot] = 1;
@@ -272,7 +264,7 @@ export class VoteRecovery {
       if (error !== null) return;
       this.whole = true;
       this.unsure.clear();
-      this.knownEmpty = new Set(empty.filter((peer) => this.tellers.get(peer)?.takeOver.isWhole === false));
+      this.knownEmpty = new Set(empty.filter((peer) => this.tellers.get(peer)?.isWhole === false));
       this.tellers.clear();
       log.info({}, 'this node votes in the registers of all its slots');
     });
@@ -281,7 +273,7 @@ export class VoteRecovery {
   private tellerOf(peer: number): Teller {
     let teller = this.tellers.get(peer);
     if (teller === undefined) {
-      teller = new Teller(new TakeOver(this.world, peer));
+      teller = new Teller(this.options, peer);
       this.tellers.set(peer, teller);
     }
     return teller;

@@ -54,7 +54,7 @@ function readersNeed(certainty: Certainty): () => void {
     WaitingReaders.prototype,
     'add',
     (add) =>
-      function (entry, run, needed) {
+      function (entry, run, needed = 'stored') {
         add.call(this, entry, run, needed === 'stored' ? needed : certainty);
       },
   );
