@@ -293,24 +293,21 @@ export class RegisterWire {
     if (count > entries.length) return undefined;
     for (let i = 0; i < count; i++) {
       const form = body.u8();
-      if (form === DOTS && dots !== undefined) {
+      if (form === SAME) records.push(undefined);
+      else if (form === DAMAGED) records.push(CORRUPT);
+      else if (form === OTHER) {
+        const bytes = body.bytes(body.u32());
+        if (!body.ok) return undefined;
+        const record =
+          bytes.length === 0 ? null : decodeRecord(entries[i].hash, writers, bytes, 0, bytes.length);
+        if (record === CORRUPT) return undefined;
+        records.push(record);
+      } else if (form === DOTS && dots !== undefined) {
         const told = readDots(body, writers, body.u16());
         if (told === undefined) return undefined;
         dots.set(i, told);
         records.push(null);
-        continue;
-      }
-      if (form > DAMAGED) return undefined;
-      if (form !== OTHER) {
-        records.push(form === SAME ? undefined : CORRUPT);
-        continue;
-      }
-      const bytes = body.bytes(body.u32());
-      if (!body.ok) return undefined;
-      const { hash } = entries[i];
-      const record = bytes.length === 0 ? null : decodeRecord(hash, writers, bytes, 0, bytes.length);
-      if (record === CORRUPT) return undefined;
-      records.push(record);
+      } else return undefined;
     }
     return records;
   }

@@ -18,7 +18,6 @@ import type { FetchFrom } from './acceptor/proposal-bases.js';
 import type { SavedRegisters } from './acceptor/register-rows.js';
 import { Voter } from './acceptor/voter.js';
 import { DisklessRead, type DisklessWorld } from './diskless-read.js';
-import { type EndWorld, endTask } from './end-task.js';
 import type { Batch } from './leader/batch.js';
 import { GroupLeader } from './leader/group-leader.js';
 import type { Leader, LeaderHost } from './leader/leader.js';
@@ -29,7 +28,7 @@ import { encodeProposal, type Proposal, pinKeys, rebased } from './proposal.js';
 import { DamagedKeyRecovery } from './recovery/damaged-key-recovery.js';
 import { NOT_REPLICA, TOO_LARGE } from './refusals.js';
 import { RegisterWire, type ToldRecord } from './register-wire.js';
-import { isLoneRead, notApplied, type Task } from './task.js';
+import { type EndWorld, endTask, isLoneRead, notApplied, Task } from './task.js';
 
 const CROSS_SLOT = "CROSSSLOT Keys in request don't hash to the same slot";
 
@@ -127,16 +126,7 @@ export class Registers implements SerialOperations {
       return new DisklessRead(this.options, operation).collect();
     const entries = operation.places.map(this.pin);
     const leader = this.leaderOf(group);
-    leader.take({
-      operation,
-      entries,
-      sinceMs: clock.elapsed(),
-      readsOnly: !operation.isWrite,
-      confirmed: false,
-      passedOver: false,
-      decided: false,
-      replay: undefined,
-    });
+    leader.take(new Task(operation, entries, clock.elapsed()));
     this.plan(leader);
   }
 
@@ -258,12 +248,8 @@ export class Registers implements SerialOperations {
     if (question === undefined) return body.ok;
     const answer = this.wire.readPromise(body, question.slot, question.entries, question.rebuild);
     if (answer === undefined) return false;
-    const isSane = this.admits(answer.proposals, answer.records);
-    question.answered(
-      peer,
-      request,
-      isSane ? answer : { ...answer, vote: 'none', proposals: [], records: [] },
-    );
+    if (this.admits(answer.proposals, answer.records)) question.answered(peer, request, answer);
+    else question.answered(peer, request, { ...answer, vote: 'none', proposals: [], records: [] });
     return true;
   }
 
@@ -349,11 +335,9 @@ export class Registers implements SerialOperations {
     return {
       ...options,
       acceptor: this.acceptor,
-      self: () => options.topology().self,
       now: () => clock.now(),
       elapsedMs: () => clock.elapsed(),
       formedMs: () => this.formedMs ?? clock.elapsed(),
-      chance: () => options.random.next(),
       takeId: (leader) => {
         const id = options.requests.next();
         this.askers.set(id, leader);

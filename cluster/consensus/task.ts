@@ -1,22 +1,19 @@
-import type { RecordEntry, RecordStore } from '../../storage/records/index.js';
+import { type RecordEntry, type RecordStore, whenLogged } from '../../storage/records/index.js';
 import type { Operation } from '../replication/index.js';
-import { Effect, Failure } from '../rpc/index.js';
+import { Effect, Failure, NOT_JOINT } from '../rpc/index.js';
+import { stateOf } from '../versions/index.js';
+import { NOT_KEPT } from './journal.js';
 
 /** An operation on its way through a register. */
-export interface Task {
-  readonly operation: Operation;
-  /** Of its places, in their order, pinned. */
-  readonly entries: RecordEntry[];
-  /** When it came, by `Clock.elapsed`. */
-  readonly sinceMs: number;
+export class Task {
   /** It is known not to write. */
   readsOnly: boolean;
   /** A majority has confirmed the lease since it came. */
-  confirmed: boolean;
+  confirmed = false;
   /** A round went without it, since no majority had confirmed what it has read: it is asked for next, whoever else writes. */
-  passedOver: boolean;
+  passedOver = false;
   /** All it was told is what its round decides. */
-  decided: boolean;
+  decided = false;
   /** It waits in its place for something that its last run lacked. */
   isHeld?: boolean;
   /** How long its sender was last waited for: see `SenderCheck`. */
@@ -25,6 +22,16 @@ export interface Task {
   replay?: string | undefined;
   /** Its journal refers to an answer in another key, which its next batch needs. */
   needsAnswer?: boolean;
+
+  constructor(
+    readonly operation: Operation,
+    /** Of its places, in their order, pinned. */
+    readonly entries: RecordEntry[],
+    /** When it came, by `Clock.elapsed`. */
+    readonly sinceMs: number,
+  ) {
+    this.readsOnly = !operation.isWrite;
+  }
 }
 
 /** Operations of one round at most. */
@@ -34,6 +41,12 @@ const MAX_BATCH = 1024;
 const MAX_KEYS = 10_000;
 
 const LOST = 'NOQUORUM it is not known in time whether the round of the register was completed';
+const REPLY_LOST = 'ERR the command was run, but its long reply was lost when the coordinator changed';
+const NOT_ON_ALL = Failure.of(
+  'NOQUORUM the coordinator changed before all needed replicas confirmed the write',
+  Effect.ItInDoubt,
+);
+const UNWRITTEN = 'MISCONF Errors writing to disk: what was read is not in the log';
 
 export function notApplied(reason: string, { isWrite }: Operation): Failure {
   return Failure.of(reason, isWrite ? Effect.NotApplied : Effect.Untouched);
@@ -117,4 +130,34 @@ export function takeFrom(tasks: Task[], isMeant: (task: Task) => boolean): Task[
   for (const task of tasks) if (!isMeant(task)) tasks[kept++] = task;
   tasks.length = kept;
   return taken;
+}
+
+export interface EndWorld {
+  readonly store: RecordStore;
+  /** The operation was chosen, and ends when as many replicas as it needs have these entries' records. */
+  readonly confirm: (operation: Operation, entries: readonly RecordEntry[]) => void;
+}
+
+/** What was only read is told once it is in this node's own log; what a round has decided is in the logs of a majority. */
+export function endTask({ store, confirm }: EndWorld, task: Task, failure: Failure | null): void {
+  const { operation, entries, decided, replay } = task;
+  const needsMore = failure === null && replay === undefined && operation.wrote && operation.needed > 0;
+  if (needsMore) confirm(operation, entries);
+  for (const entry of entries) store.unpin(entry);
+  if (needsMore) return;
+  // Only its sender may run it in another way: after this node's death it would send it again.
+  if (failure !== null && operation.isWrite && hasOtherWay(task) && failure.isNotApplied)
+    return operation.move(failure, NOT_JOINT);
+  // The journal does not say how many replicas have what an earlier try wrote.
+  if (failure === null && replay !== undefined && operation.isWrite && operation.needed > 0)
+    return operation.end(NOT_ON_ALL);
+  if (failure === null && replay !== undefined)
+    return replay === NOT_KEPT ? operation.end(Failure.of(REPLY_LOST)) : operation.replay(replay);
+  if (failure !== null || decided || operation.wrote) return operation.end(failure);
+  // It was read under a lease, and forgotten since: a group commit has failed.
+  if (entries.some((entry) => stateOf(entry).lease === 0)) return operation.end(Failure.of(UNWRITTEN));
+  if (entries.every(({ dirtySeq }) => dirtySeq <= store.committedSeq)) return operation.end(null);
+  whenLogged(store, entries, (error) =>
+    operation.end(error === null ? null : Failure.of(`MISCONF Errors writing to disk: ${error.message}`)),
+  );
 }

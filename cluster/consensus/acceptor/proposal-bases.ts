@@ -73,15 +73,11 @@ export class ProposalBases {
   }
 
   /** The same for a proposal that a peer has told of. What it builds on is fetched from that peer, once. */
-  obtain(
-    peer: number,
-    slot: number,
-    { ballot, bytes }: EncodedProposal,
-    done: (proposal: Proposal | undefined) => void,
-  ): void {
+  obtain(peer: number, slot: number, told: EncodedProposal, done: (proposal?: Proposal) => void): void {
+    const { ballot, bytes } = told;
     this.complete(bytes, slot, ballot, (proposal) => {
       if (proposal !== undefined) done(proposal);
-      else this.fetchBases(peer, [{ ballot, bytes }], () => this.complete(bytes, slot, ballot, done));
+      else this.fetchBases(peer, [told], () => this.complete(bytes, slot, ballot, done));
     });
   }
 

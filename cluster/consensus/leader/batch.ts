@@ -3,6 +3,7 @@ import {
   hasOneWriter,
   type KeyRecord,
   NEVER_WRITTEN,
+  payloadBytes,
   STRING,
   seenOf,
   TOMBSTONE,
@@ -41,7 +42,7 @@ export const TOO_FAR_AHEAD =
 /** What one proposal carries, about, in bytes: operations behind it go in the next round. */
 export const PROPOSAL_BYTES = 1 << 20;
 /** A key of a proposal beside its name and its payloads, about: dots, context, lengths. */
-export const PROPOSAL_KEY_BYTES = 100;
+const PROPOSAL_KEY_BYTES = 100;
 /** Operations behind this time go in the next round, ms: a node that keeps its peers waiting for longer counts as slow. */
 export const BATCH_MS = 20;
 /** A frame between nodes is a little longer: a value of the largest size still fits. */
@@ -79,6 +80,14 @@ export abstract class Batch {
   /** It cannot be proposed: no message carries so much. */
   get isTooLarge(): boolean {
     return this.bytes > MAX_PROPOSAL_BYTES;
+  }
+
+  /** Whether a message would still carry the proposal with these records in it. */
+  protected hasRoomFor(entries: Iterable<RecordEntry>): boolean {
+    let { bytes } = this;
+    for (const { key, record } of entries)
+      bytes += PROPOSAL_KEY_BYTES + key.length + (record ? payloadBytes(record) : 0);
+    return bytes <= MAX_PROPOSAL_BYTES;
   }
 
   abstract run(): void;

@@ -34,7 +34,7 @@ export class CatchUp {
     const { alive, self } = world.topology();
     const peers = [...promised].filter((one) => one !== self && alive[one] === 1 && !this.compared.has(one));
     if (peers.length === 0) return;
-    const peer = peers[Math.floor(world.chance() * peers.length)];
+    const peer = peers[Math.floor(world.random.next() * peers.length)];
     this.isComparing = true;
     this.notBeforeMs = world.elapsedMs() + AGAIN_MS;
     world.repairWith(peer, (failure) => {

@@ -91,7 +91,7 @@ export class GroupLeader extends Leader {
 
   override advance(): void {
     const { world, lagging } = this;
-    if (world.topology().firstLive[ONLY_GROUP] === world.self()) this.ledMs = world.elapsedMs();
+    if (world.topology().firstLive[ONLY_GROUP] === world.topology().self) this.ledMs = world.elapsedMs();
     // Steps follow the lead when it moves. Two leaders would keep undoing each other's long steps.
     else this.giveBack((task) => isStep(task) && task.sinceMs < this.ledMs);
     if (lacksWriters(world.topology())) {

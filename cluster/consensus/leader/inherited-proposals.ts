@@ -26,15 +26,13 @@ export class InheritedProposals {
 
   /** What is to be proposed again of the first proposal of which anything is; that one, and those before it, are done with. */
   takeNext(entries: readonly RecordEntry[], store: RecordStore): readonly ProposalKey[] {
-    let adopted: readonly ProposalKey[] = [];
-    let at = 0;
-    while (adopted.length === 0 && this.proposals.length > 0) {
-      const [proposal, ...rest] = this.proposals;
-      adopted = adoptable(proposal, entries.slice(at, at + proposal.keys.length), store);
+    for (let at = 0; this.any; ) {
+      const proposal = this.proposals.shift()!;
+      const adopted = adoptable(proposal, entries.slice(at, at + proposal.keys.length), store);
+      if (adopted.length > 0) return adopted;
       at += proposal.keys.length;
-      this.proposals = rest;
     }
-    return adopted;
+    return [];
   }
 
   /** Forgets those of which all is in these records, one for each of their keys in order: somebody has settled them. Returns whether there were any. */

@@ -9,7 +9,7 @@ import type { SerialNames } from '../serial-names.js';
 import type { Task } from '../task.js';
 
 /** The parts of the node that leaders use directly. */
-export interface LeaderContext extends Pick<NodeContext, 'store' | 'progress' | 'topology'> {
+export interface LeaderContext extends Pick<NodeContext, 'store' | 'progress' | 'topology' | 'random'> {
   readonly copies: Pick<UrgentCopies, 'pull' | 'offer'>;
   readonly hlc: HybridClock;
   readonly names: SerialNames;
@@ -30,14 +30,11 @@ export interface LeaderContext extends Pick<NodeContext, 'store' | 'progress' | 
 /** What the leaders of one node share, and what they do to the world (`registers.ts`). */
 export interface LeaderWorld extends LeaderContext {
   readonly acceptor: Acceptor;
-  self(): number;
   /** Unix ms. */
   now(): number;
   elapsedMs(): number;
   /** When this node began to serve, by `elapsedMs`. */
   formedMs(): number;
-  /** Uniform in [0, 1). */
-  chance(): number;
   /** No more answers to that question or proposal are wanted. */
   over(id: number): void;
   takeLease(): number;

@@ -296,7 +296,7 @@ export abstract class Leader {
     world.acceptor.accept(proposal, bytes, (vote) => {
       if (isVoteFirst && vote.vote === 'yes' && this.round === round) round.send(bytes, true);
       if (isNow && vote.vote !== 'yes') refused = vote;
-      else this.voted(round, world.self(), vote);
+      else this.voted(round, world.topology().self, vote);
     });
     isNow = false;
     if (this.round !== round) return;
@@ -367,7 +367,7 @@ export abstract class Leader {
     }
     if (promised.round > this.ballot.round) this.ballot = { ...this.ballot, round: promised.round };
     if (promised !== NO_BALLOT) this.duel.beaten();
-    this.backoff.lost(world.elapsedMs(), world.chance());
+    this.backoff.lost(world.elapsedMs(), world.random.next());
     world.plan(this);
   }
 

@@ -25,7 +25,6 @@ beforeEach(() => {
   const world = {
     store: bench.store,
     topology: () => topology,
-    self: () => 0,
     hlc: { latest: 0 },
     names: { of: () => bench.serial },
   } as unknown as LeaderWorld;

@@ -47,7 +47,7 @@ export class LeaseReads {
     const isHeard = isWhole || ask.patient || !isAwaited(topology, slot, ask);
     for (let i = 0; i < ask.entries.length; i++) {
       const entry = ask.entries[i];
-      const isHeld = mergeAnswers(ask, entry, i, world) >= topology.majorityOf(slot);
+      const isHeld = mergeAnswers(ask, i, world) >= topology.majorityOf(slot);
       // Taken out of the cache by a group commit that failed: it is asked for again.
       if (entry.record === undefined) continue;
       const tellers = tellersOf(ask, i);

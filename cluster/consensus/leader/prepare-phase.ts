@@ -100,7 +100,7 @@ export class PreparePhase implements Question {
     }
     world.acceptor.prepare(slot, ballot, (vote) => {
       const proposals = world.acceptor.held.of(slot).map(({ proposal }) => proposal);
-      this.take(ask, world.self(), { ...vote, proposals, records: [] });
+      this.take(ask, world.topology().self, { ...vote, proposals, records: [] });
     });
     if (this.ask !== ask) return;
     for (const peer of otherReplicas(world.topology(), slot)) this.send(ask, peer);

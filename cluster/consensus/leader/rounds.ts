@@ -45,17 +45,14 @@ export function tellersOf({ answers }: Ask, index: number): number {
   return tellers;
 }
 
-/** Merges what the others have of an entry into ours. Returns how many of all, this node among them, have what came of it. */
-export function mergeAnswers(
-  { answers, own }: Ask,
-  entry: RecordEntry,
-  index: number,
-  { store, self }: Pick<LeaderWorld, 'store' | 'self'>,
-): number {
+/** Merges what the others have of the entry of that number into ours. Returns how many of all, this node among them, have what came of it. */
+export function mergeAnswers(ask: Ask, index: number, { store, topology }: LeaderWorld): number {
+  const { answers, own } = ask;
+  const entry = ask.entries[index];
   const others: (KeyRecord | null)[] = [];
   const outlined: RecordDots[] = [];
   for (const [peer, { records, dots }] of answers) {
-    if (peer === self()) continue;
+    if (peer === topology().self) continue;
     // undefined: it has what we had when we asked, and may have lost since, if a group commit failed.
     const record = records[index] === undefined ? own[index] : records[index];
     if (record === CORRUPT) continue;
@@ -118,7 +115,7 @@ export class Round {
     } else {
       this.failed.add(peer);
       // Nobody knows whether our own disk has the proposal.
-      if (peer === world.self()) world.names.orphaned(proposal.keys);
+      if (peer === world.topology().self) world.names.orphaned(proposal.keys);
     }
     return true;
   }

@@ -1,15 +1,6 @@
-import type { RecordEntry } from '../../../storage/records/index.js';
-import { payloadBytes } from '../../../storage/values/index.js';
 import { stateOf } from '../../versions/index.js';
 import { notApplied, pinAdded, type Task } from '../task.js';
-import {
-  BATCH_MS,
-  Batch,
-  GIVEN_UP,
-  MAX_PROPOSAL_BYTES,
-  PROPOSAL_BYTES,
-  PROPOSAL_KEY_BYTES,
-} from './batch.js';
+import { BATCH_MS, Batch, GIVEN_UP, PROPOSAL_BYTES } from './batch.js';
 import { TOLD_AT_ONCE } from './retry-queue.js';
 
 /** A joint write that would add more to a proposal goes on as a plain write, whose records travel in pieces. In bytes. */
@@ -125,19 +116,9 @@ export class SlotBatch extends Batch {
           ? unstable.filter(({ record }) => !this.world.topology().sloppy && record !== null)
           : unstable,
       );
-      if (
-        this.written.size > 0 &&
-        [...anew].reduce((sum, one) => sum + bytesInProposal(one), this.bytes) > MAX_PROPOSAL_BYTES
-      ) {
-        this.again.push(task);
-        return;
-      }
+      if (this.written.size > 0 && !this.hasRoomFor(anew)) return void this.again.push(task);
       for (const entry of anew) this.touch(entry);
       this.waiting.push(task);
     }
   }
-}
-
-function bytesInProposal({ key, record }: Pick<RecordEntry, 'key' | 'record'>): number {
-  return PROPOSAL_KEY_BYTES + key.length + (record ? payloadBytes(record) : 0);
 }

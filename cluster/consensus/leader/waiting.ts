@@ -67,8 +67,8 @@ export class Doubts {
 
   /** Takes out the tasks that are meant; with `of`, only those that wait for this proposal. */
   takeOut(isMeant: (task: Task) => boolean, of?: Proposal): Task[] {
+    if (this.rounds.length === 0) return [];
     const rounds = this.rounds.filter(({ proposal }) => of === undefined || sameProposal(proposal, of));
-    if (rounds.length === 0) return [];
     const taken = rounds.flatMap(({ tasks }) => takeFrom(tasks, isMeant));
     this.rounds = this.rounds.filter(({ tasks }) => tasks.length > 0);
     return taken;

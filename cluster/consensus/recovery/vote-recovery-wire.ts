@@ -20,7 +20,7 @@ interface ToldSlot {
 }
 
 /** One part of what a peer remembers. */
-export interface Told {
+export interface Told<Slot = ToldSlot> {
   readonly request: number;
   /** There is nothing that the asker could have forgotten of what it did together with the teller. */
   readonly fresh: boolean;
@@ -28,7 +28,7 @@ export interface Told {
   readonly whole: boolean;
   /** The next slot to ask for; SLOTS: this was everything. */
   readonly next: number;
-  readonly slots: readonly ToldSlot[];
+  readonly slots: readonly Slot[];
 }
 
 /** False: it cannot be sent now. */
@@ -48,11 +48,7 @@ export function readAsk(body: FrameReader): { request: number; from: number } | 
   return body.finished && from < SLOTS ? { request, from } : undefined;
 }
 
-export function sendTold(
-  transport: Transport,
-  peer: number,
-  told: Omit<Told, 'slots'> & { readonly slots: readonly Remembered[] },
-): void {
+export function sendTold(transport: Transport, peer: number, told: Told<Remembered>): void {
   const out = transport.writer(peer);
   if (out === undefined) return;
   out.begin();

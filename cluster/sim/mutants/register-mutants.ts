@@ -151,7 +151,7 @@ export const registerMutants: readonly Mutant[] = [
         'roundMayEnd',
         (original) =>
           function (round) {
-            if (this.round === round && round.yes.has(this.world.self())) this.chosen(round);
+            if (this.round === round && round.yes.has(this.world.topology().self)) this.chosen(round);
             else original.call(this, round);
           },
       ),
@@ -162,7 +162,7 @@ export const registerMutants: readonly Mutant[] = [
       'mayEnd',
       (original) =>
         function (ask) {
-          const own = ask.answers.get(this.world.self());
+          const own = ask.answers.get(this.world.topology().self);
           // As if a second one had said the same.
           if (own !== undefined) ask.answers.set(-1, own);
           original.call(this, ask);
