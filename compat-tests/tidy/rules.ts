@@ -60,7 +60,7 @@ const MAY_IMPORT: readonly (readonly [room: RegExp, allowed: RegExp])[] = [
   // Simulated clients give streams the server's own commands.
   [
     /^cluster\/sim\/clients\/stream-commands\.ts$/,
-    /^(cluster\/|storage\/|server\/(commands\/streams\/streams|exec\/collection-view|call\/server-call|resp\/reply)\.ts$)/,
+    /^(cluster\/|storage\/|server\/(commands\/streams\/streams|table\/collection-view|call\/server-call|resp\/reply)\.ts$)/,
   ],
   [/^cluster\//, /^(cluster\/|storage\/|murmurhash$|node:buffer$)/],
   [/^server\/resp\//, /^(server\/resp\/|node:buffer$)/],
