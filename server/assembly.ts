@@ -224,7 +224,7 @@ export class ServerAssembly {
       clientAddress: () => `${bus.host}:${this.clientPort}`,
       ports: () => ({ tlsPort: values.tlsPort || undefined, sentinel: this.sentinel?.monitor.facts }),
       saved: saved.facts,
-      markPaged: (done) => void folder.markPaged().then(() => done(null), done),
+      markPaged: (format, done) => void folder.markPaged(format !== 'pages').then(() => done(null), done),
       hasFilesToLoad: () => folder.load !== undefined,
       shownByPolicy: {
         concerns: (db) => policies.concerns(this.frontend.keyspace.numberOf(db)),

@@ -100,7 +100,7 @@ export const NOT_WALKED: Readonly<Record<string, string>> = {
     zscore zcard geodist xlen xsetid xcfgset xidmprecord pfdebug ttl pttl expiretime pexpiretime object wait waitaof
     command config info latency module monitor role replicaof slaveof slowlog time lolwut lastsave replconf acl quit
     select reset auth hello client readonly readwrite asking kv.consistency kv.import kv.nodes kv.where kv.hints
-    kv.standalone kv.ring kv.hotkeys kv.follow bgrewriteaof`,
+    kv.standalone kv.ring kv.hotkeys kv.follow kv.stage bgrewriteaof`,
   'a cluster refuses them': 'swapdb',
   'they take the same snapshot as SAVE': 'bgsave sync psync kv.backup',
   'they change the ring, and data moves in the background':

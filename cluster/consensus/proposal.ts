@@ -23,6 +23,8 @@ import {
 import { mayBeIn, slotOf } from '../ring/index.js';
 import type { Ballot } from './ballot.js';
 
+export type KeyName = Pick<ProposalKey, 'db' | 'key'>;
+
 /** One key's new record, as a round of its slot's register proposes it. */
 export interface ProposalKey {
   readonly db: number;
@@ -33,6 +35,8 @@ export interface ProposalKey {
   readonly hlc: number;
   /** Of a large collection: the record that it was made from. Who has that needs only what has changed. */
   readonly base?: KeyRecord | undefined;
+  /** The other key of this proposal whose record `base` is: its value moves to this one. */
+  readonly source?: KeyName | undefined;
   /** Set by the leader that made it. It is the key's entry only while it is pinned. */
   readonly entry?: RecordEntry;
 }
@@ -54,7 +58,7 @@ export function sameProposal(a: Proposal, b: Proposal): boolean {
 }
 
 /** The entries of these keys, in their order, pinned. */
-export function pinKeys(store: RecordStore, keys: readonly Pick<ProposalKey, 'db' | 'key'>[]): RecordEntry[] {
+export function pinKeys(store: RecordStore, keys: readonly KeyName[]): RecordEntry[] {
   return keys.map(({ db, key }) => store.pin(db, slotOf(key), key));
 }
 
@@ -76,6 +80,9 @@ const COUNT_BYTES = 4;
 const KEY_HEAD_BYTES = 1 + 4 + WRITER_BYTES + 8 + 4;
 /** Added to the length of a change, which stands in the place of a record. */
 const IS_CHANGE = 0x80000000;
+/** Added as well if the change builds on another key, which then comes first: u8 db, u32 length, key. */
+const HAS_SOURCE = 0x40000000;
+const LENGTH = HAS_SOURCE - 1;
 
 /**
  *     u32 keys, then of each: u8 db, u32 length, key, 18 bytes writer, f64 hlc, u32 length, record
@@ -101,11 +108,13 @@ export function rebased(proposal: Proposal, store: RecordStore): { proposal: Pro
   const keys = proposal.keys.map((one, i) => {
     const { db, key, record } = one;
     if (!isHuge(record)) return one;
-    const present = store.peek(db, key)?.record;
+    const own = store.peek(db, key)?.record;
+    const source = own != null && canBuildOn(own, record) ? undefined : one.source;
+    const present = source === undefined ? own : store.peek(source.db, source.key)?.record;
     const fallback = present === undefined || isNeverWhole(record) ? one.base : undefined;
     const base = present != null && canBuildOn(present, record) ? present : fallback;
     changes[i] = base && encodeOnVersion(base, record, fnv1a(key), writers);
-    return base === undefined ? one : { ...one, base };
+    return base === undefined ? one : { ...one, base, source };
   });
   return { proposal: { ...proposal, keys }, bytes: encodeKeys(keys, changes, writers) };
 }
@@ -122,12 +131,13 @@ function encodeKeys(
   writers: WriterTable,
 ): Buffer {
   let bytes = COUNT_BYTES;
-  keys.forEach(({ key, record }, i) => {
+  keys.forEach(({ key, record, source }, i) => {
+    if (source !== undefined && changes[i] !== undefined) bytes += sourceBytes(source);
     bytes += KEY_HEAD_BYTES + key.length + (changes[i]?.length ?? encodedBytes(record));
   });
   const out = Buffer.allocUnsafe(bytes);
   let at = out.writeUInt32BE(keys.length, 0);
-  keys.forEach(({ db, key, record, writer, hlc, entry }, i) => {
+  keys.forEach(({ db, key, record, writer, hlc, entry, source }, i) => {
     out[at++] = db;
     at = out.writeUInt32BE(key.length, at);
     at += out.latin1Write(key, at);
@@ -135,7 +145,11 @@ function encodeKeys(
     at = out.writeDoubleBE(hlc, at + WRITER_BYTES);
     const change = changes[i];
     if (change !== undefined) {
-      at = out.writeUInt32BE(IS_CHANGE + change.length, at);
+      at = out.writeUInt32BE(IS_CHANGE + change.length + (source ? HAS_SOURCE + sourceBytes(source) : 0), at);
+      if (source !== undefined) {
+        at = out.writeUInt32BE(source.key.length, out.writeUInt8(source.db, at));
+        at += out.latin1Write(source.key, at);
+      }
       at += change.copy(out, at);
       return;
     }
@@ -144,6 +158,17 @@ function encodeKeys(
     at = encodeRecord(record, entry?.hash ?? fnv1a(key), writers, out, at);
   });
   return out;
+}
+
+function sourceBytes({ key }: KeyName): number {
+  return 5 + key.length;
+}
+
+/** The key in front of a change at `at`, whose length and flags are `length`. */
+function sourceAt(bytes: Buffer, at: number, length: number): KeyName | undefined {
+  if (length < IS_CHANGE + HAS_SOURCE + 5 || at + 5 > bytes.length) return undefined;
+  const end = Math.min(bytes.length, at + 5 + bytes.readUInt32BE(at + 1));
+  return { db: bytes[at], key: bytes.latin1Slice(at + 5, end) };
 }
 
 const records = new Slices();
@@ -157,7 +182,7 @@ export function eachEncoded(
   for (let i = 0, at = start + COUNT_BYTES; at < bytes.length; i++) {
     const head = at + KEY_HEAD_BYTES + bytes.readUInt32BE(at + 1);
     const length = bytes.readUInt32BE(head - 4);
-    at = head + (length & ~IS_CHANGE);
+    at = head + (length & LENGTH);
     visit(i, length >= IS_CHANGE ? undefined : records.of(bytes, head, at));
   }
 }
@@ -168,16 +193,18 @@ export type Rebuild = (
   change: CollectionChange,
 ) => (Partial<ProposalKey> & Pick<ProposalKey, 'record'>) | undefined;
 
-/** The keys of which it holds only a change: their records have to be there when it is decoded. */
-export function changedKeys(bytes: Buffer): Pick<ProposalKey, 'db' | 'key'>[] {
-  const found: Pick<ProposalKey, 'db' | 'key'>[] = [];
+/** The keys of which it holds only a change, and the sources of these: their records have to be there when it is decoded. */
+export function changedKeys(bytes: Buffer): KeyName[] {
+  const found: KeyName[] = [];
   for (let at = COUNT_BYTES; at + KEY_HEAD_BYTES <= bytes.length; ) {
     const keyEnd = at + 5 + bytes.readUInt32BE(at + 1);
     const head = keyEnd + WRITER_BYTES + 12;
     if (head > bytes.length) break;
     const length = bytes.readUInt32BE(head - 4);
     if (length >= IS_CHANGE) found.push({ db: bytes[at], key: bytes.latin1Slice(at + 5, keyEnd) });
-    at = head + (length & ~IS_CHANGE);
+    const source = sourceAt(bytes, head, length);
+    if (source !== undefined) found.push(source);
+    at = head + (length & LENGTH);
   }
   return found;
 }
@@ -204,12 +231,17 @@ export function decodeProposal(
     const writer = writers.indexAt(bytes, keyEnd);
     const hlc = bytes.readDoubleBE(keyEnd + WRITER_BYTES);
     const length = bytes.readUInt32BE(head - 4);
-    const end = head + (length & ~IS_CHANGE);
+    const end = head + (length & LENGTH);
     if (end > bytes.length || !mayBeIn(slot, key) || !(hlc > 0)) return undefined;
     const hash = fnv1a(key);
     if (length >= IS_CHANGE) {
-      const change = decodeChange(bytes.subarray(head, end), hash, writers);
-      const found = change && rebuild({ db, key, writer, hlc }, change);
+      const source = sourceAt(bytes, head, length);
+      const change = decodeChange(
+        bytes.subarray(head + (source ? sourceBytes(source) : 0), end),
+        hash,
+        writers,
+      );
+      const found = change && rebuild({ db, key, writer, hlc, source }, change);
       if (found === undefined) return undefined;
       keys.push({ db, key, writer, hlc, ...found });
     } else {

@@ -42,6 +42,7 @@ import {
   type RingRegister,
 } from '../rebalance/index.js';
 import { CATCH_UP_QUERY, CopySource, Unwritten, UrgentCopies } from '../replication/index.js';
+import { ClusterLevel } from '../ring/index.js';
 import { type CallHandlers, Progress, RequestNumbers } from '../rpc/index.js';
 import { SNAPSHOT_QUERY, Snapshots } from '../snapshot/index.js';
 import { OwnClock, serialWriterId } from '../versions/index.js';
@@ -106,6 +107,7 @@ export class Assembly {
         this.eviction.candidates.expects(expireAt);
       },
       unreadable: (error) => this.filling.unreadable(error),
+      mayChunk: () => this.node.ready && this.node.topology.clusterLevel >= ClusterLevel.Chunks,
       isWatched: (key) => this.node.watched.has(key),
       isAlone: () => this.node.ready && this.node.topology.alone && this.registers.held.size === 0,
     });

@@ -29,6 +29,8 @@ interface StoreEvents {
   readonly unreadable: (error: Error) => void;
   /** The node has no peers, and no proposals that a former cluster has left. */
   readonly isAlone: () => boolean;
+  /** See `RecordStoreOptions`. */
+  readonly mayChunk: () => boolean;
   readonly isWatched: (key: string) => boolean;
 }
 
@@ -76,6 +78,7 @@ export class LocalStore {
       tombstoneSince: () => this.grace.index(),
       forgetsAtOnce: (entry) => this.forgetsAtOnce(entry),
       expires: events.expires,
+      mayChunk: events.mayChunk,
       markPaged: inputs.markPaged,
     });
     this.folderMarks = new FolderMarks(nodeId, this.store, clock, saved.folderMarks);

@@ -1,4 +1,5 @@
 import type { Done, StorageEngine } from '../../storage/engine/index.js';
+import type { BodyFormat } from '../../storage/records/index.js';
 import type { Clock, Log, Random, Vitals } from '../environment.js';
 import type { ShownByPolicy } from '../keyspace/index.js';
 import type { MemberFacts, Outlived } from '../membership/index.js';
@@ -56,7 +57,7 @@ export interface NodeInputs {
    */
   readonly lostSome: () => void;
   /** See `GroupCommitOptions`. */
-  readonly markPaged?: (done: Done) => void;
+  readonly markPaged?: (format: BodyFormat, done: Done) => void;
   /** See `Greeting.loads`. */
   readonly hasFilesToLoad?: () => boolean;
   readonly shownByPolicy?: ShownByPolicy;

@@ -1,5 +1,10 @@
 import type { RecordStore } from '../../storage/records/index.js';
-import type { KeyRecord, VersionType, WriterTable } from '../../storage/values/index.js';
+import {
+  type KeyRecord,
+  type VersionType,
+  type WriterTable,
+  writerName,
+} from '../../storage/values/index.js';
 import type { Clock } from '../environment.js';
 import { type Topology, writesStamps } from '../ring/index.js';
 import {
@@ -89,6 +94,11 @@ export abstract class Versioning {
     const writer = this.writerOf(operation, index);
     const hlc = this.hlc.next(this.clock.now(), highestHlc(operation.record(index)));
     return { writer, hlc, mayStamp: writesStamps(this.topology()) };
+  }
+
+  /** No other call returns this name, on any node. */
+  uniqueName(): string {
+    return `${writerName(this.writers.id(this.own.name(true)))} ${this.hlc.next(this.clock.now(), 0)}`;
   }
 
   private writerOf(operation: Operation, index: number): number {

@@ -19,6 +19,8 @@ export const ClusterLevel = {
   UrgentCopies: 8,
   /** Members share the value that `CONFIG SET` gave `notify-keyspace-events` (`server/call/shared-events.ts`). */
   SharedEvents: 9,
+  /** Long strings travel in chunks, and a proposal may move a value to another key (`consensus/leader/moves.ts`). */
+  Chunks: 10,
 } as const;
 
 /** Whether new versions get stamps. A node that is alone has no siblings to merge, and saves the bytes. */

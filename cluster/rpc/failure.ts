@@ -44,6 +44,11 @@ export class Failure {
     return this.texts[0].split(' ', 1)[0];
   }
 
+  /** The code and the cause, without any effect. */
+  get reason(): string {
+    return this.texts[0].replace(/; $/, '');
+  }
+
   /** Without the `-`. */
   get line(): string {
     return this.texts.map((text, i) => text + (this.effects[i] ?? '')).join('');

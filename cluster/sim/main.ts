@@ -48,6 +48,7 @@ interface Options {
   readonly cache?: true;
   readonly backups?: true;
   readonly pages?: true;
+  readonly chunks?: true;
   readonly forgetting?: true;
   readonly commands?: true;
   readonly steps?: true;
@@ -88,6 +89,7 @@ const options = new Command('simulate')
   .option('--cache', 'nothing but clients that write more than maxmemory')
   .option('--backups', 'nothing but a bank, whose sum has to be right in every snapshot')
   .option('--pages', 'nothing but clients of collections, with tiny pages and a tight cache')
+  .option('--chunks', 'with any clients: every string has several chunks')
   .option('--walks', 'clients that walk the whole keyspace, and miss nothing that was there all the time')
   .option('--commands', "clients that send pipelines, and commands of every family, to the server's own code")
   .option('--steps', 'only steps over slots and databases, while the ring or the mode changes: cheap seeds')

@@ -1,4 +1,4 @@
-import { useTinyPages } from '../../storage/records/tiny-pages.js';
+import { useTinyChunks, useTinyPages } from '../../storage/records/tiny-pages.js';
 import { LARGE } from '../../storage/values/collections/collection-version.js';
 import { DEFAULT, type Level, majority, replicasNeeded, SERIAL } from '../ring/levels.js';
 import { judge } from './checks/judgement.js';
@@ -72,6 +72,8 @@ export interface Plan {
     /** The operator may set N to these. */
     readonly replicaCounts?: readonly number[];
   };
+  /** Every string has several chunks. */
+  readonly hasChunks?: boolean;
   /** The key whose timeline is kept. */
   readonly traced?: string;
   /** What is promised, where a test wants more than the plan can keep. */
@@ -155,7 +157,12 @@ export async function simulateAsync(plan: Plan): Promise<Report> {
 /** Returns what restores those that held before. */
 function setBounds(plan: Plan): () => void {
   const areLarge = plan.collections?.areLarge || plan.steps?.areLarge || plan.backups?.areLarge;
-  if (plan.repairedBy !== 'reads') return areLarge ? useTinyPages() : () => {};
+  if (plan.repairedBy !== 'reads') {
+    const restores = [areLarge ? useTinyPages() : null, plan.hasChunks ? useTinyChunks() : null];
+    return () => {
+      for (const restore of restores) restore?.();
+    };
+  }
   const usual = { ...LARGE };
   Object.assign(LARGE, NO_BOUNDS);
   return () => void Object.assign(LARGE, usual);

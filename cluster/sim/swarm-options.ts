@@ -35,6 +35,8 @@ export interface SwarmOptions {
   readonly service?: boolean | undefined;
   /** Nothing but clients of paged collections. */
   readonly pages?: boolean;
+  /** Every string has several chunks. Otherwise the seed decides, if it has its own mix. */
+  readonly chunks?: boolean | undefined;
   /** Tombstones go within seconds, and old folders return. Otherwise the seed decides, if it has its own mix. */
   readonly forgetting?: boolean | undefined;
   /** The seed decides which of all these there are. */

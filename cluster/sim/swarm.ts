@@ -33,6 +33,7 @@ const CACHE_CHANCE = 0.08;
 const REPLICAS_CHANCE = 0.35;
 const BACKUPS_CHANCE = 0.08;
 const SERVICE_CHANCE = 0.25;
+const CHUNKS_CHANCE = 0.25;
 const LEAST_VOTERS = 3;
 const PLAIN_STEPS: readonly StepName[] = ['push', 'push', 'push', 'set', 'set'];
 const OTHER_STEPS = (Object.keys(STEP_KINDS) as StepName[]).filter((name) => !PLAIN_STEPS.includes(name));
@@ -52,28 +53,34 @@ const UNWALKED = new Set([
  * what is left out brings out what it would have hidden). The choices do not depend on the options, as far as they can.
  */
 export function swarmPlan(given: SwarmOptions): Plan {
+  const bySeed = given.mixed === true && new SimRandom(`chunks ${given.seed}`).chance(CHUNKS_CHANCE);
+  const plan = clientsPlan(given);
+  return (given.chunks ?? bySeed) ? { ...plan, hasChunks: true } : plan;
+}
+
+function clientsPlan(given: SwarmOptions): Plan {
   const isService = given.mixed === true && new SimRandom(`served ${given.seed}`).chance(SERVICE_CHANCE);
   if (given.service ?? isService) return servicePlan(given);
   if (given.pages === true) {
     const random = new SimRandom(`pages ${given.seed}`);
     const kinds = { elastic: random.chance(0.3), handovers: random.chance(0.3), serial: random.chance(0.3) };
     const unsharded = given.unsharded ?? random.chance(0.4);
-    return pagesAlone(swarmPlan({ ...kinds, ...given, unsharded, pages: false }), random);
+    return pagesAlone(clientsPlan({ ...kinds, ...given, unsharded, pages: false }), random);
   }
   const ofBackups = new SimRandom(`backups ${given.seed}`);
   const isBank = ofBackups.chance(BACKUPS_CHANCE) && given.mixed === true;
   if (given.backups ?? isBank) {
     const [unsharded, elastic] = [ofBackups.chance(0.5), ofBackups.chance(0.5)];
     const kinds = { elastic, ...given, unsharded: given.unsharded ?? unsharded };
-    return backupsAlone(swarmPlan({ ...kinds, serial: true, backups: false, cache: false }), ofBackups);
+    return backupsAlone(clientsPlan({ ...kinds, serial: true, backups: false, cache: false }), ofBackups);
   }
   const ofCache = new SimRandom(`cache ${given.seed}`);
   const isCache = ofCache.chance(CACHE_CHANCE) && given.mixed === true && given.steps !== true;
-  if (given.cache ?? isCache) return cacheAlone(swarmPlan({ ...given, cache: false }), ofCache);
+  if (given.cache ?? isCache) return cacheAlone(clientsPlan({ ...given, cache: false }), ofCache);
   if (given.steps === true) {
     const random = new SimRandom(`steps ${given.seed}`);
     return stepsAlone(
-      swarmPlan({
+      clientsPlan({
         ...given,
         steps: false,
         cache: false,

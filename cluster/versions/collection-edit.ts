@@ -13,14 +13,17 @@ import {
   joinContexts,
   type KeyRecord,
   LargeElements,
+  LargeVersion,
   LIST,
   makeRecord,
+  naming,
   ordered,
   STRING,
   TOMBSTONE,
   type Version,
   visibleCollection,
   type WriterTable,
+  withMove,
   withStamps,
 } from '../../storage/values/index.js';
 import { writersOf } from './forgotten-writers.js';
@@ -212,6 +215,29 @@ export function begunWith(
   return collectionVersion({ writer, hlc, stamps }, type, expireAt, collection, writers);
 }
 
+/** The same as `begun` for the large collection of another key, whose elements stay as they are (`inherited.ts`). */
+export function inherited(
+  record: KeyRecord | null,
+  dot: NewDot,
+  { type, collection: { elements } }: LargeVersion,
+  expireAt: number,
+  writers: WriterTable,
+): Content {
+  const { writer, hlc } = dot;
+  const seen = withMove(advanced(record?.context ?? [], dot, writers), hlc, writers);
+  const context = naming(seen, elements.sum.writers, writers);
+  const stamps = newStamps(record, 0, dot, { type, expireAt, payload: '' }, 'all', writers);
+  return new LargeVersion(
+    writer,
+    hlc,
+    type,
+    expireAt,
+    { context, elements: elements.copy() },
+    writers,
+    stamps,
+  );
+}
+
 /**
  * All that the writer of the version `dot` has seen. The record forgets writers of whom it has no version left, though elements of theirs may
  * be: those stay known.
@@ -219,7 +245,7 @@ export function begunWith(
 function contextOf(record: KeyRecord | null, before: Collection, dot: Dot, writers: WriterTable): Context {
   if (record !== null && contextDominates(record.context, before.context))
     return advanced(record.context, dot, writers);
-  const kept = writersOf(before.elements);
+  const kept = writersOf(before, writers);
   const known = before.context.filter((_, i) => kept.has(before.context[i & ~1]));
   return advanced(joinContexts(record?.context ?? [], known, writers), dot, writers);
 }

@@ -1,11 +1,14 @@
 import {
   advanced,
+  chunksOf,
+  countedFrom,
   isCollection,
   type KeyRecord,
   makeRecord,
   SingleRecord,
   stampsOf,
   TOMBSTONE,
+  together,
   type Version,
   visible,
   type WriterTable,
@@ -14,6 +17,7 @@ import {
 import { edited } from './collection-edit.js';
 import { type Content, unchanged } from './increment.js';
 import { type NewDot, newStamps } from './new-stamps.js';
+import { chunked } from './string-edit.js';
 import { succeeded } from './version.js';
 
 /** What takes the place of `record`, of which something shows, when the version `dot` changes nothing but the expiry. */
@@ -26,6 +30,9 @@ export function keptUntil(
 ): Content {
   const shown = record instanceof SingleRecord ? record : visible(record, now, writers)!;
   if (isCollection(shown.type)) return edited(record, now, dot, shown.type, [], writers, expireAt);
+  const chunks = chunksOf(shown);
+  if (chunks && countedFrom(together(record.siblings, now, writers), now, dot.mayStamp) === undefined)
+    return chunked(record, now, dot, chunks, expireAt, 'expiry', writers);
   const { type, payload } = unchanged(record, now, dot, writers);
   const stamps = newStamps(record, now, dot, { type, payload, expireAt }, 'expiry', writers);
   return { type, payload, expireAt, stamps };

@@ -1,14 +1,16 @@
 import {
+  type Collection,
   type Context,
   collectionOf,
   contextDominates,
   contextIn,
-  type ElementMap,
   isCollection,
   joinContexts,
   type KeyRecord,
   LargeElements,
   LargeVersion,
+  lastMove,
+  NAMED_ONLY,
   type Version,
   type WriterTable,
 } from '../../storage/values/index.js';
@@ -31,16 +33,24 @@ export function removedOfForgotten(
     const elementsContext =
       version instanceof LargeVersion ? version.collection.context : contextIn(version.payload, writers);
     if (contextDominates(record.context, elementsContext)) continue;
-    const gone = new Set(writersOf(collectionOf(version, writers).elements));
+    const gone = writersOf(collectionOf(version, writers), writers);
     if (isCollection(next.type))
-      for (const writer of writersOf(collectionOf(next, writers).elements)) gone.delete(writer);
-    const told = elementsContext.filter((_, i) => gone.has(elementsContext[i & ~1]));
+      for (const writer of writersOf(collectionOf(next, writers), writers)) gone.delete(writer);
+    const told = elementsContext.filter(
+      (_, i) => gone.has(elementsContext[i & ~1]) && elementsContext[i | 1] > NAMED_ONLY,
+    );
     if (told.length > 0) removed = joinContexts(removed, told, writers);
   }
   return removed;
 }
 
-export function writersOf(elements: ElementMap): ReadonlySet<number> {
-  if (elements instanceof LargeElements) return new Set(elements.sum.writers);
-  return new Set(Array.from(elements, ([, { writer }]) => writer));
+/** The writers whose dots the elements have. The dot of a move stands for inherited elements. */
+export function writersOf({ elements, context }: Collection, writers: WriterTable): Set<number> {
+  const all = new Set(
+    elements instanceof LargeElements
+      ? elements.sum.writers
+      : Array.from(elements, ([, { writer }]) => writer),
+  );
+  const move = lastMove([context], writers);
+  return move === undefined ? all : all.add(move.writer);
 }

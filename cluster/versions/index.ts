@@ -7,6 +7,7 @@ export {
   begunWith,
   type Edit,
   edited,
+  inherited,
   type NewElement,
   neededEdits,
   removed,
@@ -16,13 +17,14 @@ export { keptUntil, outliving, renewed } from './expiry-edit.js';
 export { FlushMarks } from './flush-marks.js';
 export { HybridClock, hlcFromMs, hlcToMs } from './hlc.js';
 export { type Addition, type Content, incremented, rewritten } from './increment.js';
-export { KEEP_EXPIRY, type NewDot } from './new-stamps.js';
+export { type Changes, KEEP_EXPIRY, type NewDot } from './new-stamps.js';
 export { OwnClock } from './own-clock.js';
 export { OwnWriters } from './own-writers.js';
 export { hasAllOf, NO_DOTS, type RecordDots, readDots, writeDots } from './record-dots.js';
 export { ReplicaEntry, stateOf } from './replica-entry.js';
 export { serialWriterId } from './serial-writers.js';
 export { SiblingWatch } from './sibling-watch.js';
+export { chunked } from './string-edit.js';
 export {
   contextDominates,
   covers,

@@ -13,7 +13,7 @@ import { type CollectionType, HASH, isCollection, SORTED_SET } from '../../stora
 import { presence, standing, visible, visibleCollection } from '../../storage/values/visible.js';
 import { writerId } from '../../storage/values/writers.js';
 import { sidesOf } from '../replication/large/sides.js';
-import { type Edit, edited, removed } from './collection-edit.js';
+import { type Edit, edited, inherited, removed } from './collection-edit.js';
 import { FlushMarks } from './flush-marks.js';
 import { merge, sameRecord, succeeded } from './version.js';
 
@@ -44,6 +44,17 @@ class Bench extends BodyBench {
       ? removed(record, shown, dot, this.writers)
       : ({ type: TOMBSTONE, payload: '', expireAt: 0 } as const);
     return succeeded(record, dot, content, this.writers);
+  }
+
+  /** The large collection of `source`, another key, takes the record's place. */
+  move(record: KeyRecord | null, node: number, source: KeyRecord): KeyRecord {
+    const dot = this.dot(node);
+    const content = inherited(record, dot, source.siblings[0] as LargeVersion, 0, this.writers);
+    return succeeded(record, dot, content, this.writers);
+  }
+
+  names(record: KeyRecord): string[] {
+    return [...(visibleCollection(record, this.now, this.writers)?.collection.elements.keys() ?? [])].sort();
   }
 
   set(record: KeyRecord, node: number): KeyRecord {
@@ -102,6 +113,7 @@ const step = fc.record({
       'del',
       'set',
       'rank',
+      'move',
       'expire',
       'sweep',
       'hear',
@@ -120,6 +132,7 @@ function after(bench: Bench, records: readonly KeyRecord[], { node, kind, from, 
   if (kind === 'del') return bench.del(record, node);
   if (kind === 'set') return bench.set(record, node);
   if (kind === 'rank') return bench.edit(bench.del(record, node), node, fields(from, count), SORTED_SET);
+  if (kind === 'move') return bench.move(record, node, bench.edit(null, from % 3, fields(from, 30 + count)));
   if (kind === 'sweep') {
     const siblings = record.siblings.map((one) =>
       one.type !== TOMBSTONE && one.expireAt !== 0 && one.expireAt <= now ? swept(one) : one,
@@ -192,6 +205,40 @@ describe('with tiny pages', () => {
       { numRuns: 30 },
     );
     restore();
+  });
+});
+
+describe('a collection that has moved from another key', () => {
+  const SIZE = 500;
+  const all = (bench: Bench, ...records: KeyRecord[]) =>
+    bench.names(records.reduce((a, b) => merge(a, b, bench.writers)));
+
+  it('keeps its elements beside a deletion or an expiry of the target that it has not seen', () => {
+    const bench = new Bench();
+    const source = bench.edit(null, 0, fields(0, SIZE));
+    const deleted = bench.del(bench.edit(null, 0, fields(0, 1)), 0);
+    const expired = bench.edit(null, 1, fields(0, 1), HASH, bench.now + 2);
+    bench.now += 5;
+    const moved = bench.move(null, 2, source);
+    expect([all(bench, moved, deleted).length, all(bench, moved, expired).length]).toEqual([SIZE, SIZE]);
+  });
+
+  it('merges later changes of two nodes, and loses its elements to a later deletion', () => {
+    const bench = new Bench();
+    const moved = bench.move(null, 1, bench.edit(null, 0, fields(0, SIZE)));
+    const added = bench.edit(moved, 1, fields(SIZE, 1));
+    expect(all(bench, added, bench.edit(moved, 2, [{ name: 'field 0', to: null }]))).toHaveLength(SIZE);
+    const anew = bench.edit(bench.del(moved, 2), 2, fields(2 * SIZE, 1));
+    expect(all(bench, added, anew)).toEqual([`field ${2 * SIZE}`, `field ${SIZE}`]);
+  });
+
+  it("replaces the target's older elements, and keeps those that were written after it", () => {
+    const bench = new Bench();
+    const source = bench.edit(null, 0, fields(0, SIZE));
+    const older = bench.edit(null, 2, [{ name: 'older', to: '1' }]);
+    const moved = bench.move(null, 1, source);
+    const names = all(bench, moved, bench.edit(older, 2, [{ name: 'newer', to: '1' }]));
+    expect(names.slice(SIZE)).toEqual(['newer']);
   });
 });
 

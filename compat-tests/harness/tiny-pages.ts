@@ -1,4 +1,10 @@
-// `NODE_OPTIONS=--import=./dist/compat-tests/harness/tiny-pages.js` makes nearly every collection of a server paged.
-import { useTinyPages } from '../../storage/records/index.js';
+// `NODE_OPTIONS=--import=./dist/compat-tests/harness/tiny-pages.js` makes nearly every collection of a server paged, and gives nearly every string chunks.
+
+import { LONG_SET } from '../../server/exec/pieces/long-set.js';
+import { TEXT_STEP } from '../../server/table/text.js';
+import { useTinyChunks, useTinyPages } from '../../storage/records/index.js';
 
 useTinyPages();
+useTinyChunks();
+Object.assign(LONG_SET, { aboveBytes: 12, pieceBytes: 64 });
+Object.assign(TEXT_STEP, { bytes: 5 });

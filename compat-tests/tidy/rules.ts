@@ -57,6 +57,7 @@ const MAY_IMPORT: readonly (readonly [room: RegExp, allowed: RegExp])[] = [
     /^cluster\/sim\/(commands\/|mutants\/(command|group|load)-)/,
     /^(cluster\/|server\/|node:events$|redis-parser$)/,
   ],
+  [/^cluster\/sim\/large-values\//, /^(cluster|server|storage)\//],
   // Simulated clients give streams the server's own commands.
   [
     /^cluster\/sim\/clients\/stream-commands\.ts$/,

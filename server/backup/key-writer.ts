@@ -1,5 +1,6 @@
 import type { SnapshotKey } from '../../cluster/snapshot/index.js';
 import {
+  chunksOf,
   collectionOf,
   isCollection,
   reconciled,
@@ -25,13 +26,15 @@ export class KeyWriter {
     private readonly now: number,
   ) {}
 
-  /** Of a collection it returns the steps that write it. */
+  /** Of a collection or a long string it returns the steps that write it. */
   write(found: SnapshotKey): Generator<void> | undefined {
     const { db, key, record, shown } = found;
     if (hasRivals(record)) return void this.writeSiblings(found);
     if (shown === undefined) return undefined;
     this.keys++;
     const { type, expireAt } = shown;
+    const chunks = chunksOf(shown);
+    if (chunks !== undefined) return this.file.longString(db, key, expireAt, chunks);
     if (!isCollection(type)) return void this.file.string(db, key, expireAt, shown.payload);
     const { elements } = collectionOf(shown, this.writers);
     return this.file.collection(db, key, expireAt, type, new CollectionView(elements));

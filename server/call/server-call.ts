@@ -6,7 +6,13 @@ import type { MemberView } from '../../cluster/membership/index.js';
 import type { Availability } from '../../cluster/node/index.js';
 import type { RingControl, RingFigures } from '../../cluster/rebalance/index.js';
 import type { Level, Topology } from '../../cluster/ring/index.js';
-import type { CollectionType, ElementMap, KeyRecord, WriterTable } from '../../storage/values/index.js';
+import type {
+  CollectionType,
+  ElementMap,
+  KeyRecord,
+  Patch,
+  WriterTable,
+} from '../../storage/values/index.js';
 import type { DenialLog, Users } from '../acl/index.js';
 import type { ClientState } from '../client/index.js';
 import type { Settings } from '../config/index.js';
@@ -36,6 +42,8 @@ export interface LateReply {
 
 /** A call as commands of the server itself see it (connection, server and keyspace-wide families). */
 export interface ServerCall extends Call {
+  /** `patch` for a key of the internal database, with a new expiry. */
+  stagePiece(name: string, piece: Patch, expireAt: number): void;
   /** It runs in the register of an unsharded cluster. */
   readonly isInStep: boolean;
   /** A transaction or a script runs it. */

@@ -23,6 +23,7 @@ import { repairCommands } from './ringkv/repair.js';
 import { ringCommands } from './ringkv/ring.js';
 import { ringChangeCommands } from './ringkv/ring-changes.js';
 import { siblingCommands } from './ringkv/siblings.js';
+import { stageCommand } from './ringkv/stage.js';
 import { standaloneCommand } from './ringkv/standalone.js';
 import { scriptCommands } from './scripts/scripts.js';
 import { serverCommands } from './server/server.js';
@@ -66,6 +67,7 @@ export function commandTable(renames: readonly Rename[] = []): CommandTable {
     ...ringChangeCommands,
     ...hotKeyCommands,
     followCommand,
+    stageCommand,
   ];
   return new CommandTable(specs, renamesOnWire(renames));
 }

@@ -1,3 +1,4 @@
+import { patchedText } from '../../storage/values/chunked-string.js';
 import { STRING, TOMBSTONE } from '../../storage/values/record.js';
 import { ReplyWriter, type RespVersion } from '../resp/reply.js';
 import { type Call, type CommandSpec, KEEP_EXPIRY, NO_KEYS, ONE_KEY, type Value } from '../table/spec.js';
@@ -63,6 +64,10 @@ export class TestBench {
       replace: noCollections,
       write,
       put: (key, { payload }, expireAt, db) => write(key, payload, expireAt, db),
+      move: (key, { payload, expireAt }) => write(key, payload, expireAt),
+      patch: (key, patches, length) =>
+        write(key, patchedText(read(key)?.payload ?? '', patches, length), KEEP_EXPIRY),
+      replyFromText: (_, steps) => void Array.from({ [Symbol.iterator]: () => steps }),
       increment: (key, amount, db = current) => {
         const { payload = '0', expireAt = 0 } = read(key, db) ?? {};
         write(

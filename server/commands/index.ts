@@ -9,5 +9,6 @@ export { WRONG_PASSWORD } from './connection/password.js';
 export { parseExpireOptions } from './hashes/expire-fields.js';
 export { openTwins } from './open-twins.js';
 export { isVersionText } from './ringkv/dots.js';
+export { STAGED_VALUE_LOST } from './ringkv/stage.js';
 export { parseTrimOptions } from './streams/trim.js';
 export { wrongRenames } from './wrong-renames.js';

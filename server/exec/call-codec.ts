@@ -19,6 +19,8 @@ export interface RemoteSettings {
   readonly noTouch?: boolean;
   /** KV.FOLLOW JOIN. */
   readonly isFollower?: boolean;
+  /** See `pieces/long-set.ts`. */
+  readonly isStaged?: boolean;
 }
 
 /**
@@ -60,7 +62,8 @@ const VISIT = 'b';
 /** In front of the settings. */
 const NO_TOUCH = 'n';
 const FOLLOWER = 'f';
-const HEAD = /^(f)?(n)?(\d+) ([23]) (-?\d+) (-?\d+)(?: (trial|tried|joint))?$/;
+const STAGED = 's';
+const HEAD = /^(s)?(f)?(n)?(\d+) ([23]) (-?\d+) (-?\d+)(?: (trial|tried|joint))?$/;
 
 export function encodeCommand(
   settings: RemoteSettings,
@@ -226,8 +229,10 @@ function decodeExec(
   return { kind: 'exec', settings, watches, queued };
 }
 
-function head({ db, resp, readLevel, writeLevel, stage, noTouch, isFollower }: RemoteSettings): string {
-  const levels = `${isFollower ? FOLLOWER : ''}${noTouch ? NO_TOUCH : ''}${db} ${resp} ${readLevel} ${writeLevel}`;
+function head(settings: RemoteSettings): string {
+  const { db, resp, readLevel, writeLevel, stage, noTouch, isFollower, isStaged } = settings;
+  const flags = (isStaged ? STAGED : '') + (isFollower ? FOLLOWER : '') + (noTouch ? NO_TOUCH : '');
+  const levels = `${flags}${db} ${resp} ${readLevel} ${writeLevel}`;
   return stage === undefined ? levels : `${levels} ${stage}`;
 }
 
@@ -244,7 +249,7 @@ function parseHead(text = ''): RemoteSettings | undefined {
 }
 
 function settingsIn(text: string): RemoteSettings | undefined {
-  const [, follower, noTouch, ...words] = HEAD.exec(text) ?? [];
+  const [, staged, follower, noTouch, ...words] = HEAD.exec(text) ?? [];
   if (words.length === 0) return undefined;
   const [db, resp, readLevel, writeLevel] = words.map(Number);
   const levels = {
@@ -254,5 +259,10 @@ function settingsIn(text: string): RemoteSettings | undefined {
     writeLevel,
     stage: words[4] as Stage | undefined,
   };
-  return { ...levels, ...(noTouch && { noTouch: true }), ...(follower && { isFollower: true }) };
+  return {
+    ...levels,
+    ...(noTouch && { noTouch: true }),
+    ...(follower && { isFollower: true }),
+    ...(staged && { isStaged: true }),
+  };
 }

@@ -2,10 +2,10 @@ import type { Operation, Route, WriteOrder } from '../../cluster/replication/ind
 import { DEFAULT, type Level, ONE, SERIAL } from '../../cluster/ring/index.js';
 import { Failure } from '../../cluster/rpc/index.js';
 import type { KeyRecord } from '../../storage/values/index.js';
-import { hasPeers, type LateReply } from '../call/index.js';
+import { hasPeers, type LateReply, MARKS_DB, withInternal } from '../call/index.js';
 import type { ClientState } from '../client/index.js';
 import type { ReplyBytes } from '../resp/index.js';
-import { bytesIn, type CommandRow, type Elements, isSerial, type Levels } from '../table/index.js';
+import { bytesIn, type CommandRow, type Elements, isSerial, type Levels, TEXT_STEP } from '../table/index.js';
 import { encodeCommand, encodeReply, type RemoteSettings } from './call-codec.js';
 import { CommandFrame, LONG_REPLY } from './command-frame.js';
 import { readsApart } from './joint.js';
@@ -126,9 +126,9 @@ export class CommandCall extends CommandFrame implements Routable {
 
   /** What goes along with it to another node. */
   get settings(): RemoteSettings {
-    const { db, readLevel, writeLevel, reply, noTouch, isFollower } = this;
+    const { db, readLevel, writeLevel, reply, noTouch, isFollower, isStaged } = this;
     const stage = this.isJoint ? 'joint' : undefined;
-    return { db, resp: reply.resp, readLevel, writeLevel, stage, noTouch, isFollower };
+    return { db, resp: reply.resp, readLevel, writeLevel, stage, noTouch, isFollower, isStaged };
   }
 
   /** In the place of its client's own. */
@@ -138,6 +138,23 @@ export class CommandCall extends CommandFrame implements Routable {
     this.noTouch = settings.noTouch === true;
     this.isFollower = settings.isFollower === true;
     this.takeLevels(settings);
+    if (settings.isStaged) this.makeStaged();
+  }
+
+  /** Before its keys are taken. A second try would not find the staged value, so it is not repeatable. */
+  makeStaged(): void {
+    this.isStaged = true;
+    this.overwrites = false;
+    this.physical = withInternal(this.physical);
+  }
+
+  /** Takes the keys that its row names, and that of a staged value. */
+  takeOwnKeys(): void {
+    const { row, argv } = this;
+    if (row.oneKey) this.takeKey(argv[1]);
+    else this.takeKeys(row.keysOf(argv, this.db));
+    const { valueAt } = row.spec;
+    if (this.isStaged && valueAt !== undefined) this.takeKeys([{ db: MARKS_DB, key: argv[valueAt] }]);
   }
 
   takeLevels(levels: Levels): void {
@@ -157,10 +174,18 @@ export class CommandCall extends CommandFrame implements Routable {
 
   override replyInSteps(elements: Elements, count: number, steps: Iterator<void>): void {
     const isLong = count > LONG_REPLY.elements || bytesIn(elements, count) > LONG_REPLY.bytes;
-    // A register may run it again, and keeps its answer.
-    if (isLong && this.mayReplyInSteps && !this.isWrite && !this.serial && this.keys.count === 1)
-      this.restOfReply = { steps, record: this.record(0) };
+    if (isLong && this.mayReplyLater) this.restOfReply = { steps, record: this.record(0) };
     else super.replyInSteps(elements, count, steps);
+  }
+
+  override replyFromText(bytes: number, steps: Iterator<void>): void {
+    if (bytes > TEXT_STEP.bytes && this.mayReplyLater) this.restOfReply = { steps, record: this.record(0) };
+    else super.replyFromText(bytes, steps);
+  }
+
+  /** A register may run a command again, and keeps its answer. */
+  private get mayReplyLater(): boolean {
+    return this.mayReplyInSteps && !this.isWrite && !this.serial && this.keys.count === 1;
   }
 
   override later(): LateReply {

@@ -1,11 +1,12 @@
 import { NotAtHand, type Operation } from '../../cluster/replication/index.js';
 import { slotOf } from '../../cluster/ring/index.js';
 import { LargeVersion, SingleRecord } from '../../storage/values/index.js';
-import { type LateReply, runCommand, type ServerCall } from '../call/index.js';
+import { type LateReply, MARKS_DB, runCommand, type ServerCall } from '../call/index.js';
 import type { ClientState } from '../client/index.js';
+import { STAGED_VALUE_LOST } from '../commands/index.js';
 import { CommandError, Refusal, ReplyWriter } from '../resp/index.js';
-import { bytesIn, type CommandRow, type Elements } from '../table/index.js';
-import { KeyAccess } from './key-access.js';
+import { bytesIn, type CommandRow, type Elements, textIn } from '../table/index.js';
+import { LargeValues } from './large-values.js';
 import { STAGE_FIRST } from './staging.js';
 import { withPagesExplained } from './working-set.js';
 
@@ -19,7 +20,7 @@ const NOTHING: readonly string[] = [];
  * The view that a handler has of its command: arguments, keys and reply. A frame knows no route and no level, so scripts and transactions run
  * one command after the other in the same frame.
  */
-export class CommandFrame extends KeyAccess implements ServerCall {
+export class CommandFrame extends LargeValues implements ServerCall {
   readonly reply = new ReplyWriter();
   argv: readonly string[] = [];
   client!: ClientState;
@@ -29,6 +30,8 @@ export class CommandFrame extends KeyAccess implements ServerCall {
   noTouch = false;
   /** A notice may refer to the frame, so it must not serve another command. */
   isCaptured = false;
+  /** It is a part of a long `SET`, and may use the internal database: see `pieces/long-set.ts`. */
+  isStaged = false;
   /** The last run has ended with `STAGE_FIRST`. */
   protected mustStage = false;
 
@@ -41,6 +44,7 @@ export class CommandFrame extends KeyAccess implements ServerCall {
     this.whole = this;
     this.placesThere = null;
     this.notices = null;
+    this.isStaged = false;
     this.keys.clear();
   }
 
@@ -91,6 +95,16 @@ export class CommandFrame extends KeyAccess implements ServerCall {
     }
   }
 
+  replyFromText(bytes: number, steps: Iterator<void>): void {
+    const { reply } = this;
+    const meter = bytes > LONG_REPLY.bytes ? this.whole.workingSet.meterOf(this.argv[1]) : undefined;
+    for (let isDone = false; !isDone; ) {
+      const { length } = reply;
+      isDone = steps.next().done === true;
+      meter?.take(REPLY_COPIES * (reply.length - length));
+    }
+  }
+
   protected runHandler(): void {
     if (this.whole === this) this.workingSet.clear();
     try {
@@ -114,8 +128,26 @@ export class CommandFrame extends KeyAccess implements ServerCall {
   private handle(): void {
     const { keyEvents, memory } = this.server;
     if (memory.uses.isOn && this.row.usesKeys) this.noteUses();
-    if (keyEvents.isOn && this.keys.count > 0) keyEvents.run(this);
+    if (this.isStaged) this.handleStaged();
+    else if (keyEvents.isOn && this.keys.count > 0) keyEvents.run(this);
     else runCommand(this);
+  }
+
+  /** The name of the staged key stands in the place of the value, and ends with the value's length. */
+  private handleStaged(): void {
+    const { valueAt } = this.row.spec;
+    if (valueAt === undefined) return runCommand(this);
+    const name = this.argv[valueAt];
+    const value = this.read(name, MARKS_DB);
+    if (!name.endsWith(` ${textIn(value).length}`)) return this.reply.error(STAGED_VALUE_LOST);
+    this.stagedValue = value;
+    try {
+      if (this.server.keyEvents.isOn) this.server.keyEvents.run(this);
+      else runCommand(this);
+    } finally {
+      this.stagedValue = undefined;
+    }
+    if (this.reply.errorLine === undefined) this.remove(name, MARKS_DB);
   }
 
   /** With a large collection a write may fail after its first change: at a page that is unreadable, or for lack of memory. */

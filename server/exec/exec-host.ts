@@ -27,5 +27,6 @@ export interface ExecHost {
     row?: CommandRow,
   ): CommandCall;
   isStep(call: CommandCall): boolean;
+  admit(call: CommandCall): void;
   startAdmitted(call: CommandCall): void;
 }

@@ -18,6 +18,7 @@ import { haveDatabases } from './key-access.js';
 import { LargeSteps } from './large-steps.js';
 import { Fanout } from './pieces/fanout.js';
 import { isLong, LongCommand } from './pieces/long-command.js';
+import { isLongSet, LongSet } from './pieces/long-set.js';
 import { LongStore } from './pieces/long-store.js';
 import { becomesStep, Forwarded, route } from './router.js';
 import { startScript } from './scripts/script-request.js';
@@ -138,8 +139,9 @@ export class Executor implements ExecHost {
   /** A call with keys that has been let in, or a part of one. */
   startAdmitted(call: CommandCall): void {
     const { row } = call;
+    if (isLongSet(call)) return new LongSet(this, call).start();
     if (this.isStep(call)) call.promote();
-    if (row.oneKey) call.takeKey(call.argv[1]);
+    if (row.oneKey) call.takeOwnKeys();
     else if (row.reaches)
       return startScript(
         this,

@@ -105,7 +105,7 @@ export abstract class KeyAccess implements Whole {
     return this.isFollower ? 0 : this.now;
   }
 
-  private get writers(): WriterTable {
+  protected get writers(): WriterTable {
     return this.coordinator.writers;
   }
 
@@ -348,7 +348,7 @@ export abstract class KeyAccess implements Whole {
     this.coordinator.write(this.operation!, this.placeThere(index), type, payload, expireAt, over);
   }
 
-  private changeAt(index: number, contentOf: (record: KeyRecord | null, dot: NewDot) => Content): void {
+  protected changeAt(index: number, contentOf: (record: KeyRecord | null, dot: NewDot) => Content): void {
     this.coordinator.change(this.operation!, this.placeThere(index), contentOf);
   }
 
@@ -373,7 +373,7 @@ export abstract class KeyAccess implements Whole {
     this.keys.add(this.physical[this.db], slotOf(key), key);
   }
 
-  private placeOf(key: string, db = this.db): number {
+  protected placeOf(key: string, db = this.db): number {
     const index = this.keys.indexOf(this.physical[db], key);
     if (index === -1) throw new Error(`${this.row.spec.name} touches a key that its row does not name`);
     return index;

@@ -97,8 +97,7 @@ export class RemoteCommands implements CallOwner {
     const call = this.free.pop() ?? this.executor.newCall();
     call.init(argv, row, this.clientOf(from), this, server.nowMs());
     call.applySettings(settings);
-    if (row.oneKey) call.takeKey(argv[1]);
-    else call.takeKeys(row.keysOf(argv, call.db));
+    call.takeOwnKeys();
     return call;
   }
 }

@@ -1,6 +1,8 @@
 import {
+  CHUNKS,
   ELEMENT_OVERHEAD,
   type LargeElements,
+  type Patch,
   TooManyExpired,
   UnreadablePage,
 } from '../../storage/values/index.js';
@@ -89,6 +91,12 @@ export class WorkingSet {
     const before = this.writtenByKey?.[db]?.get(key) ?? 0;
     const old = large === undefined ? 0 : Math.min(before + pagesOf(large, edits), memoryOfAll(large));
     this.wrote(db, key, old + added);
+  }
+
+  /** Counts the chunks that the patches change, of a long string that had `length` bytes. */
+  patch(db: number, key: string, patches: readonly Patch[], length: number): void {
+    const added = patches.reduce((sum, [, bytes]) => sum + bytes.length + CHUNKS.bytes, 0);
+    this.wrote(db, key, Math.min(length, this.writtenByKey?.[db]?.get(key) ?? 0) + added);
   }
 
   /** All that was written of the key takes so much. */

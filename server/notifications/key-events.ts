@@ -16,6 +16,8 @@ const WRITES: Readonly<Record<string, number>> = {
   edit: -1,
   replace: 3,
   put: 2,
+  move: -1,
+  patch: -1,
   keepUntil: 1,
   supersede: -1,
   remove: 0,

@@ -22,6 +22,7 @@ import { readRows } from '../node/saved-rows.js';
 // `testdata/format-<n>.json.gz` is the data folder of a node, written by the first commit with this format (CONTRIBUTING.md): a gzipped object of file names and
 // their bytes, latin1. Three nodes were running when its keys were written, the last two of them when one had died. `collections.json.gz` is one of 0.7.1.
 // `format-4.json.gz` is that of format 3 with `large` converted, and with a sorted set that has a journal.
+// `format-5.json.gz` is that of format 4 with `ranked` renamed, and with a long string.
 
 let dir: string;
 beforeEach(() => {
@@ -55,7 +56,7 @@ function storeOn(engine: DiskEngine, writers: WriterTable, folder?: DataFolder):
       flushedUpTo: () => 0,
       tombstoneSince: () => 0,
       expires: () => {},
-      markPaged: (done) => void folder!.markPaged().then(() => done(null), done),
+      markPaged: (_, done) => void folder!.markPaged().then(() => done(null), done),
     },
   );
   return store;
@@ -138,12 +139,16 @@ const COLLECTIONS = {
 /** By score. The journal has removed member 0, and added member 5000. */
 const RANKED = Array.from({ length: 5000 }, (_, i) => `member ${5000 - i}: ${i - 5000}`);
 
+/** Two chunks in the middle are zeros. */
+const CHUNKED = ['a', '\0', 'b'].map((byte, i) => byte.repeat(i === 1 ? 12_288 : 300_000)).join('');
+
 it.each([
   ['format-1', CONTENT, 1],
   ['format-2', CONTENT, 1],
   ['collections', { ...CONTENT, ...COLLECTIONS }, 4],
   ['format-3', { ...CONTENT, ...COLLECTIONS }, 4],
   ['format-4', { ...CONTENT, ...COLLECTIONS, ranked: RANKED }, 4],
+  ['format-5', { ...CONTENT, ...COLLECTIONS, renamed: RANKED, chunked: CHUNKED }, 5],
 ])('the data folder %s opens with all it had', async (name, content, formatAfterStop) => {
   unpack(name);
   const folder = await openDataFolder(dir, { randomId: () => 'f'.repeat(32) });

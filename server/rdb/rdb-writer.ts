@@ -1,11 +1,17 @@
 import { type CollectionType, HASH, STREAM } from '../../storage/values/index.js';
 import { idText, Producers, Stream } from '../streams/index.js';
-import type { Elements } from '../table/index.js';
+import type { Elements, Text } from '../table/index.js';
 import { crc64 } from './crc64.js';
 import { Output } from './output.js';
 import { encodeOwnField, type OwnField } from './own-fields.js';
 import { VERSION_WITH_SHORT_LENGTHS, VERSION_WITH_STREAMS } from './stream-encoder.js';
-import { firstExpiryOf, VERSION_WITH_FIELD_EXPIRY, writeCollection, writeString } from './value-encoders.js';
+import {
+  firstExpiryOf,
+  VERSION_WITH_FIELD_EXPIRY,
+  writeCollection,
+  writeLongString,
+  writeString,
+} from './value-encoders.js';
 
 /** See `Audience`. */
 export type RdbFormat = 'redis-8' | 'redis-7';
@@ -58,6 +64,12 @@ export class RdbWriter {
   string(db: number, key: string, expireAt: number, value: string): void {
     this.beforeKey(db, expireAt);
     writeString(this.out, key, value);
+  }
+
+  /** Pauses after each slice. */
+  *longString(db: number, key: string, expireAt: number, text: Text): Generator<void> {
+    this.beforeKey(db, expireAt);
+    yield* writeLongString(this.out, key, text);
   }
 
   /** Pauses every few milliseconds. */

@@ -1,5 +1,5 @@
 import { type CollectionType, HASH, LIST, SET, SORTED_SET, STREAM } from '../../storage/values/index.js';
-import { type Elements, walk } from '../table/index.js';
+import { type Elements, slicesOf, type Text, walk } from '../table/index.js';
 import type { Audience, Encoding, Output } from './output.js';
 import type { DumpedCollection } from './reader.js';
 import { writeStream } from './stream-encoder.js';
@@ -25,6 +25,12 @@ const NOT_A_LENGTH = 253;
 export function writeString(out: Output, key: string | undefined, text: string): void {
   out.head(RDB_STRING, key);
   out.string(text);
+}
+
+export function* writeLongString(out: Output, key: string, text: Text): Generator<void> {
+  out.head(RDB_STRING, key);
+  out.length(text.length);
+  for (const [slice] of slicesOf(text, 0, text.length)) yield out.raw(slice);
 }
 
 export function* writeCollection(

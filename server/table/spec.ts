@@ -5,7 +5,13 @@ import {
   type NewDot,
   type NewElement,
 } from '../../cluster/versions/index.js';
-import type { CollectionType, LargeElements, VersionType } from '../../storage/values/index.js';
+import type {
+  ChunkedString,
+  CollectionType,
+  LargeElements,
+  Patch,
+  VersionType,
+} from '../../storage/values/index.js';
 import type { ReplyWriter } from '../resp/index.js';
 import type { Elements } from './elements.js';
 
@@ -81,6 +87,8 @@ export interface Value {
   readonly type: VersionType;
   /** Of a string its bytes; of a collection what only `put` understands. */
   readonly payload: string;
+  /** Of a long string, whose `payload` takes long to build. See `textIn`. */
+  readonly chunks?: ChunkedString | undefined;
   /** Absolute, Unix ms; 0 = never. */
   readonly expireAt: number;
 }
@@ -108,6 +116,8 @@ export interface Call {
   elements(key: string, type: CollectionType): Elements;
   /** Replaces the key by a new version that supersedes what was read. `expireAt` absolute Unix ms, 0 = never, or KEEP_EXPIRY. */
   write(key: string, payload: string, expireAt: number, db?: number): void;
+  /** Changes bytes of a string, or begins one, and pads it with zeros up to `length`. The expiry stays. */
+  patch(key: string, patches: readonly Patch[], length: number): void;
   /** Adds to the key's number, or to nothing; what others add without knowing of it counts as well. The expiry stays. */
   increment(key: string, amount: Addition, db?: number): void;
   /**
@@ -120,6 +130,8 @@ export interface Call {
    * takes the bytes, so they may use nothing of the call but `reply`.
    */
   replyInSteps(elements: Elements, count: number, steps: Iterator<void>): void;
+  /** The same for a reply that is made from so many bytes of a string. */
+  replyFromText(bytes: number, steps: Iterator<void>): void;
   /** Writes a collection of these elements in the place of whatever the key holds. */
   replace(key: string, type: CollectionType, elements: Iterable<NewElement> | Staged, expireAt: number): void;
   /**
@@ -134,6 +146,8 @@ export interface Call {
   ): Staged | undefined;
   /** Writes what another key holds. */
   put(key: string, value: Value, expireAt: number, db?: number): void;
+  /** The same as `put` for a value whose key the command removes. A large one keeps its pages. */
+  move(key: string, value: Value): void;
   /** Changes nothing but the expiry of a key that has a value. */
   keepUntil(key: string, expireAt: number, db?: number): void;
   /** Gives a key that the command has written a past, for eviction. */
@@ -201,6 +215,8 @@ export interface CommandSpec<C extends Call = Call> {
   readonly overwrites?: (argv: readonly string[]) => boolean;
   /** Where its options EX, PX, EXAT and PXAT stand, of which the last counts. An import rewrites them. */
   readonly expiryPlaces?: (argv: readonly string[]) => readonly number[];
+  /** The argument that it writes as the value of its one key. A long one is staged first (`exec/pieces/long-set.ts`). */
+  readonly valueAt?: number;
   /** The argument that mostly names the one element it touches; -1: the last. See `Request.element`. */
   readonly elementAt?: number;
   /**

@@ -187,9 +187,9 @@ describe('a folder that cannot be ours is refused, with the folder, the cause an
 
   it('has a newer format', async () => {
     await openAndStop(true);
-    await changeIdentity({ format: 5, nodeId: 'of a form not known yet' });
+    await changeIdentity({ format: 6, nodeId: 'of a form not known yet' });
     await expect(open()).rejects.toThrow(
-      `the data folder ${dir} has format 5, this program reads up to 4: use the newer version`,
+      `the data folder ${dir} has format 6, this program reads up to 5: use the newer version`,
     );
   });
 

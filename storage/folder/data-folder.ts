@@ -11,8 +11,9 @@ const FORMAT_WITHOUT_LOG = 1;
 const FORMAT_WITH_LOG = 2;
 const FORMAT_WITH_STAMPS = 3;
 const FORMAT_WITH_PAGES = 4;
-const FORMATS = [FORMAT_WITHOUT_LOG, FORMAT_WITH_LOG, FORMAT_WITH_STAMPS, FORMAT_WITH_PAGES];
-const NEWEST_FORMAT = FORMAT_WITH_PAGES;
+const FORMAT_WITH_CHUNKS = 5;
+const NEWEST_FORMAT = FORMAT_WITH_CHUNKS;
+const FORMATS = Array.from({ length: NEWEST_FORMAT }, (_, i) => i + 1);
 const IDENTITY_FILE = 'ringkv.json';
 const LOCK_FILE = 'ringkv.lock';
 const DATABASE = 'db';
@@ -95,8 +96,8 @@ export interface DataFolder {
   markDump(stamp: string | undefined): Promise<void>;
   /** Its records may have stamps, from here on for ever: versions of RingKV that cannot read these do not open it. */
   markStamped(): Promise<void>;
-  /** Before large collections are first written as pages, which older programs would take for damaged. */
-  markPaged(): Promise<void>;
+  /** Before large collections are first written as pages, or long strings and moved bodies: older programs take those for damaged. */
+  markPaged(hasChunks?: boolean): Promise<void>;
   /** Everything is synced: the next start need not take a new incarnation. */
   markClean(): Promise<void>;
   close(): Promise<void>;
@@ -248,7 +249,8 @@ function folderOf(
     },
     markStamped: () =>
       identity.format < FORMAT_WITH_STAMPS ? change({ format: FORMAT_WITH_STAMPS }) : Promise.resolve(),
-    markPaged: () => change({ format: FORMAT_WITH_PAGES }),
+    markPaged: (hasChunks) =>
+      change({ format: Math.max(identity.format, hasChunks ? FORMAT_WITH_CHUNKS : FORMAT_WITH_PAGES) }),
     markClean: () => change({ cleanShutdown: true, format: formatAfterStop(identity, databasePath) }),
     close: async () => {
       clearTimeout(lasting);

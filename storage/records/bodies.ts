@@ -12,28 +12,35 @@ import {
   liesByName,
   NewRecord,
   type Node,
+  type Origin,
   type PageFormat,
   type Pages,
   PageWriter,
   SORTED_SET,
+  STRING,
   UnreadablePage,
   type Version,
   type WriterTable,
   withStamps,
 } from '../values/index.js';
-import { readWholeBody, withBody } from './body-reads.js';
-import { bodyKey, type DataKey, droppedKey, freedKey } from './key-layout.js';
+import { fileOf, readWholeBody, withBody } from './body-reads.js';
+import { bodyKey, type DataKey, droppedKey, foreignOrigin, freedKey } from './key-layout.js';
 import { largeSiblings } from './large-records.js';
 import type { PageCache } from './page-cache.js';
 import { type PageDisk, PageFile, type RowSink } from './page-file.js';
-import { type BodyWrite, FEW_ROWS, PagedBody } from './paged-body.js';
+import { type BodyWrite, FEW_ROWS, JOURNAL, PagedBody } from './paged-body.js';
 import { type Mark, markValue, type Reclaimer } from './reclaimer.js';
+
+/** Kinds of rows that need a newer format of the data folder. The second includes the first. */
+export type BodyFormat = 'pages' | 'strings and moves';
 
 /** The rows that hold the elements of a large collection. */
 export interface Body {
   readonly id: number;
   /** undefined: it is damaged, flushed, or of a format before pages. It can only be dropped. */
   readonly paged: PagedBody | undefined;
+  /** Of a body that is not read: see `Head`. */
+  readonly origin?: Origin | undefined;
 }
 
 /** What a key has on the disk beside its record. */
@@ -51,20 +58,24 @@ export function bodiesOf(stored: StoredBody | null): readonly Body[] {
 
 /** The bodies that the heads of a record name, unread. */
 export function unreadBodies({ siblings }: KeyRecord, writers: WriterTable): StoredBody {
-  const ids = new Set(siblings.filter(isHead).map((head) => decodeHead(head, writers).body));
-  return storedBody(
-    Array.from(ids, (id) => ({ id, paged: undefined })),
-    null,
-  );
+  const heads = siblings.filter(isHead).map((head) => decodeHead(head, writers));
+  const bodies = new Map(heads.map(({ body: id, origin }) => [id, { id, origin, paged: undefined }]));
+  return storedBody([...bodies.values()], null);
 }
 
-function storedBody([{ id, paged }, ...others]: readonly Body[], record: KeyRecord | null): StoredBody {
-  return { id, paged, record, others: others.length === 0 ? NO_BODIES : others };
+function storedBody(
+  [{ id, paged, origin }, ...others]: readonly Body[],
+  record: KeyRecord | null,
+): StoredBody {
+  return { id, paged, origin, record, others: others.length === 0 ? NO_BODIES : others };
 }
 
 /** A record's entry in the cache, as far as its body is concerned. */
 export interface BodyOwner extends DataKey {
   body: StoredBody | null;
+  readonly record: KeyRecord | null | undefined;
+  /** The group commit that carries `record`. */
+  readonly dirtySeq: number;
 }
 
 interface Written {
@@ -81,6 +92,8 @@ interface HeldVersion extends Body {
   readonly paged: PagedBody;
   readonly elements: LargeElements;
   readonly write: BodyWrite;
+  /** Set if the write takes the body from another key. */
+  readonly formerKey?: DataKey;
   logged(): void;
 }
 
@@ -104,14 +117,16 @@ const NO_BODIES: readonly Body[] = [];
  */
 export class Bodies implements PageDisk {
   readonly out: PageWriter;
-  /** Pages have been handed to the disk. */
-  hasPages = false;
+  /** The newest kind of rows that has been handed to the disk. */
+  wrote: BodyFormat | undefined;
   /** For the bodies in which a damaged page was met: its row. Each load reads it again. */
   private readonly damage = new Map<number, number>();
   /** `PagedBody.reserved` of the bodies that had a fork, for when they are loaded anew. */
   private readonly reserved = new Map<number, number>();
   /** The marks of bodies that no record names. */
   private readonly marks = new WeakMap<PagedBody, Mark>();
+  /** Bodies that their keys have dropped. Another key may take one over. */
+  private readonly dropped = new WeakSet<PagedBody>();
 
   constructor(
     readonly engine: StorageEngine,
@@ -142,7 +157,7 @@ export class Bodies implements PageDisk {
   /** `original`: see `PageFile`. */
   newFile(key: DataKey, original?: number): PageFile {
     this.reclaimer.scan();
-    this.hasPages = true;
+    this.wrote ??= 'pages';
     return new PageFile(this, key, this.newId(), original);
   }
 
@@ -161,8 +176,11 @@ export class Bodies implements PageDisk {
       if (shared === undefined) writes.push(own);
       const rest = shared === undefined ? own.write.pages : sharing(shared.elements, elements);
       const { writer, hlc, type, expireAt, stamps } = version;
-      const payload = encodeHead(own.id, version, rest, type === emptied);
-      return withStamps({ writer, hlc, type, expireAt, payload }, stamps);
+      const origin = foreignOrigin(own.paged.file.prefix, owner);
+      if (origin !== undefined || type === STRING) this.wrote = 'strings and moves';
+      const payload = encodeHead(own.id, version, rest, type === emptied, origin);
+      const head = withStamps<Version>({ writer, hlc, type, expireAt, payload }, stamps);
+      return type === STRING ? { ...head, isStringHead: true as const } : head;
     });
     const over = (error: Error | null): void => {
       for (const { paged, logged } of writes) {
@@ -173,7 +191,14 @@ export class Bodies implements PageDisk {
     const bytes = writes.reduce((sum, { write }) => sum + write.bytes, 0);
     const bodies = writes.map(({ id, paged }) => ({ id, paged }));
     const stored = new NewRecord(record.context, siblings);
-    return this.replaced(batch, owner, storedBody(bodies, record), { stored, bytes, over });
+    const written = this.replaced(batch, owner, storedBody(bodies, record), { stored, bytes, over });
+    const moves = writes.filter(({ formerKey }) => formerKey !== undefined);
+    if (moves.length === 0) return written;
+    const undoIfFailed = (error: Error | null): void => {
+      written.over(error);
+      if (error !== null) for (const { paged, formerKey } of moves) this.giveBack(owner, paged, formerKey!);
+    };
+    return { ...written, over: undoIfFailed };
   }
 
   private writeBody(
@@ -183,12 +208,24 @@ export class Bodies implements PageDisk {
     mostUnsaved: number,
   ): HeldVersion {
     const { elements } = version.collection;
+    const { key: formerKey } = (elements.home as PagedBody | undefined)?.file ?? {};
     const paged = this.bodyFor(owner, elements);
     const { id, prefix } = paged.file;
+    const isMoved = formerKey !== undefined && paged === elements.home && !isSameKey(formerKey, owner);
     const isTakenOver = paged.saved !== undefined && bodyWith(owner.body, id) === undefined;
     if (paged.isInDoubt || isTakenOver) batch.del(droppedKey(prefix));
-    const write = paged.write(batch, elements, version.type === SORTED_SET, mostUnsaved);
-    return { id, paged, elements, write, logged: this.free(batch, paged, write) };
+    // Chunks that extend a string go straight into pages. The journal would write them twice.
+    const isBulk =
+      version.type === STRING && elements.bytes - (paged.saved?.bytes ?? 0) >= JOURNAL.sliceBytes;
+    const write = paged.write(batch, elements, version.type === SORTED_SET, isBulk ? 0 : mostUnsaved);
+    return {
+      id,
+      paged,
+      elements,
+      write,
+      logged: this.free(batch, paged, write),
+      ...(isMoved && { formerKey }),
+    };
   }
 
   /** Adds the mark for the rows that a write frees. Returns what is to be called once all of it is in the log. */
@@ -243,11 +280,12 @@ export class Bodies implements PageDisk {
     head: Version,
     done: (error: Error | null, whole: KeyRecord | undefined, body: Body) => void,
   ): void {
-    const { body: id, pages } = decodeHead(head, this.writers);
+    const told = decodeHead(head, this.writers);
+    const { body: id, pages } = told;
     const end = (error: Error | null, whole: KeyRecord | undefined, paged?: PagedBody): void =>
       done(error, whole, { id, paged });
     if (pages === undefined) return readWholeBody(this.engine, key, record, head, this.writers, end);
-    this.open(new PageFile(this, key, id), record, head, pages, end);
+    this.open(fileOf(this, key, told), record, head, pages, end);
   }
 
   /** The same for a paged body. */
@@ -298,13 +336,42 @@ export class Bodies implements PageDisk {
     const current = home && bodyWith(owner.body, home.file.id)?.paged;
     if (current !== undefined) return current.successor(home!);
     const mark = home && this.marks.get(home);
-    const isOfKey = home?.file.key.key === owner.key && home.file.key.db === owner.db;
-    if (isOfKey && home.isCurrent && mark?.state !== 'begun') {
+    if (
+      home?.isCurrent &&
+      mark?.state !== 'begun' &&
+      (isSameKey(home.file.key, owner) || this.isFree(home, owner))
+    ) {
       if (mark !== undefined) mark.state = 'taken back';
+      this.dropped.delete(home);
+      home.file.key = { slot: owner.slot, db: owner.db, hash: owner.hash, key: owner.key };
       return home;
     }
     detach(elements);
     return this.create(owner, elements.areByName);
+  }
+
+  /**
+   * Whether the body's key has given it up, no later than in the batch that carries the taker's record. So the disk
+   * never has two keys that name one body. A key that has yet to be written in this batch loses the body here.
+   */
+  private isFree(paged: PagedBody, taker: BodyOwner): boolean {
+    if (this.dropped.has(paged)) return true;
+    const { key, id } = paged.file;
+    const former = this.host.ownerOf(key);
+    if (former?.record === undefined || former.dirtySeq !== taker.dirtySeq) return false;
+    const usesIt = ({ collection }: LargeVersion): boolean =>
+      (collection.elements.home as PagedBody | undefined)?.file.id === id;
+    if (bodyWith(former.body, id)?.paged !== paged || largeSiblings(former.record)?.some(usesIt))
+      return false;
+    former.body = without(former.body, id);
+    return true;
+  }
+
+  /** The batch with a move has failed, so the body may still be the former key's. Only a new load can go on with it. */
+  private giveBack(taker: BodyOwner, paged: PagedBody, formerKey: DataKey): void {
+    taker.body = without(taker.body, paged.file.id);
+    paged.file.key = formerKey;
+    paged.isCurrent = false;
   }
 
   /** Gives the owner its next bodies, and drops the former ones that are not among them. */
@@ -314,26 +381,36 @@ export class Bodies implements PageDisk {
     const dropped = bodiesOf(before).filter(({ id }) => bodyWith(next, id) === undefined);
     if (dropped.length === 0) return written;
     this.reclaimer.scan();
-    const markOf = (id: number): Buffer => droppedKey(bodyKey(owner, id));
-    for (const { id, paged } of dropped) {
+    const markOf = ({ id, paged, origin = owner }: Body): Buffer =>
+      droppedKey(paged?.file.prefix ?? bodyKey(origin, id));
+    for (const body of dropped) {
+      const { paged } = body;
+      if (paged !== undefined) this.dropped.add(paged);
       const rows = paged === undefined || paged.isInDoubt ? Number.POSITIVE_INFINITY : paged.pages.next;
       // A list spares a walk.
       const list = rows > FEW_ROWS ? undefined : Array.from({ length: rows - 1 }, (_, i) => i + 1);
-      batch.put(markOf(id), markValue(list));
+      batch.put(markOf(body), markValue(list));
     }
     const over = (error: Error | null): void => {
       written.over(error);
       if (error !== null) {
         // The next write drops them again, or goes on with them.
-        for (const { paged } of dropped) if (paged !== undefined) paged.isInDoubt = true;
+        for (const { paged } of dropped) {
+          if (paged === undefined) continue;
+          paged.isInDoubt = true;
+          this.dropped.delete(paged);
+        }
         owner.body = { ...before!, record: next?.record ?? null };
         return;
       }
-      for (const { id, paged } of dropped) {
+      for (const body of dropped) {
+        const { id, paged } = body;
+        // Another key has taken it over in the same batch.
+        if (paged !== undefined && !this.dropped.has(paged)) continue;
         this.damage.delete(id);
         if (paged === undefined || paged.reserved <= paged.pages.next) this.reserved.delete(id);
         paged?.unload();
-        if (paged === undefined) this.reclaimer.add(markOf(id), id);
+        if (paged === undefined) this.reclaimer.add(markOf(body), id);
         else this.abandon(paged);
       }
     };
@@ -343,6 +420,15 @@ export class Bodies implements PageDisk {
 
 function bodyWith(stored: StoredBody | null, id: number): Body | undefined {
   return stored?.id === id ? stored : stored?.others.find((body) => body.id === id);
+}
+
+function without(stored: StoredBody | null, id: number): StoredBody | null {
+  const left = bodiesOf(stored).filter((body) => body.id !== id);
+  return left.length === 0 ? null : storedBody(left, stored!.record);
+}
+
+function isSameKey(a: DataKey, b: DataKey): boolean {
+  return a.key === b.key && a.db === b.db;
 }
 
 /** Brings all elements into memory, because their pages are going away. */

@@ -1,6 +1,5 @@
 import type { EngineIterator, Entry, Range } from '../engine/index.js';
 import {
-  type CollectionType,
   decodeElement,
   decodeHead,
   type Element,
@@ -12,6 +11,7 @@ import {
   LargeVersion,
   liesByName,
   NewRecord,
+  type PagedType,
   PageWriter,
   UnreadablePage,
   unpackDifferences,
@@ -20,7 +20,7 @@ import {
 } from '../values/index.js';
 import { bodyKey, type DataKey, elementRange, pageKey, parseElementKey } from './key-layout.js';
 import { PageCache } from './page-cache.js';
-import { PageFile } from './page-file.js';
+import { type PageDisk, PageFile } from './page-file.js';
 import { PagedBody } from './paged-body.js';
 
 /** Where the rows of a body are read. */
@@ -33,6 +33,13 @@ export type BodyRead = (error: Error | null, whole: KeyRecord | undefined) => vo
 
 const ROWS_AT_ONCE = 1000;
 
+/** The rows that a head of this key names. */
+export function fileOf(disk: PageDisk, key: DataKey, { body, origin }: Head): PageFile {
+  const file = new PageFile(disk, origin === undefined ? key : { ...origin, key: key.key }, body);
+  if (origin !== undefined) file.key = { slot: key.slot, db: key.db, hash: key.hash, key: key.key };
+  return file;
+}
+
 /** Reads all rows of a body into memory: those of a snapshot, or the row for each element that folders before format 4 have. */
 export function readWholeBody(
   rows: RowSource,
@@ -42,9 +49,10 @@ export function readWholeBody(
   writers: WriterTable,
   done: BodyRead,
 ): void {
-  const { body, pages } = decodeHead(head, writers);
+  const told = decodeHead(head, writers);
+  const { pages } = told;
   const areByName = liesByName(head.type);
-  const range = elementRange(bodyKey(key, body));
+  const range = elementRange(bodyKey(told.origin ?? key, told.body));
   if (pages === undefined) {
     const found: Element[] = [];
     const visit = ({ key, value }: Entry): boolean => {
@@ -66,7 +74,7 @@ export function readWholeBody(
     };
     const cache = new PageCache(() => 0);
     const disk = { engine, cache, writers, out: new PageWriter(writers), missing: () => {} };
-    const file = new PageFile(disk, key, body);
+    const file = fileOf(disk, key, told);
     const first = engine.getManyNow(PagedBody.rowsOf(pages).map((row) => file.rowKey(row)));
     let whole: KeyRecord | undefined;
     try {
@@ -97,9 +105,7 @@ export function withBody(
     if (elements === undefined) return undefined;
     const { writer, hlc, type, expireAt, stamps } = version;
     const collection = { context: head.context, elements };
-    versions.push(
-      new LargeVersion(writer, hlc, type as CollectionType, expireAt, collection, writers, stamps),
-    );
+    versions.push(new LargeVersion(writer, hlc, type as PagedType, expireAt, collection, writers, stamps));
   }
   return new NewRecord(record.context, versions);
 }

@@ -1,4 +1,5 @@
 import type { Done } from '../engine/index.js';
+import type { BodyFormat } from './bodies.js';
 import type { RecordEntry } from './record-cache.js';
 import type { StoreListener } from './store-listener.js';
 
@@ -12,8 +13,8 @@ export interface GroupCommitOptions {
   readonly tombstoneSince: () => number;
   /** Whether the entry's tombstone is of no use once the value is off the disk. Then neither it nor a row of the index is written. */
   readonly forgetsAtOnce?: (entry: RecordEntry) => boolean;
-  /** Records durably that the data folder has pages, before the first are written. */
-  readonly markPaged?: ((done: Done) => void) | undefined;
+  /** Records durably that the data folder has such rows, before the first are written. */
+  readonly markPaged?: ((format: BodyFormat, done: Done) => void) | undefined;
   /** The earliest time (Unix ms) of the rows that a group has put in the expiry index. They can be read by now. */
   readonly expires: (expireAt: number) => void;
 }

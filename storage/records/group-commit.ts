@@ -15,7 +15,7 @@ import {
   type Version,
   type WriterTable,
 } from '../values/index.js';
-import type { Bodies } from './bodies.js';
+import type { Bodies, BodyFormat } from './bodies.js';
 import type { CommitHost, GroupCommitOptions } from './commit-host.js';
 import { DataKeyScratch, expiryKey, tombstoneKey } from './key-layout.js';
 import { largeSiblings } from './large-records.js';
@@ -91,7 +91,7 @@ export class GroupCommit {
   private leaving: Group | null = null;
   private writing = false;
   private unsynced = false;
-  private isMarked = false;
+  private marked: BodyFormat | undefined;
   /** Of the rows for the expiry index that are not being written yet. */
   private firstExpiry = Number.POSITIVE_INFINITY;
   /** Who waits for the last sync that was begun. */
@@ -395,11 +395,12 @@ export class GroupCommit {
       this.end(seq, entries, error);
     };
     const { markPaged } = this.options;
-    if (this.isMarked || !this.bodies.hasPages || markPaged === undefined) return batch.write(sync, written);
-    markPaged((error) => {
-      this.isMarked = error === null;
-      if (error === null) batch.write(sync, written);
-      else written(error);
+    const { wrote } = this.bodies;
+    if (wrote === this.marked || markPaged === undefined) return batch.write(sync, written);
+    markPaged(wrote!, (error) => {
+      if (error !== null) return written(error);
+      this.marked = wrote;
+      batch.write(sync, written);
     });
   }
 

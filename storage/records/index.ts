@@ -1,6 +1,6 @@
 // Where values lie on the disk, and the store that caches them and writes a turn's changes as one batch.
 
-export { bodiesOf } from './bodies.js';
+export { type BodyFormat, bodiesOf } from './bodies.js';
 export { CRC_BYTES, checked, DamagedRow, jsonRow, parseJsonRow, uncheckedBody } from './checked-row.js';
 export type { SyncMode } from './commit-host.js';
 export {
@@ -38,6 +38,6 @@ export { behindRow, type RowReader, RowView } from './row-view.js';
 export { SnapshotBodies } from './snapshot-bodies.js';
 export { PIECES, StagedBody } from './staged-body.js';
 export type { RecordObserver } from './store-listener.js';
-export { useTinyPages } from './tiny-pages.js';
+export { useTinyChunks, useTinyPages } from './tiny-pages.js';
 export { visitRecords } from './visit-records.js';
 export { whenLogged } from './when-logged.js';

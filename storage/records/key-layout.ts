@@ -1,4 +1,4 @@
-import { Slices } from '../values/index.js';
+import { type Origin, Slices } from '../values/index.js';
 
 /**
  * Where things lie in the engine's one key space. Data is ordered by slot, then database, then the key's hash, so that a
@@ -10,7 +10,8 @@ import { Slices } from '../values/index.js';
  *     'm' name                           -> small facts of this node (clock lease, flush marks, members)
  *     'h' length:u16 name <the data key> -> sinceMs:f64 order:f64: the member of this name lacks the key's newest record
  *     'q' <the data key>                 -> since:f64 and the damaged bytes that were its record
- *     'e' slot:u16 db:u8 hash:u32 body:u48 0x80 row:u48   -> a page or journal row of a large collection; its key's record names the body
+ *     'e' slot:u16 db:u8 hash:u32 body:u48 0x80 row:u48   -> a page or journal row of a large collection; its key's record names the body.
+ *                                                          Slot, database and hash are those of the key for which the body was first written.
  *     'e' slot:u16 db:u8 hash:u32 body:u48 place:u32 name -> one of its elements, in folders before format 4
  *     'g' <such a row's key up to the body>               -> that body is to be dropped: the numbers of its rows, or nothing
  *     'g' <the same> row:u48                              -> the rows that the checkpoint after that row has freed
@@ -207,6 +208,12 @@ export function bodyKey({ slot, db, hash }: Omit<DataKey, 'key'>, body: number):
 
 /** Places have 31 bits, so no element's key begins like this. */
 const PAGE = 0x80;
+
+/** The origin of a body whose rows were written for another key than this one; otherwise undefined. */
+export function foreignOrigin(prefix: Buffer, key: DataKey): Origin | undefined {
+  const { slot, db, hash } = parseDataKey(prefix);
+  return slot === key.slot && db === key.db && hash === key.hash ? undefined : { slot, db, hash };
+}
 
 export function pageKey(body: Buffer, row: number): Buffer {
   const out = Buffer.allocUnsafe(BODY_BYTES + 7);

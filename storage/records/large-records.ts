@@ -1,7 +1,12 @@
 import {
+  ChunkedString,
+  chunkedVersion,
+  firstVersion,
   inLargeForm,
+  isCollection,
   isHead,
   isLongCollection,
+  isLongText,
   type KeyRecord,
   LargeVersion,
   makeRecord,
@@ -37,7 +42,7 @@ export function isLarge(record: KeyRecord | null): boolean {
 
 /** Whether the heads of a record, as it lies on the disk, stand for some elements from before a flush's mark. */
 export function isPartlyFlushed({ siblings }: KeyRecord, mark: number): boolean {
-  return siblings.some((one) => isHead(one) && oldestIn(one) <= mark);
+  return siblings.some((one) => isCollection(one.type) && isHead(one) && oldestIn(one) <= mark);
 }
 
 /** A record as it is kept in memory: large collections decoded. */
@@ -47,4 +52,14 @@ export function inMemory(record: KeyRecord, writers: WriterTable): KeyRecord {
   if (!isSo) return record;
   const siblings = record.siblings.map((version) => inLargeForm(version, writers));
   return makeRecord(record.context, siblings);
+}
+
+/** The record with its only version in chunks, if that is a long string. Concurrent strings stay as they came. */
+export function inChunks(record: KeyRecord, writers: WriterTable): KeyRecord {
+  const version = firstVersion(record);
+  if (version === undefined || !isLongText(version) || record.siblings.length > 1) return record;
+  const { context } = record;
+  return makeRecord(context, [
+    chunkedVersion(version, ChunkedString.of(version.payload, version), context, writers),
+  ]);
 }

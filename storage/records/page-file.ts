@@ -47,7 +47,8 @@ export interface TreeWrite {
 
 /** The numbered rows of one body. A row is never changed once it is in the log, so old versions of a tree stay readable until their rows are freed. */
 export class PageFile {
-  readonly key: DataKey;
+  /** The key that has the body. `RENAME` changes it, and leaves `prefix` as it is. */
+  key: DataKey;
   /** What the keys of its rows begin with. */
   readonly prefix: Buffer;
 

@@ -15,6 +15,8 @@ export interface RecordStoreOptions extends GroupCommitOptions {
   readonly admit: (db: number, record: KeyRecord) => KeyRecord | null;
   /** Versions of the database up to this reading of the hybrid clock were flushed. */
   readonly flushedUpTo: (db: number) => number;
+  /** Whether every peer can read long strings in chunks. */
+  readonly mayChunk?: () => boolean;
   /** A subclass in which the store's user keeps its own state of each key. */
   readonly Entry?: typeof RecordEntry | undefined;
 }

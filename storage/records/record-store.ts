@@ -14,8 +14,8 @@ import { BodyUpkeep } from './body-upkeep.js';
 import type { CommitHost } from './commit-host.js';
 import { ForgottenDots } from './forgotten-dots.js';
 import { GroupCommit } from './group-commit.js';
-import type { DataKey } from './key-layout.js';
-import { inMemory } from './large-records.js';
+import { type DataKey, INTERNAL_DB } from './key-layout.js';
+import { inChunks, inMemory } from './large-records.js';
 import { Reclaimer } from './reclaimer.js';
 import { type LoadWaiter, RecordCache, type RecordEntry } from './record-cache.js';
 import { RecordLoads } from './record-loads.js';
@@ -205,7 +205,10 @@ export class RecordStore implements CommitHost {
    * from another node under this key; read only during the call.
    */
   put(entry: RecordEntry, next: KeyRecord | null, encoded?: Buffer): void {
-    const record = next === null ? null : inMemory(next, this.writers);
+    let record = next === null ? null : inMemory(next, this.writers);
+    // Registers read their own keys whole, and cannot answer for a damaged page.
+    if (record !== null && entry.db !== INTERNAL_DB && this.options.mayChunk?.())
+      record = inChunks(record, this.writers);
     const before = entry.corrupt ? UNKNOWN : (entry.record ?? null);
     countWork();
     this.commits.beforePut(entry);

@@ -9,9 +9,9 @@ import {
   UnreadablePage,
   type Version,
 } from '../values/index.js';
-import { type BodyRead, readWholeBody } from './body-reads.js';
+import { type BodyRead, fileOf, readWholeBody } from './body-reads.js';
 import { bodyKey, type DataKey, droppedKey, elementRange } from './key-layout.js';
-import { PageFile } from './page-file.js';
+import type { PageFile } from './page-file.js';
 import { markValue } from './reclaimer.js';
 import type { RecordStore } from './record-store.js';
 import { type RowReader, walkOf } from './row-view.js';
@@ -48,15 +48,16 @@ export class SnapshotBodies {
   read(rows: RowReader, isOwn: boolean, key: DataKey, record: KeyRecord, done: BodyRead): void {
     const { bodies, writers } = this.store;
     const head = headOf(record)!;
-    const { body, pages } = decodeHead(head, writers);
+    const told = decodeHead(head, writers);
+    const { body, pages, origin = key } = told;
     if (pages === undefined || bytesByHead(head)! <= SNAPSHOT_BODIES.wholeBytes)
       return readWholeBody({ iterate: (range) => walkOf(rows, range) }, key, record, head, writers, done);
     this.isInUse = true;
-    if (isOwn) return this.open(new PageFile(bodies, key, body), record, head, pages, done);
+    if (isOwn) return this.open(fileOf(bodies, key, told), record, head, pages, done);
     const file = bodies.newFile(key, body);
     this.copies.push(file);
     this.store.putRow(droppedKey(file.prefix), markValue());
-    this.copy(walkOf(rows, elementRange(bodyKey(key, body))), file, (error) =>
+    this.copy(walkOf(rows, elementRange(bodyKey(origin, body))), file, (error) =>
       error === null ? this.open(file, record, head, pages, done) : done(error, undefined),
     );
   }

@@ -1,10 +1,10 @@
 import type { Done } from '../engine/index.js';
 import {
-  type CollectionType,
   type Difference,
   type Element,
   LargeElements,
   liesByName,
+  type PagedType,
   type Ranked,
   SORTED_SET,
   scoreTreeOf,
@@ -51,7 +51,7 @@ export class StagedBody {
   constructor(
     private readonly store: RecordStore,
     private readonly key: DataKey,
-    private readonly type: CollectionType,
+    private readonly type: PagedType,
     /** It serves only as long as the key's record stays the same. */
     readonly fork?: Fork,
   ) {

@@ -1,4 +1,4 @@
-import { LARGE, NODES } from '../values/index.js';
+import { CHUNKS, LARGE, NODES } from '../values/index.js';
 import { UNSAVED } from './body-upkeep.js';
 import { PAGE_CACHE } from './page-cache.js';
 import { JOURNAL } from './paged-body.js';
@@ -51,4 +51,11 @@ export function useTinyPages(): () => void {
   return () => {
     for (const [i, [bound]] of bounds.entries()) Object.assign(bound, usual[i]);
   };
+}
+
+/** Likewise, every string of more than two bytes has several chunks. */
+export function useTinyChunks(): () => void {
+  const usual = { ...CHUNKS };
+  Object.assign(CHUNKS, { bytes: 2, above: 2 });
+  return () => void Object.assign(CHUNKS, usual);
 }

@@ -1,7 +1,17 @@
 // What a value is, without a disk: versions with their causal context, counters, collections, streams and sketches,
 // how they merge, and their encoding.
 
-export { bytesByHead, decodeHead, encodeHead, type Head, headOf, isHead, type Pages } from './body-head.js';
+export {
+  bytesByHead,
+  decodeHead,
+  encodeHead,
+  type Head,
+  headOf,
+  isHead,
+  type Origin,
+  type Pages,
+} from './body-head.js';
+export { CHUNKS, ChunkedString, type Patch, patchedText } from './chunked-string.js';
 export { afterCollecting, isCollectable, isGone, newestOf } from './collectable.js';
 export {
   ageOf,
@@ -15,12 +25,15 @@ export {
 export { swept } from './collections/collection-merge.js';
 export {
   bytesOf,
+  chunkedVersion,
+  chunksOf,
   collectionOf,
   collectionVersion,
   expiriesOf,
   firstFieldExpiry,
   inLargeForm,
   isLongCollection,
+  isLongText,
   LARGE,
   LargeVersion,
   memoryOf,
@@ -62,6 +75,7 @@ export {
   someExpired,
   TooManyExpired,
 } from './collections/expired-fields.js';
+export { lastMove, NAMED_ONLY, naming, withMove } from './collections/inherited.js';
 export { type ElementTree, elementOf, type Home, LargeElements } from './collections/large-elements.js';
 export { BY_SCORE, type Ranked, type ScoreTree, scoreTreeOf, withRanked } from './collections/score-order.js';
 export { SortedTree } from './collections/sorted-tree.js';
@@ -184,6 +198,7 @@ export {
   LIST,
   liesByName,
   NEVER_WRITTEN,
+  type PagedType,
   SET,
   SORTED_SET,
   STREAM,

@@ -17,6 +17,8 @@ export interface Version {
   readonly payload: string;
   /** Only where they are not what `stampsOf` says of a version without them. */
   readonly stamps?: Stamps | undefined;
+  /** Of a long string as it lies on the disk: `payload` is its head (`body-head.ts`). */
+  readonly isStringHead?: true;
 }
 
 /** Readings of hybrid clocks that a version takes over from the one before it, as far as its write has kept the value or the expiry. */

@@ -1,6 +1,6 @@
 import { isHeadLayout } from './body-head.js';
 import { isLayout } from './collections/collection.js';
-import { bytesOf, LargeVersion } from './collections/collection-version.js';
+import { bytesOf, decodeChunks, LargeVersion } from './collections/collection-version.js';
 import { highestOf, hlcIn, placeIn } from './context.js';
 import { counterText } from './counter.js';
 import type { KeyRecord, Version } from './key-record.js';
@@ -53,7 +53,8 @@ export function makeRecord(context: readonly number[], siblings: readonly Versio
 /** The same for one version. */
 export function recordOf(context: readonly number[], version: Version): KeyRecord {
   const { writer, hlc } = version;
-  if (version instanceof LargeVersion || hlcIn(context, writer) !== hlc || highestOf(context) !== hlc)
+  const isPaged = version instanceof LargeVersion || version.isStringHead;
+  if (isPaged || hlcIn(context, writer) !== hlc || highestOf(context) !== hlc)
     return new NewRecord(context, [version]);
   const { type, expireAt, payload, stamps } = version;
   return new SingleRecord(
@@ -86,6 +87,10 @@ export const CORRUPT = Symbol('corrupt record');
 
 /** The disk format's number, first byte of every record: frozen. */
 const FORMAT = 1;
+/** Added to the type of a long string: its payload is its encoded chunks, or its head. Frozen. */
+const CHUNKED = 0x20;
+const STRING_HEAD = 0x40;
+const FORMS = CHUNKED | STRING_HEAD;
 const HEADER_BYTES = 5;
 const CONTEXT_ENTRY_BYTES = WRITER_BYTES + 8;
 const SIBLING_BYTES = 2 + 1 + 8 + 8 + 4;
@@ -157,9 +162,11 @@ function writeContextEntry(
 }
 
 function writeVersion(version: Version, place: number, out: Buffer, start: number): number {
-  const { payload } = version;
+  const isLarge = version instanceof LargeVersion;
+  const payload = isLarge ? version.encoded : version.payload;
+  const form = version.type !== STRING ? 0 : isLarge ? CHUNKED : version.isStringHead ? STRING_HEAD : 0;
   let at = out.writeUInt16BE(place, start);
-  out[at++] = flagged(version.type, version);
+  out[at++] = flagged(version.type | form, version);
   at = out.writeDoubleBE(version.hlc, at);
   at = out.writeDoubleBE(version.expireAt, at);
   at = out.writeUInt32BE(payload.length, at);
@@ -185,7 +192,8 @@ export function decodeRecord(
   const siblingCount = bytes.readUInt16BE(at + 2);
   at += 4;
   if (at + contextCount * CONTEXT_ENTRY_BYTES + siblingCount * SIBLING_BYTES > end) return CORRUPT;
-  if (contextCount === 1 && siblingCount === 1) return decodeSingle(writers, bytes, at, end, isOwn);
+  if (contextCount === 1 && siblingCount === 1 && (bytes[at + CONTEXT_ENTRY_BYTES + 2] & FORMS) === 0)
+    return decodeSingle(writers, bytes, at, end, isOwn);
   // Of their exact lengths: a list that is pushed to takes room for 17, and these stay in the cache.
   const context = new Array<number>(2 * contextCount);
   for (let i = 0; i < contextCount; i++) {
@@ -197,13 +205,15 @@ export function decodeRecord(
   for (let i = 0; i < siblingCount; i++) {
     if (at + SIBLING_BYTES > end) return CORRUPT;
     const place = bytes.readUInt16BE(at);
-    const type = bytes[at + 2] & ~STAMPED;
+    const form = bytes[at + 2] & FORMS;
+    const type = bytes[at + 2] & ~(STAMPED | FORMS);
     const length = bytes.readUInt32BE(at + 19);
     const stampsAt = at + SIBLING_BYTES + length;
-    const next = type === bytes[at + 2] ? stampsAt : stampsAt + STAMPS_BYTES;
+    const next = (bytes[at + 2] & STAMPED) === 0 ? stampsAt : stampsAt + STAMPS_BYTES;
     if (place >= contextCount || next > end) return CORRUPT;
     if (!isReadable(type, length, bytes[at + SIBLING_BYTES], isOwn)) return CORRUPT;
-    siblings[i] = {
+    if (form !== 0 && !isLongString(type, form, bytes[at + SIBLING_BYTES], isOwn)) return CORRUPT;
+    const version: Version = {
       writer: context[place * 2],
       hlc: bytes.readDoubleBE(at + 3),
       type,
@@ -211,6 +221,8 @@ export function decodeRecord(
       payload: bytes.latin1Slice(at + SIBLING_BYTES, stampsAt),
       stamps: next === stampsAt ? undefined : readStamps(bytes, stampsAt),
     };
+    if (form === CHUNKED) siblings[i] = decodeChunks(version, writers);
+    else siblings[i] = form === 0 ? version : { ...version, isStringHead: true };
     at = next;
   }
   return at === end ? makeRecord(context, siblings) : CORRUPT;
@@ -250,6 +262,11 @@ function isReadable(type: number, length: number, first: number, isOwn: boolean)
       (isOwn && isHeadLayout(first)) ||
       !(isCollection(type) || (type === TOMBSTONE && length > 1)))
   );
+}
+
+function isLongString(type: number, form: number, first: number, isOwn: boolean): boolean {
+  if (type !== STRING) return false;
+  return form === CHUNKED ? isLayout(first) : form === STRING_HEAD && isOwn && isHeadLayout(first);
 }
 
 /** What one version holds, as a client is shown it; null in a tombstone. */

@@ -1,3 +1,4 @@
+import { LargeVersion } from './collections/collection-version.js';
 import { lowerRuns, type Run, raiseSparse, runsOf } from './sketch-runs.js';
 import { STRING, type VersionType } from './version-type.js';
 
@@ -20,8 +21,8 @@ const STALE = 0x80;
 
 /** Whether a version's bytes begin as those of a HyperLogLog, and are as long. */
 export function isSketch(version: { readonly type: VersionType; readonly payload: string }): boolean {
-  // The type comes first: reading the payload of a large collection would encode it.
-  if (version.type !== STRING) return false;
+  // Reading the payload of a large version would build all of it.
+  if (version.type !== STRING || version instanceof LargeVersion) return false;
   const { payload } = version;
   if (payload.length < HEADER_BYTES || !payload.startsWith(MAGIC)) return false;
   const encoding = payload.charCodeAt(MAGIC.length);

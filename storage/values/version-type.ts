@@ -16,6 +16,8 @@ export const STREAM = 7;
  */
 export const NEVER_WRITTEN = '?';
 export type CollectionType = typeof HASH | typeof SET | typeof SORTED_SET | typeof LIST | typeof STREAM;
+/** The types that may lie in pages. */
+export type PagedType = CollectionType | typeof STRING;
 export type VersionType = typeof TOMBSTONE | typeof STRING | typeof COUNTER | CollectionType;
 
 /** What TYPE and SCAN call them. */
@@ -47,7 +49,7 @@ export function isNewerStream(type: VersionType | undefined, lastName: string | 
   return type === STREAM && lastName !== undefined && lastName >= FIRST_NEWER;
 }
 
-/** Whether elements lie by their names, which are positions or ids, and not in the order in which they came. */
+/** Whether elements lie by their names, which are positions, ids or offsets, and not in the order in which they came. */
 export function liesByName(type: VersionType): boolean {
-  return type === LIST || type === STREAM;
+  return type === LIST || type === STREAM || type === STRING;
 }

@@ -8,6 +8,7 @@ import {
   unite,
 } from './collections/collection-merge.js';
 import {
+  chunksOf,
   collectionOf,
   collectionVersion,
   firstFieldExpiry,
@@ -94,7 +95,7 @@ export function standing(record: KeyRecord | null, writers: WriterTable): Versio
     return shown ?? { ...withoutPayload(record.siblings[0], 0), type: TOMBSTONE };
   }
   const { version, expireAt } = together(record.siblings, BEFORE_ALL_EXPIRIES, writers);
-  return { ...version, expireAt };
+  return version instanceof LargeVersion ? withoutPayload(version, expireAt) : { ...version, expireAt };
 }
 
 /** Whether its versions are more than the newest of them. */
@@ -111,6 +112,8 @@ function mayBeTogether(record: KeyRecord): boolean {
 }
 
 const BEFORE_ALL_EXPIRIES = 0;
+/** No longer string can be counted from. */
+const LONGEST_NUMBER = 64;
 
 /** What there is of a key when all that count are taken together. */
 export interface Together {
@@ -153,7 +156,7 @@ export function countedFrom(
   const { version, base, counter } = shown;
   if (counter !== undefined) return { version, base, counter, expireAt: shown.expireAt };
   if (isGone(version, now)) return { ...shown, counter: { value: 0, base, shares: [] }, expireAt: 0 };
-  if (isCollection(version.type)) return undefined;
+  if (isCollection(version.type) || (chunksOf(version)?.length ?? 0) > LONGEST_NUMBER) return undefined;
   const value = countable(version.payload) ?? (mayBeFraction ? plainDecimal(version.payload) : undefined);
   return value === undefined ? undefined : { ...shown, counter: { value, base, shares: [] } };
 }
@@ -208,12 +211,12 @@ export function visibleCollection(
     return { newest, expireAt: newest.expireAt, collection, resolved: [] };
   }
   const shown = ofAll(record.siblings, now, writers);
-  return shown !== undefined && 'collection' in shown ? shown : undefined;
+  return shown !== undefined && 'resolved' in shown ? shown : undefined;
 }
 
 function visibleOfAll(siblings: readonly Version[], now: number, writers: WriterTable): Version | undefined {
   const shown = ofAll(siblings, now, writers);
-  if (shown === undefined || !('collection' in shown)) return shown;
+  if (shown === undefined || !('resolved' in shown)) return shown;
   const { newest, expireAt, collection } = shown;
   return collectionVersion(newest, newest.type as CollectionType, expireAt, collection, writers);
 }

@@ -220,12 +220,13 @@ export class PendingProposals {
     );
   }
 
-  /** Whether its change of the entry can still be read from the disk, now that the entry has another record. */
+  /** Whether its changes that build on the entry can still be read from the disk, now that the entry has another record. */
   private keepsBase(held: Pending, entry: RecordEntry): boolean {
-    const { base, writer, hlc } = keyOf(held, entry);
+    const own = keyOf(held, entry);
     const record = entry.record ?? null;
     if (record === null) return false;
-    if (base === undefined || hlcIn(record.context, writer) >= hlc) return true;
+    const base = held.movedFrom(entry)?.base ?? (own.source === undefined ? own.base : undefined);
+    if (base === undefined || hlcIn(record.context, own.writer) >= own.hlc) return true;
     return sameRecord(record, base) || this.isComing(entry, base);
   }
 

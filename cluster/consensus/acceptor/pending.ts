@@ -23,6 +23,8 @@ export class Pending {
   checkedMs = 0;
   /** The places of its entries, made on first use. */
   places: Map<RecordEntry, number> | undefined;
+  /** Its keys that have a source, found on first use. */
+  private moves: readonly ProposalKey[] | undefined;
 
   constructor(
     /** The ballot is the latest it was accepted under. */
@@ -38,6 +40,12 @@ export class Pending {
     /** End the holds on the pages of its records. */
     readonly releases: (() => void)[],
   ) {}
+
+  /** The key of the proposal that takes the entry's value. */
+  movedFrom({ db, key }: RecordEntry): ProposalKey | undefined {
+    this.moves ??= this.proposal.keys.filter(({ source }) => source !== undefined);
+    return this.moves.find(({ source }) => source!.db === db && source!.key === key);
+  }
 }
 
 export function keyOf(held: Pending, entry: RecordEntry): ProposalKey {

@@ -57,10 +57,13 @@ export class ProposalBases {
         const found = this.rebuild(key, change);
         if (found !== undefined) return found;
         isWhole = false;
-        const entry = store.peek(key.db, key.key);
+        const lacking = key.source ?? key;
+        const entry = store.peek(lacking.db, lacking.key);
         if (
           entry !== undefined &&
-          (isHuge(entry.record) || contextDominates(change.context, entry.record?.context ?? []))
+          (key.source !== undefined ||
+            isHuge(entry.record) ||
+            contextDominates(change.context, entry.record?.context ?? []))
         )
           behind.push(entry);
         return { record: UNKNOWN };
@@ -102,8 +105,10 @@ export class ProposalBases {
 
   /** Whether a row of changes alone could be read again after a crash. */
   areSafe({ keys }: Proposal): boolean {
-    return keys.every(({ db, key, base, record: made }) => {
-      if (base === undefined || base === made) return true;
+    return keys.every((one) => {
+      const { base } = one;
+      if (base === undefined || base === one.record) return true;
+      const { db, key } = one.source ?? one;
       const entry = this.store.pin(db, slotOf(key), key);
       const isSame = entry.record !== undefined && sameRecord(entry.record, base);
       const isLogged = entry.dirtySeq <= this.store.committedSeq;
@@ -118,7 +123,13 @@ export class ProposalBases {
   readonly rebuild: Rebuild = (told, change) => {
     const entry = this.store.peek(told.db, told.key);
     if (entry === undefined) return undefined;
-    return rebuilt(told, change, entry.record ?? null, this.held.recordsOf(entry), this.store.writers);
+    const { writers } = this.store;
+    const { source } = told;
+    const found = rebuilt(told, change, entry.record ?? null, this.held.recordsOf(entry), writers);
+    const from = found === undefined && source !== undefined && this.store.peek(source.db, source.key);
+    if (!from) return found;
+    const moved = appliedTo([from.record ?? null, ...this.held.recordsOf(from)], change, writers);
+    return moved && { ...moved, source };
   };
 }
 
@@ -133,7 +144,15 @@ export function rebuilt(
   // The data row has it already, or what came after it.
   const upTo = hlcIn(own?.context ?? [], writer);
   if (upTo >= hlc) return { record: own!, hlc: upTo, ...(isHuge(own) && { base: own! }) };
-  for (const base of [own, ...proposed]) {
+  return appliedTo([own, ...proposed], change, writers);
+}
+
+function appliedTo(
+  bases: readonly (KeyRecord | null)[],
+  change: CollectionChange,
+  writers: WriterTable,
+): ReturnType<Rebuild> {
+  for (const base of bases) {
     const record = withChange(base, change, writers);
     if (record !== undefined) return { record, base: base! };
   }

@@ -1,4 +1,4 @@
-import { isLarge, type RecordEntry } from '../../../storage/records/index.js';
+import { isLarge, largeSiblings, type RecordEntry } from '../../../storage/records/index.js';
 import {
   hasOneWriter,
   type KeyRecord,
@@ -18,6 +18,7 @@ import { bytesToSend, type ProposalKey } from '../proposal.js';
 import { isInOrder, pinAdded, type Task } from '../task.js';
 import { answerKey, type JournalEntries } from './internal-keys.js';
 import type { LeaderWorld } from './leader-world.js';
+import { familyOf, Moves } from './moves.js';
 
 export interface BatchWorld extends LeaderWorld {
   /** Runs the operation; its writes go to the batch. */
@@ -67,6 +68,7 @@ export abstract class Batch {
   /** By `Clock.elapsed`. */
   protected readonly begunMs: number;
   private isDry = false;
+  private moves: Moves | undefined;
   private running: { task: Task; wrote: boolean } | undefined;
 
   constructor(
@@ -230,7 +232,20 @@ export abstract class Batch {
     const isChange = isHuge(record)
       ? own !== null && canBuildOn(own, record)
       : isLarge(record) && isLarge(own);
-    const proposalKey = { db, key, record, writer, hlc, base: isChange ? own! : undefined, entry };
+    this.add(entry, { db, key, record, writer, hlc, base: isChange ? own! : undefined, entry });
+    if (!this.isDry && (isLarge(record) || largeSiblings(own) !== undefined)) this.findMoves(entry, record);
+  }
+
+  private findMoves(entry: RecordEntry, record: KeyRecord): void {
+    this.moves ??= new Moves();
+    for (const { source, target, family } of this.moves.written(entry, record)) {
+      const proposed = this.written.get(target)!;
+      if (familyOf(proposed.record) === family)
+        this.add(target, { ...proposed, base: source.record!, source });
+    }
+  }
+
+  private add(entry: RecordEntry, proposalKey: ProposalKey): void {
     const before = this.written.get(entry);
     this.written.set(entry, proposalKey);
     this.bytes +=

@@ -1,6 +1,6 @@
 import { largeOf, largeSiblings, type RecordEntry } from '../../../storage/records/index.js';
 import {
-  type CollectionType,
+  ChunkedString,
   type Context,
   checksumOf,
   collectionOf,
@@ -8,15 +8,19 @@ import {
   type Difference,
   flagged,
   isCollection,
+  isHead,
   isVersionType,
   type KeyRecord,
   LargeElements,
+  LargeVersion,
   liesByName,
   makeRecord,
+  type PagedType,
   packDifferences,
   readStamps,
   STAMPED,
   STAMPS_BYTES,
+  STRING,
   type Stamps,
   stampsBytes,
   unpackDifferences,
@@ -40,7 +44,7 @@ export interface CollectionChange {
   readonly context: Context;
   readonly writer: number;
   readonly hlc: number;
-  readonly type: CollectionType;
+  readonly type: PagedType;
   readonly expireAt: number;
   readonly stamps?: Stamps | undefined;
   /** Of the new collection. */
@@ -75,6 +79,7 @@ export function encodeChange(
   if (base !== null && base.siblings.length > 1) return encodeOnVersion(base, next, keyHash, writers);
   const [before, after] = [largeOf(base), largeOf(next)];
   if (before === undefined || after === undefined) return undefined;
+  if ((before.type === STRING) !== (after.type === STRING)) return undefined;
   const [old, young] = [before.collection.elements, after.collection.elements];
   if (isHuge(next) ? !areNear(before, after) : old.areByName !== young.areByName || old.size > 2 * young.size)
     return undefined;
@@ -164,7 +169,9 @@ function encode(
   keyHash: number,
   writers: WriterTable,
 ): Buffer {
-  const after = next.siblings.find(({ type }) => isCollection(type))!;
+  const after = next.siblings.find(
+    (one) => isCollection(one.type) || one instanceof LargeVersion || isHead(one),
+  )!;
   const contexts = ((next.context.length + collectionContext.length) >> 1) * CONTEXT_ENTRY_BYTES;
   const room = HEAD_BYTES + contexts + stampsBytes(after);
   const bytes = packDifferences(room, differences, writers);
@@ -195,7 +202,7 @@ export function decodeChange(
   if (bytes.length < HEAD_BYTES + 4 || bytes.readUInt32BE(0) !== checksumOf(bytes.subarray(4), keyHash))
     return undefined;
   const type = bytes[12] & ~STAMPED;
-  if (!isVersionType(type) || !isCollection(type)) return undefined;
+  if (!isVersionType(type) || !(isCollection(type) || type === STRING)) return undefined;
   let at = HEAD_BYTES - 4;
   const readContext = (): Context => {
     const context: number[] = [];
@@ -247,12 +254,20 @@ export function withChange(
   const version = isBase(record) ? siblings.at(0) : siblings.find((one) => isBase(alone(one)));
   if (version === undefined) return undefined;
   const { type, expireAt, collectionContext: context } = change;
-  if (!isCollection(version.type) || liesByName(version.type) !== liesByName(type)) return undefined;
-  const before = collectionOf(version, writers).elements;
-  const large = before instanceof LargeElements ? before : LargeElements.of(before, liesByName(type));
+  const large = treeOf(version, type, writers);
+  if (large === undefined) return undefined;
   return ifReadable(() => {
     const elements = large.withDifferences(change.differences);
     const next = collectionVersion(change, type, expireAt, { context, elements }, writers);
     return makeRecord(change.context, [next]);
   });
+}
+
+/** The elements of a version that a change of this type builds on. Each replica may hold that version in another form. */
+function treeOf(version: Version, type: PagedType, writers: WriterTable): LargeElements | undefined {
+  const fits = type === STRING ? version.type === STRING : isCollection(version.type);
+  if (!fits || liesByName(version.type) !== liesByName(type)) return undefined;
+  if (version instanceof LargeVersion) return version.collection.elements;
+  if (type === STRING) return ChunkedString.of(version.payload, version).elements;
+  return LargeElements.of(collectionOf(version, writers).elements, liesByName(type));
 }

@@ -1,10 +1,10 @@
 import { type DataKey, PIECES, type RecordStore, StagedBody } from '../../../storage/records/index.js';
 import {
-  type CollectionType,
   type Difference,
   IN_HASH_ORDER,
   IN_NAME_ORDER,
   type LargeElements,
+  type PagedType,
   SORTED_SET,
   unsavedBytesIn,
 } from '../../../storage/values/index.js';
@@ -32,7 +32,7 @@ export class CopiedElements {
   constructor(
     private readonly store: RecordStore,
     private readonly key: DataKey,
-    private readonly type: CollectionType,
+    private readonly type: PagedType,
     private inMemory: LargeElements,
     /** Called before each piece is staged. It may call `end`. */
     private readonly onPiece: () => void,

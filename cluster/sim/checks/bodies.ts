@@ -1,48 +1,85 @@
 import type { Entry } from '../../../storage/engine/engine.js';
-import { bodyKey, parseDataKey } from '../../../storage/records/key-layout.js';
+import { fileOf, withBody } from '../../../storage/records/body-reads.js';
+import { type DataKey, parseDataKey } from '../../../storage/records/key-layout.js';
 import { PageCache } from '../../../storage/records/page-cache.js';
-import { PageFile } from '../../../storage/records/page-file.js';
+import type { PageDisk, PageFile } from '../../../storage/records/page-file.js';
 import { PagedBody } from '../../../storage/records/paged-body.js';
 import { decodeHead, headOf } from '../../../storage/values/body-head.js';
 import { LargeElements } from '../../../storage/values/collections/large-elements.js';
 import { scoreTreeOf } from '../../../storage/values/collections/score-order.js';
 import { UnreadablePage } from '../../../storage/values/collections/tree-nodes.js';
 import { PageWriter } from '../../../storage/values/pages/page-bytes.js';
-import { CORRUPT, type Version } from '../../../storage/values/record.js';
+import { CORRUPT, type KeyRecord, makeRecord, type Version } from '../../../storage/values/record.js';
 import { liesByName, SORTED_SET } from '../../../storage/values/version-type.js';
 import type { SimNode } from '../world/sim-node.js';
-import type { Difference } from './replicas.js';
+
+export interface Difference {
+  readonly key: string;
+  readonly text: string;
+}
 
 /** Says where the pages on a disk do not hold what a head tells, or will not once all marks are carried out. All nodes run. */
 export function brokenBodies(nodes: readonly SimNode[]): Difference[] {
   return nodes.flatMap((node) => {
     const { store } = node.instance!;
     const { writers } = store;
-    const rows = node.disk.allRows();
-    const values = withoutMarked(rows);
-    const engine = {
-      getManyNow: (keys: readonly Buffer[]) => keys.map((key) => values.get(key.latin1Slice())),
-    };
-    const disk = {
-      engine,
-      cache: new PageCache(() => 0),
-      writers,
-      out: new PageWriter(writers),
-      missing() {},
-    };
+    const values = withoutMarked(node.disk.allRows());
+    const disk = diskOf(node, values);
+    const named = new Set<string>();
     return node.disk.dataRows().flatMap(({ key, value }) => {
       const row = parseDataKey(key);
       const record = store.decodeRow(row, value);
       const head = record === null || record === CORRUPT ? undefined : headOf(record);
       if (head === undefined) return [];
-      const { body } = decodeHead(head, writers);
-      const isDropped = values.has(`g${bodyKey(row, body).latin1Slice()}`);
-      const fault = isDropped ? 'is marked to be dropped' : faultOf(new PageFile(disk, row, body), head);
+      const file = fileOf(disk, row, decodeHead(head, writers));
+      const name = file.prefix.latin1Slice();
+      const isShared = named.has(name);
+      named.add(name);
+      const fault = isShared
+        ? "is another key's too"
+        : values.has(`g${name}`)
+          ? 'is marked to be dropped'
+          : faultOf(file, head);
       return fault === undefined
         ? []
         : [{ key: row.key, text: `the body of ${row.key} on ${node.address} ${fault}` }];
     });
   });
+}
+
+function diskOf({ instance }: SimNode, values: ReadonlyMap<string, Buffer>): PageDisk {
+  const { writers } = instance!.store;
+  const engine = {
+    getManyNow: (keys: readonly Buffer[]) => keys.map((key) => values.get(key.latin1Slice())),
+  };
+  return { engine, cache: new PageCache(() => 0), writers, out: new PageWriter(writers), missing() {} };
+}
+
+/** Returns what puts whole strings in the place of their heads, in the records of the node's disk; undefined: a page is damaged. */
+export function stringReader(node: SimNode): (row: DataKey, record: KeyRecord) => KeyRecord | undefined {
+  let disk: PageDisk | undefined;
+  const whole = (row: DataKey, { context, siblings }: KeyRecord, version: Version): Version | undefined => {
+    disk ??= diskOf(node, withoutMarked(node.disk.allRows()));
+    const { writers, engine } = disk;
+    const { body } = decodeHead(version, writers);
+    const heads = siblings.filter((one) => one.isStringHead && decodeHead(one, writers).body === body);
+    const head = decodeHead(headOf(makeRecord(context, heads))!, writers);
+    const file = fileOf(disk, row, head);
+    const first = engine.getManyNow(PagedBody.rowsOf(head.pages!).map((number) => file.rowKey(number)));
+    const elements = new PagedBody(file, true).open(head.pages!, first);
+    const read = elements && withBody(makeRecord(context, [version]), elements, writers);
+    return read && { ...read.siblings[0] };
+  };
+  return (row, record) => {
+    if (!record.siblings.some(({ isStringHead }) => isStringHead)) return record;
+    try {
+      const siblings = record.siblings.map((one) => (one.isStringHead ? whole(row, record, one) : one));
+      return siblings.every((one) => one !== undefined) ? makeRecord(record.context, siblings) : undefined;
+    } catch (error) {
+      if (error instanceof UnreadablePage) return undefined;
+      throw error;
+    }
+  };
 }
 
 /** Without the rows that a checkpoint has listed as freed. */

@@ -3,17 +3,15 @@ import { decodeHead, type Head, isHead } from '../../../storage/values/body-head
 import type { Collection } from '../../../storage/values/collections/collection.js';
 import { collectionOf, LARGE } from '../../../storage/values/collections/collection-version.js';
 import { LargeElements } from '../../../storage/values/collections/large-elements.js';
-import { CORRUPT, type KeyRecord } from '../../../storage/values/record.js';
+import { CORRUPT, encodedBytes, encodeRecord, type KeyRecord } from '../../../storage/values/record.js';
 import { isCollection, liesByName } from '../../../storage/values/version-type.js';
 import { fnv1a, type WriterTable } from '../../../storage/values/writers.js';
 import { slotOf } from '../../ring/slot.js';
 import type { SimNode } from '../world/sim-node.js';
+import { type Difference, stringReader } from './bodies.js';
 import { dotOf, type Sight, sightOf } from './sight.js';
 
-export interface Difference {
-  readonly key: string;
-  readonly text: string;
-}
+export type { Difference };
 
 /** In the place of what cannot be read. */
 export const DAMAGED = 'damaged';
@@ -37,19 +35,29 @@ export function holdings(nodes: readonly SimNode[]): Map<string, Holding> {
   const all = new Map<string, Holding>();
   for (const node of nodes) {
     const { store } = node.instance!;
+    const withStrings = stringReader(node);
     for (const { key, value } of node.disk.dataRows()) {
       const row = parseDataKey(key);
-      const record = store.decodeRow(row, value);
-      if (record === null) continue;
+      const stored = store.decodeRow(row, value);
+      if (stored === null) continue;
+      const record = stored === CORRUPT ? stored : (withStrings(row, stored) ?? CORRUPT);
       const name = row.db === 0 ? row.key : `${row.key} of database ${row.db}`;
       const holding = all.get(name) ?? { key: row.key, db: row.db, slot: row.slot, held: new Map() };
       const sight = record === CORRUPT ? DAMAGED : sightOf(record, store.writers);
-      const bytes = record === CORRUPT ? value : comparable(record, value, store.writers);
+      const plain =
+        record === stored || record === CORRUPT ? value : encoded(record, row.hash, store.writers);
+      const bytes = record === CORRUPT ? value : comparable(record, plain, store.writers);
       holding.held.set(node, { sight, bytes });
       all.set(name, holding);
     }
   }
   return all;
+}
+
+function encoded(record: KeyRecord, hash: number, writers: WriterTable): Buffer {
+  const bytes = Buffer.alloc(encodedBytes(record));
+  encodeRecord(record, hash, writers, bytes);
+  return bytes;
 }
 
 /** In which form a large collection lies on the disk, and under which number, is each replica's own affair; its elements are not. */
@@ -71,7 +79,7 @@ function comparable(record: KeyRecord, value: Buffer, writers: WriterTable): Buf
 function summed(
   { context, elements }: Collection,
   areByName: boolean,
-): Omit<Head, 'body' | 'differences' | 'pages'> {
+): Omit<Head, 'body' | 'origin' | 'differences' | 'pages'> {
   const { size, sum } = LargeElements.of(elements, areByName);
   return { elements: size, checksum: sum.checksum, context };
 }

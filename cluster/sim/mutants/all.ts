@@ -1,3 +1,4 @@
+import { valueMutants } from '../large-values/mutants.js';
 import { blockingMutants } from './blocking-mutants.js';
 import { collectionMutants } from './collection-mutants.js';
 import { commandMutants } from './command-mutants.js';
@@ -39,6 +40,7 @@ export const MUTANTS: ReadonlyMap<string, Mutant> = new Map(
     laggingMutants,
     largeMutants,
     pageMutants,
+    valueMutants,
     forgettingMutants,
     healingMutants,
     registerMutants,

@@ -1,5 +1,6 @@
 import { describe, expect, it } from 'vitest';
 import { IS_LONG } from '../../../compat-tests/harness/long.js';
+import { valueMutants } from '../large-values/mutants.js';
 import { MUTANTS } from './all.js';
 import { commandMutants } from './command-mutants.js';
 import { groupMutants } from './group-mutants.js';
@@ -57,7 +58,9 @@ describe('a deliberate mistake in the protocol is found (all of them: npm run si
     'fork frees too much',
     ...(IS_LONG ? SLOW : []),
     ...serviceMutants.map(({ name }) => name),
-    ...[...commandMutants, ...groupMutants, ...replicasMutants, ...userMutants].map(({ name }) => name),
+    ...[...commandMutants, ...groupMutants, ...replicasMutants, ...userMutants, ...valueMutants].map(
+      ({ name }) => name,
+    ),
     ...logMutants.filter(({ scenario }) => scenario !== undefined).map(({ name }) => name),
   ])('%s', (name) => {
     expect(hunt(name, 30, SHORT_RUN_SECONDS)).toMatchObject(FOUND);

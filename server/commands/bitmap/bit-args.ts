@@ -14,10 +14,3 @@ export function parseBitOffset(call: Call, text: string): number | undefined {
 export function isBitOffset(call: Call, offset: number): boolean {
   return offset >= 0 && Math.floor(offset / 8) < maxBulkBytes(call);
 }
-
-/** `payload` as bytes to change, with zeros behind it up to `length`. */
-export function grownBytes(payload: string, length: number): Buffer {
-  const bytes = Buffer.alloc(Math.max(payload.length, length));
-  bytes.latin1Write(payload);
-  return bytes;
-}

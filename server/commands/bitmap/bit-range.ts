@@ -1,5 +1,6 @@
 import { parseInteger } from '../../formats/index.js';
 import { Errors } from '../../resp/index.js';
+import { slicesOf, type Text } from '../../table/index.js';
 
 /** Bits from `first` to `last`, both included; empty when `last` is smaller. */
 export interface BitRange {
@@ -24,4 +25,20 @@ export function parseUnit(text: string): 'byte' | 'bit' | undefined {
 /** An index argument, or Redis's error line. */
 export function parseIndex(text: string): number | string {
   return parseInteger(text) ?? Errors.notInteger;
+}
+
+/** The bytes of a range in slices, each with the range's bits within it, and with the number of bits before it. */
+export function* partsOf(
+  text: Text,
+  { first, last }: BitRange,
+): Generator<readonly [string, BitRange, number]> {
+  if (last < first) return;
+  for (const [slice, at] of slicesOf(text, Math.floor(first / 8), Math.floor(last / 8) + 1)) {
+    const before = 8 * at;
+    yield [
+      slice,
+      { first: Math.max(0, first - before), last: Math.min(8 * slice.length - 1, last - before) },
+      before,
+    ];
+  }
 }

@@ -1,6 +1,6 @@
-import { Errors } from '../../resp/index.js';
-import { type CommandSpec, ONE_KEY } from '../../table/index.js';
-import { type BitRange, bitRange, parseIndex, parseUnit } from './bit-range.js';
+import { Errors, type ReplyWriter } from '../../resp/index.js';
+import { type CommandSpec, ONE_KEY, type Text, textIn } from '../../table/index.js';
+import { type BitRange, bitRange, parseIndex, parseUnit, partsOf } from './bit-range.js';
 
 /** BITCOUNT. */
 export const bitcountCommand: CommandSpec = {
@@ -8,6 +8,7 @@ export const bitcountCommand: CommandSpec = {
   arity: -2,
   flags: ['readonly'],
   keys: ONE_KEY,
+  tellsLittle: true,
   since: '2.6.0',
   group: 'bitmap',
   summary: 'Counts the bits of a string that are 1',
@@ -16,11 +17,12 @@ export const bitcountCommand: CommandSpec = {
   run(call) {
     const { reply } = call;
     // Redis looks for the key first: without it, the answer is 0 whatever follows.
-    const payload = call.read(call.argv[1])?.payload;
-    if (payload === undefined) return reply.integer(0);
-    const range = countRange(call.argv, payload.length);
+    const value = call.read(call.argv[1]);
+    if (value === undefined) return reply.integer(0);
+    const text = textIn(value);
+    const range = countRange(call.argv, text.length);
     if (typeof range === 'string') return reply.error(range);
-    reply.integer(countBits(payload, range));
+    call.replyFromText((range.last - range.first) / 8, replyWithCount(reply, text, range));
   },
 };
 
@@ -39,8 +41,16 @@ function countRange(argv: readonly string[], length: number): BitRange | string 
   return bitRange(start, end, length, unit);
 }
 
+function* replyWithCount(reply: ReplyWriter, text: Text, range: BitRange): Generator<void> {
+  let count = 0;
+  for (const [slice, part] of partsOf(text, range)) {
+    count += countBits(slice, part);
+    yield;
+  }
+  reply.integer(count);
+}
+
 function countBits(payload: string, { first, last }: BitRange): number {
-  if (last < first) return 0;
   const from = Math.floor(first / 8);
   const length = Math.floor(last / 8) + 1 - from;
   // Whole 32-bit words need memory of their own, which starts on a word.

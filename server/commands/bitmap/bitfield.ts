@@ -1,8 +1,8 @@
-import { type Call, type CommandSpec, KEEP_EXPIRY, ONE_KEY } from '../../table/index.js';
+import type { Patch } from '../../../storage/values/index.js';
+import { byteIn, type Call, type CommandSpec, ONE_KEY, textIn } from '../../table/index.js';
 import { isTooLong, TOO_LONG } from '../strings/limits.js';
-import { grownBytes } from './bit-args.js';
 import { type FieldOperation, parseFieldOperations } from './bitfield-args.js';
-import { fitField, readField, writeField } from './field-integer.js';
+import { fieldBytes, fitField, readField } from './field-integer.js';
 
 /** BITFIELD, BITFIELD_RO. */
 export const bitfieldCommands: readonly CommandSpec[] = [
@@ -29,6 +29,7 @@ export const bitfieldCommands: readonly CommandSpec[] = [
     arity: -2,
     flags: ['readonly', 'fast'],
     keys: ONE_KEY,
+    tellsLittle: true,
     since: '6.0.0',
     group: 'bitmap',
     summary: 'Reads integers of any width within a string',
@@ -45,8 +46,8 @@ export const bitfieldCommands: readonly CommandSpec[] = [
 ];
 
 function getFields(call: Call, operations: readonly FieldOperation[]): void {
-  const payload = call.read(call.argv[1])?.payload ?? '';
-  const byteAt = (i: number): number => (i < payload.length ? payload.charCodeAt(i) : 0);
+  const text = textIn(call.read(call.argv[1]));
+  const byteAt = (i: number): number => byteIn(text, i);
   call.reply.array(operations.length);
   for (const { type, offset } of operations) call.reply.integer(readField(byteAt, offset, type));
 }
@@ -56,9 +57,9 @@ function changeFields(call: Call, operations: readonly FieldOperation[]) {
   // As in Redis the value grows to hold every field that is to be changed, also where the change then fails.
   const length = operations.reduce((longest, one) => Math.max(longest, endOfChange(one)), 0);
   if (isTooLong(call, length)) return reply.error(TOO_LONG);
-  const value = call.read(argv[1]);
-  const bytes = grownBytes(value?.payload ?? '', length);
-  const byteAt = (i: number): number => bytes[i] ?? 0;
+  const text = textIn(call.read(argv[1]));
+  const written = new Map<number, number>();
+  const byteAt = (i: number): number => written.get(i) ?? byteIn(text, i);
   reply.array(operations.length);
   for (const { kind, type, offset, operand, overflow } of operations) {
     const before = readField(byteAt, offset, type);
@@ -72,11 +73,13 @@ function changeFields(call: Call, operations: readonly FieldOperation[]) {
       reply.null();
       continue;
     }
-    writeField(bytes, offset, type, after);
+    for (const [i, byte] of fieldBytes(byteAt, offset, type, after)) written.set(i, byte);
     reply.integer(kind === 'set' ? before : after);
   }
-  const payload = bytes.latin1Slice();
-  if (payload !== value?.payload) call.write(argv[1], payload, KEEP_EXPIRY);
+  const patches = [...written].flatMap(([i, byte]): Patch[] =>
+    byte === byteIn(text, i) ? [] : [[i, String.fromCharCode(byte)]],
+  );
+  if (patches.length > 0 || length > text.length) call.patch(argv[1], patches, length);
 }
 
 /** Bytes the value must have for this operation. */

@@ -1,7 +1,7 @@
 import { parseInt64 } from '../../formats/index.js';
 import { Errors } from '../../resp/index.js';
-import { type CommandSpec, ONE_KEY } from '../../table/index.js';
-import { type BitRange, bitRange, parseIndex, parseUnit } from './bit-range.js';
+import { type CommandSpec, ONE_KEY, textIn } from '../../table/index.js';
+import { type BitRange, bitRange, parseIndex, parseUnit, partsOf } from './bit-range.js';
 
 /** BITPOS. */
 export const bitposCommand: CommandSpec = {
@@ -9,6 +9,7 @@ export const bitposCommand: CommandSpec = {
   arity: -3,
   flags: ['readonly'],
   keys: ONE_KEY,
+  tellsLittle: true,
   since: '2.8.7',
   group: 'bitmap',
   summary: 'Tells where the first 0 or 1 of a string is',
@@ -20,15 +21,22 @@ export const bitposCommand: CommandSpec = {
     if (bit === undefined) return reply.error(Errors.notInteger);
     if (bit !== 0 && bit !== 1) return reply.error('ERR The bit argument must be 1 or 0.');
     // Without a key there are zeros without end, whatever range is asked for.
-    const payload = call.read(argv[1])?.payload;
-    if (payload === undefined) return reply.integer(bit === 1 ? -1 : 0);
-    const range = searchRange(argv, payload.length);
+    const value = call.read(argv[1]);
+    if (value === undefined) return reply.integer(bit === 1 ? -1 : 0);
+    const text = textIn(value);
+    const range = searchRange(argv, text.length);
     if (typeof range === 'string') return reply.error(range);
-    const found = firstBit(payload, range, bit);
     // Where no end was given, zeros follow the value's end.
-    if (found < 0 && bit === 0 && argv.length < 5 && range.first <= range.last)
-      reply.integer(payload.length * 8);
-    else reply.integer(found);
+    const otherwise = bit === 0 && argv.length < 5 && range.first <= range.last ? text.length * 8 : -1;
+    const search = function* (): Generator<void> {
+      for (const [slice, part, before] of partsOf(text, range)) {
+        const found = firstBit(slice, part, bit);
+        if (found >= 0) return reply.integer(before + found);
+        yield;
+      }
+      reply.integer(otherwise);
+    };
+    call.replyFromText((range.last - range.first) / 8, search());
   },
 };
 
@@ -46,7 +54,6 @@ function searchRange(argv: readonly string[], length: number): BitRange | string
 
 /** The place of the first such bit within the range, -1 when there is none. */
 function firstBit(payload: string, { first, last }: BitRange, bit: 0 | 1): number {
-  if (last < first) return -1;
   const flip = bit === 1 ? 0 : 0xff;
   const lastByte = Math.floor(last / 8);
   // Reading chars stops at the first hit; a Buffer would first have to be filled to the end.

@@ -28,8 +28,13 @@ export function readField(
   return signed ? BigInt.asIntN(bits, value) : BigInt.asUintN(bits, value);
 }
 
-/** Puts the lowest bits of `value` into bytes that are long enough. */
-export function writeField(bytes: Buffer, offset: number, { bits }: FieldType, value: bigint): void {
+/** The bytes, by their places, once the field holds the lowest bits of `value`. */
+export function* fieldBytes(
+  byteAt: (i: number) => number,
+  offset: number,
+  { bits }: FieldType,
+  value: bigint,
+): Generator<readonly [number, number]> {
   const end = offset + bits;
   const firstByte = Math.floor(offset / 8);
   const lastByte = Math.floor((end - 1) / 8);
@@ -38,7 +43,7 @@ export function writeField(bytes: Buffer, offset: number, { bits }: FieldType, v
   let rest = (BigInt.asUintN(bits, value) << shift) & mask;
   let kept = ~mask;
   for (let i = lastByte; i >= firstByte; i--) {
-    bytes[i] = (bytes[i] & Number(kept & 0xffn)) | Number(rest & 0xffn);
+    yield [i, (byteAt(i) & Number(kept & 0xffn)) | Number(rest & 0xffn)];
     rest >>= 8n;
     kept >>= 8n;
   }

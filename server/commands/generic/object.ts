@@ -10,7 +10,14 @@ import {
 } from '../../../storage/values/index.js';
 import type { ServerCall, ServerCommandSpec } from '../../call/index.js';
 import { parseInt64 } from '../../formats/index.js';
-import { type Call, type Elements, type KeyPositions, NO_KEYS, type Value } from '../../table/index.js';
+import {
+  type Call,
+  type Elements,
+  type KeyPositions,
+  NO_KEYS,
+  textIn,
+  type Value,
+} from '../../table/index.js';
 
 const SECOND_ARGUMENT: KeyPositions = { first: 2, last: 2, step: 1 };
 /** Longer strings are an allocation of their own in Redis (`object.c`, OBJ_ENCODING_EMBSTR_SIZE_LIMIT). */
@@ -53,13 +60,13 @@ export const objectCommand: ServerCommandSpec = {
   subcommands: [
     objectRow('encoding', '2.2.3', 'Names the encoding that Redis would use for a value', (call, value) =>
       call.reply.bulk(
-        isCollection(value.type) ? encodingOfElements(call, value.type) : encodingOf(value.payload),
+        isCollection(value.type) ? encodingOfElements(call, value.type) : encodingOf(beginningOf(value)),
       ),
     ),
     objectRow('freq', '4.0.0', 'Asks how often a key is used', frequency),
     objectRow('idletime', '2.2.3', 'Asks how long a key has been idle', idleTime),
     objectRow('refcount', '2.2.3', 'Asks how many keys share a value', (call, value) =>
-      call.reply.integer(!isCollection(value.type) && isShared(value.payload) ? SHARED_REFERENCES : 1),
+      call.reply.integer(!isCollection(value.type) && isShared(beginningOf(value)) ? SHARED_REFERENCES : 1),
     ),
     {
       name: 'object|help',
@@ -132,6 +139,11 @@ function frequencyOf(perSecond: number): number {
   if (perSecond === 0) return 0;
   const steps = Math.sqrt((2 * perSecond * LFU_SECONDS) / LFU_LOG_FACTOR);
   return Math.min(LFU_LAST, Math.round(LFU_FIRST + steps));
+}
+
+/** Enough of a string to tell its encoding. */
+function beginningOf(value: Value): string {
+  return textIn(value).slice(0, EMBSTR_BYTES + 1);
 }
 
 function encodingOf(payload: string): string {

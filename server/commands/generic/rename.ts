@@ -47,6 +47,6 @@ export const renameCommands: readonly CommandSpec[] = [
 function rename(call: Call, from: string, to: string) {
   const value = call.look(from);
   if (value === undefined) return;
-  call.put(to, value, value.expireAt);
+  call.move(to, value);
   call.remove(from);
 }

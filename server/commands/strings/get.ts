@@ -1,6 +1,13 @@
 import { isCollection } from '../../../storage/values/index.js';
 import { Errors } from '../../resp/index.js';
-import { ALL_KEYS, type CommandSpec, ONE_KEY, type Value } from '../../table/index.js';
+import {
+  ALL_KEYS,
+  type CommandSpec,
+  ONE_KEY,
+  replyWithSlice,
+  textIn,
+  type Value,
+} from '../../table/index.js';
 import { ExpiryOption, expiryPlacesFrom } from './expiry.js';
 
 /** As in Redis MGET finds nothing where there is no string. */
@@ -21,7 +28,9 @@ export const getCommands: readonly CommandSpec[] = [
     complexity: 'O(1)',
     syntax: 'GET key',
     run(call) {
-      call.reply.bulk(call.read(call.argv[1])?.payload);
+      const value = call.read(call.argv[1]);
+      if (value?.chunks === undefined) call.reply.bulk(value?.payload);
+      else replyWithSlice(call, value.chunks, 0, value.chunks.length);
     },
   },
   {
@@ -88,13 +97,14 @@ export const getCommands: readonly CommandSpec[] = [
     arity: 2,
     flags: ['readonly', 'fast'],
     keys: ONE_KEY,
+    tellsLittle: true,
     since: '2.2.0',
     group: 'string',
     summary: 'Counts the bytes of a string',
     complexity: 'O(1)',
     syntax: 'STRLEN key',
     run(call) {
-      call.reply.integer(call.read(call.argv[1])?.payload.length ?? 0);
+      call.reply.integer(textIn(call.read(call.argv[1])).length);
     },
   },
 ];

@@ -1,6 +1,6 @@
 import { parseInteger } from '../../formats/index.js';
 import { Errors } from '../../resp/index.js';
-import { type CommandSpec, type Handler, KEEP_EXPIRY, ONE_KEY } from '../../table/index.js';
+import { type CommandSpec, type Handler, ONE_KEY, replyWithSlice, textIn } from '../../table/index.js';
 import { isTooLong, TOO_LONG } from './limits.js';
 
 /** Offsets count from the end when negative, and are cut to the string; the end is inclusive. */
@@ -9,12 +9,12 @@ const getRange: Handler = (call) => {
   let start = parseInteger(argv[2]);
   let end = parseInteger(argv[3]);
   if (start === undefined || end === undefined) return reply.error(Errors.notInteger);
-  const text = call.read(argv[1])?.payload ?? '';
+  const text = textIn(call.read(argv[1]));
   // Redis asks before it cuts: `GETRANGE k -5 -9` is empty, though both would become 0 in a short string.
   if (start < 0 && end < 0 && start > end) return reply.bulk('');
   if (start < 0) start = Math.max(text.length + start, 0);
   if (end < 0) end = Math.max(text.length + end, 0);
-  reply.bulk(text.slice(start, end + 1));
+  replyWithSlice(call, text, start, end + 1);
 };
 
 const RANGE_COMPLEXITY = 'O(N) for N bytes';
@@ -26,6 +26,7 @@ export const rangeCommands: readonly CommandSpec[] = [
     arity: 4,
     flags: ['readonly'],
     keys: ONE_KEY,
+    tellsLittle: true,
     since: '2.4.0',
     group: 'string',
     summary: 'Reads the bytes of a string between two offsets',
@@ -38,6 +39,7 @@ export const rangeCommands: readonly CommandSpec[] = [
     arity: 4,
     flags: ['readonly'],
     keys: ONE_KEY,
+    tellsLittle: true,
     since: '1.0.0',
     group: 'string',
     summary: 'Reads the bytes of a string between two offsets',
@@ -53,7 +55,7 @@ export const rangeCommands: readonly CommandSpec[] = [
     since: '2.2.0',
     group: 'string',
     summary: 'Writes bytes into a string at an offset, and pads it with zeros if needed',
-    complexity: 'O(N) for a string of N bytes',
+    complexity: 'O(N) for N bytes written',
     syntax: 'SETRANGE key offset value',
     run(call) {
       const { argv, reply } = call;
@@ -61,15 +63,12 @@ export const rangeCommands: readonly CommandSpec[] = [
       const offset = parseInteger(argv[2]);
       if (offset === undefined) return reply.error(Errors.notInteger);
       if (offset < 0) return reply.error('ERR offset is out of range');
-      const old = call.read(argv[1]);
-      const text = old?.payload ?? '';
+      const text = textIn(call.read(argv[1]));
       if (part.length === 0) return reply.integer(text.length);
       const end = offset + part.length;
       if (isTooLong(call, end)) return reply.error(TOO_LONG);
-      const head = text.length < offset ? text + '\0'.repeat(offset - text.length) : text.slice(0, offset);
-      const whole = head + part + text.slice(end);
-      call.write(argv[1], whole, KEEP_EXPIRY);
-      reply.integer(whole.length);
+      call.patch(argv[1], [[offset, part]], end);
+      reply.integer(Math.max(text.length, end));
     },
   },
   {
@@ -80,14 +79,14 @@ export const rangeCommands: readonly CommandSpec[] = [
     since: '2.0.0',
     group: 'string',
     summary: 'Adds bytes to the end of a string',
-    complexity: 'O(N) for a string of N bytes',
+    complexity: 'O(N) for N bytes written',
     syntax: 'APPEND key value',
     run(call) {
       const { argv, reply } = call;
       const old = call.read(argv[1]);
-      const length = (old?.payload.length ?? 0) + argv[2].length;
+      const length = textIn(old).length + argv[2].length;
       if (old !== undefined && isTooLong(call, length)) return reply.error(TOO_LONG);
-      call.write(argv[1], old === undefined ? argv[2] : old.payload + argv[2], KEEP_EXPIRY);
+      call.patch(argv[1], [[length - argv[2].length, argv[2]]], length);
       reply.integer(length);
     },
   },

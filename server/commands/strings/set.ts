@@ -103,6 +103,7 @@ export const setCommands: readonly CommandSpec[] = [
     arity: -3,
     flags: ['write', 'denyoom'],
     keys: ONE_KEY,
+    valueAt: 2,
     overwrites: isBlindSet,
     expiryPlaces: (argv) => parseOptions(argv)?.expiry.places ?? [],
     serial: isConditionalSet,
@@ -122,6 +123,7 @@ export const setCommands: readonly CommandSpec[] = [
   {
     name: 'setnx',
     arity: 3,
+    valueAt: 2,
     flags: ['write', 'denyoom', 'fast'],
     keys: ONE_KEY,
     serial: true,
@@ -140,6 +142,7 @@ export const setCommands: readonly CommandSpec[] = [
   {
     name: 'setex',
     arity: 4,
+    valueAt: 3,
     flags: ['write', 'denyoom'],
     keys: ONE_KEY,
     overwrites: () => true,
@@ -153,6 +156,7 @@ export const setCommands: readonly CommandSpec[] = [
   {
     name: 'psetex',
     arity: 4,
+    valueAt: 3,
     flags: ['write', 'denyoom'],
     keys: ONE_KEY,
     overwrites: () => true,

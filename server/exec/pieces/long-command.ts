@@ -3,6 +3,7 @@ import { SMALL_STEP_KEYS } from '../../config/index.js';
 import type { ReplyBytes } from '../../resp/index.js';
 import type { CommandCall } from '../command-call.js';
 import type { ExecHost } from '../exec-host.js';
+import { isLongSet } from './long-set.js';
 import { Pieces } from './pieces.js';
 
 /** A command with more arguments is run in pieces. */
@@ -27,7 +28,8 @@ export function isLong({ row, argv, serial }: Pick<CommandCall, 'row' | 'argv' |
 /** Whether no other command of its connection may be under way. Later commands would overtake a `LargeStep`. */
 export function runsAlone(call: CommandCall): boolean {
   const { row, argv } = call;
-  return row.alone || isLong(call) || (argv.length > SMALL_STEP_KEYS && row.fetchesKeys && !row.oneKey);
+  if (row.alone || isLong(call) || isLongSet(call)) return true;
+  return argv.length > SMALL_STEP_KEYS && row.fetchesKeys && !row.oneKey;
 }
 
 function joinOf({ name, fanout }: { readonly name: string; readonly fanout?: Join }): Join | undefined {

@@ -1,6 +1,7 @@
 import { askAgain, NotAtHand, Operation } from '../../../cluster/replication/index.js';
 import { slotOf } from '../../../cluster/ring/index.js';
 import { Failure, type Lanes } from '../../../cluster/rpc/index.js';
+import { largeSiblings } from '../../../storage/records/index.js';
 import { hasPeers, withInternal } from '../../call/index.js';
 import type { ExecDone, ExecOutcome, QueuedCommand, ScriptReport } from '../../client/index.js';
 import { SMALL_STEP_KEYS } from '../../config/index.js';
@@ -212,7 +213,8 @@ export class ExecRun extends Step implements Routable {
     this.workingSet.clear();
     if (this.serial) this.workingSet.ofKeys = stepBytes(this.keys.count, 0);
     if (this.isTrial) return this.runTrial(this.trial ?? new Trial());
-    const mayBeRefused = queued.some(({ row }) => row.mayBeRefused);
+    const mayBeRefused =
+      queued.some(({ row }) => row.mayBeRefused) || (this.hold === undefined && this.hasLargeValue);
     // A draft runs as often as the register asks. So it leaves out what has no keys: that may not be done twice.
     if (this.mayReach || this.serial || (mayBeRefused && queued.every(({ row }) => row.hasKeys)))
       return this.runAsDraft(() => this.withKeys.map((command) => this.replyTo(command)));
@@ -221,6 +223,11 @@ export class ExecRun extends Step implements Routable {
     this.workingSet = new WorkingSet(server, false);
     if (outcome === NO_REPLIES) this.runAll();
     return outcome;
+  }
+
+  /** A string command may be refused too, if its string is long. */
+  private get hasLargeValue(): boolean {
+    return this.operation!.places.some(({ record }) => largeSiblings(record) !== undefined);
   }
 
   /** Of a command with keys. */

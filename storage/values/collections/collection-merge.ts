@@ -8,6 +8,7 @@ import { type Collection, type ElementMap, elementBytes } from './collection.js'
 import { collectionOf, LARGE } from './collection-version.js';
 import { withoutRuns } from './delivery-runs.js';
 import { changed, ordered } from './element-draft.js';
+import { lastMove } from './inherited.js';
 import { LargeElements } from './large-elements.js';
 import { Span } from './span.js';
 import { behind, RUN } from './stream-layout.js';
@@ -110,7 +111,11 @@ class Merge {
     this.span = new Span(large);
     for (const version of siblings) this.hasExpired(version);
     const collections = newest.type === STREAM ? this.withoutRuns(stored) : stored;
-    this.survivors = new Survivors(collections, cut, (one) => this.hasExpired(one), now, writers);
+    const contexts = newest.type === STREAM ? [] : stored.map(({ context }) => context);
+    const move = lastMove(contexts, writers);
+    // An expiry before the move has ended nothing that the move has brought.
+    const since = move !== undefined && cut <= move.hlc ? 0 : cut;
+    this.survivors = new Survivors(collections, since, (one) => this.hasExpired(one), now, writers, move);
   }
 
   leavesAnything(): boolean {

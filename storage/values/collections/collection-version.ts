@@ -1,9 +1,13 @@
+import { CHUNKS, ChunkedString } from '../chunked-string.js';
+import type { Context } from '../context.js';
 import type { Stamps, Version } from '../key-record.js';
 import {
   type CollectionType,
   HASH,
   isCollection,
   liesByName,
+  type PagedType,
+  STRING,
   TOMBSTONE,
   type VersionType,
 } from '../version-type.js';
@@ -18,6 +22,7 @@ import {
   visitElements,
 } from './collection.js';
 import { ELEMENT_OVERHEAD, type Element } from './element.js';
+import { naming } from './inherited.js';
 import { elementOf, LargeElements } from './large-elements.js';
 
 /** Tests make them smaller, so that what few collections come to happens to many. */
@@ -35,13 +40,13 @@ const FEW_ELEMENTS = 128;
 const PAYLOAD: PropertyDescriptor = {
   enumerable: true,
   get(this: LargeVersion): string {
-    return encodeCollection(this.collection, this.writers, this.type);
+    return this.chunks?.slice(0, Number.POSITIVE_INFINITY) ?? this.encoded;
   },
 };
 
 /**
- * A version that holds a large collection, decoded. Its payload is that of any collection, made anew whenever somebody asks for it: the time that takes
- * grows with the collection, so who has a version of any type asks for its type first. A copy of its properties is an ordinary version.
+ * A version that holds a large collection or a long string, as a tree. Each read of `payload` builds the whole value
+ * anew, so code that takes any version must avoid it. A copy of its properties is an ordinary version.
  */
 export class LargeVersion implements Version {
   declare readonly payload: string;
@@ -49,7 +54,7 @@ export class LargeVersion implements Version {
   constructor(
     readonly writer: number,
     readonly hlc: number,
-    readonly type: CollectionType,
+    readonly type: PagedType,
     readonly expireAt: number,
     readonly collection: LargeCollection,
     readonly writers: WriterTable,
@@ -58,7 +63,18 @@ export class LargeVersion implements Version {
     Object.defineProperty(this, 'payload', PAYLOAD);
   }
 
-  /** The length of `payload`. */
+  /** Of a long string. */
+  get chunks(): ChunkedString | undefined {
+    return this.type === STRING ? new ChunkedString(this.collection.elements) : undefined;
+  }
+
+  /** The elements or chunks in one piece, as a whole record carries them. */
+  get encoded(): string {
+    const { type } = this;
+    return encodeCollection(this.collection, this.writers, type === STRING ? undefined : type);
+  }
+
+  /** The length of `encoded`. */
   get bytes(): number {
     const { elements } = this.collection;
     return headerBytes(this.collection, elements.firstExpiry !== 0) + elements.bytes;
@@ -72,19 +88,48 @@ export interface LargeCollection extends Collection {
 /** A version that holds the collection, which has elements, in the form that suits its size. */
 export function collectionVersion(
   { writer, hlc, stamps }: Pick<Version, 'writer' | 'hlc' | 'stamps'>,
-  type: CollectionType,
+  type: PagedType,
   expireAt: number,
   collection: Collection,
   writers: WriterTable,
 ): Version {
   const { context, elements } = collection;
   if (elements instanceof LargeElements) {
-    if (elements.bytes >= LARGE.downTo)
+    if (type === STRING || elements.bytes >= LARGE.downTo)
       return new LargeVersion(writer, hlc, type, expireAt, { context, elements }, writers, stamps);
-  } else if (elements.size > LARGE.above)
+  }
+  if (type === STRING || (elements.size > LARGE.above && !(elements instanceof LargeElements)))
     return largeVersion({ writer, hlc, type, expireAt, stamps }, collection, writers);
   const payload = encodeCollection(collection, writers, type);
   return inLargeForm({ writer, hlc, type, expireAt, payload, stamps }, writers);
+}
+
+/** A version that holds a long string. `seen`: the context of the key, with the version's dot. */
+export function chunkedVersion(
+  { writer, hlc, expireAt, stamps }: Pick<Version, 'writer' | 'hlc' | 'expireAt' | 'stamps'>,
+  { elements }: ChunkedString,
+  seen: Context,
+  writers: WriterTable,
+): LargeVersion {
+  const context = naming(seen, elements.sum.writers, writers);
+  return new LargeVersion(writer, hlc, STRING, expireAt, { context, elements }, writers, stamps);
+}
+
+/** The chunks of a version that holds a long string; undefined for any other. */
+export function chunksOf(version: object | undefined): ChunkedString | undefined {
+  return version instanceof LargeVersion ? version.chunks : undefined;
+}
+
+/** Whether it is a string that is whole, and long enough for chunks. */
+export function isLongText(version: Version): boolean {
+  return (
+    version.type === STRING && !(version instanceof LargeVersion) && version.payload.length > CHUNKS.above
+  );
+}
+
+/** The long string whose `encoded` chunks came in the place of the payload. */
+export function decodeChunks(version: Version, writers: WriterTable): LargeVersion {
+  return largeVersion(version, decodeCollection(version.payload, writers), writers);
 }
 
 /** Whether it may hold a large collection that is still encoded. */
@@ -118,7 +163,7 @@ function largeVersion(
 ): LargeVersion {
   const all = LargeElements.of(elements, liesByName(type));
   const collection = { context, elements: all };
-  return new LargeVersion(writer, hlc, type as CollectionType, expireAt, collection, writers, stamps);
+  return new LargeVersion(writer, hlc, type as PagedType, expireAt, collection, writers, stamps);
 }
 
 /** The collection that a version holds, or that a tombstone has taken the place of. */

@@ -224,9 +224,10 @@ export function visitElements(
  * A counter is as old as what it was counted from: who goes on from what was flushed, or has expired, had not heard of that. A new expiry makes
  * nothing younger.
  */
-export function ageOf({ type, hlc, payload, stamps }: Version): number {
+export function ageOf(version: Version): number {
+  const { type, hlc, stamps } = version;
   if (stamps !== undefined) return stamps.valueAt;
-  return type === COUNTER ? Math.min(hlc, ageOfBase(payload)) : hlc;
+  return type === COUNTER ? Math.min(hlc, ageOfBase(version.payload)) : hlc;
 }
 
 function writeText(text: string, out: Buffer, start: number): number {

@@ -94,6 +94,11 @@ export class LargeElements implements ElementMap {
     this.lineage.home = home;
   }
 
+  /** Equal for all versions that were made of each other. */
+  get family(): object {
+    return this.lineage;
+  }
+
   get size(): number {
     return this.tree.size;
   }

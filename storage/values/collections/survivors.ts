@@ -1,10 +1,11 @@
-import { type Context, covers, joinContexts } from '../context.js';
+import { type Context, covers, type Dot, joinContexts } from '../context.js';
 import type { Version } from '../key-record.js';
 import type { WriterTable } from '../writers.js';
 import { ageOf, type Collection, type ElementMap } from './collection.js';
 import { cheapest, mayBeSeen, mayBeUnseen, type Search, within } from './element-search.js';
 import type { Sum } from './element-sum.js';
 import { hasExpiredIn } from './expired-fields.js';
+import { hasSeen } from './inherited.js';
 import { LargeElements } from './large-elements.js';
 
 /** The result of a merge is `base`, but for the elements of these names. */
@@ -26,6 +27,8 @@ export class Survivors {
     /** Unix ms. */
     private readonly now: number,
     private readonly writers: WriterTable,
+    /** See `inherited.ts`. */
+    private readonly move?: Dot,
   ) {}
 
   readonly isLeft = (element: Version): boolean => this.cut === 0 || ageOf(element) >= this.cut;
@@ -55,7 +58,7 @@ export class Survivors {
 
   /** Finds the names of the survivors that `base` lacks; without it, of all. A name may come twice. */
   *beyond(base?: Collection): Generator<string | undefined> {
-    const { collections, cut, writers } = this;
+    const { collections, cut, writers, move } = this;
     for (const one of collections) {
       if (one === base) continue;
       // What a smaller collection has seen survives only if that one holds it, and is found there.
@@ -63,10 +66,11 @@ export class Survivors {
         .filter((other) => other === base || other.elements.size < one.elements.size)
         .reduce<Context>((all, { context }) => joinContexts(all, context, writers), []);
       const isUnseen = mayBeUnseen(one.context, seen);
-      const mayHold = (sum: Sum): boolean => sum.newest >= cut && isUnseen(sum);
+      const mayHold = (sum: Sum): boolean =>
+        sum.newest >= cut && (isUnseen(sum) || this.mayInherit(sum, seen, false));
       const apartFrom = base && { elements: base.elements, writers };
       for (const [name, version] of within(one.elements, { mayHold, apartFrom })) {
-        const isFound = !covers(seen, version) && this.survives(name, version, one.elements);
+        const isFound = !hasSeen(seen, version, move) && this.survives(name, version, one.elements);
         // An expired version may still hide the one in `base`.
         yield isFound && (!this.hasExpired(version) || base?.elements.has(name)) ? name : undefined;
       }
@@ -82,9 +86,11 @@ export class Survivors {
     for (const other of this.collections) {
       if (other === base) continue;
       const { context, elements } = other;
-      const scope = { mayHold: mayBeSeen(context), apartFrom: { elements, writers } };
+      const isSeen = mayBeSeen(context);
+      const mayHold = (sum: Sum): boolean => isSeen(sum) || this.mayInherit(sum, context, true);
+      const scope = { mayHold, apartFrom: { elements, writers } };
       for (const [name, version] of within(base.elements, scope))
-        yield leaves(other, name, version) ? undefined : name;
+        yield this.leaves(other, name, version) ? undefined : name;
     }
     yield* this.beyond(base);
   }
@@ -92,14 +98,20 @@ export class Survivors {
   private survives(name: string, version: Version, holder: ElementMap): boolean {
     return (
       this.isLeft(version) &&
-      this.collections.every((one) => one.elements === holder || leaves(one, name, version))
+      this.collections.every((one) => one.elements === holder || this.leaves(one, name, version))
     );
   }
-}
 
-/** Whether the writer of the collection had not seen the version, or has kept it. */
-function leaves({ context, elements }: Collection, name: string, version: Version): boolean {
-  return !covers(context, version) || holds(elements, name, version);
+  /** Whether the writer of the collection had not seen the version, or has kept it. */
+  private leaves({ context, elements }: Collection, name: string, version: Version): boolean {
+    return !hasSeen(context, version, this.move) || holds(elements, name, version);
+  }
+
+  /** Whether a part of a tree may hold elements from before the last move, which the context has seen, or has not. */
+  private mayInherit({ oldest }: Sum, context: Context, isSeen: boolean): boolean {
+    const { move } = this;
+    return move !== undefined && oldest < move.hlc && covers(context, move) === isSeen;
+  }
 }
 
 function holds(elements: ElementMap, name: string, version: Version): boolean {

@@ -16,6 +16,8 @@ const LONG_MS = 80;
 const MOMENTS = Array.from({ length: LONG_MS / 8 }, (_, i) => 8 * i + 2);
 const ALL = Array.from({ length: MEMBERS }, (_, i) => `member ${i}`);
 const OTHER_DB = String(SECOND_DB);
+const MOVE = ['MOVE', 'from', OTHER_DB];
+const SELECT = ['SELECT', OTHER_DB];
 const PAGE = 'e'.charCodeAt(0);
 
 /** A node alone, so many ms after it was sent the command. */
@@ -42,21 +44,22 @@ function during(command: Command, ms: number, before: Command[] = []) {
   return { world, node, told, ask, expectNoLeftovers };
 }
 
-it('a long RENAME gives way to other clients, but not to those of its keys', () => {
-  const { told, ask } = during(['RENAME', 'from', 'to'], 2);
+it('a long MOVE gives way to other clients, but not to those of its keys', () => {
+  const { told, ask } = during(MOVE, 2);
   expect(ask(['SET', 'other', 'value'])).toEqual(['OK']);
   expect(told).toEqual([]);
-  expect(ask(['ZADD', 'from', '1', 'later'], ['ZCARD', 'from'], ['ZCARD', 'to'])).toEqual([1, 1, MEMBERS]);
-  expect(told).toEqual(['OK']);
+  expect(ask(['ZADD', 'from', '1', 'later'], ['ZCARD', 'from'])).toEqual([1, 1]);
+  expect(ask(SELECT, ['ZCARD', 'from'])).toEqual(['OK', MEMBERS]);
+  expect(told).toEqual([1]);
 });
 
-it.each(MOMENTS)('a crash %i ms into a long RENAME leaves all of it or nothing', (ms) => {
-  const { world, node, told, ask, expectNoLeftovers } = during(['RENAME', 'from', 'to'], ms);
+it.each(MOMENTS)('a crash %i ms into a long MOVE leaves all of it or nothing', (ms) => {
+  const { world, node, told, ask, expectNoLeftovers } = during(MOVE, ms);
   const wasTold = told.length > 0;
   node.crash();
   node.start();
   world.runFor(2000);
-  const [from, to] = ask(['ZRANGE', 'from', '0', '-1'], ['ZRANGE', 'to', '0', '-1']);
+  const [from, , to] = ask(['ZRANGE', 'from', '0', '-1'], SELECT, ['ZRANGE', 'from', '0', '-1']);
   expect([from, to]).toEqual(wasTold || String(to) !== '' ? [[], ALL] : [ALL, []]);
   expectNoLeftovers();
 });
@@ -82,20 +85,20 @@ it('the sweep of its expired target does not make a long COPY begin again', () =
   expect(ask(['ZRANGE', 'to', '0', '-1'])).toEqual([ALL]);
 });
 
-it('a long RENAME does not bring back what was flushed meanwhile', () => {
-  const { told, ask, expectNoLeftovers } = during(['RENAME', 'from', 'to'], 10);
-  expect(ask(['FLUSHALL'], ['EXISTS', 'from', 'to'])).toEqual(['OK', 0]);
-  expect(String(told)).toContain('no such key');
+it('a long MOVE does not bring back what was flushed meanwhile', () => {
+  const { told, ask, expectNoLeftovers } = during(MOVE, 10);
+  expect(ask(['FLUSHALL'], ['EXISTS', 'from'], SELECT, ['EXISTS', 'from'])).toEqual(['OK', 0, 'OK', 0]);
+  expect(told).toEqual([0]);
   expectNoLeftovers();
 });
 
-it('a long RENAME on a full disk fails, and changes nothing', () => {
-  const { world, node, told, ask, expectNoLeftovers } = during(['RENAME', 'from', 'to'], 10);
+it('a long MOVE on a full disk fails, and changes nothing', () => {
+  const { world, node, told, ask, expectNoLeftovers } = during(MOVE, 10);
   node.disk.full = true;
   world.runUntil(() => told.length > 0);
   node.disk.full = false;
   world.runFor(5000);
   expect(String(told)).toContain('was not applied');
-  expect(ask(['ZRANGE', 'from', '0', '-1'], ['EXISTS', 'to'])).toEqual([ALL, 0]);
+  expect(ask(['ZRANGE', 'from', '0', '-1'], SELECT, ['EXISTS', 'from'])).toEqual([ALL, 'OK', 0]);
   expectNoLeftovers();
 });

@@ -1,0 +1,42 @@
+import { largeOf, largeSiblings, type RecordEntry } from '../../../storage/records/index.js';
+import type { KeyRecord } from '../../../storage/values/index.js';
+
+/** A key of a batch that gets the large value of another one. */
+export interface Move {
+  readonly source: RecordEntry;
+  readonly target: RecordEntry;
+  /** See `LargeElements.family`. The target may have lost the value again. */
+  readonly family: object;
+}
+
+/**
+ * Finds the large values that change their keys within a batch, as by `RENAME`. The target is then proposed as a change
+ * of the source's record, so no element travels. A script may edit or rename a value several times, and may write the
+ * two keys in either order.
+ */
+export class Moves {
+  /** By the family of the elements: the key whose chosen record has them, and the key that was last given them. */
+  private readonly sources = new Map<object, RecordEntry>();
+  private readonly targets = new Map<object, RecordEntry>();
+
+  /** Notes the entry's new record, and returns the moves that this completes. */
+  written(entry: RecordEntry, record: KeyRecord): Move[] {
+    const before =
+      largeSiblings(entry.record ?? null)?.map(({ collection }) => collection.elements.family) ?? [];
+    const after = familyOf(record);
+    const changed = before.filter((family) => family !== after);
+    for (const family of changed) this.sources.set(family, entry);
+    if (after !== undefined && !before.includes(after)) {
+      this.targets.set(after, entry);
+      changed.push(after);
+    }
+    return changed.flatMap((family) => {
+      const [source, target] = [this.sources.get(family), this.targets.get(family)];
+      return source === undefined || target === undefined ? [] : [{ source, target, family }];
+    });
+  }
+}
+
+export function familyOf(record: KeyRecord): object | undefined {
+  return largeOf(record)?.collection.elements.family;
+}

@@ -1,0 +1,30 @@
+import {
+  advanced,
+  type ChunkedString,
+  chunkedVersion,
+  type KeyRecord,
+  STRING,
+  type WriterTable,
+} from '../../storage/values/index.js';
+import type { Content } from './increment.js';
+import { type Changes, type NewDot, newStamps } from './new-stamps.js';
+
+/** What takes the place of `record` when the version `dot` holds these chunks. */
+export function chunked(
+  record: KeyRecord | null,
+  now: number,
+  dot: NewDot,
+  chunks: ChunkedString,
+  expireAt: number,
+  changes: Changes,
+  writers: WriterTable,
+): Content {
+  const { writer, hlc } = dot;
+  // A string without stamps counts as written by SET.
+  const stamps =
+    changes === 'all'
+      ? undefined
+      : newStamps(record, now, dot, { type: STRING, payload: '', expireAt }, changes, writers);
+  const seen = advanced(record?.context ?? [], dot, writers);
+  return chunkedVersion({ writer, hlc, expireAt, stamps }, chunks, seen, writers);
+}

@@ -1,0 +1,30 @@
+import { MARKS_DB, type ServerCommandSpec } from '../../call/index.js';
+import { textIn } from '../../table/index.js';
+
+/** A staged value whose next piece does not come expires after this time, ms. A request waits no longer. */
+const LIFE_MS = 10 * 60_000;
+
+export const STAGED_VALUE_LOST =
+  'ERR a part of the long value was lost on its way; the write was not applied';
+
+/** Writes one piece of a long `SET` to a key of the internal database: see `exec/pieces/long-set.ts`. */
+export const stageCommand: ServerCommandSpec = {
+  name: 'kv.stage',
+  arity: 4,
+  flags: ['write', 'admin', 'noscript', 'no_multi'],
+  keys: { first: 1, last: 1, step: 1 },
+  keysOf: (argv) => [{ db: MARKS_DB, key: argv[1] }],
+  since: '0.17.0',
+  group: 'ringkv',
+  summary: 'Used between nodes to write a long value in pieces',
+  syntax: 'KV.STAGE name offset bytes',
+  run(call) {
+    const { argv, reply } = call;
+    if (call.physical[MARKS_DB] === undefined)
+      return reply.error('ERR KV.STAGE is only for the nodes of a cluster');
+    const [, name, offset, bytes] = argv;
+    if (textIn(call.read(name, MARKS_DB)).length < Number(offset)) return reply.error(STAGED_VALUE_LOST);
+    call.stagePiece(name, [Number(offset), bytes], call.now + LIFE_MS);
+    reply.ok();
+  },
+};

@@ -1,0 +1,138 @@
+import type { Difference } from './collections/element.js';
+import { elementOf, LargeElements } from './collections/large-elements.js';
+import type { Dot } from './context.js';
+import { STRING } from './version-type.js';
+
+/** Tests make them smaller. `bytes` is part of the format on the disk and between nodes. */
+export const CHUNKS = {
+  bytes: 4096,
+  /** A longer string is stored in chunks. */
+  above: 512 * 1024,
+};
+
+/** Bytes that replace those of a string from an offset on. */
+export type Patch = readonly [offset: number, bytes: string];
+
+/** The first byte of an element's name, which a u32 follows: the string's length, or a chunk's index. Frozen. */
+const LENGTH = 0;
+const CHUNK = 1;
+/** A read holds this many chunks at a time. */
+const CHUNKS_AT_ONCE = 256;
+const ZEROS = Buffer.alloc(CHUNKS.bytes);
+
+/**
+ * A long string, as a tree of chunks in the order of their offsets. It shares pages, journals and transfers with large
+ * collections, but it is one value: the chunks of concurrent versions never merge.
+ *
+ * Missing chunks, and the bytes that a short chunk lacks, are zeros. The first element has the length in its name,
+ * which the root of the tree knows without a read.
+ */
+export class ChunkedString {
+  constructor(readonly elements: LargeElements) {}
+
+  static of(text: string, dot: Dot): ChunkedString {
+    const empty = LargeElements.inOrder([element(nameOf(LENGTH, 0), '', dot)], true);
+    return new ChunkedString(empty).patched([[0, text]], text.length, dot);
+  }
+
+  get length(): number {
+    return numberIn(this.elements.tree.root.first.name);
+  }
+
+  /** As `String.slice`, for offsets that are not negative. Throws `UnreadablePage`. */
+  slice(start: number, upTo: number): string {
+    const end = Math.min(upTo, this.length);
+    if (end <= start) return '';
+    const { tree } = this.elements;
+    const [first, last] = [indexAt(start), indexAt(end - 1)];
+    const out = Buffer.alloc(end - start);
+    const to = this.countBefore(last + 1);
+    for (let at = this.countBefore(first); at < to; at += CHUNKS_AT_ONCE)
+      for (const { name, payload } of tree.slice(at, Math.min(to, at + CHUNKS_AT_ONCE))) {
+        const offset = numberIn(name) * CHUNKS.bytes - start;
+        out.latin1Write(offset < 0 ? payload.slice(-offset) : payload, Math.max(0, offset));
+      }
+    return out.latin1Slice();
+  }
+
+  /** The string with these patches, in their order, and with zeros up to `least`. Changed chunks get the dot. */
+  patched(patches: readonly Patch[], least: number, dot: Dot): ChunkedString {
+    const length = Math.max(least, this.length);
+    const chunks = new Map<number, string>();
+    for (const [offset, bytes] of patches)
+      for (let at = 0; at < bytes.length; ) {
+        const index = indexAt(offset + at);
+        const within = offset + at - index * CHUNKS.bytes;
+        const part = bytes.slice(at, at + CHUNKS.bytes - within);
+        const before = part.length === CHUNKS.bytes ? '' : (chunks.get(index) ?? this.chunk(index));
+        chunks.set(index, patchedChunk(before, within, part));
+        at += part.length;
+      }
+    const differences: Difference[] = [];
+    if (length > this.length)
+      differences.push(
+        { name: nameOf(LENGTH, this.length), element: undefined },
+        written(LENGTH, length, '', dot),
+      );
+    for (const [index, chunk] of chunks) {
+      if (chunk !== '') differences.push(written(CHUNK, index, chunk, dot));
+      else if (this.chunk(index) !== '') differences.push({ name: nameOf(CHUNK, index), element: undefined });
+    }
+    return new ChunkedString(this.elements.withDifferences(differences));
+  }
+
+  private chunk(index: number): string {
+    return this.elements.get(nameOf(CHUNK, index))?.payload ?? '';
+  }
+
+  private countBefore(index: number): number {
+    return this.elements.tree.countBefore(this.elements.placeOf(nameOf(CHUNK, index)));
+  }
+}
+
+/** A short string with these patches, in their order, and with zeros up to `least`. */
+export function patchedText(text: string, patches: readonly Patch[], least: number): string {
+  if (patches.length === 1 && patches[0][0] === text.length)
+    return (text + patches[0][1]).padEnd(least, '\0');
+  const out = Buffer.alloc(Math.max(least, text.length));
+  out.latin1Write(text);
+  for (const [offset, bytes] of patches) out.latin1Write(bytes, offset);
+  return out.latin1Slice();
+}
+
+/** Returns '' for a chunk of zeros. The result is a copy, so it does not keep a long argument in memory. */
+function patchedChunk(before: string, within: number, part: string): string {
+  const out = Buffer.allocUnsafe(Math.max(before.length, within + part.length));
+  out.fill(0, out.latin1Write(before));
+  out.latin1Write(part, within);
+  return ZEROS.compare(out, 0, out.length, 0, out.length) === 0 ? '' : out.latin1Slice();
+}
+
+function indexAt(offset: number): number {
+  return Math.floor(offset / CHUNKS.bytes);
+}
+
+function nameOf(kind: number, number: number): string {
+  return String.fromCharCode(
+    kind,
+    number >>> 24,
+    (number >>> 16) & 0xff,
+    (number >>> 8) & 0xff,
+    number & 0xff,
+  );
+}
+
+function numberIn(name: string): number {
+  let number = 0;
+  for (let i = 1; i < name.length; i++) number = number * 256 + name.charCodeAt(i);
+  return number;
+}
+
+function element(name: string, payload: string, { writer, hlc }: Dot): NonNullable<Difference['element']> {
+  return elementOf(name, true, { writer, hlc, type: STRING, expireAt: 0, payload });
+}
+
+function written(kind: number, number: number, payload: string, dot: Dot): Difference {
+  const name = nameOf(kind, number);
+  return { name, element: element(name, payload, dot) };
+}
