@@ -15,7 +15,7 @@ import {
   roomBytes,
 } from './tables/disk-room.js';
 import { figuresIn } from './tables/figures.js';
-import { OpenTables, openTablesFor } from './tables/open-tables.js';
+import { OpenTables, openTableBytesFor } from './tables/open-tables.js';
 import { WriteGate } from './write-gate.js';
 
 export interface RocksOptions {
@@ -23,13 +23,14 @@ export interface RocksOptions {
   readonly blockCacheBytes: number;
   /** A memtable, bytes. It bounds the log that has to be replayed after a crash, and so the time until the first reply. */
   readonly memtableBytes: number;
-  readonly openTables: number;
+  /** The indexes and filters of open tables, bytes. */
+  readonly openTableBytes: number;
 }
 
 /** For a process that may take so much memory. */
 export function rocksOptionsFor(memoryBytes: number): RocksOptions {
   const bytes = Math.min(32 << 20, Math.floor(memoryBytes / 32));
-  return { blockCacheBytes: bytes, memtableBytes: bytes, openTables: openTablesFor(memoryBytes) };
+  return { blockCacheBytes: bytes, memtableBytes: bytes, openTableBytes: openTableBytesFor(memoryBytes) };
 }
 
 /** Of tools that only look into a database. */
@@ -90,7 +91,7 @@ export class RocksEngine implements StorageEngine {
     private readonly watch: EngineWatch = NOBODY,
   ) {
     this.options = { ...DEFAULTS, ...options };
-    this.tables = new OpenTables(location, this.options.openTables);
+    this.tables = new OpenTables(location, this.options.openTableBytes);
   }
 
   async open(): Promise<void> {

@@ -5,9 +5,12 @@ import { join } from 'node:path';
 import { afterEach, beforeEach, expect, it, vi } from 'vitest';
 import { bytes, close, getMany, next, write } from '../engine.test-support.js';
 import { RocksEngine } from '../engine-rocksdb.js';
-import { openTablesFor } from './open-tables.js';
+import { openFilesFor, openTableBytesFor } from './open-tables.js';
+import { READER_BYTES, tableMemory } from './table-memory.js';
 
+/** So many tables of one row fit the memory that the tests allow. */
 const BOUND = 21;
+const LEAST_LIMIT = 74;
 const ALL = { from: bytes('a'), to: bytes('z') };
 let folder: string;
 let engine: RocksEngine;
@@ -20,12 +23,12 @@ const limit = () =>
     /max_open_files=(\d+)/.exec(readFileSync(join(folder, named('OPTIONS-').sort().at(-1)!), 'utf8'))![1],
   );
 
-async function open() {
+async function open(openTableBytes = (BOUND + 0.5) * READER_BYTES) {
   const closing = () => {
     whenClosing();
     return () => {};
   };
-  engine = new RocksEngine(folder, { openTables: BOUND }, { failed() {}, lostSome() {}, closing });
+  engine = new RocksEngine(folder, { openTableBytes }, { failed() {}, lostSome() {}, closing });
   await engine.open();
 }
 
@@ -53,8 +56,35 @@ afterEach(async () => {
   await rm(folder, { recursive: true, force: true });
 });
 
-it('allows as many open tables as fit the memory', () => {
-  expect([0.5, 4, 64].map((gigabytes) => openTablesFor(gigabytes * 2 ** 30))).toEqual([64, 335, 1000]);
+it('allows as many of the largest tables as fit the memory, in whole shards', () => {
+  const tables = (count: number, bytes: number) => Array<number>(count).fill(bytes);
+  const limitOf = (...all: number[][]) => openFilesFor(all.flat(), openTableBytesFor(512 << 20));
+  expect(limitOf(tables(240, 0.4e6))).toBe(1000);
+  expect(limitOf(tables(300, 0.4e6))).toBe(202);
+  expect(limitOf(tables(300, 0.1e6), tables(70, 1.6e6))).toBe(LEAST_LIMIT);
+});
+
+it('keeps more than 64 tables open on a node of 512 MB if their indexes are small', async () => {
+  await engine.close();
+  await open(openTableBytesFor(512 << 20));
+  await growTo(70);
+  await engine.close();
+  await open(openTableBytesFor(512 << 20));
+  expect(limit()).toBe(1000);
+});
+
+it('reads from a table about the memory that RocksDB reports, and nothing from a part of a table', async () => {
+  await write(
+    engine,
+    Array.from({ length: 20_000 }, (_, i) => [`key:${i}`, 'x'.repeat(100)]),
+  );
+  await engine.compact(ALL);
+  await getMany(engine, 'key:1');
+  const path = join(folder, named('.sst')[0]);
+  const reported = Number(engine.stats().details['estimate-table-readers-mem']);
+  expect((tableMemory(path)! - READER_BYTES) / reported).toBeCloseTo(1, 1);
+  await truncate(path, 1000);
+  expect(tableMemory(path)).toBeUndefined();
 });
 
 it('lets no table push out another while all fit', async () => {
@@ -67,7 +97,7 @@ it('tells the bound to a database that has more tables at its start', async () =
   await growTo(BOUND + 1);
   await engine.close();
   await open();
-  expect(limit()).toBe(BOUND);
+  expect(limit()).toBe(LEAST_LIMIT);
 });
 
 it('opens an outgrown database anew, once, and reads meanwhile see what they would have seen', async () => {
@@ -83,7 +113,7 @@ it('opens an outgrown database anew, once, and reads meanwhile see what they wou
   });
   await write(engine, [['last', '1']]);
   expect(await Promise.all(reads)).toEqual([['last=1'], ['value', '1'], undefined]);
-  expect(limit()).toBe(BOUND);
+  expect(limit()).toBe(LEAST_LIMIT);
   now += 1000;
   await write(engine, [['last', '3']]);
   expect(whenClosing).toHaveBeenCalledTimes(1);
@@ -97,7 +127,7 @@ it('waits with that until no walk is under way', async () => {
   expect(await next(walk, 1)).toEqual(['key:1000=value']);
   await close(walk);
   await write(engine, [['last', '2']]);
-  expect(limit()).toBe(BOUND);
+  expect(limit()).toBe(LEAST_LIMIT);
 });
 
 it('waits until the log is short', async () => {
@@ -106,7 +136,7 @@ it('waits until the log is short', async () => {
   expect(limit()).toBe(1000);
   await engine.compact({ from: bytes('last'), to: bytes('z') });
   await write(engine, [['last', '2']]);
-  expect(limit()).toBe(BOUND);
+  expect(limit()).toBe(LEAST_LIMIT);
 });
 
 it('waits until a loss from the log has been taken note of', async () => {
@@ -119,7 +149,7 @@ it('waits until a loss from the log has been taken note of', async () => {
   expect(engine.dropped).not.toBeNull();
   engine.forgetDropped();
   await write(engine, [['last', '2']]);
-  expect(limit()).toBe(BOUND);
+  expect(limit()).toBe(LEAST_LIMIT);
 });
 
 it('merges tables after the opening if asked to during it', async () => {

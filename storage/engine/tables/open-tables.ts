@@ -1,55 +1,84 @@
-import { readdirSync } from 'node:fs';
+import { readdirSync, statSync } from 'node:fs';
+import { join } from 'node:path';
+import { READER_BYTES, tableMemory } from './table-memory.js';
 
-/** Index and filter of a table (64 MB) of small rows, measured. They stay in memory while the table is open. */
-const OPEN_TABLE_BYTES = 1.6e6;
-/** The binding's own choice, and the least that RocksDB's cache of tables holds to. */
-const MOST_OPEN_TABLES = 1000;
-const LEAST_OPEN_TABLES = 64;
+/** The share of a table that stays in memory if its rows are small, measured. It is assumed of tables that do not tell. */
+const WORST_SHARE = 0.025;
+/** RocksDB splits its limit over this many shards, so it cannot keep fewer tables open. */
+const SHARDS = 64;
+/** The part of `max_open_files` that RocksDB keeps for other files. */
+const OTHER_FILES = 10;
+/** The binding's own choice. */
+const MOST_OPEN_FILES = 1000;
+/** One table of small rows for each shard. */
+const LEAST_BYTES = 100e6;
 const COUNT_EVERY_MS = 500;
 
-/** So many tables stay open that their indexes and filters take an eighth of the memory at most. To open another for a read costs about a millisecond. */
-export function openTablesFor(memoryBytes: number): number {
-  const fit = Math.floor(memoryBytes / 8 / OPEN_TABLE_BYTES);
-  return Math.min(MOST_OPEN_TABLES, Math.max(LEAST_OPEN_TABLES, fit));
+/** The memory that the indexes and filters of open tables may take. A read from a table that is not open loads both first. */
+export function openTableBytesFor(memoryBytes: number): number {
+  return Math.max(LEAST_BYTES, Math.floor(memoryBytes / 8));
+}
+
+/** RocksDB's `max_open_files` under which any choice of these tables fits into `mostBytes`. */
+export function openFilesFor(tableBytes: readonly number[], mostBytes: number): number {
+  let room = mostBytes;
+  for (const [fitting, bytes] of tableBytes.toSorted((a, b) => b - a).entries()) {
+    room -= bytes;
+    if (room < 0)
+      return Math.min(MOST_OPEN_FILES, OTHER_FILES + SHARDS * Math.max(1, Math.floor(fitting / SHARDS)));
+  }
+  return MOST_OPEN_FILES;
 }
 
 /**
- * Keeps the open tables of a database within a bound. RocksDB splits its limit over 64 shards, so under a small one
- * two tables of a shard push each other out, however few tables there are. It is therefore told the bound only when
- * the database has more tables than that, which takes a new opening.
+ * Keeps the memory of a database's open tables within a bound. Under a small limit, two tables of one shard push each
+ * other out however few tables there are. So RocksDB gets a limit only when the tables do not all fit, which takes a
+ * new opening.
  */
 export class OpenTables {
+  /** The limit of the present opening; 0: there was none yet. */
   private limit = 0;
+  /** It never rises when tables are merged, or a database near the bound would be opened again and again. */
+  private wanted = MOST_OPEN_FILES;
   private countAfterMs = 0;
-  /** It stays so when tables are merged, or a database near the bound would be opened again and again. */
-  private wasOutgrown = false;
+  /** By file name. A finished table never changes. */
+  private known = new Map<string, number | undefined>();
 
   constructor(
     private readonly folder: string,
-    private readonly bound: number,
+    private readonly mostBytes: number,
   ) {}
 
   /** RocksDB's `max_open_files` for an opening that follows. */
   chooseLimit(): number {
-    this.limit = this.wasOutgrown || this.areTooMany() ? this.bound : Math.max(this.bound, MOST_OPEN_TABLES);
+    this.count();
+    this.limit = this.wanted;
     return this.limit;
   }
 
-  /** The database has grown past the bound, and RocksDB does not know of it. */
+  /** Whether the tables need a lower limit than RocksDB has. */
   isOutgrown(): boolean {
-    if (this.limit <= this.bound) return false;
-    if (!this.wasOutgrown && performance.now() >= this.countAfterMs) {
+    const mayFall = this.wanted === this.limit && this.limit > OTHER_FILES + SHARDS;
+    if (mayFall && performance.now() >= this.countAfterMs) {
       this.countAfterMs = performance.now() + COUNT_EVERY_MS;
-      this.wasOutgrown = this.areTooMany();
+      this.count();
     }
-    return this.wasOutgrown;
+    return this.wanted < this.limit;
   }
 
-  private areTooMany(): boolean {
+  private count(): void {
+    const { folder, known } = this;
     try {
-      return readdirSync(this.folder).filter((name) => name.endsWith('.sst')).length > this.bound;
+      const names = readdirSync(folder).filter((name) => name.endsWith('.sst'));
+      this.known = new Map(names.map((name) => [name, known.get(name) ?? tableMemory(join(folder, name))]));
+      const tableBytes = Array.from(this.known, ([name, bytes]) => bytes ?? atWorst(join(folder, name)));
+      this.wanted = Math.min(this.wanted, openFilesFor(tableBytes, this.mostBytes));
     } catch {
-      return false; // The disk itself is gone.
+      // The disk itself is gone.
     }
   }
+}
+
+function atWorst(path: string): number {
+  return READER_BYTES + WORST_SHARE * (statSync(path, { throwIfNoEntry: false })?.size ?? 0);
 }

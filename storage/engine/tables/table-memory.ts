@@ -1,0 +1,73 @@
+import { closeSync, fstatSync, openSync, readSync } from 'node:fs';
+
+// The layout is that of RocksDB's `table/format.h`.
+const FOOTER_BYTES = 53;
+const MAGIC = Buffer.from('f7cff485b741e288', 'hex');
+/** The blocks that are read here take about 1 KB. A longer one is damaged. */
+const MOST_BLOCK_BYTES = 64 * 1024;
+
+/** The memory of an open table beside its index and filter: its reader and its properties. */
+export const READER_BYTES = 16 * 1024;
+
+/**
+ * The memory that a table takes while it is open, by the sizes of its index and filter. undefined: the table does not
+ * tell them, because it is still being written, is damaged, or is gone.
+ */
+export function tableMemory(path: string): number | undefined {
+  let file: number | undefined;
+  try {
+    file = openSync(path, 'r');
+    const footer = readAt(file, fstatSync(file).size - FOOTER_BYTES, FOOTER_BYTES);
+    if (!footer.subarray(-MAGIC.length).equals(MAGIC)) return undefined;
+    const blocks = readBlock(file, footer.subarray(1));
+    const properties = readBlock(file, blocks.get('rocksdb.properties')!);
+    const sizeOf = (part: string): number => new Cursor(properties.get(`rocksdb.${part}.size`)!).varint();
+    return READER_BYTES + sizeOf('index') + sizeOf('filter');
+  } catch {
+    return undefined;
+  } finally {
+    if (file !== undefined) closeSync(file);
+  }
+}
+
+function readAt(file: number, position: number, length: number): Buffer {
+  const bytes = Buffer.alloc(Math.min(length, MOST_BLOCK_BYTES));
+  if (position < 0 || readSync(file, bytes, 0, bytes.length, position) !== length)
+    throw new RangeError('the table has no such block');
+  return bytes;
+}
+
+/** The entries of an uncompressed block. `handle` begins with its position and length. Each name shares a prefix with the one before. */
+function readBlock(file: number, handle: Buffer): Map<string, Buffer> {
+  const place = new Cursor(handle);
+  const block = readAt(file, place.varint(), place.varint());
+  const end = block.length - 4 * (1 + block.readUInt32LE(block.length - 4));
+  const entries = new Map<string, Buffer>();
+  const cursor = new Cursor(block);
+  for (let name = ''; cursor.at < end; ) {
+    const [shared, own, valueBytes] = [cursor.varint(), cursor.varint(), cursor.varint()];
+    name = name.slice(0, shared) + cursor.take(own).latin1Slice();
+    entries.set(name, cursor.take(valueBytes));
+  }
+  return entries;
+}
+
+class Cursor {
+  at = 0;
+
+  constructor(private readonly bytes: Buffer) {}
+
+  /** Throws at the end of the bytes. */
+  varint(): number {
+    for (let value = 0, factor = 1; ; factor *= 128) {
+      const byte = this.bytes.readUInt8(this.at++);
+      value += (byte & 0x7f) * factor;
+      if (byte < 0x80) return value;
+    }
+  }
+
+  take(length: number): Buffer {
+    this.at += length;
+    return this.bytes.subarray(this.at - length, this.at);
+  }
+}
