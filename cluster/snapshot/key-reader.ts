@@ -4,6 +4,7 @@ import {
   type DataKey,
   dataKeyFrom,
   INTERNAL_DB,
+  largeOf,
   parseDataKey,
   type RecordStore,
   type SnapshotBodies,
@@ -34,7 +35,10 @@ export interface SnapshotKey {
   readonly key: string;
   /** All versions. Reading a large collection may throw `UnreadablePage`. Some may have expired, or be tombstones. */
   readonly record: KeyRecord;
-  /** What a plain client sees, without expired fields. undefined: the newest sibling is a tombstone, and an older one lives. */
+  /**
+   * What a plain client sees. undefined: the newest sibling is a tombstone, and an older one lives. A large hash keeps its expired fields, which may be
+   * all of them: the reader skips those up to `Snapshot.now`.
+   */
   readonly shown: Version | undefined;
 }
 
@@ -233,7 +237,9 @@ export class KeyReader {
   private add(keys: SnapshotKey[], { db, key }: DataKey, record: KeyRecord | null): void {
     if (record === null || db === INTERNAL_DB) return;
     const { now } = this.moment;
-    const shown = visible(record, now, this.store.writers);
+    const large = largeOf(record);
+    const shown =
+      large === undefined || hasExpired(large, now) ? visible(record, now, this.store.writers) : large;
     if (shown === undefined && !hasLiveSibling(record, now)) return;
     keys.push({ db: this.numbers[db] ?? db, key, record, shown });
   }

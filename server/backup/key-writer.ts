@@ -2,7 +2,9 @@ import type { SnapshotKey } from '../../cluster/snapshot/index.js';
 import {
   chunksOf,
   collectionOf,
+  haveFieldsExpired,
   isCollection,
+  LargeVersion,
   reconciled,
   textOf,
   type Version,
@@ -10,7 +12,7 @@ import {
   written,
 } from '../../storage/values/index.js';
 import { type ConflictPolicies, hasRivals, isLive } from '../policies/index.js';
-import type { RdbWriter, Sibling } from '../rdb/index.js';
+import { type RdbWriter, type Sibling, UnexpiredFields } from '../rdb/index.js';
 import { CollectionView } from '../table/index.js';
 
 /** Writes records as a plain client would read them at one moment, and beside that the versions that nothing has merged. */
@@ -31,6 +33,8 @@ export class KeyWriter {
     const { db, key, record, shown } = found;
     if (hasRivals(record)) return void this.writeSiblings(found);
     if (shown === undefined) return undefined;
+    if (shown instanceof LargeVersion && haveFieldsExpired(shown, this.now))
+      return this.writeUnexpired(found, shown);
     this.keys++;
     const { type, expireAt } = shown;
     const chunks = chunksOf(shown);
@@ -38,6 +42,13 @@ export class KeyWriter {
     if (!isCollection(type)) return void this.file.string(db, key, expireAt, shown.payload);
     const { elements } = collectionOf(shown, this.writers);
     return this.file.collection(db, key, expireAt, type, new CollectionView(elements));
+  }
+
+  private *writeUnexpired({ db, key }: SnapshotKey, { collection, expireAt }: LargeVersion): Generator<void> {
+    const fields = yield* UnexpiredFields.of(collection.elements, this.now);
+    if (fields.size === 0) return;
+    this.keys++;
+    yield* this.file.unexpiredHash(db, key, expireAt, fields);
   }
 
   private writeSiblings({ db, key, record, shown }: SnapshotKey): void {

@@ -25,4 +25,5 @@ export { openSaved, type SavedData, type SavedItem } from './saved/open-saved.js
 export { splitStream, withoutProducers } from './stream.js';
 export { STREAM_TYPES } from './stream-decoder.js';
 export { packedString } from './string.js';
+export { UnexpiredFields } from './unexpired-fields.js';
 export { dumpOf, fieldExpiryCommands, streamParts, TYPE_COMMANDS } from './value-commands.js';

@@ -5,12 +5,14 @@ import { crc64 } from './crc64.js';
 import { Output } from './output.js';
 import { encodeOwnField, type OwnField } from './own-fields.js';
 import { VERSION_WITH_SHORT_LENGTHS, VERSION_WITH_STREAMS } from './stream-encoder.js';
+import type { UnexpiredFields } from './unexpired-fields.js';
 import {
   firstExpiryOf,
   VERSION_WITH_FIELD_EXPIRY,
   writeCollection,
   writeLongString,
   writeString,
+  writeUnexpiredHash,
 } from './value-encoders.js';
 
 /** See `Audience`. */
@@ -86,6 +88,19 @@ export class RdbWriter {
     if (this.format === 'redis-8') return;
     if (type === HASH && firstExpiryOf(elements) !== 0) yield* this.fieldExpiries(db, key, elements);
     if (type === STREAM) yield* this.producers(db, key, new Stream(elements));
+  }
+
+  /** The same for a large hash of which some fields have expired. At least one must be left. */
+  *unexpiredHash(db: number, key: string, expireAt: number, all: UnexpiredFields): Generator<void> {
+    this.beforeKey(db, expireAt);
+    yield* writeUnexpiredHash(this.out, key, all, this.format);
+    if (this.format === 'redis-8' || all.firstExpiry === 0) return;
+    this.lacking.fieldExpiries++;
+    for (const portion of all.portions()) {
+      const fields = portion.flatMap(([name, , time]) => (time === 0 ? [] : [[name, time] as const]));
+      if (fields.length > 0) this.ownField({ kind: 'field-expiries', db, key, fields });
+      yield;
+    }
   }
 
   /** The bytes so far. */

@@ -3,6 +3,7 @@ import { type Elements, slicesOf, type Text, walk } from '../table/index.js';
 import type { Audience, Encoding, Output } from './output.js';
 import type { DumpedCollection } from './reader.js';
 import { writeStream } from './stream-encoder.js';
+import type { UnexpiredFields } from './unexpired-fields.js';
 
 /** The plainest encoding of each type: every Redis reads it. */
 export const RDB_STRING = 0;
@@ -42,9 +43,7 @@ export function* writeCollection(
 ): Encoding {
   if (type === STREAM) return yield* writeStream(out, key, elements, audience);
   const first = type === HASH && audience !== 'redis-7' ? firstExpiryOf(elements) : 0;
-  out.head(first === 0 ? RDB_TYPES[type] : EXPIRING, key);
-  if (first !== 0) out.time(first);
-  out.length(elements.size);
+  writeHead(out, key, type, first, elements.size);
   for (const [name, value] of walk(elements)) {
     if (first !== 0) out.length(elements.expiryOf(name) && elements.expiryOf(name) - first + 1);
     if (type !== LIST) out.string(name);
@@ -53,6 +52,37 @@ export function* writeCollection(
     if (out.isFull) yield;
   }
   return first === 0 ? FIRST_VERSION : VERSION_WITH_FIELD_EXPIRY;
+}
+
+/** Pauses after each portion, because many may have no field left. */
+export function* writeUnexpiredHash(
+  out: Output,
+  key: string,
+  fields: UnexpiredFields,
+  audience: Audience,
+): Generator<void> {
+  const first = audience === 'redis-7' ? 0 : fields.firstExpiry;
+  writeHead(out, key, HASH, first, fields.size);
+  for (const portion of fields.portions()) {
+    for (const [name, value, expireAt] of portion) {
+      if (first !== 0) out.length(expireAt && expireAt - first + 1);
+      out.string(name);
+      out.string(value);
+    }
+    yield;
+  }
+}
+
+function writeHead(
+  out: Output,
+  key: string | undefined,
+  type: keyof typeof RDB_TYPES,
+  firstExpiry: number,
+  size: number,
+): void {
+  out.head(firstExpiry === 0 ? RDB_TYPES[type] : EXPIRING, key);
+  if (firstExpiry !== 0) out.time(firstExpiry);
+  out.length(size);
 }
 
 /** When the first field of a hash expires; 0: none does. */

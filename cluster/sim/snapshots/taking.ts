@@ -1,6 +1,7 @@
 import { collectionOf } from '../../../storage/values/collections/collection-version.js';
 import { textOf } from '../../../storage/values/record.js';
 import { isCollection } from '../../../storage/values/version-type.js';
+import { hasExpired } from '../../../storage/values/visible.js';
 import type { WriterTable } from '../../../storage/values/writers.js';
 import type { SnapshotKey } from '../../snapshot/index.js';
 import type { Snapshot } from '../../snapshot/snapshot.js';
@@ -107,9 +108,9 @@ export class Taking {
     if (record.siblings.length > 1) this.siblings.set(name, record.siblings.length);
     if (shown === undefined || !isCollection(shown.type))
       return void this.values.set(name, shown?.payload ?? '');
-    const elements = [...collectionOf(shown, writers).elements].map(
-      ([field, one]) => `${field}=${textOf(one)}`,
-    );
-    this.values.set(name, elements.sort().join(' '));
+    const elements = [...collectionOf(shown, writers).elements]
+      .filter(([, one]) => !hasExpired(one, this.snapshot!.now))
+      .map(([field, one]) => `${field}=${textOf(one)}`);
+    if (elements.length > 0) this.values.set(name, elements.sort().join(' '));
   }
 }
