@@ -6,7 +6,7 @@ import {
   SlotTrees,
   Summaries,
 } from '../../storage/indexes/index.js';
-import { type RecordEntry, RecordStore, storedDatabases } from '../../storage/records/index.js';
+import { ForkRows, type RecordEntry, RecordStore, storedDatabases } from '../../storage/records/index.js';
 import { SLOTS, WriterTable, writerId } from '../../storage/values/index.js';
 import { Grace } from '../healing/index.js';
 import { FolderMarks, randomId } from '../membership/index.js';
@@ -51,6 +51,7 @@ export class LocalStore {
   readonly quarantine: Quarantine;
   readonly recounter: Recounter;
   readonly scrub: Scrub;
+  private readonly forkRows: ForkRows;
   readonly grace: Grace;
   readonly folderMarks: FolderMarks;
 
@@ -90,6 +91,7 @@ export class LocalStore {
     });
     this.recounter.start(saved.summaries);
     this.scrub = new Scrub(this.store, saved.isScrubDue);
+    this.forkRows = new ForkRows(this.store);
     turn.addStage('disk', () => this.store.flush());
   }
 
@@ -98,6 +100,7 @@ export class LocalStore {
     this.store.upkeep.tick();
     this.scrub.tick(isMended);
     this.store.bodies.reclaimer.tick();
+    this.forkRows.tick();
   }
 
   /** Tombstones up to this reading may have been forgotten, also by the clock that is furthest ahead of ours. */

@@ -3,6 +3,7 @@
 export { type BodyFormat, bodiesOf } from './bodies.js';
 export { CRC_BYTES, checked, DamagedRow, jsonRow, parseJsonRow, uncheckedBody } from './checked-row.js';
 export type { SyncMode } from './commit-host.js';
+export { ForkRows } from './fork-rows.js';
 export {
   allElements,
   bodyKey,

@@ -8,6 +8,7 @@ import { type Origin, Slices } from '../values/index.js';
  *     'x' expireAt:f64 <the data key>    -> nothing: the expiry index; a row may be earlier than its key's expiry
  *     't' since:f64 <the data key>       -> newest:f64: the index of tombstones and of long contexts; `newest` is the reading of the first version's dot
  *     'm' name                           -> small facts of this node (clock lease, flush marks, members)
+ *     'm' 'fork ' <a body's prefix>      -> the data key of its record: a fork may have left rows in that body
  *     'h' length:u16 name <the data key> -> sinceMs:f64 order:f64: the member of this name lacks the key's newest record
  *     'q' <the data key>                 -> since:f64 and the damaged bytes that were its record
  *     'e' slot:u16 db:u8 hash:u32 body:u48 0x80 row:u48   -> a page or journal row of a large collection; its key's record names the body.
@@ -221,6 +222,25 @@ export function pageKey(body: Buffer, row: number): Buffer {
   out[BODY_BYTES] = PAGE;
   out.writeUIntBE(row, BODY_BYTES + 1, 6);
   return out;
+}
+
+export function rowOfPage(bytes: Buffer): number {
+  return bytes.readUIntBE(BODY_BYTES + 1, 6);
+}
+
+const FORK = metaKey('fork ');
+
+/** The row that says that a fork writes into a body. */
+export function forkKey(body: Buffer): Buffer {
+  return Buffer.concat([FORK, body]);
+}
+
+export function parseForkKey(bytes: Buffer): { prefix: Buffer; body: number } {
+  return parseDroppedKey(bytes.subarray(FORK.length - 1));
+}
+
+export function forkRange(): KeyRange {
+  return { from: FORK, to: forkKey(Buffer.from([ELEMENT + 1])) };
 }
 
 export function parseElementKey(bytes: Buffer): { place: number; name: string } {

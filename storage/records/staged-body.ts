@@ -10,6 +10,7 @@ import {
   scoreTreeOf,
   withRanked,
 } from '../values/index.js';
+import { markFork } from './fork-rows.js';
 import { type DataKey, droppedKey } from './key-layout.js';
 import type { Fork, PagedBody } from './paged-body.js';
 import { markValue } from './reclaimer.js';
@@ -41,7 +42,7 @@ export const PIECES = {
 
 /**
  * A large collection that comes in pieces, written as they come, so that it never is in memory whole. Until a record names the body it is marked as
- * one to be dropped, so a crash leaves nothing behind for good. Or it is a `Fork` of the body that the key has, which gets no mark.
+ * one to be dropped, so a crash leaves nothing behind for good. Or it is a `Fork` of the body that the key has (`fork-rows.ts`).
  */
 export class StagedBody {
   /** All that were added. A record that holds them, put before or right after `end`, takes the body over. */
@@ -96,6 +97,7 @@ export class StagedBody {
         if (write.bytes > 0 || write.freed.length > 0)
           logged = fork === undefined ? store.bodies.free(sink, paged, write) : write.logged;
         if (fork !== undefined) {
+          if (logged !== undefined) markFork(store, paged.file);
           for (const row of write.freed) fork.freed.push(row);
           store.bodies.reserve(paged.file, write.pages.next);
         }

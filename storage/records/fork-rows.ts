@@ -1,0 +1,104 @@
+import type { Entry, Range } from '../engine/index.js';
+import { bodiesOf } from './bodies.js';
+import { checked, uncheckedBody } from './checked-row.js';
+import {
+  dataKey,
+  elementRange,
+  forkKey,
+  forkRange,
+  parseDataKey,
+  parseForkKey,
+  rowOfPage,
+} from './key-layout.js';
+import { loadAll } from './load-all.js';
+import type { PageFile } from './page-file.js';
+import { GRACE } from './reclaimer.js';
+import type { RecordEntry } from './record-cache.js';
+import type { RecordStore } from './record-store.js';
+
+/** The marks of earlier runs are looked for after this many ticks, when the start is over. */
+const FIRST_LOOK_TICKS = 1200;
+/** Marks that one look handles. Further ones wait until these are gone. */
+const MARKS_AT_ONCE = 256;
+
+/** Notes on the disk that a fork writes rows into this file. It must be called for each commit that carries such rows. */
+export function markFork(store: RecordStore, { prefix, key }: PageFile): void {
+  store.putFirst(forkKey(prefix), checked(dataKey(key.slot, key.db, key.hash, key.key)));
+  store.bodies.reclaimer.hasForkMarks = true;
+}
+
+/**
+ * Frees the rows of forks that no record has taken over. Only memory knows these rows, so after a crash the fork's
+ * mark leads to its body. The rows behind the head's last one are reserved, and the next checkpoint frees them.
+ *
+ * Promise: a mark is deleted only when its body is dropped, or has no row that the head does not account for.
+ */
+export class ForkRows {
+  private ticks = 0;
+  private isBusy = false;
+
+  constructor(private readonly store: RecordStore) {}
+
+  tick(): void {
+    const { reclaimer } = this.store.bodies;
+    if (++this.ticks === FIRST_LOOK_TICKS) reclaimer.hasForkMarks = true;
+    if (!reclaimer.hasForkMarks || this.isBusy || this.ticks % GRACE.ticks !== 0) return;
+    this.isBusy = true;
+    reclaimer.hasForkMarks = false;
+    this.read(forkRange(), MARKS_AT_ONCE, (marks) => {
+      reclaimer.hasForkMarks ||= marks?.length !== 0;
+      this.visit([...(marks ?? [])]);
+    });
+  }
+
+  private visit(marks: Entry[]): void {
+    const { store } = this;
+    const mark = marks.pop();
+    this.isBusy = mark !== undefined;
+    if (mark === undefined) return;
+    const named = uncheckedBody(mark.value);
+    if (named === undefined) {
+      store.putFirst(mark.key, null);
+      return this.visit(marks);
+    }
+    const { db, slot, key } = parseDataKey(named);
+    const entry = store.pin(db, slot, key);
+    const range = { ...elementRange(parseForkKey(mark.key).prefix), reverse: true, keysOnly: true };
+    loadAll(store, [entry], () => {
+      const hadFork = hasOpenFork(entry);
+      this.read(range, 1, (rows) =>
+        store.whenSettled((error) => {
+          const isQuiet = !hadFork && !hasOpenFork(entry);
+          if (rows !== undefined && error === null && isQuiet) this.free(entry, mark.key, rows.at(0)?.key);
+          store.unpin(entry);
+          this.visit(marks);
+        }),
+      );
+    });
+  }
+
+  /** While no write of the body is under way. `lastRow`: the key of its last row on the disk. */
+  private free(entry: RecordEntry, mark: Buffer, lastRow: Buffer | undefined): void {
+    const { store } = this;
+    if (entry.record === undefined) return;
+    const { body } = parseForkKey(mark);
+    const paged = bodiesOf(entry.body).find(({ id }) => id === body)?.paged;
+    const end = lastRow === undefined ? 0 : rowOfPage(lastRow) + 1;
+    // A fork of this run is freed, or takes over, with the key's next commit.
+    if (paged?.fork !== undefined) return store.upkeep.rest(entry);
+    if (paged === undefined || end <= paged.pages.next) return store.putFirst(mark, null);
+    if (paged.isCheckpointing) return;
+    store.bodies.reserve(paged.file, Math.max(end, paged.reserved));
+    store.upkeep.rest(entry);
+  }
+
+  /** The first rows of the range; undefined: the disk has failed. */
+  private read(range: Range, most: number, done: (rows: readonly Entry[] | undefined) => void): void {
+    const iterator = this.store.iterate(range);
+    iterator.next(most, (error, rows) => iterator.close(() => done(error === null ? rows : undefined)));
+  }
+}
+
+function hasOpenFork({ body }: RecordEntry): boolean {
+  return bodiesOf(body).some(({ paged }) => paged?.fork?.state === 'open');
+}
