@@ -46,9 +46,9 @@ export interface CopyOrder {
    * exchanged.
    */
   done(record: KeyRecord | null | undefined, bytes: number): void;
-  /** The copy has ended without `done`, and is to be ordered anew: another one of the key was being staged, or `present` has changed. */
-  again?(): void;
-  /** With `again`: the record that the copy will be merged into. */
+  /** The copy has ended without `done`, and must be ordered anew. Either `present` has changed, or another copy of the key was being staged. */
+  again?(wasOutdated: boolean): void;
+  /** With `again`: the record that the copy will be merged into. Without it the copy uses no fork, and is never outdated. */
   present?(): KeyRecord | null | undefined;
 }
 
@@ -220,7 +220,8 @@ export class Copies {
   }
 
   private restart(copy: Running): void {
-    if (this.close(copy)) for (const order of [copy.order, ...copy.parked]) order.again!();
+    if (this.close(copy))
+      for (const order of [copy.order, ...copy.parked]) order.again!(order === copy.order);
   }
 
   private differencesIn(
@@ -321,7 +322,7 @@ export class Copies {
   private end(copy: Running, record: KeyRecord | null | undefined): void {
     if (!this.close(copy)) return;
     copy.order.done(record, copy.bytes);
-    for (const order of copy.parked) order.again!();
+    for (const order of copy.parked) order.again!(false);
   }
 
   /** Returns false if it has ended before. The pages of its base stay until the reclaimer's next turn. */

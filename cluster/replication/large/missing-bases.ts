@@ -30,8 +30,12 @@ interface Missing {
   pace: Pace;
   /** Bytes sent and received. */
   bytes: number;
+  /** How often a change of the entry's record has made the copy begin anew. */
+  restarts: number;
 }
 
+/** After this many restarts, a copy writes the whole collection into a new body. That takes longer, but no write can disturb it. */
+const MOST_RESTARTS = 2;
 /** More changes than this do not wait for a copy that has taken `CHANGES_WAIT_MS`. Hints bring them. */
 const MANY_CHANGES = 64;
 const CHANGES_WAIT_MS = 4000;
@@ -81,6 +85,7 @@ export class MissingBases {
       copy: undefined,
       pace: waiter.pace ?? AT_ONCE,
       bytes: 0,
+      restarts: 0,
     };
     this.missing.set(name, missing);
     this.copy(name, missing);
@@ -97,11 +102,13 @@ export class MissingBases {
     const loaded = (): void => {
       if (this.missing.get(name) === missing) this.copy(name, missing);
     };
-    // Without its record all would be copied.
-    const again = (): void =>
-      entry.record === undefined && this.missing.get(name) === missing
-        ? this.store.load(entry, { loaded })
-        : loaded();
+    const again = (wasOutdated: boolean): void => {
+      if (wasOutdated) missing.restarts++;
+      // Without its record all would be copied.
+      if (entry.record === undefined && this.missing.get(name) === missing)
+        this.store.load(entry, { loaded });
+      else loaded();
+    };
     const present = (): KeyRecord | null | undefined => entry.record;
     missing.copy = this.copies.start({
       peer,
@@ -110,8 +117,12 @@ export class MissingBases {
       pace: (bytes, next) => missing.pace(bytes, next),
       done,
       again,
-      present,
+      ...(this.mayRestart(missing) && { present }),
     });
+  }
+
+  private mayRestart({ restarts }: Missing): boolean {
+    return restarts < MOST_RESTARTS;
   }
 
   private answered(name: string, record: KeyRecord | null): void {
