@@ -141,8 +141,8 @@ describe('collections that no command can copy', { tags: ['redis'] }, () => {
       words('CONFIG SET max-command-memory 1mb'),
       ...Array.from({ length: 20 }, () => words('HLEN hash')),
     ]);
-    expect(replies.slice(3).join()).toMatch(/-TRYAGAIN so many fields .* max-command-memory/);
-    await expect.poll(() => ours.command('HLEN', 'hash'), { timeout: 20_000 }).toBe(`:${SIZE / 2}\r\n`);
+    expect(replies.slice(3).join()).not.toContain('-');
+    await expect.poll(() => ours.command('HLEN', 'hash')).toBe(`:${SIZE / 2}\r\n`);
   });
 
   it('are trimmed to a few elements', async () => {

@@ -41,6 +41,7 @@ class SweepWrite implements Request {
   readonly keys = new RequestKeys();
   readonly isWrite = true;
   readonly serial = false;
+  readonly isSweep = true;
   readonly readLevel: Level = DEFAULT;
   readonly writeLevel: Level = DEFAULT;
   isMade = false;

@@ -9,6 +9,7 @@ import { FreshnessGates } from './freshness-gates.js';
 import type { Hints } from './hints.js';
 import { Holds } from './holds.js';
 import { ColdPages, type ColdPath } from './large/cold-pages.js';
+import { awaitsSweep, SweepWaits } from './large/sweep-waits.js';
 import { Operation, type ReachKey, type Request } from './operation.js';
 import { hideDamaged, lostWhileWaiting, showDamaged } from './overwrite.js';
 import { PeerRoom } from './peer-room.js';
@@ -58,6 +59,7 @@ export class Coordinator extends Versioning {
   private readonly freshnessGates: FreshnessGates;
   private readonly sequencer: Sequencer;
   private readonly coldPages: ColdPages;
+  private readonly sweepWaits: SweepWaits;
   private readonly commitWaiters = new CommitWaiters();
   private readonly progress: CoordinatorContext['progress'];
   private readonly precheck: QuorumPrecheck;
@@ -92,6 +94,7 @@ export class Coordinator extends Versioning {
     );
     this.sequencer = new Sequencer(clock, progress, (operation) => this.fetched(operation));
     this.coldPages = new ColdPages(store, clock);
+    this.sweepWaits = new SweepWaits(context);
     this.pause = new WritePause(clock, progress);
     this.reach = reachKey(store, topology, this.holds, () => this.registers!);
     this.freshnessGates = new FreshnessGates(
@@ -171,7 +174,7 @@ export class Coordinator extends Versioning {
     if (topology.needed(slot, request.readLevel, this.options.readQuorum()) !== 1) return false;
     if (!topology.answersAlone(slot) || this.holds.current !== null) return false;
     const record = this.store.logged(db, key);
-    if (record === undefined) return false;
+    if (record === undefined || awaitsSweep(record, request.now)) return false;
     this.counters.localReads++;
     request.readAtOnce(record);
     return true;
@@ -228,6 +231,7 @@ export class Coordinator extends Versioning {
     if (this.holds.current !== null && this.holds.delays(operation)) return;
     if (operation.isWrite && this.flow.waiters.delays(operation)) return this.setDeadline(operation);
     if (this.pause.isOn && this.isPaused(operation)) return;
+    if (this.sweepWaits.delays(operation, this)) return;
     if (hasDiskTrouble && operation.isWrite) recallUnwritten(this.store, operation);
     if (hasDiskTrouble && request.overwrites) showDamaged(operation);
     this.sequencer.ends(operation);
@@ -428,10 +432,7 @@ export class Coordinator extends Versioning {
   }
 
   private release(operation: Operation): void {
-    for (let i = 0; i < operation.count; i++) {
-      const { entry } = operation.places[i];
-      if (entry !== undefined) this.store.unpin(entry);
-    }
+    for (const { entry } of operation.places) if (entry !== undefined) this.store.unpin(entry);
   }
 
   /** Whole ms by `Clock.elapsed`: numbers that cost no memory where they are kept. */

@@ -39,6 +39,8 @@ export interface Request extends Route {
   readonly repeatable?: 'yes' | 'reads' | 'no';
   /** A write whose effect does not depend on what its keys hold: see `overwrite.ts`. */
   readonly overwrites?: boolean;
+  /** A write of the sweeper, which never waits for a sweep: see `large/sweep-waits.ts`. */
+  readonly isSweep?: boolean;
   /** It may be run on made-up records, to find out which keys it and those behind it reach. */
   readonly mayRunDry?: boolean;
   /** An element of its one key that it is likely to touch: see `large/cold-pages.ts`. */

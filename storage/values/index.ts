@@ -72,6 +72,7 @@ export {
   boundExpiredFields,
   haveTooManyExpired,
   isUnexpiredKnown,
+  needsSweep,
   someExpired,
   TooManyExpired,
 } from './collections/expired-fields.js';

@@ -62,6 +62,19 @@ export function unexpired(all: LargeElements, now: number): LargeElements {
   return left;
 }
 
+/** The first time at which these elements were found to have too many expired fields. Waiting commands ask again and again. */
+const crowdedAt = new WeakMap<LargeElements, number>();
+
+/** Whether `unexpired` would throw `TooManyExpired`. It reads no leaf. */
+export function needsSweep(all: LargeElements, now: number): boolean {
+  if (all.firstExpiry === 0 || all.firstExpiry > now) return false;
+  if (now >= (crowdedAt.get(all) ?? Number.POSITIVE_INFINITY)) return true;
+  const last = known.get(all);
+  const isSo = haveTooManyExpired(last?.span.includes(now) === true ? last.left : all, now);
+  if (isSo) crowdedAt.set(all, now);
+  return isSo;
+}
+
 /** Whether `unexpired` has been asked of these elements. */
 export function isUnexpiredKnown(all: LargeElements): boolean {
   return known.has(all);

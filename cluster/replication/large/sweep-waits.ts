@@ -1,0 +1,101 @@
+import { largeOf } from '../../../storage/records/index.js';
+import { HASH, type KeyRecord, type LargeElements, needsSweep } from '../../../storage/values/index.js';
+import type { NodeContext } from '../../node-part.js';
+import type { Operation, Request } from '../operation.js';
+import { ifReadable } from './readable.js';
+
+/** Waiting operations look at their keys again at this interval, ms. */
+const RETRY_MS = 100;
+/** If a hash loses no field for this long, its sweeper is stuck, ms. The operation then runs, and gets `TRYAGAIN`. */
+const PATIENCE_MS = 5000;
+
+/** Times are by `Clock.elapsed`. */
+interface Sweep {
+  /** The fields of the hash when an operation last looked at it, at `seenMs`. */
+  readonly size: number;
+  seenMs: number;
+  /** When the hash was first seen with this size. */
+  readonly sinceMs: number;
+}
+
+/** The coordinator, as the operations that it has held back need it. */
+interface Resumer {
+  begin(request: Request): void;
+  fetched(operation: Operation): void;
+  ended(request: Request): void;
+}
+
+/** Whether the record is a hash with so many expired fields that a command cannot leave them out in memory. */
+export function awaitsSweep(record: KeyRecord | null, now: number): boolean {
+  const version = largeOf(record);
+  return version?.type === HASH && ifReadable(() => needsSweep(version.collection.elements, now)) === true;
+}
+
+/** Holds back the operations on such hashes until the sweeper has removed enough fields (`healing/field-sweeper.ts`). */
+export class SweepWaits {
+  /** By database and key. */
+  private readonly sweeps = new Map<string, Sweep>();
+  private waiting: (() => void)[] = [];
+
+  constructor(private readonly context: Pick<NodeContext, 'store' | 'clock' | 'progress'>) {}
+
+  /** Before a plain operation runs. True: it waits, and goes on by itself. A write keeps its place in its order. */
+  delays(operation: Operation, coordinator: Resumer): boolean {
+    if (!this.mustWait(operation)) return false;
+    operation.pending = 1;
+    this.later(() => this.resume(operation, coordinator));
+    return true;
+  }
+
+  /** Before an operation runs in a register. True: it must not run, and its batch keeps it in its place. */
+  delaysStep(operation: Operation): boolean {
+    if (!this.mustWait(operation)) return false;
+    operation.obtain = (done) => this.later(done);
+    return true;
+  }
+
+  private mustWait({ request, places }: Operation): boolean {
+    // A long command keeps the sweeper away from its keys.
+    if (request.isSweep || request.hold !== undefined) return false;
+    for (const { db, key, record } of places)
+      if (awaitsSweep(record, request.now) && this.advances(db, key, largeOf(record)!.collection.elements))
+        return true;
+    return false;
+  }
+
+  private advances(db: number, key: string, { size }: LargeElements): boolean {
+    const { clock, progress } = this.context;
+    const name = `${db} ${key}`;
+    const now = clock.elapsed();
+    const before = this.sweeps.get(name);
+    if (before?.size === size && now - before.seenMs < PATIENCE_MS) {
+      before.seenMs = now;
+      return now - before.sinceMs < PATIENCE_MS;
+    }
+    for (const [other, { seenMs }] of this.sweeps) if (now - seenMs >= PATIENCE_MS) this.sweeps.delete(other);
+    if (this.sweeps.has(name)) progress.made();
+    this.sweeps.set(name, { size, seenMs: now, sinceMs: now });
+    return true;
+  }
+
+  private later(run: () => void): void {
+    if (this.waiting.push(run) === 1) this.context.clock.setTimer(RETRY_MS, this.retry);
+  }
+
+  private readonly retry = (): void => {
+    const due = this.waiting;
+    this.waiting = [];
+    for (const run of due) run();
+  };
+
+  private resume(operation: Operation, coordinator: Resumer): void {
+    const { store, clock } = this.context;
+    const { request, places } = operation;
+    request.now = clock.now();
+    if (operation.isWrite) return coordinator.fetched(operation);
+    // The records that a quorum read has found do not change, so the read begins anew.
+    for (const { entry } of places) if (entry !== undefined) store.unpin(entry);
+    coordinator.ended(request);
+    coordinator.begin(request);
+  }
+}
