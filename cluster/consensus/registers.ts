@@ -6,6 +6,7 @@ import {
   type Operation,
   type SerialOperations,
   type StoredKey,
+  SweepWaits,
   type WritePause,
 } from '../replication/index.js';
 import { ONLY_GROUP, type Topology } from '../ring/index.js';
@@ -26,6 +27,7 @@ import { otherReplicas } from './leader/round-time.js';
 import { SlotLeader } from './leader/slot-leader.js';
 import { encodeProposal, type Proposal, pinKeys, rebased } from './proposal.js';
 import { DamagedKeyRecovery } from './recovery/damaged-key-recovery.js';
+import { UnreadableProposals } from './recovery/unreadable-proposals.js';
 import { NOT_REPLICA, TOO_LARGE } from './refusals.js';
 import { RegisterWire, type ToldRecord } from './register-wire.js';
 import { type EndWorld, endTask, isLoneRead, notApplied, Task } from './task.js';
@@ -65,6 +67,8 @@ export class Registers implements SerialOperations {
   /** Who asked or proposed under a number. */
   private readonly askers = new Map<number, Leader>();
   private readonly abandoned: AbandonedProposals;
+  private readonly unreadable: UnreadableProposals;
+  private readonly sweepWaits: SweepWaits;
   private readonly world: LeaderHost;
   private readonly voter: Voter;
   private readonly wire: RegisterWire;
@@ -91,6 +95,8 @@ export class Registers implements SerialOperations {
     this.voter = new Voter(options, this.wire, this.acceptor, (proposal) => this.admits([proposal], []));
     this.messages = [Message.Promise, Message.Accepted, ...this.voter.messages];
     this.abandoned = new AbandonedProposals(options, this.acceptor);
+    this.unreadable = new UnreadableProposals(options, this.acceptor, (slot) => this.dropProposals(slot));
+    this.sweepWaits = new SweepWaits(options);
     this.world = this.makeWorld();
     this.recoveries = new DamagedKeyRecovery(this.world, options.requests);
     this.acceptor.restore(saved, options.doubt);
@@ -205,8 +211,19 @@ export class Registers implements SerialOperations {
    * would be of a time long past. False: not yet.
    */
   forget(slot: number): boolean {
-    for (const { proposal, open } of this.held.of(slot)) if (open) this.options.names.orphaned(proposal.keys);
+    this.renameWriters(slot);
     return this.acceptor.forget(slot);
+  }
+
+  private dropProposals(slot: number): void {
+    this.leaders.get(slot)?.replicasChanged();
+    this.renameWriters(slot);
+    this.held.forget(slot);
+  }
+
+  /** This node will not learn the outcome of the slot's open proposals, so its later versions must not claim their dots. */
+  private renameWriters(slot: number): void {
+    for (const { proposal, open } of this.held.of(slot)) if (open) this.options.names.orphaned(proposal.keys);
   }
 
   peerUp(peer: number): void {
@@ -231,6 +248,7 @@ export class Registers implements SerialOperations {
     this.held.readers.expire(cutoff - this.options.requestTimeout());
     this.held.tidy();
     this.recoveries.calls.expire(cutoff);
+    this.unreadable.tick(elapsedMs);
     this.settleOld(elapsedMs);
     for (const leader of this.active) {
       leader.tick(elapsedMs);
@@ -404,6 +422,7 @@ export class Registers implements SerialOperations {
   }
 
   private run(batch: Batch, operation: Operation): void {
+    if (this.sweepWaits.delaysStep(operation)) return;
     this.running = batch;
     this.keysRun += operation.count;
     operation.request.run(operation);

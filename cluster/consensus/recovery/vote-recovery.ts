@@ -82,9 +82,14 @@ export class VoteRecovery {
     return this.regained?.[slot] === 1;
   }
 
-  /** At the start: something of that slot cannot be read. */
+  /** Something of that slot cannot be read. The recovery begins anew, because rounds may count on this node's votes until now. */
   doubt(slot: number): void {
     this.unsure.add(slot);
+    if (this.regained !== undefined) this.regained[slot] = 0;
+    this.tellers.clear();
+    this.ready = undefined;
+    this.startedMs = undefined;
+    this.mayTakeOver = false;
   }
 
   /** Everything is remembered, as far as this node knows. */
@@ -249,7 +254,7 @@ export class VoteRecovery {
   private isNew(): boolean {
     const { nodeId, saved, topology } = this.options;
     const { ring, members, self } = topology();
-    return !saved.whole && saved.blank && joinsAs(ring, members[self].name, nodeId);
+    return !saved.whole && saved.blank && this.unsure.size === 0 && joinsAs(ring, members[self].name, nodeId);
   }
 
   /** `empty`: members that are without memory themselves. */
@@ -258,10 +263,11 @@ export class VoteRecovery {
     this.ready = empty;
     if (store.writeError !== null) return;
     const seq = store.putSynced(MEMORY_ROW, WHOLE);
+    const { startedMs } = this;
     this.isSaving = true;
     store.whenOver(seq, (error) => {
       this.isSaving = false;
-      if (error !== null) return;
+      if (error !== null || (this.unsure.size > 0 && this.startedMs !== startedMs)) return;
       this.whole = true;
       this.unsure.clear();
       this.knownEmpty = new Set(empty.filter((peer) => this.tellers.get(peer)?.isWhole === false));

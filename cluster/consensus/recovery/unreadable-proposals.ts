@@ -1,0 +1,112 @@
+import { largeOf, largeSiblings, uncheckedBody } from '../../../storage/records/index.js';
+import { UnreadablePage } from '../../../storage/values/index.js';
+import type { NodeContext } from '../../node-part.js';
+import { isHuge } from '../../replication/index.js';
+import type { Acceptor } from '../acceptor/acceptor.js';
+import type { Pending } from '../acceptor/pending.js';
+import { LOST, MEMORY_ROW, proposalRow } from '../acceptor/register-rows.js';
+import { type Proposal, type ProposalKey, rebased } from '../proposal.js';
+
+/** A proposal is checked when it has been pending for this long, ms. A damaged one is checked again at this interval, a sound one ever more rarely. */
+const CHECK_MS = 500;
+/** A proposal that stays unreadable for this long is given up, ms. */
+const PATIENCE_MS = 5000;
+
+interface Checked {
+  readonly nextMs: number;
+  readonly unreadableSinceMs: number | undefined;
+}
+
+export interface UnreadableProposalsWorld extends Pick<NodeContext, 'store' | 'topology' | 'log'> {
+  /** Stops this node's votes in the slot until it has recovered them from the other replicas. */
+  readonly doubt: (slot: number) => void;
+}
+
+/**
+ * A pending proposal shares pages with the collection that it changes. If one of them is damaged, the proposal can be
+ * neither told to a leader nor proposed again, and the repair of the key does not reach it.
+ *
+ * Such a proposal is built anew from its row on the disk and the repaired record, as at a start. If that keeps failing,
+ * this node gives up the slot's proposals and recovers its votes (`vote-recovery.ts`).
+ *
+ * Promise: the disk says that votes are lost before any proposal is given up.
+ */
+export class UnreadableProposals {
+  private readonly checked = new WeakMap<Pending, Checked>();
+
+  constructor(
+    private readonly world: UnreadableProposalsWorld,
+    private readonly acceptor: Acceptor,
+    /** Drops the slot's pending proposals, and ends this node's round and lease there. */
+    private readonly drop: (slot: number) => void,
+  ) {}
+
+  tick(now: number): void {
+    this.acceptor.held.forEach((held) => {
+      if (held.open && now >= (this.checked.get(held)?.nextMs ?? held.sinceMs + CHECK_MS))
+        this.check(held, now);
+    });
+  }
+
+  private check(held: Pending, now: number): void {
+    const { slot } = held.proposal;
+    const topology = this.world.topology();
+    const isDamaged = this.hasDamagedPage(held.proposal);
+    // While a replica is away, neither the key nor the votes can be recovered, so that time does not count.
+    const counts = isDamaged && topology.liveReplicas(slot) === topology.sizeOf(slot);
+    const unreadableSinceMs = counts ? (this.checked.get(held)?.unreadableSinceMs ?? now) : undefined;
+    const pauseMs = isDamaged ? CHECK_MS : Math.min(PATIENCE_MS, now - held.sinceMs);
+    this.checked.set(held, { nextMs: now + pauseMs, unreadableSinceMs });
+    if (!isDamaged) return;
+    if (now - (unreadableSinceMs ?? now) >= PATIENCE_MS) this.giveUp(slot);
+    else if (held.entries.every(({ record }) => record !== undefined)) this.rebuild(held);
+  }
+
+  /** Reads the pages that it takes to send the proposal. */
+  private hasDamagedPage(proposal: Proposal): boolean {
+    const keys = proposal.keys.filter(hasPages);
+    try {
+      for (const key of keys) readChange(key);
+      if (keys.length > 0) rebased({ ...proposal, keys }, this.world.store);
+      return false;
+    } catch (error) {
+      if (error instanceof UnreadablePage) return error.isDamage;
+      throw error;
+    }
+  }
+
+  private rebuild(held: Pending): void {
+    const { bodies } = this.world.store;
+    const { proposal } = held;
+    bodies.engine.getMany([proposalRow(proposal)], (_, [row]) => {
+      const bytes = row && uncheckedBody(row);
+      if (bytes === undefined) return;
+      this.acceptor.bases.complete(bytes, proposal.slot, proposal.ballot, (rebuilt) => {
+        if (rebuilt === undefined || !held.open || held.proposal !== proposal) return;
+        held.proposal = rebuilt;
+        for (const { record } of rebuilt.keys) held.releases.push(bodies.hold(record));
+      });
+    });
+  }
+
+  private giveUp(slot: number): void {
+    const { store, log, doubt } = this.world;
+    if (store.writeError !== null) return;
+    log.error({ slot }, 'a pending write has a damaged page: this node recovers its votes from the others');
+    doubt(slot);
+    store.whenOver(store.putSynced(MEMORY_ROW, LOST), (error) => {
+      if (error === null) this.drop(slot);
+    });
+  }
+}
+
+function hasPages({ record }: ProposalKey): boolean {
+  return largeSiblings(record)?.some(({ collection }) => collection.elements.home !== undefined) === true;
+}
+
+/** Throws `UnreadablePage`. `encodeChange` would hide that, and its caller would then encode the whole collection. */
+function readChange({ base, record }: ProposalKey): void {
+  const before = largeOf(base ?? null)?.collection.elements;
+  const after = largeOf(record)?.collection.elements;
+  if (after !== undefined && isHuge(record) && before?.home === after.home) before?.differencesTo(after);
+}
