@@ -15,6 +15,7 @@ import { loadMutants } from './load-mutants.js';
 import { logMutants } from './log-mutants.js';
 import type { Mutant } from './mutant.js';
 import { pageMutants } from './page-mutants.js';
+import { pageTroubleMutants } from './page-trouble-mutants.js';
 import { quorumMutants } from './quorum-mutants.js';
 import { registerMutants } from './register-mutants.js';
 import { replicasMutants } from './replicas-mutants.js';
@@ -41,6 +42,7 @@ export const MUTANTS: ReadonlyMap<string, Mutant> = new Map(
     largeMutants,
     pageMutants,
     valueMutants,
+    pageTroubleMutants,
     forgettingMutants,
     healingMutants,
     registerMutants,
