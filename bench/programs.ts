@@ -21,7 +21,7 @@ export const BENCHMARKS: Programs = {
   jobs: ['bench/jobs.ts', 'job queues: latency, and losses while nodes are killed'],
   many: ['bench/many/run.ts', 'commands, pipelines and transactions of a million keys'],
   memory: ['bench/memory.ts', 'data beyond the caches, and memory-limit'],
-  paged: ['bench/paged/run.ts', 'collections of ten million elements within 512 MB, beside Kvrocks'],
+  paged: ['bench/paged/run.ts', 'long strings and large collections within 512 MB, beside Kvrocks'],
   repair: ['bench/repair.ts', 'comparing and repairing a million keys'],
   ring: ['bench/ring.ts', 'slot placement with up to 1,000 nodes'],
   serial: ['bench/serial/run.ts', 'linearizability while nodes are killed, stopped and cut off'],

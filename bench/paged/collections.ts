@@ -1,117 +1,113 @@
-import { setTimeout as pause } from 'node:timers/promises';
+// Collections and short strings beyond the cache.
+import { join } from 'node:path';
 import { RespConnection } from '../../compat-tests/harness/connection.js';
-import { pageOrder } from '../../storage/values/index.js';
+import { RedisServer, temporaryFolder } from '../../compat-tests/harness/servers.js';
+import { whole } from '../report.js';
+import { below, type Command, elapsed, inBatches, repeat, sumOf, timeOf, timeOfTool } from './clients.js';
+import { BOARD, type Element, type Kind, nameOf, randomValue } from './data-sets.js';
+import { type Figure, inBytes, inMs, type Part, type Trial } from './part.js';
+import { emptied } from './stores.js';
 
-export const TYPES = ['hash', 'list', 'set', 'zset', 'stream'] as const;
-export type Type = (typeof TYPES)[number];
-export type Command = readonly string[];
+const CLIENTS = 50;
+const WARM_UP_SHARE = 0.25;
+const IMPORTED_MEMBERS = 150_000;
+/** A refill is watched for so many times the length of a load. */
+const REFILL_LOADS = 5;
 
-const ELEMENTS_AT_ONCE = 1000;
-const GET_EVERY_MS = 5;
+const LOADS: readonly (readonly [kind: Kind, name: string, words: (element: Element) => Command])[] = [
+  ['strings', 'GET', ([, name]) => [name]],
+  ['hashes', 'HGET', (element) => element],
+  ['hashes', 'HSET', (element) => [...element, randomValue()]],
+  ['sorted set', 'ZSCORE', (element) => element],
+  ['sorted set', 'ZADD', ([key, name]) => [key, String(below(1e6)), name]],
+];
 
-export function nameOf(i: number): string {
-  return `player:${String(i).padStart(9, '0')}`;
-}
-
-export function valueFor(i: number): string {
-  return String(i * 7919).padStart(12, '0');
-}
-
-export function scoreOf(i: number): string {
-  return String((i * 7919) % 1_000_003);
-}
-
-/** The commands that add these elements: one, or for a stream a pipeline. Strings are keys of their own. Scores rise from `at`. */
-const ADD: Record<Type | 'strings', (key: string, some: readonly number[], at: number) => Command[]> = {
-  hash: (key, some) => [['HSET', key, ...some.flatMap((i) => [nameOf(i), valueFor(i)])]],
-  list: (key, some) => [['RPUSH', key, ...some.map(nameOf)]],
-  set: (key, some) => [['SADD', key, ...some.map(nameOf)]],
-  zset: (key, some, at) => [['ZADD', key, ...some.flatMap((i, place) => [String(at + place), nameOf(i)])]],
-  stream: (key, some) => some.map((i) => ['XADD', key, `${i + 1}-0`, 'name', nameOf(i)]),
-  strings: (key, some) => [['MSET', ...some.flatMap((i) => [`${key}:${nameOf(i)}`, valueFor(i)])]],
+export const random: Part = async (trial) => {
+  const { port, seconds, data, cell } = trial;
+  for (const [kind] of LOADS) await fillOnce(trial, kind);
+  for (const [kind, name, words] of LOADS)
+    await cell(`random \`${name}\`, ${CLIENTS} clients`, async () => {
+      const next = (): Command => [name, ...words(data.random(kind))];
+      await repeat(port, CLIENTS, seconds * WARM_UP_SHARE, next);
+      const { count, ms } = await repeat(port, CLIENTS, seconds, next);
+      return rateOf(count, ms);
+    });
 };
 
-export const LENGTH: Record<Type, string> = {
-  hash: 'HLEN',
-  list: 'LLEN',
-  set: 'SCARD',
-  zset: 'ZCARD',
-  stream: 'XLEN',
+export const rename: Part = async (trial) => {
+  const { store, port, data, cell } = trial;
+  await fillOnce(trial, 'sorted set');
+  await cell('`RENAME` of the sorted set', async () => {
+    const members = data.count('sorted set');
+    const ms = await timeOf(port, ['RENAME', BOARD, 'renamed']);
+    await timeOf(store.ports.at(-1)!, ['ZCARD', 'renamed'], `:${members}\r\n`);
+    return { text: inMs(ms) };
+  });
 };
 
-let lastOrder: Uint32Array = new Uint32Array(0);
+export const refill: Part = async (trial) => {
+  const { store, seconds, cell } = trial;
+  if (store.ports.length === 1) return;
+  await fillOnce(trial, 'sorted set');
+  await cell(`refill an emptied node, for up to ${REFILL_LOADS * seconds} s`, async () => {
+    const { port } = await emptied(store);
+    const repair = ['KV.REPAIR', 'ALL', 'WAIT', String(Math.ceil(REFILL_LOADS * seconds * 1000))];
+    const began = performance.now();
+    const reply = await RespConnection.once(port, repair);
+    if (reply.startsWith('-')) throw new Error(reply);
+    const state = /\r\nstate\r\n\$\d+\r\n(\w+)/.exec(reply)?.[1];
+    const received = inBytes(await sumOf([port], 'total_net_repl_input_bytes'));
+    return { text: `${received} in ${inMs(performance.now() - began)}, ${state}` };
+  });
+};
 
-/** In the order of the pages, as an import writes: in a random one, ten million elements take hours. */
-export function fill(port: number, type: keyof typeof ADD, key: string, elements: number): Promise<void> {
-  const isHashed = type === 'hash' || type === 'set' || type === 'zset';
-  if (isHashed && lastOrder.length !== elements) lastOrder = pageOrder(elements, nameOf);
-  return inBatches(port, elements, (some) =>
-    ADD[type](key, isHashed ? some.map((i) => lastOrder[i]) : some, some[0]),
-  );
-}
+export const stream: Part = ({ port, seconds, cell }) =>
+  cell(`fill a stream for ${seconds} s`, async () => {
+    const add = (i: number): Command => ['XADD', 'stream', `${i + 1}-0`, 'name', nameOf(i)];
+    const began = performance.now();
+    const count = await inBatches(port, Number.POSITIVE_INFINITY, (some) => some.map(add), seconds * 1000);
+    const figure = rateOf(count, performance.now() - began);
+    await timeOf(port, ['XLEN', 'stream'], `:${count}\r\n`);
+    return figure;
+  });
 
-/** Sends the commands for the numbers below `count`, `atOnce` numbers at a time. Rejects at an error. */
-export async function inBatches(
-  port: number,
-  count: number,
-  commandsFor: (some: readonly number[]) => Command[],
-  atOnce = ELEMENTS_AT_ONCE,
-): Promise<void> {
-  const connection = await RespConnection.open(port);
+export const importing: Part = async ({ store, port, scale, cell }) => {
+  if (store.cluster === undefined) return;
+  const members = Math.ceil(IMPORTED_MEMBERS * scale);
+  const folder = temporaryFolder();
+  await cell(`\`ringkv import\` of a sorted set of ${whole(members)}`, async (signal) => {
+    await saveSortedSet(folder.path, members);
+    const ms = await timeOfTool(port, ['import', join(folder.path, 'dump.rdb')], signal);
+    await timeOf(store.ports.at(-1)!, ['ZCARD', 'imported'], `:${members}\r\n`);
+    return rateOf(members, ms);
+  });
+  folder.remove();
+};
+
+async function saveSortedSet(folder: string, members: number): Promise<void> {
+  const redis = await RedisServer.start('--dir', folder);
+  const pairOf = (i: number): string[] => [String((i * 7919) % 1_000_003), nameOf(i)];
   try {
-    for (let at = 0; at < count; at += atOnce) {
-      const some = Array.from({ length: Math.min(atOnce, count - at) }, (_, i) => at + i);
-      const refusal = (await connection.pipeline(commandsFor(some))).find((reply) => reply.startsWith('-'));
-      if (refusal !== undefined) throw new Error(`after ${at}: ${refusal}`);
-    }
+    await inBatches(redis.port, members, (some) => [['ZADD', 'imported', ...some.flatMap(pairOf)]]);
+    await redis.command('SAVE');
   } finally {
-    connection.close();
+    await redis.stop();
   }
 }
 
-/** Rejects at an error, and at a reply that is not the expected one. */
-export async function succeed(
-  connection: RespConnection,
-  command: Command,
-  expected?: string,
-): Promise<void> {
-  const reply = await connection.command(...command);
-  if (expected === undefined ? reply.startsWith('-') : reply !== expected)
-    throw new Error(`${command.slice(0, 3).join(' ')}: ${reply}`);
+async function fillOnce({ data, cell }: Trial, kind: Kind): Promise<void> {
+  if (data.filled.has(kind)) return;
+  await cell(`fill the ${kind} with ${whole(data.size)}`, async () => {
+    const ms = await elapsed(() => data.fill(kind));
+    const { text, rate } = rateOf(data.count(kind), ms);
+    return {
+      text: data.count(kind) < data.size ? `only ${whole(data.count(kind))}, at ${text}` : text,
+      rate,
+    };
+  });
 }
 
-/** How long a command takes on a connection that is open already, ms. */
-export async function timeOf(port: number, command: Command, expected?: string): Promise<number> {
-  const connection = await RespConnection.open(port);
-  try {
-    await succeed(connection, ['PING']);
-    return await elapsed(() => succeed(connection, command, expected));
-  } finally {
-    connection.close();
-  }
-}
-
-/** ms. */
-export async function elapsed(work: () => Promise<unknown>): Promise<number> {
-  const began = performance.now();
-  await work();
-  return performance.now() - began;
-}
-
-/** How long the work takes, and the slowest `GET` of another client meanwhile. */
-export async function besideGets(port: number, work: () => Promise<unknown>): Promise<string> {
-  const connection = await RespConnection.open(port);
-  let slowest = 0;
-  let isOver = false;
-  const getAgainAndAgain = async (): Promise<void> => {
-    for (; !isOver; await pause(GET_EVERY_MS))
-      slowest = Math.max(slowest, await elapsed(() => succeed(connection, ['GET', 'bystander'])));
-  };
-  try {
-    const working = elapsed(work).finally(() => (isOver = true));
-    const [ms] = await Promise.all([working, getAgainAndAgain()]);
-    return `${(ms / 1000).toFixed(1)} s, \`GET\` ${slowest.toFixed(0)} ms`;
-  } finally {
-    connection.close();
-  }
+function rateOf(count: number, ms: number): Required<Figure> {
+  const rate = (count * 1000) / ms;
+  return { text: `${whole(rate)}/s`, rate };
 }

@@ -1,51 +1,55 @@
 import { parseArgs } from 'node:util';
-import { say, table } from '../report.js';
-import { beside, move, start, string } from './bulk.js';
+import { savePart, say } from '../report.js';
 import { capNodes } from './cap.js';
-import { cold } from './cold.js';
-import { refill, repair } from './healing.js';
-import type { Part } from './part.js';
-import { cached, rates } from './rates.js';
+import { Cells, PEER } from './cells.js';
+import { importing, random, refill, rename, stream } from './collections.js';
+import { DataSets } from './data-sets.js';
+import type { Part, Trial } from './part.js';
 import { kvrocksStore, LIMIT_BYTES, ringStore, type Store } from './stores.js';
+import { strings } from './strings.js';
 
-const HELP = `npm run bench -- paged [--size 10000000] [--nodes 1,3] [--only PART,...] [--seconds 10] [--build ../other] [--cgroup DIR]
-Large collections with memory-limit 512mb, and the peak resident size of each process. KVROCKS=/path/to/kvrocks adds Kvrocks, and --build
-another built checkout. --cgroup names a control group below which each node is capped at its limit.
-All parts together take hours. It only prints. The parts:
-  cold    one collection of each type with SIZE elements: filled, the first commands after a start, trimmed, deleted
-  rates   random commands of 50 clients over 200 collections of SIZE/100: rate (share of GET or SET), processor time of each
-  cached  the same over 2 collections of SIZE/200
-  beside  commands on all of SIZE/10 elements, and the slowest GET of another client
-  string  a value of 10 * SIZE bytes
-  start   DBSIZE and INFO keyspace with SIZE keys after a clean stop
-  move    ringkv import of a Redis with a sorted set of SIZE/2 members, then ZRANK
-  repair  of 100 members of a sorted set of SIZE
-  refill  of an empty node with that set, and a node that joins`;
+const HELP = `npm run bench -- paged [--cgroup DIR] [--only PART,...] [--scale 1] [--seconds 4] [--nodes 1,3] [--build ../other] [--dry]
+Long strings and large collections with memory-limit 512mb. Each cell also has another client's slowest GET, and the largest peak of a process.
+KVROCKS=/path/to/kvrocks adds Kvrocks, and --build another built checkout. --cgroup names a control group below which each node is capped at its
+limit. --scale multiplies all sizes, and --seconds is the length of each load. A run ends after 12 minutes, times any larger scale.
+The table is saved after a run with --cgroup, Kvrocks and no other option. The parts:
+  strings  SET, GET, BITCOUNT, backup and repair of 100 MB, and commands on a few of its bytes beside the same on 1 KB
+  import   ringkv import of a sorted set of 150,000
+  stream   XADD in pipelines
+  random   GET, HGET, HSET, ZSCORE and ZADD over strings, ten hashes and a sorted set, with 1,000,000 elements of each kind
+  rename   of that sorted set
+  refill   of an emptied node with that data`;
 
-const PARTS: Record<string, Part> = { cold, rates, cached, beside, string, start, move, repair, refill };
-const SHOWN_ERROR = 200;
+/** The parts of one line share their servers and data. */
+const PARTS: readonly Record<string, Part>[] = [
+  { strings },
+  { import: importing, stream },
+  { random, rename, refill },
+];
+const NAMES = PARTS.flatMap(Object.keys);
+/** The last servers still have to stop within the 12 minutes. */
+const RUN_MS = 700_000;
+const CELL_MS = 80_000;
 
 interface Column {
   readonly name: string;
-  /** 0: it is not RingKV. */
-  readonly nodes: number;
   open(): Promise<Store>;
 }
 
-const { values: options } = parseArgs({
+const { values: options, tokens } = parseArgs({
+  tokens: true,
   options: {
-    size: { type: 'string', default: '10000000' },
-    nodes: { type: 'string', default: '1,3' },
-    only: { type: 'string', default: Object.keys(PARTS).join() },
-    seconds: { type: 'string', default: '10' },
-    build: { type: 'string' },
     cgroup: { type: 'string' },
+    only: { type: 'string', default: NAMES.join() },
+    scale: { type: 'string', default: '1' },
+    seconds: { type: 'string', default: '4' },
+    nodes: { type: 'string', default: '1,3' },
+    build: { type: 'string' },
+    dry: { type: 'boolean', default: false },
     help: { type: 'boolean', default: false },
   },
 });
-
-/** By the names of rows, then of columns. */
-const cells = new Map<string, Record<string, string>>();
+const [scale, seconds] = [Number(options.scale), Number(options.seconds)];
 
 if (options.help) say(HELP);
 else {
@@ -53,62 +57,52 @@ else {
   await main(options.only.split(',')).finally(uncap);
 }
 
-async function main(parts: readonly string[]): Promise<void> {
-  const unknown = parts.find((name) => !Object.hasOwn(PARTS, name));
+async function main(wanted: readonly string[]): Promise<void> {
+  const unknown = wanted.find((name) => !NAMES.includes(name));
   if (unknown !== undefined) throw new Error(`there is no part ${unknown}: see --help`);
-  const columns = columnsOf(options.nodes.split(',').filter(Boolean).map(Number));
-  for (const name of parts) {
-    const leastNodes = { RingKV: 1, 'a cluster': 3, any: 0 }[PARTS[name].needs ?? 'any'];
-    const peaks = `peak MB, \`${name}\``;
-    for (const column of columns) if (column.nodes >= leastNodes) await runPart(PARTS[name], column, peaks);
-    moveToEnd(peaks);
+  if (!(scale > 0 && seconds > 0)) throw new Error('--scale and --seconds must be numbers above 0');
+  const { KVROCKS: kvrocks } = process.env;
+  const ours = columnsOf(options.nodes.split(',').filter(Boolean).map(Number));
+  const peers = kvrocks === undefined ? [] : [{ name: PEER, open: () => kvrocksStore(kvrocks) }];
+  if (kvrocks === undefined) say('Kvrocks is left out: KVROCKS does not name its program.');
+  const stretch = Math.max(1, scale);
+  const cells = new Cells(CELL_MS * stretch, performance.now() + RUN_MS * stretch);
+  for (const group of PARTS) {
+    const parts = Object.entries(group).filter(([name]) => wanted.includes(name));
+    // Kvrocks goes first, so that each rate of ours can be printed with its share.
+    if (parts.length > 0) for (const column of [...peers, ...ours]) await runParts(parts, column, cells);
   }
-  const names = columns.map(({ name }) => name);
-  const rows = [...cells].map(([row, figures]) => [row, ...names.map((name) => figures[name] ?? '')]);
-  say(`\n${table(['work', ...names], rows)}`);
+  const figures = cells.table([...ours, ...peers].map(({ name }) => name));
+  say(`\n${figures}`);
+  const isStandard = options.cgroup !== undefined && tokens.length === 1 && kvrocks !== undefined;
+  if (isStandard) savePart('paged', figures);
 }
 
 function columnsOf(counts: readonly number[]): Column[] {
-  const { KVROCKS: kvrocks } = process.env;
   const { build } = options;
-  const columns: Column[] = counts.flatMap((nodes) => {
+  return counts.flatMap((nodes) => {
     const name = nodes === 1 ? 'one node' : `${nodes} nodes`;
-    const other = { name: `${name} of ${build}`, nodes, open: () => ringStore(nodes, build) };
-    return [{ name, nodes, open: () => ringStore(nodes) }, ...(build === undefined ? [] : [other])];
+    const other = { name: `${name} of ${build}`, open: () => ringStore(nodes, build) };
+    return [{ name, open: () => ringStore(nodes) }, ...(build === undefined ? [] : [other])];
   });
-  if (kvrocks === undefined) say('Kvrocks is left out: KVROCKS does not name its program.');
-  else columns.push({ name: 'Kvrocks', nodes: 0, open: () => kvrocksStore(kvrocks) });
-  return columns;
 }
 
-async function runPart(part: Part, column: Column, peaks: string): Promise<void> {
-  const note = (row: string, figure: string): void => {
-    cells.set(row, { ...cells.get(row), [column.name]: figure });
-    say(`${column.name}: ${row}: ${figure}`);
-  };
-  const failure = ({ message }: Error): string => {
-    if (column.nodes > 0) process.exitCode = 1;
-    return `failed: ${message
-      .slice(0, SHOWN_ERROR)
-      .replace(/[^ -{]+/g, ' ')
-      .trim()}`;
-  };
-  const cell = async (row: string, figure: () => Promise<string>): Promise<void> =>
-    note(row, await figure().catch(failure));
-  const store = await column.open();
+async function runParts(
+  parts: readonly [string, Part][],
+  { name, open }: Column,
+  cells: Cells,
+): Promise<void> {
+  let store: Store | undefined;
   try {
-    const [size, seconds] = [Number(options.size), Number(options.seconds)];
-    const failed = await part.run({ store, port: store.ports[0], size, seconds, cell }).catch(failure);
-    store.peaks.note(store.processes());
-    note(peaks, `${store.peaks}${failed === undefined ? '' : `; ${failed}`}`);
+    if (cells.isTimeUp) throw new Error('the run has had its time');
+    store = await open();
+    const [port] = store.ports;
+    const cell: Trial['cell'] = (row, measure) => cells.measure(row, name, store!, measure);
+    const trial = { store, port, scale, seconds, data: new DataSets(port, scale), cell };
+    for (const [, part] of parts) await part(trial);
+  } catch (error) {
+    cells.fail(parts.map(([part]) => part).join(', '), name, error as Error);
   } finally {
-    await store.stop();
+    await store?.stop();
   }
-}
-
-/** Behind the rows that only later columns have. */
-function moveToEnd(row: string): void {
-  const figures = cells.get(row);
-  cells.delete(row);
-  if (figures !== undefined) cells.set(row, figures);
 }
