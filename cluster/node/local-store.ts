@@ -1,4 +1,5 @@
 import {
+  ForkRows,
   LiveCounts,
   Quarantine,
   Recounter,
@@ -6,7 +7,7 @@ import {
   SlotTrees,
   Summaries,
 } from '../../storage/indexes/index.js';
-import { ForkRows, type RecordEntry, RecordStore, storedDatabases } from '../../storage/records/index.js';
+import { type RecordEntry, RecordStore, storedDatabases } from '../../storage/records/index.js';
 import { SLOTS, WriterTable, writerId } from '../../storage/values/index.js';
 import { Grace } from '../healing/index.js';
 import { FolderMarks, randomId } from '../membership/index.js';

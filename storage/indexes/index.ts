@@ -2,6 +2,7 @@
 // records, and walks over rows.
 
 export { type Dropped, dropRows } from './drop-rows.js';
+export { ForkRows } from './fork-rows.js';
 export { type Hint, type HintFigures, HintStore } from './hint-store.js';
 export { KEY_OVERHEAD, liveBytes } from './live-bytes.js';
 export { LiveCounts } from './live-counts.js';

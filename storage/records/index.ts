@@ -3,7 +3,6 @@
 export { type BodyFormat, bodiesOf } from './bodies.js';
 export { CRC_BYTES, checked, DamagedRow, jsonRow, parseJsonRow, uncheckedBody } from './checked-row.js';
 export type { SyncMode } from './commit-host.js';
-export { ForkRows } from './fork-rows.js';
 export {
   allElements,
   bodyKey,
@@ -11,8 +10,10 @@ export {
   type DataKey,
   dataKey,
   dataKeyFrom,
+  elementRange,
   expiryKey,
   expiryRange,
+  forkRange,
   hintKey,
   hintRange,
   INTERNAL_DB,
@@ -20,10 +21,12 @@ export {
   parseDataKey,
   parseElementKey,
   parseExpiryKey,
+  parseForkKey,
   parseHintKey,
   parseTombstoneKey,
   quarantineKey,
   quarantineRange,
+  rowOfPage,
   sinceOf,
   storedDatabases,
   tombstoneKey,
@@ -32,6 +35,7 @@ export {
 export { isLarge, isPartlyFlushed, largeOf, largeSiblings } from './large-records.js';
 export { loadAll } from './load-all.js';
 export { loadStubs } from './page-file.js';
+export { GRACE } from './reclaimer.js';
 export type { Certainty, WhenCertain } from './record-cache.js';
 export { FREE_FLAG, LOST_TEXT, type LoadWaiter, RecordEntry } from './record-cache.js';
 export { RecordStore } from './record-store.js';

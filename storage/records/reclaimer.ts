@@ -53,7 +53,7 @@ export function markValue(rows?: readonly number[]): Buffer {
  * time.
  */
 export class Reclaimer {
-  /** The disk may have marks of forks: see `fork-rows.ts`. */
+  /** The disk may have marks of forks: see `indexes/fork-rows.ts`. */
   hasForkMarks = false;
   private ticks = 0;
   private isScanned = false;

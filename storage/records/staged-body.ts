@@ -10,8 +10,9 @@ import {
   scoreTreeOf,
   withRanked,
 } from '../values/index.js';
-import { markFork } from './fork-rows.js';
-import { type DataKey, droppedKey } from './key-layout.js';
+import { checked } from './checked-row.js';
+import { type DataKey, dataKey, droppedKey, forkKey } from './key-layout.js';
+import type { PageFile } from './page-file.js';
 import type { Fork, PagedBody } from './paged-body.js';
 import { markValue } from './reclaimer.js';
 import type { RecordStore } from './record-store.js';
@@ -42,7 +43,7 @@ export const PIECES = {
 
 /**
  * A large collection that comes in pieces, written as they come, so that it never is in memory whole. Until a record names the body it is marked as
- * one to be dropped, so a crash leaves nothing behind for good. Or it is a `Fork` of the body that the key has (`fork-rows.ts`).
+ * one to be dropped, so a crash leaves nothing behind for good. Or it is a `Fork` of the body that the key has, which gets a mark of its own.
  */
 export class StagedBody {
   /** All that were added. A record that holds them, put before or right after `end`, takes the body over. */
@@ -120,4 +121,10 @@ export class StagedBody {
     const entry = store.peek(key.db, key.key);
     if (entry?.body?.paged?.fork === fork) store.upkeep.rest(entry);
   }
+}
+
+/** Notes on the disk that a fork writes rows into this file. It must be called for each commit that carries such rows. See `indexes/fork-rows.ts`. */
+function markFork(store: RecordStore, { prefix, key }: PageFile): void {
+  store.putFirst(forkKey(prefix), checked(dataKey(key.slot, key.db, key.hash, key.key)));
+  store.bodies.reclaimer.hasForkMarks = true;
 }

@@ -1,6 +1,6 @@
 import { expect, it } from 'vitest';
 import { hunt } from '../../mutants/hunt.js';
-import { pageTroubleMutants } from '../../mutants/page-trouble-mutants.js';
+import { pageTroubleMutants } from '../../mutants/page-mutants.js';
 import { damagedProposal, massExpiry, stuckSweeper } from './page-trouble-scenes.js';
 
 const SHARDED = { sharding: 'yes' } as const;

@@ -1,31 +1,22 @@
 import type { Entry, Range } from '../engine/index.js';
-import { bodiesOf } from './bodies.js';
-import { checked, uncheckedBody } from './checked-row.js';
 import {
-  dataKey,
+  bodiesOf,
   elementRange,
-  forkKey,
   forkRange,
+  GRACE,
+  loadAll,
   parseDataKey,
   parseForkKey,
+  type RecordEntry,
+  type RecordStore,
   rowOfPage,
-} from './key-layout.js';
-import { loadAll } from './load-all.js';
-import type { PageFile } from './page-file.js';
-import { GRACE } from './reclaimer.js';
-import type { RecordEntry } from './record-cache.js';
-import type { RecordStore } from './record-store.js';
+  uncheckedBody,
+} from '../records/index.js';
 
 /** The marks of earlier runs are looked for after this many ticks, when the start is over. */
 const FIRST_LOOK_TICKS = 1200;
 /** Marks that one look handles. Further ones wait until these are gone. */
 const MARKS_AT_ONCE = 256;
-
-/** Notes on the disk that a fork writes rows into this file. It must be called for each commit that carries such rows. */
-export function markFork(store: RecordStore, { prefix, key }: PageFile): void {
-  store.putFirst(forkKey(prefix), checked(dataKey(key.slot, key.db, key.hash, key.key)));
-  store.bodies.reclaimer.hasForkMarks = true;
-}
 
 /**
  * Frees the rows of forks that no record has taken over. Only memory knows these rows, so after a crash the fork's
