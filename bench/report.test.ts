@@ -40,7 +40,8 @@ describe('the results page', () => {
 
   it('has exactly the sections that benchmarks save', () => {
     const saved = Array.from(sources.matchAll(/(?:savePart|\.save)\('([^']*)'/g), ([, name]) => name);
-    expect([...sections.keys()].sort()).toEqual(saved.sort());
+    // The benchmark `work` is told its section by `--save`.
+    expect([...sections.keys()].sort()).toEqual([...saved, 'work'].sort());
   });
 
   it.each([
