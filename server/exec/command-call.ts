@@ -141,10 +141,9 @@ export class CommandCall extends CommandFrame implements Routable {
     if (settings.isStaged) this.makeStaged();
   }
 
-  /** Before its keys are taken. A second try would not find the staged value, so it is not repeatable. */
+  /** Before its keys are taken. */
   makeStaged(): void {
     this.isStaged = true;
-    this.overwrites = false;
     this.physical = withInternal(this.physical);
   }
 
@@ -244,7 +243,10 @@ export class CommandCall extends CommandFrame implements Routable {
   /** A linearizable write takes effect once, at one moment: twice may be seen, whatever it writes. */
   get repeatable(): Routable['repeatable'] {
     if (!this.isWrite) return 'reads';
-    return !this.serial && this.overwrites && this.row.answersAlike ? 'yes' : 'no';
+    if (this.serial) return 'no';
+    // A piece may be written twice. A second try of the last step would not find the staged value.
+    if (this.isStaged) return this.row.spec.valueAt === undefined ? 'yes' : 'no';
+    return this.overwrites && this.row.answersAlike ? 'yes' : 'no';
   }
 
   encode(): string | undefined {

@@ -1,6 +1,6 @@
 import { expect, it } from 'vitest';
 import { IS_LONG } from '../../../compat-tests/harness/long.js';
-import { costOfLargeValues, largeValues, largeValuesAcrossPartition } from './scenes.js';
+import { costOfLargeValues, largeValues, largeValuesAcrossPartition, longSetBesideDeath } from './scenes.js';
 
 const SEEDS = Array.from({ length: IS_LONG ? 40 : 3 }, (_, i) => i + 1);
 
@@ -23,4 +23,8 @@ it('renaming or patching a large value sends little', () => {
 
 it('an unseen deletion takes nothing of a renamed list, and concurrent patches do not merge', () => {
   expect(largeValuesAcrossPartition(1)).toEqual([]);
+});
+
+it('a long SET outlives the coordinator of its pieces', () => {
+  for (const seed of SEEDS) expect(longSetBesideDeath(seed), `seed ${seed}`).toEqual([]);
 });

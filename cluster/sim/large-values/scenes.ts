@@ -1,5 +1,6 @@
 import { LONG_SET } from '../../../server/exec/pieces/long-set.js';
 import { useTinyChunks, useTinyPages } from '../../../storage/records/tiny-pages.js';
+import { slotOf } from '../../ring/index.js';
 import { brokenBodies } from '../checks/bodies.js';
 import { ClientLink, type Command, type Reply } from '../commands/client-link.js';
 import { NOTICED_MS, ThreeNodes } from '../unsharded/three-nodes.js';
@@ -85,6 +86,25 @@ export function largeValuesAcrossPartition(seed: number): readonly string[] {
       scene.expect('the newer values', scene.ask(node, 'LLEN board', 'GET text'), '100 .........b');
       scene.expect('the sibling', String(scene.ask(node, 'KV.SIBLINGS text').includes('a.........')), 'true');
     }
+    return scene.violations;
+  });
+}
+
+/** In a sharded cluster, the key's coordinator dies while it gets the pieces of a long `SET`. Another one takes the rest. */
+export function longSetBesideDeath(seed: number): readonly string[] {
+  return withTinyValues(() => {
+    const scene = new ThreeNodes(seed, { sharding: 'yes' });
+    const { world } = scene;
+    const { topology } = world.nodes[0].instance!.node;
+    const { busAddress } = topology.members[topology.firstLive[slotOf('text')]];
+    const coordinator = world.nodes.find(({ address }) => address === busAddress)!;
+    const other = world.nodes.find((node) => node !== coordinator)!;
+    const value = 'abcde'.repeat(200);
+    const reply = scene.send(other, `SET text ${value}`);
+    world.runFor(10 + seed);
+    coordinator.crash(false);
+    scene.expect('the SET', reply(), 'OK');
+    scene.expect('the value', scene.ask(other, 'GET text'), value);
     return scene.violations;
   });
 }
