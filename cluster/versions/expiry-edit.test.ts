@@ -1,6 +1,9 @@
 import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
+import { inChunks } from '../../storage/records/large-records.js';
+import { CHUNKS } from '../../storage/values/chunked-string.js';
 import { swept } from '../../storage/values/collections/collection-merge.js';
+import { chunksOf } from '../../storage/values/collections/collection-version.js';
 import { hlcFromMs } from '../../storage/values/hlc-time.js';
 import {
   decodeRecord,
@@ -331,4 +334,20 @@ describe.each(KINDS)('after $first, whoever hears of whom', ({ first, keeps, oth
     });
     fc.assert(property, { numRuns: 100, seed: 1 });
   });
+});
+
+it('a long string that outlives its own expiry keeps its chunks', () => {
+  const replicas = new Replicas();
+  const { records } = replicas;
+  const long = 'x'.repeat(CHUNKS.above + 1);
+  replicas.run(0, 'SET old 100');
+  replicas.heal();
+  replicas.run(0, `APPEND ${long}`);
+  records[0] = inChunks(records[0]!, writers);
+  replicas.run(1, 'PERSIST, WAIT 200');
+  replicas.hear(0, 1);
+  replicas.sweep(0);
+  expect(chunksOf(records[0]!.siblings[0])?.length).toBe(long.length + 3);
+  replicas.heal();
+  expect(replicas.shown(records[2]) === `old${long}`).toBe(true);
 });

@@ -1,9 +1,12 @@
 import {
   advanced,
+  ChunkedString,
+  chunkedVersion,
   chunksOf,
   countedFrom,
   isCollection,
   type KeyRecord,
+  LargeVersion,
   makeRecord,
   SingleRecord,
   stampsOf,
@@ -31,7 +34,7 @@ export function keptUntil(
   const shown = record instanceof SingleRecord ? record : visible(record, now, writers)!;
   if (isCollection(shown.type)) return edited(record, now, dot, shown.type, [], writers, expireAt);
   const chunks = chunksOf(shown);
-  if (chunks && countedFrom(together(record.siblings, now, writers), now, dot.mayStamp) === undefined)
+  if (chunks && !isNumber(record.siblings, now, dot, writers))
     return chunked(record, now, dot, chunks, expireAt, 'expiry', writers);
   const { type, payload } = unchanged(record, now, dot, writers);
   const stamps = newStamps(record, now, dot, { type, payload, expireAt }, 'expiry', writers);
@@ -68,8 +71,26 @@ export function renewed(
   }
   // Strings stay side by side, for the key's policy and for KV.SIBLINGS.
   const lasting = withLatestExpiry(old, siblings, writers)!;
-  const content = unchanged(makeRecord(record.context, [lasting]), now, dot, writers);
-  const { writer, hlc } = dot;
-  const next = { writer, hlc, ...content, expireAt: lasting.expireAt, stamps: stampsOf(lasting) };
+  const next = withDot(lasting, record, now, dot, writers);
   return makeRecord(advanced(record.context, dot, writers), [next, ...siblings.filter((one) => one !== old)]);
+}
+
+/** One of the record's strings under a new dot. A long one keeps its chunks. */
+function withDot(
+  version: Version,
+  { context }: KeyRecord,
+  now: number,
+  dot: NewDot,
+  writers: WriterTable,
+): Version {
+  const head = { writer: dot.writer, hlc: dot.hlc, expireAt: version.expireAt, stamps: stampsOf(version) };
+  if (!(version instanceof LargeVersion) || isNumber([version], now, dot, writers))
+    return { ...head, ...unchanged(makeRecord(context, [version]), now, dot, writers) };
+  // The new version replaces no sibling, so it has seen only what the old one had.
+  const { context: seen, elements } = version.collection;
+  return chunkedVersion(head, new ChunkedString(elements.copy()), advanced(seen, dot, writers), writers);
+}
+
+function isNumber(versions: readonly Version[], now: number, dot: NewDot, writers: WriterTable): boolean {
+  return countedFrom(together(versions, now, writers), now, dot.mayStamp) !== undefined;
 }
