@@ -11,6 +11,7 @@ import type {
   ElementMap,
   KeyRecord,
   Patch,
+  Version,
   WriterTable,
 } from '../../storage/values/index.js';
 import type { DenialLog, Users } from '../acl/index.js';
@@ -61,6 +62,8 @@ export interface ServerCall extends Call {
   recordOf(key: string, db?: number): KeyRecord | null;
   /** The elements of one of the key's versions. */
   viewOf(key: string, elements: ElementMap): Elements;
+  /** The text of one of the key's versions; null of a tombstone. A long string counts against `max-command-memory`. */
+  wholeText(key: string, version: Version): string | null;
   /** A new version takes the place of what `context` covers and of nothing else; null deletes that. */
   supersede(key: string, context: readonly number[], payload: string | null, expireAt: number): void;
   /** What counts of a context that the client has given back; null: it is too far ahead of this node's clock. */

@@ -17,6 +17,7 @@ import { PIECES } from '../../storage/records/index.js';
 import {
   type CollectionType,
   type Context,
+  chunksOf,
   collectionOf,
   ELEMENT_OVERHEAD,
   type ElementMap,
@@ -29,6 +30,7 @@ import {
   STRING,
   TOMBSTONE,
   textOf,
+  type Version,
   type VersionType,
   visible,
   visibleCollection,
@@ -56,7 +58,9 @@ import type { Staging } from './staging.js';
 import { WorkingSet } from './working-set.js';
 
 /** A command by itself that changes no more elements needs little memory. */
-const FEW_EDITS = 64;
+export const FEW_EDITS = 64;
+/** A long string that is read whole is in memory so many times: as bytes, as text, and in what is made of it. */
+const WHOLE_COPIES = 3;
 
 /** The `Step` that a command is a part of, or the command itself. */
 export interface Whole {
@@ -151,7 +155,9 @@ export abstract class KeyAccess implements Whole {
     const value =
       policy === null
         ? visible(record, now, this.writers)
-        : server.policies.resolve(policy, written(record!.siblings), key, now);
+        : server.policies.resolve(policy, written(record!.siblings), key, now, (one) =>
+            this.wholeText(key, one),
+          );
     this.countRead(value !== undefined);
     return value;
   }
@@ -173,6 +179,12 @@ export abstract class KeyAccess implements Whole {
   viewOf(key: string, elements: ElementMap): Elements {
     const meter = elements instanceof LargeElements ? this.whole.workingSet.meterOf(key) : undefined;
     return new CollectionView(elements, meter);
+  }
+
+  wholeText(key: string, version: Version): string | null {
+    const chunks = chunksOf(version);
+    if (chunks !== undefined) this.whole.workingSet.meterOf(key).take(WHOLE_COPIES * chunks.length);
+    return textOf(version);
   }
 
   exists(key: string, db = this.db): boolean {

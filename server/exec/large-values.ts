@@ -3,7 +3,6 @@ import { type Changes, type Content, chunked, inherited, type NewDot } from '../
 import {
   CHUNKS,
   ChunkedString,
-  chunksOf,
   type KeyRecord,
   LargeVersion,
   type Patch,
@@ -12,11 +11,8 @@ import {
   STRING,
 } from '../../storage/values/index.js';
 import { MARKS_DB, type ServerContext } from '../call/index.js';
-import { KEEP_EXPIRY, type Meter, textIn, type Value } from '../table/index.js';
-import { KeyAccess } from './key-access.js';
-
-/** A long string that is read whole is in memory so many times: as bytes, as text, and in what is made of it. */
-const WHOLE_COPIES = 3;
+import { KEEP_EXPIRY, textIn, type Value } from '../table/index.js';
+import { FEW_EDITS, KeyAccess } from './key-access.js';
 
 /** A long string as a command sees it. Reading all of it counts against `max-command-memory`. */
 class LongValue implements Value {
@@ -26,14 +22,18 @@ class LongValue implements Value {
   constructor(
     readonly chunks: ChunkedString,
     readonly expireAt: number,
-    private readonly meter: Meter,
+    private readonly readWhole: () => string,
   ) {}
 
   get payload(): string {
-    if (this.whole === undefined) this.meter.take(WHOLE_COPIES * this.chunks.length);
-    this.whole ??= this.chunks.slice(0, this.chunks.length);
+    this.whole ??= this.readWhole();
     return this.whole;
   }
+}
+
+/** The bytes of the chunks in which these short patches begin. */
+function bytesOfChunks(patches: readonly Patch[]): number {
+  return new Set(patches.map(([offset]) => Math.floor(offset / CHUNKS.bytes))).size * CHUNKS.bytes;
 }
 
 /** Whether all members can take long strings in chunks, and values that move between keys. */
@@ -48,8 +48,9 @@ export abstract class LargeValues extends KeyAccess {
 
   override look(key: string, db = this.db): Value | undefined {
     const value = super.look(key, db);
-    const chunks = chunksOf(value);
-    return chunks ? new LongValue(chunks, value!.expireAt, this.whole.workingSet.meterOf(key)) : value;
+    if (!(value instanceof LargeVersion)) return value;
+    const { chunks, expireAt } = value;
+    return chunks ? new LongValue(chunks, expireAt, () => this.wholeText(key, value)!) : value;
   }
 
   override write(key: string, payload: string, expireAt: number, db = this.db): void {
@@ -68,6 +69,7 @@ export abstract class LargeValues extends KeyAccess {
     const patched = (dot: NewDot): ChunkedString =>
       (value?.chunks ?? ChunkedString.of(value?.payload ?? '', dot)).patched(patches, length, dot);
     if (this.whole !== this) this.whole.workingSet.patch(db, key, patches, value?.chunks?.length ?? length);
+    else if (patches.length > FEW_EDITS) this.workingSet.expect(key, bytesOfChunks(patches));
     this.writeChunks(key, db, patched, expireAt ?? value?.expireAt ?? 0, expireAt ? 'all' : 'value');
   }
 

@@ -95,11 +95,17 @@ export class ConflictPolicies {
   }
 
   /** The value of a key with several versions; undefined when there is none. Throws ConflictError. */
-  resolve(policy: ConflictPolicy, versions: readonly Version[], key: string, now: number): Value | undefined {
+  resolve(
+    policy: ConflictPolicy,
+    versions: readonly Version[],
+    key: string,
+    now: number,
+    read = textOf,
+  ): Value | undefined {
     const live = versions.filter((version) => isLive(version, now));
     if (live.length === 0) return undefined;
     if (policy.merge === null) this.refuse(versions.length);
-    const values = live.map((version) => textOf(version)!);
+    const values = live.map((version) => read(version)!);
     if (live.length === 1) return { type: STRING, payload: values[0], expireAt: live[0].expireAt };
     const payload = this.call(policy.rule, policy.merge, values, key);
     if (payload === null) this.refuse(live.length);

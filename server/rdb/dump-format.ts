@@ -1,7 +1,7 @@
 import { constants } from 'node:buffer';
 import zlib from 'node:zlib';
 import type { CollectionType } from '../../storage/values/index.js';
-import type { Elements } from '../table/index.js';
+import { type Elements, slicesOf, type Text } from '../table/index.js';
 import { collectionOf, hasFieldExpiry } from './collection-decoder.js';
 import { crc64 } from './crc64.js';
 import { CHECKSUM_BYTES, FOOTER_BYTES, framed } from './frame.js';
@@ -30,6 +30,23 @@ export function encodeDump(payload: string): string {
   const out = new Output();
   writeString(out, undefined, payload);
   return framed([...out.take()], FIRST_VERSION);
+}
+
+/** The same in parts, as `collectionDumpParts` gives them. */
+export function* stringDumpParts(text: Text): Iterable<string | number> {
+  const out = new Output();
+  out.head(RDB_STRING, undefined);
+  out.length(text.length);
+  const head = Buffer.concat([...out.take()]);
+  yield head.length + text.length + FOOTER_BYTES;
+  yield head.latin1Slice();
+  let sum = crc64(head);
+  for (const [slice] of slicesOf(text, 0, text.length)) {
+    sum = crc64(Buffer.from(slice, 'latin1'), sum);
+    yield slice;
+  }
+  const version = Buffer.from([FIRST_VERSION, 0]);
+  yield version.latin1Slice() + crc64(version, sum).latin1Slice();
 }
 
 export function encodeCollectionDump(type: CollectionType, elements: Elements): string {

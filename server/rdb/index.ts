@@ -12,6 +12,7 @@ export {
   encodeCollectionDump,
   encodeDump,
   otherDump,
+  stringDumpParts,
 } from './dump-format.js';
 export type { RdbKey } from './file/items.js';
 export { ReadError } from './file/read-error.js';

@@ -11,10 +11,11 @@ import {
   decodeDump,
   encodeCollectionDump,
   encodeDump,
+  stringDumpParts,
 } from '../../rdb/index.js';
-import { Errors } from '../../resp/index.js';
+import { Errors, type ReplyWriter } from '../../resp/index.js';
 import { groupsOf, Stream } from '../../streams/index.js';
-import { bytesIn, type Call, type CommandSpec, ONE_KEY } from '../../table/index.js';
+import { bytesIn, type Call, type CommandSpec, ONE_KEY, textIn } from '../../table/index.js';
 import { maxValueBytes, TOO_LONG } from '../strings/limits.js';
 
 /** An error shows so much of a key. */
@@ -48,8 +49,9 @@ export const dumpCommands: readonly CommandSpec[] = [
       const value = call.look(key);
       if (value === undefined) call.reply.null();
       else if (isCollection(value.type)) dumpCollection(call, value.type);
-      else if (!canDump(value.payload.length)) call.reply.error(TOO_LONG);
-      else call.reply.bulk(encodeDump(value.payload));
+      else if (!canDump(textIn(value).length)) call.reply.error(TOO_LONG);
+      else if (value.chunks === undefined) call.reply.bulk(encodeDump(value.payload));
+      else call.replyFromText(value.chunks.length, replyWithParts(call.reply, stringDumpParts(value.chunks)));
     },
   },
   {
@@ -85,14 +87,16 @@ function dumpCollection(call: Call, type: CollectionType): void {
   if (type === STREAM)
     for (const group of groupsOf(new Stream(elements)))
       elements.meter?.expect(group.pendingCount * ELEMENT_OVERHEAD);
-  function* steps(): Iterator<void> {
-    for (const part of collectionDumpParts(type, elements)) {
-      reply.raw(typeof part === 'number' ? `$${part}\r\n` : part);
-      yield;
-    }
-    reply.raw('\r\n');
+  call.replyInSteps(elements, elements.size, replyWithParts(reply, collectionDumpParts(type, elements)));
+}
+
+/** The number among the parts is the length of the dump. */
+function* replyWithParts(reply: ReplyWriter, parts: Iterable<string | number>): Iterator<void> {
+  for (const part of parts) {
+    reply.raw(typeof part === 'number' ? `$${part}\r\n` : part);
+    yield;
   }
-  call.replyInSteps(elements, elements.size, steps());
+  reply.raw('\r\n');
 }
 
 /** Redis's order of errors: options, an existing key, the time, the dump. */

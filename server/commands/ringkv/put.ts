@@ -1,5 +1,5 @@
 import { contextDominates, covers } from '../../../cluster/versions/index.js';
-import type { KeyRecord, Version } from '../../../storage/values/index.js';
+import { bytesOf, chunksOf, type KeyRecord, type Version } from '../../../storage/values/index.js';
 import type { ServerCall, ServerCommandSpec } from '../../call/index.js';
 import { isLive, longestLife } from '../../policies/index.js';
 import { Errors } from '../../resp/index.js';
@@ -74,13 +74,13 @@ function objectionTo(
   const { maxSiblings, protoMaxBulkLen } = server.settings.values;
   if (versions.length - covered.length >= maxSiblings)
     return `SIBLINGS ${versions.length} concurrent versions, no more than max-siblings are kept: ${PUT_WITH_CONTEXT}`;
-  if (value.length + bytesOf(versions) - bytesOf(covered) > protoMaxBulkLen)
+  if (value.length + bytesOfAll(versions) - bytesOfAll(covered) > protoMaxBulkLen)
     return `SIBLINGS ${versions.length} concurrent versions would be longer together than proto-max-bulk-len: ${PUT_WITH_CONTEXT}`;
   return null;
 }
 
-function bytesOf(versions: readonly Version[]): number {
-  return versions.reduce((sum, { payload }) => sum + payload.length, 0);
+function bytesOfAll(versions: readonly Version[]): number {
+  return versions.reduce((sum, version) => sum + (chunksOf(version)?.length ?? bytesOf(version)), 0);
 }
 
 /**

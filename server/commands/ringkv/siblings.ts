@@ -3,7 +3,6 @@ import {
   collectionOf,
   isCollection,
   type KeyRecord,
-  textOf,
   type Version,
   writerName,
   written,
@@ -58,7 +57,7 @@ const siblings: ServerCommandSpec = {
 function writeValue(call: ServerCall, version: Version | undefined): void {
   const { reply, argv, server } = call;
   if (version === undefined || !isCollection(version.type))
-    return reply.bulk(version === undefined ? null : textOf(version));
+    return reply.bulk(version === undefined ? null : call.wholeText(argv[1], version));
   const elements = call.viewOf(argv[1], collectionOf(version, server.writers).elements);
   reply.array(elements.size * 2);
   for (const [name, value] of elements) {

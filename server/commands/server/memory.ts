@@ -30,7 +30,7 @@ const usage: ServerCommandSpec = {
     }
     const value = call.look(argv[2]);
     if (value === undefined) reply.null();
-    else reply.integer(RECORD_OVERHEAD + argv[2].length + memoryOf(value));
+    else reply.integer(RECORD_OVERHEAD + argv[2].length + (value.chunks?.length ?? memoryOf(value)));
   },
 };
 
