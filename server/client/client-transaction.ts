@@ -31,6 +31,17 @@ export interface ScriptReport {
   readonly denials: readonly Denial[];
 }
 
+/** The memory that a command or transaction needs. A `row` is undefined for an unknown command. */
+export interface RequestSize {
+  readonly needed: number;
+  /** The error line for a request that does not fit. */
+  readonly refusal: string;
+  /** Its figures with one more command, of `count` arguments with `bytes` in all. */
+  with(row: CommandRow | undefined, count: number, bytes: number): RequestSize;
+  /** The bytes that one more command of `count` arguments may have; below 0: the arguments are too many. */
+  bytesLeft(row: CommandRow | undefined, count: number): number;
+}
+
 /** MULTI and WATCH of one client. The executor carries them out, and takes only calls that it has made itself. */
 export interface ClientTransaction {
   readonly active: boolean;
@@ -40,6 +51,8 @@ export interface ClientTransaction {
   readonly writes: boolean;
   /** About what the queued commands take in memory. */
   readonly bytes: number;
+  /** Of the request that the client's next command belongs to: the transaction, or an empty one. */
+  readonly memory: RequestSize;
   readonly watched: readonly KeyRef[];
   /** Of all queued commands. */
   readonly keys: readonly KeyRef[];
@@ -47,7 +60,10 @@ export interface ClientTransaction {
   begin(): boolean;
   /** Whether the command is to be queued instead of run. */
   takes(row: CommandRow): boolean;
-  queue(argv: readonly string[], row: CommandRow): void;
+  /** Returns an error line if the transaction no longer fits into `memory-limit`. */
+  queue(argv: readonly string[], row: CommandRow): string | null;
+  /** Drops what is queued, since it does not fit into memory. EXEC will give this reason, which is returned. */
+  refuse(reason: string): string;
   /** An error while queueing: EXEC will refuse. */
   spoil(): void;
   /** An EXEC that is not even run ends the transaction; the error it is answered with. */

@@ -8,6 +8,7 @@ export type {
   ExecDone,
   ExecOutcome,
   QueuedCommand,
+  RequestSize,
   ScriptReport,
   WatchedKey,
 } from './client-transaction.js';

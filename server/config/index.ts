@@ -10,10 +10,13 @@ export {
   cacheBytes,
   commandBytes,
   heapGrowthWithin,
+  heapRoomBytes,
   memoryLimitOf,
   overBudget,
+  requestBytes,
   rowCacheBytes,
   SMALL_STEP_KEYS,
+  unmeasuredKeys,
 } from './memory-budget.js';
 export type { OutputLimit, OutputLimits } from './output-limits.js';
 export { isFor, type PolicyRule } from './policy-rules.js';

@@ -2,6 +2,7 @@ import { totalmem } from 'node:os';
 import { getHeapStatistics } from 'node:v8';
 import { cgroupLimit } from './cgroup-limit.js';
 import type { SettingName, SettingValues } from './table.js';
+import { LEAST_MEMORY_BYTES } from './topics/memory.js';
 
 const MB = 2 ** 20;
 const GB = 2 ** 30;
@@ -20,6 +21,9 @@ const BASE_HEAP_BYTES = 64 * MB;
 
 /** Every cluster takes a step of this many keys, whatever its memory and the versions of its nodes. */
 export const SMALL_STEP_KEYS = 20_000;
+
+/** The memory of a key that a request loads, at worst: a longer value is stored in parts, and a reply or write copies it twice. */
+const LONGEST_RECORD_BYTES = 3 * 256 * 1024;
 
 type Limit = Pick<SettingValues, 'memoryLimit'>;
 
@@ -53,12 +57,26 @@ export function cacheBytes({ cacheSize }: Pick<SettingValues, 'cacheSize'>): num
   return Math.min(cacheSize, Math.max(MB, (HEAP_BYTES - BASE_HEAP_BYTES) / 2));
 }
 
+/** What one request may take of `memory-limit`. The caches and the other requests share the last third. */
+export function requestBytes(values: Limit): number {
+  return Math.floor(((Math.max(LEAST_MEMORY_BYTES, memoryLimitOf(values)) - BASE_BYTES) * 2) / 3);
+}
+
+/** What the heap has left beside the program and the record cache. */
+export function heapRoomBytes(values: Pick<SettingValues, 'cacheSize'>): number {
+  return Math.floor(HEAP_BYTES - BASE_HEAP_BYTES - cacheBytes(values));
+}
+
+/** So many keys fit into one request whatever they hold. The values of more keys are measured before they are loaded together. */
+export function unmeasuredKeys(values: Limit): number {
+  return Math.min(SMALL_STEP_KEYS, Math.floor(requestBytes(values) / LONGEST_RECORD_BYTES));
+}
+
 /** What the keys and elements of one command, script or transaction may take. */
 export function commandBytes(values: Limit & Pick<SettingValues, 'cacheSize' | 'maxCommandMemory'>): number {
   if (values.maxCommandMemory !== 'auto') return values.maxCommandMemory;
-  const inLimit = ((memoryLimitOf(values) - BASE_BYTES) * 2) / 3;
-  const inHeap = ((HEAP_BYTES - BASE_HEAP_BYTES - cacheBytes(values)) * 2) / 3;
-  return Math.floor(Math.max(LEAST_COMMAND_BYTES, Math.min(inLimit, inHeap)));
+  const inHeap = (heapRoomBytes(values) * 2) / 3;
+  return Math.floor(Math.max(LEAST_COMMAND_BYTES, Math.min(requestBytes(values), inHeap)));
 }
 
 /** What the row cache may take. A node needs the first GB for everything else. */

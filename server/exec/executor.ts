@@ -6,7 +6,6 @@ import { DEFAULT, type Level, ONE, parseLevel, replicasNeeded, slotOf } from '..
 import type { Lanes } from '../../cluster/rpc/index.js';
 import { LOADING_FILES, type ServerContext } from '../call/index.js';
 import type { ClientState } from '../client/index.js';
-import { SMALL_STEP_KEYS } from '../config/index.js';
 import { Redirects } from '../node/index.js';
 import type { ReplyBytes } from '../resp/index.js';
 import type { KeyRef } from '../table/index.js';
@@ -17,7 +16,7 @@ import { isJoint } from './joint.js';
 import { haveDatabases } from './key-access.js';
 import { LargeSteps } from './large-steps.js';
 import { Fanout } from './pieces/fanout.js';
-import { isLong, LongCommand } from './pieces/long-command.js';
+import { canBeCut, isLong, LongCommand } from './pieces/long-command.js';
 import { isLongSet, LongSet } from './pieces/long-set.js';
 import { LongStore } from './pieces/long-store.js';
 import { becomesStep, Forwarded, route } from './router.js';
@@ -161,14 +160,14 @@ export class Executor implements ExecHost {
     const isCut = !topology.alone && row.isWrite && !call.serial && row.spec.fanout !== undefined;
     if (isCut && call.keys.count > 1) this.split(call);
     else if (this.isFarAway(call)) this.node.forwarder.start(new Forwarded(this, call));
-    else if (call.serial && keys.count > SMALL_STEP_KEYS) this.startLarge(call);
+    else if (this.largeSteps.takes(call)) this.startLarge(call);
     else route(this, call, this.lanesOf(call));
   }
 
   /** An MSET, DEL or the like that does not fit into one step runs in pieces, unless its level is SERIAL. */
   private startLarge(call: CommandCall): void {
     const { keys, owner } = call;
-    const mayCut = call.isPromoted && isLong({ row: call.row, argv: call.argv, serial: false });
+    const mayCut = (call.isPromoted || !call.serial) && canBeCut(call);
     const cut = (): void => {
       call.serial = false;
       call.isPromoted = false;

@@ -6,5 +6,6 @@ export type { CallOwner, CommandCall } from './command-call.js';
 export { Executor } from './executor.js';
 export { runsAlone } from './pieces/long-command.js';
 export { RemoteCommands } from './remote-commands.js';
+export { RequestMemory, takesAnySize } from './request-memory.js';
 export { mayTouchAnything, slotForSteps } from './scripts/script-request.js';
 export { Transaction } from './transactions/transaction.js';

@@ -3,14 +3,17 @@ import type { Request } from '../../cluster/replication/index.js';
 import { Failure } from '../../cluster/rpc/index.js';
 import { loadAll, type RecordEntry, type RecordStore } from '../../storage/records/index.js';
 import type { ServerContext } from '../call/index.js';
-import { argumentBytes, loadedBytes, registerRefusal } from './step-memory.js';
+import { requestBytes, SMALL_STEP_KEYS, unmeasuredKeys } from '../config/index.js';
+import { argumentBytes, loadedBytes, registerRefusal, valueMemory, valuesRefusal } from './step-memory.js';
 
 /** Records that are in memory together while a step is measured. */
 const KEYS_AT_ONCE = 512;
+/** A step that needs less than this share of a request's memory runs beside the next one. */
+const LIGHT_SHARE = 1 / 32;
 
 export type Commands = readonly { readonly argv: readonly string[] }[];
 
-/** A request for a register, with more than `SMALL_STEP_KEYS` keys. */
+/** A request with so many keys that their records may not fit into memory together. */
 interface LargeStep {
   readonly request: Request;
   readonly sentBytes: number;
@@ -20,7 +23,7 @@ interface LargeStep {
 }
 
 /**
- * Lets the large steps of this node's clients go to their leader, one at a time.
+ * Lets the large steps of this node's clients start, one at a time.
  *
  * Every replica holds all records of a step in memory at once, and the request does not tell how long the stored
  * values are. So this node first measures its own copies, a few at a time, while it serves other clients. A step that
@@ -35,6 +38,16 @@ export class LargeSteps {
     private readonly store: () => RecordStore,
     private readonly work: LongWork,
   ) {}
+
+  /** Whether the request has to be measured. `isFollowed`: later requests of its connection would overtake it meanwhile. */
+  takes(
+    { keys, serial, hold, isFollower }: Request & { readonly isFollower?: boolean },
+    isFollowed = false,
+  ): boolean {
+    if (serial && keys.count > SMALL_STEP_KEYS) return true;
+    if (keys.count === 1 || isFollowed || isFollower || hold !== undefined) return false;
+    return keys.count > unmeasuredKeys(this.server.settings.values);
+  }
 
   /** Once the step has started, the next one waits for `end`. */
   add(
@@ -57,8 +70,10 @@ export class LargeSteps {
   }
 
   /** Refuses a step that does not fit. */
-  private fits({ request, refuse }: LargeStep, textBytes: number): boolean {
-    const refusal = registerRefusal(this.server, request.keys.count, textBytes);
+  private fits({ request, sentBytes, refuse }: LargeStep, textBytes: number): boolean {
+    const refusal =
+      (request.serial ? registerRefusal(this.server, request.keys.count, textBytes) : null) ??
+      valuesRefusal(this.server, textBytes - sentBytes);
     if (refusal === null) return true;
     this.end(request);
     refuse(Failure.parse(refusal.message));
@@ -68,18 +83,28 @@ export class LargeSteps {
   private measure(step: LargeStep, from: number, textBytes: number): void {
     const { keys } = step.request;
     if (!this.fits(step, textBytes)) return;
-    if (from >= keys.count) return step.start(textBytes);
+    if (from >= keys.count) return this.start(step, textBytes);
+    const end = Math.min(
+      keys.count,
+      from + Math.min(KEYS_AT_ONCE, unmeasuredKeys(this.server.settings.values)),
+    );
     const store = this.store();
     const { isReplica } = this.server.topology()!;
     const entries: RecordEntry[] = [];
-    for (let i = from; i < Math.min(keys.count, from + KEYS_AT_ONCE); i++) {
+    for (let i = from; i < end; i++) {
       const { db, slot, key } = keys.at(i);
       if (isReplica[slot] === 1) entries.push(store.pin(db, slot, key));
     }
     loadAll(store, entries, () => {
       const bytes = entries.reduce((sum, { record }) => sum + loadedBytes(record), textBytes);
       for (const entry of entries) store.unpin(entry);
-      this.work.soon(() => this.measure(step, from + KEYS_AT_ONCE, bytes));
+      this.work.soon(() => this.measure(step, end, bytes));
     });
+  }
+
+  private start({ request, start }: LargeStep, textBytes: number): void {
+    const isLight = valueMemory(textBytes) < requestBytes(this.server.settings.values) * LIGHT_SHARE;
+    if (isLight && request.keys.count <= SMALL_STEP_KEYS) this.end(request);
+    start(textBytes);
   }
 }

@@ -1,6 +1,5 @@
 import { ONLY_GROUP, type Topology } from '../../cluster/ring/index.js';
 import { type Bounce, Failure, ForwardedRequest, type Lanes, type Step } from '../../cluster/rpc/index.js';
-import { SMALL_STEP_KEYS } from '../config/index.js';
 import { Errors } from '../resp/index.js';
 import type { Levels } from '../table/index.js';
 import type { ExecHost } from './exec-host.js';
@@ -24,7 +23,7 @@ export function route(host: ExecHost, request: Routable, lanes?: Lanes): void {
 
 /** Like `route`, but a large step is measured first. Its request calls `largeSteps.end` when it is over. */
 export function routeAnySize(host: ExecHost, request: Routable, commands: Commands, lanes?: Lanes): void {
-  if (!request.serial || request.keys.count <= SMALL_STEP_KEYS) route(host, request, lanes);
+  if (!host.largeSteps.takes(request, lanes !== undefined)) route(host, request, lanes);
   else host.largeSteps.add(request, commands, () => route(host, request, lanes));
 }
 

@@ -3,8 +3,9 @@
 import { ClusterLevel } from '../../cluster/ring/index.js';
 import { type KeyRecord, LargeVersion, SingleRecord } from '../../storage/values/index.js';
 import { hasPeers, type ServerContext } from '../call/index.js';
-import { commandBytes, SMALL_STEP_KEYS } from '../config/index.js';
+import { commandBytes, requestBytes, SMALL_STEP_KEYS } from '../config/index.js';
 import { Refusal } from '../resp/index.js';
+import { limitText } from './request-memory.js';
 
 /** A key takes this much beside its texts: its command, cache entry, records, reply and part of the proposal. */
 const KEY_BYTES = 1500;
@@ -26,6 +27,34 @@ export function loadedBytes(record: KeyRecord | null | undefined): number {
   for (const version of record?.siblings ?? [])
     bytes += version instanceof LargeVersion ? LARGE_COLLECTION_BYTES : version.payload.length;
   return bytes;
+}
+
+/** Sums the values of a list of keys that grows while a request runs. */
+export class LoadedValues {
+  private bytes = 0;
+  private counted = 0;
+
+  sumOf(keys: readonly { readonly record: KeyRecord | null | undefined }[]): number {
+    for (; this.counted < keys.length; this.counted++) this.bytes += loadedBytes(keys[this.counted].record);
+    return this.bytes;
+  }
+}
+
+/** The memory of stored values or replies of this length, with their copies. */
+export function valueMemory(valueBytes: number): number {
+  return valueBytes * TEXT_COPIES;
+}
+
+/** Why a request may not hold stored values or replies of this length at once; null: it may. */
+export function valuesRefusal(
+  server: ServerContext,
+  valueBytes: number,
+  needed = valueMemory(valueBytes),
+): Refusal | null {
+  if (needed <= requestBytes(server.settings.values)) return null;
+  return new Refusal(
+    `ERR this needs at least ${needed} bytes of memory for ${valueBytes} bytes of values, and ${limitText(server)}: use fewer keys at once`,
+  );
 }
 
 /** The memory that counts against `max-command-memory`. `textBytes`: of the arguments and the stored values. */

@@ -10,7 +10,7 @@ import { hasPeers, quoted, type ServerContext } from '../call/index.js';
 import { commandBytes } from '../config/index.js';
 import { Refusal } from '../resp/index.js';
 import { ahead, type Edit, type Meter, memoryOfAll } from '../table/index.js';
-import { hasOlderPeers } from './step-memory.js';
+import { hasOlderPeers, valuesRefusal } from './step-memory.js';
 
 /** `max-command-memory` is never less. */
 const ALWAYS_BYTES = 1 << 20;
@@ -28,6 +28,7 @@ export class WorkingSet {
   ofKeys = 0;
   private read = 0;
   private written = 0;
+  private replyBytes = 0;
   /** By database and key. */
   private writtenByKey: Map<string, number>[] | undefined;
 
@@ -41,12 +42,21 @@ export class WorkingSet {
     this.ofKeys = 0;
     this.read = 0;
     this.written = 0;
+    this.replyBytes = 0;
     this.writtenByKey = undefined;
   }
 
   /** A command of a script has ended: its reply is in Lua's memory, which has its own bound. */
   releaseReads(): void {
     this.read = 0;
+  }
+
+  /** A command of a transaction has a reply of this length. Replies count against `memory-limit`. */
+  replied(bytes: number): void {
+    this.replyBytes += bytes;
+    if (this.replyBytes <= ALWAYS_BYTES || !this.refuses) return;
+    const refusal = valuesRefusal(this.server, this.replyBytes);
+    if (refusal !== null) throw refusal;
   }
 
   meterOf(key: string): Meter {

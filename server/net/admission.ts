@@ -13,6 +13,8 @@ const COMMANDS_PER_TURN = 16;
 const SMALL_BYTES = 8 * 1024;
 /** The part of `max-requests` that a node's own clients keep, however many requests other nodes forward. */
 const OWN_SHARE = 1 / 4;
+/** The commands under way exceed their bound by a long command once they weigh so many times the bound. */
+const OVERDRAWN = 2;
 
 /** A session, as admission sees it. */
 export interface Applicant {
@@ -38,6 +40,9 @@ export class Admission {
   private bytes = 0;
   /** In the order of their turns. */
   private readonly held = new Set<Applicant>();
+  /** The sessions that run KEYS, and those that wait to. */
+  private readonly listing = new Set<Applicant>();
+  private readonly waitingToList = new Set<Applicant>();
   private current: Applicant | null = null;
   private leftInTurn = 0;
   private leftUntilTick = 0;
@@ -49,10 +54,16 @@ export class Admission {
     /** Requests in progress on this node, including those that other nodes have forwarded. */
     private readonly requests: () => number,
     private readonly stats: Pick<Stats, 'held' | 'heldByLag'>,
+    /** While unread replies fill their budget, only short commands start. */
+    private readonly readers: { readonly areFull: boolean } = { areFull: false },
   ) {}
 
   get isHolding(): boolean {
     return this.held.size > 0;
+  }
+
+  get runsLongCommand(): boolean {
+    return this.bytes >= OVERDRAWN * this.limits.maxPendingWriteBytes;
   }
 
   /** Whether the session may start a command of this weight. If not, the session is pumped when its turn comes. */
@@ -70,6 +81,28 @@ export class Admission {
     return false;
   }
 
+  /** Whether the session may start KEYS, whose reply is gathered in memory. If not, the session is woken when it may. */
+  admitsListing(session: Applicant, most: number): boolean {
+    const [first = session] = this.waitingToList;
+    if (first !== session || this.listing.size >= most || this.readers.areFull) {
+      this.waitingToList.add(session);
+      return false;
+    }
+    this.waitingToList.delete(session);
+    this.listing.add(session);
+    return true;
+  }
+
+  listingEnded(session: Applicant): void {
+    this.listing.delete(session);
+    this.wakeListing();
+  }
+
+  private wakeListing(): void {
+    const [first] = this.waitingToList;
+    first?.wake();
+  }
+
   began(session: Applicant, bytes: number): void {
     this.commands++;
     this.weigh(session, session.admittedBytes + bytes);
@@ -83,6 +116,7 @@ export class Admission {
   /** The session's client is gone. */
   forget(session: Applicant): void {
     this.held.delete(session);
+    this.waitingToList.delete(session);
   }
 
   /** Gives the held sessions their turns while there is room. To be called in each turn of the event loop. */
@@ -107,6 +141,7 @@ export class Admission {
     this.lastTickMs = elapsedMs;
     this.leftUntilTick = LAGGING_COMMANDS;
     this.window.tick(elapsedMs, this.bytes);
+    this.wakeListing();
   }
 
   private weigh(session: Applicant, bytes: number): void {
@@ -120,7 +155,9 @@ export class Admission {
 
   /** The last command may exceed the bound, so a command of any size gets its turn. */
   private get hasBytesLeft(): boolean {
-    return this.bytes < Math.min(this.limits.maxPendingWriteBytes, this.window.bytes);
+    return (
+      this.bytes < Math.min(this.limits.maxPendingWriteBytes, this.window.bytes) && !this.readers.areFull
+    );
   }
 
   private get hasCommandsLeft(): boolean {

@@ -4,10 +4,6 @@ import { countedKeys } from '../table/index.js';
 import type { Admission, Applicant } from './admission.js';
 import type { Hold } from './pending-slots.js';
 
-/** Roughly what a running command allocates for itself, and for each argument, which may be a key or an element. */
-const COMMAND_BYTES = 2048;
-const ARGUMENT_BYTES = 256;
-
 /** Whether its reply may hold something of these slots. A script reads keys that it has not declared. */
 export function isAbout(call: CommandCall, slots: ReadonlySet<number>): boolean {
   if (call.row.alone || call.row.isScript) return true;
@@ -34,20 +30,6 @@ export function giveRoomBack(call: CommandCall, session: Applicant, admission: A
   const { server } = call;
   // A single node commits all that waits at once, so its window stays open.
   if (server.topology()?.alone === false) admission.window.ended(server.preciseNow() - call.startedAt);
-}
-
-/** The memory that the command takes. An EXEC stands for the commands of its transaction. */
-export function bytesOf({ row, argv, client }: CommandCall): number {
-  let bytes = COMMAND_BYTES + bytesOfArguments(argv);
-  if (row.alone && row.spec.name === 'exec')
-    for (const queued of client.transaction.commands) bytes += bytesOfArguments(queued.argv);
-  return bytes;
-}
-
-function bytesOfArguments(argv: readonly string[]): number {
-  let bytes = argv.length * ARGUMENT_BYTES;
-  for (let i = 0; i < argv.length; i++) bytes += argv[i].length;
-  return bytes;
 }
 
 export function holdOf(call: CommandCall): Hold {
@@ -85,4 +67,8 @@ export function mayBeDiverted({ row, argv, db, isWrite, serial }: CommandCall, {
 export function endCaching({ row, client }: CommandCall): void {
   const { tracking, queued } = client;
   if (tracking !== null && queued < 0 && row.parent?.spec.name !== 'client') tracking.caching = false;
+}
+
+export function isListing({ row, refusal }: CommandCall): boolean {
+  return row.alone && row.spec.name === 'keys' && refusal === null;
 }

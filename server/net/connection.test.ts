@@ -3,6 +3,7 @@ import { beforeEach, describe, expect, it, vi } from 'vitest';
 import type { Stats } from '../observe/stats.js';
 import { Connection } from './connection.js';
 import { SessionBench } from './session.test-support.js';
+import { SlowReaders } from './slow-readers.js';
 import { Uploads } from './uploads.js';
 
 let bench: SessionBench;
@@ -32,7 +33,8 @@ beforeEach(() => {
   connection = new Connection(socket, client, decoder, session, stats, {
     output: () => NO_LIMITS,
     elapsedMs: () => 0,
-    uploads: new Uploads(() => 1 << 20),
+    uploads: new Uploads({ sharedBytes: () => 1 << 20, stalledBytes: () => 1 << 20, isTaken: () => false }),
+    readers: new SlowReaders(() => 1 << 20),
   });
 });
 

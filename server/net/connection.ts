@@ -5,6 +5,7 @@ import type { Stats } from '../observe/index.js';
 import type { ReplyBytes, RequestDecoder } from '../resp/index.js';
 import { Outbox } from './outbox.js';
 import type { Session } from './session.js';
+import { BEHIND_BYTES, type Reader, type SlowReaders } from './slow-readers.js';
 import { UnreadOutput } from './unread-output.js';
 import type { Uploader, Uploads } from './uploads.js';
 
@@ -16,8 +17,6 @@ const WHOLE_CHUNK_BYTES = 64 * 1024;
 /** Some milliseconds' work. */
 const CHUNKS_IN_A_TURN = 4;
 
-/** The next part of a long reply is made while the client has less than this to read. */
-const AHEAD_BYTES = 1024 * 1024;
 /** A client that takes nothing of a long reply for so long is closed: it keeps the disk from freeing the pages of an old version. */
 const STALL_MS = 600_000;
 
@@ -29,6 +28,7 @@ export interface ConnectionLimits {
   readonly output: () => OutputLimits;
   readonly elapsedMs: () => number;
   readonly uploads: Uploads;
+  readonly readers: SlowReaders;
 }
 
 /** Is told of a connection's traffic, and may end it. */
@@ -40,7 +40,7 @@ export interface ConnectionWatcher {
 }
 
 /** One client's socket: bytes in to the session, replies out, once per turn. */
-export class Connection implements Uploader {
+export class Connection implements Uploader, Reader {
   private paused = false;
   /** Its end is on its way. */
   ended = false;
@@ -95,11 +95,33 @@ export class Connection implements Uploader {
     this.session.wake();
   }
 
+  closeStalled(): void {
+    this.stats.inputLimitCloses++;
+    this.destroy();
+  }
+
+  closeUnread(): void {
+    this.stats.outputLimitCloses++;
+    this.destroy();
+  }
+
+  /** The socket has written all that it was given. */
+  drained(): void {
+    this.noteUnread(true);
+    if (!this.session.isAheadOfClient) this.session.wake();
+  }
+
+  private noteUnread(hasRead: boolean): void {
+    const { readers } = this.limits;
+    readers.note(this, this.unread, hasRead);
+    this.session.isAheadOfClient = readers.holds(this);
+  }
+
   private pause(): void {
     if (this.paused) return;
     this.paused = true;
     this.socket.pause();
-    this.goOn?.();
+    if (!this.session.isAheadOfClient) this.goOn?.();
   }
 
   /** There is more to read, and Node.js would read on and on: others have their turn first. */
@@ -138,18 +160,20 @@ export class Connection implements Uploader {
   /** The end of a turn: writes what is due, goes on reading if it may, ends if it must. */
   endOfTurn(): void {
     const { session, inputOver } = this;
-    const { full } = session;
+    const isHeld = session.full || session.isAheadOfClient;
+    if (session.isAheadOfClient) this.noteUnread(false);
     const isLast = inputOver || !this.takesMore;
     const { hasReplies } = session;
     if (hasReplies) this.write(session.takeReplies());
     // It may be idle between two parts of a long pipeline: all of that comes before the end.
-    if (full || isLast) {
+    if (isHeld || isLast) {
       session.pump();
       if (session.hasReplies) session.wake();
     }
     session.tidy();
     this.limits.uploads.update(this, session.unstartedBytes);
-    if ((this.client.closeAfterReply || isLast) && session.idle) this.end();
+    if (this.paused && !session.isAheadOfClient) this.goOn?.();
+    if ((this.client.closeAfterReply || (isLast && !session.isAheadOfClient)) && session.idle) this.end();
     // Its client has given up, as far as Redis is concerned, and may have tried again since.
     else if (inputOver && (session.heldByPause || this.client.blocked?.isBlocked)) this.end();
     else if (this.paused && !session.blocked && this.limits.uploads.mayRead(this)) {
@@ -175,7 +199,7 @@ export class Connection implements Uploader {
     this.write(bytes);
     const limit = this.limits.output().normal.hard || Number.POSITIVE_INFINITY;
     // A client that is not read from may be stuck in the writing of its pipeline, and reads only after that.
-    const room = this.paused ? limit : Math.min(limit, AHEAD_BYTES);
+    const room = this.paused && !session.isAheadOfClient ? limit : Math.min(limit, BEHIND_BYTES);
     if (this.unread < room || !socket.writableNeedDrain) return next();
     const timer = setTimeout(() => this.destroy(), STALL_MS).unref();
     const goOn = (): void => {
@@ -229,6 +253,7 @@ export class Connection implements Uploader {
     client.bytesOut += written;
     this.stats.netOut += written;
     this.stats.socketWrites++;
+    if (unread + written >= BEHIND_BYTES) this.noteUnread(false);
     const { output, elapsedMs } = this.limits;
     const own = client.subscribed ? output().pubsub : output().normal;
     const limit = client.authenticated ? own : OF_STRANGERS;

@@ -2,7 +2,8 @@ import type { Socket } from 'node:net';
 import type { Turn } from '../../cluster/turn.js';
 import type { ServerContext } from '../call/index.js';
 import { ClientState } from '../client/index.js';
-import { type Executor, Transaction } from '../exec/index.js';
+import { requestBytes } from '../config/index.js';
+import { type Executor, Transaction, takesAnySize } from '../exec/index.js';
 import { RequestDecoder } from '../resp/index.js';
 import { Admission } from './admission.js';
 import { follow, isKeptOut, PROTECTED } from './changed-users.js';
@@ -13,6 +14,7 @@ import { Draining } from './draining.js';
 import { clientsThatFit } from './file-limit.js';
 import { hasToMove } from './outage.js';
 import { Session, type SessionHost } from './session.js';
+import { SlowReaders } from './slow-readers.js';
 import { Uploads } from './uploads.js';
 
 export interface ListenerHost {
@@ -28,12 +30,16 @@ export interface ListenerHost {
   paused(isWrite: boolean): boolean;
 }
 
+/** Of the memory of one request: as much again is for unread replies, and for uploads that have stalled. */
+const WAITING_SHARE = 1 / 4;
+
 /** Accepts clients and gives each a session. */
 export class Listener implements SessionHost {
   readonly clients = new Map<number, ClientState>();
   readonly executor: Executor;
   readonly admission: Admission;
   private readonly uploads: Uploads;
+  private readonly readers: SlowReaders;
   private readonly connections = new Map<Session, Connection>();
   /** Sessions that may have commands to start, and those that may have replies to write, at the end of this turn. */
   private toStart = new Set<Session>();
@@ -44,12 +50,19 @@ export class Listener implements SessionHost {
     this.executor = host.executor;
     const { node } = host.executor;
     const { settings, stats } = host.server;
+    const waitingBytes = (): number => requestBytes(settings.values) * WAITING_SHARE;
+    this.readers = new SlowReaders(waitingBytes);
     this.admission = new Admission(
       settings.values,
       () => node.coordinator.underWay + node.forwardsUnderWay,
       stats,
+      this.readers,
     );
-    this.uploads = new Uploads(() => settings.values.maxPendingWriteBytes);
+    this.uploads = new Uploads({
+      sharedBytes: () => settings.values.maxPendingWriteBytes,
+      stalledBytes: waitingBytes,
+      isTaken: () => this.admission.runsLongCommand,
+    });
     node.addPart({ beforeRing: true, tick: (_, elapsedMs) => this.tick(elapsedMs) });
     this.nextId = host.firstClientId;
     host.turn.addStage('commands', () => this.startCommands());
@@ -160,6 +173,7 @@ export class Listener implements SessionHost {
   private tick(elapsedMs: number): void {
     this.admission.tick(elapsedMs);
     this.uploads.tick();
+    this.readers.tick();
     this.closeStranded();
     if (this.admission.isHolding) this.host.turn.plan();
     if (this.executor.node.calls.unread.ofClient(elapsedMs) === 0) return;
@@ -227,6 +241,10 @@ export class Listener implements SessionHost {
       maxMultibulk: MAX_MULTIBULK,
       authenticated: () => client.authenticated,
       maxQueryBuffer: () => values.clientQueryBufferLimit,
+      maxCommandBytes: (name, count) =>
+        takesAnySize(client)
+          ? Number.POSITIVE_INFINITY
+          : client.transaction.memory.bytesLeft(server.table.names.find([name]), count),
     });
     client.via = viaOf(socket, path, values.tlsPort);
     client.become(server.users.default);
@@ -236,6 +254,7 @@ export class Listener implements SessionHost {
       output: () => values.clientOutputBufferLimit,
       elapsedMs: server.preciseNow,
       uploads: this.uploads,
+      readers: this.readers,
     });
     client.push = (bytes, slots = null) => session.push(bytes, slots);
     client.whenAnswered = (run, slots) => session.whenAnswered(run, slots);
@@ -247,11 +266,14 @@ export class Listener implements SessionHost {
     session.sendsPartsBy((bytes, next) => own.sendPart(bytes, next));
     client.transfer = (bytes, done) => own.transfer(bytes, done);
     socket.on('data', (chunk) => own.take(chunk));
+    socket.on('drain', () => own.drained());
     socket.on('end', () => own.inputEnded());
     socket.on('error', () => {});
     socket.on('close', () => {
       session.close();
+      decoder.close();
       this.uploads.end(own);
+      this.readers.end(own);
       this.connections.delete(session);
       this.clients.delete(id);
       server.tracking.disable(client);

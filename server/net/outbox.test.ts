@@ -4,8 +4,8 @@ import { setImmediate as turn } from 'node:timers/promises';
 import { expect, it } from 'vitest';
 import { Outbox } from './outbox.js';
 
-const MB = 2 ** 20;
-const LONG = [...'abcdefghijkl'].map((letter) => letter.repeat(MB));
+const PART = 2 ** 18;
+const LONG = [...'abcdefghijkl'].map((letter) => letter.repeat(PART));
 
 /** Before a socket that takes everything at once; `got`: the first letter of each chunk. */
 function outbox(): { box: Outbox; got: () => string } {
@@ -22,11 +22,19 @@ function outbox(): { box: Outbox; got: () => string } {
 
 it('a long reply leaves in several turns, and counts as unread meanwhile', async () => {
   const { box, got } = outbox();
-  expect(box.write(LONG)).toBe(12 * MB);
-  expect([got(), box.bytes]).toEqual(['abcd', 8 * MB]);
+  expect(box.write(LONG)).toBe(12 * PART);
+  expect([got(), box.bytes]).toEqual(['abcd', 8 * PART]);
   const seen = new Set([got()]);
   for (let i = 0; i < 8; i++) seen.add(await turn().then(got));
   expect([...seen]).toEqual(['abcd', 'abcdefgh', 'abcdefghijkl']);
+});
+
+it('a long value leaves in pieces', () => {
+  const { box, got } = outbox();
+  box.write([LONG.join('')]);
+  expect(got()).toBe('a');
+  box.flush();
+  expect(got()).toBe('aei');
 });
 
 it('what is written later stays behind it, and all leaves before the end', () => {

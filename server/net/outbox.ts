@@ -1,7 +1,7 @@
 import type { Socket } from 'node:net';
 
-/** Node.js copies what it is given in one go: some milliseconds' work. */
-const PIECE_BYTES = 4 * 1024 * 1024;
+/** Node.js copies what it is given in one go, so a long value is cut. */
+const PIECE_BYTES = 1024 * 1024;
 
 /** Hands a long reply to the socket in pieces, so that others are served between them and it is not in memory twice. */
 export class Outbox {
@@ -17,7 +17,8 @@ export class Outbox {
   write(chunks: readonly string[]): number {
     let added = 0;
     for (const chunk of chunks) {
-      this.chunks.push(chunk);
+      for (let at = 0; at < chunk.length; at += PIECE_BYTES)
+        this.chunks.push(chunk.slice(at, at + PIECE_BYTES));
       added += chunk.length;
     }
     this.bytes += added;

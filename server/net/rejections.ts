@@ -1,6 +1,7 @@
 import type { ClientState } from '../client/index.js';
 import { refuseByRights } from '../commands/index.js';
-import type { CallOwner, CommandCall } from '../exec/index.js';
+import type { CallOwner, CommandCall, Executor } from '../exec/index.js';
+import type { SkippedCommand } from '../resp/index.js';
 
 /** Answers with an error. It must be the call's turn: this spoils a transaction that an earlier WATCH still looks at. */
 export function reject(call: CommandCall, objection: string): void {
@@ -11,6 +12,24 @@ export function reject(call: CommandCall, objection: string): void {
   call.inStats = false;
   const isExec = call.argv[0].toLowerCase() === 'exec' && !objection.startsWith('ERR unknown command');
   call.fail(isExec ? client.transaction.abort(objection) : objection);
+}
+
+/** Adds the command to its client's transaction, unless that would not fit into memory. */
+export function enqueue(call: CommandCall): void {
+  const refusal = call.client.transaction.queue(call.argv, call.row);
+  if (refusal !== null) return reject(call, refusal);
+  call.inStats = false;
+  call.reply.simple('QUEUED');
+  call.finish(null);
+}
+
+/** The error line for a command that was too long to be read. Its transaction is refused with it. */
+export function skippedLine(
+  { name, count, bytes }: SkippedCommand,
+  { transaction }: ClientState,
+  { server }: Executor,
+): string {
+  return transaction.refuse(transaction.memory.with(server.table.names.find([name]), count, bytes).refusal);
 }
 
 /** Makes an unused call the last reply to a client that has broken the protocol. An empty message sends no reply. */

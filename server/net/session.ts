@@ -9,14 +9,21 @@ import {
   runsAlone,
   slotForSteps,
 } from '../exec/index.js';
-import { Errors, ProtocolError, type ReplyBytes, ReplyWriter, type RequestDecoder } from '../resp/index.js';
+import {
+  Errors,
+  ProtocolError,
+  type ReplyBytes,
+  ReplyWriter,
+  type RequestDecoder,
+  SkippedCommand,
+} from '../resp/index.js';
 import type { Admission, Applicant } from './admission.js';
 import {
-  bytesOf,
   endCaching,
   giveRoomBack,
   holdOf,
   isAbout,
+  isListing,
   isStep,
   mayBeDiverted,
   mayWrite,
@@ -28,7 +35,8 @@ import { LongReplies, type SendPart } from './long-replies.js';
 import { explainOutage } from './outage.js';
 import { PendingSlots } from './pending-slots.js';
 import { RefusalPace } from './refusal-pace.js';
-import { endStream, redirect, reject } from './rejections.js';
+import { endStream, enqueue, redirect, reject, skippedLine } from './rejections.js';
+import { mostListings, Weights } from './weights.js';
 import { isOutOfMemory, mayReplicate } from './write-checks.js';
 
 /** What a session needs of its server. */
@@ -56,15 +64,15 @@ const KEPT_CALLS = 32;
  */
 export class Session implements CallOwner, Applicant {
   admittedBytes = 0;
+  /** No command starts until the client has read more of its replies. */
+  isAheadOfClient = false;
   private queue: CommandCall[] = [];
   private head = 0;
   /** Read from the client, but an earlier command has to have its effect first. */
   private waiting: CommandCall | null = null;
   /** The user that it was checked against. */
   private checkedAs: User | null = null;
-  /** The size of the command that was read last, and of the last reply: the next reply is taken to be as long. */
-  private commandBytes = 0;
-  private replyBytes = 0;
+  private readonly weights = new Weights();
   /** What the client had sent up to this many bytes may have lain unread for so long, ms. */
   private unreadMs = 0;
   private unreadUpTo = 0;
@@ -119,7 +127,7 @@ export class Session implements CallOwner, Applicant {
 
   /** The next command waits for something that may never end, such as a BLPOP or a client that reads no replies. */
   get isBehindOpenWait(): boolean {
-    return this.alone?.admittedBytes === 0 || this.long?.isSending === true;
+    return this.alone?.admittedBytes === 0 || this.long?.isSending === true || this.isAheadOfClient;
   }
 
   get isPaused(): boolean {
@@ -142,7 +150,11 @@ export class Session implements CallOwner, Applicant {
 
   /** A command cannot start yet: what else the client sends need not be read. */
   get blocked(): boolean {
-    return this.waiting !== null || this.full || this.underWay >= this.host.maxPipeline();
+    return this.waiting !== null || this.isBusy;
+  }
+
+  private get isBusy(): boolean {
+    return this.full || this.isAheadOfClient || this.underWay >= this.host.maxPipeline();
   }
 
   /** At the end of a chunk of which some has yet to begin: if it lay unread while the node stood still, that counts then. */
@@ -156,7 +168,8 @@ export class Session implements CallOwner, Applicant {
 
   /** Bytes that were read of commands that have not started. */
   get unstartedBytes(): number {
-    return this.decoder.buffered + (this.waiting === null ? 0 : this.commandBytes);
+    const waitingBytes = this.waiting === null ? 0 : this.weights.heldBytes;
+    return this.decoder.buffered + waitingBytes + this.client.transaction.bytes;
   }
 
   /** Replies have to be written before more commands start: a pipeline's must not all be in memory at once. */
@@ -243,7 +256,8 @@ export class Session implements CallOwner, Applicant {
 
   finished(call: CommandCall): void {
     if (call.admittedBytes > 0) giveRoomBack(call, this, this.host.admission);
-    this.replyBytes = call.reply.length;
+    if (isListing(call)) this.host.admission.listingEnded(this);
+    this.weights.answered(call.reply.length);
     // Not any call of such a row: one that is refused at once ends while another is under way.
     const wasAlone = call === this.alone;
     if (wasAlone) this.alone = null;
@@ -310,8 +324,7 @@ export class Session implements CallOwner, Applicant {
       this.launch(waiting);
       return true;
     }
-    if (this.closed || this.full || client.closeAfterReply || this.underWay >= this.host.maxPipeline())
-      return false;
+    if (this.closed || this.isBusy || client.closeAfterReply) return false;
     if (this.unreadMs > 0 && client.bytesIn - this.decoder.buffered >= this.unreadUpTo) this.unreadMs = 0;
     const argv = this.decoder.next();
     if (argv === null) return false;
@@ -321,24 +334,29 @@ export class Session implements CallOwner, Applicant {
       endStream(call, client, this, argv.message);
       return false;
     }
-    this.accept(argv);
+    if (argv instanceof SkippedCommand)
+      this.accept([argv.name], skippedLine(argv, client, this.host.executor));
+    else this.accept(argv);
     return true;
   }
 
-  private accept(argv: string[]): void {
+  /** `refusal`: the error line of a command that was too long to be read. */
+  private accept(argv: string[], refusal?: string): void {
     const { client, host } = this;
     const { server } = host.executor;
     const now = server.nowMs();
     client.lastCommandMs = now;
-    const found = (client.isLoader ? server.table : server.table.names).resolve(argv);
+    const found = refusal ?? (client.isLoader ? server.table : server.table.names).resolve(argv);
     const call = this.free.pop() ?? host.executor.newCall();
     if (this.tidied > this.free.length) this.tidied = this.free.length;
     const row = typeof found === 'string' ? server.table.none : found;
     call.init(argv, row, client, this, now);
     call.startedAt = server.preciseNow();
     this.queue.push(call);
-    this.commandBytes = bytesOf(call);
-    const objection = typeof found === 'string' ? found : objectionTo(row, argv, client, server);
+    const tooLarge = this.weights.take(call, this.underWay);
+    if (tooLarge !== null) call.row = server.table.none;
+    const objection =
+      typeof found === 'string' ? found : (tooLarge ?? objectionTo(row, argv, client, server));
     call.refusal = objection;
     if (objection !== null) {
       if (isWebBrowser(argv[0])) return client.kill();
@@ -351,10 +369,7 @@ export class Session implements CallOwner, Applicant {
     if (elsewhere !== null) {
       redirect(call, elsewhere);
     } else if (objection === null && client.transaction.takes(row)) {
-      client.transaction.queue(argv, row);
-      call.inStats = false;
-      call.reply.simple('QUEUED');
-      call.finish(null);
+      enqueue(call);
     } else if (this.mayStart(call)) {
       this.launch(call);
     } else {
@@ -377,7 +392,8 @@ export class Session implements CallOwner, Applicant {
 
   private mayStart(call: CommandCall): boolean {
     if (!this.hasItsTurn(call)) return false;
-    return !usesKeys(call) || this.host.admission.admits(this, this.commandBytes + this.replyBytes);
+    if (isListing(call)) return this.host.admission.admitsListing(this, mostListings(call.server));
+    return !usesKeys(call) || this.host.admission.admits(this, this.weights.of(call, this.underWay));
   }
 
   private hasItsTurn(call: CommandCall): boolean {
@@ -419,7 +435,7 @@ export class Session implements CallOwner, Applicant {
     if (this.unreadMs === 0) executor.start(call);
     else executor.node.calls.unread.begin(this.unreadMs, () => executor.start(call));
     if (!call.done && takesRoom(call)) {
-      call.admittedBytes = this.commandBytes + this.replyBytes;
+      call.admittedBytes = this.weights.of(call, this.underWay);
       this.host.admission.began(this, call.admittedBytes);
     }
     if (call.hasRun || asStep) return;

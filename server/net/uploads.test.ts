@@ -6,6 +6,11 @@ const MB = 1 << 20;
 class Client {
   waitsForNode = false;
   isWoken = false;
+  isClosed = false;
+
+  closeStalled(): void {
+    this.isClosed = true;
+  }
 
   wake(): void {
     this.isWoken = true;
@@ -14,8 +19,10 @@ class Client {
 
 let uploads: Uploads;
 let clients: Client[];
+let isTaken: boolean;
 beforeEach(() => {
-  uploads = new Uploads(() => 4 * MB);
+  isTaken = false;
+  uploads = new Uploads({ sharedBytes: () => 4 * MB, stalledBytes: () => 80 * MB, isTaken: () => isTaken });
   clients = [50 * MB, 3 * MB, 3 * MB, 100].map((bytes) => {
     const client = new Client();
     uploads.note(client, bytes);
@@ -43,4 +50,27 @@ it.each([
     uploads.tick();
   }
   expect(read()[1]).toBe(isNextRead);
+});
+
+it('not even the oldest upload is read beyond the budget while a long command runs', () => {
+  isTaken = true;
+  expect(read()).toEqual([false, false, false, true]);
+  uploads.tick();
+  isTaken = false;
+  uploads.tick();
+  expect([read()[0], clients[0].isWoken]).toEqual([true, true]);
+});
+
+it('stalled uploads keep only so much memory: the next keeps its place, and is closed if others go on waiting', () => {
+  const tick = (times: number): void => {
+    for (let i = 0; i < times; i++) uploads.tick();
+  };
+  tick(10);
+  uploads.note(clients[1], 50 * MB);
+  uploads.note(clients[2], 5 * MB);
+  tick(100);
+  expect([read()[2], clients[1].isClosed]).toEqual([false, false]);
+  tick(305);
+  expect(read()[2]).toBe(true);
+  expect(clients.map(({ isClosed }) => isClosed)).toEqual([false, true, false, false]);
 });

@@ -95,7 +95,7 @@ describe('where a command of a client belongs', () => {
     });
 
     it('is decided again for what a transaction has queued', () => {
-      const queue = (...argv: string[]): void => client.transaction.queue(argv, table.lookup(argv[0])!);
+      const queue = (...argv: string[]) => client.transaction.queue(argv, table.lookup(argv[0])!);
       const [here, there] = [true, false].map((own) => KEYS.find((key) => (replicaOf(key) === 0) === own)!);
       client.transaction.begin();
       queue('SET', here, '1');

@@ -1,6 +1,6 @@
 import fc from 'fast-check';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
-import { ProtocolError, RequestDecoder } from './decoder.js';
+import { ProtocolError, RequestDecoder, SkippedCommand } from './decoder.js';
 import { DEFAULT_DECODER_LIMITS, type DecoderLimits } from './limits.js';
 import { RedisOracle } from './redis-oracle.test-support.js';
 
@@ -22,14 +22,14 @@ function redisLimits(overrides: Overrides = {}): DecoderLimits {
 }
 
 interface Decoded {
-  commands: string[][];
+  commands: (string[] | SkippedCommand)[];
   error: string | null;
 }
 
 /** Feeds the pieces, each in memory that is scribbled over as soon as the decoder gave it back. */
 function decode(pieces: readonly string[], overrides?: Overrides): Decoded {
   const decoder = new RequestDecoder(redisLimits(overrides));
-  const commands: string[][] = [];
+  const commands: Decoded['commands'] = [];
   for (const piece of pieces) {
     const chunk = Buffer.from(piece, 'latin1');
     decoder.push(chunk);
@@ -395,6 +395,37 @@ describe('limits', () => {
       );
       expect(decode(pieces, { maxQueryBuffer: () => 10_000 })).toEqual({ commands: [], error: '' });
     }
+  });
+
+  it('drops a command beyond maxCommandBytes, tells its size, and goes on with the next', () => {
+    const [fitting, long] = [100_000 - 4, 100_000 - 3].map((length) => ['SET', 'k', 'v'.repeat(length)]);
+    const many = ['DEL', ...Array.from({ length: 30_000 }, () => '$1\r\n')];
+    const stream = [long, fitting, many, ['PING']].map((argv) => encode(argv)).join('');
+    for (const size of [1, 7, 65_536, stream.length]) {
+      const places = Array.from({ length: Math.floor(stream.length / size) }, (_, i) => i * size);
+      expect(decode(cutAt(stream, places), { maxCommandBytes: () => 100_000 })).toEqual({
+        commands: [
+          new SkippedCommand('SET', 3, 100_001),
+          fitting,
+          new SkippedCommand('DEL', 30_001, 120_003),
+          ['PING'],
+        ],
+        error: null,
+      });
+    }
+  });
+
+  it('holds nothing of a command that it drops', () => {
+    const decoder = new RequestDecoder(redisLimits({ maxCommandBytes: () => 100_000 }));
+    decoder.push(Buffer.from(`*2\r\n$4\r\nECHO\r\n$9000000\r\n${'v'.repeat(500_000)}`));
+    expect([decoder.next(), decoder.buffered]).toEqual([null, 0]);
+  });
+
+  it('keeps every byte of long arguments that follow each other', () => {
+    const argv = ['MSET', 'abcdefg'.repeat(700_000), 'hij'.repeat(500_000), 'k', 'lm'.repeat(50_000)];
+    const stream = encode(argv);
+    const places = Array.from({ length: Math.floor(stream.length / 65_536) }, (_, i) => i * 65_536);
+    expect(decode(cutAt(stream, places)).commands.join() === argv.join()).toBe(true);
   });
 
   it('counts what it holds', () => {

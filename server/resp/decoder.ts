@@ -29,11 +29,24 @@ const NO_HEADER = -1;
 /** `announced` while the next thing is an argument's `$` line. */
 const NOT_ANNOUNCED = -1;
 
+/** A command that holds more bytes than this has to keep within `maxCommandBytes`. */
+const LONG_COMMAND_BYTES = 64 * 1024;
+
 const NOTHING = Buffer.alloc(0);
 
 /** Why the connection must end. `message` is the error reply without its `-`; empty when Redis closes without a word. */
 export class ProtocolError {
   constructor(readonly message: string) {}
+}
+
+/** A command beyond `maxCommandBytes`. Its arguments were counted and dropped, and the next command follows as usual. */
+export class SkippedCommand {
+  constructor(
+    readonly name: string,
+    readonly count: number,
+    /** Of all its arguments. */
+    public bytes: number,
+  ) {}
 }
 
 /**
@@ -61,6 +74,11 @@ export class RequestDecoder {
   private argvBytes = 0;
   /** Length of the argument to come, once its `$` line was read. */
   private announced = NOT_ANNOUNCED;
+  /** What `maxCommandBytes` has said of the command under way. */
+  private mostBytes: number | undefined;
+  /** The command under way if it is being dropped, and the bytes still to drop of its present argument. */
+  private skipped: SkippedCommand | null = null;
+  private bytesToSkip = 0;
   private failure: ProtocolError | null = null;
 
   constructor(private readonly limits: DecoderLimits) {}
@@ -96,7 +114,7 @@ export class RequestDecoder {
    * The next command's arguments, one char per byte; null when it takes more bytes. After a ProtocolError the stream cannot
    * be followed any more: it comes back at every call, and the connection has to be closed.
    */
-  next(): string[] | ProtocolError | null {
+  next(): string[] | SkippedCommand | ProtocolError | null {
     while (this.failure === null && (this.at < this.end || this.refill())) {
       if (this.argv === null) {
         if (this.bytes[this.at] !== STAR) {
@@ -107,10 +125,15 @@ export class RequestDecoder {
         const count = this.readHeader(STAR);
         if (count === NO_HEADER || !this.begin(count)) continue;
       }
-      const argv = this.readArguments();
+      const argv = this.skipped === null ? this.readArguments() : this.skipArguments(this.skipped);
       if (argv !== null) return argv;
     }
     return this.failure;
+  }
+
+  /** The client is gone. Frees what was read of its last command. */
+  close(): void {
+    this.stop('');
   }
 
   /** Starts a command of `count` arguments; false when there is none to start. */
@@ -126,7 +149,7 @@ export class RequestDecoder {
   }
 
   /** Reads arguments until the command is complete (returned) or the bytes are used up or refused (null). */
-  private readArguments(): string[] | null {
+  private readArguments(): string[] | SkippedCommand | null {
     const argv = this.argv!;
     while (this.missing > 0) {
       let length = this.announced;
@@ -134,6 +157,7 @@ export class RequestDecoder {
         if (this.at === this.end) return null;
         length = this.readHeader(DOLLAR);
         if (length === NO_HEADER || !this.admits(length)) return null;
+        if (this.argvBytes + length > LONG_COMMAND_BYTES && !this.fits(length)) return this.skip(length);
         this.announced = length;
       }
       const start = this.at;
@@ -150,11 +174,57 @@ export class RequestDecoder {
       this.argvBytes += length + ARGUMENT_OVERHEAD_BYTES;
       this.at = stop + 2;
       this.announced = NOT_ANNOUNCED;
+      if (length > LONG_COMMAND_BYTES) this.partial.free();
     }
+    this.endCommand();
+    return argv;
+  }
+
+  private endCommand(): void {
     this.argv = null;
     this.filled = 0;
     this.argvBytes = 0;
-    return argv;
+    this.mostBytes = undefined;
+    this.skipped = null;
+  }
+
+  /** The bytes of the arguments so far, with one more of this length. */
+  private bytesWith(length: number): number {
+    return this.argvBytes - this.filled * ARGUMENT_OVERHEAD_BYTES + length;
+  }
+
+  private fits(length: number): boolean {
+    this.mostBytes ??= this.limits.maxCommandBytes?.(this.argv![0] ?? '', this.filled + this.missing);
+    return this.mostBytes === undefined || this.bytesWith(length) <= this.mostBytes;
+  }
+
+  /** Drops the command under way, whose next argument has this length. */
+  private skip(length: number): SkippedCommand | null {
+    const count = this.filled + this.missing;
+    this.skipped = new SkippedCommand(this.argv![0] ?? '', count, this.bytesWith(length));
+    this.bytesToSkip = length + 2;
+    this.argv = [];
+    this.argvBytes = 0;
+    return this.skipArguments(this.skipped);
+  }
+
+  /** `readArguments` for a command that is dropped. */
+  private skipArguments(skipped: SkippedCommand): SkippedCommand | null {
+    while (this.missing > 0) {
+      if (this.at === this.end) return null;
+      if (this.bytesToSkip === 0) {
+        const length = this.readHeader(DOLLAR);
+        if (length === NO_HEADER || !this.admits(length)) return null;
+        skipped.bytes += length;
+        this.bytesToSkip = length + 2;
+      }
+      const taken = Math.min(this.bytesToSkip, this.end - this.at);
+      this.at += taken;
+      this.bytesToSkip -= taken;
+      if (this.bytesToSkip === 0) this.missing--;
+    }
+    this.endCommand();
+    return skipped;
   }
 
   /** Whether an argument of so many bytes may come; sets `failure` if not. */
@@ -311,8 +381,8 @@ export class RequestDecoder {
     this.waiting.length = 0;
     this.waitingBytes = 0;
     this.partial.release();
-    this.argv = null;
-    this.argvBytes = 0;
+    this.partial.free();
+    this.endCommand();
   }
 }
 

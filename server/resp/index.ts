@@ -1,7 +1,7 @@
 // The Redis protocol: requests from bytes, replies to bytes, and the error lines that many commands share.
 
 export { CommandError, isRefusal, Refusal, reasonOf } from './command-error.js';
-export { ProtocolError, RequestDecoder } from './decoder.js';
+export { ProtocolError, RequestDecoder, SkippedCommand } from './decoder.js';
 export { beforeNul, Errors, wrongType } from './errors.js';
 export { splitArguments } from './inline.js';
 export { isError, type ReplyBytes, ReplyWriter, type RespVersion } from './reply.js';

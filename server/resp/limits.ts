@@ -10,6 +10,8 @@ export interface DecoderLimits {
   authenticated(): boolean;
   /** Most bytes held for one connection before a command is complete (`client-query-buffer-limit`). */
   maxQueryBuffer(): number;
+  /** Most bytes in all arguments of a command. Asked once for each long command; `name` is empty if the name itself is long. */
+  maxCommandBytes?(name: string, count: number): number;
 }
 
 export const UNAUTHENTICATED_MAX_ARGUMENTS = 10;

@@ -1,7 +1,11 @@
+import { LongTokenMemory } from './long-token-memory.js';
+
 const CR = 13;
 const SMALLEST_ALLOCATION = 256;
 /** A buffer up to this size is kept for the connection's next partial token. */
 const KEPT_ALLOCATION = 1024;
+/** A longer argument moves into `LongTokenMemory`. */
+const LONG_ALLOCATION = 1024 * 1024;
 
 const NOTHING = Buffer.alloc(0);
 
@@ -15,6 +19,7 @@ export class PartialToken {
   length = 0;
   complete = false;
   private bytes: Buffer = NOTHING;
+  private long: LongTokenMemory | null = null;
   /** Bytes of the whole token, 0 for a line. */
   private size = 0;
   /** A NUL was seen in the line: its end is not recognised any more. */
@@ -48,12 +53,18 @@ export class PartialToken {
     return taken;
   }
 
-  /** Hands over the token's bytes, valid until the next `begin`. */
+  /** Hands over the token's bytes, valid until the next `begin` or `free`. */
   release(): Buffer {
     const { bytes, length } = this;
     this.length = 0;
     if (bytes.length > KEPT_ALLOCATION) this.bytes = NOTHING;
     return bytes.subarray(0, length);
+  }
+
+  /** Gives the memory of a long argument back, after `release`. */
+  free(): void {
+    this.long?.free();
+    this.long = null;
   }
 
   /** Bytes up to the line's end, or more than `chunk` has. */
@@ -75,11 +86,17 @@ export class PartialToken {
     const needed = this.length + end - start;
     if (needed > this.bytes.length) {
       const roomy = Math.max(needed, this.length * 2, SMALLEST_ALLOCATION);
-      const grown = Buffer.allocUnsafeSlow(this.size > 0 ? Math.min(roomy, this.size) : roomy);
-      this.bytes.copy(grown, 0, 0, this.length);
-      this.bytes = grown;
+      this.growTo(this.size > 0 ? Math.min(roomy, this.size) : roomy);
     }
     source.copy(this.bytes, this.length, start, end);
     this.length = needed;
+  }
+
+  private growTo(capacity: number): void {
+    const isInPlace = this.long !== null;
+    if (this.size > 0 && capacity > LONG_ALLOCATION) this.long ??= new LongTokenMemory(this.size);
+    const grown = this.long?.growTo(capacity) ?? Buffer.allocUnsafeSlow(capacity);
+    if (!isInPlace) this.bytes.copy(grown, 0, 0, this.length);
+    this.bytes = grown;
   }
 }

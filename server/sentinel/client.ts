@@ -113,7 +113,7 @@ export class SentinelClient {
       if (argv instanceof ProtocolError) {
         if (argv.message !== '') this.reply.error(argv.message);
         this.end();
-      } else this.run(this, argv);
+      } else if (Array.isArray(argv)) this.run(this, argv);
       this.flush();
     }
     socket.resume();

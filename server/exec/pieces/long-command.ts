@@ -1,8 +1,9 @@
 import { Failure } from '../../../cluster/rpc/index.js';
-import { SMALL_STEP_KEYS } from '../../config/index.js';
-import type { ReplyBytes } from '../../resp/index.js';
+import { SMALL_STEP_KEYS, unmeasuredKeys } from '../../config/index.js';
+import type { Refusal, ReplyBytes } from '../../resp/index.js';
 import type { CommandCall } from '../command-call.js';
 import type { ExecHost } from '../exec-host.js';
+import { LoadedValues, valuesRefusal } from '../step-memory.js';
 import { isLongSet } from './long-set.js';
 import { Pieces } from './pieces.js';
 
@@ -11,6 +12,8 @@ const LONG_ARGUMENTS = 2048;
 /** Of one piece. */
 const MOST_ARGUMENTS = 512;
 const ENOUGH_BYTES = 512 * 1024;
+/** The pieces under way leave as much garbage behind as the reply that they make. */
+const REPLY_COPIES = 2;
 
 /** How the replies to the parts become one. */
 type Join = 'sum' | 'ok' | 'list';
@@ -20,16 +23,21 @@ const READS: Readonly<Record<string, Join>> = { exists: 'sum', touch: 'sum', mge
 
 /** Whether it has very many keys, and can be cut between any two of them. Such a command runs alone on its connection. */
 export function isLong({ row, argv, serial }: Pick<CommandCall, 'row' | 'argv' | 'serial'>): boolean {
-  if (argv.length <= LONG_ARGUMENTS || serial) return false;
-  const { step } = row.spec.keys;
-  return joinOf(row.spec) !== undefined && (argv.length - 1) % step === 0;
+  return argv.length > LONG_ARGUMENTS && !serial && canBeCut({ row, argv });
+}
+
+/** Whether its keys are independent of each other. */
+export function canBeCut({ row, argv }: Pick<CommandCall, 'row' | 'argv'>): boolean {
+  return joinOf(row.spec) !== undefined && (argv.length - 1) % row.spec.keys.step === 0;
 }
 
 /** Whether no other command of its connection may be under way. Later commands would overtake a `LargeStep`. */
 export function runsAlone(call: CommandCall): boolean {
-  const { row, argv } = call;
+  const { row, argv, db, server } = call;
   if (row.alone || isLong(call) || isLongSet(call)) return true;
-  return argv.length > SMALL_STEP_KEYS && row.fetchesKeys && !row.oneKey;
+  if (row.oneKey || !row.fetchesKeys) return false;
+  const most = unmeasuredKeys(server.settings.values);
+  return argv.length > SMALL_STEP_KEYS || (argv.length > most && row.keysOf(argv, db).length > most);
 }
 
 function joinOf({ name, fanout }: { readonly name: string; readonly fanout?: Join }): Join | undefined {
@@ -43,6 +51,9 @@ export class LongCommand extends Pieces {
   protected parts = 0;
   private sum = 0;
   private readonly lists: ReplyBytes[] = [];
+  private listBytes = 0;
+  private readonly held = new LoadedValues();
+  private refusal: Refusal | null = null;
   private readonly join: Join;
 
   constructor(
@@ -63,6 +74,7 @@ export class LongCommand extends Pieces {
       const part = executor.partOf(whole, args, (reply) => {
         if (!isLastTry && Failure.inReply(reply)?.lacksQuorum) return start(true);
         this.take(reply, index);
+        if (!whole.isWrite) this.checkMemory();
         ended();
       });
       if (hold !== undefined) {
@@ -81,8 +93,9 @@ export class LongCommand extends Pieces {
 
   /** Where the next piece ends: it has a bounded number of arguments and of bytes, and each key with its value. */
   protected endOfPiece(mostArguments = MOST_ARGUMENTS): number {
-    const { argv, row } = this.whole;
-    const most = Math.min(argv.length, this.at + Math.min(mostArguments, MOST_ARGUMENTS));
+    const { argv, row, server } = this.whole;
+    const ofKeys = (unmeasuredKeys(server.settings.values) >> 1) * row.spec.keys.step;
+    const most = Math.min(argv.length, this.at + Math.min(mostArguments, MOST_ARGUMENTS, ofKeys));
     let end = this.at;
     for (let bytes = 0; end < most && bytes < ENOUGH_BYTES; )
       for (let i = 0; i < row.spec.keys.step; i++) bytes += argv[end++].length;
@@ -99,11 +112,22 @@ export class LongCommand extends Pieces {
       // All but how many there are.
       chunks[0] = first.slice(first.indexOf('\n') + 1);
       this.lists[index] = chunks;
+      for (const { length } of chunks) this.listBytes += length;
     }
+  }
+
+  /** A read ends as soon as its reply, and the records that it keeps locked, do not fit into memory. */
+  private checkMemory(): void {
+    const { listBytes, hold } = this;
+    const heldBytes = hold === undefined ? 0 : this.held.sumOf(hold.entries);
+    const needed = heldBytes + listBytes * REPLY_COPIES;
+    this.refusal ??= valuesRefusal(this.whole.server, Math.max(heldBytes, listBytes), needed);
+    this.failure ??= this.refusal?.message ?? null;
   }
 
   protected answer(): void {
     const { whole, join, failure } = this;
+    if (this.refusal !== null) return whole.fail(this.refusal.message);
     // What was not done to one key may have been done to another.
     if (failure !== null && this.parts > 1) return whole.finish(Failure.parse(failure).doubtedInPart());
     if (failure !== null) return whole.fail(failure);

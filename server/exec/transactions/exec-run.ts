@@ -19,7 +19,7 @@ import { KeyGuess } from '../scripts/dry-run.js';
 import { travelling } from '../scripts/script-caller.js';
 import { endOfScript, runScript } from '../scripts/script-run.js';
 import { Step, type StepInput } from '../step.js';
-import { stepBytes } from '../step-memory.js';
+import { LoadedValues, stepBytes, valuesRefusal } from '../step-memory.js';
 import { WorkingSet } from '../working-set.js';
 import { Trial } from './trial.js';
 
@@ -53,6 +53,8 @@ export class ExecRun extends Step implements Routable {
   private remoteReports: readonly ScriptReport[] | undefined;
   /** Commands that have yet to answer, and one for the records. */
   private unfinished = 1;
+  /** Of the keys that scripts reach. */
+  private reached: LoadedValues | undefined;
 
   constructor(
     executor: ExecHost,
@@ -76,6 +78,10 @@ export class ExecRun extends Step implements Routable {
     this.isKeyless = declared.length === 0;
     for (const ref of declared.concat(needs.keys))
       if (!this.has(ref)) this.keys.add(this.physical[ref.db], slotOf(ref.key), ref.key);
+  }
+
+  get isFollower(): boolean {
+    return this.input.settings.isFollower === true;
   }
 
   get isTrial(): boolean {
@@ -152,6 +158,7 @@ export class ExecRun extends Step implements Routable {
 
   run(operation: Operation): void {
     this.operation = operation;
+    this.reached = undefined;
     this.dropEffects();
     const outcome = this.hasWatchedChange ? null : this.runAttributed();
     this.outcome = outcome;
@@ -233,6 +240,8 @@ export class ExecRun extends Step implements Routable {
   /** Of a command with keys. */
   private replyTo(command: QueuedCommand): ReplyBytes {
     const reply = command.row.isScript ? this.runScript(command) : this.runCommand(command);
+    if (typeof reply === 'string') this.workingSet.replied(reply.length);
+    else for (const { length } of reply) this.workingSet.replied(length);
     // The source has run it without an error. The importer's mark must not pass it.
     if (this.input.settings.isFollower && isError(reply))
       throw new Refusal(`${String(reply).slice(1, -2)} (in ${command.row.spec.name.toUpperCase()})`);
@@ -360,9 +369,18 @@ export class ExecRun extends Step implements Routable {
     if (--this.unfinished === 0) this.done(this.replies, this.remoteReports ?? this.reports);
   }
 
+  /** Throws a `Refusal` once the values that a script has reached do not fit into memory. */
+  private expectValues({ places }: Operation): void {
+    if (this.isFollower) return;
+    this.reached ??= new LoadedValues();
+    const refusal = valuesRefusal(this.executor.server, this.reached.sumOf(places));
+    if (refusal !== null) throw refusal;
+  }
+
   protected reach(refs: readonly KeyRef[]): void {
     if (!this.mayReach) throw new Error('a transaction touches a key it has not fetched');
     const operation = this.operation!;
+    this.expectValues(operation);
     // The first keys of a very long list come by themselves: their values tell whether the others will fit.
     const isSample = refs.length > SMALL_STEP_KEYS && this.keys.count < SMALL_STEP_KEYS;
     if (this.serial || refs.length > SMALL_STEP_KEYS) this.expectKeys(refs.length);

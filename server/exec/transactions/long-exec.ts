@@ -1,11 +1,13 @@
 import { Failure } from '../../../cluster/rpc/index.js';
 import type { ExecDone, QueuedCommand } from '../../client/index.js';
+import { unmeasuredKeys } from '../../config/index.js';
 import type { ReplyBytes } from '../../resp/index.js';
 import { replyAt } from '../call-codec.js';
 import type { ExecHost } from '../exec-host.js';
 import { Pieces } from '../pieces/pieces.js';
 import { takingReports } from '../scripts/script-caller.js';
 import type { StepInput } from '../step.js';
+import { LoadedValues, valuesRefusal } from '../step-memory.js';
 import { ExecRun } from './exec-run.js';
 import { Trial } from './trial.js';
 
@@ -22,6 +24,7 @@ export class LongExec extends Pieces {
   private trial: Trial | null;
   private physical: readonly number[] | undefined;
   private aborted = false;
+  private readonly held = new LoadedValues();
   private readonly replies: ReplyBytes[] = [];
 
   constructor(
@@ -30,7 +33,12 @@ export class LongExec extends Pieces {
     private readonly done: ExecDone,
   ) {
     super(executor, true, input.queued.length);
-    this.trial = input.queued.some(({ row }) => row.mayBeRefused) ? new Trial() : null;
+    const { queued } = input;
+    // The values of its keys stay in memory until its end, unless it replaces them.
+    const mayHoldTooMuch =
+      queued.length > unmeasuredKeys(executor.server.settings.values) &&
+      queued.some(({ row, argv }) => row.hasKeys && row.spec.overwrites?.(argv) !== true);
+    this.trial = mayHoldTooMuch || queued.some(({ row }) => row.mayBeRefused) ? new Trial() : null;
   }
 
   protected begin(ran: () => void, ended: () => void): boolean {
@@ -49,6 +57,8 @@ export class LongExec extends Pieces {
         this.failure ??= outcome.line;
       else if (outcome !== null && trial === null)
         for (let i = 0; i < queued.length; i++) this.replies[at + i] = replyAt(outcome, i);
+      if (trial !== null)
+        this.failure ??= valuesRefusal(executor.server, this.held.sumOf(this.hold!.entries))?.message ?? null;
       ended();
     });
     const run = new ExecRun(executor, piece, this.hold!.now, done, this.physical);

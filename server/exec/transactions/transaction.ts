@@ -12,6 +12,7 @@ import type { CommandRow, KeyRef } from '../../table/index.js';
 import type { Stage } from '../call-codec.js';
 import type { CommandCall } from '../command-call.js';
 import type { Executor } from '../executor.js';
+import { RequestMemory, takesAnySize } from '../request-memory.js';
 import { becomesStep, inOneGroup, routeAnySize } from '../router.js';
 import { endOrGoOn } from '../scripts/long-script.js';
 import { callerOf, keysOf, takingReports } from '../scripts/script-caller.js';
@@ -50,6 +51,10 @@ const FLUSH_WITH_KEYS =
 export class Transaction implements ClientTransaction {
   private queued: QueuedCommand[] | null = null;
   private queuedBytes = 0;
+  /** Of the queued commands; null outside of MULTI. */
+  private queuedMemory: RequestMemory | null = null;
+  /** Why the transaction is too large. Its commands are not kept. */
+  private refusal: string | null = null;
   /** The database that the next queued command will find: a queued SELECT changes it. */
   private db = 0;
   private spoiled = false;
@@ -83,6 +88,10 @@ export class Transaction implements ClientTransaction {
     return this.queued === null ? 0 : this.queuedBytes;
   }
 
+  get memory(): RequestMemory {
+    return this.queuedMemory ?? new RequestMemory(this.executor.server, false);
+  }
+
   get watched(): readonly KeyRef[] {
     return this.watches;
   }
@@ -108,18 +117,31 @@ export class Transaction implements ClientTransaction {
     return `EXECABORT Transaction discarded because of: ${objection.replace(/^ERR /, '')}`;
   }
 
-  queue(argv: readonly string[], row: CommandRow): void {
-    if (this.queued === null) return;
+  queue(argv: readonly string[], row: CommandRow): string | null {
+    if (this.queued === null || this.refusal !== null) return null;
+    const memory = this.memory.add(row, argv);
+    if (!memory.fits && !takesAnySize(this.client)) return this.refuse(memory.refusal);
     for (const { length } of argv) this.queuedBytes += length + ARGUMENT_BYTES;
     const { clientQueryBufferLimit } = this.executor.server.settings.values;
     // What is queued counts as unread, as in Redis.
     if (this.queuedBytes > clientQueryBufferLimit) {
       this.executor.server.stats.inputLimitCloses++;
-      return this.client.kill();
+      this.client.kill();
+      return null;
     }
     const command = { argv, row, db: this.db };
     this.client.queued = this.queued.push(command);
     this.db = databaseAfter(command, this.executor.server);
+    return null;
+  }
+
+  refuse(reason: string): string {
+    if (this.queued === null) return reason;
+    this.refusal ??= reason;
+    this.queued = [];
+    this.queuedBytes = 0;
+    this.queuedMemory = new RequestMemory(this.executor.server, true);
+    return reason;
   }
 
   /** False inside a transaction already begun. */
@@ -127,6 +149,7 @@ export class Transaction implements ClientTransaction {
     if (this.queued !== null) return false;
     this.queued = [];
     this.queuedBytes = 0;
+    this.queuedMemory = new RequestMemory(this.executor.server, true);
     this.db = this.client.db;
     this.client.queued = 0;
     return true;
@@ -135,6 +158,8 @@ export class Transaction implements ClientTransaction {
   /** Forgets queued commands and watched keys. */
   discard(): void {
     this.queued = null;
+    this.queuedMemory = null;
+    this.refusal = null;
     this.spoiled = false;
     this.client.queued = -1;
     this.unwatch();
@@ -198,6 +223,7 @@ export class Transaction implements ClientTransaction {
   exec(call: CommandCall): void {
     const { queued: all, spoiled, watches, unguarded } = this;
     if (all === null) return call.reply.error('ERR EXEC without MULTI');
+    if (this.refusal !== null) return call.reply.error(this.abort(this.refusal));
     const kept = unguarded.length > 0 || spoiled ? [] : this.kept.splice(0);
     this.discard();
     if (unguarded.length > 0) return call.reply.error(UNGUARDED);
@@ -335,7 +361,7 @@ export class Transaction implements ClientTransaction {
     if (hotReads.on) hotReads.written(run.keys);
     const objection = this.executor.objection(call);
     if (objection !== null) return done(Failure.parse(objection));
-    if (node.topology.alone) return run.start();
+    if (node.topology.alone) return run.route();
     if (queued.some(isFlush)) return done(Failure.parse(FLUSH_WITH_KEYS));
     if (!node.topology.unsharded && !run.keys.inOneSlot) {
       if (!this.mayBeCut(call, queued, watches)) return done(Failure.parse(Errors.crossSlot));
