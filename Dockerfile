@@ -16,7 +16,10 @@ COPY storage storage
 RUN npm run prepare && npm prune --omit=dev --no-audit --no-fund
 
 FROM node:24-bookworm-slim
+# Without the MALLOC variables, glibc keeps the freed buffers of long values: see docs/deploying.md.
 ENV NODE_ENV=production \
+    MALLOC_MMAP_THRESHOLD_=262144 \
+    MALLOC_TRIM_THRESHOLD_=4194304 \
     RINGKV_HOST=0.0.0.0 \
     RINGKV_PORT=6379 \
     RINGKV_BUS_PORT=16379 \

@@ -22,8 +22,8 @@ const BASE_HEAP_BYTES = 64 * MB;
 /** Every cluster takes a step of this many keys, whatever its memory and the versions of its nodes. */
 export const SMALL_STEP_KEYS = 20_000;
 
-/** The memory of a key that a request loads, at worst: a longer value is stored in parts, and a reply or write copies it twice. */
-const LONGEST_RECORD_BYTES = 3 * 256 * 1024;
+/** The memory of a key that a request loads, at worst: a longer value is stored in parts, and a cluster makes six copies of it. */
+const LONGEST_RECORD_BYTES = 6 * 256 * 1024;
 
 type Limit = Pick<SettingValues, 'memoryLimit'>;
 

@@ -69,13 +69,12 @@ export class LargeSteps {
     if (next !== undefined) this.work.soon(() => this.measure(next, 0, next.sentBytes));
   }
 
-  /** Refuses a step that does not fit. */
+  /** Refuses a step that does not fit. If it runs in pieces instead, it keeps its turn. */
   private fits({ request, sentBytes, refuse }: LargeStep, textBytes: number): boolean {
     const refusal =
       (request.serial ? registerRefusal(this.server, request.keys.count, textBytes) : null) ??
       valuesRefusal(this.server, textBytes - sentBytes);
     if (refusal === null) return true;
-    this.end(request);
     refuse(Failure.parse(refusal.message));
     return false;
   }
@@ -103,7 +102,8 @@ export class LargeSteps {
   }
 
   private start({ request, start }: LargeStep, textBytes: number): void {
-    const isLight = valueMemory(textBytes) < requestBytes(this.server.settings.values) * LIGHT_SHARE;
+    const isLight =
+      valueMemory(this.server, textBytes) < requestBytes(this.server.settings.values) * LIGHT_SHARE;
     if (isLight && request.keys.count <= SMALL_STEP_KEYS) this.end(request);
     start(textBytes);
   }

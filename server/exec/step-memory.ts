@@ -11,6 +11,8 @@ import { limitText } from './request-memory.js';
 const KEY_BYTES = 1500;
 /** A text is in the request or reply, in the message that carries it, and in the record. */
 const TEXT_COPIES = 3;
+/** A long value that travels between nodes is also joined with the others, and copied into a frame for each peer. */
+const SENT_VALUE_COPIES = 6;
 /** An argument counts as this much longer, for the header of its string. */
 const ARGUMENT_BYTES = 16;
 /** A large collection counts as a text of this length. `WorkingSet` counts its elements when they are used. */
@@ -41,15 +43,15 @@ export class LoadedValues {
 }
 
 /** The memory of stored values or replies of this length, with their copies. */
-export function valueMemory(valueBytes: number): number {
-  return valueBytes * TEXT_COPIES;
+export function valueMemory(server: ServerContext, valueBytes: number): number {
+  return valueBytes * (hasPeers(server) ? SENT_VALUE_COPIES : TEXT_COPIES);
 }
 
 /** Why a request may not hold stored values or replies of this length at once; null: it may. */
 export function valuesRefusal(
   server: ServerContext,
   valueBytes: number,
-  needed = valueMemory(valueBytes),
+  needed = valueMemory(server, valueBytes),
 ): Refusal | null {
   if (needed <= requestBytes(server.settings.values)) return null;
   return new Refusal(

@@ -95,6 +95,7 @@ export class Admission {
 
   listingEnded(session: Applicant): void {
     this.listing.delete(session);
+    this.waitingToList.delete(session);
     this.wakeListing();
   }
 

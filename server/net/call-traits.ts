@@ -69,6 +69,6 @@ export function endCaching({ row, client }: CommandCall): void {
   if (tracking !== null && queued < 0 && row.parent?.spec.name !== 'client') tracking.caching = false;
 }
 
-export function isListing({ row, refusal }: CommandCall): boolean {
-  return row.alone && row.spec.name === 'keys' && refusal === null;
+export function isListing({ row }: CommandCall): boolean {
+  return row.alone && row.spec.name === 'keys';
 }

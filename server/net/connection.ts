@@ -121,7 +121,7 @@ export class Connection implements Uploader, Reader {
     if (this.paused) return;
     this.paused = true;
     this.socket.pause();
-    if (!this.session.isAheadOfClient) this.goOn?.();
+    if (this.goOn !== null && this.hasRoomForPart) this.goOn();
   }
 
   /** There is more to read, and Node.js would read on and on: others have their turn first. */
@@ -172,7 +172,7 @@ export class Connection implements Uploader, Reader {
     }
     session.tidy();
     this.limits.uploads.update(this, session.unstartedBytes);
-    if (this.paused && !session.isAheadOfClient) this.goOn?.();
+    if (this.goOn !== null && this.hasRoomForPart) this.goOn();
     if ((this.client.closeAfterReply || (isLast && !session.isAheadOfClient)) && session.idle) this.end();
     // Its client has given up, as far as Redis is concerned, and may have tried again since.
     else if (inputOver && (session.heldByPause || this.client.blocked?.isBlocked)) this.end();
@@ -197,10 +197,7 @@ export class Connection implements Uploader, Reader {
     const { session, socket } = this;
     if (session.hasReplies) this.write(session.takeReplies());
     this.write(bytes);
-    const limit = this.limits.output().normal.hard || Number.POSITIVE_INFINITY;
-    // A client that is not read from may be stuck in the writing of its pipeline, and reads only after that.
-    const room = this.paused && !session.isAheadOfClient ? limit : Math.min(limit, BEHIND_BYTES);
-    if (this.unread < room || !socket.writableNeedDrain) return next();
+    if (this.hasRoomForPart || !socket.writableNeedDrain) return next();
     const timer = setTimeout(() => this.destroy(), STALL_MS).unref();
     const goOn = (): void => {
       this.goOn = null;
@@ -210,6 +207,13 @@ export class Connection implements Uploader, Reader {
     };
     this.goOn = goOn;
     socket.on('drain', goOn).on('close', goOn);
+  }
+
+  private get hasRoomForPart(): boolean {
+    const limit = this.limits.output().normal.hard || Number.POSITIVE_INFINITY;
+    // A client that is not read from may be stuck in the writing of its pipeline, and reads only after that.
+    const mayBeStuck = this.paused && !this.session.isAheadOfClient;
+    return this.unread < (mayBeStuck ? limit : Math.min(limit, BEHIND_BYTES));
   }
 
   /** Closes once everything written has left. */

@@ -1,7 +1,7 @@
 import type { ClientState } from '../client/index.js';
 import { refuseByRights } from '../commands/index.js';
 import type { CallOwner, CommandCall, Executor } from '../exec/index.js';
-import type { SkippedCommand } from '../resp/index.js';
+import { isRefusal, type SkippedCommand } from '../resp/index.js';
 
 /** Answers with an error. It must be the call's turn: this spoils a transaction that an earlier WATCH still looks at. */
 export function reject(call: CommandCall, objection: string): void {
@@ -11,6 +11,8 @@ export function reject(call: CommandCall, objection: string): void {
   call.row.rejectedCalls++;
   call.inStats = false;
   const isExec = call.argv[0].toLowerCase() === 'exec' && !objection.startsWith('ERR unknown command');
+  // The row of a command that is too long is not known. Its error is to keep saying that nothing was applied.
+  call.isWrite ||= isRefusal(objection);
   call.fail(isExec ? client.transaction.abort(objection) : objection);
 }
 

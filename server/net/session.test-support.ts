@@ -50,7 +50,15 @@ export class SessionBench {
   });
   readonly server = {
     table: new CommandTable(setCommands),
-    settings: { values: { minReplicasToWrite: 0, sentinelPort: -1 } },
+    settings: {
+      values: {
+        memoryLimit: 'auto',
+        cacheSize: 0,
+        maxPendingWriteBytes: 1 << 20,
+        minReplicasToWrite: 0,
+        sentinelPort: -1,
+      },
+    },
     syncedCopies: { wrote: () => {} },
     stats: { finished: () => {}, failed: () => {} },
     crossSlot: { command: () => {} },

@@ -392,7 +392,8 @@ export class Session implements CallOwner, Applicant {
 
   private mayStart(call: CommandCall): boolean {
     if (!this.hasItsTurn(call)) return false;
-    if (isListing(call)) return this.host.admission.admitsListing(this, mostListings(call.server));
+    if (isListing(call) && call.refusal === null)
+      return this.host.admission.admitsListing(this, mostListings(call.server));
     return !usesKeys(call) || this.host.admission.admits(this, this.weights.of(call, this.underWay));
   }
 

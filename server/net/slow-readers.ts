@@ -42,8 +42,8 @@ export class SlowReaders {
     this.behind.set(reader, backlog);
     this.bytes += bytes - backlog.bytes;
     this.largest = Math.max(this.largest, bytes);
+    if (hasRead || bytes < backlog.bytes) backlog.ticks = 0;
     backlog.bytes = bytes;
-    if (hasRead) backlog.ticks = 0;
   }
 
   end(reader: Reader): void {

@@ -9,8 +9,10 @@ const ARGUMENT_BYTES = 256;
 const STRING_BYTES = 32;
 /** A heavier command weighs with all the copies that are made of it. */
 const HEAVY_BYTES = 1024 * 1024;
-/** Reads of a pipeline that start before any reply has shown how long the values are. */
+/** A session may read so many keys at once without a sign of how long their values are. */
 const TRUSTED_READS = 16;
+/** The reply to KEYS is taken to be this long where nothing limits it. */
+const UNLIMITED_LISTING_BYTES = 256 << 20;
 
 /** Estimates the memory of a session's commands, for `Admission`. */
 export class Weights {
@@ -18,6 +20,7 @@ export class Weights {
   heldBytes = 0;
   /** The same while it runs. An EXEC stands for its transaction. */
   private runningBytes = 0;
+  private readKeys = 0;
   /** The next reply is taken to be as long as the last. */
   private replyBytes = 0;
   /** No command has ended since the session was last at rest. */
@@ -31,8 +34,11 @@ export class Weights {
     for (let i = 0; i < argv.length; i++) this.heldBytes += argv[i].length;
     this.runningBytes = COMMAND_BYTES + argv.length * ARGUMENT_BYTES + this.heldBytes;
     this.heldBytes += argv.length * STRING_BYTES;
-    if (row.alone && row.spec.name === 'exec') this.runningBytes += client.transaction.memory.needed;
-    else if (this.runningBytes > HEAVY_BYTES && !client.transaction.active) {
+    this.readKeys = keysReadBy(call);
+    if (row.alone && row.spec.name === 'exec') {
+      this.runningBytes += client.transaction.memory.needed;
+      for (const queued of client.transaction.commands) this.readKeys += keysReadBy(queued);
+    } else if (this.runningBytes > HEAVY_BYTES && !client.transaction.active) {
       const memory = new RequestMemory(server, false).add(row, argv);
       if (!memory.fits && !takesAnySize(client)) return memory.refusal;
       this.runningBytes = Math.max(this.runningBytes, memory.needed);
@@ -47,18 +53,26 @@ export class Weights {
 
   /** Of the command that was read last, with its reply. */
   of({ row, server }: CommandCall, underWay: number): number {
-    const isGuess = this.isBlind && underWay > TRUSTED_READS && row.isRead;
-    return this.runningBytes + Math.max(this.replyBytes, isGuess ? unknownReplyBytes(server) : 0);
+    const isBlindRead = this.isBlind && underWay > TRUSTED_READS && row.isRead;
+    const unknown =
+      this.readKeys > TRUSTED_READS || isBlindRead ? unknownReplyBytes(server, this.readKeys) : 0;
+    return this.runningBytes + Math.max(this.replyBytes, unknown);
   }
 }
 
-/** With this weight, the reads that a node admits fit into its memory even if each finds a long record. */
-function unknownReplyBytes({ settings: { values } }: ServerContext): number {
-  return Math.floor(values.maxPendingWriteBytes / unmeasuredKeys(values));
+function keysReadBy({ row, argv }: Pick<CommandCall, 'row' | 'argv'>): number {
+  if (!row.isRead) return 0;
+  return row.spec.keys.last < 0 ? argv.length - 1 : 1;
+}
+
+/** With this weight, the reads that a node admits fit into its memory even if each key has a long record. More keys are measured. */
+function unknownReplyBytes({ settings: { values } }: ServerContext, keys: number): number {
+  const most = unmeasuredKeys(values);
+  return keys > most ? 0 : Math.floor((values.maxPendingWriteBytes * keys) / most);
 }
 
 /** How many KEYS may run at once. Each reply may grow to `client-output-buffer-limit`. */
 export function mostListings({ settings: { values } }: ServerContext): number {
-  const { hard } = values.clientOutputBufferLimit.normal;
-  return hard === 0 ? 1 : Math.max(1, Math.floor(requestBytes(values) / (2 * hard)));
+  const longest = values.clientOutputBufferLimit.normal.hard || UNLIMITED_LISTING_BYTES;
+  return Math.max(1, Math.floor(requestBytes(values) / (2 * longest)));
 }

@@ -8,7 +8,7 @@ export const MEMORY = {
   'memory-limit': row(
     memoryOrAuto(LEAST_MEMORY_BYTES, 65_536 * GB),
     'auto',
-    'Memory budget of the node; auto = that of the container or machine, without soft limits of cgroup v1. `ringkv cluster` splits it among its nodes. The defaults of `cache-size`, `row-cache-size`, `max-hints-bytes`, `max-pending-write-bytes` and `client-output-buffer-limit` follow it; those shown are for 2 GB.',
+    'Memory budget of the node; auto = that of the container or machine, without soft limits of cgroup v1. `ringkv cluster` splits it among its nodes. A request that needs more than two thirds of the part above 256 MB is refused. The defaults of `cache-size`, `row-cache-size`, `max-hints-bytes`, `max-pending-write-bytes` and `client-output-buffer-limit` follow it; those shown are for 2 GB.',
   ),
   'cache-size': row(
     memory(MB, 64 * GB),

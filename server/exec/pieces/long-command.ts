@@ -12,8 +12,8 @@ const LONG_ARGUMENTS = 2048;
 /** Of one piece. */
 const MOST_ARGUMENTS = 512;
 const ENOUGH_BYTES = 512 * 1024;
-/** The pieces under way leave as much garbage behind as the reply that they make. */
-const REPLY_COPIES = 2;
+/** Values and replies fill the pages of the heap only to two thirds. */
+const HEAP_PER_BYTE = 1.5;
 
 /** How the replies to the parts become one. */
 type Join = 'sum' | 'ok' | 'list';
@@ -119,8 +119,9 @@ export class LongCommand extends Pieces {
   /** A read ends as soon as its reply, and the records that it keeps locked, do not fit into memory. */
   private checkMemory(): void {
     const { listBytes, hold } = this;
-    const heldBytes = hold === undefined ? 0 : this.held.sumOf(hold.entries);
-    const needed = heldBytes + listBytes * REPLY_COPIES;
+    // A cluster locks no records, but the messages that have brought the values take as much.
+    const heldBytes = hold === undefined ? listBytes : this.held.sumOf(hold.entries);
+    const needed = Math.ceil((heldBytes + listBytes) * HEAP_PER_BYTE);
     this.refusal ??= valuesRefusal(this.whole.server, Math.max(heldBytes, listBytes), needed);
     this.failure ??= this.refusal?.message ?? null;
   }

@@ -44,7 +44,7 @@ beforeEach(() => {
     memory: { uses: { isOn: false } },
     topology: () => core.topology,
     preciseNow: () => performance.now(),
-    settings: { values: { maxPipeline: 100 } },
+    settings: { values: { memoryLimit: 'auto', cacheSize: 0, maxPipeline: 100 } },
   } as unknown as ServerContext;
   const node = {
     coordinator: core.coordinator,

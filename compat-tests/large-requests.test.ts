@@ -1,0 +1,95 @@
+// Requests at and beyond what `memory-limit` leaves for one request.
+import { afterAll, beforeAll, describe, expect, it } from 'vitest';
+import { encode, type RespConnection } from './harness/connection.js';
+import { RingCluster } from './harness/servers.js';
+
+const SLOW = { timeout: 120_000 };
+const LIMIT = 'and memory-limit 402653184 leaves 89478485 for one request';
+const MB = 'v'.repeat(1e6);
+const names = (count: number, prefix: string): string[] =>
+  Array.from({ length: count }, (_, i) => prefix + i);
+
+describe.each([1, 3])('%i nodes with memory-limit 384mb', (count) => {
+  let ring: RingCluster;
+  let client: RespConnection;
+  beforeAll(async () => {
+    ring = await RingCluster.start(count, { 'memory-limit': '384mb', sharding: 'no' });
+    client = await ring.nodes[count - 1].connect();
+  });
+  afterAll(() => ring.stop());
+
+  it('refuse a long command in its place in the pipeline, and name its size', SLOW, async () => {
+    const replies = await client.pipeline([
+      ['INCR', 'n'],
+      ['HSET', 'h', 'f', MB.repeat(10)],
+      ['INCR', 'n'],
+      ['EXISTS', 'h'],
+    ]);
+    expect(replies[1]).toMatch(/^-ERR this command of 10000006 bytes in 4 arguments .*; nothing was applied/);
+    expect(replies.with(1, '')).toEqual([':1\r\n', '', ':2\r\n', ':0\r\n']);
+    expect(await client.raw(encode(['SADD', 's', ...names(300_000, '')]))).toContain(LIMIT);
+    expect(await client.command('SET', MB.repeat(10), 'a long key')).toContain(LIMIT);
+  });
+
+  it.each([
+    ['one long command', [['SET', 'b', MB.repeat(10)]]],
+    ['many short commands', names(200, 'b').map((key) => ['SET', key, MB.slice(0, 50_000)])],
+  ])('abort a transaction that is too large by %s', SLOW, async (_, commands) => {
+    const replies = await client.pipeline([
+      ['MULTI'],
+      ['SET', 'a', '1'],
+      ...commands,
+      ['SET', 'c', '1'],
+      ['EXEC'],
+    ]);
+    const errors = replies.filter((reply) => reply.startsWith('-'));
+    expect(errors).toEqual([
+      expect.stringMatching(/^-ERR this transaction of/),
+      expect.stringMatching(/^-EXECABORT/),
+    ]);
+    expect(errors[1]).toContain(LIMIT);
+    expect((await client.pipeline([['MULTI'], ['EXISTS', 'a', 'b', 'c'], ['EXEC']]))[2]).toBe('*1\r\n:0\r\n');
+  });
+
+  it(
+    'refuse to hold too many stored values at once, but send them one by one and delete them',
+    SLOW,
+    async () => {
+      const keys = names(520, 'long');
+      const value = MB.slice(0, 60_000);
+      const gets = keys.map((key) => ['GET', key]);
+      await client.pipeline(keys.map((key) => ['SET', key, value]));
+      expect(await client.command('MGET', ...keys)).toContain(LIMIT);
+      expect((await client.pipeline([['MULTI'], ['INCR', 'half'], ...gets, ['EXEC']])).at(-1)).toContain(
+        LIMIT,
+      );
+      const sameKey = Array.from({ length: 1100 }, () => gets[0]);
+      expect((await client.pipeline([['MULTI'], ['INCR', 'half'], ...sameKey, ['EXEC']])).at(-1)).toContain(
+        LIMIT,
+      );
+      const script = "redis.call('incr', 'half') for i = 0, 519 do redis.call('strlen', 'long' .. i) end";
+      expect(await client.command('EVAL', script, '0')).toContain(LIMIT);
+      const lengths = (await client.pipeline(gets)).map(({ length }) => length);
+      expect(lengths).toEqual(keys.map(() => 60_010));
+      expect(await client.command('DEL', 'half', ...keys)).toBe(':520\r\n');
+    },
+  );
+
+  it('serve clients that send large transactions and KEYS at once', SLOW, async () => {
+    const clients = await Promise.all(names(6, '').map(() => ring.nodes[0].connect()));
+    const replies = await Promise.all(
+      clients.map((one, i) =>
+        one.pipeline([
+          ['MULTI'],
+          ...names(3, `t${i}`).map((key) => ['SET', key, MB]),
+          ['EXEC'],
+          ['KEYS', `t${i}0`],
+        ]),
+      ),
+    );
+    expect(replies.map((some) => some.slice(-2))).toEqual(
+      clients.map((_, i) => [`*3\r\n${'+OK\r\n'.repeat(3)}`, `*1\r\n$3\r\nt${i}0\r\n`]),
+    );
+    for (const one of clients) one.close();
+  });
+});
