@@ -254,6 +254,7 @@ export class ServerAssembly {
           sinceMs: Math.round(systemClock.now() - (systemClock.elapsed() - since)),
         })),
       shutdown: () => exit(0, 'SHUTDOWN'),
+      collectGarbage: () => void shrinkHeap().catch(() => {}),
       firstClientId: bus.alone ? 1 : firstClientId(database.folder.nodeId),
     });
   }

@@ -44,7 +44,7 @@ const LATER_MS = 50;
 /** What a frontend stands on: real in `assembly.ts`, simulated in `cluster/sim/commands/sim-server.ts`. */
 export interface FrontendHost
   extends Pick<ServerContext, 'settings' | 'runId' | 'infoSections' | 'links' | 'shutdown'>,
-    Pick<ListenerHost, 'firstClientId'> {
+    Pick<ListenerHost, 'firstClientId' | 'collectGarbage'> {
   readonly cluster: Assembly;
   readonly blocking: Blocking;
   readonly transport: Transport;
@@ -329,6 +329,7 @@ export class Frontend {
       executor: this.executor,
       turn,
       firstClientId,
+      collectGarbage: this.host.collectGarbage,
       holdUp: (isWrite) =>
         node.settling ||
         cluster.users.isAwaited ||

@@ -1,4 +1,4 @@
-import { beforeEach, expect, it } from 'vitest';
+import { beforeEach, expect, it, vi } from 'vitest';
 import { Admission, type Applicant } from './admission.js';
 
 const MB = 1 << 20;
@@ -81,4 +81,12 @@ it('rations commands while tick after tick is late', () => {
 it('does not take a pause for lag', () => {
   for (const ms of [0, 20_000, 20_050, 40_000, 60_000]) admission.tick(ms);
   expect(new Pipeline().started).toBe(1000);
+});
+
+it('lets only so many sessions run KEYS, in the order in which they came', () => {
+  const [first, second, third] = [1, 2, 3].map(() => ({ admittedBytes: 0, pump: () => {}, wake: vi.fn() }));
+  expect([first, second, third].map((one) => admission.admitsListing(one, 1))).toEqual([true, false, false]);
+  admission.listingEnded(first);
+  expect(second.wake).toHaveBeenCalled();
+  expect([first, third, second].map((one) => admission.admitsListing(one, 1))).toEqual([false, false, true]);
 });

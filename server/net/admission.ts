@@ -35,6 +35,8 @@ export interface Applicant {
  */
 export class Admission {
   readonly window = new ByteWindow();
+  /** The weight of the long commands that have ended. The listener resets it when it has their garbage collected. */
+  endedLongBytes = 0;
   private commands = 0;
   /** Without each session's `SMALL_BYTES`, so that many small commands cannot keep a large one out. */
   private bytes = 0;
@@ -111,6 +113,7 @@ export class Admission {
 
   ended(session: Applicant, bytes: number): void {
     this.commands--;
+    if (bytes >= OVERDRAWN * this.limits.maxPendingWriteBytes) this.endedLongBytes += bytes;
     this.weigh(session, session.admittedBytes - bytes);
   }
 

@@ -10,10 +10,12 @@ let bench: SessionBench;
 let ended: boolean;
 let reads: boolean;
 let connection: Connection;
+let unread: number;
 beforeEach(() => {
   bench = new SessionBench();
   ended = false;
   reads = true;
+  unread = 0;
   const socket = {
     pause: () => {
       reads = false;
@@ -21,7 +23,9 @@ beforeEach(() => {
     resume: () => {
       reads = true;
     },
-    writableLength: 0,
+    get writableLength() {
+      return unread;
+    },
     write: () => true,
     end: () => {
       ended = true;
@@ -60,6 +64,21 @@ describe('a client that closes its sending side', () => {
       turn();
     }
     expect(ended).toBe(true);
+  });
+
+  it('has the rest of its pipeline run when it has read the replies before', () => {
+    bench.maxPipeline = 1;
+    connection.take(Buffer.from('SET k a\r\nSET k b\r\n'));
+    unread = 2 << 20;
+    bench.started[0].reply.ok();
+    bench.started[0].finish(null);
+    connection.inputEnded();
+    turn();
+    expect([bench.values.join(''), ended]).toEqual(['a', false]);
+    unread = 0;
+    connection.drained();
+    turn();
+    expect([bench.values.join(''), ended]).toEqual(['ab', false]);
   });
 
   it('has given up what CLIENT PAUSE holds up, and waits for what is under way', () => {

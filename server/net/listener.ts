@@ -28,10 +28,15 @@ export interface ListenerHost {
   holdsKeys(): boolean;
   /** Whether CLIENT PAUSE is why. */
   paused(isWrite: boolean): boolean;
+  readonly collectGarbage?: (() => void) | undefined;
 }
 
-/** Of the memory of one request: as much again is for unread replies, and for uploads that have stalled. */
+/** Unread replies may take this share of the memory of one request, and so may uploads that have stalled. */
 const WAITING_SHARE = 1 / 4;
+
+/** Garbage is collected once long commands have used this share of it, unless the node has ample memory. */
+const GARBAGE_SHARE = 1 / 2;
+const AMPLE_BYTES = 1 << 30;
 
 /** Accepts clients and gives each a session. */
 export class Listener implements SessionHost {
@@ -172,6 +177,7 @@ export class Listener implements SessionHost {
 
   private tick(elapsedMs: number): void {
     this.admission.tick(elapsedMs);
+    this.collectAfterLongCommands();
     this.uploads.tick();
     this.readers.tick();
     this.closeStranded();
@@ -180,6 +186,14 @@ export class Listener implements SessionHost {
     // The process was stopped. Unlike the time for which a command is held, that counts against the command.
     for (const [session, connection] of this.connections)
       if (connection.waitsForNode && !session.isPaused) session.beginsLater();
+  }
+
+  /** V8 would free the arguments of a long command only after the next long command has been read. */
+  private collectAfterLongCommands(): void {
+    const most = requestBytes(this.host.server.settings.values);
+    if (most > AMPLE_BYTES || this.admission.endedLongBytes < most * GARBAGE_SHARE) return;
+    this.admission.endedLongBytes = 0;
+    this.host.collectGarbage?.();
   }
 
   /** What waited for others may go on: before the disk's and the peers' batches leave, so that it goes with them. */
