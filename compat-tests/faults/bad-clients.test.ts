@@ -66,9 +66,7 @@ describe('a client', () => {
       most = Math.max(most, residentBytes());
     }, 10);
     const gone = async (): Promise<void> => {
-      while (
-        (await admin.command('CLIENT', 'LIST')).split('\n').filter((line) => line.includes('id=')).length > 2
-      )
+      while ((await admin.figure('client_output_buffer_limit_disconnections', 'stats')) === 0)
         await pause(20);
     };
     await expectServed(gone());

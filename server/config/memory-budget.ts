@@ -22,8 +22,8 @@ const BASE_HEAP_BYTES = 64 * MB;
 /** Every cluster takes a step of this many keys, whatever its memory and the versions of its nodes. */
 export const SMALL_STEP_KEYS = 20_000;
 
-/** The memory of a key that a request loads, at worst: a longer value is stored in parts, and a cluster makes six copies of it. */
-const LONGEST_RECORD_BYTES = 6 * 256 * 1024;
+/** The memory of a key whose value is long, but not stored in parts. A cluster makes six copies of it. */
+const LONG_RECORD_BYTES = 6 * 256 * 1024;
 
 type Limit = Pick<SettingValues, 'memoryLimit'>;
 
@@ -67,9 +67,9 @@ export function heapRoomBytes(values: Pick<SettingValues, 'cacheSize'>): number 
   return Math.floor(HEAP_BYTES - BASE_HEAP_BYTES - cacheBytes(values));
 }
 
-/** So many keys fit into one request whatever they hold. The values of more keys are measured before they are loaded together. */
+/** So many keys fit into one request even if their values are long. The values of more keys are measured before they are loaded together. */
 export function unmeasuredKeys(values: Limit): number {
-  return Math.min(SMALL_STEP_KEYS, Math.floor(requestBytes(values) / LONGEST_RECORD_BYTES));
+  return Math.min(SMALL_STEP_KEYS, Math.floor(requestBytes(values) / LONG_RECORD_BYTES));
 }
 
 /** What the keys and elements of one command, script or transaction may take. */
