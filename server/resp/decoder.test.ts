@@ -22,14 +22,14 @@ function redisLimits(overrides: Overrides = {}): DecoderLimits {
 }
 
 interface Decoded {
-  commands: (string[] | SkippedCommand)[];
+  commands: string[][];
   error: string | null;
 }
 
 /** Feeds the pieces, each in memory that is scribbled over as soon as the decoder gave it back. */
 function decode(pieces: readonly string[], overrides?: Overrides): Decoded {
   const decoder = new RequestDecoder(redisLimits(overrides));
-  const commands: Decoded['commands'] = [];
+  const commands: string[][] = [];
   for (const piece of pieces) {
     const chunk = Buffer.from(piece, 'latin1');
     decoder.push(chunk);
@@ -38,7 +38,11 @@ function decode(pieces: readonly string[], overrides?: Overrides): Decoded {
         expect(decoder.next()).toBe(command);
         return { commands, error: command.message };
       }
-      commands.push(command);
+      commands.push(
+        command instanceof SkippedCommand
+          ? [`skipped ${command.name} ${command.count} ${command.bytes}`]
+          : command,
+      );
     }
     chunk.fill('#');
   }
@@ -404,12 +408,7 @@ describe('limits', () => {
     for (const size of [1, 7, 65_536, stream.length]) {
       const places = Array.from({ length: Math.floor(stream.length / size) }, (_, i) => i * size);
       expect(decode(cutAt(stream, places), { maxCommandBytes: () => 100_000 })).toEqual({
-        commands: [
-          new SkippedCommand('SET', 3, 100_001),
-          fitting,
-          new SkippedCommand('DEL', 30_001, 120_003),
-          ['PING'],
-        ],
+        commands: [['skipped SET 3 100001'], fitting, ['skipped DEL 30001 120003'], ['PING']],
         error: null,
       });
     }
