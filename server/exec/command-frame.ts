@@ -147,7 +147,7 @@ export class CommandFrame extends LargeValues implements ServerCall {
     } finally {
       this.stagedValue = undefined;
     }
-    if (this.reply.errorLine === undefined) this.remove(name, MARKS_DB);
+    this.remove(name, MARKS_DB);
   }
 
   /** With a large collection a write may fail after its first change: at a page that is unreadable, or for lack of memory. */

@@ -33,7 +33,8 @@ class LongValue implements Value {
 
 /** The bytes of the chunks in which these short patches begin. */
 function bytesOfChunks(patches: readonly Patch[]): number {
-  return new Set(patches.map(([offset]) => Math.floor(offset / CHUNKS.bytes))).size * CHUNKS.bytes;
+  const firsts = new Set(patches.map(([offset]) => Math.floor(offset / CHUNKS.bytes)));
+  return patches.reduce((sum, [, bytes]) => sum + bytes.length, firsts.size * CHUNKS.bytes);
 }
 
 /** Whether all members can take long strings in chunks, and values that move between keys. */
@@ -68,8 +69,8 @@ export abstract class LargeValues extends KeyAccess {
       return this.write(key, patchedText(value?.payload ?? '', patches, length), expireAt ?? KEEP_EXPIRY, db);
     const patched = (dot: NewDot): ChunkedString =>
       (value?.chunks ?? ChunkedString.of(value?.payload ?? '', dot)).patched(patches, length, dot);
-    if (this.whole !== this) this.whole.workingSet.patch(db, key, patches, value?.chunks?.length ?? length);
-    else if (patches.length > FEW_EDITS) this.workingSet.expect(key, bytesOfChunks(patches));
+    if (this.whole !== this || patches.length > FEW_EDITS)
+      this.whole.workingSet.patch(db, key, bytesOfChunks(patches), value?.chunks?.length ?? length);
     this.writeChunks(key, db, patched, expireAt ?? value?.expireAt ?? 0, expireAt ? 'all' : 'value');
   }
 

@@ -1,8 +1,6 @@
 import {
-  CHUNKS,
   ELEMENT_OVERHEAD,
   type LargeElements,
-  type Patch,
   TooManyExpired,
   UnreadablePage,
 } from '../../storage/values/index.js';
@@ -103,9 +101,8 @@ export class WorkingSet {
     this.wrote(db, key, old + added);
   }
 
-  /** Counts the chunks that the patches change, of a long string that had `length` bytes. */
-  patch(db: number, key: string, patches: readonly Patch[], length: number): void {
-    const added = patches.reduce((sum, [, bytes]) => sum + bytes.length + CHUNKS.bytes, 0);
+  /** Counts the `added` bytes of changed chunks, of a long string that had `length` bytes. */
+  patch(db: number, key: string, added: number, length: number): void {
     this.wrote(db, key, Math.min(length, this.writtenByKey?.[db]?.get(key) ?? 0) + added);
   }
 

@@ -37,3 +37,11 @@ export function replyWithSlice(call: Call, text: Text, start: number, upTo: numb
   }
   call.replyFromText(end - start, steps());
 }
+
+/** Longer than any number or HyperLogLog. */
+const SHORT_BYTES = 64 * 1024;
+
+/** The payload, for a command that takes only short strings. Of a long string it is enough to be rejected. */
+export function shortText(value: Value): string {
+  return value.chunks?.slice(0, SHORT_BYTES) ?? value.payload;
+}

@@ -1,13 +1,15 @@
 import { DamagedSketch, isSketch, Sketch } from '../../../storage/values/index.js';
 import { CommandError } from '../../resp/index.js';
-import { type Call, KEEP_EXPIRY } from '../../table/index.js';
+import { type Call, KEEP_EXPIRY, shortText } from '../../table/index.js';
 
 /** What the key counts; undefined: there is none. Ends the command where it holds something else. */
 export function readSketch(call: Call, key: string): Sketch | undefined {
   const value = call.read(key);
   if (value === undefined) return undefined;
-  if (!isSketch(value)) throw new CommandError('WRONGTYPE Key is not a valid HyperLogLog string value.');
-  return Sketch.of(value.payload);
+  const payload = shortText(value);
+  if (!isSketch({ type: value.type, payload }))
+    throw new CommandError('WRONGTYPE Key is not a valid HyperLogLog string value.');
+  return Sketch.of(payload);
 }
 
 /** Puts it in the place of what the key held; its expiry stays. */

@@ -1,6 +1,6 @@
 import { addInt64, parseInt64 } from '../../formats/index.js';
 import { Errors } from '../../resp/index.js';
-import { type Call, type CommandSpec, ONE_KEY } from '../../table/index.js';
+import { type Call, type CommandSpec, ONE_KEY, shortText } from '../../table/index.js';
 
 const MIN_INT64 = -(2n ** 63n);
 
@@ -9,7 +9,7 @@ function add(call: Call, amount: number | bigint): void {
   const { reply } = call;
   const key = call.argv[1];
   const old = call.read(key);
-  const before = old === undefined ? 0 : parseInt64(old.payload);
+  const before = old === undefined ? 0 : parseInt64(shortText(old));
   if (before === undefined) {
     reply.error(Errors.notInteger);
     return;

@@ -1,5 +1,5 @@
 import { Errors } from '../../resp/index.js';
-import { type CommandSpec, ONE_KEY } from '../../table/index.js';
+import { type CommandSpec, ONE_KEY, shortText } from '../../table/index.js';
 import { addLongDoubles, formatLongDouble, parseLongDouble, ZERO } from './long-double.js';
 
 /** INCRBYFLOAT prints the same digits as Redis does: clients compare them. */
@@ -18,7 +18,7 @@ export const incrByFloatCommand: CommandSpec = {
     const { argv, reply } = call;
     const key = argv[1];
     const old = call.read(key);
-    const before = old === undefined ? ZERO : parseLongDouble(old.payload);
+    const before = old === undefined ? ZERO : parseLongDouble(shortText(old));
     const amount = parseLongDouble(argv[2]);
     if (before === undefined || amount === undefined) return reply.error(Errors.notFloat);
     const sum = before === 'infinite' || amount === 'infinite' ? 'infinite' : addLongDoubles(before, amount);

@@ -6,6 +6,7 @@ import {
   type CommandSpec,
   KEEP_EXPIRY,
   ONE_KEY,
+  shortText,
   type Value,
 } from '../../table/index.js';
 import { ALL_UNITS, type ExpiryUnit, expireTime } from './expiry.js';
@@ -147,7 +148,7 @@ function increx(call: Call): void {
   if (typeof expireAt === 'string') return reply.error(expireAt);
 
   const old = call.read(argv[1]);
-  const before = old === undefined ? ZERO : kind.parse(old.payload);
+  const before = old === undefined ? ZERO : kind.parse(shortText(old));
   if (before === undefined) return reply.error(`ERR value ${kind.noNumber}`);
   if (before === 'infinite') return reply.error('ERR value cannot be Infinity');
   const after = increased(before, wanted);

@@ -29,6 +29,8 @@ const GUESS_AFTER = 4;
 const TURNS = 2;
 /** Those of a trial, and of a run whose commands have written and answered at once. */
 const NO_REPLIES: ReplyBytes[] = [];
+/** Short commands that can make a long string. */
+const PADS: ReadonlySet<string> = new Set(['setbit', 'setrange', 'bitfield']);
 const OUT_OF_TIME = new NotAtHand();
 
 /**
@@ -232,8 +234,9 @@ export class ExecRun extends Step implements Routable {
     return outcome;
   }
 
-  /** A string command may be refused too, if its string is long. */
+  /** A string command may be refused too, if its string is long or is made long. */
   private get hasLargeValue(): boolean {
+    if (this.input.queued.some(({ row }) => PADS.has(row.spec.name))) return true;
     return this.operation!.places.some(({ record }) => largeSiblings(record) !== undefined);
   }
 

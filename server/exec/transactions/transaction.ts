@@ -426,8 +426,9 @@ export class Transaction implements ClientTransaction {
       soon: (run) => executor.work.soon(run),
     });
     const run = (stage?: Stage): void => new CrossSlotExec(queued, parts.all, hostFor(stage), done).start();
-    const mayTear = queued.some(({ row }) => row.mayBeRefused) && queued.some(({ row }) => row.isWrite);
-    if (!mayTear) return run();
+    if (!queued.some(({ row }) => row.isWrite)) return run();
+    // Without a trial no part may be refused for its size, or the other parts would be applied alone.
+    if (!queued.some(({ row }) => row.mayBeRefused)) return run('tried');
     trySlots(queued, hostFor('trial'), (refusal) => (refusal === null ? run('tried') : done(refusal)));
   }
 }
