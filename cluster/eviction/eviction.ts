@@ -109,6 +109,7 @@ export class Eviction implements NodePart {
     if (maxmemory === 0) this.candidates.reset();
     if (this.liveBytes <= maxmemory) this.overSinceMs = undefined;
     else this.overSinceMs ??= this.context.clock.elapsed();
+    if (maxmemory > 0 && this.overSinceMs !== undefined) this.counts.measureIfInDoubt();
     this.evictor.goOn();
     this.moveCeiling();
     this.peers.tell(this.fill, policy, maxmemory);

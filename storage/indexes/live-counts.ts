@@ -1,5 +1,12 @@
 import { DATABASES, type DataKey, INTERNAL_DB, type RecordObserver } from '../records/index.js';
-import { type KeyRecord, standing, TOMBSTONE, type Version, type WriterTable } from '../values/index.js';
+import {
+  type KeyRecord,
+  standing,
+  TOMBSTONE,
+  UNKNOWN,
+  type Version,
+  type WriterTable,
+} from '../values/index.js';
 import { liveBytes } from './live-bytes.js';
 
 /** Of a database in what `save` keeps: its number, the keys that have an expiry, and the sum of these. */
@@ -14,6 +21,8 @@ const TRAILERS = [INTERNAL_DB + 1, DATABASES];
 export class LiveCounts implements RecordObserver {
   /** False: the bytes lack those of large collections, or all that were there at the start, until `Recounter` has measured them. */
   isMeasured = true;
+  /** The bytes may include those of a damaged record that was replaced: its length could not be read and subtracted. */
+  mayBeTooHigh = false;
   /** A key has come to life, or is gone; null as long as nobody asks. */
   onLife: ((key: DataKey, born: Version | undefined) => void) | null = null;
   private readonly sizes = new Float64Array(DATABASES);
@@ -42,6 +51,7 @@ export class LiveCounts implements RecordObserver {
     const now = standing(after, this.writers);
     const was = alive(old);
     const is = alive(now);
+    if (before === UNKNOWN) this.mayBeTooHigh = true;
     if (was) this.sizes[db] -= liveBytes(key.length, before!);
     if (is) this.sizes[db] += liveBytes(key.length, after!);
     if (was !== is) {
@@ -64,6 +74,11 @@ export class LiveCounts implements RecordObserver {
     this.slots[db] ??= new Int32Array(this.slotCount);
     this.slots[db][slot] += keys;
     this.totals[db] = (this.totals[db] ?? 0) + keys;
+  }
+
+  /** Has `Recounter` measure the bytes if they may be too high. That reads all records, so only a node above its bound asks. */
+  measureIfInDoubt(): void {
+    if (this.mayBeTooHigh) this.isMeasured = false;
   }
 
   addBytes(db: number, bytes: number): void {
@@ -121,7 +136,8 @@ export class LiveCounts implements RecordObserver {
   save(): Buffer {
     const dbs = this.slots.flatMap((counts, db) => (counts ? [db] : []));
     const rowBytes = HEADER_BYTES + this.slotCount * 4;
-    const sizes = this.isMeasured ? TRAILERS.find((count) => count >= this.slots.length)! : 0;
+    const sizes =
+      this.isMeasured && !this.mayBeTooHigh ? TRAILERS.find((count) => count >= this.slots.length)! : 0;
     const out = Buffer.alloc(dbs.length * rowBytes + sizes * 8);
     dbs.forEach((db, i) => {
       const at = i * rowBytes;

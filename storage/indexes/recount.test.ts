@@ -437,6 +437,30 @@ describe('a damaged record', () => {
     expect((bench.said as unknown[]).slice(2)).toEqual((healthy as unknown[]).slice(2));
   });
 
+  it('leaves no bytes in the count once it is replaced and a measure is asked for', () => {
+    const bench = new Bench();
+    const { counts } = bench.recounter.summaries;
+    bench.recounter.start(undefined);
+    for (const key of KEYS) bench.put(key, 'x'.repeat(100));
+    bench.settle();
+    const healthy = counts.bytes;
+    bench.evict();
+    bench.damage('key 3');
+    bench.read('key 3');
+    bench.put('key 3', 'y'.repeat(100), 2);
+    const tick = () => {
+      for (const now of [1, 2]) {
+        bench.recounter.tick(now, true);
+        bench.settle();
+      }
+    };
+    tick();
+    expect([counts.bytes, bench.recounter.counters.recounts]).toEqual([healthy + 100, 1]);
+    counts.measureIfInDoubt();
+    tick();
+    expect([counts.bytes, counts.isMeasured, counts.mayBeTooHigh]).toEqual([healthy, true, false]);
+  });
+
   it('that was overwritten before its leaf is summed again does not count twice', () => {
     const bench = new Bench();
     bench.recounter.start(undefined);

@@ -151,10 +151,14 @@ export class Recounter {
 
   private count(ahead: readonly RecordEntry[], now: number, withBodies: boolean): void {
     const { uncached } = this.store;
+    const { counts } = this.summaries;
     const rectified = [...this.summaries.rectified];
     for (const { db } of this.doubts.values()) this.grounds[db] = 'nothing';
     this.doubts.clear();
     uncached.begin();
+    // The flag is cleared here, so that a record which is replaced during the walk sets it again.
+    counts.measureIfInDoubt();
+    counts.mayBeTooHigh = false;
     const before = this.summaries.copy();
     const found = this.summaries.blank();
     const newer = new Set<string>();

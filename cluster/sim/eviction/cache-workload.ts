@@ -26,6 +26,12 @@ const VALUE = 'v'.repeat(100);
 const TTL = '1000000';
 const WITHIN_MS = 60_000;
 
+/** A node that has replaced damaged records counts too many bytes until it has measured them, and may refuse writes meanwhile. */
+function hasDoubtfulCount({ instance }: SimNode): boolean {
+  const counts = instance?.assembly.records.counts;
+  return counts !== undefined && (counts.mayBeTooHigh || !counts.isMeasured);
+}
+
 /** Clients that write several times the bound, and what has to hold of the nodes afterwards. */
 export class CacheWorkload {
   readonly clients: readonly BusyClient[];
@@ -100,13 +106,14 @@ export class CacheWorkload {
   private send(link: ClientLink, commands: readonly Command[], done: (isDone: boolean) => void): void {
     link.send(commands, (replies) => {
       const errors = replies.flatMap((reply) => errorIn(reply) ?? []);
-      if (this.plan.policy.startsWith('allkeys') && errors.some((error) => error.startsWith('OOM')))
+      const isFull = errors.some((error) => error.startsWith('OOM'));
+      if (isFull && this.plan.policy.startsWith('allkeys') && !this.world.nodes.some(hasDoubtfulCount))
         this.world.checker.violation(`${link.node.address} answers OOM under ${this.plan.policy}`);
       this.world.queue.defer(() => done(errors.length === 0));
     });
   }
 
-  /** What a damaged record or a failed write has held is not known until the next start. */
+  /** What a damaged record or a failed write has held is not known until the next recount. */
   private miscounts(node: SimNode): boolean {
     const { damaged, store, records } = node.instance!.assembly;
     if (damaged.counters.found + store.counters.failedCommits > 0 || !records.counts.isMeasured) return false;

@@ -30,6 +30,12 @@ describe('eviction', () => {
     const evicted = world.nodes.map(({ instance }) => instance!.assembly.eviction.evictor.counters.evicted);
     expect(Math.max(...evicted)).toBeGreaterThan(0);
   });
+
+  it('comes back under its bound after the disk has damaged many records', () => {
+    const { violations, world } = simulate(swarmPlan({ seed: 636, nodes: 3, minutes: 0.1, mixed: true }));
+    expect(world.nodes[1].instance!.assembly.damaged.counters.found).toBeGreaterThan(10);
+    expect(violations).toEqual([]);
+  });
 });
 
 it('a node that returns full, and has yet to get its deletes, costs the others no write', () => {
