@@ -6,11 +6,11 @@ import type { LoadWaiter, RecordCache, RecordEntry } from './record-cache.js';
 /** Tests make them smaller. */
 export const UNSAVED = {
   /** A body whose nodes without a page take less is left alone: they go with its entry, and a load makes them anew from the journal. */
-  leastBytes: 64 * 1024,
+  leastBytes: 32 * 1024,
   /** The first and the last commit of a checkpoint look at all its nodes, so this bounds a pause. */
   mostBytes: 256 << 20,
   /** A body that rests gets a checkpoint soon if a load would have to make so much anew, and otherwise later. */
-  restingBytes: 1 << 20,
+  restingBytes: 384 * 1024,
 };
 const RESTING_TICKS = 20;
 const LONG_RESTING_TICKS = 200;

@@ -1,13 +1,15 @@
 import { isCorruption, type StorageEngine } from '../engine/index.js';
 import {
-  firstOf,
+  type Children,
   memoryOfNode,
   type Node,
+  PackedBranch,
+  type PageCodec,
   type PageFormat,
   PageReader,
-  type PageSource,
   type PageWriter,
   pageChanges,
+  preparePage,
   readAhead,
   readPage,
   UnreadablePage,
@@ -51,6 +53,8 @@ export class PageFile {
   key: DataKey;
   /** What the keys of its rows begin with. */
   readonly prefix: Buffer;
+  /** The cached leaves of both trees, by page. A packed branch has no objects for its children, and finds them here. */
+  readonly leaves = new Map<number, Node<unknown, unknown>>();
 
   constructor(
     readonly disk: PageDisk,
@@ -72,14 +76,14 @@ export class PageFile {
     return PageReader.of(value, this.seed(row), this.disk.writers);
   }
 
-  /** Returns the bytes of the row. */
-  put(sink: RowSink, row: number, write: (out: PageWriter) => void): number {
+  /** Returns the row, which is valid until the next one is written. */
+  put(sink: RowSink, row: number, write: (out: PageWriter) => void): Buffer {
     const { out } = this.disk;
     out.begin();
     write(out);
     const value = out.end(this.seed(row));
     sink.put(this.rowKey(row), value);
-    return value.length;
+    return value;
   }
 
   private seed(row: number): number {
@@ -88,21 +92,31 @@ export class PageFile {
 }
 
 /** One tree's pages in a file. */
-export class TreeFile<K, E extends K> implements PageSource<K, E> {
+export class TreeFile<K, E extends K> implements PageCodec<K, E> {
   readonly body: number;
+  readonly out: PageWriter;
 
   constructor(
     private readonly file: PageFile,
-    private readonly format: PageFormat<K, E>,
+    readonly format: PageFormat<K, E>,
   ) {
     this.body = file.id;
+    this.out = file.disk.out;
+  }
+
+  cachedLeaf(page: number): Node<K, E> | undefined {
+    return this.file.leaves.get(page) as Node<K, E> | undefined;
+  }
+
+  unloaded(node: Node<K, E>): void {
+    if (this.cachedLeaf(node.page) === node) this.file.leaves.delete(node.page);
   }
 
   /** The root of a tree, from its row; undefined: that is damaged. */
   root(page: number, value: Buffer | undefined): Node<K, E> | undefined {
     const from = this.file.reader(page, value);
     if (from === undefined) return undefined;
-    const node = readPage(from, this.format, this);
+    const node = readPage(from, this);
     this.own(node, page);
     return node;
   }
@@ -122,52 +136,65 @@ export class TreeFile<K, E extends K> implements PageSource<K, E> {
 
   /** The pages that `later` needs beside those of `saved`, numbered from `next` on. */
   plan(saved: Node<K, E> | undefined, later: Node<K, E> | undefined, next: number): TreeWrite {
-    const { file, format } = this;
+    const { file } = this;
     const { fresh, freed } = pageChanges(saved, later, file.id);
     // A node with a freed page may be evicted meanwhile, and come back as another object.
     const nameOf = (node: Node<K, E>): unknown => (node.home === undefined ? node : node.page);
     const numbers = new Map(fresh.map((node, i) => [nameOf(node), next + i]));
     const pageOf = (node: Node<K, E>): number => numbers.get(nameOf(node)) ?? node.page;
+    // A packed branch names the new pages, so it may take the place of the node's children only when these are in the log.
+    const packed = new Map<Node<K, E>, Node<K, E>['parts']>();
     let done = 0;
     const put = (sink: RowSink): number => {
       if (done === fresh.length) return 0;
       const node = fresh[done];
       readAhead(fresh, done, fresh.length);
-      const bytes = file.put(sink, next + done, (out) => writePage(node, format, pageOf, out));
-      format.sum?.(node, file.disk.writers);
-      done++;
-      return bytes;
+      preparePage(node, this);
+      const row = file.put(sink, next + done++, () => writePage(node, this, pageOf));
+      if (PackedBranch.suits(node.height, row.length))
+        packed.set(node, readPage(PageReader.ofSound(row, file.disk.writers), this).parts);
+      return row.length;
     };
     const logged = (): void => {
       const { cache } = file.disk;
       for (const node of freed) cache.remove(node);
-      for (const [i, node] of fresh.entries()) this.saved(node, next + i);
+      for (const [i, node] of fresh.entries()) this.saved(node, next + i, packed.get(node));
       cache.counters.pagesWritten += fresh.length;
     };
     const root = later === undefined ? 0 : pageOf(later);
     return { root, next: next + fresh.length, freed: freed.map(({ page }) => page), put, logged };
   }
 
-  /** Takes the tree's saved nodes out of the cache. */
-  unload(node: Node<K, E>): void {
-    if (node.parts === undefined) return;
-    if (node.height > 0) for (const child of node.parts as readonly Node<K, E>[]) this.unload(child);
-    if (node.home !== undefined) this.file.disk.cache.remove(node);
+  /** Takes the tree's saved nodes, and all leaves of the file, out of the cache. */
+  unload(root: Node<K, E>): void {
+    const { cache } = this.file.disk;
+    const visit = (node: Node<K, E>): void => {
+      if (node.parts === undefined) return;
+      if (node.height > 0)
+        for (const slot of (node.parts as Children<K, E>).slots) if (typeof slot !== 'number') visit(slot);
+      if (node.home !== undefined) cache.remove(node);
+    };
+    visit(root);
+    for (const leaf of this.file.leaves.values()) cache.remove(leaf);
   }
 
   /** After its children. */
-  private saved(node: Node<K, E>, page: number): void {
-    const hadPage = node.home !== undefined;
+  private saved(node: Node<K, E>, page: number, packed: Node<K, E>['parts']): void {
     node.first = this.format.keyOf(node.first);
-    if (node.height > 0 && !hadPage) node.firsts = (node.parts as readonly Node<K, E>[]).map(firstOf);
-    this.own(node, page);
+    if (node.home === undefined) {
+      node.parts = packed ?? node.parts;
+      return this.own(node, page);
+    }
     // Its children in memory may still name their former pages.
-    if (hadPage) this.file.disk.cache.remove(node);
+    this.file.disk.cache.remove(node);
+    node.home = this;
+    node.page = page;
   }
 
   private own(node: Node<K, E>, page: number): void {
     node.home = this;
     node.page = page;
+    if (node.height === 0) this.file.leaves.set(page, node as Node<unknown, unknown>);
     this.file.disk.cache.add(node, memoryOfNode(node, this.format));
   }
 
@@ -193,11 +220,9 @@ export class TreeFile<K, E extends K> implements PageSource<K, E> {
   static take<K, E extends K>(stub: Node<K, E>, value: Buffer | undefined): void {
     const home = stub.home as TreeFile<K, E>;
     const from = home.file.reader(stub.page, value);
-    const node = from && readPage(from, home.format, home);
+    const node = from && readPage(from, home);
     if (node?.height !== stub.height || node.size !== stub.size) return;
     stub.parts = node.parts;
-    stub.firsts = node.firsts;
-    stub.sizes = node.sizes;
     home.own(stub, stub.page);
   }
 }

@@ -30,8 +30,8 @@ export const JOURNAL = {
   mostChanges: 50_000,
   mostRows: 4096,
   /** Beyond that it may have a change and a row for so much memory that a checkpoint would have to write: that spreads its cost. */
-  bytesPerChange: 300,
-  bytesPerRow: 1024,
+  bytesPerChange: 128,
+  bytesPerRow: 400,
   /** A load applies about so many changes in one turn. */
   replayedAtOnce: 256,
   /** A commit writes at least so many bytes of a checkpoint that is under way: some hundred pages. */
@@ -40,13 +40,15 @@ export const JOURNAL = {
 /** A body with no more rows never has a checkpoint under way, so none of its rows lies beyond `Pages.next`. */
 export const FEW_ROWS = 64;
 /** A node takes about so many times the bytes of its page in memory. */
-const MEMORY_PER_BYTE = 4;
+const MEMORY_PER_BYTE = 2;
 /** A checkpoint proceeds so many times as fast as commits change nodes. */
 const SLICE_FACTOR = 2;
 /** A sorted set's tree by score follows after so many changes. Beyond the cache each may read four pages, and the node waits for them. */
 const UNRANKED_CHANGES = { cached: 1024, cold: 128 };
+/** About the memory of an element in a packed leaf beside its bytes. */
+const PACKED_OVERHEAD = 28;
 /** About the memory of that tree, for each member and for the pages that one change touches, bytes. */
-const RANKED_BYTES = 100;
+const RANKED_BYTES = 60;
 const RANKED_CHANGE_BYTES = 4096;
 
 /** A write of a body, as it was handed to the disk. */
@@ -149,7 +151,7 @@ export class PagedBody implements Home {
   /** The memory of all its elements: a little less than `unsavedBytes` when every node has changed. */
   get wholeBytes(): number {
     const { size = 0, bytes = 0 } = this.logged ?? {};
-    return bytes + size * this.format.itemOverhead + (this.savedScores?.size ?? 0) * RANKED_BYTES;
+    return bytes + size * PACKED_OVERHEAD + (this.savedScores?.size ?? 0) * RANKED_BYTES;
   }
 
   /** Further commits have to follow, with or without changes. */
@@ -378,7 +380,9 @@ export class PagedBody implements Home {
 
   /** Returns its bytes. No differences take no row. */
   private putJournal(sink: RowSink, row: number, differences: readonly Difference[]): number {
-    return differences.length === 0 ? 0 : this.file.put(sink, row, (out) => writeJournal(differences, out));
+    return differences.length === 0
+      ? 0
+      : this.file.put(sink, row, (out) => writeJournal(differences, out)).length;
   }
 
   private append(

@@ -120,12 +120,11 @@ export {
 } from './collections/stream-layout.js';
 export { NODES } from './collections/tree-edit.js';
 export {
+  type Children,
   childrenOf,
-  firstOf,
   isShared,
   itemsOf,
   type Node,
-  type PageSource,
   readAhead,
   UnreadablePage,
 } from './collections/tree-nodes.js';
@@ -144,6 +143,7 @@ export { addDecimals, type Int, negated, plainDecimal } from './decimal.js';
 export { reconciled, withLatestExpiry } from './expiry-merge.js';
 export { hlcFromMs, hlcToMs } from './hlc-time.js';
 export type { KeyRecord, Stamps, Version } from './key-record.js';
+export { PackedBranch, type PageCodec } from './pages/packed-pages.js';
 export { PageReader, PageWriter } from './pages/page-bytes.js';
 export {
   IN_HASH_ORDER,
@@ -157,6 +157,7 @@ export {
   memoryOfNode,
   memoryOfUnsaved,
   pageChanges,
+  preparePage,
   readPage,
   unsavedBytesIn,
   writePage,

@@ -1,8 +1,10 @@
 import { type NodeVisitor, TreeDiff } from './tree-diff.js';
 import {
   childFor,
+  eachRun,
   firstFrom,
   inserted,
+  itemOf,
   leavesOf,
   merged,
   NODES,
@@ -11,7 +13,17 @@ import {
   removedAll,
   rootOf,
 } from './tree-edit.js';
-import { childrenOf, itemsOf, leaf, type Node, readAhead } from './tree-nodes.js';
+import {
+  type Children,
+  childrenIn,
+  childrenOf,
+  itemsIn,
+  itemsOf,
+  keyIn,
+  leaf,
+  type Node,
+  readAhead,
+} from './tree-nodes.js';
 
 /** What is measured of many items, or of the parts of a tree. */
 export interface Measure<E, M> {
@@ -50,24 +62,27 @@ export class SortedTree<K, E extends K> {
 
   get(key: K): E | undefined {
     const { order } = this;
-    const items = itemsOf(this.nodeFor(key, 0));
-    const at = firstFrom(items, key, order);
-    return at < items.length && order.compare(items[at], key) === 0 ? items[at] : undefined;
+    const items = itemsIn(this.nodeFor(key, 0));
+    return itemOf(items, firstFrom(items, key, order), key, order);
   }
 
   /** The node of this height that holds the key, if any does. It may be a stub. */
   nodeFor(key: K, height: number): Node<K, E> {
     let node = this.root;
-    while (node.height > height) node = childrenOf(node)[childFor(node.firsts, key, this.order)];
+    while (node.height > height) node = this.childOf(node, key);
     return node;
   }
 
   /** The first node on the way to the key that would have to be read. */
   firstStubFor(key: K): Node<K, E> | undefined {
     let node = this.root;
-    while (node.parts !== undefined && node.height > 0)
-      node = childrenOf(node)[childFor(node.firsts, key, this.order)];
+    while (node.parts !== undefined && node.height > 0) node = this.childOf(node, key);
     return node.parts === undefined ? node : undefined;
+  }
+
+  private childOf(node: Node<K, E>, key: K): Node<K, E> {
+    const children = childrenIn(node);
+    return children.at(childFor(children, key, this.order));
   }
 
   at(index: number): E | undefined {
@@ -75,13 +90,13 @@ export class SortedTree<K, E extends K> {
     let node = this.root;
     let left = index;
     while (node.height > 0) {
-      const children = childrenOf(node);
-      const { sizes } = node;
+      const children = childrenIn(node);
+      const { sizes } = children;
       let i = 0;
       while (left >= sizes[i]) left -= sizes[i++];
-      node = children[i];
+      node = children.at(i);
     }
-    return itemsOf(node)[left];
+    return itemsIn(node).at(left);
   }
 
   /** How many items come before this place. */
@@ -89,12 +104,12 @@ export class SortedTree<K, E extends K> {
     let node = this.root;
     let count = 0;
     while (node.height > 0) {
-      const children = childrenOf(node);
-      const child = childFor(node.firsts, key, this.order);
-      for (let i = 0; i < child; i++) count += node.sizes[i];
-      node = children[child];
+      const children = childrenIn(node);
+      const child = childFor(children, key, this.order);
+      for (let i = 0; i < child; i++) count += children.sizes[i];
+      node = children.at(child);
     }
-    return count + firstFrom(itemsOf(node), key, this.order);
+    return count + firstFrom(itemsIn(node), key, this.order);
   }
 
   /** How many items come before the first one that `fits`; all behind that one fit too. */
@@ -127,24 +142,22 @@ export class SortedTree<K, E extends K> {
   /** Reads the pages of these keys, which are in order, with a few reads for each level instead of one for each key. */
   fetch(keys: readonly K[]): void {
     let nodes = [this.root];
-    let starts = [0];
-    for (;;) {
+    let runs = [keys];
+    while (nodes.length > 0) {
       const below: Node<K, E>[] = [];
-      const startsBelow: number[] = [];
+      const runsBelow: (readonly K[])[] = [];
       for (let i = 0; i < nodes.length; i++) {
         readAhead(nodes, i, nodes.length);
         if (nodes[i].height === 0) continue;
-        const children = childrenOf(nodes[i]);
-        for (let at = starts[i]; at < (starts[i + 1] ?? keys.length); at++) {
-          const child = children[childFor(nodes[i].firsts, keys[at], this.order)];
-          if (child === below.at(-1)) continue;
-          below.push(child);
-          startsBelow.push(at);
-        }
+        const children = childrenIn(nodes[i]);
+        const run = runs[i];
+        eachRun(children, run, this.order, (at, from, to) => {
+          below.push(children.at(at));
+          runsBelow.push(run.slice(from, to));
+        });
       }
-      if (below.length === 0) return;
       nodes = below;
-      starts = startsBelow;
+      runs = runsBelow;
     }
   }
 
@@ -152,7 +165,8 @@ export class SortedTree<K, E extends K> {
   fetchAt(indexes: readonly number[]): void {
     const there = indexes.filter((index) => index < this.size);
     for (let levels = this.root.height; levels >= 0; levels--) {
-      const stubs = [...new Set(there.flatMap((index) => firstStubAt(this.root, index) ?? []))];
+      const found = there.flatMap((index) => firstStubAt(this.root, index) ?? []);
+      const stubs = [...new Map(found.map((stub) => [stub.page, stub])).values()];
       for (let i = 0; i < stubs.length; i++) readAhead(stubs, i, stubs.length);
     }
   }
@@ -179,7 +193,7 @@ export class SortedTree<K, E extends K> {
   private shrunkTo(left: Node<K, E> | null): SortedTree<K, E> {
     if (left === this.root) return this;
     let root = left;
-    while (root !== null && root.height > 0 && childrenOf(root).length === 1) root = childrenOf(root)[0];
+    while (root !== null && root.height > 0 && childrenIn(root).length === 1) root = childrenIn(root).at(0);
     return new SortedTree(root ?? leaf<K, E>([], 0), this.order);
   }
 
@@ -247,8 +261,7 @@ export function signed<K, E extends K, M>(node: Node<K, E>, from: number, to: nu
   if (isWhole && node.signed !== undefined) return node.signed as M;
   let sum: M;
   if (node.height === 0) {
-    const items = itemsOf(node);
-    sum = how.ofItems(isWhole ? items : items.slice(Math.max(0, from), Math.max(0, to)));
+    sum = how.ofItems(isWhole ? itemsOf(node) : itemsIn(node).slice(Math.max(0, from), Math.max(0, to)));
   } else {
     const sums: M[] = [];
     let before = 0;
@@ -266,9 +279,10 @@ export function signed<K, E extends K, M>(node: Node<K, E>, from: number, to: nu
 function firstStubAt<K, E extends K>(root: Node<K, E>, index: number): Node<K, E> | undefined {
   let node = root;
   for (let left = index; node.parts !== undefined && node.height > 0; ) {
+    const children: Children<K, E> = childrenIn(node);
     let i = 0;
-    while (left >= node.sizes[i]) left -= node.sizes[i++];
-    node = childrenOf(node)[i];
+    while (left >= children.sizes[i]) left -= children.sizes[i++];
+    node = children.at(i);
   }
   return node.parts === undefined ? node : undefined;
 }
@@ -294,25 +308,25 @@ function cutsIn<K, E extends K>({ height, size, parts }: Node<K, E>): readonly n
 }
 
 function keyAt<K, E extends K>(node: Node<K, E>, index: number): K {
-  return index === 0 ? node.first : itemsOf(node)[index];
+  return index === 0 ? node.first : keyIn(itemsIn(node), index);
 }
 
 function collect<K, E extends K>(node: Node<K, E>, start: number, end: number, found: E[]): void {
   if (start >= end) return;
   if (node.height === 0) {
-    const items = itemsOf(node);
-    for (let i = Math.max(0, start); i < Math.min(end, node.size); i++) found.push(items[i]);
+    for (const item of itemsIn(node).slice(Math.max(0, start), end)) found.push(item);
     return;
   }
-  const children = childrenOf(node);
-  const { sizes } = node;
+  const children = childrenIn(node);
+  const { sizes } = children;
   let first = 0;
   let before = 0;
   while (before + sizes[first] <= start) before += sizes[first++];
   let behind = first;
   for (let at = before; at < end && behind < sizes.length; ) at += sizes[behind++];
-  for (let i = first; i < behind; before += sizes[i++]) {
-    readAhead(children, i, behind);
-    collect(children[i], start - before, end - before, found);
+  const wanted = children.slice(first, behind);
+  for (let i = 0; i < wanted.length; before += wanted[i++].size) {
+    readAhead(wanted, i, wanted.length);
+    collect(wanted[i], start - before, end - before, found);
   }
 }

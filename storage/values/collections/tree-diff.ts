@@ -1,14 +1,18 @@
 import type { Order } from './tree-edit.js';
-import { childrenOf, isShared, itemsOf, type Node, readAhead } from './tree-nodes.js';
+import {
+  Children,
+  childrenIn,
+  childrenOf,
+  isPacked,
+  isShared,
+  itemsIn,
+  itemsOf,
+  type Node,
+  readAhead,
+} from './tree-nodes.js';
 
 /** Sees each node that only one of two trees has. */
 export type NodeVisitor<K, E extends K> = (node: Node<K, E>, isOfLater: boolean) => void;
-
-/** The children of some branches. */
-interface Level<K, E extends K> {
-  readonly nodes: readonly Node<K, E>[];
-  readonly firsts: readonly K[];
-}
 
 type Pair<K, E extends K> = readonly [old: readonly Node<K, E>[], young: readonly Node<K, E>[]];
 
@@ -52,35 +56,48 @@ export class TreeDiff<K, E extends K> {
   private ofNodes(old: readonly Node<K, E>[], young: readonly Node<K, E>[]): void {
     const oldHeight = old.length === 0 ? 0 : old[0].height;
     const youngHeight = young.length === 0 ? 0 : young[0].height;
-    if (oldHeight > youngHeight) this.ofNodes(this.below(old, false).nodes, young);
-    else if (oldHeight < youngHeight) this.ofNodes(old, this.below(young, true).nodes);
+    if (oldHeight > youngHeight) this.ofNodes(this.below(old, false).slice(), young);
+    else if (oldHeight < youngHeight) this.ofNodes(old, this.below(young, true).slice());
     else if (oldHeight === 0 && this.waiting.length > 0) this.ofPair(old, young);
-    else if (oldHeight === 0) this.ofItems(this.items(old, false), this.items(young, true));
+    else if (oldHeight === 0) this.ofLeaves(old, young);
     else this.ofLevels(this.below(old, false), this.below(young, true));
   }
 
   /** They are cut into runs wherever a node begins at the same place on both sides. */
-  private ofLevels(oldLevel: Level<K, E>, youngLevel: Level<K, E>): void {
-    const { nodes: old, firsts: oldFirsts } = oldLevel;
-    const { nodes: young, firsts: youngFirsts } = youngLevel;
+  private ofLevels(old: Children<K, E>, young: Children<K, E>): void {
+    const orderAt = (i: number, j: number): number => {
+      if (i === old.length || j === young.length) return this.orderAtEnd(old.length - i, young.length - j);
+      return old.shares(i, young, j) ? 0 : this.order.compare(old.keyAt(i), young.keyAt(j));
+    };
     let i = 0;
     let j = 0;
     while (i < old.length || j < young.length) {
-      if (i < old.length && j < young.length && isShared(old[i], young[j])) {
+      if (i < old.length && j < young.length && old.shares(i, young, j)) {
         i++;
         j++;
         continue;
       }
       const oldStart = i;
       const youngStart = j;
-      let order = this.orderAt(oldFirsts, i, youngFirsts, j);
+      let order = orderAt(i, j);
       do {
         if (order <= 0) i++;
         if (order >= 0) j++;
-        order = this.orderAt(oldFirsts, i, youngFirsts, j);
+        order = orderAt(i, j);
       } while (order !== 0);
       this.ofPair(old.slice(oldStart, i), young.slice(youngStart, j));
     }
+  }
+
+  /** Of two packed leaves only the items between their shared ends are decoded. */
+  private ofLeaves(old: readonly Node<K, E>[], young: readonly Node<K, E>[]): void {
+    for (const one of old) this.visitNode?.(one, false);
+    for (const one of young) this.visitNode?.(one, true);
+    if (old.length !== 1 || young.length !== 1) return this.ofItems(allItems(old), allItems(young));
+    const [before, after] = [itemsIn(old[0]), itemsIn(young[0])];
+    if (!isPacked(before) || !isPacked(after)) return this.ofItems(before.slice(), after.slice());
+    const [start, end] = before.sharedEnds(after);
+    this.ofItems(before.slice(start, before.length - end), after.slice(start, after.length - end));
   }
 
   private ofItems(old: readonly E[], young: readonly E[]): void {
@@ -92,36 +109,29 @@ export class TreeDiff<K, E extends K> {
     }
   }
 
-  /** The end of a list comes behind every item. */
   private orderAt(old: readonly K[], i: number, young: readonly K[], j: number): number {
-    if (i === old.length) return j === young.length ? 0 : 1;
-    if (j === young.length) return -1;
+    if (i === old.length || j === young.length) return this.orderAtEnd(old.length - i, young.length - j);
     return old[i] === young[j] ? 0 : this.order.compare(old[i], young[j]);
   }
 
-  private below(branches: readonly Node<K, E>[], isOfLater: boolean): Level<K, E> {
-    const nodes: Node<K, E>[] = [];
-    const firsts: K[] = [];
-    for (const one of branches) {
-      this.visitNode?.(one, isOfLater);
-      const children = childrenOf(one);
-      if (branches.length === 1) return { nodes: children, firsts: one.firsts };
-      for (const child of children) nodes.push(child);
-      for (const first of one.firsts) firsts.push(first);
-    }
-    return { nodes, firsts };
+  /** The end of a list comes behind every item. */
+  private orderAtEnd(oldLeft: number, youngLeft: number): number {
+    return youngLeft - oldLeft;
   }
 
-  private items(leaves: readonly Node<K, E>[], isOfLater: boolean): readonly E[] {
-    const all: E[] = [];
-    for (let i = 0; i < leaves.length; i++) {
-      this.visitNode?.(leaves[i], isOfLater);
-      if (leaves.length === 1) return itemsOf(leaves[i]);
-      readAhead(leaves, i, leaves.length);
-      for (const item of itemsOf(leaves[i])) all.push(item);
-    }
-    return all;
+  private below(branches: readonly Node<K, E>[], isOfLater: boolean): Children<K, E> {
+    for (const one of branches) this.visitNode?.(one, isOfLater);
+    return branches.length === 1 ? childrenIn(branches[0]) : Children.of(branches.flatMap(childrenOf));
   }
+}
+
+function allItems<K, E extends K>(leaves: readonly Node<K, E>[]): readonly E[] {
+  const all: E[] = [];
+  for (let i = 0; i < leaves.length; i++) {
+    readAhead(leaves, i, leaves.length);
+    for (const item of itemsOf(leaves[i])) all.push(item);
+  }
+  return all;
 }
 
 function beginsWithStub<K, E extends K>(nodes: readonly Node<K, E>[]): boolean {

@@ -1,4 +1,19 @@
-import { branch, childrenOf, itemsOf, leaf, type Node, withChild, withItem } from './tree-nodes.js';
+import {
+  branch,
+  Children,
+  childrenIn,
+  childrenOf,
+  type Items,
+  isPacked,
+  itemsIn,
+  itemsOf,
+  keyIn,
+  leaf,
+  type Node,
+  type Slot,
+  withChild,
+  withItem,
+} from './tree-nodes.js';
 
 /** Tests make them smaller, so that small collections have many pages. Trees of any shape can be read. */
 export const NODES = {
@@ -8,6 +23,9 @@ export const NODES = {
   leafBytes: 8192,
 };
 
+/** So many items go into a packed leaf one by one. For more it is decoded. */
+const FEW_SPLICES = 3;
+
 /** The order and the size of a tree's items. */
 export interface Order<K, E extends K> {
   /** Negative: `a` comes first; 0: they are the same item, of which a tree holds one. */
@@ -16,35 +34,89 @@ export interface Order<K, E extends K> {
   weigh(item: E): number;
 }
 
-/** Which child of a branch with these first keys holds the key, if any does. */
-export function childFor<K, E extends K>(firsts: readonly K[], key: K, order: Order<K, E>): number {
+/** Which of a branch's children holds the key, if any does. */
+export function childFor<K, E extends K>(children: Children<K, E>, key: K, order: Order<K, E>): number {
   let low = 0;
-  let high = firsts.length - 1;
+  let high = children.length - 1;
   while (low < high) {
     const middle = (low + high + 1) >> 1;
-    if (order.compare(firsts[middle], key) <= 0) low = middle;
+    if (order.compare(children.keyAt(middle), key) <= 0) low = middle;
     else high = middle - 1;
   }
   return low;
 }
 
 /** The index of the first of the items that does not come before the key. */
-export function firstFrom<K, E extends K>(items: readonly K[], key: K, order: Order<K, E>): number {
+export function firstFrom<K, E extends K>(
+  items: Items<K, E>,
+  key: K,
+  order: Pick<Order<K, E>, 'compare'>,
+): number {
   let low = 0;
   let high = items.length;
   while (low < high) {
     const middle = (low + high) >> 1;
-    if (order.compare(items[middle], key) < 0) low = middle + 1;
+    if (order.compare(keyIn(items, middle), key) < 0) low = middle + 1;
     else high = middle;
   }
   return low;
 }
 
+/** The item at the index that `firstFrom` has found, if it is the key's. */
+export function itemOf<K, E extends K>(
+  items: Items<K, E>,
+  at: number,
+  key: K,
+  order: Order<K, E>,
+): E | undefined {
+  const item = at < items.length ? items.at(at) : undefined;
+  return item !== undefined && order.compare(item, key) === 0 ? item : undefined;
+}
+
+/** Cuts keys, which are in order, into runs that each belong to one child. */
+export function eachRun<K, E extends K>(
+  children: Children<K, E>,
+  keys: readonly K[],
+  order: Order<K, E>,
+  visit: (child: number, from: number, to: number) => void,
+): void {
+  for (let from = 0, to = 0; from < keys.length; from = to) {
+    const child = childFor(children, keys[from], order);
+    const isLast = child + 1 === children.length || from + 1 === keys.length;
+    to = isLast ? keys.length : firstFrom<K, K>(keys, children.keyAt(child + 1), order);
+    visit(child, from, to);
+  }
+}
+
 /** One node above all these, which are of one height. */
 export function rootOf<K, E extends K>(nodes: readonly Node<K, E>[]): Node<K, E> {
   let level = nodes;
-  while (level.length > 1) level = grouped(level).map(branch);
+  while (level.length > 1) {
+    const height = level[0].height + 1;
+    level = grouped(level).map((some) => branch(height, Children.of(some)));
+  }
   return level[0];
+}
+
+/** A branch in the place of `node`, whose children these slots come from. */
+function rebuilt<K, E extends K>(
+  node: Node<K, E>,
+  { packed }: Children<K, E>,
+  slots: readonly Slot<K, E>[],
+): Node<K, E> {
+  const isUsed = packed !== undefined && slots.some((slot) => typeof slot === 'number');
+  return branch(node.height, Children.of(slots, isUsed ? packed : undefined));
+}
+
+/** New leaves take the form of the one that they were made from. */
+function packedLike<K, E extends K>(old: Items<K, E>, leaves: Node<K, E>[]): Node<K, E>[] {
+  if (isPacked(old))
+    for (const one of leaves) {
+      // A leaf that begins with one item lies at an end that grows, where objects are quicker.
+      if (one.size > 1) one.parts = old.pack(itemsOf(one), one.weight);
+      one.first = keyIn(itemsIn(one), 0);
+    }
+  return leaves;
 }
 
 /** As few leaves as hold the items, which are in order; one at least. */
@@ -74,12 +146,13 @@ export function inserted<K, E extends K>(
   order: Order<K, E>,
 ): readonly Node<K, E>[] {
   if (node.height === 0) return insertedInLeaf(node, item, order);
-  const children = childrenOf(node);
-  const at = childFor(node.firsts, item, order);
-  const made = inserted(children[at], item, order);
-  if (made.length === 1) return [withChild(node, at, made[0])];
-  const all = children.toSpliced(at, 1, ...made);
-  return all.length <= NODES.most ? [branch(all)] : halves(all, at).map(branch);
+  const children = childrenIn(node);
+  const at = childFor(children, item, order);
+  const child = children.at(at);
+  const made = inserted(child, item, order);
+  if (made.length === 1) return [withChild(node, children, at, child, made[0])];
+  const all = children.slots.toSpliced(at, 1, ...made);
+  return (all.length <= NODES.most ? [all] : halves(all, at)).map((some) => rebuilt(node, children, some));
 }
 
 function insertedInLeaf<K, E extends K>(
@@ -87,17 +160,22 @@ function insertedInLeaf<K, E extends K>(
   item: E,
   order: Order<K, E>,
 ): readonly Node<K, E>[] {
-  const old = itemsOf(node);
+  const old = itemsIn(node);
   const at = firstFrom(old, item, order);
-  const gone = at < old.length && order.compare(old[at], item) === 0 ? old[at] : undefined;
-  const items = old.toSpliced(at, gone === undefined ? 0 : 1, item);
+  const gone = itemOf(old, at, item, order);
+  const replaced = gone === undefined ? 0 : 1;
+  const size = old.length + 1 - replaced;
   const weight = node.weight + order.weigh(item) - (gone === undefined ? 0 : order.weigh(gone));
-  if (items.length > NODES.most || (weight > NODES.leafBytes && items.length > 1))
-    return halves(items, at).flatMap((half) => leavesOf(half, order));
-  const next = leaf<K, E>(items, weight);
-  // The branch above then keeps its list of first keys.
-  if (at > 0) next.first = node.first;
-  return [withItem(node, next, gone, item)];
+  if (size <= NODES.most && weight <= NODES.leafBytes)
+    return [
+      withItem(node, leaf(old.toSpliced(at, replaced, item), weight, at > 0 ? node.first : item), gone, item),
+    ];
+  if (size === 1) return [withItem(node, leaf<K, E>([item], weight), gone, item)];
+  const items = old.slice().toSpliced(at, replaced, item);
+  return packedLike(
+    old,
+    halves(items, at).flatMap((half) => leavesOf(half, order)),
+  );
 }
 
 /** The same with many items, which are in order. */
@@ -108,21 +186,40 @@ export function merged<K, E extends K>(
 ): readonly Node<K, E>[] {
   // That way the sums follow from those of before, and the other items are not looked at.
   if (items.length === 1) return inserted(node, items[0], order);
-  if (node.height === 0) return leavesOf(mergedItems(itemsOf(node), items, order), order);
-  const children = childrenOf(node);
-  const { firsts } = node;
-  const all: Node<K, E>[] = [];
+  if (node.height === 0) return mergedInLeaf(node, items, order);
+  const children = childrenIn(node);
+  const { slots } = children;
+  const all: Slot<K, E>[] = [];
   let kept = 0;
-  for (let from = 0; from < items.length; kept++) {
-    for (const at = childFor(firsts, items[from], order); kept < at; ) all.push(children[kept++]);
-    const to = kept + 1 === children.length ? items.length : firstFrom(items, firsts[kept + 1], order);
-    const made = merged(children[kept], items.slice(from, to), order);
-    if (to - from === items.length && made.length === 1) return [withChild(node, kept, made[0])];
+  let only: Node<K, E> | undefined;
+  eachRun(children, items, order, (at, from, to) => {
+    const child = children.at(at);
+    const made = merged(child, items.slice(from, to), order);
+    if (to - from === items.length && made.length === 1) only = withChild(node, children, at, child, made[0]);
+    while (kept < at) all.push(slots[kept++]);
     for (const part of made) all.push(part);
-    from = to;
+    kept++;
+  });
+  if (only !== undefined) return [only];
+  while (kept < slots.length) all.push(slots[kept++]);
+  return grouped(all).map((some) => rebuilt(node, children, some));
+}
+
+function mergedInLeaf<K, E extends K>(
+  node: Node<K, E>,
+  items: readonly E[],
+  order: Order<K, E>,
+): readonly Node<K, E>[] {
+  const old = itemsIn(node);
+  if (isPacked(old) && items.length <= FEW_SPLICES) {
+    let made: readonly Node<K, E>[] = [node];
+    let done = 0;
+    while (done < items.length && made.length === 1) made = insertedInLeaf(made[0], items[done++], order);
+    if (done === items.length) return made;
   }
-  while (kept < children.length) all.push(children[kept++]);
-  return grouped(all).map(branch);
+  const leaves = leavesOf(mergedItems(itemsOf(node), items, order), order);
+  // Many new leaves are measured soon, which is quicker with objects.
+  return leaves.length > 2 ? leaves : packedLike(old, leaves);
 }
 
 function mergedItems<K, E extends K>(
@@ -144,26 +241,28 @@ function mergedItems<K, E extends K>(
 /** The node without the key's item; null: nothing is left. */
 export function removed<K, E extends K>(node: Node<K, E>, key: K, order: Order<K, E>): Node<K, E> | null {
   if (node.height === 0) {
-    const items = itemsOf(node);
+    const items = itemsIn(node);
     const at = firstFrom(items, key, order);
-    if (at === items.length || order.compare(items[at], key) !== 0) return node;
+    const gone = itemOf(items, at, key, order);
+    if (gone === undefined) return node;
     if (items.length === 1) return null;
-    const next = leaf<K, E>(items.toSpliced(at, 1), node.weight - order.weigh(items[at]));
-    if (at > 0) next.first = node.first;
-    return withItem(node, next, items[at]);
+    const first = at > 0 ? node.first : keyIn(items, 1);
+    return withItem(node, leaf(items.toSpliced(at, 1), node.weight - order.weigh(gone), first), gone);
   }
-  const children = childrenOf(node);
-  const at = childFor(node.firsts, key, order);
-  const left = removed(children[at], key, order);
-  if (left === children[at]) return node;
-  if (left === null) return children.length === 1 ? null : branch(children.toSpliced(at, 1));
+  const children = childrenIn(node);
+  const { slots } = children;
+  const at = childFor(children, key, order);
+  const child = children.at(at);
+  const left = removed(child, key, order);
+  if (left === child) return node;
+  if (left === null) return slots.length === 1 ? null : rebuilt(node, children, slots.toSpliced(at, 1));
   if (isSparse(left)) {
-    if (at > 0 && haveRoom(children[at - 1], left))
-      return branch(children.toSpliced(at - 1, 2, joined(children[at - 1], left)));
-    if (at + 1 < children.length && haveRoom(left, children[at + 1]))
-      return branch(children.toSpliced(at, 2, joined(left, children[at + 1])));
+    if (at > 0 && haveRoom(children.at(at - 1), left))
+      return rebuilt(node, children, slots.toSpliced(at - 1, 2, joined(children.at(at - 1), left)));
+    if (at + 1 < slots.length && haveRoom(left, children.at(at + 1)))
+      return rebuilt(node, children, slots.toSpliced(at, 2, joined(left, children.at(at + 1))));
   }
-  return withChild(node, at, left);
+  return withChild(node, children, at, child, left);
 }
 
 /** The same with many keys, which are in order. */
@@ -174,34 +273,31 @@ export function removedAll<K, E extends K>(
 ): Node<K, E> | null {
   if (keys.length === 1) return removed(node, keys[0], order);
   if (node.height === 0) {
+    const old = itemsIn(node);
     let at = 0;
     const kept = itemsOf(node).filter((item) => {
       while (at < keys.length && order.compare(keys[at], item) < 0) at++;
       return at === keys.length || order.compare(keys[at], item) !== 0;
     });
     if (kept.length === node.size) return node;
-    return kept.length === 0
-      ? null
-      : leaf(
-          kept,
-          kept.reduce((sum, item) => sum + order.weigh(item), 0),
-        );
+    const weight = kept.reduce((sum, item) => sum + order.weigh(item), 0);
+    return kept.length === 0 ? null : packedLike(old, [leaf<K, E>(kept, weight)])[0];
   }
-  const children = childrenOf(node);
-  const { firsts } = node;
-  const all: Node<K, E>[] = [];
+  const children = childrenIn(node);
+  const { slots } = children;
+  const all: Slot<K, E>[] = [];
   let kept = 0;
-  for (let from = 0; from < keys.length; kept++) {
-    for (const at = childFor(firsts, keys[from], order); kept < at; ) all.push(children[kept++]);
-    const to = kept + 1 === children.length ? keys.length : firstFrom(keys, firsts[kept + 1], order);
-    const left = removedAll(children[kept], keys.slice(from, to), order);
-    from = to;
-    if (left === null) continue;
-    const isJoined = all.length > 0 && isSparse(left) && haveRoom(all.at(-1)!, left);
-    all.push(isJoined ? joined(all.pop()!, left) : left);
-  }
-  while (kept < children.length) all.push(children[kept++]);
-  return all.length === 0 ? null : branch(all);
+  eachRun(children, keys, order, (at, from, to) => {
+    while (kept < at) all.push(slots[kept++]);
+    kept++;
+    const left = removedAll(children.at(at), keys.slice(from, to), order);
+    if (left === null) return;
+    const before = all.length > 0 && isSparse(left) ? children.nodeOf(all.at(-1)!) : undefined;
+    if (before !== undefined && haveRoom(before, left)) all[all.length - 1] = joined(before, left);
+    else all.push(left);
+  });
+  while (kept < slots.length) all.push(slots[kept++]);
+  return all.length === 0 ? null : rebuilt(node, children, all);
 }
 
 /** It becomes one with a neighbour where both fit into one. */
@@ -225,7 +321,7 @@ function grouped<T>(parts: readonly T[]): (readonly T[])[] {
 }
 
 function widthOf<K, E extends K>(node: Node<K, E>): number {
-  return node.height === 0 ? node.size : childrenOf(node).length;
+  return node.height === 0 ? node.size : childrenIn(node).length;
 }
 
 function haveRoom<K, E extends K>(a: Node<K, E>, b: Node<K, E>): boolean {
@@ -234,5 +330,5 @@ function haveRoom<K, E extends K>(a: Node<K, E>, b: Node<K, E>): boolean {
 
 function joined<K, E extends K>(a: Node<K, E>, b: Node<K, E>): Node<K, E> {
   if (a.height === 0) return leaf([...itemsOf(a), ...itemsOf(b)], a.weight + b.weight);
-  return branch([...childrenOf(a), ...childrenOf(b)]);
+  return branch(a.height, Children.of([...childrenOf(a), ...childrenOf(b)]));
 }

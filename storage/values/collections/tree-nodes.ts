@@ -11,6 +11,10 @@ export interface PageSource<K, E extends K> {
   readonly body: number;
   /** Fills these stubs before it returns, and may make stubs of any other saved nodes. Throws `UnreadablePage`. */
   load(stubs: readonly Node<K, E>[]): void;
+  /** The cached leaf that has this page. */
+  cachedLeaf(page: number): Node<K, E> | undefined;
+  /** The node has become a stub. */
+  unloaded(node: Node<K, E>): void;
 }
 
 /** A page is damaged or gone, or the disk does not give it. Trees are immutable, so the code that touched it has changed none. */
@@ -24,6 +28,41 @@ export class UnreadablePage extends Error {
   }
 }
 
+/** The items of a leaf as the bytes of a page. Each call decodes only the items that it returns. */
+export interface PackedItems<K, E extends K> {
+  readonly length: number;
+  /** About the memory that the items take, bytes. */
+  readonly memory: number;
+  keyAt(index: number): K;
+  at(index: number): E;
+  slice(start?: number, end?: number): E[];
+  toSpliced(index: number, removed: number, item?: E): PackedItems<K, E>;
+  /** Other items in the same form, unless they are too long for it. */
+  pack(items: readonly E[], weight: number): Items<K, E>;
+  /** How many items at the start, and how many further ones at the end, are known to be the same in both. */
+  sharedEnds(other: PackedItems<K, E>): readonly [start: number, end: number];
+}
+
+export type Items<K, E extends K> = readonly E[] | PackedItems<K, E>;
+
+/** The stubs of a branch's leaves as the bytes of its page. All branches that were made from that page share them. */
+export interface PackedStubs<K, E extends K> {
+  readonly body: number;
+  /** About the memory that the stubs take, bytes. */
+  readonly memory: number;
+  readonly sizes: readonly number[];
+  keyAt(place: number): K;
+  /** See `Children.pageAt`. */
+  pageAt(place: number, body: number): number;
+  /** The cached leaf, or else a new stub. */
+  nodeAt(place: number): Node<K, E>;
+  /** The same, and from now on always this object. */
+  pin(place: number): Node<K, E>;
+}
+
+/** A child, or its place among the packed stubs of its branch. */
+export type Slot<K, E extends K> = Node<K, E> | number;
+
 /** Stubs that are read together: at most so many, and about so many bytes. */
 const PAGES_AT_ONCE = 256;
 const BYTES_AT_ONCE = 1 << 20;
@@ -31,7 +70,7 @@ const NONE: readonly never[] = [];
 
 /**
  * A leaf or a branch. Its content never changes, but it need not be in memory: a node that is saved as a page may become a *stub*, which keeps
- * only its size, first key and sums. `itemsOf` and `childrenOf` read the page again, as a page fault does.
+ * only its size, first key and sums. `itemsIn` and `childrenIn` read the page again, as a page fault does.
  */
 export class Node<K, E extends K> {
   measured: unknown = undefined;
@@ -53,31 +92,108 @@ export class Node<K, E extends K> {
     readonly weight: number,
     public first: K,
     /** undefined: it is a stub. */
-    public parts: readonly E[] | readonly Node<K, E>[] | undefined,
-    /** The first key and the size of each child: to look at the children themselves takes most of the time in a tree that no cache holds. */
-    public firsts: readonly K[] = NONE,
-    public sizes: readonly number[] = NONE,
+    public parts: Items<K, E> | Children<K, E> | undefined,
   ) {}
 
   /** Of a saved node. */
   unload(): void {
     this.parts = undefined;
-    this.firsts = NONE;
-    this.sizes = NONE;
+    this.home!.unloaded(this);
   }
 }
 
-export function itemsOf<K, E extends K>(leaf: Node<K, E>): readonly E[] {
-  if (leaf.parts === undefined) leaf.home!.load([leaf]);
-  leaf.isHot = true;
-  return leaf.parts as readonly E[];
+/** The children of a branch. They stay usable when the branch becomes a stub. */
+export class Children<K, E extends K> {
+  constructor(
+    readonly slots: readonly Slot<K, E>[],
+    /** The size of each child, so that counting touches no child. */
+    readonly sizes: readonly number[],
+    readonly packed?: PackedStubs<K, E>,
+  ) {}
+
+  static of<K, E extends K>(slots: readonly Slot<K, E>[], packed?: PackedStubs<K, E>): Children<K, E> {
+    const sizes = slots.map((slot) => (typeof slot === 'number' ? packed!.sizes[slot] : slot.size));
+    return new Children(slots, sizes, packed);
+  }
+
+  get length(): number {
+    return this.slots.length;
+  }
+
+  /** Two calls may return different objects for a saved leaf: compare them with `isShared`. */
+  at(index: number): Node<K, E> {
+    return this.nodeOf(this.slots[index]);
+  }
+
+  nodeOf(slot: Slot<K, E>): Node<K, E> {
+    return typeof slot === 'number' ? this.packed!.nodeAt(slot) : slot;
+  }
+
+  /** The child as an object that all versions of the branch share, so that all of them see it get another page. */
+  pin(index: number): Node<K, E> {
+    const slot = this.slots[index];
+    return typeof slot === 'number' ? this.packed!.pin(slot) : slot;
+  }
+
+  /** The child's first key. */
+  keyAt(index: number): K {
+    const slot = this.slots[index];
+    return typeof slot === 'number' ? this.packed!.keyAt(slot) : slot.first;
+  }
+
+  /** The child's page in this body; 0: it has none there. */
+  pageAt(index: number, body: number): number {
+    const slot = this.slots[index];
+    return typeof slot === 'number' ? this.packed!.pageAt(slot, body) : pageIn(slot, body);
+  }
+
+  slice(start = 0, end = this.length): Node<K, E>[] {
+    return this.slots.slice(start, end).map((slot) => this.nodeOf(slot));
+  }
+
+  /** `isShared` for a child of each, without decoding them. */
+  shares(index: number, other: Children<K, E>, otherIndex: number): boolean {
+    const [a, b] = [this.slots[index], other.slots[otherIndex]];
+    if (typeof a !== 'number' && typeof b !== 'number') return isShared(a, b);
+    if (a === b && this.packed === other.packed) return true;
+    const { body } = (typeof a === 'number' ? this : other).packed!;
+    const page = this.pageAt(index, body);
+    return page !== 0 && page === other.pageAt(otherIndex, body);
+  }
 }
 
-/** The branch's `firsts` and `sizes` are there from this call until another node is read. */
+export function isPacked<K, E extends K>(items: Items<K, E>): items is PackedItems<K, E> {
+  return !Array.isArray(items);
+}
+
+export function itemsIn<K, E extends K>(leaf: Node<K, E>): Items<K, E> {
+  return partsOf(leaf) as Items<K, E>;
+}
+
+export function childrenIn<K, E extends K>(branch: Node<K, E>): Children<K, E> {
+  return partsOf(branch) as Children<K, E>;
+}
+
+function partsOf<K, E extends K>(node: Node<K, E>): Node<K, E>['parts'] {
+  if (node.parts === undefined) node.home!.load([node]);
+  node.isHot = true;
+  return node.parts;
+}
+
+/** All items of a leaf, decoded. */
+export function itemsOf<K, E extends K>(leaf: Node<K, E>): readonly E[] {
+  const items = itemsIn(leaf);
+  return isPacked(items) ? items.slice() : items;
+}
+
+/** All children of a branch, decoded. */
 export function childrenOf<K, E extends K>(branch: Node<K, E>): readonly Node<K, E>[] {
-  if (branch.parts === undefined) branch.home!.load([branch]);
-  branch.isHot = true;
-  return branch.parts as readonly Node<K, E>[];
+  const children = childrenIn(branch);
+  return children.packed === undefined ? (children.slots as readonly Node<K, E>[]) : children.slice();
+}
+
+export function keyIn<K, E extends K>(items: Items<K, E>, index: number): K {
+  return isPacked(items) ? items.keyAt(index) : items[index];
 }
 
 /** If the node at `start` is a stub, reads it together with some of the stubs up to `end`. */
@@ -99,40 +215,42 @@ export function isShared<K, E extends K>(a: Node<K, E>, b: Node<K, E>): boolean 
   return a === b || (a.page === b.page && a.home !== undefined && a.home.body === b.home?.body);
 }
 
-export function leaf<K, E extends K>(items: readonly E[], weight: number): Node<K, E> {
-  return new Node<K, E>(0, items.length, weight, items[0], items);
+/** The node's page in this body; 0: it has none there. */
+export function pageIn<K, E extends K>({ home, page }: Node<K, E>, body: number): number {
+  return home?.body === body ? page : 0;
 }
 
-export function branch<K, E extends K>(children: readonly Node<K, E>[]): Node<K, E> {
-  return branchOf(children, children.map(firstOf), children.map(sizeOf));
+export function leaf<K, E extends K>(
+  items: Items<K, E>,
+  weight: number,
+  first = keyIn(items, 0),
+): Node<K, E> {
+  return new Node<K, E>(0, items.length, weight, first, items);
 }
 
-export function firstOf<K, E extends K>({ first }: Node<K, E>): K {
-  return first;
-}
-
-export function sizeOf<K, E extends K>({ size }: Node<K, E>): number {
-  return size;
-}
-
-function branchOf<K, E extends K>(
-  children: readonly Node<K, E>[],
-  firsts: readonly K[],
-  sizes: readonly number[],
+export function branch<K, E extends K>(
+  height: number,
+  children: Children<K, E>,
+  first = children.keyAt(0),
 ): Node<K, E> {
   let size = 0;
-  for (const one of sizes) size += one;
-  return new Node(children[0].height + 1, size, 0, firsts[0], children, firsts, sizes);
+  for (const one of children.sizes) size += one;
+  return new Node(height, size, 0, first, children);
 }
 
-/** The branch with another child in the place of one. */
-export function withChild<K, E extends K>(node: Node<K, E>, at: number, child: Node<K, E>): Node<K, E> {
-  const children = childrenOf(node);
-  const gone = children[at];
-  const firsts = child.first === node.firsts[at] ? node.firsts : withPart(node.firsts, at, child.first);
-  const sizes = child.size === gone.size ? node.sizes : withPart(node.sizes, at, child.size);
-  const next = branchOf(withPart(children, at, child), firsts, sizes);
-  if (node.measured !== undefined) next.exchange = { before: node, gone, come: child };
+/** The branch `node`, which has these children, with `come` in the place of its child `gone`. */
+export function withChild<K, E extends K>(
+  node: Node<K, E>,
+  { slots, sizes, packed }: Children<K, E>,
+  at: number,
+  gone: Node<K, E>,
+  come: Node<K, E>,
+): Node<K, E> {
+  const nextSizes = come.size === gone.size ? sizes : withPart(sizes, at, come.size);
+  const children = new Children(withPart(slots, at, come), nextSizes, packed);
+  const size = node.size - gone.size + come.size;
+  const next = new Node(node.height, size, 0, at === 0 ? come.first : node.first, children);
+  if (node.measured !== undefined) next.exchange = { before: node, gone, come };
   return next;
 }
 

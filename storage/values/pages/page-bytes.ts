@@ -7,6 +7,9 @@ const USUAL_BYTES = 32 * 1024;
 const SHORT_TEXT = 24;
 /** V8 copies shorter slices of a string. A longer one would keep the whole page in memory. */
 const COPIED_SLICE = 13;
+/** Packed entries (`packed-pages.ts`) are copied into one buffer to be read. Longer ones get a buffer for each access. */
+export const SCRATCH_BYTES = 16 * 1024;
+const NOBODY: readonly number[] = [];
 
 /**
  * Writes a row of a paged body. Frozen:
@@ -18,15 +21,34 @@ const COPIED_SLICE = 13;
 export class PageWriter {
   private bytes = Buffer.allocUnsafeSlow(USUAL_BYTES);
   private view = new DataView(this.bytes.buffer);
-  private at = CRC_BYTES;
-  private named: number[] = [];
+  at = CRC_BYTES;
+  /** The writers that the content names. The list is replaced when it grows, so others may keep it. */
+  named = NOBODY;
 
   constructor(readonly writers: WriterTable) {}
 
-  begin(): void {
+  /** Returns where the content begins. */
+  begin(): number {
     if (this.bytes.length > USUAL_BYTES) this.use(Buffer.allocUnsafeSlow(USUAL_BYTES));
     this.at = CRC_BYTES;
-    this.named = [];
+    this.named = NOBODY;
+    return this.at;
+  }
+
+  /** Names these writers, so that bytes of a page that names them can be copied. It comes before any call of `writer`. */
+  inherit(named: readonly number[]): void {
+    this.named = named;
+  }
+
+  /** Bytes that are encoded already. */
+  raw(bytes: string): void {
+    this.need(bytes.length);
+    this.at += this.bytes.latin1Write(bytes, this.at);
+  }
+
+  /** The bytes that were written from `start` on. */
+  since(start: number): string {
+    return this.bytes.latin1Slice(start, this.at);
   }
 
   /** The row, valid until the next `begin`. */
@@ -70,7 +92,8 @@ export class PageWriter {
 
   writer(writer: number): void {
     const place = this.named[0] === writer ? 0 : this.named.indexOf(writer);
-    this.count(place < 0 ? this.named.push(writer) - 1 : place);
+    this.count(place < 0 ? this.named.length : place);
+    if (place < 0) this.named = this.named.concat(writer);
   }
 
   private need(more: number): void {
@@ -88,28 +111,62 @@ export class PageWriter {
 
 /** Reads what a `PageWriter` has written. */
 export class PageReader {
-  private at = CRC_BYTES;
+  private static readonly scratch = new PageReader(Buffer.allocUnsafeSlow(SCRATCH_BYTES), NOBODY);
+  /** The object whose bytes are in `scratch`. */
+  private static owner: object | undefined;
+  at = CRC_BYTES;
   private readonly view: DataView;
-  private readonly named: number[] = [];
   /** The beginning of the row, from which short texts are cut. */
-  private readonly start: string;
+  private start: string | undefined = undefined;
 
   private constructor(
     private readonly bytes: Buffer,
-    writers: WriterTable,
+    public named: readonly number[],
   ) {
-    const end = bytes.length - 2;
     this.view = new DataView(bytes.buffer, bytes.byteOffset, bytes.length);
-    this.start = bytes.latin1Slice(0, Math.min(end, USUAL_BYTES));
-    for (let at = end - this.view.getUint16(end) * WRITER_BYTES; at < end; at += WRITER_BYTES)
-      this.named.push(writers.indexAt(bytes, at));
   }
 
   /** undefined: the row is missing, damaged, or belongs elsewhere. */
   static of(row: Buffer | undefined, seed: number, writers: WriterTable): PageReader | undefined {
     if (row === undefined || row.length < CRC_BYTES + 2) return undefined;
-    const isSound = row.readUInt32BE(0) === zlib.crc32(row.subarray(CRC_BYTES), seed);
-    return isSound ? new PageReader(row, writers) : undefined;
+    if (row.readUInt32BE(0) !== zlib.crc32(row.subarray(CRC_BYTES), seed)) return undefined;
+    return PageReader.ofSound(row, writers);
+  }
+
+  /** Without a look at the checksum: for a row that was just written. */
+  static ofSound(row: Buffer, writers: WriterTable): PageReader {
+    const end = row.length - 2;
+    const named = new Array<number>(row.readUInt16BE(end));
+    for (let i = 0; i < named.length; i++)
+      named[i] = writers.indexAt(row, end - (named.length - i) * WRITER_BYTES);
+    return new PageReader(row, named);
+  }
+
+  /** A reader for the bytes that `owner` keeps and never changes. It is valid until the next call. */
+  static over(owner: object, bytes: string, named: readonly number[], at: number): PageReader {
+    let reader = PageReader.scratch;
+    if (bytes.length > SCRATCH_BYTES) reader = new PageReader(Buffer.from(bytes, 'latin1'), named);
+    else if (owner !== PageReader.owner) {
+      PageReader.owner = owner;
+      reader.bytes.latin1Write(bytes, 0);
+      reader.named = named;
+      reader.start = bytes;
+    }
+    reader.at = at;
+    return reader;
+  }
+
+  get length(): number {
+    return this.bytes.length;
+  }
+
+  /** The bytes that were read from `start` on. */
+  since(start: number): string {
+    return this.bytes.latin1Slice(start, this.at);
+  }
+
+  skip(bytes: number): void {
+    this.at += bytes;
   }
 
   count(): number {
@@ -136,8 +193,9 @@ export class PageReader {
     const length = this.count();
     const { at } = this;
     this.at += length;
-    const isCut = length < COPIED_SLICE && this.at <= this.start.length;
-    return isCut ? this.start.slice(at, this.at) : this.bytes.latin1Slice(at, this.at);
+    if (length >= COPIED_SLICE || this.at > USUAL_BYTES) return this.bytes.latin1Slice(at, this.at);
+    this.start ??= this.bytes.latin1Slice(0, Math.min(this.length, USUAL_BYTES));
+    return this.start.slice(at, this.at);
   }
 
   writer(): number {

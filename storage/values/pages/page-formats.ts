@@ -26,11 +26,15 @@ export interface PageFormat<K, E extends K> {
   keyOf(key: K): K & { readonly name: string };
   writeItem(item: E, out: PageWriter): void;
   readItem(from: PageReader): E;
-  /** Works out what its stub will tell. Right after a node was written, its items are in the processor's cache. */
+  skipItem(from: PageReader): void;
+  /** The key with which an item, or a stub, begins. */
+  readKey(from: PageReader): K;
+  /** Works out what its stub will tell. */
   sum?(node: Node<K, E>, writers: WriterTable): void;
   /** What the stub of a child knows beside its size. */
   writeStub(child: Node<K, E>, out: PageWriter): void;
   readStub(child: Node<K, E>, from: PageReader): void;
+  skipStub(from: PageReader): void;
 }
 
 // Bits of an element's kind.
@@ -49,6 +53,10 @@ export const IN_HASH_ORDER = elementPages(false);
  *     stub:  first name | bytes | i32 checksum | f64 oldest | f64 newest | f64 first expiry | writers, and each of them | two i32 of the signature
  */
 function elementPages(areByName: boolean): PageFormat<Place, Element> {
+  const readKey = (from: PageReader): Place => {
+    const name = from.text();
+    return { name, hash: hashOf(name, areByName) };
+  };
   return {
     order: BY_PLACE,
     itemOverhead: ELEMENT_OVERHEAD,
@@ -56,6 +64,8 @@ function elementPages(areByName: boolean): PageFormat<Place, Element> {
     keyOf: ({ name, hash }) => ({ name, hash }),
     writeItem: writeElement,
     readItem: (from) => readElement(from, areByName),
+    skipItem: skipElement,
+    readKey,
     sum: (node, writers) => void signed(node, 0, node.size, signing(writers)),
     writeStub(child, out) {
       out.text(child.first.name);
@@ -63,10 +73,16 @@ function elementPages(areByName: boolean): PageFormat<Place, Element> {
       for (const half of signed(child, 0, child.size, signing(out.writers))) out.i32(half | 0);
     },
     readStub(child, from) {
-      const name = from.text();
-      child.first = { name, hash: hashOf(name, areByName) };
+      child.first = readKey(from);
       child.measured = readSum(from);
       child.signed = [from.i32() >>> 0, from.i32() >>> 0];
+    },
+    skipStub(from) {
+      from.skip(from.count());
+      from.count();
+      from.skip(4 + 3 * 8);
+      for (let writers = from.count(); writers > 0; writers--) from.count();
+      from.skip(2 * 4);
     },
   };
 }
@@ -79,10 +95,13 @@ export const IN_SCORE_ORDER: PageFormat<Ranked, Ranked> = {
   keyOf: (key) => key,
   writeItem: writeRanked,
   readItem: readRanked,
+  skipItem: skipRanked,
+  readKey: readRanked,
   writeStub: (child, out) => writeRanked(child.first, out),
   readStub(child, from) {
     child.first = readRanked(from);
   },
+  skipStub: skipRanked,
 };
 
 /** A row of the journal. Frozen: the number of differences, and for each 0 and a name that is gone, or 1 and an item. */
@@ -135,6 +154,15 @@ function readElement(from: PageReader, areByName: boolean): Element {
   return new Element(name, hashOf(name, areByName), writer, hlc, type, expireAt, payload, stamps);
 }
 
+function skipElement(from: PageReader): void {
+  from.skip(from.count());
+  const kind = from.count();
+  from.count();
+  from.skip((kind & EXPIRES) === 0 ? 8 : 2 * 8);
+  from.skip(from.count());
+  if ((kind & STAMPED) !== 0) from.skip(3 * 8);
+}
+
 function writeSum({ bytes, checksum, oldest, newest, firstExpiry, writers }: Sum, out: PageWriter): void {
   out.count(bytes);
   out.i32(checksum);
@@ -159,6 +187,11 @@ function readSum(from: PageReader): Sum {
 function writeRanked({ score, name }: Ranked, out: PageWriter): void {
   out.f64(score);
   out.text(name);
+}
+
+function skipRanked(from: PageReader): void {
+  from.skip(8);
+  from.skip(from.count());
 }
 
 function readRanked(from: PageReader): Ranked {

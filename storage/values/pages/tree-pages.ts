@@ -1,18 +1,29 @@
 import {
-  childrenOf,
-  firstOf,
-  itemsOf,
+  branch,
+  Children,
+  childrenIn,
+  type Items,
+  isPacked,
+  itemsIn,
+  keyIn,
   Node,
-  type PageSource,
   readAhead,
-  sizeOf,
 } from '../collections/tree-nodes.js';
-import type { PageReader, PageWriter } from './page-bytes.js';
+import { PackedBranch, PackedLeaf, type PageCodec } from './packed-pages.js';
+import type { PageReader } from './page-bytes.js';
 import type { PageFormat } from './page-formats.js';
 
 /** The memory of a node beside its parts, and of a child's place in a branch, bytes. */
-const NODE_BYTES = 200;
-const SLOT_BYTES = 24;
+const NODE_BYTES = 120;
+const SLOT_BYTES = 16;
+
+/** Works out what the node's stub will tell, and packs a leaf. It comes before the node's row is begun. */
+export function preparePage<K, E extends K>(node: Node<K, E>, codec: PageCodec<K, E>): void {
+  codec.format.sum?.(node, codec.out.writers);
+  if (node.height > 0) return;
+  const items = itemsIn(node);
+  if (!isPacked(items)) node.parts = PackedLeaf.of(items, node.weight, codec);
+}
 
 /**
  * The content of a node's page. Frozen:
@@ -21,20 +32,38 @@ const SLOT_BYTES = 24;
  */
 export function writePage<K, E extends K>(
   node: Node<K, E>,
-  format: PageFormat<K, E>,
+  codec: PageCodec<K, E>,
   pageOf: (child: Node<K, E>) => number,
-  out: PageWriter,
 ): void {
+  const { format, out } = codec;
   out.count(node.height);
   out.count(node.size);
   out.count(node.weight);
-  if (node.height === 0) {
-    for (const item of itemsOf(node)) format.writeItem(item, out);
-    return;
-  }
-  const children = childrenOf(node);
+  if (node.height > 0) return writeChildren(node, codec, pageOf);
+  const items = itemsIn(node);
+  if (items instanceof PackedLeaf) {
+    out.inherit(items.named);
+    items.copy(out);
+  } else for (const item of items as readonly E[]) format.writeItem(item, out);
+}
+
+function writeChildren<K, E extends K>(
+  node: Node<K, E>,
+  { format, out }: PageCodec<K, E>,
+  pageOf: (child: Node<K, E>) => number,
+): void {
+  const children = childrenIn(node);
+  const packed = children.packed as PackedBranch<K, E> | undefined;
+  // A branch that has a page may have been read again since its children were pinned.
+  const isCopied = packed?.isCopyable === true && node.home === undefined;
+  if (isCopied) out.inherit(packed.named);
   out.count(children.length);
-  for (const child of children) {
+  for (const slot of children.slots) {
+    if (isCopied && typeof slot === 'number' && !packed.isPinned(slot)) {
+      packed.copy(out, slot, slot + 1);
+      continue;
+    }
+    const child = children.nodeOf(slot);
     out.count(pageOf(child));
     out.count(child.size);
     out.count(child.weight);
@@ -43,51 +72,43 @@ export function writePage<K, E extends K>(
 }
 
 /** The node of a page, with stubs for its children. */
-export function readPage<K, E extends K>(
-  from: PageReader,
-  format: PageFormat<K, E>,
-  home: PageSource<K, E>,
-): Node<K, E> {
+export function readPage<K, E extends K>(from: PageReader, codec: PageCodec<K, E>): Node<K, E> {
   const height = from.count();
   const size = from.count();
   const weight = from.count();
-  if (height === 0) {
-    const items = new Array<E>(size);
-    for (let i = 0; i < size; i++) items[i] = format.readItem(from);
-    return new Node<K, E>(0, size, weight, format.keyOf(items[0]), items);
-  }
-  const children = new Array<Node<K, E>>(from.count());
-  for (let i = 0; i < children.length; i++) {
-    const page = from.count();
-    const child = new Node<K, E>(height - 1, from.count(), from.count(), undefined as K, undefined);
-    child.page = page;
-    child.home = home;
-    format.readStub(child, from);
-    children[i] = child;
-  }
-  return new Node(height, size, 0, children[0].first, children, children.map(firstOf), children.map(sizeOf));
+  if (height > 0) return branch(height, PackedBranch.read(from, height, codec));
+  const items = PackedLeaf.read(from, size, weight, codec);
+  return new Node<K, E>(0, size, weight, codec.format.keyOf(keyIn(items, 0)), items);
 }
 
-/** About what a node that is no stub takes in memory more than a stub, bytes. */
+/** About what a node that is no stub takes in memory, bytes. A leaf counts its own stub, because a packed branch does not. */
 export function memoryOfNode<K, E extends K>(node: Node<K, E>, format: PageFormat<K, E>): number {
-  if (node.height === 0) return NODE_BYTES + node.weight + node.size * format.itemOverhead;
-  let bytes = NODE_BYTES;
-  for (const first of node.firsts)
-    bytes += SLOT_BYTES + format.childOverhead + format.keyOf(first).name.length;
+  let bytes = memoryOfUnsaved(node, format);
+  if (node.height === 0) return bytes;
+  for (const slot of (node.parts as Children<K, E>).slots)
+    if (typeof slot !== 'number') bytes += format.keyOf(slot.first).name.length;
   return bytes;
 }
 
-/** The same for a node without a page, more quickly. A branch shares its children with the saved one that it has replaced. */
+/** The same for a node without a page, more quickly. */
 export function memoryOfUnsaved<K, E extends K>(node: Node<K, E>, format: PageFormat<K, E>): number {
-  if (node.height === 0) return memoryOfNode(node, format);
-  return NODE_BYTES + node.firsts.length * (SLOT_BYTES + format.childOverhead);
+  if (node.height === 0) {
+    const items = node.parts as Items<K, E>;
+    return (
+      format.childOverhead + (isPacked(items) ? items.memory : node.weight + node.size * format.itemOverhead)
+    );
+  }
+  const { length, packed } = node.parts as Children<K, E>;
+  return NODE_BYTES + length * SLOT_BYTES + (packed?.memory ?? length * format.childOverhead);
 }
 
 /** Of all nodes of a tree that have no page. */
 export function unsavedBytesIn<K, E extends K>(node: Node<K, E>, format: PageFormat<K, E>): number {
   if (node.home !== undefined) return 0;
   let bytes = memoryOfUnsaved(node, format);
-  if (node.height > 0) for (const child of childrenOf(node)) bytes += unsavedBytesIn(child, format);
+  if (node.height === 0) return bytes;
+  for (const slot of childrenIn(node).slots)
+    if (typeof slot !== 'number') bytes += unsavedBytesIn(slot, format);
   return bytes;
 }
 
@@ -110,26 +131,30 @@ export function pageChanges<K, E extends K>(
 ): PageChanges<K, E> {
   const fresh: Node<K, E>[] = [];
   const freed: Node<K, E>[] = [];
-  let old: Node<K, E>[] = [];
-  let young: Node<K, E>[] = [];
+  let old: Children<K, E>[] = [];
+  let young: Children<K, E>[] = [];
   for (let height = Math.max(saved?.height ?? 0, later?.height ?? 0); height >= 0; height--) {
-    if (saved?.height === height) old.push(saved);
-    if (later?.height === height) young.push(later);
-    const unused = new Map(old.map((node) => [node.page, node]));
-    const unsaved = young.filter((node) => node.home?.body !== body || !unused.delete(node.page));
-    for (const node of unsaved) fresh.push(node);
-    for (const node of unused.values()) freed.push(node);
-    old = height === 0 ? [] : below([...unused.values()]);
-    young = height === 0 ? [] : below(unsaved);
+    if (saved?.height === height) old.push(Children.of([saved]));
+    if (later?.height === height) young.push(Children.of([later]));
+    const [firstFresh, firstFreed] = [fresh.length, freed.length];
+    const unused = new Set<number>();
+    for (const some of old) for (let i = 0; i < some.length; i++) unused.add(some.pageAt(i, body));
+    for (const some of young)
+      for (let i = 0; i < some.length; i++) {
+        const page = some.pageAt(i, body);
+        if (page === 0 || !unused.delete(page)) fresh.push(some.pin(i));
+      }
+    for (const some of old)
+      for (let i = 0; i < some.length; i++) if (unused.has(some.pageAt(i, body))) freed.push(some.at(i));
+    old = height === 0 ? [] : below(freed.slice(firstFreed));
+    young = height === 0 ? [] : below(fresh.slice(firstFresh));
   }
   return { fresh: fresh.reverse(), freed };
 }
 
-function below<K, E extends K>(branches: readonly Node<K, E>[]): Node<K, E>[] {
-  const all: Node<K, E>[] = [];
-  for (let i = 0; i < branches.length; i++) {
+function below<K, E extends K>(branches: readonly Node<K, E>[]): Children<K, E>[] {
+  return branches.map((one, i) => {
     readAhead(branches, i, branches.length);
-    for (const child of childrenOf(branches[i])) all.push(child);
-  }
-  return all;
+    return childrenIn(one);
+  });
 }
