@@ -5,6 +5,7 @@ export { Coordinator } from './coordinator.js';
 export type { CoordinatorOptions } from './coordinator-options.js';
 export { HintAnswer, type Hints } from './hints.js';
 export type { Hold } from './holds.js';
+export { ColdChanges } from './large/cold-pages.js';
 export {
   type CollectionChange,
   canBuildOn,

@@ -43,8 +43,8 @@ export interface Request extends Route {
   readonly isSweep?: boolean;
   /** It may be run on made-up records, to find out which keys it and those behind it reach. */
   readonly mayRunDry?: boolean;
-  /** An element of its one key that it is likely to touch: see `large/cold-pages.ts`. */
-  readonly element?: string | undefined;
+  /** Elements of its one key that it is likely to touch: see `large/cold-pages.ts`. */
+  readonly elementNames?: readonly string[] | undefined;
   /** Of a plain write of one key: its sender's, who may send more before this one has run. */
   readonly order?: WriteOrder | undefined;
   readonly readLevel: Level;

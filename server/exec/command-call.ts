@@ -5,7 +5,15 @@ import type { KeyRecord } from '../../storage/values/index.js';
 import { hasPeers, type LateReply, MARKS_DB, withInternal } from '../call/index.js';
 import type { ClientState } from '../client/index.js';
 import type { ReplyBytes } from '../resp/index.js';
-import { bytesIn, type CommandRow, type Elements, isSerial, type Levels, TEXT_STEP } from '../table/index.js';
+import {
+  bytesIn,
+  type CommandRow,
+  type Elements,
+  isSerial,
+  type Levels,
+  namedElements,
+  TEXT_STEP,
+} from '../table/index.js';
 import { encodeCommand, encodeReply, type RemoteSettings } from './call-codec.js';
 import { CommandFrame, LONG_REPLY } from './command-frame.js';
 import { readsApart } from './joint.js';
@@ -213,9 +221,8 @@ export class CommandCall extends CommandFrame implements Routable {
     return isPlain && this.keys.count === 1 ? this.client.order : undefined;
   }
 
-  get element(): string | undefined {
-    const { elementAt } = this.row.spec;
-    return elementAt === undefined ? undefined : this.argv.at(elementAt);
+  get elementNames(): readonly string[] | undefined {
+    return namedElements(this.row.spec, this.argv);
   }
 
   readAtOnce(record: KeyRecord | null): void {

@@ -4,6 +4,8 @@ export const INVALID_ID = 'ERR Invalid stream ID specified as stream command arg
 const MOST = 2n ** 64n - 1n;
 /** Longer ones Redis does not look at. */
 const LONGEST = 127;
+/** Both halves fit into a double. */
+const PLAIN_ID = /^(\d{1,15})-(\d{1,15})$/;
 const WORD = 2 ** 32;
 const scratch = Buffer.alloc(ID_BYTES);
 
@@ -54,6 +56,8 @@ function unsigned(text: string): bigint | undefined {
 
 /** `1526919030474-55`, or the milliseconds alone: then the sequence number is `otherwise`. undefined: it is no id. */
 export function parseId(text: string, otherwise: number | bigint = 0): string | undefined {
+  const plain = PLAIN_ID.exec(text);
+  if (plain !== null) return idOf(Number(plain[1]), Number(plain[2]));
   const nul = text.indexOf('\0');
   const shown = nul < 0 ? text : text.slice(0, nul);
   if (text.length > LONGEST) return undefined;

@@ -3,9 +3,9 @@ import {
   decodeFacts,
   ENTRY,
   encodeFacts,
+  endOfEntries,
   FACTS,
   FIRST_ID,
-  GROUP,
   idIn,
   lastIdIn,
   type Row,
@@ -30,9 +30,10 @@ export class Stream {
 
   constructor(readonly elements: Elements) {
     this.row = rowOf(elements.large ?? { keys: () => elements.names() });
-    this.facts = decodeFacts(elements.get(FACTS));
-    this.firstEntry = this.row.countBefore(ENTRY);
-    this.behindEntries = this.row.countBefore(GROUP);
+    const facts = elements.get(FACTS);
+    this.facts = decodeFacts(facts);
+    this.firstEntry = facts === undefined ? 0 : 1;
+    this.behindEntries = endOfEntries(this.row);
     this.lastId = lastIdIn(this.row, this.facts, this.behindEntries);
   }
 

@@ -30,6 +30,8 @@ const FEW = 4;
 /** The pages of so many elements are read together, and used before the cache lets go of them. */
 const AT_ONCE = 512;
 const BYTES_AT_ONCE = 1 << 20;
+/** A command that names more elements reads their pages itself. */
+const LOADED_BEFORE = 128;
 /** The average size of elements says enough about so many. */
 const MANY = 10_000;
 
@@ -44,6 +46,20 @@ function* fetched(large: LargeElements, names: readonly string[]): Iterable<stri
     large.fetch(some);
     yield* some;
   }
+}
+
+/** The elements that a command names, if it has few enough to have their pages loaded before it runs. */
+export function namedElements(
+  { elementAt, elementStep }: { readonly elementAt?: number; readonly elementStep?: number },
+  argv: readonly string[],
+): readonly string[] | undefined {
+  if (elementAt === undefined) return undefined;
+  const first = elementAt < 0 ? argv.length + elementAt : elementAt;
+  if (elementStep === undefined) return [argv[first]];
+  if (argv.length > Math.abs(elementStep) * LOADED_BEFORE) return undefined;
+  const names: string[] = [];
+  for (let at = first; at > 1 && at < argv.length; at += elementStep) names.push(argv[at]);
+  return names;
 }
 
 /** Those of these names that are there, each once. */

@@ -15,6 +15,7 @@ export {
   expectCopies,
   inPortions,
   type Meter,
+  namedElements,
   portionOf,
   walk,
 } from './elements.js';

@@ -217,8 +217,10 @@ export interface CommandSpec<C extends Call = Call> {
   readonly expiryPlaces?: (argv: readonly string[]) => readonly number[];
   /** The argument that it writes as the value of its one key. A long one is staged first (`exec/pieces/long-set.ts`). */
   readonly valueAt?: number;
-  /** The argument that mostly names the one element it touches; -1: the last. See `Request.element`. */
+  /** The argument that mostly names an element that it touches; -1: the last. See `Request.elementNames`. */
   readonly elementAt?: number;
+  /** Further elements lie so many arguments apart; negative: before the first. */
+  readonly elementStep?: number;
   /**
    * Goes through the register of its slot, and so is linearizable, at whatever level: what it does depends on what is there, and
    * its client relies on nobody else having done the same (`SET lock id NX`). All its keys are in one slot.

@@ -85,33 +85,30 @@ it('many collections with journals get checkpoints before they leave the cache',
   const changes = Object.fromEntries(Array.from({ length: 50 }, (_, i) => [`new ${i}`, 'x']));
   for (const key of keys) bench.write(key, bench.changed(bench.many(key, 3000), changes));
   expect(bench.pages.checkpoints).toBe(keys.length);
-  bench.cacheBytes = 100_000;
+  bench.cacheBytes = 20_000;
   bench.tick(3);
   for (const key of keys) expect(elementsOf(bench.stored(key))!.size).toBe(3050);
   expect(bench.pages.pagesRead).toBe(0);
 });
 
 it.each([
-  [0.6, false],
-  [0.8, true],
-])(
-  'a set that takes %f of the cache and changes all over: checkpoints to make room, %s',
-  (share, needsRoom) => {
-    const bench = new Bench();
-    bench.cacheBytes = 1 << 26;
-    let record = bench.many('set', 30_000);
-    bench.cacheBytes = bench.store.peek(0, 'set')!.body!.paged!.wholeBytes / share;
-    for (let round = 0; round < 40; round++) {
-      const names = Array.from({ length: 100 }, (_, i) => `member ${round * 100 + i}`);
-      record = bench.changed(record, Object.fromEntries(names.map((name) => [name, 'x'])));
-      bench.write('set', record);
-      bench.tick();
-      expect(bench.store.cachedBytes).toBeLessThan(1.05 * bench.cacheBytes);
-    }
-    expect(bench.pages.checkpoints > 1).toBe(needsRoom);
-    expect(elementsOf(record)!.differencesTo(elementsOf(bench.stored('set'))!)).toEqual([]);
-  },
-);
+  [1, false],
+  [8, true],
+])('a set of %i times the cache that changes all over: checkpoints to make room, %s', (share, needsRoom) => {
+  const bench = new Bench();
+  bench.cacheBytes = 1 << 26;
+  let record = bench.many('set', 30_000);
+  bench.cacheBytes = elementsOf(record)!.bytes / share;
+  for (let round = 0; round < 40; round++) {
+    const names = Array.from({ length: 100 }, (_, i) => `member ${round * 100 + i}`);
+    record = bench.changed(record, Object.fromEntries(names.map((name) => [name, 'x'])));
+    bench.write('set', record);
+    bench.tick();
+    expect(bench.store.cachedBytes).toBeLessThan(1.05 * bench.cacheBytes);
+  }
+  expect(bench.pages.checkpoints > 1).toBe(needsRoom);
+  expect(elementsOf(record)!.differencesTo(elementsOf(bench.stored('set'))!)).toEqual([]);
+});
 
 describe('a sorted set that is changed all over, and fits into the cache', () => {
   const SIZE = 30_000;

@@ -5,21 +5,23 @@ import type { LoadWaiter, RecordCache, RecordEntry } from './record-cache.js';
 
 /** Tests make them smaller. */
 export const UNSAVED = {
-  /** A body whose nodes without a page take less is left alone: they go with its entry, and a load makes them anew from the journal. */
-  leastBytes: 32 * 1024,
+  /** A body whose changed pages have fewer bytes is left alone: they go with its entry, and a load makes them anew from the journal. */
+  negligibleBytes: 64 * 1024,
+  /** The memory that the unsaved nodes of any body may take. */
+  leastBytes: 64 * 1024,
   /** The first and the last commit of a checkpoint look at all its nodes, so this bounds a pause. */
-  mostBytes: 256 << 20,
-  /** A body that rests gets a checkpoint soon if a load would have to make so much anew, and otherwise later. */
+  mostBytes: 64 << 20,
+  /** A body that rests gets a checkpoint soon if a load would have to read so many bytes of pages, and otherwise later. */
   restingBytes: 384 * 1024,
 };
 const RESTING_TICKS = 20;
 const LONG_RESTING_TICKS = 200;
-/** Checkpoints that one tick begins, by the memory of their nodes. */
+/** Checkpoints that one tick begins, by the bytes of their pages. */
 const BYTES_PER_TICK = 2 << 20;
-/** Such nodes of all bodies together may take this share of the cache. They count as records, which may have no more than half. */
-const SHARE_OF_CACHE = 0.4;
-/** Or this share, for bodies that fit into it whole. Random writes would soon change every page of their checkpoints again. */
-const SHARE_IF_WHOLE = 0.75;
+/** Unsaved nodes of all bodies together may take this share of the cache. The longer they stay, the more changes each written page holds. */
+const SHARE_OF_CACHE = 0.6;
+/** One of several bodies may take so many times its part of that. Their checkpoints come at different times, so few are full at once. */
+const OVERBOOKING = 1.8;
 
 /** The record store, as the upkeep knows it. */
 interface UpkeepHost {
@@ -32,7 +34,7 @@ interface UpkeepHost {
 
 /** Decides when bodies get their checkpoints, and has a record with a damaged page loaded again, which reports it. */
 export class BodyUpkeep implements BodyHost {
-  /** The entries whose bodies have more than `UNSAVED.leastBytes` without a page. */
+  /** The entries whose bodies have more than `UNSAVED.negligibleBytes` to write. */
   private readonly unsaved: Set<RecordEntry>;
   /** Their next write begins a checkpoint. */
   private readonly due = new WeakSet<BodyOwner>();
@@ -55,7 +57,7 @@ export class BodyUpkeep implements BodyHost {
 
   mostUnsaved(owner: BodyOwner): number {
     if (this.due.delete(owner)) return 0;
-    const share = this.cachePerBody * this.shareOf(owner);
+    const share = this.allowed * Math.min(1, OVERBOOKING / Math.max(1, this.unsaved.size));
     return Math.max(UNSAVED.leastBytes, Math.min(UNSAVED.mostBytes, share));
   }
 
@@ -79,7 +81,7 @@ export class BodyUpkeep implements BodyHost {
   /** The entry's body was read or written. */
   changed(entry: RecordEntry): void {
     this.cache.resize(entry);
-    if (unsavedBytesOf(entry) > UNSAVED.leastBytes || isCheckpointing(entry)) this.unsaved.add(entry);
+    if (changedBytesOf(entry) > UNSAVED.negligibleBytes || isCheckpointing(entry)) this.unsaved.add(entry);
     else this.unsaved.delete(entry);
     // A body of a format before pages had to be read whole.
     if (entry.record != null && entry.body?.record != null && entry.body.paged === undefined)
@@ -107,21 +109,18 @@ export class BodyUpkeep implements BodyHost {
 
   /** Those that have rested, and the oldest while all together exceed their share. A checkpoint under way gets commits of its own. */
   private restSome(): void {
-    let excess = 0;
-    for (const entry of this.unsaved) {
-      this.cache.unsavedBytes += unsavedBytesOf(entry);
-      excess += unsavedBytesOf(entry) - this.cachePerBody * this.shareOf(entry);
-    }
+    for (const entry of this.unsaved) this.cache.unsavedBytes += unsavedBytesOf(entry);
+    let excess = this.cache.unsavedBytes - this.allowed;
     let room = BYTES_PER_TICK;
     for (const entry of this.unsaved) {
       const paged = entry.body?.paged;
       if (paged?.fork?.state === 'open') continue;
-      const bytes = unsavedBytesOf(entry);
+      const bytes = changedBytesOf(entry);
       const patience = bytes >= UNSAVED.restingBytes ? RESTING_TICKS : LONG_RESTING_TICKS;
       const hasRested = paged === undefined || ++paged.idleTicks >= patience;
       if (room <= 0 || !(hasRested || excess > 0 || isCheckpointing(entry))) continue;
       this.rest(entry);
-      excess -= bytes;
+      excess -= unsavedBytesOf(entry);
       room -= bytes;
     }
   }
@@ -136,13 +135,8 @@ export class BodyUpkeep implements BodyHost {
     this.rewrite(entry);
   }
 
-  private get cachePerBody(): number {
-    return this.cacheBytes() / Math.max(1, this.unsaved.size);
-  }
-
-  private shareOf({ body }: BodyOwner): number {
-    const whole = body?.paged?.wholeBytes ?? Number.POSITIVE_INFINITY;
-    return whole <= this.cachePerBody * SHARE_IF_WHOLE ? SHARE_IF_WHOLE : SHARE_OF_CACHE;
+  private get allowed(): number {
+    return this.cacheBytes() * SHARE_OF_CACHE;
   }
 
   private reload(entry: RecordEntry): void {
@@ -157,6 +151,10 @@ export class BodyUpkeep implements BodyHost {
 
 function unsavedBytesOf({ body }: RecordEntry): number {
   return bodiesOf(body).reduce((sum, { paged }) => sum + (paged?.unsavedBytes ?? 0), 0);
+}
+
+function changedBytesOf({ body }: RecordEntry): number {
+  return bodiesOf(body).reduce((sum, { paged }) => sum + (paged?.changedBytes ?? 0), 0);
 }
 
 function isCheckpointing({ body }: RecordEntry): boolean {

@@ -34,7 +34,7 @@ export {
 } from './key-layout.js';
 export { isLarge, isPartlyFlushed, largeOf, largeSiblings } from './large-records.js';
 export { loadAll } from './load-all.js';
-export { loadStubs } from './page-file.js';
+export { loadStubs, loadStubsNow } from './page-file.js';
 export { GRACE } from './reclaimer.js';
 export type { Certainty, WhenCertain } from './record-cache.js';
 export { FREE_FLAG, LOST_TEXT, type LoadWaiter, RecordEntry } from './record-cache.js';

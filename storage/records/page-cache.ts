@@ -1,8 +1,9 @@
 /** Tests lower it. */
 export const PAGE_CACHE = { mostBytes: Number.POSITIVE_INFINITY };
-const FULL_SHARE = 0.8;
+/** So many leaves that later versions have replaced stay cached, for readers that are a commit or two behind. */
+const RETIRED = 128;
 
-/** A saved node of some tree that is in memory. */
+/** A saved or released node of some tree that is in memory. */
 export interface CachedPage {
   isHot: boolean;
   unload(): void;
@@ -17,15 +18,11 @@ export class PageCache {
   readonly counters = { reads: 0, pagesRead: 0, pagesWritten: 0, checkpoints: 0 };
   /** With the bytes that each one counts for. */
   private readonly pages = new Map<CachedPage, number>();
-  private hasEvicted = false;
+  private readonly retired: (CachedPage | undefined)[] = [];
+  private nextRetired = 0;
   private hand = this.pages.keys();
 
   constructor(readonly limit: () => number) {}
-
-  /** Pages have been evicted, or soon will be. The limit rises at each checkpoint, which brings no page back. */
-  get isFull(): boolean {
-    return this.hasEvicted || this.bytes > FULL_SHARE * Math.min(this.limit(), PAGE_CACHE.mostBytes);
-  }
 
   add(page: CachedPage, bytes: number): void {
     this.bytes += bytes - (this.pages.get(page) ?? 0);
@@ -34,14 +31,26 @@ export class PageCache {
 
   /** Makes a stub of it. */
   remove(page: CachedPage): void {
+    this.forget(page);
+    page.unload();
+  }
+
+  /** The page stays in memory, and is no longer evicted. */
+  forget(page: CachedPage): void {
     this.bytes -= this.pages.get(page) ?? 0;
     this.pages.delete(page);
-    page.unload();
+  }
+
+  /** A later version has replaced the page. It goes soon, so that it does not crowd out pages that are in use. */
+  retire(page: CachedPage): void {
+    const oldest = this.retired[this.nextRetired];
+    if (oldest !== undefined && this.pages.has(oldest)) this.remove(oldest);
+    this.retired[this.nextRetired] = page;
+    this.nextRetired = (this.nextRetired + 1) % RETIRED;
   }
 
   trim(): void {
     for (const limit = Math.min(this.limit(), PAGE_CACHE.mostBytes); this.bytes > limit; ) {
-      this.hasEvicted = true;
       const { done, value: page } = this.hand.next();
       if (done === true) this.hand = this.pages.keys();
       else if (page.isHot) page.isHot = false;

@@ -1,18 +1,25 @@
 import { isCorruption, type StorageEngine } from '../engine/index.js';
 import {
   type Children,
+  childrenIn,
+  isSaved,
+  itemsIn,
   memoryOfNode,
+  NODES,
   type Node,
   PackedBranch,
   type PageCodec,
   type PageFormat,
   PageReader,
   type PageWriter,
+  type Patch,
   pageChanges,
   preparePage,
   readAhead,
   readPage,
   UnreadablePage,
+  type Unsaved,
+  unsavedIn,
   type WriterTable,
   writePage,
 } from '../values/index.js';
@@ -35,7 +42,7 @@ export interface RowSink {
 }
 
 /** The pages that a tree needs on the disk. */
-export interface TreeWrite {
+export interface TreeWrite<K, E extends K> {
   /** The root's page; 0: there is no tree. */
   readonly root: number;
   /** The first number that is still free. */
@@ -43,6 +50,8 @@ export interface TreeWrite {
   readonly freed: readonly number[];
   /** Hands over the next page, and returns its bytes; 0: none is left. */
   put(sink: RowSink): number;
+  /** A tree that was made from the written one goes on after the checkpoint. None of its leaves will need a freed page. */
+  keep(later: Node<K, E>): void;
   /** All rows are in the log: the new nodes may become stubs. */
   logged(): void;
 }
@@ -95,6 +104,8 @@ export class PageFile {
 export class TreeFile<K, E extends K> implements PageCodec<K, E> {
   readonly body: number;
   readonly out: PageWriter;
+  /** The branches that `releaseAll` has seen since the last checkpoint. */
+  private released = new WeakMap<Node<K, E>, Unsaved>();
 
   constructor(
     private readonly file: PageFile,
@@ -135,11 +146,11 @@ export class TreeFile<K, E extends K> implements PageCodec<K, E> {
   }
 
   /** The pages that `later` needs beside those of `saved`, numbered from `next` on. */
-  plan(saved: Node<K, E> | undefined, later: Node<K, E> | undefined, next: number): TreeWrite {
+  plan(saved: Node<K, E> | undefined, later: Node<K, E> | undefined, next: number): TreeWrite<K, E> {
     const { file } = this;
     const { fresh, freed } = pageChanges(saved, later, file.id);
     // A node with a freed page may be evicted meanwhile, and come back as another object.
-    const nameOf = (node: Node<K, E>): unknown => (node.home === undefined ? node : node.page);
+    const nameOf = (node: Node<K, E>): unknown => (isSaved(node) ? node.page : node);
     const numbers = new Map(fresh.map((node, i) => [nameOf(node), next + i]));
     const pageOf = (node: Node<K, E>): number => numbers.get(nameOf(node)) ?? node.page;
     // A packed branch names the new pages, so it may take the place of the node's children only when these are in the log.
@@ -155,14 +166,82 @@ export class TreeFile<K, E extends K> implements PageCodec<K, E> {
         packed.set(node, readPage(PageReader.ofSound(row, file.disk.writers), this).parts);
       return row.length;
     };
+    let rebased: (readonly [Node<K, E>, Patch<K, E>])[] = [];
+    const keep = (kept: Node<K, E>): void => {
+      rebased = this.rebased(kept, fresh, next, new Set(freed.map(({ page }) => page)));
+    };
     const logged = (): void => {
       const { cache } = file.disk;
+      this.released = new WeakMap();
+      for (const [leaf, patch] of rebased) [leaf.patch, leaf.page] = [patch, patch.page];
       for (const node of freed) cache.remove(node);
       for (const [i, node] of fresh.entries()) this.saved(node, next + i, packed.get(node));
       cache.counters.pagesWritten += fresh.length;
     };
     const root = later === undefined ? 0 : pageOf(later);
-    return { root, next: next + fresh.length, freed: freed.map(({ page }) => page), put, logged };
+    return { root, next: next + fresh.length, freed: freed.map(({ page }) => page), put, keep, logged };
+  }
+
+  /** Lets a changed leaf become a stub, if it has a patch. The caller knows that the last checkpoint has the patch's page. */
+  release(leaf: Node<K, E>): void {
+    if (leaf.patch === undefined || leaf.home !== undefined) return;
+    leaf.first = this.format.keyOf(leaf.first);
+    leaf.home = this;
+    leaf.page = leaf.patch.page;
+    this.file.disk.cache.add(leaf, memoryOfNode(leaf, this.format));
+  }
+
+  /** Encodes a well filled leaf that has to stay in memory until the next checkpoint, which then only copies its bytes. */
+  pack(node: Node<K, E>): void {
+    if (Array.isArray(node.parts) && node.size >= NODES.items / 2) preparePage(node, this);
+  }
+
+  /** Releases or packs all leaves of a tree that was made from the last checkpoint. */
+  releaseAll(root: Node<K, E>): Unsaved {
+    const unsaved = unsavedIn(
+      root,
+      this.format,
+      (leaf) => (leaf.patch === undefined ? this.pack(leaf) : this.release(leaf)),
+      this.released,
+    );
+    this.file.disk.cache.trim();
+    return unsaved;
+  }
+
+  /**
+   * New patches for the leaves of `kept` whose pages a checkpoint frees. Mostly the checkpoint writes an earlier state of the same leaf, and the later
+   * edits apply to that page. Any other such leaf is read, and stays in memory.
+   */
+  private rebased(
+    kept: Node<K, E>,
+    fresh: readonly Node<K, E>[],
+    first: number,
+    freed: ReadonlySet<number>,
+  ): (readonly [Node<K, E>, Patch<K, E>])[] {
+    const written = new Set(fresh);
+    const byPage = new Map(fresh.flatMap(({ patch }, i) => (patch ? [[patch.page, i] as const] : [])));
+    const found: (readonly [Node<K, E>, Patch<K, E>])[] = [];
+    const visit = (node: Node<K, E>): void => {
+      if (isSaved(node) || written.has(node)) return;
+      if (node.height > 0)
+        for (const slot of childrenIn(node).slots) if (typeof slot !== 'number') visit(slot);
+      const { patch } = node;
+      if (patch === undefined || !freed.has(patch.page)) return;
+      const at = byPage.get(patch.page) ?? -1;
+      const earlier = fresh[at]?.patch;
+      if (earlier === undefined || !continues(patch, earlier)) this.detach(node);
+      else found.push([node, { ...patch, page: first + at, edits: patch.edits.slice(earlier.edits.length) }]);
+    };
+    visit(kept);
+    return found;
+  }
+
+  private detach(leaf: Node<K, E>): void {
+    itemsIn(leaf);
+    this.file.disk.cache.forget(leaf);
+    leaf.home = undefined;
+    leaf.page = 0;
+    leaf.patch = undefined;
   }
 
   /** Takes the tree's saved nodes, and all leaves of the file, out of the cache. */
@@ -181,12 +260,11 @@ export class TreeFile<K, E extends K> implements PageCodec<K, E> {
   /** After its children. */
   private saved(node: Node<K, E>, page: number, packed: Node<K, E>['parts']): void {
     node.first = this.format.keyOf(node.first);
-    if (node.home === undefined) {
-      node.parts = packed ?? node.parts;
-      return this.own(node, page);
-    }
-    // Its children in memory may still name their former pages.
-    this.file.disk.cache.remove(node);
+    // The children in memory of a branch that had a page may still name their former pages.
+    if (isSaved(node)) this.file.disk.cache.remove(node);
+    else node.parts = packed ?? node.parts;
+    node.patch = undefined;
+    if (node.parts !== undefined) return this.own(node, page);
     node.home = this;
     node.page = page;
   }
@@ -194,7 +272,7 @@ export class TreeFile<K, E extends K> implements PageCodec<K, E> {
   private own(node: Node<K, E>, page: number): void {
     node.home = this;
     node.page = page;
-    if (node.height === 0) this.file.leaves.set(page, node as Node<unknown, unknown>);
+    if (node.height === 0 && isSaved(node)) this.file.leaves.set(page, node as Node<unknown, unknown>);
     this.file.disk.cache.add(node, memoryOfNode(node, this.format));
   }
 
@@ -220,14 +298,26 @@ export class TreeFile<K, E extends K> implements PageCodec<K, E> {
   static take<K, E extends K>(stub: Node<K, E>, value: Buffer | undefined): void {
     const home = stub.home as TreeFile<K, E>;
     const from = home.file.reader(stub.page, value);
-    const node = from && readPage(from, home);
+    const node = from && readPage(from, home, stub.patch);
     if (node?.height !== stub.height || node.size !== stub.size) return;
     stub.parts = node.parts;
     home.own(stub, stub.page);
   }
 }
 
-/** The same as `TreeFile.fill` without blocking. `done` comes in a later turn. Who needs a page that has failed reads it again, and reports it. */
+/** Whether a patch begins with the edits of an earlier one. */
+function continues<K, E extends K>({ edits, named }: Patch<K, E>, earlier: Patch<K, E>): boolean {
+  return edits.startsWith(earlier.edits) && earlier.named.every((writer, place) => named[place] === writer);
+}
+
+/** Reads ahead. A page that fails stays a stub: the code that needs it reads it again, and reports it. */
+export function loadStubsNow<K, E extends K>(disk: PageDisk, stubs: readonly Node<K, E>[]): void {
+  if (stubs.length === 0) return;
+  disk.cache.trim();
+  TreeFile.fill(disk, stubs);
+}
+
+/** The same without blocking. `done` comes in a later turn. */
 export function loadStubs<K, E extends K>(
   { cache, engine }: { readonly cache: PageCache; readonly engine: StorageEngine },
   stubs: readonly Node<K, E>[],

@@ -182,7 +182,7 @@ it.each([SET, LIST, SORTED_SET] as const)(
         if (!hasFailed) expect(bench.rows()).toHaveLength(bench.rowsNeeded('key'));
         expect(bench.store.counters.corrupt).toBe(0);
       }),
-      { numRuns: 40 },
+      { numRuns: 40, endOnFailure: true },
     );
     expect(forks).toBeGreaterThan(10);
   },

@@ -8,7 +8,7 @@ import {
   IN_NAME_ORDER,
   IN_SCORE_ORDER,
   LargeElements,
-  memoryOfUnsaved,
+  NOTHING_UNSAVED,
   type Node,
   type PageFormat,
   type Pages,
@@ -18,42 +18,32 @@ import {
   type ScoreTree,
   SortedTree,
   UnreadablePage,
-  unsavedBytesIn,
+  type Unsaved,
+  unsavedIn,
   writeJournal,
 } from '../values/index.js';
+import { commitChanges } from './commit-changes.js';
+import { isLong, JOURNAL, type Journal, NO_JOURNAL } from './journal-bounds.js';
 import { type PageFile, type RowSink, TreeFile, type TreeWrite } from './page-file.js';
+import { ScoreUpkeep } from './score-upkeep.js';
 
-/** Tests make them smaller, so that checkpoints are frequent. */
-export const JOURNAL = {
-  /** A journal may have as many changes as half the collection has elements, within these bounds, and so many rows. */
-  leastChanges: 64,
-  mostChanges: 50_000,
-  mostRows: 4096,
-  /** Beyond that it may have a change and a row for so much memory that a checkpoint would have to write: that spreads its cost. */
-  bytesPerChange: 128,
-  bytesPerRow: 400,
-  /** A load applies about so many changes in one turn. */
-  replayedAtOnce: 256,
-  /** A commit writes at least so many bytes of a checkpoint that is under way: some hundred pages. */
-  sliceBytes: 256 * 1024,
-};
 /** A body with no more rows never has a checkpoint under way, so none of its rows lies beyond `Pages.next`. */
 export const FEW_ROWS = 64;
-/** A node takes about so many times the bytes of its page in memory. */
-const MEMORY_PER_BYTE = 2;
-/** A checkpoint proceeds so many times as fast as commits change nodes. */
-const SLICE_FACTOR = 2;
-/** A sorted set's tree by score follows after so many changes. Beyond the cache each may read four pages, and the node waits for them. */
-const UNRANKED_CHANGES = { cached: 1024, cold: 128 };
-/** About the memory of an element in a packed leaf beside its bytes. */
-const PACKED_OVERHEAD = 28;
-/** About the memory of that tree, for each member and for the pages that one change touches, bytes. */
-const RANKED_BYTES = 60;
-const RANKED_CHANGE_BYTES = 4096;
+/** A checkpoint proceeds so many times as fast as commits change nodes, but by no more than so many slices in one commit. */
+const SLICE_FACTOR = 4;
+const MOST_SLICES = 6;
+/** A checkpoint of up to so many slices is written in one commit. */
+const SHORT_SLICES = 3;
+/** A sorted set's tree by score follows after so many changes. Beyond the cache each may read two pages, and the node waits for them. */
+const UNRANKED_CHANGES = 256;
+/** A load applies so many changes before it releases their leaves. */
+const RELEASED_AT_ONCE = 1024;
+const PAGE_BYTES = 4096;
 
 /** A write of a body, as it was handed to the disk. */
 export interface BodyWrite {
   readonly pages: Pages;
+  /** Written, and about as many as were read for that. A group commit bounds the work of one turn by them. */
   readonly bytes: number;
   /** Of a checkpoint: the rows that are of no use after it. */
   readonly freed: readonly number[];
@@ -61,20 +51,12 @@ export interface BodyWrite {
   logged(): void;
 }
 
-/** What the journal holds. */
-interface Journal {
-  readonly changes: number;
-  readonly bytes: number;
-  /** The memory of the nodes by name that have no page. */
-  readonly unsavedBytes: number;
-}
-
 /** The new pages of one version of the collection. */
 interface Checkpoint {
   readonly elements: LargeElements;
   readonly scores: ScoreTree | undefined;
-  readonly names: TreeWrite;
-  readonly ranks: TreeWrite;
+  readonly names: TreeWrite<Place, Element>;
+  readonly ranks: TreeWrite<Ranked, Ranked>;
   /** Its first page. The journal goes on below it. */
   readonly start: number;
   /** What later commits have changed, by name. To find it again at the end would read their pages once more. */
@@ -94,7 +76,6 @@ export interface Fork {
 }
 
 const NO_PAGES: Pages = { root: 0, scoreRoot: 0, journal: 1, next: 1 };
-const NO_JOURNAL: Journal = { changes: 0, bytes: 0, unsavedBytes: 0 };
 const NO_ROWS: readonly number[] = [];
 
 /**
@@ -104,11 +85,12 @@ const NO_ROWS: readonly number[] = [];
  * A long checkpoint is written in *slices*, one with each commit, to rows ahead of the journal. Only the last commit names them. After a crash later rows
  * overwrite them.
  *
- * Invariant: the pages that the collection's stubs name belong to the last checkpoint. So every other row may be freed.
+ * Invariant: the pages that the collection's stubs and patches name belong to the last checkpoint. So every other row may be freed.
  */
 export class PagedBody implements Home {
   saved: LargeElements | undefined = undefined;
   pages = NO_PAGES;
+  round = 0;
   /** A write of it has failed, and may be on the disk all the same. The next one is a checkpoint, which overwrites what that wrote. */
   isInDoubt = false;
   /** Its rows are whole, and this object knows their state: a record may name it, also after it was dropped. */
@@ -130,9 +112,7 @@ export class PagedBody implements Home {
   /** The elements of the checkpoint with the journal applied. */
   private logged: LargeElements | undefined = undefined;
   private journal = NO_JOURNAL;
-  /** The last version whose tree by score was made here, and the journal's changes then. */
-  private ranked: LargeElements | undefined = undefined;
-  private rankedAt = 0;
+  private ranks: ScoreUpkeep | undefined = undefined;
   private underWay: Checkpoint | undefined = undefined;
 
   constructor(
@@ -145,13 +125,18 @@ export class PagedBody implements Home {
   }
 
   get unsavedBytes(): number {
-    return this.memoryOf(this.journal);
+    return this.unsavedWith(this.journal).memory;
   }
 
-  /** The memory of all its elements: a little less than `unsavedBytes` when every node has changed. */
-  get wholeBytes(): number {
-    const { size = 0, bytes = 0 } = this.logged ?? {};
-    return bytes + size * PACKED_OVERHEAD + (this.savedScores?.size ?? 0) * RANKED_BYTES;
+  /** About the bytes that a checkpoint would write now, and that a load would read to replay the journal. */
+  get changedBytes(): number {
+    return this.unsavedWith(this.journal).pageBytes;
+  }
+
+  ranked(): LargeElements | undefined {
+    const latest = this.ranks?.catchUp();
+    latest?.rankBy(this.ranks!.tree, this.saved);
+    return latest;
   }
 
   /** Further commits have to follow, with or without changes. */
@@ -204,9 +189,22 @@ export class PagedBody implements Home {
       changes += differences.length;
       bytes += values[at]!.length;
     }
-    this.logged = this.logged!.withDifferences(last.values());
-    this.journal = { changes, bytes, unsavedBytes: 0 };
-    if (roots === 2 && from > 0) this.rank(this.logged, changes);
+    const all = [...last.values()];
+    // Changed leaves stay in memory until they are released, and one row may change very many.
+    for (let done = 0; done < all.length; done += RELEASED_AT_ONCE) {
+      const before = this.logged!;
+      const later = before.withDifferences(all.slice(done, done + RELEASED_AT_ONCE));
+      const { differences, replaced, unsaved } = commitChanges(
+        this.byName,
+        before,
+        this.journal.unsaved,
+        later,
+      );
+      this.logged = later;
+      this.journal = { changes, bytes, unsaved };
+      this.ranks?.follow(later, replaced, differences);
+      if (from > 0) this.ranks?.catchUp();
+    }
     return at;
   }
 
@@ -214,7 +212,6 @@ export class PagedBody implements Home {
   opened(): LargeElements {
     const elements = this.logged!;
     this.logged = elements.copy();
-    this.journal = { ...this.journal, unsavedBytes: unsavedBytesIn(elements.tree.root, this.format) };
     // Commands may change the object that they get.
     return elements === this.saved ? elements.copy() : elements;
   }
@@ -226,15 +223,8 @@ export class PagedBody implements Home {
     const { logged, journal } = this;
     if (logged === undefined || this.isInDoubt || this.inherited.length > 0)
       return this.checkpoint(sink, elements, isScored);
-    let made = 0;
-    let gone = 0;
-    // A version that does not descend from the logged one may name pages that are freed.
-    let hasOtherPages = false;
-    const differences = logged.differencesTo(elements, (node, isOfLater) => {
-      if (node.home !== undefined) hasOtherPages ||= isOfLater;
-      else if (isOfLater) made += memoryOfUnsaved(node, this.format);
-      else gone += memoryOfUnsaved(node, this.format);
-    });
+    const changes = commitChanges(this.byName, logged, journal.unsaved, elements);
+    const { differences, unsaved, hasOtherPages } = changes;
     if (hasOtherPages || (isScored && this.savedScores === undefined))
       return this.checkpoint(sink, elements, isScored);
     if (this.fork !== undefined || this.reserved > this.pages.next) {
@@ -243,22 +233,32 @@ export class PagedBody implements Home {
       return stays ? this.append(sink, elements, [], journal) : this.checkpoint(sink, elements, isScored);
     }
     if (this.underWay !== undefined) for (const one of differences) this.underWay.since.set(one.name, one);
-    const unsavedBytes = journal.unsavedBytes + made - gone;
-    const next = { changes: journal.changes + differences.length, bytes: journal.bytes, unsavedBytes };
-    const slice = Math.max(JOURNAL.sliceBytes, (SLICE_FACTOR * made) / MEMORY_PER_BYTE);
+    const next = { changes: journal.changes + differences.length, bytes: journal.bytes, unsaved };
+    const { sliceBytes } = JOURNAL;
+    const slice = Math.max(sliceBytes, Math.min(MOST_SLICES * sliceBytes, SLICE_FACTOR * changes.madeBytes));
+    const { ranks, pages } = this;
+    const { counters } = this.file.disk.cache;
+    const { pagesRead } = counters;
+    ranks?.follow(elements, changes.replaced, differences);
     try {
-      const isDue = this.isCheckpointing || this.isDue(next, elements) || this.memoryOf(next) > mostUnsaved;
+      // During a checkpoint the ranking has to descend from the one that is being written.
+      if (!this.isCheckpointing && elements.isBeingRanked) ranks?.adopt(elements, elements.scores);
+      else if (ranks !== undefined && ranks.waiting >= UNRANKED_CHANGES) ranks.catchUp();
+      const { memory } = this.unsavedWith(next);
+      const isDue =
+        this.isCheckpointing ||
+        memory > mostUnsaved ||
+        isLong({ ...next, unsaved: journal.unsaved }, pages.next - pages.journal, memory, elements);
       const ended = isDue ? this.goOn(sink, elements, isScored, next, slice) : undefined;
       if (ended !== undefined) return ended;
-      const isCached = elements.size * RANKED_BYTES * MEMORY_PER_BYTE < this.file.disk.cache.limit();
-      if (isScored && next.changes - this.rankedAt >= UNRANKED_CHANGES[isCached ? 'cached' : 'cold'])
-        this.rank(elements, next.changes);
     } catch (error) {
       // The journal needs no other page, and the damage has been reported.
       if (!(error instanceof UnreadablePage)) throw error;
       this.underWay = undefined;
     }
-    return this.append(sink, elements, differences, next);
+    this.round++;
+    const write = this.append(sink, elements, differences, next, changes.retired);
+    return { ...write, bytes: write.bytes + (counters.pagesRead - pagesRead) * PAGE_BYTES };
   }
 
   /** In one commit. The pages of a checkpoint that is under way, or of a fork, are freed with it. */
@@ -332,11 +332,15 @@ export class PagedBody implements Home {
     slice: number,
   ): BodyWrite | undefined {
     const { next } = this.pages;
-    const memory = this.memoryOf(journal);
-    const isShort = !this.isCheckpointing && (memory <= slice * MEMORY_PER_BYTE || next <= FEW_ROWS);
+    const { pageBytes } = this.unsavedWith(journal);
+    const isShort =
+      !this.isCheckpointing && (pageBytes <= SHORT_SLICES * JOURNAL.sliceBytes || next <= FEW_ROWS);
     if (isShort || this.isClosing) return this.checkpoint(sink, elements, isScored);
-    // A row of the journal for each slice, were the pages as long as their nodes.
-    this.underWay ??= this.plan(elements, isScored, next + 1 + Math.ceil(memory / JOURNAL.sliceBytes));
+    if (this.underWay === undefined) {
+      // A row of the journal for each slice, and as many to spare.
+      this.underWay = this.plan(elements, isScored, next + 1 + 2 * Math.ceil(pageBytes / JOURNAL.sliceBytes));
+      if (isScored) this.ranks!.adopt(elements, this.underWay.scores!);
+    }
     const { underWay } = this;
     const most = next < underWay.start ? slice : Number.POSITIVE_INFINITY;
     const bytes = putSlice(sink, underWay, most);
@@ -344,7 +348,7 @@ export class PagedBody implements Home {
   }
 
   private plan(elements: LargeElements, isScored: boolean, start: number): Checkpoint {
-    const scores = isScored ? elements.scoresFrom(this.ranked) : undefined;
+    const scores = isScored ? elements.scores : undefined;
     const names = this.byName.plan(this.saved?.tree.root, elements.tree.root, start);
     const ranks = this.byScore.plan(this.savedScores?.root, scores?.root, names.next);
     // The root's sums are in no page, and its stub needs them.
@@ -356,6 +360,9 @@ export class PagedBody implements Home {
   private end(sink: RowSink, checkpoint: Checkpoint, bytes: number, later?: LargeElements): BodyWrite {
     const { elements, scores, names, ranks, start } = checkpoint;
     const written = later?.copy();
+    const upkeep = written && scores && this.ranks!.copy();
+    if (written !== undefined) names.keep(written.tree.root);
+    if (upkeep !== undefined) ranks.keep(upkeep.tree.root);
     const changes = [...checkpoint.since.values()];
     const rowBytes = this.putJournal(sink, ranks.next, changes);
     const next = ranks.next + Math.min(1, changes.length);
@@ -368,8 +375,13 @@ export class PagedBody implements Home {
       this.checkpointed(pages, elements, scores);
       if (written !== undefined) {
         this.logged = written;
-        const unsavedBytes = unsavedBytesIn(written.tree.root, this.format);
-        this.journal = { changes: changes.length, bytes: rowBytes, unsavedBytes };
+        this.journal = {
+          changes: changes.length,
+          bytes: rowBytes,
+          unsaved: unsavedIn(written.tree.root, this.format),
+        };
+        this.ranks = upkeep;
+        upkeep?.recount();
       }
       const { cache } = this.file.disk;
       cache.counters.checkpoints++;
@@ -390,6 +402,7 @@ export class PagedBody implements Home {
     elements: LargeElements,
     differences: readonly Difference[],
     journal: Journal,
+    retired: readonly Node<Place, Element>[] = [],
   ): BodyWrite {
     const { next } = this.pages;
     const bytes = this.putJournal(sink, next, differences);
@@ -399,30 +412,15 @@ export class PagedBody implements Home {
       this.pages = pages;
       this.logged = written;
       this.journal = { ...journal, bytes: journal.bytes + bytes };
+      for (const leaf of retired) this.file.disk.cache.retire(leaf);
     };
     return { pages, bytes, freed: NO_ROWS, logged };
   }
 
-  private isDue(journal: Journal, elements: LargeElements): boolean {
-    const { changes, bytes } = journal;
-    const memory = this.memoryOf(journal);
-    const most = Math.min(JOURNAL.mostChanges, Math.max(JOURNAL.leastChanges, elements.size / 2));
-    if (changes > Math.max(most, memory / JOURNAL.bytesPerChange)) return true;
-    const rows = this.pages.next - this.pages.journal;
-    if (rows >= Math.max(JOURNAL.mostRows, memory / JOURNAL.bytesPerRow)) return true;
-    // Long values that are overwritten again and again.
-    return bytes > 2 * Math.min(elements.bytes, this.journal.unsavedBytes);
-  }
-
-  private memoryOf({ changes, unsavedBytes }: Journal): number {
-    const members = this.savedScores?.size ?? 0;
-    return unsavedBytes + Math.min(members * RANKED_BYTES, changes * RANKED_CHANGE_BYTES);
-  }
-
-  private rank(elements: LargeElements, changes: number): void {
-    this.rankedAt = changes;
-    elements.scoresFrom(this.ranked);
-    this.ranked = elements;
+  /** Of both trees. */
+  private unsavedWith({ unsaved }: Journal): Unsaved {
+    const { memory, pageBytes } = this.ranks?.unsaved ?? NOTHING_UNSAVED;
+    return { memory: unsaved.memory + memory, pageBytes: unsaved.pageBytes + pageBytes };
   }
 
   private checkpointed(pages: Pages, elements: LargeElements, scores: ScoreTree | undefined): void {
@@ -432,8 +430,7 @@ export class PagedBody implements Home {
     this.savedScores = scores;
     this.logged = this.saved;
     this.journal = NO_JOURNAL;
-    this.ranked = undefined;
-    this.rankedAt = 0;
+    this.ranks = scores && new ScoreUpkeep(this.byScore, this.saved, scores);
     this.isInDoubt = false;
     this.underWay = undefined;
     this.fork = undefined;

@@ -1,7 +1,7 @@
 import { CHUNKS, LARGE, NODES } from '../values/index.js';
 import { UNSAVED } from './body-upkeep.js';
+import { JOURNAL } from './journal-bounds.js';
 import { PAGE_CACHE } from './page-cache.js';
-import { JOURNAL } from './paged-body.js';
 import { GRACE } from './reclaimer.js';
 import { SNAPSHOT_BODIES } from './snapshot-bodies.js';
 import { PIECES } from './staged-body.js';
@@ -13,7 +13,7 @@ import { PIECES } from './staged-body.js';
 export function useTinyPages(): () => void {
   const bounds: readonly (readonly [object, object])[] = [
     [LARGE, { above: 150, aboveOfFew: 150, downTo: 60 }],
-    [NODES, { most: 4, leafBytes: 200 }],
+    [NODES, { most: 4, items: 4, leafBytes: 200 }],
     [
       JOURNAL,
       {
@@ -26,7 +26,7 @@ export function useTinyPages(): () => void {
         sliceBytes: 300,
       },
     ],
-    [UNSAVED, { leastBytes: 2000, mostBytes: 20_000, restingBytes: 3000 }],
+    [UNSAVED, { negligibleBytes: 200, leastBytes: 2000, mostBytes: 20_000, restingBytes: 200 }],
     [PAGE_CACHE, { mostBytes: 4000 }],
     [SNAPSHOT_BODIES, { wholeBytes: 250, checkedBytes: 200 }],
     [

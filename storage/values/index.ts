@@ -78,7 +78,14 @@ export {
 } from './collections/expired-fields.js';
 export { lastMove, NAMED_ONLY, naming, withMove } from './collections/inherited.js';
 export { type ElementTree, elementOf, type Home, LargeElements } from './collections/large-elements.js';
-export { BY_SCORE, type Ranked, type ScoreTree, scoreTreeOf, withRanked } from './collections/score-order.js';
+export {
+  BY_SCORE,
+  type Ranked,
+  ranked,
+  type ScoreTree,
+  scoreTreeOf,
+  withRanked,
+} from './collections/score-order.js';
 export { SortedTree } from './collections/sorted-tree.js';
 export {
   available,
@@ -94,6 +101,7 @@ export {
   encodeEntry,
   encodeFacts,
   encodeGroup,
+  endOfEntries,
   entriesAfter,
   entriesFor,
   FACTS,
@@ -121,10 +129,14 @@ export {
 export { NODES } from './collections/tree-edit.js';
 export {
   type Children,
+  childrenIn,
   childrenOf,
+  isSaved,
   isShared,
+  itemsIn,
   itemsOf,
   type Node,
+  type Patch,
   readAhead,
   UnreadablePage,
 } from './collections/tree-nodes.js';
@@ -156,10 +168,14 @@ export {
 export {
   memoryOfNode,
   memoryOfUnsaved,
+  NOTHING_UNSAVED,
+  pageBytesOf,
   pageChanges,
   preparePage,
   readPage,
+  type Unsaved,
   unsavedBytesIn,
+  unsavedIn,
   writePage,
 } from './pages/tree-pages.js';
 export {

@@ -1,6 +1,6 @@
 import { loadAll, type RecordEntry, type RecordStore, whenLogged } from '../../../storage/records/index.js';
 import { type KeyRecord, UNKNOWN, type WriterTable } from '../../../storage/values/index.js';
-import { type CollectionChange, isHuge, withChange } from '../../replication/index.js';
+import { ColdChanges, type CollectionChange, isHuge, withChange } from '../../replication/index.js';
 import { slotOf } from '../../ring/index.js';
 import { contextDominates, hlcIn, sameRecord } from '../../versions/index.js';
 import type { Ballot } from '../ballot.js';
@@ -27,11 +27,15 @@ export type FetchFrom = (peer: number, entry: RecordEntry, done: (isThere: boole
  * the base's place before the proposal is settled (`PendingProposals.changed`).
  */
 export class ProposalBases {
+  private readonly cold: ColdChanges;
+
   constructor(
     private readonly store: RecordStore,
     private readonly held: PendingProposals,
     readonly fetchFrom: FetchFrom,
-  ) {}
+  ) {
+    this.cold = new ColdChanges(store);
+  }
 
   /**
    * The proposal, once what it builds on is there and safe; undefined: this node has something else, or the bytes are garbled.
@@ -51,6 +55,13 @@ export class ProposalBases {
       for (const entry of entries) store.unpin(entry);
     };
     loadAll(store, entries, () => {
+      if (entries.length > 0)
+        this.cold.load((visit) =>
+          decodeProposal(bytes, slot, ballot, store.writers, (key, { differences }) => {
+            visit(key, differences);
+            return { record: UNKNOWN };
+          }),
+        );
       let isWhole = true;
       // It goes on behind a key that lacks its base, to find all of them.
       const rebuild: Rebuild = (key, change) => {

@@ -4,6 +4,7 @@ import { TreeFile } from '../../../storage/records/page-file.js';
 import { type BodyWrite, type Fork, PagedBody } from '../../../storage/records/paged-body.js';
 import { Reclaimer } from '../../../storage/records/reclaimer.js';
 import type { RecordStore } from '../../../storage/records/record-store.js';
+import { ScoreUpkeep } from '../../../storage/records/score-upkeep.js';
 import type { Difference } from '../../../storage/values/collections/element.js';
 import { LargeElements } from '../../../storage/values/collections/large-elements.js';
 import { UnreadableProposals } from '../../consensus/recovery/unreadable-proposals.js';
@@ -50,13 +51,13 @@ export const pageMutants = [
     'the journal tells only of elements that come or change',
     ['crash'],
     () =>
-      replace<unknown, [unknown, unknown, readonly Difference[], unknown], BodyWrite>(
+      replace<unknown, [unknown, unknown, readonly Difference[], ...unknown[]], BodyWrite>(
         PagedBody.prototype,
         'append',
         (original) =>
-          function (sink, elements, differences, journal) {
+          function (sink, elements, differences, ...rest) {
             const added = differences.filter(({ element }) => element !== undefined);
-            return original.call(this, sink, elements, added, journal);
+            return original.call(this, sink, elements, added, ...rest);
           },
       ),
   ),
@@ -92,12 +93,12 @@ export const pageMutants = [
       ),
   ),
   mutant('scores left behind', 'the tree by score does not follow the members', ['crash'], () =>
-    replace<LargeElements, [], unknown>(
-      LargeElements.prototype,
-      'scoresOf',
-      () =>
-        function () {
-          return this.scores;
+    replace<unknown, [unknown, unknown[], unknown[]], void>(
+      ScoreUpkeep.prototype,
+      'follow',
+      (original) =>
+        function (later) {
+          original.call(this, later, [], []);
         },
     ),
   ),

@@ -7,7 +7,10 @@ const WHOLE = 'O(N) for a hash of N fields';
 /** A read of one hash. */
 function readRow(
   name: string,
-  facts: Pick<CommandSpec, 'arity' | 'since' | 'summary' | 'complexity' | 'syntax' | 'elementAt'>,
+  facts: Pick<
+    CommandSpec,
+    'arity' | 'since' | 'summary' | 'complexity' | 'syntax' | 'elementAt' | 'elementStep'
+  >,
   answer: (hash: Elements, call: Call) => void,
 ): CommandSpec {
   return {
@@ -38,6 +41,8 @@ export const readFieldCommands: readonly CommandSpec[] = [
     'hmget',
     {
       arity: -3,
+      elementAt: 2,
+      elementStep: 1,
       since: '2.0.0',
       summary: 'Reads several fields of a hash',
       complexity: 'O(N) for N named fields',
@@ -76,6 +81,7 @@ export const readFieldCommands: readonly CommandSpec[] = [
     'hstrlen',
     {
       arity: 3,
+      elementAt: 2,
       since: '3.2.0',
       summary: "Counts the bytes of a field's value",
       complexity: 'O(1)',

@@ -7,7 +7,10 @@ import { membersIn } from './members.js';
 import { parseRange, type RangeKind } from './ranges.js';
 import { membersOf, removeScored, scoreOf } from './sorted-set.js';
 
-type Facts = Pick<CommandSpec, 'arity' | 'since' | 'summary' | 'complexity' | 'syntax' | 'elementAt'>;
+type Facts = Pick<
+  CommandSpec,
+  'arity' | 'since' | 'summary' | 'complexity' | 'syntax' | 'elementAt' | 'elementStep'
+>;
 
 function readRow(name: string, facts: Facts, answer: (set: Elements, call: Call) => void): CommandSpec {
   return {
@@ -130,6 +133,8 @@ export const memberCommands: readonly CommandSpec[] = [
     'zmscore',
     {
       arity: -3,
+      elementAt: 2,
+      elementStep: 1,
       since: '6.2.0',
       summary: 'Reads the scores of several members',
       complexity: 'O(N) for N named members',
@@ -161,6 +166,7 @@ export const memberCommands: readonly CommandSpec[] = [
     flags: ['write', 'fast'],
     keys: ONE_KEY,
     elementAt: 2,
+    elementStep: 1,
     since: '1.2.0',
     group: 'sorted-set',
     summary: 'Takes members out of a sorted set',

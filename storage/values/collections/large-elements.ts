@@ -25,6 +25,10 @@ export interface Home {
   readonly saved: LargeElements | undefined;
   /** The memory of its nodes that have no page, bytes. */
   readonly unsavedBytes: number;
+  /** Counts its writes. */
+  readonly round: number;
+  /** The elements that it has written last, with their ranking; undefined: it keeps none. */
+  ranked(): LargeElements | undefined;
 }
 
 /** Shared by all versions that were made of each other: they share nodes, so they get a home together. */
@@ -37,6 +41,8 @@ interface Ranking {
   readonly tree: ScoreTree;
   /** `Home.saved` when it was made. After the next checkpoint it may name pages that are freed, and is of no use. */
   readonly base: LargeElements | undefined;
+  /** `Home.round` when it was made. After the next write the home has a better one to go on from. */
+  readonly round: number | undefined;
 }
 
 /** A ranking from before so many changes is not kept for the sake of a later one. */
@@ -195,10 +201,17 @@ export class LargeElements implements ElementMap {
     return this.withoutAll(gone).withAll(written);
   }
 
-  differencesTo(later: LargeElements, visitNode?: NodeVisitor<Place, Element>): Difference[] {
+  /** `replaced` gets, for each difference, the element that was there before. */
+  differencesTo(
+    later: LargeElements,
+    visitNode?: NodeVisitor<Place, Element>,
+    replaced?: (Element | undefined)[],
+  ): Difference[] {
     const differences: Difference[] = [];
-    const visit = (before: Element | undefined, element: Element | undefined): void =>
-      void differences.push({ name: (element ?? before!).name, element });
+    const visit = (before: Element | undefined, element: Element | undefined): void => {
+      differences.push({ name: (element ?? before!).name, element });
+      replaced?.push(before);
+    };
     this.tree.compareWith(later.tree, isSame, visit, visitNode);
     return differences;
   }
@@ -236,21 +249,27 @@ export class LargeElements implements ElementMap {
 
   /** The members of a sorted set by score. The tree is brought up to date when it is asked for, from the changes since an earlier version. */
   get scores(): ScoreTree {
-    return this.scoresFrom(this.origin);
-  }
-
-  /** The same, by the differences from `near` if that has a ranking. */
-  scoresFrom(near: LargeElements | undefined): ScoreTree {
-    const base = this.home?.saved;
+    const { home } = this;
+    const base = home?.saved;
     if (this.ranking !== undefined && this.ranking.base === base) return this.ranking.tree;
-    const from = near?.ranking !== undefined && near.ranking.base === base ? near : base;
-    const tree = from?.ranking === undefined ? scoreTreeOf(this.tree) : from.scoresOf(this);
+    const from = this.origin?.isRankedNow ? this.origin : home?.ranked();
+    const tree = from === undefined ? scoreTreeOf(this.tree) : from.scoresOf(this);
     this.rankBy(tree, base);
     return tree;
   }
 
+  /** Whether commands have ranked these elements, or a recent version of them, since the home's last write. */
+  get isBeingRanked(): boolean {
+    return this.isRankedNow || this.origin?.isRankedNow === true;
+  }
+
+  private get isRankedNow(): boolean {
+    const { ranking, home } = this;
+    return ranking !== undefined && ranking.base === home?.saved && ranking.round === home?.round;
+  }
+
   rankBy(tree: ScoreTree | undefined, base: LargeElements | undefined): void {
-    this.ranking = tree && { tree, base };
+    this.ranking = tree && { tree, base, round: this.home?.round };
     this.origin = undefined;
   }
 

@@ -13,7 +13,7 @@ export interface Ranked {
 export type ScoreTree = SortedTree<Ranked, Ranked>;
 
 /** Members whose pages are read together. */
-const AT_ONCE = 1024;
+const AT_ONCE = 512;
 
 export const BY_SCORE: Order<Ranked, Ranked> = { compare: byScore, weigh: ({ name }) => name.length + 9 };
 

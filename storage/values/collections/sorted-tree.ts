@@ -7,7 +7,6 @@ import {
   itemOf,
   leavesOf,
   merged,
-  NODES,
   type Order,
   removed,
   removedAll,
@@ -19,11 +18,13 @@ import {
   childrenOf,
   itemsIn,
   itemsOf,
-  keyIn,
   leaf,
   type Node,
   readAhead,
 } from './tree-nodes.js';
+
+/** So many items of a leaf are looked at before all are. */
+const WITNESSES = 4;
 
 /** What is measured of many items, or of the parts of a tree. */
 export interface Measure<E, M> {
@@ -207,32 +208,6 @@ export class SortedTree<K, E extends K> {
     return signed(this.root, start, end, how);
   }
 
-  /** The first keys of as many parts as asked for, or more, of about the same size. */
-  cuts(parts: number): K[] {
-    let nodes: readonly Node<K, E>[] = this.size === 0 ? [] : [this.root];
-    while (nodes.length > 0 && nodes.length < parts && nodes[0].height > 0) nodes = nodes.flatMap(childrenOf);
-    return nodes.flatMap((node) => cutsIn(node).map((cut) => keyAt(node, cut)));
-  }
-
-  /** The first keys of the smallest parts there are that begin behind one index and before another. */
-  leavesIn(start: number, end: number): K[] {
-    const found: K[] = [];
-    const visit = (node: Node<K, E>, at: number): void => {
-      if (at >= end || at + node.size <= start) return;
-      if (node.height === 0) {
-        for (const cut of cutsIn(node)) if (at + cut > start && at + cut < end) found.push(keyAt(node, cut));
-        return;
-      }
-      let next = at;
-      for (const child of childrenOf(node)) {
-        visit(child, next);
-        next += child.size;
-      }
-    };
-    visit(this.root, 0);
-    return found;
-  }
-
   /** Tells in their order which items differ in a later tree; undefined: there is none on that side. */
   compareWith(
     later: SortedTree<K, E>,
@@ -246,14 +221,26 @@ export class SortedTree<K, E extends K> {
 
 export function measured<K, E extends K, M>(node: Node<K, E>, how: Measure<E, M>): M {
   if (node.measured !== undefined) return node.measured as M;
-  const { exchange } = node;
-  const part = (one: readonly E[] | Node<K, E>): M =>
-    'height' in one ? measured(one, how) : how.ofItems(one);
   node.measured =
-    (exchange && how.exchanged(exchange.before.measured as M, part(exchange.gone), part(exchange.come))) ??
-    (node.height === 0 ? how.ofItems(itemsOf(node)) : how.join(childrenOf(node).map(part)));
+    byExchange(node, how) ??
+    (node.height === 0
+      ? how.ofItems(itemsOf(node))
+      : how.join(childrenOf(node).map((one) => measured(one, how))));
   node.exchange = undefined;
   return node.measured as M;
+}
+
+function byExchange<K, E extends K, M>(node: Node<K, E>, how: Measure<E, M>): M | undefined {
+  const { exchange } = node;
+  if (exchange === undefined) return undefined;
+  const part = (one: readonly E[] | Node<K, E>): M =>
+    'height' in one ? measured(one, how) : how.ofItems(one);
+  const [all, gone, come] = [exchange.before.measured as M, part(exchange.gone), part(exchange.come)];
+  const found = how.exchanged(all, gone, come);
+  if (found !== undefined || node.height > 0) return found;
+  // The oldest item has gone, say. Mostly its neighbours are as old, which shows when a few of them are exchanged for themselves.
+  const few = how.ofItems(itemsIn(node).slice(0, WITNESSES));
+  return how.exchanged(all, how.join([gone, few]), how.join([come, few]));
 }
 
 export function signed<K, E extends K, M>(node: Node<K, E>, from: number, to: number, how: Signing<E, M>): M {
@@ -300,15 +287,6 @@ function* leavesWhere<K, E extends K>(
       yield children[i];
     }
   }
-}
-
-/** Where the parts of a node begin: half a full leaf at most, unless the leaf would have to be read for that. */
-function cutsIn<K, E extends K>({ height, size, parts }: Node<K, E>): readonly number[] {
-  return height === 0 && parts !== undefined && size > NODES.most / 2 ? [0, size >> 1] : [0];
-}
-
-function keyAt<K, E extends K>(node: Node<K, E>, index: number): K {
-  return index === 0 ? node.first : keyIn(itemsIn(node), index);
 }
 
 function collect<K, E extends K>(node: Node<K, E>, start: number, end: number, found: E[]): void {

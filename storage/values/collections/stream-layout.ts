@@ -176,8 +176,13 @@ export function namesFrom(row: Row, first: string, end = behind(first)): string[
   return Array.from({ length: row.countBefore(end) - start }, (_, i) => row.nameAt(start + i)!);
 }
 
+/** How many names come before the first one behind all entries. */
+export function endOfEntries(row: Row): number {
+  return (row.nameAt(row.size - 1) ?? FACTS) < GROUP ? row.size : row.countBefore(GROUP);
+}
+
 /** The highest id that the stream has ever had. The facts tell it only where that entry is gone. */
-export function lastIdIn(row: Row, { lastId }: StreamFacts, behindEntries = row.countBefore(GROUP)): string {
+export function lastIdIn(row: Row, { lastId }: StreamFacts, behindEntries = endOfEntries(row)): string {
   const last = row.nameAt(behindEntries - 1);
   return last?.startsWith(ENTRY) === true && idIn(last) > lastId ? idIn(last) : lastId;
 }

@@ -11,20 +11,23 @@ import {
   leaf,
   type Node,
   type Slot,
+  splicedLeaf,
   withChild,
   withItem,
 } from './tree-nodes.js';
 
 /** Tests make them smaller, so that small collections have many pages. Trees of any shape can be read. */
 export const NODES = {
-  /** The items of a leaf, or the children of a branch, at most. A change at a random place reads and writes a whole page, so they are few. */
+  /** The children of a branch, at most. */
   most: 32,
+  /** The items of a leaf, at most. With large leaves the branches stay cached, and a leaf gathers several changes before it is written. */
+  items: 128,
   /** A leaf with more bytes is split: a page is read and written whole. */
   leafBytes: 8192,
 };
 
-/** So many items go into a packed leaf one by one. For more it is decoded. */
-const FEW_SPLICES = 3;
+/** So many items go into a packed leaf, or leave it, one by one. For more it is decoded. */
+const FEW_SPLICES = 12;
 
 /** The order and the size of a tree's items. */
 export interface Order<K, E extends K> {
@@ -38,11 +41,12 @@ export interface Order<K, E extends K> {
 export function childFor<K, E extends K>(children: Children<K, E>, key: K, order: Order<K, E>): number {
   let low = 0;
   let high = children.length - 1;
-  while (low < high) {
-    const middle = (low + high + 1) >> 1;
+  for (let middle = Math.max(1, children.hint); low < high; ) {
     if (order.compare(children.keyAt(middle), key) <= 0) low = middle;
     else high = middle - 1;
+    middle = low === children.hint && low === middle ? low + 1 : (low + high + 1) >> 1;
   }
+  children.hint = low;
   return low;
 }
 
@@ -52,13 +56,17 @@ export function firstFrom<K, E extends K>(
   key: K,
   order: Pick<Order<K, E>, 'compare'>,
 ): number {
+  const hint = isPacked(items) ? items.hint : -1;
   let low = 0;
   let high = items.length;
-  while (low < high) {
-    const middle = (low + high) >> 1;
-    if (order.compare(keyIn(items, middle), key) < 0) low = middle + 1;
+  for (let middle = hint < 0 || hint >= high ? high >> 1 : hint; low < high; ) {
+    const comparison = order.compare(keyIn(items, middle), key);
+    if (comparison === 0) low = high = middle;
+    else if (comparison < 0) low = middle + 1;
     else high = middle;
+    middle = middle === hint && high === hint ? hint - 1 : (low + high) >> 1;
   }
+  if (isPacked(items)) items.hint = low;
   return low;
 }
 
@@ -122,7 +130,7 @@ function packedLike<K, E extends K>(old: Items<K, E>, leaves: Node<K, E>[]): Nod
 /** As few leaves as hold the items, which are in order; one at least. */
 export function leavesOf<K, E extends K>(items: readonly E[], order: Order<K, E>): Node<K, E>[] {
   const leaves: Node<K, E>[] = [];
-  for (const some of grouped(items)) {
+  for (const some of grouped(items, NODES.items)) {
     let start = 0;
     let weight = 0;
     for (let i = 0; i < some.length; i++) {
@@ -166,10 +174,8 @@ function insertedInLeaf<K, E extends K>(
   const replaced = gone === undefined ? 0 : 1;
   const size = old.length + 1 - replaced;
   const weight = node.weight + order.weigh(item) - (gone === undefined ? 0 : order.weigh(gone));
-  if (size <= NODES.most && weight <= NODES.leafBytes)
-    return [
-      withItem(node, leaf(old.toSpliced(at, replaced, item), weight, at > 0 ? node.first : item), gone, item),
-    ];
+  if (size <= NODES.items && weight <= NODES.leafBytes)
+    return [withItem(node, splicedLeaf(node, old, at, replaced, weight, item), gone, item)];
   if (size === 1) return [withItem(node, leaf<K, E>([item], weight), gone, item)];
   const items = old.slice().toSpliced(at, replaced, item);
   return packedLike(
@@ -246,8 +252,7 @@ export function removed<K, E extends K>(node: Node<K, E>, key: K, order: Order<K
     const gone = itemOf(items, at, key, order);
     if (gone === undefined) return node;
     if (items.length === 1) return null;
-    const first = at > 0 ? node.first : keyIn(items, 1);
-    return withItem(node, leaf(items.toSpliced(at, 1), node.weight - order.weigh(gone), first), gone);
+    return withItem(node, splicedLeaf(node, items, at, 1, node.weight - order.weigh(gone)), gone);
   }
   const children = childrenIn(node);
   const { slots } = children;
@@ -274,6 +279,8 @@ export function removedAll<K, E extends K>(
   if (keys.length === 1) return removed(node, keys[0], order);
   if (node.height === 0) {
     const old = itemsIn(node);
+    if (isPacked(old) && keys.length <= FEW_SPLICES)
+      return keys.reduce<Node<K, E> | null>((left, key) => left && removed(left, key, order), node);
     let at = 0;
     const kept = itemsOf(node).filter((item) => {
       while (at < keys.length && order.compare(keys[at], item) < 0) at++;
@@ -302,7 +309,7 @@ export function removedAll<K, E extends K>(
 
 /** It becomes one with a neighbour where both fit into one. */
 function isSparse<K, E extends K>(node: Node<K, E>): boolean {
-  return widthOf(node) <= NODES.most / 4 && node.weight < NODES.leafBytes / 4;
+  return widthOf(node) <= mostOf(node) / 4 && node.weight < NODES.leafBytes / 4;
 }
 
 /** What grows at an end leaves full nodes behind. */
@@ -313,9 +320,9 @@ function halves<T>(parts: readonly T[], changedAt: number): (readonly T[])[] {
 }
 
 /** As few groups as nodes need to hold all parts, of about the same size. */
-function grouped<T>(parts: readonly T[]): (readonly T[])[] {
-  if (parts.length <= NODES.most) return [parts.slice()];
-  const count = Math.ceil(parts.length / NODES.most);
+function grouped<T>(parts: readonly T[], most = NODES.most): (readonly T[])[] {
+  if (parts.length <= most) return [parts.slice()];
+  const count = Math.ceil(parts.length / most);
   const startOf = (i: number): number => Math.floor((i * parts.length) / count);
   return Array.from({ length: count }, (_, i) => parts.slice(startOf(i), startOf(i + 1)));
 }
@@ -324,8 +331,12 @@ function widthOf<K, E extends K>(node: Node<K, E>): number {
   return node.height === 0 ? node.size : childrenIn(node).length;
 }
 
+function mostOf<K, E extends K>({ height }: Node<K, E>): number {
+  return height === 0 ? NODES.items : NODES.most;
+}
+
 function haveRoom<K, E extends K>(a: Node<K, E>, b: Node<K, E>): boolean {
-  return widthOf(a) + widthOf(b) <= NODES.most && a.weight + b.weight <= NODES.leafBytes;
+  return widthOf(a) + widthOf(b) <= mostOf(a) && a.weight + b.weight <= NODES.leafBytes;
 }
 
 function joined<K, E extends K>(a: Node<K, E>, b: Node<K, E>): Node<K, E> {

@@ -28,15 +28,34 @@ export class UnreadablePage extends Error {
   }
 }
 
+/** Makes a changed leaf out of the page that it came from. */
+export interface Patch<K, E extends K> {
+  readonly home: PageSource<K, E>;
+  readonly page: number;
+  /** Splices, in the order in which they were made. Only `PackedItems` reads them. */
+  readonly edits: string;
+  /** The writers that the page and the edits name by their place. */
+  readonly named: readonly number[];
+}
+
 /** The items of a leaf as the bytes of a page. Each call decodes only the items that it returns. */
 export interface PackedItems<K, E extends K> {
   readonly length: number;
+  /** See `Children.hint`. */
+  hint: number;
   /** About the memory that the items take, bytes. */
   readonly memory: number;
   keyAt(index: number): K;
   at(index: number): E;
   slice(start?: number, end?: number): E[];
   toSpliced(index: number, removed: number, item?: E): PackedItems<K, E>;
+  /** The patch with the splice that has made `spliced` out of these items; undefined: it would be too long. */
+  patchFor(
+    spliced: PackedItems<K, E>,
+    index: number,
+    removed: number,
+    before: Patch<K, E>,
+  ): Patch<K, E> | undefined;
   /** Other items in the same form, unless they are too long for it. */
   pack(items: readonly E[], weight: number): Items<K, E>;
   /** How many items at the start, and how many further ones at the end, are known to be the same in both. */
@@ -70,16 +89,19 @@ const NONE: readonly never[] = [];
 
 /**
  * A leaf or a branch. Its content never changes, but it need not be in memory: a node that is saved as a page may become a *stub*, which keeps
- * only its size, first key and sums. `itemsIn` and `childrenIn` read the page again, as a page fault does.
+ * only its size, first key and sums. `itemsIn` and `childrenIn` read the page again, as a page fault does. A changed leaf
+ * may become a stub too, once it is *released*: its patch then stands for it.
  */
 export class Node<K, E extends K> {
   measured: unknown = undefined;
   signed: unknown = undefined;
   /** What is measured of the node follows from that of an older one; undefined: it does not, or is known. */
   exchange: Exchange<K, E> | undefined = undefined;
-  /** Set once the page is in the log. */
+  /** Set once the page is in the log, or the leaf is released. */
   home: PageSource<K, E> | undefined = undefined;
   page = 0;
+  /** Of a leaf that is not saved, and differs little from one that was. */
+  patch: Patch<K, E> | undefined = undefined;
   /** Used since the eviction clock came by. */
   isHot = true;
 
@@ -95,7 +117,7 @@ export class Node<K, E extends K> {
     public parts: Items<K, E> | Children<K, E> | undefined,
   ) {}
 
-  /** Of a saved node. */
+  /** Of a saved or released node. */
   unload(): void {
     this.parts = undefined;
     this.home!.unloaded(this);
@@ -109,6 +131,8 @@ export class Children<K, E extends K> {
     /** The size of each child, so that counting touches no child. */
     readonly sizes: readonly number[],
     readonly packed?: PackedStubs<K, E>,
+    /** Where the last search ended. A command looks for the same key several times, and each packed key that it compares has to be decoded. */
+    public hint = 0,
   ) {}
 
   static of<K, E extends K>(slots: readonly Slot<K, E>[], packed?: PackedStubs<K, E>): Children<K, E> {
@@ -212,12 +236,17 @@ export function readAhead<K, E extends K>(nodes: readonly Node<K, E>[], start: n
 
 /** Whether both are the same node. A branch that was read again has new objects for its children. */
 export function isShared<K, E extends K>(a: Node<K, E>, b: Node<K, E>): boolean {
-  return a === b || (a.page === b.page && a.home !== undefined && a.home.body === b.home?.body);
+  return a === b || (a.page === b.page && isSaved(a) && isSaved(b) && a.home!.body === b.home!.body);
+}
+
+/** Whether the node's page holds exactly its content. */
+export function isSaved<K, E extends K>({ home, patch }: Node<K, E>): boolean {
+  return home !== undefined && patch === undefined;
 }
 
 /** The node's page in this body; 0: it has none there. */
-export function pageIn<K, E extends K>({ home, page }: Node<K, E>, body: number): number {
-  return home?.body === body ? page : 0;
+export function pageIn<K, E extends K>({ home, page, patch }: Node<K, E>, body: number): number {
+  return home?.body === body && patch === undefined ? page : 0;
 }
 
 export function leaf<K, E extends K>(
@@ -226,6 +255,27 @@ export function leaf<K, E extends K>(
   first = keyIn(items, 0),
 ): Node<K, E> {
   return new Node<K, E>(0, items.length, weight, first, items);
+}
+
+/** The leaf `node`, which has these items, with a splice. It has a patch if `node` has a page or a patch. */
+export function splicedLeaf<K, E extends K>(
+  node: Node<K, E>,
+  items: Items<K, E>,
+  at: number,
+  removed: number,
+  weight: number,
+  item?: E,
+): Node<K, E> {
+  if (!isPacked(items)) {
+    const all = item === undefined ? items.toSpliced(at, removed) : items.toSpliced(at, removed, item);
+    return leaf(all, weight, at > 0 ? node.first : undefined);
+  }
+  const spliced = items.toSpliced(at, removed, item);
+  const next = leaf(spliced, weight, at > 0 ? node.first : undefined);
+  const { home, page } = node;
+  const before = node.patch ?? (home && { home, page, edits: '', named: NONE });
+  next.patch = before && items.patchFor(spliced, at, removed, before);
+  return next;
 }
 
 export function branch<K, E extends K>(
@@ -247,7 +297,7 @@ export function withChild<K, E extends K>(
   come: Node<K, E>,
 ): Node<K, E> {
   const nextSizes = come.size === gone.size ? sizes : withPart(sizes, at, come.size);
-  const children = new Children(withPart(slots, at, come), nextSizes, packed);
+  const children = new Children(withPart(slots, at, come), nextSizes, packed, at);
   const size = node.size - gone.size + come.size;
   const next = new Node(node.height, size, 0, at === 0 ? come.first : node.first, children);
   if (node.measured !== undefined) next.exchange = { before: node, gone, come };

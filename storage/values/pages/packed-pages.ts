@@ -7,6 +7,7 @@ import {
   type PackedItems,
   type PackedStubs,
   type PageSource,
+  type Patch,
   pageIn,
 } from '../collections/tree-nodes.js';
 import { PageReader, type PageWriter, SCRATCH_BYTES } from './page-bytes.js';
@@ -16,6 +17,8 @@ import type { PageFormat } from './page-formats.js';
 const MOST_ITEM_BYTES = 256;
 /** A changed page inherits the writers that its original names. Beyond so many it is encoded anew, which drops the unused ones. */
 const INHERITED_WRITERS = 4;
+/** A patch may have this share of the bytes of its leaf. A leaf that changes more often stays in memory. */
+const PATCH_SHARE = 0.75;
 /** The memory of the objects around the bytes, and of one number in an array. */
 const PACKED_BYTES = 200;
 const NUMBER_BYTES = 8;
@@ -58,6 +61,8 @@ class Entries<K, E extends K> {
 }
 
 export class PackedLeaf<K, E extends K> extends Entries<K, E> implements PackedItems<K, E> {
+  hint = -1;
+
   /** The items of the leaf at which `from` stands. */
   static read<K, E extends K>(
     from: PageReader,
@@ -67,6 +72,52 @@ export class PackedLeaf<K, E extends K> extends Entries<K, E> implements PackedI
   ): Items<K, E> {
     const { format } = codec;
     if (!isPackable(size, weight)) return Array.from({ length: size }, () => format.readItem(from));
+    return PackedLeaf.scanned(from, size, codec);
+  }
+
+  /** The same for a leaf that a patch makes of those items. */
+  static patched<K, E extends K>(
+    from: PageReader,
+    size: number,
+    patch: Patch<K, E>,
+    codec: PageCodec<K, E>,
+  ): PackedLeaf<K, E> {
+    const base = PackedLeaf.scanned(from, size, codec);
+    const entries: (number | string)[] = [];
+    for (let i = 0; i < size; i++) entries.push(i);
+    const { edits, named } = patch;
+    for (const edit = PageReader.over(patch, edits, named, 0); edit.at < edits.length; ) {
+      const [index, removed, item] = [edit.count(), edit.count(), edit.text()];
+      if (item === '') entries.splice(index, removed);
+      else entries.splice(index, removed, item);
+    }
+    const { out } = codec;
+    const first = out.begin();
+    const starts = new Array<number>(entries.length + 1);
+    starts[0] = 0;
+    for (let i = 0, run = 0; i < entries.length; i++) {
+      const entry = entries[i];
+      if (typeof entry === 'string') {
+        out.raw(entry);
+        starts[i + 1] = starts[i] + entry.length;
+        continue;
+      }
+      starts[i + 1] = starts[i] + base.starts[entry + 1] - base.starts[entry];
+      if (entries[i + 1] === entry + 1) run++;
+      else {
+        base.copy(out, entry - run, entry + 1);
+        run = 0;
+      }
+    }
+    return new PackedLeaf(codec, out.since(first), named, starts);
+  }
+
+  private static scanned<K, E extends K>(
+    from: PageReader,
+    size: number,
+    codec: PageCodec<K, E>,
+  ): PackedLeaf<K, E> {
+    const { format } = codec;
     const first = from.at;
     const starts = new Array<number>(size + 1);
     starts[0] = 0;
@@ -132,6 +183,25 @@ export class PackedLeaf<K, E extends K> extends Entries<K, E> implements PackedI
     return new PackedLeaf(codec, out.since(first), out.named, next);
   }
 
+  /** An edit is `index | items removed | the bytes of the item that comes, as a text`. */
+  patchFor(
+    spliced: PackedLeaf<K, E>,
+    index: number,
+    removed: number,
+    before: Patch<K, E>,
+  ): Patch<K, E> | undefined {
+    if (!this.isCopyable || before.edits.length > PATCH_SHARE * spliced.bytes.length) return undefined;
+    const { out } = this.codec;
+    const first = out.begin();
+    out.raw(before.edits);
+    out.count(index);
+    out.count(removed);
+    const added = spliced.length - this.length + removed;
+    out.count(spliced.starts[index + added] - spliced.starts[index]);
+    spliced.copy(out, index, index + added);
+    return { home: before.home, page: before.page, edits: out.since(first), named: spliced.named };
+  }
+
   pack(items: readonly E[], weight: number): Items<K, E> {
     return PackedLeaf.of(items, weight, this.codec);
   }
@@ -139,22 +209,31 @@ export class PackedLeaf<K, E extends K> extends Entries<K, E> implements PackedI
   sharedEnds(other: PackedLeaf<K, E>): readonly [start: number, end: number] {
     if (this.named.some((writer, place) => (other.named[place] ?? writer) !== writer)) return [0, 0];
     const most = Math.min(this.length, other.length);
-    let start = 0;
-    while (start < most && this.isSameAt(start, other, start)) start++;
-    let end = 0;
-    while (start + end < most && this.isSameAt(this.length - 1 - end, other, other.length - 1 - end)) end++;
-    return [start, end];
+    const start = longest(most, (from, to) => this.isSame(from, to, other, 0));
+    const { length } = this;
+    const shift = other.length - length;
+    return [
+      start,
+      longest(most - start, (from, to) => this.isSame(length - to, length - from, other, shift)),
+    ];
   }
 
-  private isSameAt(index: number, other: PackedLeaf<K, E>, otherIndex: number): boolean {
-    const [own, theirs] = [this.bytes, other.bytes];
-    const [start, end] = [this.starts[index], this.starts[index + 1]];
-    const shift = other.starts[otherIndex] - start;
-    if (other.starts[otherIndex + 1] !== end + shift) return false;
-    for (let at = start; at < end; at++)
-      if (own.charCodeAt(at) !== theirs.charCodeAt(at + shift)) return false;
-    return true;
+  /** Whether these items have the same bytes in the other leaf, `shift` places later. */
+  private isSame(start: number, end: number, other: PackedLeaf<K, E>, shift: number): boolean {
+    const own = this.bytes.slice(this.starts[start], this.starts[end]);
+    return own === other.bytes.slice(other.starts[start + shift], other.starts[end + shift]);
   }
+}
+
+/** How many of `most` places in a row are good, by bisection. */
+function longest(most: number, areGood: (from: number, to: number) => boolean): number {
+  let low = 0;
+  for (let high = most; low < high; ) {
+    const middle = (low + high + 1) >> 1;
+    if (areGood(low, middle)) low = middle;
+    else high = middle - 1;
+  }
+  return low;
 }
 
 function isPackable(size: number, weight: number): boolean {

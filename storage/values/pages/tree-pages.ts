@@ -4,9 +4,11 @@ import {
   childrenIn,
   type Items,
   isPacked,
+  isSaved,
   itemsIn,
   keyIn,
   Node,
+  type Patch,
   readAhead,
 } from '../collections/tree-nodes.js';
 import { PackedBranch, PackedLeaf, type PageCodec } from './packed-pages.js';
@@ -16,13 +18,26 @@ import type { PageFormat } from './page-formats.js';
 /** The memory of a node beside its parts, and of a child's place in a branch, bytes. */
 const NODE_BYTES = 120;
 const SLOT_BYTES = 16;
+const PATCH_BYTES = 100;
+/** About the bytes of a child in the page of its branch. */
+const STUB_BYTES = 64;
+
+/** What nodes without a page cost: memory that the page cache cannot take back, and the bytes that a checkpoint has to write. */
+export interface Unsaved {
+  readonly memory: number;
+  readonly pageBytes: number;
+}
+
+export const NOTHING_UNSAVED: Unsaved = { memory: 0, pageBytes: 0 };
 
 /** Works out what the node's stub will tell, and packs a leaf. It comes before the node's row is begun. */
 export function preparePage<K, E extends K>(node: Node<K, E>, codec: PageCodec<K, E>): void {
   codec.format.sum?.(node, codec.out.writers);
   if (node.height > 0) return;
   const items = itemsIn(node);
-  if (!isPacked(items)) node.parts = PackedLeaf.of(items, node.weight, codec);
+  if (isPacked(items)) return;
+  node.parts = PackedLeaf.of(items, node.weight, codec);
+  node.first = codec.format.keyOf(node.first);
 }
 
 /**
@@ -71,27 +86,32 @@ function writeChildren<K, E extends K>(
   }
 }
 
-/** The node of a page, with stubs for its children. */
-export function readPage<K, E extends K>(from: PageReader, codec: PageCodec<K, E>): Node<K, E> {
+/** The node of a page, with stubs for its children; or the leaf that a patch makes of it. */
+export function readPage<K, E extends K>(
+  from: PageReader,
+  codec: PageCodec<K, E>,
+  patch?: Patch<K, E>,
+): Node<K, E> {
   const height = from.count();
   const size = from.count();
   const weight = from.count();
   if (height > 0) return branch(height, PackedBranch.read(from, height, codec));
-  const items = PackedLeaf.read(from, size, weight, codec);
-  return new Node<K, E>(0, size, weight, codec.format.keyOf(keyIn(items, 0)), items);
+  const items = patch
+    ? PackedLeaf.patched(from, size, patch, codec)
+    : PackedLeaf.read(from, size, weight, codec);
+  return new Node<K, E>(0, items.length, weight, codec.format.keyOf(keyIn(items, 0)), items);
 }
 
 /** About what a node that is no stub takes in memory, bytes. A leaf counts its own stub, because a packed branch does not. */
 export function memoryOfNode<K, E extends K>(node: Node<K, E>, format: PageFormat<K, E>): number {
-  let bytes = memoryOfUnsaved(node, format);
+  let bytes = memoryOfParts(node, format);
   if (node.height === 0) return bytes;
   for (const slot of (node.parts as Children<K, E>).slots)
     if (typeof slot !== 'number') bytes += format.keyOf(slot.first).name.length;
   return bytes;
 }
 
-/** The same for a node without a page, more quickly. */
-export function memoryOfUnsaved<K, E extends K>(node: Node<K, E>, format: PageFormat<K, E>): number {
+function memoryOfParts<K, E extends K>(node: Node<K, E>, format: PageFormat<K, E>): number {
   if (node.height === 0) {
     const items = node.parts as Items<K, E>;
     return (
@@ -102,14 +122,45 @@ export function memoryOfUnsaved<K, E extends K>(node: Node<K, E>, format: PageFo
   return NODE_BYTES + length * SLOT_BYTES + (packed?.memory ?? length * format.childOverhead);
 }
 
-/** Of all nodes of a tree that have no page. */
+/** `Unsaved.memory` of one node that is not saved. */
+export function memoryOfUnsaved<K, E extends K>(node: Node<K, E>, format: PageFormat<K, E>): number {
+  if (node.home === undefined) return memoryOfParts(node, format);
+  return format.childOverhead + PATCH_BYTES + node.patch!.edits.length;
+}
+
+/** `Unsaved.pageBytes` of one node that is not saved. */
+export function pageBytesOf<K, E extends K>(node: Node<K, E>): number {
+  return node.height === 0 ? node.weight : childrenIn(node).length * STUB_BYTES;
+}
+
+/** Of all nodes of a tree that are not saved. `visitLeaf` sees each such leaf before it is counted; `known` remembers branches. */
+export function unsavedIn<K, E extends K>(
+  node: Node<K, E>,
+  format: PageFormat<K, E>,
+  visitLeaf?: (leaf: Node<K, E>) => void,
+  known?: WeakMap<Node<K, E>, Unsaved>,
+): Unsaved {
+  if (isSaved(node)) return NOTHING_UNSAVED;
+  if (node.height === 0) {
+    visitLeaf?.(node);
+    return { memory: memoryOfUnsaved(node, format), pageBytes: pageBytesOf(node) };
+  }
+  const remembered = known?.get(node);
+  if (remembered !== undefined) return remembered;
+  const all = { memory: memoryOfUnsaved(node, format), pageBytes: pageBytesOf(node) };
+  for (const slot of childrenIn(node).slots) {
+    if (typeof slot === 'number' || isSaved(slot)) continue;
+    const { memory, pageBytes } = unsavedIn(slot, format, visitLeaf, known);
+    all.memory += memory;
+    all.pageBytes += pageBytes;
+  }
+  known?.set(node, all);
+  return all;
+}
+
+/** The memory alone. */
 export function unsavedBytesIn<K, E extends K>(node: Node<K, E>, format: PageFormat<K, E>): number {
-  if (node.home !== undefined) return 0;
-  let bytes = memoryOfUnsaved(node, format);
-  if (node.height === 0) return bytes;
-  for (const slot of childrenIn(node).slots)
-    if (typeof slot !== 'number') bytes += unsavedBytesIn(slot, format);
-  return bytes;
+  return unsavedIn(node, format).memory;
 }
 
 /** What takes a body's pages from one tree to another. */
