@@ -18,8 +18,6 @@ import {
   readAhead,
   readPage,
   UnreadablePage,
-  type Unsaved,
-  unsavedIn,
   type WriterTable,
   writePage,
 } from '../values/index.js';
@@ -104,8 +102,6 @@ export class PageFile {
 export class TreeFile<K, E extends K> implements PageCodec<K, E> {
   readonly body: number;
   readonly out: PageWriter;
-  /** The branches that `releaseAll` has seen since the last checkpoint. */
-  private released = new WeakMap<Node<K, E>, Unsaved>();
 
   constructor(
     private readonly file: PageFile,
@@ -172,7 +168,6 @@ export class TreeFile<K, E extends K> implements PageCodec<K, E> {
     };
     const logged = (): void => {
       const { cache } = file.disk;
-      this.released = new WeakMap();
       for (const [leaf, patch] of rebased) [leaf.patch, leaf.page] = [patch, patch.page];
       for (const node of freed) cache.remove(node);
       for (const [i, node] of fresh.entries()) this.saved(node, next + i, packed.get(node));
@@ -194,18 +189,6 @@ export class TreeFile<K, E extends K> implements PageCodec<K, E> {
   /** Encodes a well filled leaf that has to stay in memory until the next checkpoint, which then only copies its bytes. */
   pack(node: Node<K, E>): void {
     if (Array.isArray(node.parts) && node.size >= NODES.items / 2) preparePage(node, this);
-  }
-
-  /** Releases or packs all leaves of a tree that was made from the last checkpoint. */
-  releaseAll(root: Node<K, E>): Unsaved {
-    const unsaved = unsavedIn(
-      root,
-      this.format,
-      (leaf) => (leaf.patch === undefined ? this.pack(leaf) : this.release(leaf)),
-      this.released,
-    );
-    this.file.disk.cache.trim();
-    return unsaved;
   }
 
   /**
@@ -244,7 +227,7 @@ export class TreeFile<K, E extends K> implements PageCodec<K, E> {
     leaf.patch = undefined;
   }
 
-  /** Takes the tree's saved nodes, and all leaves of the file, out of the cache. */
+  /** Takes the tree's saved and released nodes, and all leaves of the file, out of the cache. */
   unload(root: Node<K, E>): void {
     const { cache } = this.file.disk;
     const visit = (node: Node<K, E>): void => {

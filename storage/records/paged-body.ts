@@ -22,18 +22,13 @@ import {
   unsavedIn,
   writeJournal,
 } from '../values/index.js';
-import { commitChanges } from './commit-changes.js';
-import { isLong, JOURNAL, type Journal, NO_JOURNAL } from './journal-bounds.js';
+import { commitChanges } from './journal/commit-changes.js';
+import { isLong, isShort, JOURNAL, type Journal, NO_JOURNAL, sliceFor } from './journal/journal-bounds.js';
+import { ScoreUpkeep } from './journal/score-upkeep.js';
 import { type PageFile, type RowSink, TreeFile, type TreeWrite } from './page-file.js';
-import { ScoreUpkeep } from './score-upkeep.js';
 
 /** A body with no more rows never has a checkpoint under way, so none of its rows lies beyond `Pages.next`. */
 export const FEW_ROWS = 64;
-/** A checkpoint proceeds so many times as fast as commits change nodes, but by no more than so many slices in one commit. */
-const SLICE_FACTOR = 4;
-const MOST_SLICES = 6;
-/** A checkpoint of up to so many slices is written in one commit. */
-const SHORT_SLICES = 3;
 /** A sorted set's tree by score follows after so many changes. Beyond the cache each may read two pages, and the node waits for them. */
 const UNRANKED_CHANGES = 256;
 /** A load applies so many changes before it releases their leaves. */
@@ -125,12 +120,12 @@ export class PagedBody implements Home {
   }
 
   get unsavedBytes(): number {
-    return this.unsavedWith(this.journal).memory;
+    return this.unsavedOf(this.journal).memory;
   }
 
   /** About the bytes that a checkpoint would write now, and that a load would read to replay the journal. */
   get changedBytes(): number {
-    return this.unsavedWith(this.journal).pageBytes;
+    return this.unsavedOf(this.journal).pageBytes;
   }
 
   ranked(): LargeElements | undefined {
@@ -234,8 +229,6 @@ export class PagedBody implements Home {
     }
     if (this.underWay !== undefined) for (const one of differences) this.underWay.since.set(one.name, one);
     const next = { changes: journal.changes + differences.length, bytes: journal.bytes, unsaved };
-    const { sliceBytes } = JOURNAL;
-    const slice = Math.max(sliceBytes, Math.min(MOST_SLICES * sliceBytes, SLICE_FACTOR * changes.madeBytes));
     const { ranks, pages } = this;
     const { counters } = this.file.disk.cache;
     const { pagesRead } = counters;
@@ -244,12 +237,14 @@ export class PagedBody implements Home {
       // During a checkpoint the ranking has to descend from the one that is being written.
       if (!this.isCheckpointing && elements.isBeingRanked) ranks?.adopt(elements, elements.scores);
       else if (ranks !== undefined && ranks.waiting >= UNRANKED_CHANGES) ranks.catchUp();
-      const { memory } = this.unsavedWith(next);
+      const { memory } = this.unsavedOf(next);
       const isDue =
         this.isCheckpointing ||
         memory > mostUnsaved ||
         isLong({ ...next, unsaved: journal.unsaved }, pages.next - pages.journal, memory, elements);
-      const ended = isDue ? this.goOn(sink, elements, isScored, next, slice) : undefined;
+      const ended = isDue
+        ? this.goOn(sink, elements, isScored, next, sliceFor(changes.madeBytes))
+        : undefined;
       if (ended !== undefined) return ended;
     } catch (error) {
       // The journal needs no other page, and the damage has been reported.
@@ -304,8 +299,8 @@ export class PagedBody implements Home {
 
   /** Gives its pages in memory back. */
   unload(): void {
-    if (this.saved !== undefined) this.byName.unload(this.saved.tree.root);
-    if (this.savedScores !== undefined) this.byScore.unload(this.savedScores.root);
+    for (const tree of [this.saved?.tree, this.logged?.tree]) if (tree) this.byName.unload(tree.root);
+    for (const tree of [this.savedScores, this.ranks?.tree]) if (tree) this.byScore.unload(tree.root);
   }
 
   private get unusedRow(): number {
@@ -332,10 +327,9 @@ export class PagedBody implements Home {
     slice: number,
   ): BodyWrite | undefined {
     const { next } = this.pages;
-    const { pageBytes } = this.unsavedWith(journal);
-    const isShort =
-      !this.isCheckpointing && (pageBytes <= SHORT_SLICES * JOURNAL.sliceBytes || next <= FEW_ROWS);
-    if (isShort || this.isClosing) return this.checkpoint(sink, elements, isScored);
+    const { pageBytes } = this.unsavedOf(journal);
+    const isAtOnce = !this.isCheckpointing && (isShort(pageBytes) || next <= FEW_ROWS);
+    if (isAtOnce || this.isClosing) return this.checkpoint(sink, elements, isScored);
     if (this.underWay === undefined) {
       // A row of the journal for each slice, and as many to spare.
       this.underWay = this.plan(elements, isScored, next + 1 + 2 * Math.ceil(pageBytes / JOURNAL.sliceBytes));
@@ -418,7 +412,7 @@ export class PagedBody implements Home {
   }
 
   /** Of both trees. */
-  private unsavedWith({ unsaved }: Journal): Unsaved {
+  private unsavedOf({ unsaved }: Journal): Unsaved {
     const { memory, pageBytes } = this.ranks?.unsaved ?? NOTHING_UNSAVED;
     return { memory: unsaved.memory + memory, pageBytes: unsaved.pageBytes + pageBytes };
   }

@@ -1,6 +1,6 @@
 import { CHUNKS, LARGE, NODES } from '../values/index.js';
 import { UNSAVED } from './body-upkeep.js';
-import { JOURNAL } from './journal-bounds.js';
+import { JOURNAL } from './journal/journal-bounds.js';
 import { PAGE_CACHE } from './page-cache.js';
 import { GRACE } from './reclaimer.js';
 import { SNAPSHOT_BODIES } from './snapshot-bodies.js';

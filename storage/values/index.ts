@@ -167,15 +167,14 @@ export {
 } from './pages/page-formats.js';
 export {
   memoryOfNode,
-  memoryOfUnsaved,
   NOTHING_UNSAVED,
-  pageBytesOf,
   pageChanges,
   preparePage,
   readPage,
   type Unsaved,
   unsavedBytesIn,
   unsavedIn,
+  unsavedWith,
   writePage,
 } from './pages/tree-pages.js';
 export {

@@ -1,12 +1,11 @@
 import { ForkRows } from '../../../storage/indexes/fork-rows.js';
 import { Bodies } from '../../../storage/records/bodies.js';
+import { ScoreUpkeep } from '../../../storage/records/journal/score-upkeep.js';
 import { TreeFile } from '../../../storage/records/page-file.js';
 import { type BodyWrite, type Fork, PagedBody } from '../../../storage/records/paged-body.js';
 import { Reclaimer } from '../../../storage/records/reclaimer.js';
 import type { RecordStore } from '../../../storage/records/record-store.js';
-import { ScoreUpkeep } from '../../../storage/records/score-upkeep.js';
 import type { Difference } from '../../../storage/values/collections/element.js';
-import { LargeElements } from '../../../storage/values/collections/large-elements.js';
 import { UnreadableProposals } from '../../consensus/recovery/unreadable-proposals.js';
 import { MissingBases } from '../../replication/large/missing-bases.js';
 import { SweepWaits } from '../../replication/large/sweep-waits.js';

@@ -208,6 +208,11 @@ export class SortedTree<K, E extends K> {
     return signed(this.root, start, end, how);
   }
 
+  /** Tells the nodes that only one of the two trees has. It reads no leaf. */
+  compareNodes(later: SortedTree<K, E>, visitNode: NodeVisitor<K, E>): void {
+    new TreeDiff(this.order, Object.is, undefined, visitNode).ofRoots(this.root, later.root);
+  }
+
   /** Tells in their order which items differ in a later tree; undefined: there is none on that side. */
   compareWith(
     later: SortedTree<K, E>,

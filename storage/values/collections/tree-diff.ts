@@ -27,8 +27,8 @@ export class TreeDiff<K, E extends K> {
   constructor(
     private readonly order: Order<K, E>,
     private readonly isSame: (before: E, after: E) => boolean,
-    /** Called in the items' order; undefined: there is none on that side. */
-    private readonly visit: (before: E | undefined, after: E | undefined) => void,
+    /** Called in the items' order; undefined: there is none on that side. Without it only nodes are compared, and no leaf is read. */
+    private readonly visit: ((before: E | undefined, after: E | undefined) => void) | undefined,
     private readonly visitNode?: NodeVisitor<K, E>,
   ) {}
 
@@ -39,7 +39,8 @@ export class TreeDiff<K, E extends K> {
 
   /** Scattered changes would otherwise cost a page fault each, on every level. */
   private ofPair(old: readonly Node<K, E>[], young: readonly Node<K, E>[]): void {
-    if (this.waiting.length === 0 && !beginsWithStub(old) && !beginsWithStub(young)) this.ofNodes(old, young);
+    const isAtHand = this.waiting.length === 0 && !beginsWithStub(old) && !beginsWithStub(young);
+    if (isAtHand || this.visit === undefined) this.ofNodes(old, young);
     else if (this.waiting.push([old, young]) === PAIRS_AT_ONCE) this.ofWaiting();
   }
 
@@ -93,6 +94,7 @@ export class TreeDiff<K, E extends K> {
   private ofLeaves(old: readonly Node<K, E>[], young: readonly Node<K, E>[]): void {
     for (const one of old) this.visitNode?.(one, false);
     for (const one of young) this.visitNode?.(one, true);
+    if (this.visit === undefined) return;
     if (old.length !== 1 || young.length !== 1) return this.ofItems(allItems(old), allItems(young));
     const [before, after] = [itemsIn(old[0]), itemsIn(young[0])];
     if (!isPacked(before) || !isPacked(after)) return this.ofItems(before.slice(), after.slice());
@@ -105,7 +107,7 @@ export class TreeDiff<K, E extends K> {
       const order = this.orderAt(old, i, young, j);
       const before = order <= 0 ? old[i++] : undefined;
       const after = order >= 0 ? young[j++] : undefined;
-      if (order !== 0 || (before !== after && !this.isSame(before!, after!))) this.visit(before, after);
+      if (order !== 0 || (before !== after && !this.isSame(before!, after!))) this.visit!(before, after);
     }
   }
 

@@ -20,7 +20,7 @@ import {
 export const NODES = {
   /** The children of a branch, at most. */
   most: 32,
-  /** The items of a leaf, at most. With large leaves the branches stay cached, and a leaf gathers several changes before it is written. */
+  /** The items of a new leaf, at most. With large leaves the branches stay cached, and a leaf gathers several changes before it is written. */
   items: 128,
   /** A leaf with more bytes is split: a page is read and written whole. */
   leafBytes: 8192,
@@ -28,6 +28,9 @@ export const NODES = {
 
 /** So many items go into a packed leaf, or leave it, one by one. For more it is decoded. */
 const FEW_SPLICES = 12;
+
+/** A packed leaf may get so many times `NODES.items`. Leaves that were filled in order would otherwise split at their first new item, and lose their patch. */
+const OVERFILL = 1.25;
 
 /** The order and the size of a tree's items. */
 export interface Order<K, E extends K> {
@@ -174,7 +177,7 @@ function insertedInLeaf<K, E extends K>(
   const replaced = gone === undefined ? 0 : 1;
   const size = old.length + 1 - replaced;
   const weight = node.weight + order.weigh(item) - (gone === undefined ? 0 : order.weigh(gone));
-  if (size <= NODES.items && weight <= NODES.leafBytes)
+  if (size <= NODES.items * (isPacked(old) ? OVERFILL : 1) && weight <= NODES.leafBytes)
     return [withItem(node, splicedLeaf(node, old, at, replaced, weight, item), gone, item)];
   if (size === 1) return [withItem(node, leaf<K, E>([item], weight), gone, item)];
   const items = old.slice().toSpliced(at, replaced, item);

@@ -123,39 +123,34 @@ function memoryOfParts<K, E extends K>(node: Node<K, E>, format: PageFormat<K, E
 }
 
 /** `Unsaved.memory` of one node that is not saved. */
-export function memoryOfUnsaved<K, E extends K>(node: Node<K, E>, format: PageFormat<K, E>): number {
+function memoryOfUnsaved<K, E extends K>(node: Node<K, E>, format: PageFormat<K, E>): number {
   if (node.home === undefined) return memoryOfParts(node, format);
   return format.childOverhead + PATCH_BYTES + node.patch!.edits.length;
 }
 
-/** `Unsaved.pageBytes` of one node that is not saved. */
-export function pageBytesOf<K, E extends K>(node: Node<K, E>): number {
-  return node.height === 0 ? node.weight : childrenIn(node).length * STUB_BYTES;
+/** `all` with these nodes, or with a sign of -1 without them. Saved nodes do not count. */
+export function unsavedWith<K, E extends K>(
+  all: Unsaved,
+  nodes: readonly Node<K, E>[],
+  format: PageFormat<K, E>,
+  sign = 1,
+): Unsaved {
+  let { memory, pageBytes } = all;
+  for (const node of nodes) {
+    if (isSaved(node)) continue;
+    memory += sign * memoryOfUnsaved(node, format);
+    pageBytes += sign * (node.height === 0 ? node.weight : childrenIn(node).length * STUB_BYTES);
+  }
+  return { memory, pageBytes };
 }
 
-/** Of all nodes of a tree that are not saved. `visitLeaf` sees each such leaf before it is counted; `known` remembers branches. */
-export function unsavedIn<K, E extends K>(
-  node: Node<K, E>,
-  format: PageFormat<K, E>,
-  visitLeaf?: (leaf: Node<K, E>) => void,
-  known?: WeakMap<Node<K, E>, Unsaved>,
-): Unsaved {
-  if (isSaved(node)) return NOTHING_UNSAVED;
-  if (node.height === 0) {
-    visitLeaf?.(node);
-    return { memory: memoryOfUnsaved(node, format), pageBytes: pageBytesOf(node) };
-  }
-  const remembered = known?.get(node);
-  if (remembered !== undefined) return remembered;
-  const all = { memory: memoryOfUnsaved(node, format), pageBytes: pageBytesOf(node) };
-  for (const slot of childrenIn(node).slots) {
-    if (typeof slot === 'number' || isSaved(slot)) continue;
-    const { memory, pageBytes } = unsavedIn(slot, format, visitLeaf, known);
-    all.memory += memory;
-    all.pageBytes += pageBytes;
-  }
-  known?.set(node, all);
-  return all;
+/** Of all nodes of a tree. */
+export function unsavedIn<K, E extends K>(root: Node<K, E>, format: PageFormat<K, E>): Unsaved {
+  const nodes = [root];
+  for (const node of nodes)
+    if (node.height > 0 && !isSaved(node))
+      for (const slot of childrenIn(node).slots) if (typeof slot !== 'number') nodes.push(slot);
+  return unsavedWith(NOTHING_UNSAVED, nodes, format);
 }
 
 /** The memory alone. */

@@ -1,4 +1,4 @@
-import { NOTHING_UNSAVED, type Unsaved } from '../values/index.js';
+import { NOTHING_UNSAVED, type Unsaved } from '../../values/index.js';
 
 /** Tests make them smaller, so that checkpoints are frequent. */
 export const JOURNAL = {
@@ -15,6 +15,12 @@ export const JOURNAL = {
   sliceBytes: 256 * 1024,
 };
 
+/** A checkpoint proceeds so many times as fast as commits change nodes, but by no more than so many slices in one commit. */
+const SLICE_FACTOR = 4;
+const MOST_SLICES = 6;
+/** A checkpoint of up to so many slices is written in one commit. */
+const SHORT_SLICES = 3;
+
 /** What a journal holds. */
 export interface Journal {
   readonly changes: number;
@@ -24,6 +30,17 @@ export interface Journal {
 }
 
 export const NO_JOURNAL: Journal = { changes: 0, bytes: 0, unsaved: NOTHING_UNSAVED };
+
+/** The bytes of a checkpoint that a commit writes whose changed nodes have so many. */
+export function sliceFor(madeBytes: number): number {
+  const { sliceBytes } = JOURNAL;
+  return Math.max(sliceBytes, Math.min(MOST_SLICES * sliceBytes, SLICE_FACTOR * madeBytes));
+}
+
+/** Whether one commit may write a checkpoint of so many bytes. */
+export function isShort(pageBytes: number): boolean {
+  return pageBytes <= SHORT_SLICES * JOURNAL.sliceBytes;
+}
 
 /** Whether a journal of so many rows is long enough for a checkpoint. `memory`: that of the unsaved nodes of both trees. */
 export function isLong(

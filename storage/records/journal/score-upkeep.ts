@@ -2,13 +2,16 @@ import {
   type Element,
   type LargeElements,
   NOTHING_UNSAVED,
+  type Node,
   type Ranked,
   ranked,
   type ScoreTree,
   type Unsaved,
+  unsavedIn,
+  unsavedWith,
   withRanked,
-} from '../values/index.js';
-import type { TreeFile } from './page-file.js';
+} from '../../values/index.js';
+import type { TreeFile } from '../page-file.js';
 
 /** Changes that go into the tree together. Their leaves stay in memory meanwhile. */
 const AT_ONCE = 512;
@@ -91,11 +94,21 @@ export class ScoreUpkeep {
 
   /** Some nodes of the tree have got pages. */
   recount(): void {
-    this.use(this.tree);
+    this.unsavedInTree = unsavedIn(this.tree.root, this.file.format);
   }
 
+  /** The tree descends from the last checkpoint's, so all its changed leaves may be released. */
   private use(tree: ScoreTree): void {
+    const { file } = this;
+    const gone: Node<Ranked, Ranked>[] = [];
+    const made: Node<Ranked, Ranked>[] = [];
+    this.tree.compareNodes(tree, (node, isOfLater) => (isOfLater ? made : gone).push(node));
+    const rest = unsavedWith(this.unsavedInTree, gone, file.format, -1);
+    for (const node of made) {
+      if (node.patch !== undefined) file.release(node);
+      else if (node.home === undefined) file.pack(node);
+    }
     this.tree = tree;
-    this.unsavedInTree = this.file.releaseAll(tree.root);
+    this.unsavedInTree = unsavedWith(rest, made, file.format);
   }
 }

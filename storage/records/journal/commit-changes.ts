@@ -1,15 +1,13 @@
 import {
   type Difference,
   type Element,
-  isSaved,
   type LargeElements,
-  memoryOfUnsaved,
   type Node,
   type Place,
-  pageBytesOf,
   type Unsaved,
-} from '../values/index.js';
-import type { TreeFile } from './page-file.js';
+  unsavedWith,
+} from '../../values/index.js';
+import type { TreeFile } from '../page-file.js';
 
 type Leaf = Node<Place, Element>;
 
@@ -51,15 +49,9 @@ export function commitChanges(
     (node, isOfLater) => (isOfLater ? made : gone).push(node),
     replaced,
   );
-  let { memory, pageBytes } = before;
   const retired = gone.filter(({ height, home }) => height === 0 && home !== undefined);
   const pages = new Set(retired.map(({ page }) => page));
-  for (const node of gone) {
-    if (isSaved(node)) continue;
-    memory -= memoryOfUnsaved(node, file.format);
-    pageBytes -= pageBytesOf(node);
-  }
-  let madeBytes = 0;
+  const rest = unsavedWith(before, gone, file.format, -1);
   let hasOtherPages = false;
   for (const node of made) {
     const { patch } = node;
@@ -67,19 +59,15 @@ export function commitChanges(
     else if (node.home === undefined) {
       node.patch = undefined;
       if (made.length >= MANY_NODES) file.pack(node);
-    } else {
-      hasOtherPages = true;
-      continue;
-    }
-    memory += memoryOfUnsaved(node, file.format);
-    madeBytes += pageBytesOf(node);
+    } else hasOtherPages = true;
   }
+  const unsaved = unsavedWith(rest, made, file.format);
   return {
     differences,
     replaced,
     retired,
-    unsaved: { memory, pageBytes: pageBytes + madeBytes },
-    madeBytes,
+    unsaved,
+    madeBytes: unsaved.pageBytes - rest.pageBytes,
     hasOtherPages,
   };
 }
