@@ -1,5 +1,9 @@
-/** Tests lower it. */
-export const PAGE_CACHE = { mostBytes: Number.POSITIVE_INFINITY };
+/** Tests lower them. */
+export const PAGE_CACHE = {
+  mostBytes: Number.POSITIVE_INFINITY,
+  /** While all nodes together take less than this share of the cache, they are decoded. That takes more memory than bytes, and less time. */
+  decodedShare: 0.4,
+};
 /** So many leaves that later versions have replaced stay cached, for readers that are a commit or two behind. */
 const RETIRED = 128;
 
@@ -22,7 +26,19 @@ export class PageCache {
   private nextRetired = 0;
   private hand = this.pages.keys();
 
-  constructor(readonly limit: () => number) {}
+  constructor(
+    readonly limit: () => number,
+    /** The size of the whole cache, and the memory of the unsaved nodes in it. */
+    private readonly whole: () => number = limit,
+    private readonly unsaved: () => number = () => 0,
+  ) {}
+
+  /** Whether nodes may stay decoded. */
+  get hasRoom(): boolean {
+    return (
+      this.bytes + this.unsaved() < PAGE_CACHE.decodedShare * Math.min(this.whole(), PAGE_CACHE.mostBytes)
+    );
+  }
 
   add(page: CachedPage, bytes: number): void {
     this.bytes += bytes - (this.pages.get(page) ?? 0);

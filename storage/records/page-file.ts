@@ -111,6 +111,10 @@ export class TreeFile<K, E extends K> implements PageCodec<K, E> {
     this.out = file.disk.out;
   }
 
+  get hasRoom(): boolean {
+    return this.file.disk.cache.hasRoom;
+  }
+
   cachedLeaf(page: number): Node<K, E> | undefined {
     return this.file.leaves.get(page) as Node<K, E> | undefined;
   }
@@ -158,7 +162,7 @@ export class TreeFile<K, E extends K> implements PageCodec<K, E> {
       readAhead(fresh, done, fresh.length);
       preparePage(node, this);
       const row = file.put(sink, next + done++, () => writePage(node, this, pageOf));
-      if (PackedBranch.suits(node.height, row.length))
+      if (PackedBranch.suits(node.height, row.length, this))
         packed.set(node, readPage(PageReader.ofSound(row, file.disk.writers), this).parts);
       return row.length;
     };
@@ -188,7 +192,7 @@ export class TreeFile<K, E extends K> implements PageCodec<K, E> {
 
   /** Encodes a well filled leaf that has to stay in memory until the next checkpoint, which then only copies its bytes. */
   pack(node: Node<K, E>): void {
-    if (Array.isArray(node.parts) && node.size >= NODES.items / 2) preparePage(node, this);
+    if (Array.isArray(node.parts) && node.size >= NODES.items / 2 && !this.hasRoom) preparePage(node, this);
   }
 
   /**

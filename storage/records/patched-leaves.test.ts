@@ -1,12 +1,15 @@
-import { beforeEach, describe, expect, it } from 'vitest';
+import { afterAll, beforeEach, describe, expect, it } from 'vitest';
 import { scoreTreeOf } from '../values/collections/score-order.js';
 import { UnreadablePage } from '../values/collections/tree-nodes.js';
 import type { KeyRecord } from '../values/record.js';
 import { SET, SORTED_SET } from '../values/version-type.js';
 import { BodyBench, elementsOf } from './bodies.test-support.js';
+import { PAGE_CACHE } from './page-cache.js';
 import { GRACE } from './reclaimer.js';
 
 const SIZE = 30_000;
+const { decodedShare } = PAGE_CACHE;
+afterAll(() => void Object.assign(PAGE_CACHE, { decodedShare }));
 
 describe.each([SET, SORTED_SET] as const)('a collection of type %i that is changed all over', (type) => {
   let bench: BodyBench;
@@ -46,6 +49,7 @@ describe.each([SET, SORTED_SET] as const)('a collection of type %i that is chang
   }
 
   beforeEach(() => {
+    PAGE_CACHE.decodedShare = 0;
     bench = new BodyBench();
     bench.type = type;
     bench.cacheBytes = 1 << 26;

@@ -189,11 +189,15 @@ export class RecordCache {
   /** Whose entries the hand goes over. */
   private handDb = -1;
   /** It shares the bound with the records: each has half of it, and what the other leaves. Only `unsaved` entries may take more. */
-  readonly pages = new PageCache(() => {
-    const limit = this.limit();
-    const ofRecords = Math.min(this.bytes, Math.max(limit / 2, this.unsavedBytes));
-    return Math.max(limit / 4, limit - ofRecords);
-  });
+  readonly pages = new PageCache(
+    () => {
+      const limit = this.limit();
+      const ofRecords = Math.min(this.bytes, Math.max(limit / 2, this.unsavedBytes));
+      return Math.max(limit / 4, limit - ofRecords);
+    },
+    () => this.limit(),
+    () => this.unsavedBytes,
+  );
 
   constructor(
     private readonly limit: () => number,

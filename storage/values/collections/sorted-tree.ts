@@ -240,7 +240,7 @@ function byExchange<K, E extends K, M>(node: Node<K, E>, how: Measure<E, M>): M 
   if (exchange === undefined) return undefined;
   const part = (one: readonly E[] | Node<K, E>): M =>
     'height' in one ? measured(one, how) : how.ofItems(one);
-  const [all, gone, come] = [exchange.before.measured as M, part(exchange.gone), part(exchange.come)];
+  const [all, gone, come] = [measured(exchange.before, how), part(exchange.gone), part(exchange.come)];
   const found = how.exchanged(all, gone, come);
   if (found !== undefined || node.height > 0) return found;
   // The oldest item has gone, say. Mostly its neighbours are as old, which shows when a few of them are exchanged for themselves.

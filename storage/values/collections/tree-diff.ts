@@ -97,23 +97,28 @@ export class TreeDiff<K, E extends K> {
     if (this.visit === undefined) return;
     if (old.length !== 1 || young.length !== 1) return this.ofItems(allItems(old), allItems(young));
     const [before, after] = [itemsIn(old[0]), itemsIn(young[0])];
-    if (!isPacked(before) || !isPacked(after)) return this.ofItems(before.slice(), after.slice());
+    if (!isPacked(before) || !isPacked(after)) return this.ofItems(itemsOf(old[0]), itemsOf(young[0]));
     const [start, end] = before.sharedEnds(after);
     this.ofItems(before.slice(start, before.length - end), after.slice(start, after.length - end));
   }
 
   private ofItems(old: readonly E[], young: readonly E[]): void {
     for (let i = 0, j = 0; i < old.length || j < young.length; ) {
+      if (old[i] === young[j]) {
+        i++;
+        j++;
+        continue;
+      }
       const order = this.orderAt(old, i, young, j);
       const before = order <= 0 ? old[i++] : undefined;
       const after = order >= 0 ? young[j++] : undefined;
-      if (order !== 0 || (before !== after && !this.isSame(before!, after!))) this.visit!(before, after);
+      if (order !== 0 || !this.isSame(before!, after!)) this.visit!(before, after);
     }
   }
 
   private orderAt(old: readonly K[], i: number, young: readonly K[], j: number): number {
     if (i === old.length || j === young.length) return this.orderAtEnd(old.length - i, young.length - j);
-    return old[i] === young[j] ? 0 : this.order.compare(old[i], young[j]);
+    return this.order.compare(old[i], young[j]);
   }
 
   /** The end of a list comes behind every item. */

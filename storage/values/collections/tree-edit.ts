@@ -26,7 +26,7 @@ export const NODES = {
   leafBytes: 8192,
 };
 
-/** So many items go into a packed leaf, or leave it, one by one. For more it is decoded. */
+/** So many items go into a leaf, or leave it, one by one. For more it is made anew. */
 const FEW_SPLICES = 12;
 
 /** A packed leaf may get so many times `NODES.items`. Leaves that were filled in order would otherwise split at their first new item, and lose their patch. */
@@ -220,7 +220,7 @@ function mergedInLeaf<K, E extends K>(
   order: Order<K, E>,
 ): readonly Node<K, E>[] {
   const old = itemsIn(node);
-  if (isPacked(old) && items.length <= FEW_SPLICES) {
+  if (items.length <= FEW_SPLICES) {
     let made: readonly Node<K, E>[] = [node];
     let done = 0;
     while (done < items.length && made.length === 1) made = insertedInLeaf(made[0], items[done++], order);
@@ -282,7 +282,7 @@ export function removedAll<K, E extends K>(
   if (keys.length === 1) return removed(node, keys[0], order);
   if (node.height === 0) {
     const old = itemsIn(node);
-    if (isPacked(old) && keys.length <= FEW_SPLICES)
+    if (keys.length <= FEW_SPLICES)
       return keys.reduce<Node<K, E> | null>((left, key) => left && removed(left, key, order), node);
     let at = 0;
     const kept = itemsOf(node).filter((item) => {

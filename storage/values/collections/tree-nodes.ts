@@ -85,6 +85,7 @@ export type Slot<K, E extends K> = Node<K, E> | number;
 /** Stubs that are read together: at most so many, and about so many bytes. */
 const PAGES_AT_ONCE = 256;
 const BYTES_AT_ONCE = 1 << 20;
+const MOST_EXCHANGES = 8;
 const NONE: readonly never[] = [];
 
 /**
@@ -311,13 +312,21 @@ export function withItem<K, E extends K>(
   gone: E | undefined,
   come?: E,
 ): Node<K, E> {
-  if (node.measured !== undefined)
+  if (isNearMeasured(node))
     next.exchange = {
       before: node,
       gone: gone === undefined ? NONE : [gone],
       come: come === undefined ? NONE : [come],
     };
   return next;
+}
+
+/** A few exchanges in a row are quicker to follow than a leaf is to measure. */
+function isNearMeasured<K, E extends K>(node: Node<K, E>): boolean {
+  let one: Node<K, E> | undefined = node;
+  for (let left = MOST_EXCHANGES; left > 0 && one !== undefined; left--, one = one.exchange?.before)
+    if (one.measured !== undefined) return true;
+  return false;
 }
 
 function withPart<T>(parts: readonly T[], at: number, part: T): readonly T[] {

@@ -1,4 +1,4 @@
-// Leaves, and the branches right above them, stay in memory as the bytes of their pages. Decoded, they would take three to five times as much, in
+// When memory is short, leaves and the branches right above them are kept as the bytes of their pages. Decoded, they would take three to five times as much, in
 // a hundred objects each that the garbage collector has to move and to mark.
 import {
   Children,
@@ -27,6 +27,8 @@ const NUMBER_BYTES = 8;
 export interface PageCodec<K, E extends K> extends PageSource<K, E> {
   readonly format: PageFormat<K, E>;
   readonly out: PageWriter;
+  /** Nodes may stay decoded. */
+  readonly hasRoom: boolean;
 }
 
 /** Encoded entries, side by side. */
@@ -71,7 +73,8 @@ export class PackedLeaf<K, E extends K> extends Entries<K, E> implements PackedI
     codec: PageCodec<K, E>,
   ): Items<K, E> {
     const { format } = codec;
-    if (!isPackable(size, weight)) return Array.from({ length: size }, () => format.readItem(from));
+    if (codec.hasRoom || !isPackable(size, weight))
+      return Array.from({ length: size }, () => format.readItem(from));
     return PackedLeaf.scanned(from, size, codec);
   }
 
@@ -130,7 +133,7 @@ export class PackedLeaf<K, E extends K> extends Entries<K, E> implements PackedI
 
   /** It uses `codec.out`, so no row may be under way. */
   static of<K, E extends K>(items: readonly E[], weight: number, codec: PageCodec<K, E>): Items<K, E> {
-    return isPackable(items.length, weight) ? PackedLeaf.encoded(items, codec) : items;
+    return !codec.hasRoom && isPackable(items.length, weight) ? PackedLeaf.encoded(items, codec) : items;
   }
 
   private static encoded<K, E extends K>(items: readonly E[], codec: PageCodec<K, E>): PackedLeaf<K, E> {
@@ -257,7 +260,7 @@ export class PackedBranch<K, E extends K> extends Entries<K, E> implements Packe
   /** The children of the branch at which `from` stands. */
   static read<K, E extends K>(from: PageReader, height: number, codec: PageCodec<K, E>): Children<K, E> {
     const length = from.count();
-    if (!PackedBranch.suits(height, from.length))
+    if (!PackedBranch.suits(height, from.length, codec))
       return Children.of(Array.from({ length }, () => readChild(from, height - 1, codec)));
     const first = from.at;
     const slots = new Array<number>(length);
@@ -276,8 +279,8 @@ export class PackedBranch<K, E extends K> extends Entries<K, E> implements Packe
   }
 
   /** Higher branches are few and often searched, so they are decoded. */
-  static suits(height: number, rowBytes: number): boolean {
-    return height === 1 && rowBytes <= SCRATCH_BYTES;
+  static suits(height: number, rowBytes: number, { hasRoom }: { readonly hasRoom: boolean }): boolean {
+    return height === 1 && !hasRoom && rowBytes <= SCRATCH_BYTES;
   }
 
   get body(): number {
