@@ -40,7 +40,13 @@ describe.each([
     );
     await alike('SETBIT {k}s 33554431 1', 'APPEND {k}s end', `SETRANGE {k}s 4090 ${'x'.repeat(9000)}`);
     await alike('BITFIELD {k}s SET u32 32760 7 INCRBY i64 8388600 -9 GET u16 32770', 'PEXPIRETIME {k}s');
-    await alike('SETBIT {k}sparse 400000000 1', 'PERSIST {k}s', 'OBJECT ENCODING {k}s', 'INCR {k}s', 'PFCOUNT {k}s');
+    await alike(
+      'SETBIT {k}sparse 400000000 1',
+      'PERSIST {k}s',
+      'OBJECT ENCODING {k}s',
+      'INCR {k}s',
+      'PFCOUNT {k}s',
+    );
     await alike(['ZADD', '{k}new', ...MEMBERS], ['RPUSH', '{k}board', ...MEMBERS]);
     await alike('RENAME {k}new {k}board', 'ZINCRBY {k}board 9 x', 'RENAME {k}s {k}t', 'COPY {k}t {k}copy');
     await alike(
