@@ -10,7 +10,7 @@ import type {
   CollectionType,
   ElementMap,
   KeyRecord,
-  Patch,
+  RangeWrite,
   Version,
   WriterTable,
 } from '../../storage/values/index.js';
@@ -44,7 +44,7 @@ export interface LateReply {
 /** A call as commands of the server itself see it (connection, server and keyspace-wide families). */
 export interface ServerCall extends Call {
   /** `patch` for a key of the internal database, with a new expiry. */
-  stagePiece(name: string, piece: Patch, expireAt: number): void;
+  stagePiece(name: string, piece: RangeWrite, expireAt: number): void;
   /** It runs in the register of an unsharded cluster. */
   readonly isInStep: boolean;
   /** A transaction or a script runs it. */

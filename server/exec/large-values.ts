@@ -5,8 +5,8 @@ import {
   ChunkedString,
   type KeyRecord,
   LargeVersion,
-  type Patch,
   patchedText,
+  type RangeWrite,
   STREAM,
   STRING,
 } from '../../storage/values/index.js';
@@ -32,7 +32,7 @@ class LongValue implements Value {
 }
 
 /** The bytes of the chunks in which these short patches begin. */
-function bytesOfChunks(patches: readonly Patch[]): number {
+function bytesOfChunks(patches: readonly RangeWrite[]): number {
   const firsts = new Set(patches.map(([offset]) => Math.floor(offset / CHUNKS.bytes)));
   return patches.reduce((sum, [, bytes]) => sum + bytes.length, firsts.size * CHUNKS.bytes);
 }
@@ -62,7 +62,7 @@ export abstract class LargeValues extends KeyAccess {
     this.writeChunks(key, db, () => staged.chunks!, until, keeps ? 'value' : 'all');
   }
 
-  patch(key: string, patches: readonly Patch[], length: number, db = this.db, expireAt?: number): void {
+  patch(key: string, patches: readonly RangeWrite[], length: number, db = this.db, expireAt?: number): void {
     const value = this.read(key, db);
     const isLong = Math.max(length, textIn(value).length) > CHUNKS.above && hasChunks(this.server);
     if (value?.chunks === undefined && !isLong)
@@ -74,7 +74,7 @@ export abstract class LargeValues extends KeyAccess {
     this.writeChunks(key, db, patched, expireAt ?? value?.expireAt ?? 0, expireAt ? 'all' : 'value');
   }
 
-  stagePiece(name: string, piece: Patch, expireAt: number): void {
+  stagePiece(name: string, piece: RangeWrite, expireAt: number): void {
     this.patch(name, [piece], piece[0] + piece[1].length, MARKS_DB, expireAt);
   }
 

@@ -9,7 +9,7 @@ import type {
   ChunkedString,
   CollectionType,
   LargeElements,
-  Patch,
+  RangeWrite,
   VersionType,
 } from '../../storage/values/index.js';
 import type { ReplyWriter } from '../resp/index.js';
@@ -117,7 +117,7 @@ export interface Call {
   /** Replaces the key by a new version that supersedes what was read. `expireAt` absolute Unix ms, 0 = never, or KEEP_EXPIRY. */
   write(key: string, payload: string, expireAt: number, db?: number): void;
   /** Changes bytes of a string, or begins one, and pads it with zeros up to `length`. The expiry stays. */
-  patch(key: string, patches: readonly Patch[], length: number): void;
+  patch(key: string, patches: readonly RangeWrite[], length: number): void;
   /** Adds to the key's number, or to nothing; what others add without knowing of it counts as well. The expiry stays. */
   increment(key: string, amount: Addition, db?: number): void;
   /**

@@ -24,11 +24,12 @@ import {
   withStamps,
 } from '../values/index.js';
 import { fileOf, readWholeBody, withBody } from './body-reads.js';
+import { JOURNAL } from './journal/journal-bounds.js';
 import { bodyKey, type DataKey, droppedKey, foreignOrigin, freedKey } from './key-layout.js';
 import { largeSiblings } from './large-records.js';
 import type { PageCache } from './page-cache.js';
 import { type PageDisk, PageFile, type RowSink } from './page-file.js';
-import { type BodyWrite, FEW_ROWS, JOURNAL, PagedBody } from './paged-body.js';
+import { type BodyWrite, FEW_ROWS, PagedBody } from './paged-body.js';
 import { type Mark, markValue, type Reclaimer } from './reclaimer.js';
 
 /** Kinds of rows that need a newer format of the data folder. The second includes the first. */

@@ -11,7 +11,7 @@ export const CHUNKS = {
 };
 
 /** Bytes that replace those of a string from an offset on. */
-export type Patch = readonly [offset: number, bytes: string];
+export type RangeWrite = readonly [offset: number, bytes: string];
 
 /** The first byte of an element's name, which a u32 follows: the string's length, or a chunk's index. Frozen. */
 const LENGTH = 0;
@@ -56,7 +56,7 @@ export class ChunkedString {
   }
 
   /** The string with these patches, in their order, and with zeros up to `least`. Changed chunks get the dot. */
-  patched(patches: readonly Patch[], least: number, dot: Dot): ChunkedString {
+  patched(patches: readonly RangeWrite[], least: number, dot: Dot): ChunkedString {
     const length = Math.max(least, this.length);
     const chunks = new Map<number, string>();
     for (const [offset, bytes] of patches)
@@ -91,7 +91,7 @@ export class ChunkedString {
 }
 
 /** A short string with these patches, in their order, and with zeros up to `least`. */
-export function patchedText(text: string, patches: readonly Patch[], least: number): string {
+export function patchedText(text: string, patches: readonly RangeWrite[], least: number): string {
   if (patches.length === 1 && patches[0][0] === text.length)
     return (text + patches[0][1]).padEnd(least, '\0');
   const out = Buffer.alloc(Math.max(least, text.length));

@@ -11,7 +11,7 @@ export {
   type Origin,
   type Pages,
 } from './body-head.js';
-export { CHUNKS, ChunkedString, type Patch, patchedText } from './chunked-string.js';
+export { CHUNKS, ChunkedString, patchedText, type RangeWrite } from './chunked-string.js';
 export { afterCollecting, isCollectable, isGone, newestOf } from './collectable.js';
 export {
   ageOf,

@@ -1,4 +1,4 @@
-import type { Patch } from '../../../storage/values/index.js';
+import type { RangeWrite } from '../../../storage/values/index.js';
 import { byteIn, type Call, type CommandSpec, ONE_KEY, textIn } from '../../table/index.js';
 import { isTooLong, TOO_LONG } from '../strings/limits.js';
 import { type FieldOperation, parseFieldOperations } from './bitfield-args.js';
@@ -76,7 +76,7 @@ function changeFields(call: Call, operations: readonly FieldOperation[]) {
     for (const [i, byte] of fieldBytes(byteAt, offset, type, after)) written.set(i, byte);
     reply.integer(kind === 'set' ? before : after);
   }
-  const patches = [...written].flatMap(([i, byte]): Patch[] =>
+  const patches = [...written].flatMap(([i, byte]): RangeWrite[] =>
     byte === byteIn(text, i) ? [] : [[i, String.fromCharCode(byte)]],
   );
   if (patches.length > 0 || length > text.length) call.patch(argv[1], patches, length);
