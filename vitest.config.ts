@@ -5,7 +5,7 @@ import { missingRedis } from './compat-tests/suites/redis.js';
 import { sourceFiles } from './compat-tests/tidy/sources.js';
 
 /** The simulator's part of `npm test`. */
-const SEEDS = ['cluster/sim/simulation.test.ts'];
+const SEEDS = ['compat-tests/sim/simulation.test.ts'];
 
 /** The real servers' part of `npm test`: Redis's replies, compare-and-swap, siblings, counters and locks, with nodes killed and cut off. */
 const MAIN_JOB = ['cases', 'cas', 'siblings', 'counters', 'script-locks'].map(
@@ -17,7 +17,7 @@ const NEEDS_A_PROCESS =
   /\bvi\.|\bprocess\.|\bperformance\.|\.prototype\b|setSlotPrefixes|RedisOracle|'node:(child_process|fs|net|tls|v8|worker_threads)/;
 
 const unitTests = sourceFiles().filter(({ path }) =>
-  /^(server|storage|cluster(?!\/sim\/)|bench|compat-tests\/tidy)\/.*\.test\.ts$/.test(path),
+  /^(server|storage|cluster|bench|compat-tests\/tidy)\/.*\.test\.ts$/.test(path),
 );
 const ISOLATED = unitTests.filter(({ text }) => NEEDS_A_PROCESS.test(text)).map(({ path }) => path);
 
@@ -87,14 +87,14 @@ const inProcess = [
     ...units,
     name: 'units',
     include: ['{server,cluster,storage,bench,compat-tests/tidy}/**/*.test.ts'],
-    exclude: ['cluster/sim/**', ...ISOLATED],
+    exclude: ISOLATED,
     isolate: false,
   },
   { ...units, name: 'isolated', include: ISOLATED },
   { ...simulated, name: 'seeds', include: SEEDS },
   ...split(
-    { ...simulated, name: 'simulator', include: ['cluster/sim/**/*.test.ts'], exclude: SEEDS },
-    /^cluster/,
+    { ...simulated, name: 'simulator', include: ['compat-tests/sim/**/*.test.ts'], exclude: SEEDS },
+    /^compat-tests\/sim\//,
   ),
 ];
 
@@ -106,7 +106,7 @@ const sideBySide = [
   { name: 'main-job', include: MAIN_JOB },
   ...split(
     { name: 'servers', include: ['compat-tests/*.test.ts', ...PATIENT_FAULTS], exclude: MAIN_JOB },
-    /^compat-tests\/(?!faults\/(?!operating))/,
+    /^compat-tests\/(?!sim\/|faults\/(?!operating))/,
   ),
 ];
 

@@ -13,7 +13,7 @@ export const BENCHMARKS: Programs = {
   ],
   faults: ['bench/faults/run.ts', 'clients while nodes, links and disks fail'],
   follow: ['bench/moving/follow.ts', 'the lag of three nodes that follow a Redis'],
-  gossip: ['cluster/sim/gossip-main.ts', 'failure detection with up to 1,000 simulated nodes'],
+  gossip: ['compat-tests/sim/gossip-main.ts', 'failure detection with up to 1,000 simulated nodes'],
   heavy: ['bench/heavy/run.ts', 'other clients beside heavy commands; --walk tries the whole command table'],
   hints: ['bench/hints.ts', 'hint delivery'],
   import: ['bench/moving/import.ts', 'importing an RDB file beside Redis and redis-cli --pipe'],

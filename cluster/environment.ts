@@ -1,6 +1,6 @@
 /**
  * What the protocol core is handed instead of reaching for it: time, chance, and the end of a turn. Real ones are built in
- * the composition root, simulated ones in `cluster/sim/`.
+ * the composition root, simulated ones in `compat-tests/sim/`.
  */
 export type TimerHandle = unknown;
 

@@ -2,10 +2,10 @@
 import { readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { afterAll, afterEach, beforeAll, describe, expect, it } from 'vitest';
-import { configuredUsers } from '../server/acl/configured.js';
 import { commandTable } from '../server/commands/all.js';
-import { Settings } from '../server/config/settings.js';
-import { type CommandRow, keySpecsOf } from '../server/table/index.js';
+import { type CommandRow, keySpecsOf } from '../server/execution/table/index.js';
+import { configuredUsers } from '../server/settings/acl/configured.js';
+import { Settings } from '../server/settings/config/settings.js';
 import { parseReply } from './differential/reply-tree.js';
 import { encode, type RespConnection } from './harness/connection.js';
 import { RedisServer, RingCluster, type RingNode, temporaryFolder } from './harness/servers.js';

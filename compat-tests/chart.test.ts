@@ -1,7 +1,7 @@
 import { execFileSync, spawnSync } from 'node:child_process';
 import { readFileSync } from 'node:fs';
 import { describe, expect, it } from 'vitest';
-import { Settings } from '../server/config/settings.js';
+import { Settings } from '../server/settings/config/settings.js';
 
 const HELM = process.env['HELM'] ?? 'helm';
 const CHART = 'examples/deploy/chart';

@@ -5,7 +5,7 @@ import { connect } from 'node:net';
 import { join } from 'node:path';
 import { connect as connectTls } from 'node:tls';
 import { expect, it, onTestFinished } from 'vitest';
-import { Settings } from '../server/config/settings.js';
+import { Settings } from '../server/settings/config/settings.js';
 import { certificates } from './harness/certificates.js';
 import { RespConnection } from './harness/connection.js';
 import { freePorts } from './harness/ports.js';

@@ -1,6 +1,6 @@
 // Steps of more keys than every cluster takes, on three unsharded nodes with default timeouts.
 import { afterAll, afterEach, beforeAll, expect, it } from 'vitest';
-import { SMALL_STEP_KEYS } from '../server/config/index.js';
+import { SMALL_STEP_KEYS } from '../server/settings/config/index.js';
 import { encode, type RespConnection } from './harness/connection.js';
 import { RingCluster } from './harness/servers.js';
 

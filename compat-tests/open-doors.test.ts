@@ -4,7 +4,7 @@ import { readFileSync, writeFileSync } from 'node:fs';
 import { Agent, request } from 'node:https';
 import { join } from 'node:path';
 import { afterAll, expect, it, onTestFinished } from 'vitest';
-import { Settings } from '../server/config/index.js';
+import { Settings } from '../server/settings/config/index.js';
 import { certificates } from './harness/certificates.js';
 import { freePorts } from './harness/ports.js';
 import { parseReply } from './harness/replies.js';

@@ -2,10 +2,10 @@
 import { readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
-import { BROKEN_PROMISES } from '../server/config/broken-promises.js';
-import { IDLE_SETTINGS } from '../server/config/idle-settings.js';
-import { REDIS_SETTINGS } from '../server/config/redis-settings.js';
-import { Settings } from '../server/config/settings.js';
+import { BROKEN_PROMISES } from '../server/settings/config/broken-promises.js';
+import { IDLE_SETTINGS } from '../server/settings/config/idle-settings.js';
+import { REDIS_SETTINGS } from '../server/settings/config/redis-settings.js';
+import { Settings } from '../server/settings/config/settings.js';
 import { parseReply } from './differential/reply-tree.js';
 import type { RespConnection } from './harness/connection.js';
 import { RedisServer, RingCluster, temporaryFolder } from './harness/servers.js';

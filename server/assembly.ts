@@ -9,13 +9,14 @@ import { isUnwritten } from '../cluster/replication/index.js';
 import { writesStamps } from '../cluster/ring/index.js';
 import { RateLimitedLog, type SocketListenerOptions } from '../cluster/transport/index.js';
 import { Turn } from '../cluster/turn.js';
-import { rowCacheBytes, type Settings } from './config/index.js';
+import { BackPressure, ClientPorts, firstClientId, otherNode } from './connections/net/index.js';
+import { SentinelPort } from './connections/sentinel/index.js';
+import { LOOK_EVERY_MS, type openCertificates } from './connections/tls/index.js';
+import { answered, Question, type SavedRows } from './execution/node/index.js';
+import type { ConflictPolicies, PolicyWatch } from './execution/policies/index.js';
 import { Frontend } from './frontend.js';
-import type { HttpPort } from './http/index.js';
-import { infoSections } from './info/index.js';
-import { BackPressure, ClientPorts, firstClientId, otherNode } from './net/index.js';
-import { answered, Question, type SavedRows } from './node/index.js';
-import type { ConflictPolicies, PolicyWatch } from './policies/index.js';
+import type { HttpPort } from './monitoring/http/index.js';
+import { infoSections } from './monitoring/info/index.js';
 import {
   type Bus,
   busyMeter,
@@ -30,8 +31,7 @@ import {
   systemRandom,
   unloadedNote,
 } from './process/index.js';
-import { SentinelPort } from './sentinel/index.js';
-import { LOOK_EVERY_MS, type openCertificates } from './tls/index.js';
+import { rowCacheBytes, type Settings } from './settings/config/index.js';
 
 const TAKEN_OUT =
   'it was taken out of its cluster, which has gone on without it; to join again it needs an empty data folder';
@@ -132,7 +132,7 @@ export class ServerAssembly {
   private async openHttp(): Promise<void> {
     const { tls, settings } = this.opened;
     const { values } = settings;
-    const { HttpPort } = await import('./http/http-port.js');
+    const { HttpPort } = await import('./monitoring/http/http-port.js');
     const host = {
       server: this.frontend.server,
       letIn: (socket: Duplex) => this.frontend.listener.accept(socket as Socket),

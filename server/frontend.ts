@@ -7,8 +7,8 @@ import type { Transport } from '../cluster/rpc/index.js';
 import type { RateLimitedLog } from '../cluster/transport/index.js';
 import type { Turn } from '../cluster/turn.js';
 import { jsonRow } from '../storage/records/index.js';
-import { DenialLog, usersOf } from './acl/index.js';
-import { Backups } from './backup/index.js';
+import { commandTable, openTwins } from './commands/index.js';
+import { type BackPressure, Listener, type ListenerHost, logOut, Pause } from './connections/net/index.js';
 import {
   FollowedImport,
   Origin,
@@ -16,12 +16,9 @@ import {
   type ServerContext,
   SharedEvents,
   SyncedCopies,
-} from './call/index.js';
-import { commandTable, openTwins } from './commands/index.js';
-import { BlockingCommands, Executor, RemoteCommands } from './exec/index.js';
-import { HotKeys, HotReads } from './hot-keys/index.js';
-import { reportOf } from './info/index.js';
-import { type BackPressure, Listener, type ListenerHost, logOut, Pause } from './net/index.js';
+} from './execution/call/index.js';
+import { BlockingCommands, Executor, RemoteCommands } from './execution/exec/index.js';
+import { HotKeys, HotReads } from './execution/hot-keys/index.js';
 import {
   ClusterUsers,
   DATABASES_ROW,
@@ -29,19 +26,22 @@ import {
   followReplicas,
   Question,
   type SavedRows,
-} from './node/index.js';
-import { KeyEvents } from './notifications/index.js';
-import { askReports, Stats } from './observe/index.js';
-import type { ConflictPolicies } from './policies/index.js';
-import { Subscribers } from './pubsub/index.js';
+} from './execution/node/index.js';
+import type { ConflictPolicies } from './execution/policies/index.js';
+import { CrossSlotWatch } from './execution/sharding/index.js';
+import { KeyEvents } from './messaging/notifications/index.js';
+import { Subscribers } from './messaging/pubsub/index.js';
+import { Tracking } from './messaging/tracking/index.js';
+import { reportOf } from './monitoring/info/index.js';
+import { askReports, Stats } from './monitoring/observe/index.js';
 import { LIBRARIES, LibraryStore, Scripts, YES } from './scripts/index.js';
-import { CrossSlotWatch } from './sharding/index.js';
-import { Tracking } from './tracking/index.js';
+import { DenialLog, usersOf } from './settings/acl/index.js';
+import { Backups } from './transfer/backup/index.js';
 
 /** Nobody could be asked for a script. */
 const LATER_MS = 50;
 
-/** What a frontend stands on: real in `assembly.ts`, simulated in `cluster/sim/commands/sim-server.ts`. */
+/** What a frontend stands on: real in `assembly.ts`, simulated in `compat-tests/sim/commands/sim-server.ts`. */
 export interface FrontendHost
   extends Pick<ServerContext, 'settings' | 'runId' | 'infoSections' | 'links' | 'shutdown'>,
     Pick<ListenerHost, 'firstClientId' | 'collectGarbage'> {

@@ -11,16 +11,16 @@ import { RateLimitedLog } from '../cluster/transport/index.js';
 import { hlcFromMs } from '../cluster/versions/index.js';
 import { DamagedRow } from '../storage/records/index.js';
 import { boundExpiredFields } from '../storage/values/index.js';
-import { configuredUsers } from './acl/index.js';
 import { ServerAssembly } from './assembly.js';
 import { commandTable, wrongRenames } from './commands/index.js';
-import { commandBytes, SettingError, type Settings } from './config/index.js';
-import { clientsThatFit } from './net/index.js';
-import { readRows } from './node/index.js';
-import { BackoffLog } from './observe/index.js';
-import { ConflictPolicies, loadPolicies, PolicyWatch, readModules } from './policies/index.js';
+import { clientsThatFit } from './connections/net/index.js';
+import { openCertificates } from './connections/tls/index.js';
+import { readRows } from './execution/node/index.js';
+import { ConflictPolicies, loadPolicies, PolicyWatch, readModules } from './execution/policies/index.js';
+import { BackoffLog } from './monitoring/observe/index.js';
 import { type OpenDatabase, openBus, openDatabase, systemClock, wayOut } from './process/index.js';
-import { openCertificates } from './tls/index.js';
+import { configuredUsers } from './settings/acl/index.js';
+import { commandBytes, SettingError, type Settings } from './settings/config/index.js';
 
 /** A node that runs. */
 export interface RunningServer {

@@ -3,10 +3,16 @@ import type { AddressInfo } from 'node:net';
 import type { Logger } from 'pino';
 import { listenAddresses } from '../cluster/transport/index.js';
 import { redisFilesNote } from '../storage/folder/index.js';
-import { heapGrowthWithin, memoryLimitOf, overBudget, SettingError, Settings } from './config/index.js';
-import { makeLogger } from './observe/index.js';
+import { makeLogger } from './monitoring/observe/index.js';
 import { EXIT_FAILED, EXIT_SETTINGS, keepHeapSmall } from './process/index.js';
 import { type RunningServer, startServer } from './ringkv.js';
+import {
+  heapGrowthWithin,
+  memoryLimitOf,
+  overBudget,
+  SettingError,
+  Settings,
+} from './settings/config/index.js';
 import { VERSION } from './version.js';
 
 /** `ringkv server`: runs a node until it is told to stop (SIGTERM, SIGINT, SHUTDOWN). `started` is told its port for clients. */

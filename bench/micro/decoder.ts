@@ -3,8 +3,8 @@
  * keys, as redis-benchmark sends them, through our decoder and through `redis-parser`, whole and cut into pieces.
  */
 import RedisParser from 'redis-parser';
-import { RequestDecoder } from '../../server/resp/decoder.js';
-import { DEFAULT_DECODER_LIMITS } from '../../server/resp/limits.js';
+import { RequestDecoder } from '../../server/connections/resp/decoder.js';
+import { DEFAULT_DECODER_LIMITS } from '../../server/connections/resp/limits.js';
 import { median } from '../measure.js';
 
 const PIPELINE = 16;

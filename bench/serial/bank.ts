@@ -1,5 +1,5 @@
-import { type Answer, History } from '../../cluster/sim/linearizability/history.js';
-import type { Step } from '../../cluster/sim/linearizability/step.js';
+import { type Answer, History } from '../../compat-tests/sim/linearizability/history.js';
+import type { Step } from '../../compat-tests/sim/linearizability/step.js';
 import type { Reply } from '../resp-client.js';
 import { type Actor, asValue, outcome, perform, type SharedObject, settle } from './shared-object.js';
 

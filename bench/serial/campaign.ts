@@ -1,8 +1,8 @@
 import { setTimeout as pause } from 'node:timers/promises';
-import type { History } from '../../cluster/sim/linearizability/history.js';
-import { linearize } from '../../cluster/sim/linearizability/linearize.js';
 import { type Seeded, seeded } from '../../compat-tests/harness/seeded.js';
 import type { RingNode } from '../../compat-tests/harness/servers.js';
+import type { History } from '../../compat-tests/sim/linearizability/history.js';
+import { linearize } from '../../compat-tests/sim/linearizability/linearize.js';
 import { SharedBank } from './bank.js';
 import { Caller } from './caller.js';
 import { SharedQueue, SharedSet } from './collections.js';

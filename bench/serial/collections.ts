@@ -1,5 +1,5 @@
-import { History } from '../../cluster/sim/linearizability/history.js';
-import type { Step } from '../../cluster/sim/linearizability/step.js';
+import { History } from '../../compat-tests/sim/linearizability/history.js';
+import type { Step } from '../../compat-tests/sim/linearizability/step.js';
 import { type Actor, asValue, perform, type SharedObject } from './shared-object.js';
 
 const AT_SERIAL = ['KV.AT', 'SERIAL'];

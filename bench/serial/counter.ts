@@ -1,4 +1,4 @@
-import { History } from '../../cluster/sim/linearizability/history.js';
+import { History } from '../../compat-tests/sim/linearizability/history.js';
 import { type Actor, asValue, perform, type SharedObject } from './shared-object.js';
 
 /** One key that is counted up and read. */

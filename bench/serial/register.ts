@@ -1,4 +1,4 @@
-import { History } from '../../cluster/sim/linearizability/history.js';
+import { History } from '../../compat-tests/sim/linearizability/history.js';
 import type { Reply } from '../resp-client.js';
 import { type Actor, asValue, type Deed, perform, type SharedObject } from './shared-object.js';
 

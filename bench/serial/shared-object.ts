@@ -1,6 +1,6 @@
-import type { Answer, History, Open } from '../../cluster/sim/linearizability/history.js';
-import type { Step } from '../../cluster/sim/linearizability/step.js';
 import type { Seeded } from '../../compat-tests/harness/seeded.js';
+import type { Answer, History, Open } from '../../compat-tests/sim/linearizability/history.js';
+import type { Step } from '../../compat-tests/sim/linearizability/step.js';
 import { ConnectionLost, type Reply } from '../resp-client.js';
 import type { Caller } from './caller.js';
 import type { Tally } from './tally.js';

@@ -1,8 +1,8 @@
 import { expect, it } from 'vitest';
+import { EventQueue, ProcessClock } from '../../compat-tests/sim/world/sim-clock.js';
+import { SimRandom } from '../../compat-tests/sim/world/sim-random.js';
 import { LIST } from '../../storage/values/version-type.js';
 import type { Topology } from '../ring/topology.js';
-import { EventQueue, ProcessClock } from '../sim/world/sim-clock.js';
-import { SimRandom } from '../sim/world/sim-random.js';
 import type { BlockedClient, Ending, Visit, VisitDone } from './blocked-client.js';
 import { BlockedClients } from './blocked-clients.js';
 import { type AwaitedKey, WaitQueues } from './wait-queues.js';

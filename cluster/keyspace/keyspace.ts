@@ -88,7 +88,7 @@ export class ClusterKeyspace implements NodePart {
   }
 
   /**
-   * See `server/call/keyspace.ts`. With more nodes than replicas one node has but a few neighbouring slots: where those hold less than is wanted, everybody
+   * See `server/execution/call/keyspace.ts`. With more nodes than replicas one node has but a few neighbouring slots: where those hold less than is wanted, everybody
    * is asked at once for those that come next. With a `type` only keys of it are told.
    */
   scan(
@@ -121,7 +121,7 @@ export class ClusterKeyspace implements NodePart {
     });
   }
 
-  /** See `server/call/keyspace.ts`. */
+  /** See `server/execution/call/keyspace.ts`. */
   eachCached(db: number, most: number, visit: (key: string) => void, done: (isAll: boolean) => void): void {
     const { epoch } = this.node.topology;
     if (this.walks.isElsewhere || !ALL_SLOTS.every((slot) => this.serverOf(slot) === SELF))

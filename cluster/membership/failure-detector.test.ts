@@ -1,6 +1,6 @@
 import { beforeEach, describe, expect, it } from 'vitest';
+import { SimRandom } from '../../compat-tests/sim/world/sim-random.js';
 import { RequestNumbers } from '../rpc/request-numbers.js';
-import { SimRandom } from '../sim/world/sim-random.js';
 import { FailureDetector } from './failure-detector.js';
 
 const TICK_MS = 50;

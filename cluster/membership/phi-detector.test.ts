@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest';
-import { SimRandom } from '../sim/world/sim-random.js';
+import { SimRandom } from '../../compat-tests/sim/world/sim-random.js';
 import { PhiDetector } from './phi-detector.js';
 
 const EXPECTED_MS = 200;

@@ -1,8 +1,8 @@
 import { describe, expect, it } from 'vitest';
+import { SimRandom } from '../../compat-tests/sim/world/sim-random.js';
 import { messagesIn, readerOf } from '../kit.test-support.js';
 import { FrameWriter } from '../rpc/frame-writer.js';
 import type { PeerId, Transport } from '../rpc/transport.js';
-import { SimRandom } from '../sim/world/sim-random.js';
 import { Kind } from './listeners.js';
 import { PubSub } from './pubsub.js';
 

@@ -11,13 +11,13 @@ export const ClusterLevel = {
   Line: 8,
   /** Busy members send pulses and report their progress, so requests wait for them (`cluster/rpc/progress.ts`). */
   Progress: 8,
-  /** Only memory bounds the keys of a step and the elements that it stores (`server/exec/step-memory.ts`). */
+  /** Only memory bounds the keys of a step and the elements that it stores (`server/execution/exec/step-memory.ts`). */
   LargeSteps: 8,
   /** A journal may refer to an answer in another key (`consensus/journal.ts`). An older leader would not follow it. */
   LongAnswers: 8,
   /** A leader may have a replica catch up on a key, and tell it of its own vote (`consensus/leader/lagging-keys.ts`). */
   UrgentCopies: 8,
-  /** Members share the value that `CONFIG SET` gave `notify-keyspace-events` (`server/call/shared-events.ts`). */
+  /** Members share the value that `CONFIG SET` gave `notify-keyspace-events` (`server/execution/call/shared-events.ts`). */
   SharedEvents: 9,
   /** Long strings travel in chunks, and a proposal may move a value to another key (`consensus/leader/moves.ts`). */
   Chunks: 10,

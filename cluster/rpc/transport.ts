@@ -1,5 +1,5 @@
 /**
- * The network as the protocol core sees it. `transport/tcp-transport.ts` does it over TCP, `cluster/sim/` inside one process.
+ * The network as the protocol core sees it. `transport/tcp-transport.ts` does it over TCP, `compat-tests/sim/` inside one process.
  *
  * Promises: messages to one peer arrive in order and at most once while the connection lives; `onDown` comes exactly once
  * for each `onUp`; what was gathered or under way when a connection ends is lost, and nobody is told which messages.

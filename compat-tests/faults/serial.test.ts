@@ -1,11 +1,11 @@
 import { setTimeout as pause } from 'node:timers/promises';
 import { afterAll, afterEach, beforeAll, describe, expect, it } from 'vitest';
-import { History } from '../../cluster/sim/linearizability/history.js';
-import { linearize } from '../../cluster/sim/linearizability/linearize.js';
 import type { RespConnection } from '../harness/connection.js';
 import { bulk } from '../harness/replies.js';
 import { becomes } from '../harness/waiting.js';
 import { WiredCluster } from '../harness/wired-cluster.js';
+import { History } from '../sim/linearizability/history.js';
+import { linearize } from '../sim/linearizability/linearize.js';
 
 const KEYS = 50;
 const NOT_APPLIED = /^-NOQUORUM .*(not applied|nothing was read( or written)?)\r\n$/;

@@ -13,13 +13,16 @@ export const ROOMS: readonly string[] = [
     'cluster',
     `environment.ts long-work.ts ring/ rpc/ settings.ts node-part.ts
      membership/ versions/ replication/ healing/ consensus/ facts/ keyspace/ change-feed/ pubsub/ rebalance/
-     handover/ eviction/ snapshot/ turn.ts blocking/ node/ transport/ sim/`,
+     handover/ eviction/ snapshot/ turn.ts blocking/ node/ transport/`,
   ),
   ...under(
     'server',
-    `version.ts start-node.ts resp/ formats/ plan/ page/ config/ tls/ table/ streams/ rdb/ acl/ client/
-     hot-keys/ policies/ pubsub/ tracking/ scripts/ observe/ sharding/
-     call/ info/ notifications/ migration/ commands/ node/ exec/ backup/ net/ sentinel/ operator/ import/ follow/ http/ docs/ process/
+    `version.ts start-node.ts connections/resp/ formats/ cli/plan/ page/ settings/config/ connections/tls/
+     execution/table/ streams/ transfer/rdb/ settings/acl/ connections/client/ execution/hot-keys/
+     execution/policies/ messaging/pubsub/ messaging/tracking/ scripts/ monitoring/observe/ execution/sharding/
+     execution/call/ monitoring/info/ messaging/notifications/ transfer/migration/ commands/ execution/node/
+     execution/exec/ transfer/backup/ connections/net/ connections/sentinel/ cli/operator/ transfer/import/
+     transfer/follow/ monitoring/http/ cli/docs/ process/
      frontend.ts assembly.ts ringkv.ts run-server.ts child-node.ts main.ts`,
   ),
 ];
@@ -27,19 +30,17 @@ export const ROOMS: readonly string[] = [
 /** Imports that pass by a room's face, since a face loads all that it shows. So does `await import`, which is there to load little. */
 const PAST_THE_FACE: readonly (readonly [from: RegExp, to: RegExp])[] = [
   // Browsers fetch each file that the page imports, the ring's too, and cannot run what needs Node.js.
-  [/^server\/(page|plan)\//, /./],
+  [/^server\/(page|cli\/plan)\//, /./],
   [/^cluster\/ring\/[^/]*$/, /^storage\/values\/(slots|writers)\.ts$/],
   // Probes run `ringkv health` every few seconds: it loads no server.
   [/^server\/main\.ts$/, /^server\/process\//],
   // Every other command reads the table of settings, and most of them start no node.
-  [/^server\/(config\/|process\/cluster-launcher\.ts$)/, /^cluster\/(ring|transport)\/[^/]*$/],
+  [/^server\/(settings\/config\/|process\/cluster-launcher\.ts$)/, /^cluster\/(ring|transport)\/[^/]*$/],
   // The pulse thread loads only what a connection needs.
   [/^cluster\/transport\//, /^cluster\/rpc\/frame-writer\.ts$/],
   [/^cluster\/(transport\/|rpc\/frame-writer)/, /^storage\/values\/spare-buffers\.ts$/],
   // Only who opens the disk loads the code for RocksDB and files.
   [/^(server\/process|storage\/folder)\//, /^storage\/engine\//],
-  // A test: it looks into the parts, and its mutants break them.
-  [/^cluster\/sim\//, /./],
 ];
 
 /** undefined: outside of the program's three folders, or not in `ROOMS`. */
@@ -62,10 +63,8 @@ export function importsBackUp(file: SourceFile): string[] {
   if (!/^(server|cluster|storage)\//.test(path)) return [];
   const own = roomOf(path);
   if (own === undefined) return [`${path}: has no place in ROOMS (compat-tests/tidy/rooms.ts)`];
-  // The simulator's one way to the server is among the walls.
-  const isOrdered = (target: string): boolean => !(own === 'cluster/sim/' && target.startsWith('server/'));
   return importsIn(file)
-    .filter(({ target }) => isOrdered(target) && ROOMS.indexOf(roomOf(target) ?? '') > ROOMS.indexOf(own))
+    .filter(({ target }) => ROOMS.indexOf(roomOf(target) ?? '') > ROOMS.indexOf(own))
     .map(({ target }) => `${path}: imports back up, ${target} comes after ${own} in ROOMS`);
 }
 

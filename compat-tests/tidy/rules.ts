@@ -6,7 +6,7 @@ import { importsOf, isProgram, type SourceFile } from './sources.js';
 /** Where the program begins, and what is run by hand: nobody imports these. */
 const ENTRANCES = new Set([
   'server/main.ts',
-  'server/docs/main.ts',
+  'server/cli/docs/main.ts',
   'server/scripts/lua-worker.ts',
   'cluster/transport/pulse-worker.ts',
   'server/child-node.ts',
@@ -23,8 +23,8 @@ const ENTRANCES = new Set([
   'storage/engine/copy-binaries.ts',
   'storage/engine/rocks-worker.ts',
   'compat-tests/programs/run.ts',
-  'cluster/sim/main.ts',
-  'cluster/sim/cli/worker.ts',
+  'compat-tests/sim/main.ts',
+  'compat-tests/sim/cli/worker.ts',
   'bench/launch.ts',
   ...Object.values(BENCHMARKS).map(([source]) => source),
   'bench/micro/decoder.ts',
@@ -33,7 +33,7 @@ const ENTRANCES = new Set([
 ]);
 
 /** What starts the simulator's runs and prints what came of them: a program like any other, outside of the simulated world. */
-const SIMULATOR_PROGRAM = /^cluster\/sim\/(\w+-)?main\.ts$|^cluster\/sim\/cli\//;
+const SIMULATOR_PROGRAM = /^compat-tests\/sim\/(\w+-)?main\.ts$|^compat-tests\/sim\/cli\//;
 
 /** The protocol's rooms: they step on messages and time that are handed in. */
 const PROTOCOL =
@@ -51,49 +51,59 @@ const MAY_IMPORT: readonly (readonly [room: RegExp, allowed: RegExp])[] = [
     /^cluster\/transport\//,
     /^(cluster\/(transport\/|rpc\/(transport|frame-writer)\.ts$|environment\.ts$)|storage\/values\/spare-buffers\.ts$|node:(net|tls|crypto|buffer|events|worker_threads)$)/,
   ],
-  [SIMULATOR_PROGRAM, /^(cluster\/|node:(child_process|os|url)$|commander$)/],
+  [SIMULATOR_PROGRAM, /^(compat-tests\/sim\/|cluster\/|node:(child_process|os|url)$|commander$)/],
   // Simulated nodes run the server's own sessions and commands.
   [
-    /^cluster\/sim\/(commands\/|mutants\/(command|group|load)-)/,
-    /^(cluster\/|server\/|node:events$|redis-parser$)/,
+    /^compat-tests\/sim\/(commands\/|mutants\/(command|group|load)-)/,
+    /^(compat-tests\/sim\/|cluster\/|server\/|node:events$|redis-parser$)/,
   ],
-  [/^cluster\/sim\/large-values\//, /^(cluster|server|storage)\//],
+  [/^compat-tests\/sim\/large-values\//, /^(compat-tests\/sim|cluster|server|storage)\//],
   // Simulated clients give streams the server's own commands.
   [
-    /^cluster\/sim\/clients\/stream-commands\.ts$/,
-    /^(cluster\/|storage\/|server\/(commands\/streams\/streams|table\/collection-view|call\/server-call|resp\/reply)\.ts$)/,
+    /^compat-tests\/sim\/clients\/stream-commands\.ts$/,
+    /^(compat-tests\/sim\/|cluster\/|storage\/|server\/(commands\/streams\/streams|execution\/(table\/collection-view|call\/server-call)|connections\/resp\/reply)\.ts$)/,
   ],
+  [/^compat-tests\/sim\//, /^(compat-tests\/sim\/|cluster\/|storage\/|murmurhash$|node:buffer$)/],
   [/^cluster\//, /^(cluster\/|storage\/|murmurhash$|node:buffer$)/],
-  [/^server\/resp\//, /^(server\/resp\/|node:buffer$)/],
+  [/^server\/connections\/resp\//, /^(server\/connections\/resp\/|node:buffer$)/],
   [
     /^server\/commands\//,
     new RegExp(`^(server/|${PROTOCOL}|storage/values/|node:(crypto|buffer|module|zlib)$|@node-rs/xxhash$)`),
   ],
   // It takes dumps apart.
-  [/^server\/operator\/restore-commands\.ts$/, /^(server\/(operator|formats|rdb)\/|node:buffer$)/],
+  [
+    /^server\/cli\/operator\/restore-commands\.ts$/,
+    /^(server\/(cli\/operator|formats|transfer\/rdb)\/|node:buffer$)/,
+  ],
   // It checks a file, and stores it.
-  [/^server\/operator\/backup\.ts$/, /^(server\/(operator|formats|rdb)\/|storage\/folder\/|node:)/],
+  [
+    /^server\/cli\/operator\/backup\.ts$/,
+    /^(server\/(cli\/operator|formats|transfer\/rdb)\/|storage\/folder\/|node:)/,
+  ],
   // It knows the types by their names.
   [
-    /^server\/operator\/export-source\.ts$/,
-    /^(server\/(operator|formats)\/|storage\/values\/version-type\.ts$|node:|ioredis$)/,
+    /^server\/cli\/operator\/export-source\.ts$/,
+    /^(server\/(cli\/operator|formats)\/|storage\/values\/version-type\.ts$|node:|ioredis$)/,
   ],
   // A client of a running node, and nothing else.
-  [/^server\/operator\//, /^(server\/(operator|formats)\/|node:|redis-parser$|ioredis$|commander$)/],
-  [/^server\/plan\//, /^(server\/plan\/|server\/formats\/units\.ts$|commander$)/],
+  [
+    /^server\/cli\/operator\//,
+    /^(server\/(cli\/operator|formats)\/|node:|redis-parser$|ioredis$|commander$)/,
+  ],
+  [/^server\/cli\/plan\//, /^(server\/cli\/plan\/|server\/formats\/units\.ts$|commander$)/],
   // Runs in browsers: what needs Node.js would not.
   [
     /^server\/page\//,
-    /^(server\/page\/|server\/formats\/units\.ts$|server\/plan\/|cluster\/ring\/(ring[\w-]*|slot)\.ts$|preact$)/,
+    /^(server\/page\/|server\/formats\/units\.ts$|server\/cli\/plan\/|cluster\/ring\/(ring[\w-]*|slot)\.ts$|preact$)/,
   ],
   [
-    /^server\/http\//,
+    /^server\/monitoring\/http\//,
     /^(server\/|cluster\/|node:|redis-parser$|hono(\/|$)|@hono\/node-server$|prom-client$)/,
   ],
   [/^server\//, /^(server\/|cluster\/|storage\/|node:|pino|zod$|commander$)/],
   [
     /^bench\//,
-    /^(bench\/|compat-tests\/(harness|programs|workload)\/|cluster\/sim\/linearizability\/|cluster\/ring\/|storage\/values\/collections\/element\.ts$|server\/(resp|formats|operator|hot-keys)\/|node:|redis-parser$|commander$|ioredis$|redis$)/,
+    /^(bench\/|compat-tests\/(harness|programs|workload)\/|compat-tests\/sim\/linearizability\/|cluster\/ring\/|storage\/values\/collections\/element\.ts$|server\/(connections\/resp|formats|cli\/operator|execution\/hot-keys)\/|node:|redis-parser$|commander$|ioredis$|redis$)/,
   ],
   // What a user would write, and the harness that gives it a cluster to break.
   [/^examples\//, /^(examples\/|compat-tests\/harness\/|ringkv$|ioredis$|node:)/],
@@ -132,9 +142,9 @@ export function breaches(files: readonly SourceFile[]): string[] {
   ];
 }
 
-/** An import counts as one, however many names it takes from a face. */
+/** An import counts as one line, however many names it takes. Lines of comment do not count. */
 function linesOf(text: string): number {
-  return text.replace(/^import [^;]*;/gm, '').split('\n').length;
+  return text.replace(/^import [^;]*;|^ *(\/\/|\/\*\*| \*).*\n/gm, '').split('\n').length;
 }
 
 function crowdedFolders(program: readonly SourceFile[]): string[] {
@@ -146,9 +156,7 @@ function crowdedFolders(program: readonly SourceFile[]): string[] {
 }
 
 function isCore(path: string): boolean {
-  return (
-    path.startsWith('cluster/') && !path.startsWith('cluster/transport/') && !SIMULATOR_PROGRAM.test(path)
-  );
+  return /^(cluster\/(?!transport\/)|compat-tests\/sim\/)/.test(path) && !SIMULATOR_PROGRAM.test(path);
 }
 
 function wrongImports(file: SourceFile, faces: Faces): string[] {

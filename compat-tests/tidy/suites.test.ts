@@ -33,7 +33,7 @@ it('tests that need Redis have the tag by which they are skipped without it', ()
 it("the simulator's tests set no timeout of their own, since they may have to wait for a core", () => {
   const timed = tests.filter(
     ({ path, text }) =>
-      path.startsWith('cluster/sim/') && /\{ timeout: \w+ \},|^ *\}, [\d_]{5,}\);$/m.test(text),
+      path.startsWith('compat-tests/sim/') && /\{ timeout: \w+ \},|^ *\}, [\d_]{5,}\);$/m.test(text),
   );
   expect(pathsOf(timed)).toEqual([]);
 });

@@ -1,5 +1,5 @@
-import { type Rename, renamesOnWire } from '../config/index.js';
-import { CommandTable } from '../table/index.js';
+import { CommandTable } from '../execution/table/index.js';
+import { type Rename, renamesOnWire } from '../settings/config/index.js';
 import { aclCommand } from './acl/acl.js';
 import { bitmapCommands } from './bitmap/bitmap.js';
 import { clusterCommands } from './cluster/cluster.js';

@@ -1,7 +1,14 @@
 import { patchedText } from '../../storage/values/chunked-string.js';
 import { STRING, TOMBSTONE } from '../../storage/values/record.js';
-import { ReplyWriter, type RespVersion } from '../resp/reply.js';
-import { type Call, type CommandSpec, KEEP_EXPIRY, NO_KEYS, ONE_KEY, type Value } from '../table/spec.js';
+import { ReplyWriter, type RespVersion } from '../connections/resp/reply.js';
+import {
+  type Call,
+  type CommandSpec,
+  KEEP_EXPIRY,
+  NO_KEYS,
+  ONE_KEY,
+  type Value,
+} from '../execution/table/spec.js';
 
 function noCollections(): never {
   throw new Error('this bench has strings only');

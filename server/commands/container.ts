@@ -1,6 +1,6 @@
-import type { ServerCommandSpec } from '../call/index.js';
-import { beforeNul } from '../resp/index.js';
-import { NO_KEYS } from '../table/index.js';
+import { beforeNul } from '../connections/resp/index.js';
+import type { ServerCommandSpec } from '../execution/call/index.js';
+import { NO_KEYS } from '../execution/table/index.js';
 
 /** A container's HELP: Redis's frame around the lines that tell its subcommands (`addReplyHelp`). */
 export function helpRow(container: string, since: string, lines: readonly string[]): ServerCommandSpec {

@@ -1,5 +1,5 @@
-import type { User } from '../acl/index.js';
-import type { CommandTable } from '../table/index.js';
+import type { CommandTable } from '../execution/table/index.js';
+import type { User } from '../settings/acl/index.js';
 import { denialOf } from './acl/checks.js';
 
 /** Commands of Redis, and those of RingKV that do as much. Config files written for Redis close only the first. */

@@ -6,21 +6,26 @@ import type { RingControl } from '../../cluster/rebalance/ring-control.js';
 import { RingMeter } from '../../cluster/rebalance/ring-meter.js';
 import type { Topology } from '../../cluster/ring/topology.js';
 import type { Transport } from '../../cluster/rpc/transport.js';
-import { usersOf } from '../acl/configured.js';
-import { DenialLog } from '../acl/denial-log.js';
-import type { Keyspace, ScanItem } from '../call/keyspace.js';
-import { Roles } from '../call/roles.js';
-import type { LinkView, ServerCall, ServerCommandSpec, ServerContext } from '../call/server-call.js';
-import { ClientState } from '../client/client.js';
-import { Settings } from '../config/settings.js';
-import type { Executor } from '../exec/executor.js';
-import { Transaction } from '../exec/transactions/transaction.js';
-import { Stats } from '../observe/stats.js';
-import { Subscribers } from '../pubsub/subscribers.js';
-import { ReplyWriter } from '../resp/reply.js';
-import type { CommandSpec } from '../table/spec.js';
-import { CommandTable } from '../table/table.js';
-import { Tracking } from '../tracking/tracking.js';
+import { ClientState } from '../connections/client/client.js';
+import { ReplyWriter } from '../connections/resp/reply.js';
+import type { Keyspace, ScanItem } from '../execution/call/keyspace.js';
+import { Roles } from '../execution/call/roles.js';
+import type {
+  LinkView,
+  ServerCall,
+  ServerCommandSpec,
+  ServerContext,
+} from '../execution/call/server-call.js';
+import type { Executor } from '../execution/exec/executor.js';
+import { Transaction } from '../execution/exec/transactions/transaction.js';
+import type { CommandSpec } from '../execution/table/spec.js';
+import { CommandTable } from '../execution/table/table.js';
+import { Subscribers } from '../messaging/pubsub/subscribers.js';
+import { Tracking } from '../messaging/tracking/tracking.js';
+import { Stats } from '../monitoring/observe/stats.js';
+import { usersOf } from '../settings/acl/configured.js';
+import { DenialLog } from '../settings/acl/denial-log.js';
+import { Settings } from '../settings/config/settings.js';
 
 /** Publish and subscribe of a node without peers. */
 const ALONE = new PubSub({} as Transport, {

@@ -1,5 +1,5 @@
-import { type Rename, renamesOnWire } from '../config/index.js';
-import { isAbsent } from '../table/index.js';
+import { isAbsent } from '../execution/table/index.js';
+import { type Rename, renamesOnWire } from '../settings/config/index.js';
 import { commandTable } from './all.js';
 
 /**

@@ -1,7 +1,7 @@
 import { h, type JSX } from 'preact';
-import { LIMITS, type Plan, RESOURCES } from '../plan/plan.js';
-import { amountOf, boundText, headline, oneLessText, repairLines, warnings } from '../plan/plan-text.js';
-import { KEYS, planned, QUESTIONS } from '../plan/request.js';
+import { LIMITS, type Plan, RESOURCES } from '../cli/plan/plan.js';
+import { amountOf, boundText, headline, oneLessText, repairLines, warnings } from '../cli/plan/plan-text.js';
+import { KEYS, planned, QUESTIONS } from '../cli/plan/request.js';
 import { percent } from './words.js';
 
 const [DATA, ...OTHERS] = QUESTIONS;

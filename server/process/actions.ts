@@ -1,4 +1,4 @@
-import type { NodePort } from '../operator/index.js';
+import type { NodePort } from '../cli/operator/index.js';
 
 export interface Actions {
   /** `flags` by setting name, as given. */

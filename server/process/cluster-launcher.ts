@@ -11,7 +11,7 @@ import {
   LEAST_MEMORY_BYTES,
   memoryLimitOf,
   readConfigFile,
-} from '../config/index.js';
+} from '../settings/config/index.js';
 import { EXIT_FAILED, EXIT_SETTINGS } from './exit-codes.js';
 
 export interface ClusterOptions {

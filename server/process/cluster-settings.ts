@@ -1,6 +1,6 @@
 import { DEFAULT, type Level, parseLevel } from '../../cluster/ring/index.js';
 import type { ClusterSettings } from '../../cluster/settings.js';
-import { cacheBytes, rowCacheBytes, type SettingName, type Settings } from '../config/index.js';
+import { cacheBytes, rowCacheBytes, type SettingName, type Settings } from '../settings/config/index.js';
 import { VERSION } from '../version.js';
 
 /** The settings that concern replicas. `policies` names the rules by which clients see concurrent versions. */

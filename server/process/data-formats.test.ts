@@ -17,7 +17,7 @@ import { collectionOf, LargeVersion } from '../../storage/values/collections/col
 import { textOf, visible } from '../../storage/values/record.js';
 import { isCollection, LIST, SORTED_SET, STREAM } from '../../storage/values/version-type.js';
 import { WriterTable } from '../../storage/values/writers.js';
-import { readRows } from '../node/saved-rows.js';
+import { readRows } from '../execution/node/saved-rows.js';
 
 // `testdata/format-<n>.json.gz` is the data folder of a node, written by the first commit with this format (CONTRIBUTING.md): a gzipped object of file names and
 // their bytes, latin1. Three nodes were running when its keys were written, the last two of them when one had died. `collections.json.gz` is one of 0.7.1.

@@ -1,7 +1,7 @@
 import { existsSync, statSync } from 'node:fs';
 import { join, relative, resolve, sep } from 'node:path';
-import type { Settings, SettingValues } from '../config/index.js';
-import { type Choice, isOwnBackup, refuseOrphans, savedIn, younger } from '../rdb/index.js';
+import type { Settings, SettingValues } from '../settings/config/index.js';
+import { type Choice, isOwnBackup, refuseOrphans, savedIn, younger } from '../transfer/rdb/index.js';
 
 export const loadFolder = ({ loadFrom, dir }: SettingValues): string => loadFrom || dir;
 

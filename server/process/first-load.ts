@@ -4,9 +4,10 @@ import { setTimeout as pause } from 'node:timers/promises';
 import type { Log } from '../../cluster/environment.js';
 import type { Node } from '../../cluster/node/index.js';
 import type { DataFolder } from '../../storage/folder/index.js';
-import { userFrom } from '../acl/index.js';
-import type { OriginFacts, ServerContext } from '../call/index.js';
-import { commandBytes } from '../config/index.js';
+import { innerSockets, type Listener } from '../connections/net/index.js';
+import type { OriginFacts, ServerContext } from '../execution/call/index.js';
+import { userFrom } from '../settings/acl/index.js';
+import { commandBytes } from '../settings/config/index.js';
 import {
   type Checked,
   checkSaved,
@@ -18,9 +19,8 @@ import {
   type SavedOptions,
   shortageOf,
   Target,
-} from '../import/index.js';
-import { innerSockets, type Listener } from '../net/index.js';
-import { openSaved, type SavedData } from '../rdb/index.js';
+} from '../transfer/import/index.js';
+import { openSaved, type SavedData } from '../transfer/rdb/index.js';
 import { EXIT_FAILED, EXIT_SETTINGS } from './exit-codes.js';
 import { dumpStamp, fileToLoad, loadFolder } from './files-to-load.js';
 

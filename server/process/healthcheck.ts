@@ -8,7 +8,7 @@ import {
   type Reply,
   type SeenMember,
   withImagePassword,
-} from '../operator/index.js';
+} from '../cli/operator/index.js';
 
 const PATIENCE_MS = 2000;
 

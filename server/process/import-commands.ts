@@ -1,7 +1,7 @@
 import { type Command, Option } from 'commander';
-import type { SourceGiven, SwitchGiven } from '../follow/index.js';
-import type { ImportOptions } from '../import/index.js';
-import { addLoginOptions, addressOf, type LoginGiven, type NodeAddress } from '../operator/index.js';
+import { addLoginOptions, addressOf, type LoginGiven, type NodeAddress } from '../cli/operator/index.js';
+import type { SourceGiven, SwitchGiven } from '../transfer/follow/index.js';
+import type { ImportOptions } from '../transfer/import/index.js';
 
 const URL_START = /^[\w+-]+:\/\//;
 
@@ -36,9 +36,10 @@ export function addImportCommands(program: Command, wholeNumber: (text: string) 
     ]),
   );
   addSourceOptions(importing).action(async (source: string, given: Given) => {
-    if (given.follow) return (await import('../follow/run.js')).runFollow(source, given, targetOf(given));
+    if (given.follow)
+      return (await import('../transfer/follow/run.js')).runFollow(source, given, targetOf(given));
     if (!URL_START.test(source)) return fromSaved('import', source, given);
-    const { copyOfServer } = await import('../follow/server-copy.js');
+    const { copyOfServer } = await import('../transfer/follow/server-copy.js');
     return fromSaved('import', (progress) => copyOfServer(source, given, progress), given);
   });
   const switching = program
@@ -49,7 +50,7 @@ export function addImportCommands(program: Command, wholeNumber: (text: string) 
     .option('--sample <keys>', 'keys to compare; 0 compares nothing', wholeNumber, 1000);
   addSourceOptions(addLoginOptions(switching, wholeNumber)).action(
     async (source: string, given: Given & SwitchGiven) =>
-      (await import('../follow/run.js')).runSwitch(source, given, addressOf(given)),
+      (await import('../transfer/follow/run.js')).runSwitch(source, given, addressOf(given)),
   );
   loading('restore <file>', 'bring back a backup, with its users; - is standard input')
     .option('--no-users', 'without users')
@@ -80,7 +81,7 @@ async function fromSaved(
   source: ImportOptions['source'],
   given: Given,
 ): Promise<void> {
-  const { importSaved } = await import('../import/import-saved.js');
+  const { importSaved } = await import('../transfer/import/import-saved.js');
   await importSaved({
     command,
     source,

@@ -7,7 +7,7 @@ import {
   type TcpTransportOptions,
 } from '../../cluster/transport/index.js';
 import { onWork } from '../../storage/values/index.js';
-import { SettingError, type SettingValues } from '../config/index.js';
+import { SettingError, type SettingValues } from '../settings/config/index.js';
 import { announcedHost, busPortOf } from './own-address.js';
 import { systemClock, systemRandom } from './system.js';
 

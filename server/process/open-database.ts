@@ -6,8 +6,8 @@ import { isLoss } from '../../storage/engine/dropped-log.js';
 import { DiskEngine } from '../../storage/engine/engine-disk.js';
 import { rocksOptionsFor } from '../../storage/engine/engine-rocksdb.js';
 import { type DataFolder, isOpenToAll, openDataFolder } from '../../storage/folder/index.js';
-import { memoryLimitOf, type Settings, type SettingValues } from '../config/index.js';
-import { LOADING, openLoadingPort } from '../net/index.js';
+import { LOADING, openLoadingPort } from '../connections/net/index.js';
+import { memoryLimitOf, type Settings, type SettingValues } from '../settings/config/index.js';
 import { troubleOf } from './check-database.js';
 import { DiskHealth, lossIn, Merges, wayBack, wayOut } from './disk-health.js';
 import { belongsToServer, loadFolder, redisFilesIn } from './files-to-load.js';
@@ -73,7 +73,7 @@ export async function openDatabase(settings: Settings, log: Logger): Promise<Ope
 async function openLoadingPorts(values: SettingValues): Promise<() => void> {
   const close = await openLoadingPort(values);
   if (values.httpPort < 0) return close;
-  const { openLoadingHttp } = await import('../http/loading-port.js');
+  const { openLoadingHttp } = await import('../monitoring/http/loading-port.js');
   const closeHttp = await openLoadingHttp(values, LOADING).catch((error) => {
     close();
     throw error;

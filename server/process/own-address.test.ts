@@ -1,5 +1,5 @@
 import { expect, it } from 'vitest';
-import { Settings } from '../config/settings.js';
+import { Settings } from '../settings/config/settings.js';
 import { announcedHost } from './own-address.js';
 
 it('is one that other machines reach, if the node listens on such', () => {

@@ -1,5 +1,5 @@
 import { isLoopback, listenAddresses } from '../../cluster/transport/index.js';
-import { BUS_PORT_OFFSET, SettingError, type SettingValues } from '../config/index.js';
+import { BUS_PORT_OFFSET, SettingError, type SettingValues } from '../settings/config/index.js';
 
 /** How others reach this node. Throws SettingError: it is not alone, and nothing says where it is. */
 export function announcedHost({ host, announceHost }: SettingValues, alone: boolean): string {

@@ -6,7 +6,7 @@ import {
   type SettingRow,
   STANDARD_INPUT,
   YES_NO,
-} from '../config/index.js';
+} from '../settings/config/index.js';
 
 const ROWS = SETTINGS as Readonly<Record<string, SettingRow>>;
 /** Own settings, beside tables, whose value may be several arguments. */

@@ -1,4 +1,4 @@
-import { crc64, packedString, stringAt } from '../rdb/index.js';
+import { crc64, packedString, stringAt } from '../transfer/rdb/index.js';
 
 /** What stands before a library in an RDB file. */
 const LIBRARY = 0xf5;

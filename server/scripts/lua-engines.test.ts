@@ -1,5 +1,5 @@
 import { expect, it } from 'vitest';
-import { ALL_RIGHTS, rightsFrom } from '../acl/index.js';
+import { ALL_RIGHTS, rightsFrom } from '../settings/acl/index.js';
 import type { LuaEngine } from './lua/engine.js';
 import { LuaEngines } from './lua-engines.js';
 

@@ -1,4 +1,4 @@
-import type { Rights } from '../acl/index.js';
+import type { Rights } from '../settings/acl/index.js';
 import type { LuaEngine } from './lua/engine.js';
 
 /** Instances for limited users, and their memory together, of which each takes at least 16 MB. At either bound the one that was used longest ago ends. */

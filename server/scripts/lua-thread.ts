@@ -1,5 +1,5 @@
 import { MessageChannel, type MessagePort, Worker } from 'node:worker_threads';
-import type { ReplyBytes } from '../resp/index.js';
+import type { ReplyBytes } from '../connections/resp/index.js';
 import type { ScriptInput, Source } from './lua/engine.js';
 
 /** Places in the memory that both threads share: 1 while a command's reply waits to be taken, and 1 once the script is to end. */

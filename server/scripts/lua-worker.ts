@@ -1,6 +1,6 @@
 /** The program of a `LuaThread`. */
 import { parentPort, receiveMessageOnPort, workerData } from 'node:worker_threads';
-import { ReplyWriter } from '../resp/index.js';
+import { ReplyWriter } from '../connections/resp/index.js';
 import { LuaEngine, ScriptTimeout } from './lua/engine.js';
 import type { ScriptCalls } from './lua/redis-library.js';
 import { type Asked, type Job, type JobEnd, type Shared, Signal } from './lua-thread.js';

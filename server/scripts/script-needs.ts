@@ -1,4 +1,4 @@
-import type { KeyRef } from '../table/index.js';
+import type { KeyRef } from '../execution/table/index.js';
 import { ScanPages } from './scan-pages.js';
 
 /** What the scripts of a request have turned out to need. It stays from one run to the next. */

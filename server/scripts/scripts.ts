@@ -1,6 +1,6 @@
 import { copyOf } from '../../storage/values/index.js';
-import type { Rights } from '../acl/index.js';
-import type { ReplyWriter } from '../resp/index.js';
+import type { ReplyWriter } from '../connections/resp/index.js';
+import type { Rights } from '../settings/acl/index.js';
 import { FunctionLibraries } from './functions.js';
 import type { LibraryStore } from './library-store.js';
 import { LongScripts, NOT_BUSY } from './long-scripts.js';

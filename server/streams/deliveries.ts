@@ -19,7 +19,7 @@ import {
   STREAM,
   sizeOfRun,
 } from '../../storage/values/index.js';
-import { ahead, type Call, type Edit, walk } from '../table/index.js';
+import { ahead, type Call, type Edit, walk } from '../execution/table/index.js';
 import type { Stream } from './stream.js';
 
 /** An entry that was delivered and has yet to be acknowledged. */

@@ -12,9 +12,9 @@ import {
   PENDING,
   RUN,
 } from '../../storage/values/index.js';
+import { beforeNul } from '../connections/resp/index.js';
+import { type Call, type Edit, walk } from '../execution/table/index.js';
 import { addInt64 } from '../formats/index.js';
-import { beforeNul } from '../resp/index.js';
-import { type Call, type Edit, walk } from '../table/index.js';
 import { Deliveries } from './deliveries.js';
 import { positionOf, readAfter } from './lag.js';
 import { type Entry, type Stream, streamOf } from './stream.js';

@@ -7,7 +7,7 @@ import {
   PRODUCED,
   PRODUCED_IDS,
 } from '../../storage/values/index.js';
-import type { Call, Edit } from '../table/index.js';
+import type { Call, Edit } from '../execution/table/index.js';
 import type { Stream } from './stream.js';
 import { halvesOf } from './stream-id.js';
 

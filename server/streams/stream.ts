@@ -13,8 +13,8 @@ import {
   STREAM,
   type StreamFacts,
 } from '../../storage/values/index.js';
-import type { ReplyWriter } from '../resp/index.js';
-import { type Call, type Edit, type Elements, walk } from '../table/index.js';
+import type { ReplyWriter } from '../connections/resp/index.js';
+import { type Call, type Edit, type Elements, walk } from '../execution/table/index.js';
 import { idText } from './stream-id.js';
 
 /** Its id, and its fields and values as they are kept. */

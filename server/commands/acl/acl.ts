@@ -1,8 +1,8 @@
 import { randomBytes } from 'node:crypto';
-import type { ServerCommandSpec } from '../../call/index.js';
+import { beforeNul, Errors } from '../../connections/resp/index.js';
+import type { ServerCommandSpec } from '../../execution/call/index.js';
+import { CATEGORIES, categoriesOf } from '../../execution/table/index.js';
 import { parseInteger } from '../../formats/index.js';
-import { beforeNul, Errors } from '../../resp/index.js';
-import { CATEGORIES, categoriesOf } from '../../table/index.js';
 import { container, helpRow, otherArguments } from '../container.js';
 import { aclAdminRow, aclRow } from './acl-row.js';
 import { changingRows } from './change-users.js';

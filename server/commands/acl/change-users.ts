@@ -1,3 +1,5 @@
+import { type ReplyWriter, toWire } from '../../connections/resp/index.js';
+import type { ServerCall, ServerCommandSpec } from '../../execution/call/index.js';
 import {
   type ChangeDone,
   type ChangeSource,
@@ -12,10 +14,8 @@ import {
   withPassword,
   withRules,
   writeAclFile,
-} from '../../acl/index.js';
-import type { ServerCall, ServerCommandSpec } from '../../call/index.js';
-import { SettingError } from '../../config/index.js';
-import { type ReplyWriter, toWire } from '../../resp/index.js';
+} from '../../settings/acl/index.js';
+import { SettingError } from '../../settings/config/index.js';
 import { aclAdminRow } from './acl-row.js';
 
 const NO_FILE =

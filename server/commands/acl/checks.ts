@@ -1,7 +1,7 @@
-import { type Denial, type Denied, denialLine, type User } from '../../acl/index.js';
-import type { ServerContext } from '../../call/index.js';
-import type { ClientState } from '../../client/index.js';
-import type { CommandRow, CommandTable } from '../../table/index.js';
+import type { ClientState } from '../../connections/client/index.js';
+import type { ServerContext } from '../../execution/call/index.js';
+import type { CommandRow, CommandTable } from '../../execution/table/index.js';
+import { type Denial, type Denied, denialLine, type User } from '../../settings/acl/index.js';
 import { clientLine } from '../connection/client-list.js';
 
 /** Why the user may not run the command, or the one inside it if it is KV.AT. */

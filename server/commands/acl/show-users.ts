@@ -1,6 +1,6 @@
-import { channelsText, denialText, keysText, type Selector } from '../../acl/index.js';
-import type { ServerCommandSpec } from '../../call/index.js';
-import { beforeNul, Errors, type ReplyWriter } from '../../resp/index.js';
+import { beforeNul, Errors, type ReplyWriter } from '../../connections/resp/index.js';
+import type { ServerCommandSpec } from '../../execution/call/index.js';
+import { channelsText, denialText, keysText, type Selector } from '../../settings/acl/index.js';
 import { aclAdminRow, aclRow } from './acl-row.js';
 import { denialOf } from './checks.js';
 

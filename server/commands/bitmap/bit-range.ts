@@ -1,6 +1,6 @@
+import { Errors } from '../../connections/resp/index.js';
+import { slicesOf, type Text } from '../../execution/table/index.js';
 import { parseInteger } from '../../formats/index.js';
-import { Errors } from '../../resp/index.js';
-import { slicesOf, type Text } from '../../table/index.js';
 
 /** Bits from `first` to `last`, both included; empty when `last` is smaller. */
 export interface BitRange {

@@ -1,5 +1,5 @@
-import { Errors } from '../../resp/index.js';
-import type { CommandSpec } from '../../table/index.js';
+import { Errors } from '../../connections/resp/index.js';
+import type { CommandSpec } from '../../execution/table/index.js';
 
 /** They combine the first source with the union of the others. */
 const WITH_OTHERS: Readonly<Record<string, (first: number, others: number) => number>> = {

@@ -1,8 +1,13 @@
 import { type MemberView, redisId } from '../../../cluster/membership/index.js';
 import type { Topology } from '../../../cluster/ring/index.js';
-import { type ClusterNode, clusterNode, type ServerCall, type ServerCommandSpec } from '../../call/index.js';
-import { beforeNul, Errors } from '../../resp/index.js';
-import { NO_KEYS } from '../../table/index.js';
+import { beforeNul, Errors } from '../../connections/resp/index.js';
+import {
+  type ClusterNode,
+  clusterNode,
+  type ServerCall,
+  type ServerCommandSpec,
+} from '../../execution/call/index.js';
+import { NO_KEYS } from '../../execution/table/index.js';
 
 type RowParts = Pick<ServerCommandSpec, 'name' | 'since' | 'summary' | 'complexity'> &
   Partial<Pick<ServerCommandSpec, 'arity' | 'flags' | 'note' | 'syntax'>>;

@@ -1,6 +1,6 @@
 import { mastersOf, NOBODY, SLOTS, type Topology } from '../../../cluster/ring/index.js';
-import type { ClusterNode } from '../../call/index.js';
-import type { ReplyBytes } from '../../resp/index.js';
+import type { ReplyBytes } from '../../connections/resp/index.js';
+import type { ClusterNode } from '../../execution/call/index.js';
 
 /** Adjacent slots with the same master and the same replicas. */
 export interface SlotRange {

@@ -1,8 +1,8 @@
 import type { CollectionType } from '../../../storage/values/index.js';
-import type { Awaited, BlockingSpec, ParseAwaited, Reading, ServerCall } from '../../call/index.js';
+import type { ReplyWriter } from '../../connections/resp/index.js';
+import type { Awaited, BlockingSpec, ParseAwaited, Reading, ServerCall } from '../../execution/call/index.js';
+import type { Call, CommandSpec } from '../../execution/table/index.js';
 import { strtod } from '../../formats/index.js';
-import type { ReplyWriter } from '../../resp/index.js';
-import type { Call, CommandSpec } from '../../table/index.js';
 import { type PopOptions, parsePopOptions } from './pop-options.js';
 
 /** A run whose key was chosen beforehand: it is the client's turn there. */
@@ -10,7 +10,7 @@ interface ChosenCall extends ServerCall {
   readonly chosen: string;
 }
 
-/** In a transaction the command takes what is there; otherwise `server/exec/blocking/blocking-commands.ts` sees to it. */
+/** In a transaction the command takes what is there; otherwise `server/execution/exec/blocking/blocking-commands.ts` sees to it. */
 export function blockingRow(row: Omit<CommandSpec, 'run'>, awaits: ParseAwaited): BlockingSpec {
   return {
     ...row,

@@ -1,5 +1,5 @@
-import type { ReplyWriter } from '../../resp/index.js';
-import { type Call, type Elements, portionOf } from '../../table/index.js';
+import type { ReplyWriter } from '../../connections/resp/index.js';
+import { type Call, type Elements, portionOf } from '../../execution/table/index.js';
 
 /** A step of a reply ends after so many bytes: a few milliseconds' work. */
 const STEP_BYTES = 32 * 1024;

@@ -1,6 +1,6 @@
+import { Errors, Refusal } from '../../connections/resp/index.js';
+import { copies, type Elements, walk } from '../../execution/table/index.js';
 import { parseInt64 } from '../../formats/index.js';
-import { Errors, Refusal } from '../../resp/index.js';
-import { copies, type Elements, walk } from '../../table/index.js';
 
 /** Redis's bounds of a count: C's LONG_MAX, of either sign. */
 const MAX_COUNT = 2n ** 63n - 1n;

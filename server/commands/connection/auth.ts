@@ -1,7 +1,7 @@
-import type { ServerCall, ServerCommandSpec } from '../../call/index.js';
-import { serverMode } from '../../config/index.js';
+import { beforeNul, Errors } from '../../connections/resp/index.js';
+import type { ServerCall, ServerCommandSpec } from '../../execution/call/index.js';
 import { parseInteger } from '../../formats/index.js';
-import { beforeNul, Errors } from '../../resp/index.js';
+import { serverMode } from '../../settings/config/index.js';
 import { REDIS_VERSION } from '../../version.js';
 import { BAD_NAME, isPlainWord } from './client-name.js';
 import { handshakeRow } from './connection-row.js';

@@ -1,7 +1,7 @@
-import type { ServerCall } from '../../call/index.js';
-import type { ClientState } from '../../client/index.js';
+import type { ClientState } from '../../connections/client/index.js';
+import { beforeNul, Errors } from '../../connections/resp/index.js';
+import type { ServerCall } from '../../execution/call/index.js';
 import { parseInteger } from '../../formats/index.js';
-import { beforeNul, Errors } from '../../resp/index.js';
 import { type ClientType, parseClientType, presentClients, typeOf } from './client-list.js';
 import { clientAdminRow } from './connection-row.js';
 

@@ -1,7 +1,7 @@
-import type { ServerCall, ServerContext } from '../../call/index.js';
-import { type ClientState, Kind } from '../../client/index.js';
+import { type ClientState, Kind } from '../../connections/client/index.js';
+import { beforeNul, Errors } from '../../connections/resp/index.js';
+import type { ServerCall, ServerContext } from '../../execution/call/index.js';
 import { parseInteger } from '../../formats/index.js';
-import { beforeNul, Errors } from '../../resp/index.js';
 import { clientAdminRow, clientRow } from './connection-row.js';
 
 export type ClientType = 'normal' | 'master' | 'replica' | 'pubsub';

@@ -1,5 +1,5 @@
+import { beforeNul, Errors } from '../../connections/resp/index.js';
 import { parseInteger } from '../../formats/index.js';
-import { beforeNul, Errors } from '../../resp/index.js';
 import { clientAdminRow } from './connection-row.js';
 
 /** Node's timers end at 2^31 - 1 ms, 24 days; nobody waits longer for a server. */

@@ -1,6 +1,6 @@
-import type { ServerCall, ServerCommandSpec } from '../../call/index.js';
-import type { ReplyMode } from '../../client/index.js';
-import { Errors } from '../../resp/index.js';
+import type { ReplyMode } from '../../connections/client/index.js';
+import { Errors } from '../../connections/resp/index.js';
+import type { ServerCall, ServerCommandSpec } from '../../execution/call/index.js';
 import { BAD_NAME, isPlainWord } from './client-name.js';
 import { clientAdminRow, clientRow } from './connection-row.js';
 

@@ -1,6 +1,6 @@
-import type { ServerCall, ServerCommandSpec } from '../../call/index.js';
-import { Errors } from '../../resp/index.js';
-import type { KeyRef } from '../../table/index.js';
+import { Errors } from '../../connections/resp/index.js';
+import type { ServerCall, ServerCommandSpec } from '../../execution/call/index.js';
+import type { KeyRef } from '../../execution/table/index.js';
 import { parseDb, possibleDb } from './db-index.js';
 
 const SAME_OBJECT = 'ERR source and destination objects are the same';

@@ -1,7 +1,7 @@
-import type { ServerCall, ServerCommandSpec } from '../../call/index.js';
+import { Errors } from '../../connections/resp/index.js';
+import type { ServerCall, ServerCommandSpec } from '../../execution/call/index.js';
+import { NO_KEYS } from '../../execution/table/index.js';
 import { parseInt32 } from '../../formats/index.js';
-import { Errors } from '../../resp/index.js';
-import { NO_KEYS } from '../../table/index.js';
 import { DB_RANGE, isDb } from './db-index.js';
 
 const NOT_SERIAL =

@@ -1,6 +1,6 @@
-import type { ServerCall } from '../../call/index.js';
+import { Errors } from '../../connections/resp/index.js';
+import type { ServerCall } from '../../execution/call/index.js';
 import { MAX_DATABASES, MAX_INT32, MIN_INT32, parseInt64 } from '../../formats/index.js';
-import { Errors } from '../../resp/index.js';
 
 /** A database that may exist, undefined where the handler is going to refuse it. */
 export function possibleDb(text: string): number | undefined {

@@ -4,7 +4,10 @@ import {
   isCollection,
   STREAM,
 } from '../../../storage/values/index.js';
+import { Errors, type ReplyWriter } from '../../connections/resp/index.js';
+import { bytesIn, type Call, type CommandSpec, ONE_KEY, textIn } from '../../execution/table/index.js';
 import { parseInt64 } from '../../formats/index.js';
+import { groupsOf, Stream } from '../../streams/index.js';
 import {
   canDump,
   collectionDumpParts,
@@ -12,10 +15,7 @@ import {
   encodeCollectionDump,
   encodeDump,
   stringDumpParts,
-} from '../../rdb/index.js';
-import { Errors, type ReplyWriter } from '../../resp/index.js';
-import { groupsOf, Stream } from '../../streams/index.js';
-import { bytesIn, type Call, type CommandSpec, ONE_KEY, textIn } from '../../table/index.js';
+} from '../../transfer/rdb/index.js';
 import { maxValueBytes, TOO_LONG } from '../strings/limits.js';
 
 /** An error shows so much of a key. */

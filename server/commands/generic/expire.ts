@@ -1,6 +1,6 @@
+import { Errors } from '../../connections/resp/index.js';
+import { type Call, type CommandSpec, ONE_KEY } from '../../execution/table/index.js';
 import { parseInt64 } from '../../formats/index.js';
-import { Errors } from '../../resp/index.js';
-import { type Call, type CommandSpec, ONE_KEY } from '../../table/index.js';
 import { conditionHolds, expiryTime, parseExpireCondition } from './expire-time.js';
 
 /** EXPIRE, PEXPIRE, EXPIREAT, PEXPIREAT, PERSIST. */

@@ -1,6 +1,6 @@
-import type { SettingValues } from '../../config/index.js';
+import { ReplyWriter } from '../../connections/resp/index.js';
 import { globMatch } from '../../formats/index.js';
-import { ReplyWriter } from '../../resp/index.js';
+import type { SettingValues } from '../../settings/config/index.js';
 
 /** What a key costs in a reply beside its name, bytes. */
 const KEY_BYTES = 16;

@@ -1,6 +1,6 @@
 import { slotOf } from '../../../cluster/ring/index.js';
 import { HASH, TOMBSTONE } from '../../../storage/values/index.js';
-import type { Call } from '../../table/index.js';
+import type { Call } from '../../execution/table/index.js';
 
 /** `weight_*` or `object_*->field`: the key, or the field of a hash, that belongs to an element. */
 export class KeyPattern {

@@ -1,5 +1,5 @@
-import type { Keyspace, ServerCommandSpec } from '../../call/index.js';
-import { NO_KEYS } from '../../table/index.js';
+import type { Keyspace, ServerCommandSpec } from '../../execution/call/index.js';
+import { NO_KEYS } from '../../execution/table/index.js';
 import { FoundKeys } from './found-keys.js';
 
 /** Keys asked for in one step. */

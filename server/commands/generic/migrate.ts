@@ -1,8 +1,8 @@
-import type { ServerCall, ServerCommandSpec } from '../../call/index.js';
+import { Errors, Refusal } from '../../connections/resp/index.js';
+import type { ServerCall, ServerCommandSpec } from '../../execution/call/index.js';
 import { parseInteger } from '../../formats/index.js';
-import { type Migration, migrate } from '../../migration/index.js';
-import { otherDump } from '../../rdb/index.js';
-import { Errors, Refusal } from '../../resp/index.js';
+import { type Migration, migrate } from '../../transfer/migration/index.js';
+import { otherDump } from '../../transfer/rdb/index.js';
 
 const DEFAULT_TIMEOUT_MS = 1000;
 /** Node.js's timers take no more. */

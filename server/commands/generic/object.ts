@@ -8,8 +8,7 @@ import {
   STREAM,
   type Version,
 } from '../../../storage/values/index.js';
-import type { ServerCall, ServerCommandSpec } from '../../call/index.js';
-import { parseInt64 } from '../../formats/index.js';
+import type { ServerCall, ServerCommandSpec } from '../../execution/call/index.js';
 import {
   type Call,
   type Elements,
@@ -17,7 +16,8 @@ import {
   NO_KEYS,
   textIn,
   type Value,
-} from '../../table/index.js';
+} from '../../execution/table/index.js';
+import { parseInt64 } from '../../formats/index.js';
 
 const SECOND_ARGUMENT: KeyPositions = { first: 2, last: 2, step: 1 };
 /** Longer strings are an allocation of their own in Redis (`object.c`, OBJ_ENCODING_EMBSTR_SIZE_LIMIT). */

@@ -1,8 +1,8 @@
 import { typeNamed } from '../../../storage/values/index.js';
-import type { ScanItem, ServerCommandSpec } from '../../call/index.js';
+import { beforeNul, Errors, type ReplyWriter } from '../../connections/resp/index.js';
+import type { ScanItem, ServerCommandSpec } from '../../execution/call/index.js';
+import { NO_KEYS } from '../../execution/table/index.js';
 import { globMatch, parseInt64 } from '../../formats/index.js';
-import { beforeNul, Errors, type ReplyWriter } from '../../resp/index.js';
-import { NO_KEYS } from '../../table/index.js';
 import { FoundKeys } from './found-keys.js';
 
 /** One step's work is done in one go, on one node, and its keys are held until they are sent: no client may ask for more. */

@@ -1,5 +1,5 @@
+import type { ReplyWriter } from '../../connections/resp/index.js';
 import { scoreText } from '../../formats/index.js';
-import type { ReplyWriter } from '../../resp/index.js';
 import type { Position } from './cell.js';
 
 /** With four digits behind the point, whatever the unit. */

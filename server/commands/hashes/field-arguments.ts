@@ -1,5 +1,5 @@
+import { Errors } from '../../connections/resp/index.js';
 import { parseInt64 } from '../../formats/index.js';
-import { Errors } from '../../resp/index.js';
 import { expiryTime } from '../generic/expire-time.js';
 
 /** Redis keeps a field's time in 46 bits. */

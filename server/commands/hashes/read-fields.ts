@@ -1,5 +1,12 @@
 import { HASH } from '../../../storage/values/index.js';
-import { ahead, type Call, type CommandSpec, type Elements, ONE_KEY, walk } from '../../table/index.js';
+import {
+  ahead,
+  type Call,
+  type CommandSpec,
+  type Elements,
+  ONE_KEY,
+  walk,
+} from '../../execution/table/index.js';
 import { replyEach } from '../collections/many-elements.js';
 
 const WHOLE = 'O(N) for a hash of N fields';

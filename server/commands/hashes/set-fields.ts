@@ -1,6 +1,6 @@
 import { HASH } from '../../../storage/values/index.js';
-import { Errors } from '../../resp/index.js';
-import { ahead, among, type Call, type CommandSpec, ONE_KEY } from '../../table/index.js';
+import { Errors } from '../../connections/resp/index.js';
+import { ahead, among, type Call, type CommandSpec, ONE_KEY } from '../../execution/table/index.js';
 
 /** Sets fields and returns how many are new; undefined: the arguments are no pairs, and that has been answered. */
 function setFields(call: Call, command: string): number | undefined {

@@ -1,6 +1,6 @@
 import { DamagedSketch, isSketch, Sketch } from '../../../storage/values/index.js';
-import { CommandError } from '../../resp/index.js';
-import { type Call, KEEP_EXPIRY, shortText } from '../../table/index.js';
+import { CommandError } from '../../connections/resp/index.js';
+import { type Call, KEEP_EXPIRY, shortText } from '../../execution/table/index.js';
 
 /** What the key counts; undefined: there is none. Ends the command where it holds something else. */
 export function readSketch(call: Call, key: string): Sketch | undefined {

@@ -1,8 +1,8 @@
 import { LIST } from '../../../storage/values/index.js';
-import type { ServerCommandSpec } from '../../call/index.js';
+import { Errors } from '../../connections/resp/index.js';
+import type { ServerCommandSpec } from '../../execution/call/index.js';
+import { type CommandSpec, countCopy, type Elements, ONE_KEY, walk } from '../../execution/table/index.js';
 import { parseInteger } from '../../formats/index.js';
-import { Errors } from '../../resp/index.js';
-import { type CommandSpec, countCopy, type Elements, ONE_KEY, walk } from '../../table/index.js';
 import { keepsFew, namesOf, replyEach } from '../collections/many-elements.js';
 import { blockingListCommands } from './blocking.js';
 import { lposCommand } from './lpos.js';

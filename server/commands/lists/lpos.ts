@@ -1,7 +1,7 @@
 import { LIST } from '../../../storage/values/index.js';
+import { Errors } from '../../connections/resp/index.js';
+import { type CommandSpec, ONE_KEY, walk } from '../../execution/table/index.js';
 import { parseInt64 } from '../../formats/index.js';
-import { Errors } from '../../resp/index.js';
-import { type CommandSpec, ONE_KEY, walk } from '../../table/index.js';
 
 interface Options {
   /** The first match that counts, from the end when negative. */

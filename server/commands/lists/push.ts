@@ -1,6 +1,6 @@
 import { LIST } from '../../../storage/values/index.js';
-import { Errors } from '../../resp/index.js';
-import { type Call, type CommandSpec, ONE_KEY, walk } from '../../table/index.js';
+import { Errors } from '../../connections/resp/index.js';
+import { type Call, type CommandSpec, ONE_KEY, walk } from '../../execution/table/index.js';
 
 export type End = 'first' | 'last';
 

@@ -1,6 +1,6 @@
-import type { ServerCall, ServerCommandSpec } from '../../call/index.js';
-import { type ChannelKind, Kind } from '../../client/index.js';
-import { type KeyPositions, NO_KEYS } from '../../table/index.js';
+import { type ChannelKind, Kind } from '../../connections/client/index.js';
+import type { ServerCall, ServerCommandSpec } from '../../execution/call/index.js';
+import { type KeyPositions, NO_KEYS } from '../../execution/table/index.js';
 
 /** What of a row depends on the kind of its channels. */
 interface Family {

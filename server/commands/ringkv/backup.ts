@@ -1,6 +1,6 @@
-import type { ServerCall, ServerCommandSpec } from '../../call/index.js';
-import { Errors, toWire } from '../../resp/index.js';
-import { NO_KEYS } from '../../table/index.js';
+import { Errors, toWire } from '../../connections/resp/index.js';
+import type { ServerCall, ServerCommandSpec } from '../../execution/call/index.js';
+import { NO_KEYS } from '../../execution/table/index.js';
 import { refuseByRights } from '../acl/checks.js';
 import { backupError } from '../server/backup.js';
 

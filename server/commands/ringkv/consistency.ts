@@ -1,7 +1,7 @@
 import { type Level, levelName, parseLevel } from '../../../cluster/ring/index.js';
-import type { ServerCommandSpec } from '../../call/index.js';
-import { isError } from '../../resp/index.js';
-import { NO_KEYS } from '../../table/index.js';
+import { isError } from '../../connections/resp/index.js';
+import type { ServerCommandSpec } from '../../execution/call/index.js';
+import { NO_KEYS } from '../../execution/table/index.js';
 
 const LEVELS = 'DEFAULT, ONE, TWO, QUORUM, ALL, SERIAL or a number of replicas';
 

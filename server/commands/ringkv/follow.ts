@@ -1,5 +1,5 @@
-import { MARKS_DB, type ServerCall, type ServerCommandSpec } from '../../call/index.js';
-import { NO_KEYS } from '../../table/index.js';
+import { MARKS_DB, type ServerCall, type ServerCommandSpec } from '../../execution/call/index.js';
+import { NO_KEYS } from '../../execution/table/index.js';
 import { container, helpRow } from '../container.js';
 
 /** Marks need no deleting: they expire, and like all keys they are swept only when the import has ended. */

@@ -1,7 +1,7 @@
-import type { ServerCommandSpec } from '../../call/index.js';
+import { Errors } from '../../connections/resp/index.js';
+import type { ServerCommandSpec } from '../../execution/call/index.js';
+import { NO_KEYS } from '../../execution/table/index.js';
 import { parseInteger } from '../../formats/index.js';
-import { Errors } from '../../resp/index.js';
-import { NO_KEYS } from '../../table/index.js';
 
 const DEFAULT_COUNT = 16;
 

@@ -1,7 +1,7 @@
 import { DEFAULT, modeName, SERIAL, SLOTS, type Topology } from '../../../cluster/ring/index.js';
-import { clusterNode, type ServerCall, type ServerCommandSpec } from '../../call/index.js';
-import { Errors, toWire } from '../../resp/index.js';
-import { NO_KEYS } from '../../table/index.js';
+import { Errors, toWire } from '../../connections/resp/index.js';
+import { clusterNode, type ServerCall, type ServerCommandSpec } from '../../execution/call/index.js';
+import { NO_KEYS } from '../../execution/table/index.js';
 import { maxValueBytes } from '../strings/limits.js';
 
 /** `KV.IMPORT` -> what an import must know before it writes. It needs no CONFIG, which is often renamed or forbidden. */

@@ -1,8 +1,8 @@
 import type { MemberFacts, MemberView } from '../../../cluster/membership/index.js';
 import { type Member, slotOf } from '../../../cluster/ring/index.js';
-import type { ServerCall, ServerCommandSpec } from '../../call/index.js';
-import { type ReplyWriter, toWire } from '../../resp/index.js';
-import { NO_KEYS } from '../../table/index.js';
+import { type ReplyWriter, toWire } from '../../connections/resp/index.js';
+import type { ServerCall, ServerCommandSpec } from '../../execution/call/index.js';
+import { NO_KEYS } from '../../execution/table/index.js';
 
 /**
  * `KV.NODES` -> a map per member as this node sees it: who and where it is, its state and how sure that is (`phi`), the generation and

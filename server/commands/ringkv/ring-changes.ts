@@ -10,10 +10,10 @@ import {
   WAIT,
 } from '../../../cluster/rebalance/index.js';
 import { modeName } from '../../../cluster/ring/index.js';
-import type { ServerCall, ServerCommandSpec } from '../../call/index.js';
-import { Errors, toWire } from '../../resp/index.js';
-import { prefixesFor } from '../../sharding/index.js';
-import { NO_KEYS } from '../../table/index.js';
+import { Errors, toWire } from '../../connections/resp/index.js';
+import type { ServerCall, ServerCommandSpec } from '../../execution/call/index.js';
+import { prefixesFor } from '../../execution/sharding/index.js';
+import { NO_KEYS } from '../../execution/table/index.js';
 import { writeMap } from './ring.js';
 
 const DECIMAL = /^\d{1,3}(\.\d{1,6})?$/;

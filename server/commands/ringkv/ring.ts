@@ -9,9 +9,9 @@ import {
   type Topology,
   votingTrouble,
 } from '../../../cluster/ring/index.js';
-import type { ServerCall, ServerCommandSpec } from '../../call/index.js';
-import { type ReplyWriter, toWire } from '../../resp/index.js';
-import { NO_KEYS } from '../../table/index.js';
+import { type ReplyWriter, toWire } from '../../connections/resp/index.js';
+import type { ServerCall, ServerCommandSpec } from '../../execution/call/index.js';
+import { NO_KEYS } from '../../execution/table/index.js';
 
 /**
  * `KV.RING` -> the state of the ring, how far the change is that is under way, and a map per member: who it is, what it owns, what it

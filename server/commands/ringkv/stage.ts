@@ -1,5 +1,5 @@
-import { MARKS_DB, type ServerCommandSpec } from '../../call/index.js';
-import { textIn } from '../../table/index.js';
+import { MARKS_DB, type ServerCommandSpec } from '../../execution/call/index.js';
+import { textIn } from '../../execution/table/index.js';
 
 /** A staged value whose next piece does not come expires after this time, ms. A request waits no longer. */
 const LIFE_MS = 10 * 60_000;

@@ -1,6 +1,6 @@
-import type { ServerCommandSpec } from '../../call/index.js';
-import { Errors, toWire } from '../../resp/index.js';
-import { NO_KEYS } from '../../table/index.js';
+import { Errors, toWire } from '../../connections/resp/index.js';
+import type { ServerCommandSpec } from '../../execution/call/index.js';
+import { NO_KEYS } from '../../execution/table/index.js';
 
 const IN_PROGRESS = 'ERR Background save already in progress';
 

@@ -1,6 +1,5 @@
-import type { ServerCall, ServerCommandSpec } from '../../call/index.js';
-import { globMatch } from '../../formats/index.js';
-import { type ReplyBytes, ReplyWriter } from '../../resp/index.js';
+import { type ReplyBytes, ReplyWriter } from '../../connections/resp/index.js';
+import type { ServerCall, ServerCommandSpec } from '../../execution/call/index.js';
 import {
   type CommandRow,
   categoriesOf,
@@ -9,7 +8,8 @@ import {
   keySpecsOf,
   keysAt,
   NO_KEYS,
-} from '../../table/index.js';
+} from '../../execution/table/index.js';
+import { globMatch } from '../../formats/index.js';
 import { helpRow } from '../container.js';
 
 const COMMON = {

@@ -1,8 +1,8 @@
-import { showInSettings } from '../../acl/index.js';
-import type { ServerCommandSpec } from '../../call/index.js';
+import { Errors, fromWire, toWire } from '../../connections/resp/index.js';
+import type { ServerCommandSpec } from '../../execution/call/index.js';
+import { NO_KEYS } from '../../execution/table/index.js';
 import { globMatch } from '../../formats/index.js';
-import { Errors, fromWire, toWire } from '../../resp/index.js';
-import { NO_KEYS } from '../../table/index.js';
+import { showInSettings } from '../../settings/acl/index.js';
 import { takeUserSettings } from '../acl/change-users.js';
 import { container, helpRow } from '../container.js';
 

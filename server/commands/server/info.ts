@@ -1,6 +1,6 @@
-import type { ServerCall, ServerCommandSpec } from '../../call/index.js';
-import type { InfoSections } from '../../info/index.js';
-import { NO_KEYS } from '../../table/index.js';
+import type { ServerCall, ServerCommandSpec } from '../../execution/call/index.js';
+import { NO_KEYS } from '../../execution/table/index.js';
+import type { InfoSections } from '../../monitoring/info/index.js';
 
 /** Shown only when asked for by name, or with `all` or `everything`. */
 const EXTRA_SECTIONS = new Set(['commandstats', 'latencystats']);

@@ -1,7 +1,7 @@
-import type { ServerCommandSpec } from '../../call/index.js';
+import { beforeNul } from '../../connections/resp/index.js';
+import type { ServerCommandSpec } from '../../execution/call/index.js';
+import { type CommandRow, NO_KEYS, redisBuckets } from '../../execution/table/index.js';
 import { time } from '../../formats/index.js';
-import { beforeNul } from '../../resp/index.js';
-import { type CommandRow, NO_KEYS, redisBuckets } from '../../table/index.js';
 import { container, helpRow } from '../container.js';
 
 const COMMON = {

@@ -1,7 +1,7 @@
-import type { ServerCommandSpec } from '../../call/index.js';
-import { overBudget } from '../../config/index.js';
-import { heapSpaces } from '../../observe/index.js';
-import { NO_KEYS } from '../../table/index.js';
+import type { ServerCommandSpec } from '../../execution/call/index.js';
+import { NO_KEYS } from '../../execution/table/index.js';
+import { heapSpaces } from '../../monitoring/observe/index.js';
+import { overBudget } from '../../settings/config/index.js';
 
 const COMMON = {
   arity: 2,

@@ -1,5 +1,5 @@
-import type { ServerCommandSpec } from '../../call/index.js';
-import { NO_KEYS } from '../../table/index.js';
+import type { ServerCommandSpec } from '../../execution/call/index.js';
+import { NO_KEYS } from '../../execution/table/index.js';
 import { container, helpRow } from '../container.js';
 
 /** Tools ask it to learn which commands they may offer. */

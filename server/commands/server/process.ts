@@ -1,7 +1,7 @@
-import type { ServerCommandSpec } from '../../call/index.js';
+import { beforeNul, Errors } from '../../connections/resp/index.js';
+import type { ServerCommandSpec } from '../../execution/call/index.js';
+import { NO_KEYS } from '../../execution/table/index.js';
 import { parseInt64 } from '../../formats/index.js';
-import { beforeNul, Errors } from '../../resp/index.js';
-import { NO_KEYS } from '../../table/index.js';
 import { REDIS_VERSION, VERSION } from '../../version.js';
 
 const time: ServerCommandSpec = {

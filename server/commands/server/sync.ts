@@ -1,7 +1,7 @@
-import type { ServerCall, ServerCommandSpec } from '../../call/index.js';
+import { beforeNul, Errors } from '../../connections/resp/index.js';
+import type { ServerCall, ServerCommandSpec } from '../../execution/call/index.js';
+import { NO_KEYS } from '../../execution/table/index.js';
 import { parseInt64 } from '../../formats/index.js';
-import { beforeNul, Errors } from '../../resp/index.js';
-import { NO_KEYS } from '../../table/index.js';
 import { backupError } from './backup.js';
 
 /** A replica would take the file for a copy that is kept up to date. */

@@ -1,7 +1,7 @@
-import type { ServerCommandSpec } from '../../call/index.js';
+import { Errors, type ReplyWriter } from '../../connections/resp/index.js';
+import type { ServerCommandSpec } from '../../execution/call/index.js';
+import { NO_KEYS } from '../../execution/table/index.js';
 import { parseInt64 } from '../../formats/index.js';
-import { Errors, type ReplyWriter } from '../../resp/index.js';
-import { NO_KEYS } from '../../table/index.js';
 import { checkedTimeout } from '../collections/blocking.js';
 
 /** A sync takes far less, and a timer cannot be cancelled. */

@@ -1,6 +1,5 @@
 import { SET } from '../../../storage/values/index.js';
-import { parseInt64 } from '../../formats/index.js';
-import { Errors } from '../../resp/index.js';
+import { Errors } from '../../connections/resp/index.js';
 import {
   ALL_KEYS,
   bytesIn,
@@ -12,7 +11,8 @@ import {
   type NewElement,
   NO_KEYS,
   walk,
-} from '../../table/index.js';
+} from '../../execution/table/index.js';
+import { parseInt64 } from '../../formats/index.js';
 import { replyEach } from '../collections/many-elements.js';
 
 /** With a gap for each member that is looked at and left out. `mayRepeat`: whoever takes the members tells the same ones apart. */

@@ -7,7 +7,7 @@ import {
   type Edit,
   type Elements,
   ONE_KEY,
-} from '../../table/index.js';
+} from '../../execution/table/index.js';
 
 /** Members are the names of elements that hold nothing. `set`: what there is. Returns how many are new. */
 function addMembers(call: Call, key: string, members: readonly string[], set: Elements): number {

@@ -1,6 +1,6 @@
 import type { Ranked, ScoreTree } from '../../../storage/values/index.js';
+import { copies, type Elements, inPortions } from '../../execution/table/index.js';
 import { byScore, type Scored, strtod } from '../../formats/index.js';
-import { copies, type Elements, inPortions } from '../../table/index.js';
 
 /** The members of a sorted set by their ranks, lowest score first. */
 export interface Members {

@@ -1,7 +1,14 @@
 import { SORTED_SET } from '../../../storage/values/index.js';
+import { Errors } from '../../connections/resp/index.js';
+import {
+  ahead,
+  type Call,
+  type CommandSpec,
+  type Edit,
+  type Elements,
+  ONE_KEY,
+} from '../../execution/table/index.js';
 import { parseScore, scoreText, storedScore } from '../../formats/index.js';
-import { Errors } from '../../resp/index.js';
-import { ahead, type Call, type CommandSpec, type Edit, type Elements, ONE_KEY } from '../../table/index.js';
 import { scoreOf } from './sorted-set.js';
 
 const OPTIONS = ['nx', 'xx', 'gt', 'lt', 'ch', 'incr'] as const;

@@ -1,6 +1,5 @@
 import { SET, SORTED_SET } from '../../../storage/values/index.js';
-import { byScore, parseInt64, parseScore, type Scored, strtod } from '../../formats/index.js';
-import { Errors } from '../../resp/index.js';
+import { Errors } from '../../connections/resp/index.js';
 import {
   type Call,
   type CommandSpec,
@@ -10,7 +9,8 @@ import {
   NO_KEYS,
   ONE_KEY,
   walk,
-} from '../../table/index.js';
+} from '../../execution/table/index.js';
+import { byScore, parseInt64, parseScore, type Scored, strtod } from '../../formats/index.js';
 import { storeScored, writeMembers } from './sorted-set.js';
 
 /** A sorted set, or a set whose members all count 1. */

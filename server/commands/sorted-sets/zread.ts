@@ -1,7 +1,14 @@
 import { SORTED_SET } from '../../../storage/values/index.js';
+import { Errors } from '../../connections/resp/index.js';
+import {
+  ahead,
+  among,
+  type Call,
+  type CommandSpec,
+  type Elements,
+  ONE_KEY,
+} from '../../execution/table/index.js';
 import { scoreText } from '../../formats/index.js';
-import { Errors } from '../../resp/index.js';
-import { ahead, among, type Call, type CommandSpec, type Elements, ONE_KEY } from '../../table/index.js';
 import { keepsFew, namesOf } from '../collections/many-elements.js';
 import { membersIn } from './members.js';
 import { parseRange, type RangeKind } from './ranges.js';

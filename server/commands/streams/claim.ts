@@ -1,5 +1,6 @@
+import { beforeNul, Errors } from '../../connections/resp/index.js';
+import { type Call, type CommandSpec, countCopy, type Edit, ONE_KEY } from '../../execution/table/index.js';
 import { parseInt64 } from '../../formats/index.js';
-import { beforeNul, Errors } from '../../resp/index.js';
 import {
   type ConsumerGroup,
   type Entry,
@@ -13,7 +14,6 @@ import {
   parseInterval,
   writeEntries,
 } from '../../streams/index.js';
-import { type Call, type CommandSpec, countCopy, type Edit, ONE_KEY } from '../../table/index.js';
 import { seen } from './xreadgroup.js';
 
 function writeClaimed({ reply }: Call, entries: readonly Entry[], onlyIds: boolean): void {

@@ -1,8 +1,8 @@
 import { ENTRY, encodeFacts, FACTS, FIRST_ID, idIn, STREAM } from '../../../storage/values/index.js';
+import { Errors } from '../../connections/resp/index.js';
+import { among, type Call, type CommandSpec, ONE_KEY } from '../../execution/table/index.js';
 import { parseInt64 } from '../../formats/index.js';
-import { Errors } from '../../resp/index.js';
 import { editStream, INVALID_ID, parseId, parseInterval, streamOf, writeEntry } from '../../streams/index.js';
-import { among, type Call, type CommandSpec, ONE_KEY } from '../../table/index.js';
 import { replyEach } from '../collections/many-elements.js';
 import { cutCount, parseTrimOptions, trimmed, trimming } from './trim.js';
 

@@ -1,16 +1,16 @@
 import fc from 'fast-check';
 import { describe, expect, it, vi } from 'vitest';
-import { runStreamCommand } from '../../../cluster/sim/clients/stream-commands.js';
 import { edited } from '../../../cluster/versions/collection-edit.js';
 import { highestHlc, merge, succeeded } from '../../../cluster/versions/version.js';
+import { runStreamCommand } from '../../../compat-tests/sim/clients/stream-commands.js';
 import { collectionOf, LargeVersion } from '../../../storage/values/collections/collection-version.js';
 import { LargeElements } from '../../../storage/values/collections/large-elements.js';
 import { type KeyRecord, makeRecord, visible } from '../../../storage/values/record.js';
 import { STREAM } from '../../../storage/values/version-type.js';
 import { visibleCollection } from '../../../storage/values/visible.js';
 import { WriterTable, writerId } from '../../../storage/values/writers.js';
+import type { Edit } from '../../execution/table/spec.js';
 import { Deliveries } from '../../streams/deliveries.js';
-import type { Edit } from '../../table/spec.js';
 
 const NOW = 1_700_000_000_000;
 const writers = new WriterTable();

@@ -1,6 +1,7 @@
 import { FIRST_ID } from '../../../storage/values/index.js';
+import { Errors } from '../../connections/resp/index.js';
+import { type Call, type CommandSpec, countCopy, ONE_KEY } from '../../execution/table/index.js';
 import { parseInt64 } from '../../formats/index.js';
-import { Errors } from '../../resp/index.js';
 import {
   type ConsumerGroup,
   editStream,
@@ -12,7 +13,6 @@ import {
   parseId,
   parseInterval,
 } from '../../streams/index.js';
-import { type Call, type CommandSpec, countCopy, ONE_KEY } from '../../table/index.js';
 
 function summary({ reply }: Call, group: ConsumerGroup): void {
   let count = 0;

@@ -1,6 +1,6 @@
+import { Errors } from '../../connections/resp/index.js';
+import type { KeyRef } from '../../execution/table/index.js';
 import { parseInt64 } from '../../formats/index.js';
-import { Errors } from '../../resp/index.js';
-import type { KeyRef } from '../../table/index.js';
 import { checkedTimeout } from '../collections/blocking.js';
 
 /** What XREAD and XREADGROUP are asked for. */

@@ -1,6 +1,6 @@
 import { MISSED, ofGroup } from '../../../storage/values/index.js';
+import type { Edit } from '../../execution/table/index.js';
 import { groupsOf, type Stream } from '../../streams/index.js';
-import type { Edit } from '../../table/index.js';
 
 /**
  * What becomes of an entry that groups have yet to acknowledge, when it is to go: groups still wait for it (`keepref`), they forget it (`delref`),

@@ -1,5 +1,6 @@
+import { Errors } from '../../connections/resp/index.js';
+import { countCopy, type Edit } from '../../execution/table/index.js';
 import { parseInt64 } from '../../formats/index.js';
-import { Errors } from '../../resp/index.js';
 import {
   type Entry,
   INVALID_ID,
@@ -8,7 +9,6 @@ import {
   parseOpenId,
   type Stream,
 } from '../../streams/index.js';
-import { countCopy, type Edit } from '../../table/index.js';
 import { keepsFew } from '../collections/many-elements.js';
 import { forgetting, isAwaited, parseReferences, type References } from './references.js';
 

@@ -1,7 +1,8 @@
 import { createHash } from 'node:crypto';
 import { ENTRY, encodeEntry, FIRST_ID, ID_BYTES, LAST_ID, STREAM } from '../../../storage/values/index.js';
-import { hasPeers, type ServerCall, type ServerCommandSpec } from '../../call/index.js';
-import { Errors } from '../../resp/index.js';
+import { Errors } from '../../connections/resp/index.js';
+import { hasPeers, type ServerCall, type ServerCommandSpec } from '../../execution/call/index.js';
+import { ONE_KEY } from '../../execution/table/index.js';
 import {
   BEGINNING,
   editStream,
@@ -14,7 +15,6 @@ import {
   type Stream,
   streamOf,
 } from '../../streams/index.js';
-import { ONE_KEY } from '../../table/index.js';
 import { TOO_LONG } from '../strings/limits.js';
 import { cutCount, parseTrimOptions, trimmed, trimming } from './trim.js';
 

@@ -1,8 +1,8 @@
-import type { ServerCommandSpec } from '../../call/index.js';
+import { Errors } from '../../connections/resp/index.js';
+import type { ServerCommandSpec } from '../../execution/call/index.js';
+import { ONE_KEY } from '../../execution/table/index.js';
 import { parseInt64 } from '../../formats/index.js';
-import { Errors } from '../../resp/index.js';
 import { editStream, INVALID_ID, type Memory, Producers, parseId, streamOf } from '../../streams/index.js';
-import { ONE_KEY } from '../../table/index.js';
 
 const MOST_SECONDS = 86_400;
 const MOST_NAMES = 10_000;

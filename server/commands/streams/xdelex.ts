@@ -1,5 +1,6 @@
+import { Errors } from '../../connections/resp/index.js';
+import { type Call, type CommandSpec, type Edit, ONE_KEY } from '../../execution/table/index.js';
 import { parseInt64 } from '../../formats/index.js';
-import { Errors } from '../../resp/index.js';
 import {
   type ConsumerGroup,
   editStream,
@@ -8,7 +9,6 @@ import {
   parseId,
   streamOf,
 } from '../../streams/index.js';
-import { type Call, type CommandSpec, type Edit, ONE_KEY } from '../../table/index.js';
 import { forgetting, isAwaited, parseReferences, type References } from './references.js';
 
 const ABSENT = -1;

@@ -1,7 +1,8 @@
 import { FIRST_ID, type Group, MISSED, STREAM } from '../../../storage/values/index.js';
-import type { ServerCommandSpec } from '../../call/index.js';
+import { Errors } from '../../connections/resp/index.js';
+import type { ServerCommandSpec } from '../../execution/call/index.js';
+import { type Call, type CommandSpec, countCopy, type KeyPositions } from '../../execution/table/index.js';
 import { parseInt64 } from '../../formats/index.js';
-import { Errors } from '../../resp/index.js';
 import {
   BEGINNING,
   ConsumerGroup,
@@ -13,7 +14,6 @@ import {
   parseId,
   streamOf,
 } from '../../streams/index.js';
-import { type Call, type CommandSpec, countCopy, type KeyPositions } from '../../table/index.js';
 import { container, helpRow, otherArguments } from '../container.js';
 
 const NO_KEY =

@@ -1,7 +1,8 @@
 import { FIRST_ID } from '../../../storage/values/index.js';
-import type { ServerCommandSpec } from '../../call/index.js';
+import { Errors, type ReplyWriter } from '../../connections/resp/index.js';
+import type { ServerCommandSpec } from '../../execution/call/index.js';
+import { type CommandSpec, countCopy, type KeyPositions } from '../../execution/table/index.js';
 import { parseInt64 } from '../../formats/index.js';
-import { Errors, type ReplyWriter } from '../../resp/index.js';
 import {
   type ConsumerGroup,
   type Entry,
@@ -16,7 +17,6 @@ import {
   writeEntries,
   writeEntry,
 } from '../../streams/index.js';
-import { type CommandSpec, countCopy, type KeyPositions } from '../../table/index.js';
 import { container, helpRow, otherArguments } from '../container.js';
 
 const SECOND: KeyPositions = { first: 2, last: 2, step: 1 };

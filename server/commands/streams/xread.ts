@@ -1,6 +1,7 @@
 import { entriesAfter, FIRST_ID, LAST_ID, STREAM } from '../../../storage/values/index.js';
-import type { Reading, ServerCommandSpec } from '../../call/index.js';
-import type { ReplyWriter } from '../../resp/index.js';
+import type { ReplyWriter } from '../../connections/resp/index.js';
+import type { Reading, ServerCommandSpec } from '../../execution/call/index.js';
+import type { Call } from '../../execution/table/index.js';
 import {
   type Entry,
   INVALID_ID,
@@ -11,7 +12,6 @@ import {
   streamOf,
   writeEntries,
 } from '../../streams/index.js';
-import type { Call } from '../../table/index.js';
 import { nullArray, readingRow } from '../collections/blocking.js';
 import { parseRead, type ReadRequest, streamKeys } from './read-request.js';
 

@@ -1,5 +1,6 @@
 import { entriesFor, FIRST_ID, STREAM } from '../../../storage/values/index.js';
-import type { Reading, ServerCall, ServerCommandSpec } from '../../call/index.js';
+import type { Reading, ServerCall, ServerCommandSpec } from '../../execution/call/index.js';
+import { type Call, countCopy, type Edit } from '../../execution/table/index.js';
 import {
   type ConsumerGroup,
   editStream,
@@ -15,7 +16,6 @@ import {
   writeEntry,
   writeIdAndTexts,
 } from '../../streams/index.js';
-import { type Call, countCopy, type Edit } from '../../table/index.js';
 import { nullArray, readingRow } from '../collections/blocking.js';
 import { leading } from '../collections/many-elements.js';
 import { parseRead, type ReadRequest, streamKeys } from './read-request.js';

@@ -1,5 +1,5 @@
 import { isCollection } from '../../../storage/values/index.js';
-import { Errors } from '../../resp/index.js';
+import { Errors } from '../../connections/resp/index.js';
 import {
   ALL_KEYS,
   type CommandSpec,
@@ -7,7 +7,7 @@ import {
   replyWithSlice,
   textIn,
   type Value,
-} from '../../table/index.js';
+} from '../../execution/table/index.js';
 import { ExpiryOption, expiryPlacesFrom } from './expiry.js';
 
 /** As in Redis MGET finds nothing where there is no string. */

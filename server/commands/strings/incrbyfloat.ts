@@ -1,5 +1,5 @@
-import { Errors } from '../../resp/index.js';
-import { type CommandSpec, ONE_KEY, shortText } from '../../table/index.js';
+import { Errors } from '../../connections/resp/index.js';
+import { type CommandSpec, ONE_KEY, shortText } from '../../execution/table/index.js';
 import { addLongDoubles, formatLongDouble, parseLongDouble, ZERO } from './long-double.js';
 
 /** INCRBYFLOAT prints the same digits as Redis does: clients compare them. */

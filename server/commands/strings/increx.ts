@@ -1,5 +1,4 @@
-import { normalized, parseInt64 } from '../../formats/index.js';
-import { Errors } from '../../resp/index.js';
+import { Errors } from '../../connections/resp/index.js';
 import {
   type Addition,
   type Call,
@@ -8,7 +7,8 @@ import {
   ONE_KEY,
   shortText,
   type Value,
-} from '../../table/index.js';
+} from '../../execution/table/index.js';
+import { normalized, parseInt64 } from '../../formats/index.js';
 import { ALL_UNITS, type ExpiryUnit, expireTime } from './expiry.js';
 import {
   addLongDoubles,

@@ -1,7 +1,7 @@
 import { isCollection } from '../../../storage/values/index.js';
+import { Errors } from '../../connections/resp/index.js';
+import type { CommandSpec } from '../../execution/table/index.js';
 import { parseInteger } from '../../formats/index.js';
-import { Errors } from '../../resp/index.js';
-import type { CommandSpec } from '../../table/index.js';
 import { maxBulkBytes } from './limits.js';
 
 /** A stretch that both strings have; positions are inclusive. */

@@ -1,5 +1,4 @@
-import { parseInteger } from '../../formats/index.js';
-import { Errors } from '../../resp/index.js';
+import { Errors } from '../../connections/resp/index.js';
 import {
   type Call,
   type CommandSpec,
@@ -8,7 +7,8 @@ import {
   type KeyPositions,
   type KeyRef,
   NO_KEYS,
-} from '../../table/index.js';
+} from '../../execution/table/index.js';
+import { parseInteger } from '../../formats/index.js';
 import { ExpiryOption, writeUntil } from './expiry.js';
 
 /** Key, value, key, value. */

@@ -1,6 +1,12 @@
+import { Errors } from '../../connections/resp/index.js';
+import {
+  type CommandSpec,
+  type Handler,
+  ONE_KEY,
+  replyWithSlice,
+  textIn,
+} from '../../execution/table/index.js';
 import { parseInteger } from '../../formats/index.js';
-import { Errors } from '../../resp/index.js';
-import { type CommandSpec, type Handler, ONE_KEY, replyWithSlice, textIn } from '../../table/index.js';
 import { isTooLong, TOO_LONG } from './limits.js';
 
 /** Offsets count from the end when negative, and are cut to the string; the end is inclusive. */

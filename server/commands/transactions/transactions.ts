@@ -1,7 +1,7 @@
-import type { ServerCommandSpec } from '../../call/index.js';
-import { ALL_KEYS, NO_KEYS } from '../../table/index.js';
+import type { ServerCommandSpec } from '../../execution/call/index.js';
+import { ALL_KEYS, NO_KEYS } from '../../execution/table/index.js';
 
-/** MULTI, EXEC, DISCARD, WATCH, UNWATCH: the rows; what they do is in `server/exec/transactions/transaction.ts`. */
+/** MULTI, EXEC, DISCARD, WATCH, UNWATCH: the rows; what they do is in `server/execution/exec/transactions/transaction.ts`. */
 export const transactionCommands: readonly ServerCommandSpec[] = [
   {
     name: 'multi',

@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest';
-import { ReplyWriter } from '../../resp/reply.js';
+import { ReplyWriter } from '../../connections/resp/reply.js';
 import { readScript, type Script } from '../script-text.js';
 import { LuaEngine, ScriptTimeout } from './engine.js';
 import { patched } from './lua-module.js';

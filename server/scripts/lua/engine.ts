@@ -1,4 +1,4 @@
-import type { ReplyWriter } from '../../resp/index.js';
+import type { ReplyWriter } from '../../connections/resp/index.js';
 import type { Script } from '../script-text.js';
 import { bitLibrary } from './bit-library.js';
 import { LuaPanic } from './imports.js';

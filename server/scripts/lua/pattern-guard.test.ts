@@ -1,6 +1,6 @@
 import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
-import { ReplyWriter } from '../../resp/reply.js';
+import { ReplyWriter } from '../../connections/resp/reply.js';
 import { readScript, type Script } from '../script-text.js';
 import { LuaEngine, ScriptTimeout } from './engine.js';
 import { PatternSteps } from './pattern-steps.js';

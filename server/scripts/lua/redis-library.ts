@@ -1,5 +1,5 @@
+import { isError } from '../../connections/resp/index.js';
 import { scoreText } from '../../formats/index.js';
-import { isError } from '../../resp/index.js';
 import { sha1hex } from '../script-text.js';
 import { toInt } from './c-integers.js';
 import { pushError, pushReply } from './replies.js';

@@ -1,5 +1,5 @@
+import type { ReplyWriter } from '../../connections/resp/index.js';
 import { scoreText } from '../../formats/index.js';
-import type { ReplyWriter } from '../../resp/index.js';
 import { toLong } from './c-integers.js';
 import { type LuaState, LuaType, type Pointer } from './state.js';
 

@@ -1,0 +1,141 @@
+import { slotOf } from '../../../cluster/ring/slot.js';
+import { parseDataKey } from '../../../storage/records/key-layout.js';
+import { decodeHead, type Head, isHead } from '../../../storage/values/body-head.js';
+import type { Collection } from '../../../storage/values/collections/collection.js';
+import { collectionOf, LARGE } from '../../../storage/values/collections/collection-version.js';
+import { LargeElements } from '../../../storage/values/collections/large-elements.js';
+import { CORRUPT, encodedBytes, encodeRecord, type KeyRecord } from '../../../storage/values/record.js';
+import { isCollection, liesByName } from '../../../storage/values/version-type.js';
+import { fnv1a, type WriterTable } from '../../../storage/values/writers.js';
+import type { SimNode } from '../world/sim-node.js';
+import { type Difference, stringReader } from './bodies.js';
+import { dotOf, type Sight, sightOf } from './sight.js';
+
+export type { Difference };
+
+/** In the place of what cannot be read. */
+export const DAMAGED = 'damaged';
+
+/** What nodes hold of a key. */
+interface Holding {
+  readonly key: string;
+  readonly db: number;
+  readonly slot: number;
+  readonly held: Map<SimNode, Held>;
+}
+
+interface Held {
+  readonly sight: Sight | typeof DAMAGED;
+  /** As it lies on the disk, but for what replicas may do each in its own way. */
+  readonly bytes: Buffer;
+}
+
+/** Every row of the disks, of nodes that all run. By key; that of another database than 0 has its number behind it. */
+export function holdings(nodes: readonly SimNode[]): Map<string, Holding> {
+  const all = new Map<string, Holding>();
+  for (const node of nodes) {
+    const { store } = node.instance!;
+    const withStrings = stringReader(node);
+    for (const { key, value } of node.disk.dataRows()) {
+      const row = parseDataKey(key);
+      const stored = store.decodeRow(row, value);
+      if (stored === null) continue;
+      const record = stored === CORRUPT ? stored : (withStrings(row, stored) ?? CORRUPT);
+      const name = row.db === 0 ? row.key : `${row.key} of database ${row.db}`;
+      const holding = all.get(name) ?? { key: row.key, db: row.db, slot: row.slot, held: new Map() };
+      const sight = record === CORRUPT ? DAMAGED : sightOf(record, store.writers);
+      const plain =
+        record === stored || record === CORRUPT ? value : encoded(record, row.hash, store.writers);
+      const bytes = record === CORRUPT ? value : comparable(record, plain, store.writers);
+      holding.held.set(node, { sight, bytes });
+      all.set(name, holding);
+    }
+  }
+  return all;
+}
+
+function encoded(record: KeyRecord, hash: number, writers: WriterTable): Buffer {
+  const bytes = Buffer.alloc(encodedBytes(record));
+  encodeRecord(record, hash, writers, bytes);
+  return bytes;
+}
+
+/** In which form a large collection lies on the disk, and under which number, is each replica's own affair; its elements are not. */
+function comparable(record: KeyRecord, value: Buffer, writers: WriterTable): Buffer {
+  const { siblings } = record;
+  if (!siblings.some(({ type }) => isCollection(type))) return value;
+  if (!siblings.some(isHead) && value.length < LARGE.downTo) return value;
+  const facts = siblings.map((version) => {
+    if (!isCollection(version.type)) return [version.type, version.expireAt, version.payload, version.stamps];
+    const { elements, checksum, context } = isHead(version)
+      ? decodeHead(version, writers)
+      : summed(collectionOf(version, writers), liesByName(version.type));
+    const seen = context.map((one, i) => (i % 2 === 0 ? writers.id(one) : one));
+    return [version.type, version.expireAt, elements, checksum, seen];
+  });
+  return Buffer.from(JSON.stringify(facts));
+}
+
+function summed(
+  { context, elements }: Collection,
+  areByName: boolean,
+): Omit<Head, 'body' | 'origin' | 'differences' | 'pages'> {
+  const { size, sum } = LargeElements.of(elements, areByName);
+  return { elements: size, checksum: sum.checksum, context };
+}
+
+/** What all that hold a key know of it together. */
+export function together({ held }: Holding, join: (a: Sight, b: Sight) => Sight): Sight {
+  const sights = [...held.values()].map(({ sight }) => sight).filter((one) => one !== DAMAGED);
+  return sights.reduce(join, { context: {}, siblings: [] });
+}
+
+/** Rows that lie in another slot than their key's: no read, repair or move finds them after a restart. */
+export function misfiled(nodes: readonly SimNode[]): Difference[] {
+  return nodes.flatMap(({ address, disk }) =>
+    disk
+      .dataRows()
+      .map((row) => parseDataKey(row.key))
+      .filter(({ key, slot }) => slot !== slotOf(key))
+      .map(({ key, slot }) => ({ key, text: `${address} has filed ${key} in slot ${slot}` })),
+  );
+}
+
+/** Says where replicas of a key do not hold the same, bit for bit, or somebody else holds anything. All nodes run. */
+export function replicasDiffer(nodes: readonly SimNode[]): Difference[] {
+  return [...holdings(nodes)].flatMap(([name, { key, slot, held }]) => {
+    const replicas = replicasOf(nodes, slot);
+    const texts = replicas.map((node) => said(held.get(node)));
+    const strangers = [...held.keys()].filter((node) => !replicas.includes(node));
+    if (strangers.length > 0)
+      return [
+        { key, text: `${name}: ${strangers.map(addressOf).join(', ')} holds it and is no replica of it` },
+      ];
+    const rows = replicas.map((node) => held.get(node)?.bytes.latin1Slice());
+    if (texts.every((text, i) => text === texts[0] && rows[i] === rows[0])) return [];
+    const all = replicas.map((node, i) => `${node.address} has ${texts[i]}`).join('; ');
+    return [{ key, text: `${name}: replicas differ: ${all}` }];
+  });
+}
+
+function replicasOf(nodes: readonly SimNode[], slot: number): SimNode[] {
+  const { topology } = nodes[0].instance!.node;
+  const addresses = [...topology.replicas(slot)].map((member) => topology.members[member].busAddress);
+  return nodes.filter(({ address }) => addresses.includes(address));
+}
+
+/** The same text for the same record, whichever node has it, as far as the checker sees it. */
+function said(held: Held | undefined): string {
+  if (held === undefined) return 'nothing';
+  const { sight, bytes } = held;
+  if (sight === DAMAGED) return DAMAGED;
+  const seen = Object.entries(sight.context)
+    .map(([writer, hlc]) => `${writer}@${hlc}`)
+    .sort();
+  const values = sight.siblings.map((one) => `${dotOf(one)}=${one.value}`).sort();
+  return `${values.join(' ')} seen ${seen.join(' ')} (${bytes.length} bytes, ${fnv1a(bytes.latin1Slice())})`;
+}
+
+function addressOf({ address }: SimNode): string {
+  return address;
+}

@@ -1,0 +1,22 @@
+import { promiseRow, proposalRow } from '../../../cluster/consensus/acceptor/register-rows.js';
+import { NO_BALLOT } from '../../../cluster/consensus/ballot.js';
+import type { SimNode } from '../world/sim-node.js';
+
+/** First bytes of rows that are about a slot, which follows. */
+const KINDS = [
+  ['promises', promiseRow(0)[0]],
+  ['proposals', proposalRow({ slot: 0, ballot: NO_BALLOT })[0]],
+] as const;
+
+/** What nodes have on their disks of registers whose replica they are not, in words. All nodes run. */
+export function strayRegisters(nodes: readonly SimNode[]): string[] {
+  return nodes.flatMap(({ address, disk, instance }) => {
+    const { isReplica } = instance!.node.topology;
+    return KINDS.flatMap(([what, kind]) => {
+      const strays = disk.rowsOfKind(kind).filter((key) => isReplica[key.readUInt16BE(1)] === 0);
+      return strays.length === 0
+        ? []
+        : [`${address} has ${strays.length} ${what} of slots that are not its own`];
+    });
+  });
+}

@@ -1,0 +1,120 @@
+import type { Clock } from '../../../cluster/environment.js';
+import type { IncomingCall } from '../../../cluster/rpc/incoming-calls.js';
+import { RateLimitedLog } from '../../../cluster/transport/rate-limited-log.js';
+import { NO_IMPORT } from '../../../server/execution/call/followed-import.js';
+import { answered } from '../../../server/execution/node/questions.js';
+import { ConflictPolicies } from '../../../server/execution/policies/conflict-policies.js';
+import { Frontend, type FrontendHost } from '../../../server/frontend.js';
+import type { User } from '../../../server/settings/acl/index.js';
+import { Settings } from '../../../server/settings/config/settings.js';
+import type { HeavyWork } from '../world/heavy-work.js';
+import { simulateLongScripts } from './long-scripts.js';
+import { SimSocket } from './sim-socket.js';
+
+/** The database of the clients that send commands. The other clients have database 0, of which the checker knows every version. */
+export const COMMANDS_DB = 1;
+/** The last database, for steps that span two. */
+export const SECOND_DB = 2;
+
+type Parts = Pick<
+  FrontendHost,
+  'cluster' | 'blocking' | 'transport' | 'turn' | 'clock' | 'random' | 'log'
+> & { readonly heavy: HeavyWork | undefined };
+
+/** The server's own sessions, executor and commands on a simulated node. */
+export class SimServer {
+  private readonly frontend: Frontend;
+
+  /** `runId`: hex digits that no other process has. */
+  constructor(parts: Parts, runId: string, requestTimeoutMs: number) {
+    const clock = bound(parts.clock);
+    const flags = {
+      databases: String(SECOND_DB + 1),
+      'request-timeout': String(requestTimeoutMs),
+      // Otherwise defaults depend on the machine.
+      'memory-limit': '1gb',
+      // Clients stay with their node, so that their commands are forwarded.
+      'cluster-redirects': 'no',
+      // A `SELECT` that got BUSY would leave the rest of its pipeline in the wrong database.
+      'busy-reply-threshold': '3600000',
+    };
+    this.frontend = new Frontend({
+      ...parts,
+      clock,
+      runId,
+      settings: Settings.load({ flags, env: {} }),
+      limitedLog: new RateLimitedLog(parts.log, clock),
+      saved: {
+        databases: undefined,
+        libraries: [],
+        followed: NO_IMPORT,
+        config: undefined,
+        origin: undefined,
+      },
+      policies: new ConflictPolicies([], () => {}, clock.elapsed),
+      backPressure: { holds: () => false, pace: (piece) => piece() },
+      infoSections: () => ({}),
+      links: () => [],
+      shutdown: () => {},
+      firstClientId: 1,
+    });
+    simulateLongScripts(this.frontend.server.scripts, clock, parts.random);
+    if (parts.heavy !== undefined) this.chargeRuns(parts.heavy);
+  }
+
+  /** Each run of a command whose last argument is a heavy value takes time. */
+  private chargeRuns(heavy: HeavyWork): void {
+    const { executor } = this.frontend;
+    const newCall = executor.newCall.bind(executor);
+    executor.newCall = () => {
+      const call = newCall();
+      const run = call.run.bind(call);
+      call.run = (operation) => {
+        heavy.charge('run', call.argv.at(-1)!);
+        run(operation);
+      };
+      return call;
+    };
+  }
+
+  /** A client connects. `received` gets what the server writes. */
+  connect(received: (bytes: Buffer) => void): SimSocket {
+    const socket = new SimSocket(received);
+    const { listener } = this.frontend;
+    listener.accept(socket as unknown as Parameters<typeof listener.accept>[0]);
+    return socket;
+  }
+
+  /** As ACL LIST shows them. */
+  get users(): readonly string[] {
+    return this.frontend.server.users.sorted().map(({ line }) => line);
+  }
+
+  /** As a `user` line of this node's config file would. */
+  configure(user: User): void {
+    this.frontend.server.users.apply(new Map([[user.name, user]]));
+  }
+
+  get runsLongScript(): boolean {
+    return this.frontend.server.scripts.long.running !== null;
+  }
+
+  forwarded(call: IncomingCall): void {
+    this.frontend.remote.run(call);
+  }
+
+  /** False: the question is not for the server. */
+  answers(question: number, payload: string, reply: (answer: string) => void): boolean {
+    return answered(this.frontend.server, question, payload, reply);
+  }
+}
+
+function bound(clock: Clock): Clock {
+  return {
+    now: () => clock.now(),
+    elapsed: () => clock.elapsed(),
+    defer: (run) => clock.defer(run),
+    setTimer: (ms, run) => clock.setTimer(ms, run),
+    clearTimer: (timer) => clock.clearTimer(timer),
+  };
+}

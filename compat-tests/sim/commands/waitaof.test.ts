@@ -1,0 +1,163 @@
+import { describe, expect, it } from 'vitest';
+import { slotOf } from '../../../cluster/ring/slot.js';
+import type { SimSettings } from '../world/sim-instance.js';
+import type { SimNode } from '../world/sim-node.js';
+import { SimWorld } from '../world/sim-world.js';
+import { ClientLink, type Command, type Reply } from './client-link.js';
+import { COMMANDS_DB } from './sim-server.js';
+
+const KEY = 'order';
+const NOTICED_MS = 8000;
+const WAIT = ['WAITAOF', '1', '9', '0'];
+const SET = ['SET', KEY, 'paid'];
+
+/** With the worst of luck: the disk keeps nothing that was not synced. */
+function losePower(node: SimNode): void {
+  const random = node.disk['random'];
+  Object.assign(node.disk, { random: { below: () => 0, chance: () => false } });
+  node.crash(true);
+  Object.assign(node.disk, { random });
+}
+
+/** A cluster whose nodes never sync by themselves, and a client of the key's last replica. */
+class Scene {
+  readonly world: SimWorld;
+  readonly replicas: readonly SimNode[];
+  private readonly link: ClientLink;
+
+  constructor(nodes: number, settings: Partial<SimSettings> = {}) {
+    const usual = { servesCommands: true, syncMode: 'no', repairIntervalSeconds: 0 } as const;
+    this.world = new SimWorld(1, nodes, { ...usual, ...settings });
+    this.world.form();
+    this.world.runFor(NOTICED_MS);
+    this.replicas = this.world.replicasOf(KEY);
+    this.link = new ClientLink(this.replicas.at(-1)!);
+  }
+
+  ask(...commands: Command[]): Reply {
+    let last: Reply | undefined;
+    this.link.send(commands, (replies) => {
+      last = replies.at(-1);
+    });
+    expect(this.world.runUntil(() => last !== undefined)).toBe(true);
+    return last!;
+  }
+
+  /** All machines lose power, and start again without a network: how many have the key. */
+  copiesAfterBlackout(): number {
+    const { nodes, network } = this.world;
+    for (const node of nodes) losePower(node);
+    for (const a of nodes) for (const b of nodes) if (a !== b) network.cutBoth(a.address, b.address);
+    for (const node of nodes) node.start();
+    this.world.runFor(NOTICED_MS);
+    return nodes.filter(
+      ({ instance }) => instance!.assembly.records.counts.slot(COMMANDS_DB, slotOf(KEY)) > 0,
+    ).length;
+  }
+}
+
+describe('WAITAOF', () => {
+  it.each([1, 3, 5])(
+    'makes a write outlive a loss of power, which it would not without: %i nodes',
+    (nodes) => {
+      const careless = new Scene(nodes);
+      careless.ask(SET);
+      expect(careless.copiesAfterBlackout()).toBe(0);
+      const scene = new Scene(nodes);
+      const replicas = nodes === 1 ? 0 : 1;
+      expect(scene.ask(SET, WAIT)).toEqual([1, replicas]);
+      expect(scene.copiesAfterBlackout()).toBeGreaterThan(replicas);
+    },
+  );
+
+  it.each<[string, Command[], Reply]>([
+    ['KV.AT', [['KV.AT', 'ONE', ...SET], SET], [1, 0]],
+    [
+      'a transaction',
+      [['KV.CONSISTENCY', 'WRITE', 'ONE'], ['MULTI'], SET, ['EXEC'], ['KV.CONSISTENCY', 'WRITE', 'ALL'], SET],
+      [1, 0],
+    ],
+    ['all at ALL', [['KV.CONSISTENCY', 'WRITE', 'ALL'], SET], [1, 2]],
+    ['those reported before', [['KV.AT', 'ONE', ...SET], WAIT, SET], [1, 1]],
+  ])('goes by the lowest level of the writes: %s', (_, writes, reply) => {
+    expect(new Scene(3).ask(...writes, WAIT)).toEqual(reply);
+  });
+
+  it('does not count a member that has lost power since the write, however often it is asked', () => {
+    const scene = new Scene(3);
+    scene.ask(SET);
+    scene.replicas[1].crash(true);
+    scene.replicas[1].start();
+    scene.world.runFor(NOTICED_MS);
+    expect([scene.ask(WAIT), scene.ask(WAIT)]).toEqual([
+      [1, 0],
+      [1, 0],
+    ]);
+    expect(scene.ask(SET, WAIT)).toEqual([1, 1]);
+  });
+
+  it('does not count a member that does not answer, and keeps to its timeout', () => {
+    const scene = new Scene(3);
+    const [first, , own] = scene.replicas;
+    scene.ask(SET);
+    scene.world.network.cutBoth(first.address, own.address);
+    const before = scene.world.queue.now;
+    expect(scene.ask(['WAITAOF', '1', '1', '200'])).toEqual([1, 0]);
+    expect(scene.world.queue.now - before).toBeLessThan(250);
+  });
+
+  it('remembers what all have confirmed, until the next write', () => {
+    const scene = new Scene(3);
+    expect(scene.ask(SET, WAIT)).toEqual([1, 1]);
+    scene.replicas[1].crash();
+    scene.world.runFor(NOTICED_MS);
+    expect(scene.ask(WAIT)).toEqual([1, 1]);
+    expect(scene.ask(SET, WAIT)).toEqual([1, 0]);
+  });
+
+  it('counts the majority of an unsharded cluster while a node is down', () => {
+    const scene = new Scene(3, { sharding: 'auto' });
+    scene.replicas[0].crash();
+    scene.world.runFor(NOTICED_MS);
+    expect(scene.ask(SET, ['MULTI'], SET, ['EXEC'], WAIT)).toEqual([1, 1]);
+    for (const node of scene.world.nodes) losePower(node);
+    for (const node of scene.replicas.slice(0, 2)) node.start();
+    scene.world.runFor(NOTICED_MS);
+    let read: Reply | undefined;
+    new ClientLink(scene.replicas[0], 'SERIAL').send([['GET', KEY]], ([reply]) => {
+      read = reply;
+    });
+    scene.world.runFor(NOTICED_MS);
+    expect(read).toBe('paid');
+  });
+
+  it('counts nothing in a transaction or a script, wherever it runs', () => {
+    const scene = new Scene(3);
+    const script = "redis.call('set', KEYS[1], 1) return redis.call('waitaof', 1, 0, 0)";
+    expect(scene.ask(['MULTI'], SET, WAIT, ['EXEC'])).toEqual(['OK', [0, 0]]);
+    expect(scene.ask(['EVAL', script, '1', KEY])).toEqual([0, 0]);
+  });
+});
+
+it('min-replicas-to-write refuses the keys that have too few live replicas, at any level', () => {
+  const scene = new Scene(5, { sloppy: true });
+  const [first] = scene.replicas;
+  const keys = Array.from({ length: 50 }, (_, i) => `k${i}`);
+  const other = keys.find((key) => !scene.world.replicasOf(key).includes(first))!;
+  expect(scene.ask(['CONFIG', 'SET', 'min-replicas-to-write', '2'], SET)).toBe('OK');
+  scene.ask(['MULTI'], SET);
+  first.crash();
+  scene.world.runFor(NOTICED_MS);
+  expect(String(scene.ask(['EXEC']))).toMatch(/EXECABORT .*NOREPLICAS/);
+  for (const write of [
+    SET,
+    ['KV.AT', 'ONE', ...SET],
+    ['DEL', other, KEY],
+    ['EVAL', "return redis.call('del', KEYS[1])", '1', KEY],
+  ])
+    expect(String(scene.ask(write))).toContain('NOREPLICAS');
+  expect([scene.ask(['GET', KEY]), scene.ask(['SET', other, '1'])]).toEqual(['paid', 'OK']);
+  first.start();
+  scene.world.runFor(NOTICED_MS);
+  expect(scene.ask(SET)).toBe('OK');
+});

@@ -1,0 +1,158 @@
+import { liveVersion } from '../../../cluster/eviction/policy.js';
+import { slotOf } from '../../../cluster/ring/slot.js';
+import type { EvictionPolicy } from '../../../cluster/settings.js';
+import { liveBytes } from '../../../storage/indexes/live-bytes.js';
+import { loadAll } from '../../../storage/records/load-all.js';
+import { BusyClient } from '../clients/client-habits.js';
+import { ClientLink, type Command, errorIn } from '../commands/client-link.js';
+import { COMMANDS_DB } from '../commands/sim-server.js';
+import type { SimNode } from '../world/sim-node.js';
+import type { SimWorld } from '../world/sim-world.js';
+
+export interface CachePlan {
+  readonly clients: number;
+  readonly thinkMs: number;
+  readonly policy: EvictionPolicy;
+  readonly boundBytes: number;
+  /** Each founder has the bound, or only the last one. */
+  readonly isOnAll: boolean;
+}
+
+const KEYS = 400;
+/** Keys without an expiry: few enough to fit under the bound. */
+const LASTING_KEYS = 12;
+const VALUE = 'v'.repeat(100);
+/** Longer than any run, s. */
+const TTL = '1000000';
+const WITHIN_MS = 60_000;
+
+/** A node that has replaced damaged records counts too many bytes until it has measured them, and may refuse writes meanwhile. */
+function hasDoubtfulCount({ instance }: SimNode): boolean {
+  const counts = instance?.assembly.records.counts;
+  return counts !== undefined && (counts.mayBeTooHigh || !counts.isMeasured);
+}
+
+/** Clients that write several times the bound, and what has to hold of the nodes afterwards. */
+export class CacheWorkload {
+  readonly clients: readonly BusyClient[];
+  private readonly used = new Set<string>();
+  /** Acknowledged, and without an expiry. */
+  private readonly lasting = new Set<string>();
+  private lastingBegun = 0;
+
+  constructor(
+    private readonly world: SimWorld,
+    private readonly plan: CachePlan,
+  ) {
+    for (const { eviction } of plan.isOnAll ? world.nodes : world.nodes.slice(-1))
+      Object.assign(eviction, { maxmemory: plan.boundBytes, maxmemoryPolicy: plan.policy });
+    this.clients = Array.from(
+      { length: plan.clients },
+      (_, i) => new CacheClient(world, `e${i}`, plan, this),
+    );
+  }
+
+  /** Plays one request on the link. */
+  play(link: ClientLink, done: () => void): void {
+    const { random } = this.world;
+    if (this.lastingBegun < LASTING_KEYS && random.chance(0.05)) return this.makeLasting(link, done);
+    const commands = Array.from({ length: 1 + random.below(6) }, () => this.someCommands()).flat();
+    this.send(link, commands, done);
+  }
+
+  /** When all is healed. That replicas have evicted the same keys is judged with everything else. */
+  check(): void {
+    const { world, plan } = this;
+    const isOver = ({ eviction, instance }: SimNode): boolean =>
+      eviction.maxmemory > 0 && instance!.assembly.eviction.liveBytes > eviction.maxmemory;
+    if (plan.policy !== 'noeviction' && !world.runUntil(() => !world.nodes.some(isOver), WITHIN_MS))
+      world.checker.violation(`${world.nodes.find(isOver)!.address} stays above its bound`);
+    if (!world.runUntil(() => !world.nodes.some((node) => this.miscounts(node)), 100))
+      world.checker.violation('a node has miscounted its live bytes');
+    if (plan.policy.startsWith('allkeys')) return;
+    for (const key of this.lasting) {
+      const isThere = world.replicasOf(key).some((node) => this.bytesOf(node, [key]) > 0);
+      if (!isThere) world.checker.violation(`${key} is gone under ${plan.policy}, though it had no expiry`);
+    }
+  }
+
+  private someCommands(): Command[] {
+    const { random } = this.world;
+    const number = Math.floor(KEYS * random.next() ** 2);
+    const key = `cached${number}`;
+    this.used.add(key);
+    if (random.chance(0.3)) return [['TOUCH', key]];
+    if (number % 8 > 0) return [['SET', key, VALUE, 'EX', TTL]];
+    return [['MULTI'], ['HSET', key, `field${random.below(4)}`, VALUE], ['EXPIRE', key, TTL], ['EXEC']];
+  }
+
+  /** The key has an expiry at first, so it may be chosen as a victim just before it loses that. */
+  private makeLasting(link: ClientLink, done: () => void): void {
+    const key = `lasting${this.lastingBegun++}`;
+    this.used.add(key);
+    const keep = (): void =>
+      this.send(link, [['SET', key, VALUE]], (isDone) => {
+        if (isDone) this.lasting.add(key);
+        done();
+      });
+    // With fallbacks the two writes may become siblings, of which either is the newer.
+    if (this.world.settings.sloppy) return keep();
+    this.send(link, [['SET', key, VALUE, 'EX', TTL]], (isDone) => {
+      if (isDone) this.world.queue.after(this.world.random.between(0, 10 * this.plan.thinkMs), keep);
+      else done();
+    });
+  }
+
+  private send(link: ClientLink, commands: readonly Command[], done: (isDone: boolean) => void): void {
+    link.send(commands, (replies) => {
+      const errors = replies.flatMap((reply) => errorIn(reply) ?? []);
+      const isFull = errors.some((error) => error.startsWith('OOM'));
+      if (isFull && this.plan.policy.startsWith('allkeys') && !this.world.nodes.some(hasDoubtfulCount))
+        this.world.checker.violation(`${link.node.address} answers OOM under ${this.plan.policy}`);
+      this.world.queue.defer(() => done(errors.length === 0));
+    });
+  }
+
+  /** What a damaged record or a failed write has held is not known until the next recount. */
+  private miscounts(node: SimNode): boolean {
+    const { damaged, store, records } = node.instance!.assembly;
+    if (damaged.counters.found + store.counters.failedCommits > 0 || !records.counts.isMeasured) return false;
+    return this.bytesOf(node, [...this.used]) !== records.counts.bytes;
+  }
+
+  /** By the node's own records, read one by one. */
+  private bytesOf(node: SimNode, keys: readonly string[]): number {
+    const { store } = node.instance!;
+    const entries = keys.map((key) => store.pin(COMMANDS_DB, slotOf(key), key));
+    let isLoaded = false;
+    loadAll(store, entries, () => {
+      isLoaded = true;
+    });
+    this.world.runUntil(() => isLoaded);
+    const live = entries.filter(({ record }) => liveVersion(record, store.writers) !== undefined);
+    const bytes = live.reduce((sum, { key, record }) => sum + liveBytes(key.length, record!), 0);
+    for (const entry of entries) store.unpin(entry);
+    return bytes;
+  }
+}
+
+class CacheClient extends BusyClient {
+  constructor(
+    world: SimWorld,
+    name: string,
+    private readonly plan: CachePlan,
+    private readonly workload: CacheWorkload,
+  ) {
+    super(world, name);
+  }
+
+  protected ask(): void {
+    const { random, nodes, queue } = this.world;
+    const link = new ClientLink(random.pick(nodes));
+    this.open = { what: () => 'cached keys', node: link.node.address, at: queue.now };
+    this.workload.play(link, () => {
+      link.close();
+      this.next(this.plan.thinkMs);
+    });
+  }
+}

@@ -1,0 +1,176 @@
+import type { EvictionPolicy } from '../../../cluster/settings.js';
+import { INTERNAL_DB } from '../../../storage/records/key-layout.js';
+import { replicasDiffer } from '../checks/replicas.js';
+import { ClientLink } from '../commands/client-link.js';
+import { NOTICED_MS, ThreeNodes } from '../unsharded/three-nodes.js';
+import type { SimNode } from '../world/sim-node.js';
+
+const VALUE = 'v'.repeat(100);
+/** What a key of these scenes counts for, about. */
+const KEY_BYTES = 170;
+const NEVER_REACHED = 1 << 30;
+
+/** Three nodes as a cache. */
+class Cache extends ThreeNodes {
+  bound(nodes: readonly SimNode[], maxmemory: number, maxmemoryPolicy: EvictionPolicy): void {
+    for (const { eviction } of nodes) Object.assign(eviction, { maxmemory, maxmemoryPolicy });
+  }
+
+  fill(keys: readonly string[], options = ''): void {
+    this.ask(this.first, ...keys.map((key) => `SET ${key} ${VALUE}${options}`));
+    this.world.runFor(200);
+  }
+
+  expectAll(what: string, keys: readonly string[]): void {
+    this.expect(what, this.ask(this.second, `EXISTS ${keys.join(' ')}`), String(keys.length));
+  }
+
+  expectBytes(node: SimNode, least: number, most: number, bytes = bytesOn(node)): void {
+    if (bytes < least || bytes > most)
+      this.world.checker.violation(`${node.address} holds ${bytes} bytes instead of ${least} to ${most}`);
+  }
+}
+
+function bytesOn({ instance }: SimNode): number {
+  return instance!.assembly.eviction.liveBytes;
+}
+
+function names(prefix: string, count: number): string[] {
+  return Array.from({ length: count }, (_, i) => `${prefix}${i}`);
+}
+
+/** The last replica alone has a bound. All three lose the same keys, and none without an expiry. */
+export function boundOnOneReplica(seed: number, sharding: 'auto' | 'yes' = 'auto'): readonly string[] {
+  const cache = new Cache(seed, { sharding });
+  const lasting = names('lasting', 20);
+  cache.fill(lasting);
+  cache.fill(names('cached', 80), ' EX 9999');
+  cache.bound([cache.third], 50 * KEY_BYTES, 'volatile-lru');
+  cache.world.runFor(NOTICED_MS);
+  for (const node of cache.world.nodes) cache.expectBytes(node, 45 * KEY_BYTES, 50 * KEY_BYTES);
+  for (const { text } of replicasDiffer(cache.world.nodes)) cache.world.checker.violation(text);
+  cache.expectAll('keys without an expiry', lasting);
+  return cache.violations;
+}
+
+/** Victims lose their expiry while they are on their way to the coordinator. */
+export function writtenAfterChosen(seed: number): readonly string[] {
+  const cache = new Cache(seed);
+  const keys = names('key', 20);
+  cache.fill(keys, ' EX 9999');
+  cache.world.network.delay = () => 100;
+  cache.bound([cache.third], KEY_BYTES, 'volatile-lru');
+  cache.world.runFor(70);
+  cache.fill(keys);
+  cache.world.runFor(NOTICED_MS);
+  cache.expectAll('keys that were written meanwhile', keys);
+  return cache.violations;
+}
+
+/** One side of a split evicts a key whose expiry the other side has taken away before. */
+export function writtenAcrossSplit(seed: number): readonly string[] {
+  const cache = new Cache(seed, { sharding: 'yes', sloppy: true });
+  const { world, first, third } = cache;
+  cache.fill(['key'], ' EX 9999');
+  cache.isolate(third);
+  world.runFor(NOTICED_MS);
+  cache.expect('the write', cache.ask(third, 'KV.CONSISTENCY WRITE ONE', 'SET key kept'), 'OK OK');
+  cache.bound([first], 1, 'volatile-lru');
+  world.runFor(NOTICED_MS);
+  cache.expect('the evicted key', cache.ask(first, 'GET key'), 'nil');
+  world.network.healAll();
+  world.runFor(3 * NOTICED_MS);
+  cache.expect('the key after the split', cache.ask(first, 'GET key'), 'kept');
+  return cache.violations;
+}
+
+/** A leader that is cut off evicts nothing: the next leader has told clients that the keys are there. */
+export function deposedLeader(seed: number): readonly string[] {
+  const cache = new Cache(seed);
+  const { world, first, second } = cache;
+  const keys = names('key', 20);
+  // After plain writes it trusts its copies, so a plain delete would ask nobody first.
+  cache.ask(first, 'KV.CONSISTENCY WRITE ONE', ...keys.map((key) => `SET ${key} ${VALUE}`));
+  world.runFor(200);
+  cache.isolate(first);
+  cache.bound([first], KEY_BYTES, 'allkeys-lru');
+  world.runFor(NOTICED_MS);
+  cache.expect('a step of the next leader', cache.ask(second, 'SET other 1'), 'OK');
+  cache.bound([first], 0, 'noeviction');
+  world.runFor(NOTICED_MS);
+  world.network.healAll();
+  world.runFor(3 * NOTICED_MS);
+  cache.expectAll('keys', keys);
+  return cache.violations;
+}
+
+/** Every key of clients goes, and the journals of steps stay. */
+export function everythingEvicted(seed: number): readonly string[] {
+  const cache = new Cache(seed);
+  const { world, first, second } = cache;
+  const internal = (): string => String(first.instance!.assembly.records.counts.total(INTERNAL_DB));
+  cache.ask(second, 'INCR forwarded');
+  cache.fill(names('key', 20));
+  const before = internal();
+  cache.bound([first], 1, 'allkeys-lru');
+  world.runFor(NOTICED_MS);
+  cache.expectBytes(first, 0, 0);
+  cache.expect('keys of the internal database', internal(), before);
+  return cache.violations;
+}
+
+/** The bound of all three is lowered at the same moment. */
+export function loweredOnAll(seed: number): readonly string[] {
+  const cache = new Cache(seed, { sharding: 'yes' });
+  const { world } = cache;
+  cache.bound(world.nodes, NEVER_REACHED, 'allkeys-random');
+  cache.fill(names('key', 300));
+  cache.bound(world.nodes, 200 * KEY_BYTES, 'allkeys-random');
+  for (const { instance } of world.nodes) instance!.assembly.eviction.look();
+  world.runFor(NOTICED_MS);
+  for (const node of world.nodes) cache.expectBytes(node, 180 * KEY_BYTES, 200 * KEY_BYTES);
+  return cache.violations;
+}
+
+/** The oldest keys are read on another node than the one that evicts, after the coordinator has died. */
+export function readElsewhere(seed: number, policy: EvictionPolicy = 'allkeys-lru'): readonly string[] {
+  const cache = new Cache(seed);
+  const { world, first, second, third } = cache;
+  const read = names('read', 20);
+  cache.bound([second], NEVER_REACHED, policy);
+  cache.fill(read);
+  cache.fill(names('unread', 60));
+  first.crash();
+  world.runFor(NOTICED_MS);
+  for (const key of read) cache.ask(third, `GET ${key}`);
+  world.runFor(200);
+  cache.bound([second], 50 * KEY_BYTES, policy);
+  world.runFor(NOTICED_MS);
+  cache.expectBytes(second, 45 * KEY_BYTES, 50 * KEY_BYTES);
+  cache.expectAll('keys that were read', read);
+  return cache.violations;
+}
+
+/** A client of the leader writes as fast as it can, while the replica with the bound takes long to read its disk. */
+export function outrunEvictor(seed: number): readonly string[] {
+  const cache = new Cache(seed);
+  const { world, first, third } = cache;
+  const bound = 100 * KEY_BYTES;
+  cache.bound([third], bound, 'allkeys-lru');
+  third.disk.delay = () => 10;
+  const link = new ClientLink(first);
+  let [sent, most] = [0, 0];
+  const write = (): void =>
+    link.send(
+      names(`key${sent++}:`, 4).map((key) => ['SET', key, VALUE]),
+      (replies) => {
+        cache.expect('writes', replies.join(' '), 'OK OK OK OK');
+        most = Math.max(most, bytesOn(first));
+        if (sent < 150) world.queue.defer(write);
+      },
+    );
+  write();
+  if (!world.runUntil(() => sent === 150)) world.checker.violation('the writes wait for ever');
+  cache.expectBytes(first, 90 * KEY_BYTES, 135 * KEY_BYTES, most);
+  return cache.violations;
+}

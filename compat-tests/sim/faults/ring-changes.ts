@@ -1,0 +1,143 @@
+import { majority } from '../../../cluster/ring/levels.js';
+import { replicasOf, replicasToBe } from '../../../cluster/ring/ring-state.js';
+import type { SimNode } from '../world/sim-node.js';
+import type { SimWorld } from '../world/sim-world.js';
+import { type Fault, later, runningNode } from './fault.js';
+
+/** Machines there are at most. */
+const MOST_MEMBERS = 8;
+const NEW_MACHINE_MS = 10_000;
+const WEIGHTS = [1, 2, 3];
+
+/** What operators want of the ring. It is no fault of theirs that it comes at bad times. */
+export const ringChanges: readonly Fault[] = [
+  { name: 'node joins', strike: joins },
+  { name: 'node leaves', strike: leaves },
+  {
+    name: 'dead machine removed',
+    strike(world) {
+      if (world.operator.members <= world.leastMembers) return false;
+      const node = lose(world);
+      if (node === undefined) return false;
+      const returns = world.deadMayReturn && world.random.chance(0.5);
+      later(world, 0, NEW_MACHINE_MS, () => world.operator.wants({ what: 'remove', node, returns }));
+      return true;
+    },
+  },
+  {
+    name: 'dead machine replaced',
+    strike(world) {
+      const node = lose(world);
+      if (node === undefined) return false;
+      later(world, 0, NEW_MACHINE_MS, () => {
+        const by = world.addNode({ seeds: world.someMembers(), replaces: node.address });
+        world.operator.wants({ what: 'replace', node, by });
+      });
+      return true;
+    },
+  },
+  {
+    name: 'weight changed',
+    strike(world) {
+      const { random, operator } = world;
+      const [node] = settled(world);
+      if (node === undefined) return false;
+      operator.wants({ what: 'weigh', node, weight: random.pick(WEIGHTS) });
+      return true;
+    },
+  },
+  {
+    name: 'two changes at once',
+    strike(world) {
+      const first = world.random.chance(0.5) ? joins(world) : leaves(world);
+      const second = world.random.chance(0.5) ? joins(world) : leaves(world);
+      return first || second;
+    },
+  },
+];
+
+/** The operator asks one node, once, to shard the cluster or to unshard it. */
+export const modeChange: Fault = {
+  name: 'mode changed',
+  strike(world) {
+    const node = runningNode(world);
+    // A single node takes its mode from its settings.
+    if (node?.instance?.node.ready !== true || world.rings.latest!.current.length < 2) return false;
+    node.serve(
+      ({ assembly, node: { topology } }, _, served) => {
+        served({ failure: null, dots: [], sights: [] });
+        assembly.control.regroup(!topology.unsharded, (failure) => {
+          if (failure !== null) world.rings.refused(node.address, failure);
+        });
+      },
+      () => {},
+    );
+    return true;
+  },
+};
+
+export const replicasChange: Fault = {
+  name: 'replicas changed',
+  strike(world) {
+    const { random, rings, settings, operator, replicaCounts } = world;
+    const present = replicasToBe(rings.latest!, settings.replicas);
+    operator.wants({ what: 'replicas', count: random.pick(replicaCounts.filter((n) => n !== present)) });
+    return true;
+  },
+};
+
+/** Where N changes, an unsharded cluster grows only as far as it stays unsharded. */
+function mostMembers({ rings, settings, replicaCounts, mostMembers }: SimWorld): number {
+  const ring = rings.latest!;
+  if (replicaCounts.length === 0 || !ring.unsharded) return mostMembers;
+  return Math.min(...replicasOf(ring, settings.replicas));
+}
+
+function joins(world: SimWorld): boolean {
+  if (world.nodes.length >= MOST_MEMBERS || seats(world) >= mostMembers(world)) return false;
+  const weight = world.random.chance(0.3) ? world.random.pick(WEIGHTS) : 1;
+  const node = world.addNode({ seeds: world.someMembers(), weight });
+  world.operator.wants({ what: 'join', node });
+  return true;
+}
+
+/** The most members that the ring may come to have by what has happened so far. */
+function seats({ nodes, rings }: SimWorld): number {
+  const { current, other } = rings.latest!;
+  const names = [...current, ...(other ?? [])].map(({ name }) => name);
+  return new Set([...names, ...nodes.map(({ address }) => address)]).size;
+}
+
+function leaves(world: SimWorld): boolean {
+  if (world.operator.members <= world.leastMembers) return false;
+  const [node] = settled(world);
+  if (node === undefined) return false;
+  world.operator.wants({ what: 'leave', node });
+  return true;
+}
+
+/** A machine that runs is gone for good, as far as that is borne. */
+function lose(world: SimWorld): SimNode | undefined {
+  if (!world.founded) return undefined;
+  const node = settled(world).find((one) => one.running && canDecideWithout(world, one));
+  if (node === undefined || !world.mayForget(node, 'machine')) return undefined;
+  node.crash(true);
+  world.retire(node);
+  return node;
+}
+
+/** Most of those who vote on the ring, now and when the present change is done, are left: else nothing could be done about the loss. */
+function canDecideWithout({ nodes, rings }: SimWorld, node: SimNode): boolean {
+  const { current, other } = rings.latest!;
+  const left = nodes.filter((one) => one !== node).map(({ address }) => address);
+  return [current, other ?? current].every(
+    (side) => side.filter(({ name }) => left.includes(name)).length >= majority(side.length),
+  );
+}
+
+/** Members of whom nothing is wanted, in no order. */
+function settled({ nodes, rings, operator, random }: SimWorld): SimNode[] {
+  const names = rings.latest!.current.map(({ name }) => name);
+  const those = nodes.filter((node) => names.includes(node.address) && !operator.isConcernedWith(node));
+  return random.shuffled(those);
+}

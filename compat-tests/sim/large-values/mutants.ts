@@ -1,0 +1,60 @@
+import { Moves } from '../../../cluster/consensus/leader/moves.js';
+import { LargeValues } from '../../../server/execution/exec/large-values.js';
+import { Bodies } from '../../../storage/records/bodies.js';
+import { ChunkedString } from '../../../storage/values/chunked-string.js';
+import { Survivors } from '../../../storage/values/collections/survivors.js';
+import { inScene, type Mutant, replace } from '../mutants/mutant.js';
+import { costOfLargeValues, largeValues, largeValuesAcrossPartition } from './scenes.js';
+
+/** Mistakes in long strings, and in values that change their keys. */
+export const valueMutants: readonly Mutant[] = [
+  inScene('move sent whole', 'a renamed value travels with all its elements', costOfLargeValues, () =>
+    replace(Moves.prototype, 'written', () => () => []),
+  ),
+  inScene('string rewritten', 'a patch gives every chunk a new dot', costOfLargeValues, () =>
+    replace<ChunkedString, Parameters<ChunkedString['patched']>, ChunkedString>(
+      ChunkedString.prototype,
+      'patched',
+      (patched) =>
+        function (patches, least, dot) {
+          return patched.call(this, [[0, this.slice(0, this.length)], ...patches], least, dot);
+        },
+    ),
+  ),
+  inScene(
+    'moved body dropped',
+    'a key drops a body that it has given to another',
+    (seed) => largeValues(seed, { nodes: 1 }),
+    () => replace(Bodies.prototype, 'isFree', () => () => true),
+  ),
+  inScene(
+    'inherited dots',
+    "an old deletion of a RENAME's target removes the moved elements",
+    largeValuesAcrossPartition,
+    () =>
+      replace<{ move: unknown }, [], unknown>(
+        Survivors.prototype,
+        'start',
+        (start) =>
+          function () {
+            this.move = undefined;
+            return start.call(this);
+          },
+      ),
+  ),
+  inScene(
+    'name in the place of the value',
+    'a long SET stores the name of its staged value',
+    (seed) => largeValues(seed, { nodes: 1 }),
+    () =>
+      replace<{ stagedValue: unknown }, unknown[], void>(
+        LargeValues.prototype,
+        'write',
+        (write) =>
+          function (...args) {
+            this.stagedValue = undefined;
+            write.apply(this, args);
+          },
+      ),
+  ),
+];

@@ -1,0 +1,243 @@
+import { slotOf } from '../../../cluster/ring/index.js';
+import { LONG_SET } from '../../../server/execution/exec/pieces/long-set.js';
+import { useTinyChunks, useTinyPages } from '../../../storage/records/tiny-pages.js';
+import { brokenBodies } from '../checks/bodies.js';
+import { ClientLink, type Command, type Reply } from '../commands/client-link.js';
+import { NOTICED_MS, ThreeNodes } from '../unsharded/three-nodes.js';
+import type { SimNode } from '../world/sim-node.js';
+import { SimWorld } from '../world/sim-world.js';
+
+const LISTS = ['{k}a', '{k}b', '{k}c'];
+const STRINGS = ['{k}x', '{k}y', '{k}z'];
+const STEPS = 25;
+const FAULT_CHANCE = 0.4;
+/** Longer than a staged value lives, and than the grace of its pages, ms. */
+const RECLAIMED_MS = 13 * 60_000;
+const PAGE = 'e'.charCodeAt(0);
+
+/** Each key's string, or its elements joined by commas. */
+type Values = ReadonlyMap<string, string>;
+
+export interface LargeValuePlan {
+  readonly nodes: number;
+  readonly sharding?: 'auto' | 'yes';
+  /** At the end all keys are deleted, and no page may be left. That takes most of the time. */
+  readonly reclaims?: boolean;
+}
+
+/** Runs something with pages, chunks and pieces of a few bytes. */
+function withTinyValues<Result>(run: () => Result): Result {
+  const restores = [useTinyPages(), useTinyChunks()];
+  const usual = { ...LONG_SET };
+  Object.assign(LONG_SET, { aboveBytes: 40, pieceBytes: 32 });
+  try {
+    return run();
+  } finally {
+    for (const restore of restores) restore();
+    Object.assign(LONG_SET, usual);
+  }
+}
+
+/**
+ * One client edits, sets and renames large lists and long strings, while nodes die and disks fill up in the middle of
+ * its commands. Each command must be applied whole, or not at all if it was not acknowledged. Returns what is wrong.
+ */
+export function largeValues(seed: number, plan: LargeValuePlan): readonly string[] {
+  return withTinyValues(() => new Scene(seed, plan).play());
+}
+
+/** The bytes between nodes do not grow with the value that a command renames or patches. */
+export function costOfLargeValues(seed: number): readonly string[] {
+  return withTinyValues(() => {
+    const scene = new ThreeNodes(seed, { cacheBytes: 8 << 20 });
+    const { world, first, second } = scene;
+    scene.ask(first, `RPUSH list${' element'.repeat(1000)}`, `SET text ${'x'.repeat(2000)}`);
+    world.runFor(1000);
+    let sent = 0;
+    world.network.meddle = (frame) => {
+      sent += frame.length;
+      return frame;
+    };
+    for (const line of ['RENAME list queue', 'SETBIT text 5000 1', 'EXPIRE text 1000', 'RENAME text bits']) {
+      sent = 0;
+      scene.ask(second, line);
+      world.runFor(20);
+      if (sent > 5000) world.checker.violation(`${line} has sent ${sent} bytes`);
+    }
+    scene.expect('the values', scene.ask(second, 'LLEN queue', 'STRLEN bits'), '1000 2000');
+    return scene.violations;
+  });
+}
+
+/** A node that is cut off deletes the target of a RENAME, and patches a string that the others patch too. */
+export function largeValuesAcrossPartition(seed: number): readonly string[] {
+  return withTinyValues(() => {
+    const scene = new ThreeNodes(seed);
+    const { world, first, third } = scene;
+    scene.ask(first, `RPUSH new${' element'.repeat(100)}`, 'RPUSH board old', 'SET text ..........');
+    world.runFor(1000);
+    scene.isolate(third);
+    world.runFor(NOTICED_MS);
+    scene.ask(third, 'KV.AT ONE DEL board', 'KV.AT ONE SETRANGE text 0 a');
+    scene.ask(first, 'RENAME new board', 'SETRANGE text 9 b');
+    world.network.healAll();
+    world.runFor(3 * NOTICED_MS);
+    for (const node of world.nodes) {
+      scene.expect('the newer values', scene.ask(node, 'LLEN board', 'GET text'), '100 .........b');
+      scene.expect('the sibling', String(scene.ask(node, 'KV.SIBLINGS text').includes('a.........')), 'true');
+    }
+    return scene.violations;
+  });
+}
+
+/** In a sharded cluster, the key's coordinator dies while it gets the pieces of a long `SET`. Another one takes the rest. */
+export function longSetBesideDeath(seed: number): readonly string[] {
+  return withTinyValues(() => {
+    const scene = new ThreeNodes(seed, { sharding: 'yes' });
+    const { world } = scene;
+    const { topology } = world.nodes[0].instance!.node;
+    const { busAddress } = topology.members[topology.firstLive[slotOf('text')]];
+    const coordinator = world.nodes.find(({ address }) => address === busAddress)!;
+    const other = world.nodes.find((node) => node !== coordinator)!;
+    const value = 'abcde'.repeat(200);
+    const reply = scene.send(other, `SET text ${value}`);
+    world.runFor(10 + seed);
+    coordinator.crash(false);
+    scene.expect('the SET', reply(), 'OK');
+    scene.expect('the value', scene.ask(other, 'GET text'), value);
+    return scene.violations;
+  });
+}
+
+class Scene {
+  private readonly world: SimWorld;
+  private values: Values = new Map();
+  private serial = 0;
+
+  constructor(
+    seed: number,
+    private readonly plan: LargeValuePlan,
+  ) {
+    const { nodes, sharding = 'auto' } = plan;
+    const commitLog = seed % 2 === 0 ? null : { longBytes: 20_000, turnEveryMs: 200 };
+    const cacheBytes = seed % 3 === 0 ? 4000 : 1 << 20;
+    const settings = { sharding, commitLog, cacheBytes, servesCommands: true, sloppy: false };
+    this.world = new SimWorld(seed, nodes, { ...settings, syncMode: 'always' });
+    this.world.form();
+    this.world.runFor(NOTICED_MS);
+  }
+
+  play(): readonly string[] {
+    const { world } = this;
+    const { checker } = world;
+    for (let i = 0; i < STEPS && checker.violations.length === 0; i++) this.step();
+    if (checker.violations.length > 0) return checker.violations;
+    this.heal();
+    for (const node of world.nodes) node.stop();
+    world.runUntil(() => !world.nodes.some(({ running }) => running));
+    this.heal();
+    for (const node of world.nodes) this.expectOneOf(node, [this.values], 'a restart');
+    for (const { text } of brokenBodies(world.nodes)) world.checker.violation(text);
+    if (this.plan.reclaims) this.expectNoPages();
+    return checker.violations;
+  }
+
+  private step(): void {
+    const { world } = this;
+    const { random } = world;
+    const after = new Map(this.values);
+    const steps = Array.from({ length: random.pick([1, 1, 1, 4]) }, () => this.command(after));
+    const commands = steps.length === 1 ? steps : [['MULTI'], ...steps, ['EXEC']];
+    const replies = this.send(random.pick(world.nodes.filter(({ running }) => running)), commands);
+    const isStruck = random.chance(FAULT_CHANCE);
+    if (isStruck) {
+      world.runFor(random.below(random.pick([4, 12, 60])));
+      this.strike();
+    }
+    const errors = replies()
+      .flat()
+      .filter((reply) => reply instanceof Error)
+      .map(({ message }) => message);
+    if (!isStruck && errors.length > 0) world.checker.violation(`${steps} failed without a fault: ${errors}`);
+    // A node that stays down misses the next commands.
+    const mayServe = world.nodes.filter(({ running }) => running).length >= 2;
+    if (isStruck && (errors.length > 0 || !mayServe || world.nodes.some(({ disk }) => disk.full)))
+      this.heal();
+    else if (isStruck) world.runFor(NOTICED_MS);
+    const isRefused = errors.some((error) => error.endsWith('not applied'));
+    const possible = errors.length === 0 ? [after] : isRefused ? [this.values] : [this.values, after];
+    this.expectOneOf(random.pick(world.nodes.filter(({ running }) => running)), possible, `${steps}`);
+    if (!world.nodes.every(({ running }) => running) && random.chance(0.4)) this.heal();
+  }
+
+  /** Chooses a command, and applies it to the values. */
+  private command(values: Map<string, string>): Command {
+    const { random } = this.world;
+    const isList = random.chance(0.5);
+    const [key, other] = random.shuffled(isList ? LISTS : STRINGS);
+    const before = values.get(key);
+    if (before !== undefined && random.chance(0.5)) {
+      values.set(other, before).delete(key);
+      return ['RENAME', key, other];
+    }
+    const word = `<${this.serial++}>`;
+    if (isList) {
+      const added = Array.from({ length: before ? 2 : 40 }, (_, i) => `${word}${i}`);
+      values.set(key, [...(before ? [before] : []), ...added].join());
+      return ['RPUSH', key, ...added];
+    }
+    if (random.chance(0.4)) {
+      values.set(key, word.repeat(random.between(2, 40)));
+      return ['SET', key, values.get(key)!];
+    }
+    const at = random.below(120);
+    const padded = (before ?? '').padEnd(at, '\0');
+    values.set(key, padded.slice(0, at) + word + padded.slice(at + word.length));
+    return ['SETRANGE', key, String(at), word];
+  }
+
+  private strike(): void {
+    const { nodes, random } = this.world;
+    const running = nodes.filter((node) => node.running);
+    const kind = random.below(4);
+    if (kind === 0) random.pick(running).disk.full = true;
+    else for (const node of kind === 1 ? running : [random.pick(running)]) node.crash(random.chance(0.5));
+  }
+
+  private heal(): void {
+    const { world } = this;
+    for (const node of world.nodes) {
+      node.disk.full = false;
+      if (!node.running) node.start();
+    }
+    world.runUntil(() => world.whole);
+    world.runFor(NOTICED_MS);
+  }
+
+  /** The returned function waits for the replies. */
+  private send(node: SimNode, commands: readonly Command[]): () => readonly Reply[] {
+    let replies: readonly Reply[] | undefined;
+    new ClientLink(node, 'SERIAL').send(commands, (all) => {
+      replies = all;
+    });
+    return () => (this.world.runUntil(() => replies !== undefined) ? replies! : [new Error('no reply')]);
+  }
+
+  private expectOneOf(node: SimNode, possible: readonly Values[], cause: string): void {
+    const reads = [...LISTS.map((key) => ['LRANGE', key, '0', '-1']), ...STRINGS.map((key) => ['GET', key])];
+    const found = this.send(node, reads)().map((reply) => String(reply ?? ''));
+    const fits = (values: Values): boolean =>
+      reads.every(([, key], i) => found[i] === (values.get(key) ?? ''));
+    const values = possible.find(fits);
+    if (values !== undefined) this.values = values;
+    else this.world.checker.violation(`after ${cause}, ${node.address} has ${JSON.stringify(found)}`);
+  }
+
+  private expectNoPages(): void {
+    const { world } = this;
+    this.send(world.nodes[0], [['DEL', ...LISTS, ...STRINGS]])();
+    const areGone = (): boolean => world.nodes.every(({ disk }) => disk.rowsOfKind(PAGE).length === 0);
+    for (let ms = 0; ms < RECLAIMED_MS && !areGone(); ms += NOTICED_MS) world.runFor(NOTICED_MS);
+    if (!areGone()) world.checker.violation('pages are left that no key has');
+  }
+}

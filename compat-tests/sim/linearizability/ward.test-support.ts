@@ -1,0 +1,71 @@
+import { expect } from 'vitest';
+import { SERIAL } from '../../../cluster/ring/levels.js';
+import { SURELY_NOT } from '../clients/client-habits.js';
+import type { Outcome } from '../world/sim-call.js';
+import type { SimSettings } from '../world/sim-instance.js';
+import type { SimNode } from '../world/sim-node.js';
+import { SimWorld } from '../world/sim-world.js';
+import { History } from './history.js';
+import { linearize } from './linearize.js';
+import type { Step } from './step.js';
+
+export const KEY = 'plate';
+/** In the same slot. */
+export const BESIDE = `cup{${KEY}}`;
+/** Enough for a node to be taken for dead, and for everything to settle. */
+export const LONG_MS = 8000;
+export const get: Step = { do: 'get' };
+
+/** A cluster of three whose nodes are all replicas of the key, and what is asked there, written down. */
+export class Ward {
+  readonly world: SimWorld;
+  readonly replicas: readonly SimNode[];
+  readonly history = new History([KEY, BESIDE]);
+
+  constructor(seed: number, settings: Partial<SimSettings> = {}) {
+    this.world = new SimWorld(seed, 3, settings, { losses: 1 });
+    this.world.form();
+    this.replicas = this.world.replicasOf(KEY);
+  }
+
+  /** Asks without waiting; the outcome is written down when it comes. */
+  ask(node: SimNode, step: Step, keys: readonly string[] = [KEY]): { outcome?: Outcome } {
+    const open = this.history.ask(node.address, step, keys);
+    const asked: { outcome?: Outcome } = {};
+    node.ask({ kind: 'step', keys, value: '', level: SERIAL, step }, (outcome) => {
+      asked.outcome = outcome;
+      if (outcome.failure === null) open.answered(outcome.answer!);
+      else if (SURELY_NOT.test(outcome.failure)) open.notApplied();
+    });
+    return asked;
+  }
+
+  /** Asks and waits for the answer. */
+  do(node: SimNode, step: Step, keys?: readonly string[]): Outcome {
+    const asked = this.ask(node, step, keys);
+    this.world.runUntil(() => asked.outcome !== undefined);
+    return asked.outcome!;
+  }
+
+  /** What a read through this node finds; undefined: no answer can be had there. */
+  read(node: SimNode): string | null | undefined {
+    return this.do(node, get).answer?.saw[0];
+  }
+
+  /** This node alone hears nobody and is heard by nobody. */
+  isolate(node: SimNode): void {
+    for (const other of this.replicas)
+      if (other !== node) this.world.network.cutBoth(node.address, other.address);
+  }
+
+  heal(): void {
+    this.world.network.healAll();
+    this.world.startAll();
+    this.world.runFor(LONG_MS);
+  }
+
+  expectSound(): void {
+    expect(linearize(this.history)).toEqual({ kind: 'linearizable' });
+    expect(this.world.checker.violations).toEqual([]);
+  }
+}

@@ -1,0 +1,68 @@
+import type { Coordinator } from '../../../cluster/replication/coordinator.js';
+import type { Operation } from '../../../cluster/replication/operation.js';
+import { Versioning } from '../../../cluster/replication/versioning.js';
+import type { Content } from '../../../cluster/versions/increment.js';
+import {
+  type Collection,
+  decodeCollection,
+  encodeCollection,
+} from '../../../storage/values/collections/collection.js';
+import type { Dot } from '../../../storage/values/context.js';
+import { type KeyRecord, makeRecord, TOMBSTONE, type Version } from '../../../storage/values/record.js';
+import { isCollection } from '../../../storage/values/version-type.js';
+import type { WriterTable } from '../../../storage/values/writers.js';
+import { replace } from './mutant.js';
+
+type ContentOf = (record: KeyRecord | null, dot: Dot) => Content;
+
+export function newestOf(record: KeyRecord | null): KeyRecord | null {
+  return record === null ? null : makeRecord(record.context, record.siblings.slice(0, 1));
+}
+
+export function mapped(
+  elements: Collection['elements'],
+  change: (element: Version, name: string) => Version,
+): Collection['elements'] {
+  return new Map(Array.from(elements, ([name, element]) => [name, change(element, name)]));
+}
+
+export function ownedBy(
+  elements: Collection['elements'],
+  writer: number,
+  hlc: number,
+): Collection['elements'] {
+  return mapped(elements, (element) => ({ ...element, writer, hlc }));
+}
+
+export function changeContents(change: (contentOf: ContentOf, writers: WriterTable) => ContentOf) {
+  return replace<Coordinator, [Operation, number, ContentOf], void>(
+    Versioning.prototype,
+    'change',
+    (original) =>
+      function (operation, index, contentOf) {
+        original.call(this, operation, index, change(contentOf, this.writers));
+      },
+  );
+}
+
+/** What a new version says of a collection, or of its removal, is changed. */
+export function changeCollections(change: (collection: Collection, dot: Dot) => Collection) {
+  return changeContents(
+    (contentOf, writers) => (record, dot) =>
+      changed(contentOf(record, dot), writers, (collection) => change(collection, dot)),
+  );
+}
+
+export function changed(
+  content: Content,
+  writers: WriterTable,
+  change: (collection: Collection) => Collection,
+): Content {
+  const { type, payload } = content;
+  if (!isCollection(type) && !(type === TOMBSTONE && payload.length > 1)) return content;
+  const collection = change(decodeCollection(payload, writers));
+  return {
+    ...content,
+    payload: encodeCollection(collection, writers, isCollection(type) ? type : undefined),
+  };
+}

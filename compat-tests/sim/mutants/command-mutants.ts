@@ -1,0 +1,58 @@
+import { Sequencer } from '../../../cluster/replication/sequencer.js';
+import { IncomingCalls } from '../../../cluster/rpc/incoming-calls.js';
+import { Lane } from '../../../cluster/rpc/lanes.js';
+import { PendingSlots } from '../../../server/connections/net/pending-slots.js';
+import type { CommandCall } from '../../../server/execution/exec/command-call.js';
+import { Executor } from '../../../server/execution/exec/executor.js';
+import { firstAnswerLost, firstTryLate, playPipelines } from '../commands/pipeline-scenes.js';
+import { type Mutant, replace } from './mutant.js';
+
+/** Mistakes on the way of a client's command through the server. */
+export const commandMutants: readonly Mutant[] = [
+  {
+    name: 'writes run when they are ready',
+    mistake: "a coordinator runs a connection's write while an earlier one still waits",
+    faults: [],
+    scenario: (seed) => playPipelines(seed, ['coordinator stalls in a pipeline'], ['push']).violations,
+    make: () => replace(Sequencer.prototype, 'holdsBack', () => () => false),
+  },
+  {
+    name: 'commands start side by side',
+    mistake: 'a session starts reads and scripts while earlier writes of their slot are under way',
+    faults: [],
+    scenario: (seed) => playPipelines(seed, [], ['push', 'range', 'scripted push']).violations,
+    make: () => replace(PendingSlots.prototype, 'conflicts', () => () => false),
+  },
+  {
+    name: 'sent again behind a later write',
+    mistake: 'a write whose answer was lost is sent again, though a later one of its connection was answered',
+    faults: [],
+    scenario: firstAnswerLost,
+    make: () => replace(Lane.prototype, 'isOvertaken', () => () => false),
+  },
+  {
+    name: 'carried out for a lost connection',
+    mistake:
+      'a coordinator carries out a write that its sender has taken elsewhere since their connection broke',
+    faults: [],
+    scenario: firstTryLate,
+    make: () => replace(IncomingCalls.prototype, 'linkDown', () => () => {}),
+  },
+  {
+    name: 'departed member asked',
+    mistake: 'hashes are refused unless all members agree, those that have left too',
+    faults: ['node leaves'],
+    plan: { tourEveryMs: 60_000, ringChanges: { leastMembers: 3, racks: 0 } },
+    make: () =>
+      replace<Executor, [CommandCall], void>(
+        Executor.prototype,
+        'startAdmitted',
+        (start) =>
+          function (call) {
+            const isRefused = call.row.spec.group === 'hash' && this.node.topology.inRing.includes(0);
+            if (isRefused) call.fail('ERR a member has yet to agree; nothing was applied');
+            else start.call(this, call);
+          },
+      ),
+  },
+];

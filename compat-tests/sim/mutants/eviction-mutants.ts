@@ -1,0 +1,105 @@
+import { type Candidate, Candidates } from '../../../cluster/eviction/candidates.js';
+import { Eviction } from '../../../cluster/eviction/eviction.js';
+import { KeyUses } from '../../../cluster/eviction/key-uses.js';
+import { PeerBounds } from '../../../cluster/eviction/peer-bounds.js';
+import { liveVersion, type Policy } from '../../../cluster/eviction/policy.js';
+import {
+  type Deleted,
+  type DeleteHost,
+  type Victim,
+  VictimDeletes,
+} from '../../../cluster/eviction/victim-deletes.js';
+import type { NodeContext } from '../../../cluster/node-part.js';
+import type { Operation } from '../../../cluster/replication/index.js';
+import { type DataKey, INTERNAL_DB } from '../../../storage/records/key-layout.js';
+import type { KeyRecord } from '../../../storage/values/key-record.js';
+import { TOMBSTONE } from '../../../storage/values/version-type.js';
+import * as scenes from '../eviction/eviction-scenes.js';
+import { inScene, type Mutant, replace } from './mutant.js';
+
+interface Deletes {
+  readonly context: NodeContext;
+  readonly node: DeleteHost;
+}
+type Judged = [policy: Policy, row: DataKey, record: KeyRecord | null, now: number];
+
+/** Mistakes in which keys are evicted, by whom, and how many. */
+export const evictionMutants: readonly Mutant[] = [
+  inScene('evicted by a replica', 'a replica drops its victims by itself', scenes.boundOnOneReplica, () =>
+    replace(
+      VictimDeletes.prototype,
+      'delete',
+      () =>
+        function (this: Deletes, victims: readonly Victim[], done: Deleted) {
+          const { store } = this.context;
+          for (const { db, key } of victims) store.put(store.peek(db, key)!, null);
+          done(victims.length, false);
+        },
+    ),
+  ),
+  inScene('evicted without an expiry', 'a volatile policy takes any key', scenes.boundOnOneReplica, () =>
+    replace<Candidates, Judged, Candidate | undefined>(
+      Candidates.prototype,
+      'of',
+      (original) =>
+        function (policy, ...rest) {
+          return original.call(this, { ...policy, isVolatile: false }, ...rest);
+        },
+    ),
+  ),
+  inScene('journal evicted', 'keys of the internal database are victims too', scenes.everythingEvicted, () =>
+    replace<Candidates, Judged, Candidate | undefined>(
+      Candidates.prototype,
+      'of',
+      (original) =>
+        function (policy, row, ...rest) {
+          const { db, slot, hash, key } = row;
+          const found = original.call(this, policy, { db: db % INTERNAL_DB, slot, hash, key }, ...rest);
+          return found && { ...found, db };
+        },
+    ),
+  ),
+  inScene(
+    'evicted though written',
+    'the coordinator deletes whatever version the key has',
+    scenes.writtenAfterChosen,
+    () =>
+      replace(
+        VictimDeletes.prototype,
+        'isAsChosen',
+        () =>
+          function (this: Deletes, _: Victim, record: KeyRecord | null) {
+            return liveVersion(record, this.context.store.writers) !== undefined;
+          },
+      ),
+  ),
+  inScene(
+    'eviction hides a sibling',
+    'the tombstone wins over a concurrent write',
+    scenes.writtenAcrossSplit,
+    () =>
+      replace(
+        VictimDeletes.prototype,
+        'writeTombstone',
+        () =>
+          function (this: Deletes, operation: Operation, index: number) {
+            this.node.coordinator.write(operation, index, TOMBSTONE, '', 0);
+          },
+      ),
+  ),
+  inScene(
+    'evicted past the register',
+    'an unsharded cluster evicts by plain writes',
+    scenes.deposedLeader,
+    () => replace(VictimDeletes.prototype, 'isStep', () => () => false),
+  ),
+  inScene('evicted three times', 'each replica frees the whole excess', scenes.loweredOnAll, () =>
+    replace(PeerBounds.prototype, 'onBound', () => () => true),
+  ),
+  inScene('uses kept to oneself', 'a node tells no replica of its reads', scenes.readElsewhere, () =>
+    replace(KeyUses.prototype, 'tellAll', () => () => {}),
+  ),
+  inScene('evictor outrun', 'writes do not wait for the evictor', scenes.outrunEvictor, () =>
+    replace(Eviction.prototype, 'holdsWrites', () => () => false),
+  ),
+];

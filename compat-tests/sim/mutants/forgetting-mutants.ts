@@ -1,0 +1,117 @@
+import { OldFolder } from '../../../cluster/healing/old-folder.js';
+import { OldFolderWitness, Verdict } from '../../../cluster/healing/old-folder-witness.js';
+import { WatchedKeys } from '../../../cluster/healing/watched-keys.js';
+import { FolderMarks } from '../../../cluster/membership/folder-marks.js';
+import { ForgottenDots } from '../../../storage/records/forgotten-dots.js';
+import {
+  allCopiesReturn,
+  newDiskLetsItIn,
+  oldCopyReturns,
+  oldProposalReturns,
+  onlyCopyStays,
+  replacedDiskReturns,
+  replicasAreAway,
+  singleNodeGrows,
+  valueComesLate,
+  watchedKeyComesAndGoes,
+} from '../scenarios/healing/forgetting-scenes.js';
+import { inScene, type Mutant, replace, type Undo } from './mutant.js';
+
+type Fate = (suspect: { readonly verdicts: readonly number[] }, topology: unknown) => number;
+
+function withFate(change: (fate: number, verdicts: readonly number[]) => number): Undo {
+  return replace<object, Parameters<Fate>, number>(
+    OldFolder.prototype,
+    'fateOf',
+    (original) =>
+      function (suspect, topology) {
+        return change(original.call(this, suspect, topology), suspect.verdicts);
+      },
+  );
+}
+
+const skip = (prototype: object, name: string) => (): Undo => replace(prototype, name, () => () => false);
+
+/** Mistakes by which a key comes back, or is lost, once tombstones go soon. */
+export const forgettingMutants: readonly Mutant[] = [
+  inScene(
+    'marks not noted',
+    'an old copy of a folder is not recognised',
+    oldCopyReturns,
+    skip(FolderMarks.prototype, 'learn'),
+  ),
+  inScene('any record vouches', 'an old value is kept because its key was written anew', oldCopyReturns, () =>
+    replace<object, [{ record: unknown }], number>(
+      OldFolderWitness.prototype,
+      'judge',
+      () =>
+        ({ record }) =>
+          record === null ? Verdict.Drop : Verdict.Keep,
+    ),
+  ),
+  inScene(
+    'old folder trusts nothing',
+    'it drops writes that are newer than all forgotten tombstones',
+    onlyCopyStays,
+    () =>
+      replace<FolderMarks, [object, unknown], void>(
+        FolderMarks.prototype,
+        'fallShort',
+        (original) =>
+          function (shortfall, done) {
+            original.call(this, { ...shortfall, upTo: this.upTo + 2 ** 52 }, done);
+          },
+      ),
+  ),
+  inScene(
+    'old folders judge each other',
+    'a key goes although all its replicas are restored',
+    allCopiesReturn,
+    () =>
+      withFate((fate, verdicts) =>
+        fate === Verdict.Keep && !verdicts.includes(Verdict.Keep) ? Verdict.Drop : fate,
+      ),
+  ),
+  inScene(
+    'old folder does not wait',
+    'it keeps the keys whose other replicas are down',
+    replicasAreAway,
+    () => withFate((fate) => (fate === Verdict.Later ? Verdict.Keep : fate)),
+  ),
+  inScene(
+    'marks not spread',
+    'a new disk is not told of the marks',
+    newDiskLetsItIn,
+    skip(OldFolderWitness.prototype, 'linkUp'),
+  ),
+  inScene(
+    'replaced disk not marked',
+    'it passes for new when it returns',
+    replacedDiskReturns,
+    skip(FolderMarks.prototype, 'displace'),
+  ),
+  inScene(
+    'time alone not marked',
+    'a copy from before a node had peers passes for new',
+    singleNodeGrows,
+    skip(FolderMarks.prototype, 'endAlone'),
+  ),
+  inScene(
+    'old proposals kept',
+    'an old folder proposes a deleted value again',
+    oldProposalReturns,
+    skip(FolderMarks, 'voidsProposals'),
+  ),
+  inScene(
+    'dots forgotten at once',
+    'a deleted value that was still on its way is taken',
+    valueComesLate,
+    skip(ForgottenDots.prototype, 'add'),
+  ),
+  inScene(
+    'watched tombstone forgotten',
+    'EXEC misses that a key was set and deleted',
+    watchedKeyComesAndGoes,
+    skip(WatchedKeys.prototype, 'has'),
+  ),
+];

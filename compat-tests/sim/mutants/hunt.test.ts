@@ -1,0 +1,72 @@
+import { describe, expect, it } from 'vitest';
+import { IS_LONG } from '../../harness/long.js';
+import { valueMutants } from '../large-values/mutants.js';
+import { MUTANTS } from './all.js';
+import { commandMutants } from './command-mutants.js';
+import { groupMutants } from './group-mutants.js';
+import { hunt, SHORT_RUN_SECONDS } from './hunt.js';
+import { logMutants } from './log-mutants.js';
+import { replicasMutants } from './replicas-mutants.js';
+import { serviceMutants } from './service-mutants.js';
+import { userMutants } from './user-mutants.js';
+
+const FOUND = { seed: expect.any(Number), without: '' };
+/** These take many seeds to find. */
+const SLOW = [
+  'read of one',
+  'fallback in strict mode',
+  'hint dropped early',
+  'fallback with a vote',
+  'value in flight left alone',
+  'ring goes on by itself',
+  'removal without context',
+  'base in the place of ours',
+  'group set back by a merge',
+  'delivery without a trace',
+];
+
+describe('a deliberate mistake in the protocol is found (all of them: npm run simulate -- --mutants)', () => {
+  it('there are enough of them', () => {
+    expect(MUTANTS.size).toBeGreaterThanOrEqual(60);
+  });
+
+  it.each([...MUTANTS])('%s can be made, and undone', (_, { make }) => {
+    make()();
+  });
+
+  it.each([
+    'newest wins',
+    'expired too early',
+    'promises forgotten at restart',
+    'sealed in name only',
+    'positions that meet',
+    'traces of a first try',
+    'reached as it was',
+    'handover without waiting',
+    'lead taken back',
+    'lead without followers',
+    'lead while behind',
+    'log cut too early',
+    'log not replayed',
+    'dots used again',
+    'put away early',
+    'twice is yes',
+    'reads of the leader alone',
+    'looked at and not touched',
+    'live page freed',
+    'scores left behind',
+    'fork frees too much',
+    ...(IS_LONG ? SLOW : []),
+    ...serviceMutants.map(({ name }) => name),
+    ...[...commandMutants, ...groupMutants, ...replicasMutants, ...userMutants, ...valueMutants].map(
+      ({ name }) => name,
+    ),
+    ...logMutants.filter(({ scenario }) => scenario !== undefined).map(({ name }) => name),
+  ])('%s', (name) => {
+    expect(hunt(name, 30, SHORT_RUN_SECONDS)).toMatchObject(FOUND);
+  });
+
+  it.runIf(IS_LONG)('new replicas not written to, which takes longer runs', () => {
+    expect(hunt('new replicas not written to', 5)).toMatchObject(FOUND);
+  });
+});

@@ -1,0 +1,17 @@
+import { Readiness } from '../../../cluster/handover/readiness.js';
+import { Succession } from '../../../cluster/handover/succession.js';
+import { followerReturns, leaderReturns, writersReturn } from '../scenarios/ring/lead-scenes.js';
+import { inScene, type Mutant, replace } from './mutant.js';
+
+/** Mistakes in choosing the leader of an unsharded cluster. */
+export const leadMutants: readonly Mutant[] = [
+  inScene('lead taken back', 'a returning node leads at once', leaderReturns('was killed'), () =>
+    replace(Succession.prototype, 'tick', () => () => {}),
+  ),
+  inScene('lead without followers', 'a node that misses the leader puts itself first', followerReturns, () =>
+    replace(Succession.prototype, 'answer', () => () => 'yes'),
+  ),
+  inScene('lead while behind', 'the writers bring the lead to a node that lacks keys', writersReturn, () =>
+    replace(Readiness.prototype, 'catchUp', () => () => true),
+  ),
+];

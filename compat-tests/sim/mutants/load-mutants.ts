@@ -1,0 +1,103 @@
+import { Flushing } from '../../../cluster/keyspace/flushing.js';
+import { DiskBacklog } from '../../../cluster/replication/disk-backlog.js';
+import { QuorumReads } from '../../../cluster/replication/reads/quorum-reads.js';
+import { WriteGroups } from '../../../cluster/replication/write-groups.js';
+import { WritePause } from '../../../cluster/replication/write-pause.js';
+import { Progress } from '../../../cluster/rpc/progress.js';
+import { Admission } from '../../../server/connections/net/admission.js';
+import { Session } from '../../../server/connections/net/session.js';
+import {
+  busyFlush,
+  busyReplicas,
+  busySnapshot,
+  busySubscribe,
+  disksBehind,
+  flusherDies,
+  stoppedWhileHeld,
+  tooManyRequests,
+} from '../scenarios/requests/load-scenes.js';
+import { inScene, type Mutant, replace, replaceGetter, type Undo } from './mutant.js';
+
+function expireByTime(prototype: WriteGroups | QuorumReads): Undo {
+  return replace<unknown, number[], unknown>(
+    prototype,
+    'expire',
+    (expire) =>
+      function (now, _cutoff, ...rest) {
+        return expire.call(this, now, now, ...rest);
+      },
+  );
+}
+
+function neverRenewPauses(): Undo {
+  return replace<WritePause, [string, number], void>(
+    WritePause.prototype,
+    'begin',
+    (begin) =>
+      function (name, ms) {
+        begin.call(this, name, ms);
+      },
+  );
+}
+
+/** Mistakes that fail commands outside the registers, or let them pile up, when nodes are overloaded or busy. */
+export const loadMutants: readonly Mutant[] = [
+  inScene(
+    'stop not charged',
+    'a held write runs although its node was stopped meanwhile',
+    stoppedWhileHeld,
+    () => replace(Session.prototype, 'beginsLater', () => () => {}),
+  ),
+  inScene('everything admitted', 'sessions start commands beyond max-requests', tooManyRequests, () =>
+    replace(Admission.prototype, 'admits', () => () => true),
+  ),
+  inScene('lagging disk refuses', 'a replica whose disk is behind refuses writes for good', disksBehind, () =>
+    replace(DiskBacklog.prototype, 'defer', () => () => false),
+  ),
+  inScene(
+    'deferred group sent empty',
+    'a replica confirms a deferred group without its records',
+    disksBehind,
+    () =>
+      replace<WriteGroups, unknown[], void>(
+        WriteGroups.prototype,
+        'sendLate',
+        (send) =>
+          function (group, peer) {
+            send.call(this, group, peer, []);
+          },
+      ),
+  ),
+  inScene('writes expire by time', 'a write gives up on busy replicas', busyReplicas, () =>
+    expireByTime(WriteGroups.prototype),
+  ),
+  inScene('reads expire by time', 'a read gives up on busy replicas', busyReplicas, () =>
+    expireByTime(QuorumReads.prototype),
+  ),
+  inScene(
+    'flush outlasts its pause',
+    'writes go on while a flush waits for a busy member',
+    busyFlush,
+    neverRenewPauses,
+  ),
+  inScene(
+    'pause outlasts its flusher',
+    'a pause is renewed without asking the flushing node',
+    flusherDies,
+    () =>
+      replace(
+        Flushing.prototype,
+        'askFlusher',
+        () => (_: string, done: (isUnderWay: boolean) => void) => done(true),
+      ),
+  ),
+  inScene(
+    'snapshot outlasts its pause',
+    'writes go on while a cut waits for a busy member',
+    busySnapshot,
+    neverRenewPauses,
+  ),
+  inScene('subscribed by time', 'SUBSCRIBE takes no notice that a node is busy', busySubscribe, () =>
+    replaceGetter(Progress.prototype, 'quietMs', () => Number.POSITIVE_INFINITY),
+  ),
+];

@@ -1,0 +1,94 @@
+import { Journal } from '../../../cluster/consensus/journal.js';
+import { Duel } from '../../../cluster/consensus/leader/duel.js';
+import { SenderCheck } from '../../../cluster/consensus/leader/sender-check.js';
+import { ProgressReports } from '../../../cluster/membership/progress-reports.js';
+import { Forwarder } from '../../../cluster/rpc/forwarder.js';
+import { Progress } from '../../../cluster/rpc/progress.js';
+import { servicePlan } from '../service/service-plan.js';
+import {
+  heavyProposalLeft,
+  leaderFreezes,
+  leaderHangs,
+  majorityLostDuring,
+  senderGivesUp,
+} from '../service/service-scenes.js';
+import { type Plan, simulate } from '../simulation.js';
+import { SimNode } from '../world/sim-node.js';
+import { SimTransport } from '../world/sim-transport.js';
+import { inScene, type Mutant, replace, replaceGetter } from './mutant.js';
+
+const BUSY = ['busy proposer', 'several busy nodes'];
+/** With these clients most rounds have a pop, and no other check can find the mistake. */
+const POPS_ALONE: Partial<Plan> = {
+  pops: { kinds: ['BLPOP', 'BZPOPMIN'], workers: 2, thinkMs: 100, levels: ['QUORUM'] },
+  service: { thinkMs: 20_000 },
+  steps: undefined,
+  tourEveryMs: undefined,
+};
+
+/** A short run of the service plan with these faults. */
+function served(faults: readonly string[], own: Partial<Plan> = {}): Mutant['scenario'] {
+  return (seed) => {
+    const plan = servicePlan({ seed, nodes: 3, minutes: 0.15, unsharded: true, elastic: false });
+    return simulate({ ...plan, ...own, troubles: { faults, everyMs: 500, length: 0.5 } }).violations;
+  };
+}
+
+/** Mistakes in telling busy from dead. The simulator models the pulse thread, so two of them patch that model. */
+export const serviceMutants: readonly Mutant[] = [
+  inScene('no pulses', 'a node in a long task is silent', served(BUSY), () =>
+    replace(ProgressReports.prototype, 'aimPulses', () => () => {}),
+  ),
+  inScene('deadlines ignore progress', 'requests time out behind long work', served(BUSY), () =>
+    replaceGetter(Progress.prototype, 'quietMs', () => Number.POSITIVE_INFINITY),
+  ),
+  inScene('pulses of a frozen node', 'a stopped process counts as busy', leaderFreezes, () =>
+    replace<SimTransport, [], boolean>(
+      SimTransport.prototype,
+      'pulsesTo',
+      () =>
+        function () {
+          return this.frozen;
+        },
+    ),
+  ),
+  inScene('pulses without an end', 'a main thread that hangs counts as busy for ever', leaderHangs, () =>
+    replace(SimNode.prototype, 'hang', () => () => {}),
+  ),
+  inScene(
+    'pop runs twice',
+    'a pop that is sent again takes another element',
+    majorityLostDuring('BLPOP'),
+    () =>
+      replace<Journal, [number], string | undefined>(
+        Journal.prototype,
+        'answerOf',
+        (original) =>
+          function (number) {
+            const answer = original.call(this, number);
+            return answer?.startsWith('*') ? undefined : answer;
+          },
+      ),
+  ),
+  inScene(
+    'pop in doubt given up',
+    'a pop fails like any other step when the majority is lost',
+    served(['all are cut off'], POPS_ALONE),
+    () =>
+      replace<Forwarder, Parameters<Forwarder['start']>, void>(
+        Forwarder.prototype,
+        'start',
+        (original) =>
+          function (request, lanes) {
+            request.awaitsOutcome = false;
+            original.call(this, request, lanes);
+          },
+      ),
+  ),
+  inScene('endless duel', 'two leaders of a heavy proposal never make way', heavyProposalLeft, () =>
+    replaceGetter(Duel.prototype, 'yields', () => false),
+  ),
+  inScene('sender not asked', 'a leader runs an old step that its sender has given up', senderGivesUp, () =>
+    replace(SenderCheck.prototype, 'delays', () => () => false),
+  ),
+];

@@ -1,0 +1,89 @@
+import type { NodeContext } from '../../../cluster/node-part.js';
+import { Cut, type Views } from '../../../cluster/snapshot/cut.js';
+import { MemberView } from '../../../cluster/snapshot/member-view.js';
+import { MemberViews } from '../../../cluster/snapshot/member-views.js';
+import { Snapshots } from '../../../cluster/snapshot/snapshots.js';
+import { Sources, type Stretch } from '../../../cluster/snapshot/sources.js';
+import { Summary, VOTES, YES } from '../../../cluster/snapshot/wire.js';
+import { SLOTS } from '../../../storage/values/slots.js';
+import * as scenes from '../snapshots/snapshot-scenes.js';
+import { inScene, type Mutant, replace, replaceGetter, type Undo } from './mutant.js';
+
+/** Changes what each member tells of its view. */
+function summarizing(change: (summary: Summary, context: NodeContext, slot: number) => void): Undo {
+  return replace<{ readonly context: NodeContext }, [], Summary>(
+    MemberView.prototype,
+    'summarize',
+    (original) =>
+      function () {
+        const summary = original.call(this);
+        for (let slot = 0; slot < SLOTS; slot++) change(summary, this.context, slot);
+        return summary;
+      },
+  );
+}
+
+/** Mistakes in how the views of a snapshot are taken and read. */
+export const snapshotMutants: readonly Mutant[] = [
+  inScene('snapshot of one replica', 'any view stands for all others', scenes.askedAtStaleNode, () =>
+    replace(Summary.prototype, 'equals', () => () => true),
+  ),
+  inScene('snapshot of a minority', 'the reachable nodes are always enough', scenes.askedInMinority, () =>
+    replace(Cut.prototype, 'lackOf', () => () => null),
+  ),
+  inScene(
+    'snapshot of an empty disk',
+    'a replica without its votes counts',
+    scenes.majorityWithEmptyDisk,
+    () => summarizing((summary, _, slot) => summary.flag(slot, VOTES)),
+  ),
+  inScene('snapshot beside a proposal', 'open proposals are not waited for', scenes.chosenAndUntold, () =>
+    replaceGetter(MemberView.prototype, 'isCalm', () => true),
+  ),
+  inScene('snapshot trusts its pause', 'writes between the views go unnoticed', scenes.pauseTooShort, () =>
+    replace(MemberView.prototype, 'changes', () => () => 0),
+  ),
+  inScene('snapshot between pieces', 'a long command is not waited for', scenes.amidLongCommand, () =>
+    replaceGetter(MemberView.prototype, 'mayRunLongCommands', () => false),
+  ),
+  inScene('snapshot without flush marks', 'flushed rows count', scenes.rightAfterFlush, () =>
+    replace<Snapshots, [Views, unknown], unknown>(
+      Snapshots.prototype,
+      'snapshotOf',
+      (original) =>
+        function (views, moment) {
+          for (const summary of views.summaries.values()) Object.assign(summary, { marks: [] });
+          return original.call(this, views, moment);
+        },
+    ),
+  ),
+  inScene('snapshot without fallbacks', 'only the rows of replicas are read', scenes.heldByFallback, () =>
+    summarizing((summary, { topology }, slot) => {
+      if (topology().isReplica[slot] === 0) summary.setSum(slot, 0, 0);
+    }),
+  ),
+  inScene(
+    'snapshot during a handoff',
+    'a fallback drops records between two views',
+    scenes.heldByFallback,
+    () => replaceGetter(MemberViews.prototype, 'isCutting', () => false),
+  ),
+  inScene('snapshot with a gap', 'slots that nobody can give are left out', scenes.onlyCopyLost, () =>
+    replace<Sources, [number], Stretch | string>(
+      Sources.prototype,
+      'stretchFrom',
+      (original) =>
+        function (first) {
+          const stretch = original.call(this, first);
+          return typeof stretch === 'string' ? { end: first + 1, sources: [] } : stretch;
+        },
+    ),
+  ),
+  inScene('snapshot with old functions', 'members do not tell their facts', scenes.libraryOnItsWay, () =>
+    replace(
+      MemberViews.prototype,
+      'tellFacts',
+      () => (_: number, reply: (answer: string) => void) => reply(YES),
+    ),
+  ),
+];

@@ -1,0 +1,62 @@
+import { FactChange } from '../../../cluster/facts/fact-change.js';
+import { FactVoter } from '../../../cluster/facts/fact-voter.js';
+import { Spreader } from '../../../cluster/facts/spreader.js';
+import { VotedFact } from '../../../cluster/facts/voted-fact.js';
+import type { VotedState } from '../../../cluster/facts/voted-state.js';
+import { forgottenRevocation, holdersLeave, playUsers, returningNode } from '../commands/user-scenes.js';
+import { inScene, type Mutant, replace } from './mutant.js';
+
+const played =
+  (...faults: string[]) =>
+  (seed: number): readonly string[] =>
+    playUsers(seed, faults).violations;
+
+/** Mistakes in keeping the users of a cluster. */
+export const userMutants: readonly Mutant[] = [
+  inScene('users changed without reading', "a change of users builds on its node's own copy", played(), () =>
+    replace<FactChange<unknown>, [VotedState, number, () => void], void>(
+      FactChange.prototype,
+      'poll',
+      (poll) =>
+        function (state, epoch, won) {
+          if (state.proposal.ballot === state.promised) poll.call(this, state, epoch, won);
+          else won();
+        },
+    ),
+  ),
+  inScene(
+    'users changed twice',
+    'a retry repeats a change of users that another node has built on',
+    played(),
+    () => replace(FactChange.prototype, 'earlierTry', () => () => undefined),
+  ),
+  inScene('users never passed on', 'a node that has missed a change is not told', returningNode, () =>
+    replace(Spreader.prototype, 'tellIfBehind', () => () => {}),
+  ),
+  inScene(
+    'users of before served',
+    'a starting node serves before it has asked for the users',
+    returningNode,
+    () => replace(VotedFact.prototype, 'mayHearSoon', () => () => false),
+  ),
+  inScene(
+    'users voted on by an empty disk',
+    'a node that has forgotten its votes counts',
+    forgottenRevocation,
+    () =>
+      replace<FactVoter, [], void>(
+        FactVoter.prototype,
+        'catchUp',
+        () =>
+          function () {
+            this.isCaughtUp = true;
+          },
+      ),
+  ),
+  inScene(
+    'users left behind',
+    'members leave before a majority of the others has the users',
+    holdersLeave,
+    () => replace(VotedFact.prototype, 'isCarriedOver', () => () => true),
+  ),
+];

@@ -1,0 +1,114 @@
+import { expect, it } from 'vitest';
+import { slotOf } from '../../../../cluster/ring/index.js';
+import { hunt } from '../../mutants/hunt.js';
+import { SimWorld } from '../../world/sim-world.js';
+import { SICKNESSES, troubleBeside } from './sickness.js';
+
+it.each(Object.keys(SICKNESSES))(
+  'beside a node %s clients of the others wait for a second at most, and do half of their work or more',
+  (sickness) => {
+    // With half of the seeds, 30 % of lost packets make some client wait for one to two seconds.
+    expect(troubleBeside(sickness, sickness.includes('loses packets') ? 5 : 1)).toEqual([]);
+  },
+);
+
+it('which they would not if the slow node were used like the others', () => {
+  const { seed, violation, without } = hunt('slow node first', 2);
+  expect([seed === undefined, violation === '', without]).toEqual([false, false, '']);
+});
+
+it('a slow node is asked where a quorum needs it', () => {
+  const world = new SimWorld(1, 3);
+  world.form();
+  const [slow, second, third] = world.replicasOf('plate');
+  world.starve(slow, 20_000);
+  const isKnown = (): boolean => world.nodes.every(({ instance }) => instance!.node.topology.anySlow);
+  const ask = (kind: 'incr' | 'get') => world.ask(second, { kind, keys: ['plate'] });
+  expect(world.runUntil(() => ask('incr').failure === null && isKnown())).toBe(true);
+  third.crash();
+  world.runFor(3000);
+  expect([ask('incr').failure, ask('get').failure]).toEqual([null, null]);
+  expect(world.checker.violations).toEqual([]);
+});
+
+it('a slow node that is started anew is used again a while later', () => {
+  const world = new SimWorld(1, 3);
+  world.form();
+  const [slow, other] = world.replicasOf('plate');
+  const { topology } = other.instance!.node;
+  const isSlow = (): boolean => topology.anySlow;
+  world.network.lose(slow.address, 0.4);
+  expect(world.runUntil(() => world.ask(other, { kind: 'incr', keys: ['plate'] }) && isSlow())).toBe(true);
+  slow.crash();
+  world.network.lose(slow.address, 0);
+  slow.start();
+  expect(world.runUntil(() => world.whole && !isSlow())).toBe(true);
+});
+
+it.each([
+  [200, expect.stringMatching(/coordinator was lost/)],
+  [2000, null],
+])(
+  'a write at a coordinator that stands still for 3 s, with a heartbeat every %i ms',
+  (heartbeatMs, failure) => {
+    const world = new SimWorld(1, 3, { heartbeatMs, requestTimeoutMs: 10_000 });
+    world.form();
+    const [coordinator, other] = world.replicasOf('plate');
+    coordinator.freeze();
+    world.queue.after(3000, () => coordinator.thaw());
+    expect(world.ask(other, { kind: 'incr', keys: ['plate'] }).failure).toEqual(failure);
+  },
+);
+
+it('where the first replica cannot write and the others find each other slow, all choose the next slow one', () => {
+  const world = new SimWorld(1, 3);
+  world.form();
+  const replicas = world.replicasOf('plate');
+  const [unable, second, third] = replicas;
+  const topologies = replicas.map(({ instance }) => instance!.node.topology);
+  unable.disk.full = true;
+  world.network.lag(second.address, third.address, 400);
+  const areAllSlow = (): boolean => topologies.every(({ slow }) => !slow.includes(0));
+  for (let i = 0; i < 200 && !areAllSlow(); i++)
+    world.ask(replicas[1 + (i % 2)], { kind: 'incr', keys: [`key${i}`] });
+  expect(areAllSlow()).toBe(true);
+  const coordinators = topologies.map(({ firstLive }) => firstLive[slotOf('plate')]);
+  expect(coordinators).toEqual(
+    topologies.map(({ members }) =>
+      members.findIndex(({ busAddress }) => busAddress === replicas[1].address),
+    ),
+  );
+});
+
+it('a cluster that is slow all over excludes nobody', () => {
+  const world = new SimWorld(1, 3);
+  world.form();
+  world.network.delay = () => world.random.between(100, 200);
+  for (let i = 0; i < 100; i++) {
+    world.ask(world.nodes[i % 3], { kind: 'incr', keys: [`key${i}`] });
+    expect(world.nodes.some(({ instance }) => instance!.node.topology.anySlow)).toBe(false);
+  }
+});
+
+it.each([
+  ['is busy, and keeps its slots', 600, false],
+  ['is slow', 4, true],
+])('a coordinator that lets others wait %s, when %i clients write its key', (_, clients, isSlow) => {
+  const world = new SimWorld(1, 3);
+  world.form();
+  const [coordinator, other] = world.replicasOf('plate');
+  const write = (): void =>
+    other.ask({ kind: 'set', keys: ['plate'], value: 'x', level: 0 }, () => world.queue.after(20, write));
+  for (let i = 0; i < clients; i++) write();
+  const isFound = (): boolean => world.nodes.some(({ instance }) => instance!.node.topology.anySlow);
+  let wasFound = false;
+  // Turns of its event loop take long.
+  for (let turn = 0; turn < 12; turn++) {
+    coordinator.freeze();
+    world.runFor(150);
+    coordinator.thaw();
+    world.runFor(10);
+    wasFound ||= isFound();
+  }
+  expect(wasFound).toBe(isSlow);
+});

@@ -1,0 +1,15 @@
+import { describe, expect, it } from 'vitest';
+import { DEFAULT, SERIAL } from '../../../../cluster/ring/levels.js';
+import { playSets } from './play-sets.js';
+
+describe('sets that are changed on both sides of a partition', () => {
+  it.each([1, 2])('seed %i: have whoever joined and was not removed, and nobody who was', (seed) => {
+    const { violations, acknowledged } = playSets(seed, { sloppy: true, readQuorum: 1, writeQuorum: 1 });
+    expect(violations).toEqual([]);
+    expect(acknowledged).toBeGreaterThan(100);
+  });
+
+  it('also where some change them through the register', () => {
+    expect(playSets(11, { sloppy: true }, [DEFAULT, SERIAL]).violations).toEqual([]);
+  });
+});

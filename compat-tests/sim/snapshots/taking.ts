@@ -1,0 +1,116 @@
+import type { SnapshotKey } from '../../../cluster/snapshot/index.js';
+import type { Snapshot } from '../../../cluster/snapshot/snapshot.js';
+import { collectionOf } from '../../../storage/values/collections/collection-version.js';
+import { textOf } from '../../../storage/values/record.js';
+import { isCollection } from '../../../storage/values/version-type.js';
+import { hasExpired } from '../../../storage/values/visible.js';
+import type { WriterTable } from '../../../storage/values/writers.js';
+import { COMMANDS_DB } from '../commands/sim-server.js';
+import type { SimNode } from '../world/sim-node.js';
+import type { SimWorld } from '../world/sim-world.js';
+
+const SERVED = { failure: null, dots: [], sights: [] };
+/** A snapshot that is left alone has ended by then, ms. */
+const WITHIN_MS = 120_000;
+
+/** A snapshot that a simulated node takes, and what has come of it. */
+export class Taking {
+  /** By key, with `DB:` in front unless it is of the commands' database. A collection is its `name=value`s in order. */
+  readonly values = new Map<string, string>();
+  readonly siblings = new Map<string, number>();
+  snapshot: Snapshot | undefined;
+  failure: string | null = null;
+  isOver = false;
+  /** The most keys in one batch. */
+  largestBatch = 0;
+
+  /** `opened`: the cut is made, or has failed. */
+  constructor(
+    private readonly world: SimWorld,
+    private readonly node: SimNode,
+    opened: () => void = () => {},
+  ) {
+    const done = (): void => world.queue.defer(opened);
+    this.run(done, (served) =>
+      node.instance!.assembly.snapshots.open((result) => {
+        if (typeof result === 'string') this.end(result);
+        else this.snapshot = result;
+        served();
+      }),
+    );
+  }
+
+  /** Pulls one batch. */
+  pull(done: () => void): void {
+    const { world, node, snapshot } = this;
+    const pulled = (): void => world.queue.defer(done);
+    if (this.isOver) return pulled();
+    this.run(pulled, (served) =>
+      snapshot!.next((failure, keys, finished) => {
+        this.largestBatch = Math.max(this.largestBatch, keys.length);
+        for (const key of keys) this.add(key, node.instance!.store.writers);
+        if (failure !== null || finished) this.end(failure);
+        served();
+      }),
+    );
+  }
+
+  cancel(): void {
+    this.run(
+      () => {},
+      (served) => {
+        this.snapshot!.close();
+        served();
+      },
+    );
+  }
+
+  /** Lets the world go on until the cut is made. */
+  opened(): this {
+    this.world.runUntil(() => this.snapshot !== undefined || this.isOver, WITHIN_MS);
+    return this;
+  }
+
+  /** The same until so many batches have come, or all. */
+  pulled(batches = Number.POSITIVE_INFINITY): this {
+    let left = batches;
+    const next = (): void => {
+      if (left-- > 0 && !this.isOver) this.pull(next);
+    };
+    this.opened();
+    next();
+    if (!this.world.runUntil(() => left < 0 || this.isOver, WITHIN_MS)) this.end('it never ended');
+    return this;
+  }
+
+  private run(done: () => void, work: (served: () => void) => void): void {
+    const { node } = this;
+    const isSame = this.process === undefined || this.process === node.instance;
+    this.process ??= node.instance;
+    const ended = ({ failure }: { readonly failure: string | null }): void => {
+      if (failure !== null) this.end(failure);
+      done();
+    };
+    if (isSame) node.serve((_, __, served) => work(() => served(SERVED)), ended);
+    else ended({ failure: 'connection lost' });
+  }
+
+  private process: SimNode['instance'];
+
+  private end(failure: string | null): void {
+    if (!this.isOver) this.failure = failure;
+    this.isOver = true;
+  }
+
+  private add({ db, key, record, shown }: SnapshotKey, writers: WriterTable): void {
+    const name = db === COMMANDS_DB ? key : `${db}:${key}`;
+    if (this.values.has(name)) this.world.checker.violation(`a snapshot has ${name} twice`);
+    if (record.siblings.length > 1) this.siblings.set(name, record.siblings.length);
+    if (shown === undefined || !isCollection(shown.type))
+      return void this.values.set(name, shown?.payload ?? '');
+    const elements = [...collectionOf(shown, writers).elements]
+      .filter(([, one]) => !hasExpired(one, this.snapshot!.now))
+      .map(([field, one]) => `${field}=${textOf(one)}`);
+    if (elements.length > 0) this.values.set(name, elements.sort().join(' '));
+  }
+}

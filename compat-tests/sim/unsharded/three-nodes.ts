@@ -1,0 +1,79 @@
+import { ONLY_GROUP } from '../../../cluster/ring/index.js';
+import { ClientLink, type Reply } from '../commands/client-link.js';
+import type { SimSettings } from '../world/sim-instance.js';
+import type { SimNode } from '../world/sim-node.js';
+import { SimWorld } from '../world/sim-world.js';
+
+const WIRE_MS = 1;
+const DISK_MS = 0.2;
+/** Longer than it takes to see that a node is gone or back, ms. */
+export const NOTICED_MS = 3000;
+
+/** An unsharded cluster whose wires and disks always take the same time, for scenes in which every step is told. */
+export class ThreeNodes {
+  readonly world: SimWorld;
+  /** In the order in which they coordinate. */
+  readonly first: SimNode;
+  readonly second: SimNode;
+  readonly third: SimNode;
+
+  /** `supportedLevel`: they all run an older build. */
+  constructor(seed: number, settings: Partial<SimSettings> = {}, supportedLevel?: number) {
+    // Anti-entropy would make up for what a scene lets a node miss.
+    const usual = { sharding: 'auto', servesCommands: true, repairIntervalSeconds: 0 } as const;
+    const world = new SimWorld(seed, 3, { ...usual, ...settings });
+    this.world = world;
+    world.network.delay = () => WIRE_MS;
+    for (const { disk } of world.nodes) disk.delay = () => DISK_MS;
+    for (const node of world.nodes) node.setup = { ...node.setup, supportedLevel };
+    world.form();
+    const { topology } = world.nodes[0].instance!.node;
+    [this.first, this.second, this.third] = [...topology.replicas(ONLY_GROUP)].map(
+      (member) => world.nodes.find(({ address }) => address === topology.members[member].busAddress)!,
+    );
+    this.ask(this.first, 'SET begun 1');
+    world.runFor(NOTICED_MS);
+  }
+
+  /** Sends a pipeline on a new connection. The returned function waits for its replies, and joins them with spaces. */
+  send(node: SimNode, ...lines: string[]): () => string {
+    let replies: readonly Reply[] | undefined;
+    const commands = lines.map((line) => line.split(' '));
+    new ClientLink(node).send(commands, (all) => {
+      replies = all;
+    });
+    return () => {
+      this.world.runUntil(() => replies !== undefined);
+      return replies?.map(textOf).join(' ') ?? 'no answer';
+    };
+  }
+
+  ask(node: SimNode, ...lines: string[]): string {
+    return this.send(node, ...lines)();
+  }
+
+  /** Complains unless the replies are as they should be. */
+  expect(what: string, replies: string, due: string): void {
+    if (replies !== due) this.world.checker.violation(`${what}: "${replies}" instead of "${due}"`);
+  }
+
+  /** Gives the node the lead at once, even if it has not caught up. */
+  putFirst({ instance }: SimNode): void {
+    const { members, topology } = instance!.node;
+    members.line.announce(members.line.current.term + 1, [topology.self]);
+  }
+
+  isolate(node: SimNode): void {
+    for (const other of this.world.nodes)
+      if (other !== node) this.world.network.cutBoth(node.address, other.address);
+  }
+
+  get violations(): readonly string[] {
+    return this.world.checker.violations;
+  }
+}
+
+function textOf(reply: Reply): string {
+  if (Array.isArray(reply)) return `[${reply.map(textOf).join(' ')}]`;
+  return reply instanceof Error ? reply.message : String(reply ?? 'nil');
+}

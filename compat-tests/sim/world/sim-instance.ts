@@ -1,0 +1,438 @@
+import { Blocking } from '../../../cluster/blocking/blocking.js';
+import type { Log, Vitals } from '../../../cluster/environment.js';
+import type { Outlived } from '../../../cluster/membership/process-starts.js';
+import { Assembly } from '../../../cluster/node/assembly.js';
+import type { Node } from '../../../cluster/node/node.js';
+import { readFacts, type SavedFacts } from '../../../cluster/node/saved-facts.js';
+import { isUnwritten } from '../../../cluster/replication/unwritten.js';
+import type { Sharding } from '../../../cluster/ring/index.js';
+import { type Level, QUORUM, SERIAL } from '../../../cluster/ring/levels.js';
+import { slotOf } from '../../../cluster/ring/slot.js';
+import type { IncomingCall } from '../../../cluster/rpc/incoming-calls.js';
+import { type PeerId, SELF } from '../../../cluster/rpc/transport.js';
+import type { EvictionSettings } from '../../../cluster/settings.js';
+import { Turn } from '../../../cluster/turn.js';
+import { hlcToMs } from '../../../cluster/versions/hlc.js';
+import type { CommitLogOptions } from '../../../storage/engine/commit-log.js';
+import type { StorageEngine } from '../../../storage/engine/engine.js';
+import type { SyncMode } from '../../../storage/records/commit-host.js';
+import type { RecordStore } from '../../../storage/records/record-store.js';
+import { STRING } from '../../../storage/values/record.js';
+import type { Checker } from '../checks/checker.js';
+import type { RingWatch } from '../checks/ring-watch.js';
+import { SECOND_DB, SimServer } from '../commands/sim-server.js';
+import type { VoteWatch } from '../linearizability/vote-watch.js';
+import type { HeavyWork } from './heavy-work.js';
+import type { Setup } from './setup.js';
+import { failed, type Outcome, type Request, SimCall, type SimOperation } from './sim-call.js';
+import type { ProcessClock } from './sim-clock.js';
+import { SimForward } from './sim-forward.js';
+import { HEARTBEAT_MS } from './sim-network.js';
+import type { SimRandom } from './sim-random.js';
+import { SimScript } from './sim-script.js';
+import type { SimTransport } from './sim-transport.js';
+import type { WishFor } from './wish.js';
+
+const SYNC_EVERY_MS = 1000;
+/** Clients of a node that stops go on for so long at most, ms. */
+const DRAIN_MS = 1000;
+/** A node is busy for so long, then for as long it is not. */
+const BUSY_MS = 5000;
+const SCAN_COUNT = 50;
+const SCAN_STEPS = 100;
+const REQUESTS_OF_A_PROCESS = 1_000_000;
+const PENDING_BYTES = 1 << 20;
+const QUARANTINE_BYTES = 1 << 20;
+/** Entries that were in use at last are hot still: the cache lets them go when it is used next. */
+const HOT_BYTES = 1 << 16;
+
+export interface SimSettings {
+  readonly replicas: number;
+  readonly readQuorum: Level;
+  readonly writeQuorum: Level;
+  readonly syncMode: SyncMode;
+  readonly vnodes: number;
+  readonly sloppy: boolean;
+  readonly sharding: Sharding;
+  readonly requestTimeoutMs: number;
+  readonly maxClockDriftMs: number;
+  readonly phiThreshold: number;
+  readonly heartbeatMs?: number;
+  readonly gossipIntervalMs: number;
+  readonly cacheBytes: number;
+  readonly rowCacheBytes: number;
+  readonly turnWriteBytes: number;
+  /** `AUTO_GRACE` leaves it to the nodes. */
+  readonly gcGraceMs: number;
+  /** See `ClusterSettings`. */
+  readonly hurryAt?: number;
+  readonly hintThrottle: number;
+  readonly hintWindowSeconds: number;
+  readonly maxHintsBytes: number;
+  /** 0: never by itself. */
+  readonly repairIntervalSeconds: number;
+  readonly repairThrottle: number;
+  readonly streamThrottle: number;
+  readonly handoverMinWrites: number;
+  /** A rolling upgrade: founders may begin with a build of the oldest cluster level, and be upgraded at any start. */
+  readonly mixedVersions: boolean;
+  /** The commit log in front of each database; null: nodes write to their databases themselves. */
+  readonly commitLog: CommitLogOptions | null;
+  /** See `FileDisk`. */
+  readonly tearsAtPages?: boolean;
+  /** Nodes run the server's sessions and commands too: see `commands/`. */
+  readonly servesCommands: boolean;
+  /** While service is judged, a `heavyValue` takes time. */
+  readonly hasHeavyValues?: boolean;
+}
+
+export const AUTO_GRACE = 0;
+
+export const USUAL: SimSettings = {
+  replicas: 3,
+  readQuorum: QUORUM,
+  writeQuorum: QUORUM,
+  syncMode: 'everysec',
+  vnodes: 8,
+  sloppy: false,
+  sharding: 'yes',
+  requestTimeoutMs: 2000,
+  maxClockDriftMs: 500,
+  phiThreshold: 8,
+  gossipIntervalMs: 1000,
+  cacheBytes: 1 << 20,
+  rowCacheBytes: 0,
+  turnWriteBytes: 1 << 20,
+  gcGraceMs: 72 * 3_600_000,
+  hintThrottle: 10 << 20,
+  hintWindowSeconds: 3 * 3600,
+  maxHintsBytes: 1 << 20,
+  repairIntervalSeconds: 600,
+  repairThrottle: 10 << 20,
+  streamThrottle: 24 << 20,
+  handoverMinWrites: 100,
+  mixedVersions: false,
+  commitLog: null,
+  servesCommands: false,
+};
+
+/** The time of a `take` is up. */
+const NOBODY_TAKEN: Outcome = { failure: null, dots: [], sights: [], members: [] };
+
+export interface ProcessParts {
+  readonly settings: SimSettings;
+  readonly setup: Setup;
+  readonly eviction: EvictionSettings;
+  readonly incarnation: number;
+  readonly startNumber: number;
+  readonly outlived: (by: Outlived) => void;
+  readonly removed: (left: boolean) => void;
+  readonly lostSome: () => void;
+  readonly clock: ProcessClock;
+  readonly random: SimRandom;
+  readonly engine: StorageEngine;
+  readonly transport: SimTransport;
+  readonly heavy: HeavyWork | undefined;
+  readonly log: Log;
+  readonly checker: Checker;
+  readonly votes: VoteWatch;
+  readonly rings: RingWatch;
+}
+
+export const HANG_TIMEOUT_MS = 60_000;
+
+function vitalsOf({ clock, transport }: ProcessParts): Vitals {
+  return {
+    tick: () => {},
+    processorMs: () => clock.processorMs,
+    stoppedMs: () => clock.stoppedMs,
+    pulseTo: (addresses) => {
+      transport.pulseTargets = addresses;
+    },
+  };
+}
+
+/** One run of a node: the real parts, put together as the server does it. */
+export class SimInstance {
+  readonly assembly: Assembly;
+  readonly blocking: Blocking;
+  readonly server: SimServer | undefined;
+  /** It takes no more from clients. */
+  closed = false;
+
+  private constructor(
+    private readonly parts: ProcessParts,
+    saved: SavedFacts,
+  ) {
+    const { settings, clock, transport } = parts;
+    const turn = new Turn(clock);
+    this.assembly = new Assembly({
+      ...parts,
+      seeds: parts.setup.seeds,
+      replaces: parts.setup.replaces,
+      settings: {
+        replicas: parts.setup.replicas ?? settings.replicas,
+        vnodes: settings.vnodes,
+        sloppy: settings.sloppy,
+        sharding: settings.sharding,
+        databases: settings.servesCommands ? SECOND_DB + 1 : 1,
+        slotPrefixes: '',
+        rack: parts.setup.rack,
+        ...(parts.setup.release !== undefined && { release: parts.setup.release }),
+        supportedLevel: parts.setup.supportedLevel,
+        weight: parts.setup.weight,
+        readQuorum: () => settings.readQuorum,
+        writeQuorum: () => settings.writeQuorum,
+        requestTimeout: () => settings.requestTimeoutMs,
+        maxClockDrift: () => settings.maxClockDriftMs,
+        heartbeatInterval: settings.heartbeatMs ?? HEARTBEAT_MS,
+        hangTimeout: HANG_TIMEOUT_MS,
+        phiThreshold: () => settings.phiThreshold,
+        gossipInterval: () => settings.gossipIntervalMs,
+        cacheSize: () => settings.cacheBytes,
+        rowCacheSize: () => settings.rowCacheBytes,
+        appendfsync: () => settings.syncMode,
+        maxPendingWriteBytes: () => PENDING_BYTES,
+        turnWriteBytes: () => settings.turnWriteBytes,
+        gcGrace: () => (settings.gcGraceMs === AUTO_GRACE ? 'auto' : settings.gcGraceMs),
+        hurryAt: settings.hurryAt ?? 3,
+        hintThrottle: () => settings.hintThrottle,
+        hintWindow: () => settings.hintWindowSeconds,
+        maxQuarantineBytes: () => QUARANTINE_BYTES,
+        maxHintsBytes: () => settings.maxHintsBytes,
+        maxSiblings: () => 64,
+        repairInterval: () => settings.repairIntervalSeconds,
+        repairThrottle: () => settings.repairThrottle,
+        streamThrottle: () => settings.streamThrottle,
+        handoverMinWrites: () => settings.handoverMinWrites,
+        streamShare: () => 20,
+        eviction: parts.eviction,
+      },
+      turn,
+      vitals: vitalsOf(parts),
+      // At times there is none left for slots that move, at times there is.
+      busy: () => (Math.floor(clock.elapsed() / BUSY_MS) % 2 === 0 ? 1 : 0.5),
+      nodeId: transport.nodeId,
+      busAddress: transport.address,
+      clientAddress: () => transport.address,
+      // A late answer to an earlier process is not taken for one to this: the server leaves that to chance.
+      firstRequest: 1 + parts.startNumber * REQUESTS_OF_A_PROCESS,
+      saved,
+    });
+    this.blocking = new Blocking(this.assembly, transport, clock, turn);
+    if (settings.servesCommands) this.server = this.makeServer(turn);
+    parts.votes.watch(transport.nodeId, this.assembly.registers.acceptor);
+    this.assembly.node.addPart({
+      formed: () => this.seesRing(),
+      ringChanged: () => this.seesRing(),
+    });
+    this.assembly.start(
+      (call) => this.forwarded(call),
+      (question, payload, reply) => this.server?.answers(question, payload, reply) ?? false,
+    );
+    this.syncEverySecond();
+  }
+
+  private makeServer(turn: Turn): SimServer {
+    const { parts, assembly: cluster, blocking } = this;
+    const runId = parts.startNumber.toString(16).padStart(8, '0') + parts.transport.nodeId;
+    return new SimServer({ ...parts, cluster, blocking, turn }, runId, parts.settings.requestTimeoutMs);
+  }
+
+  /** Asks for what the operator wants of the ring; he looks for himself what comes of it. */
+  changeRing(wish: WishFor<{ readonly address: string }>): void {
+    const { control } = this.assembly;
+    const { rings, transport, settings } = this.parts;
+    const quorums = { read: settings.readQuorum, write: settings.writeQuorum };
+    const done = (failure: string | null): void => {
+      if (failure !== null) rings.refused(transport.address, failure);
+    };
+    if (wish.what === 'leave') control.leave(wish.node.address, done);
+    else if (wish.what === 'remove') control.remove(wish.node.address, done);
+    else if (wish.what === 'weigh') control.weight(wish.node.address, wish.weight, done);
+    else if (wish.what === 'replicas') control.setReplicas(wish.count, () => quorums, done);
+    else if (wish.what === 'roll back') control.rollback(done);
+  }
+
+  /** As the operator does who reads that a further node waits for `ringkv shard`. */
+  shardForNewcomer(): void {
+    const { autoSharding, control, node } = this.assembly;
+    if (node.ready && autoSharding.objection !== null) control.regroup(false, () => {});
+  }
+
+  private seesRing(): void {
+    const { rings, votes, transport } = this.parts;
+    const { ring, keeps } = this.node.topology;
+    rings.sees(transport.address, ring);
+    // It may forget what it promised there; should the slot come back to it, it asks those who had it meanwhile.
+    votes.keepsOnly(transport.nodeId, keeps);
+  }
+
+  get node(): Node {
+    return this.assembly.node;
+  }
+
+  get store(): RecordStore {
+    return this.assembly.store;
+  }
+
+  /** Whether versions up to this reading are void. */
+  hasFlushed(hlc: number): boolean {
+    const version = { writer: 0, hlc, type: STRING, expireAt: 0, payload: '' } as const;
+    return this.store.admit(0, { context: [0, hlc], siblings: [version] }) === null;
+  }
+
+  /** What its hybrid clock shows, Unix ms. */
+  get latestMs(): number {
+    return hlcToMs(this.assembly.records.hlc.latest);
+  }
+
+  /** How much of everything it holds now. */
+  gauges(): Readonly<Record<string, number>> {
+    const { node, store, hints, repair, damaged, records } = this.assembly;
+    return {
+      'requests under way': node.coordinator.inFlight,
+      'commands forwarded': node.forwardsUnderWay,
+      'groups coming in': node.replica.openGroups,
+      // Those that wait for their next write, having failed to reach the disk, are not in use.
+      'records in use': store.count((entry) => entry.pins > 0 && !isUnwritten(entry)),
+      'bytes for the disk': store.gatheringBytes,
+      hints: hints.count,
+      'damaged records': damaged.open,
+      'repairs waiting': node.ready ? repair.totals().waiting : 0,
+      'records kept in the cache': store.cachedRecords,
+      'bytes kept in the cache': store.cachedBytes,
+      'bytes kept in quarantine': records.quarantine.bytes,
+    };
+  }
+
+  /** The most there may ever be of some of it: what is in use is bounded by the requests. */
+  get bounds(): Readonly<Record<string, number>> {
+    return {
+      'bytes kept in quarantine': QUARANTINE_BYTES,
+    };
+  }
+
+  /** What may be there when nothing is under way; of all else, nothing. */
+  get keeps(): Readonly<Record<string, number>> {
+    const cacheBytes = this.parts.settings.cacheBytes + HOT_BYTES;
+    return {
+      'records kept in the cache': cacheBytes,
+      'bytes kept in the cache': cacheBytes,
+      'bytes kept in quarantine': QUARANTINE_BYTES,
+    };
+  }
+
+  /** Reads what the node kept about itself, then starts it; undefined: the disk does not let it. */
+  static boot(parts: ProcessParts, done: (instance: SimInstance | undefined) => void): void {
+    readFacts(parts.engine, Number.POSITIVE_INFINITY, (_, facts) =>
+      done(facts && new SimInstance(parts, facts)),
+    );
+  }
+
+  /** A client of this node asks; `done` is called once, perhaps before this returns. */
+  ask(request: Request, done: (outcome: Outcome) => void): void {
+    const { node } = this;
+    if (!node.ready) return done(failed('CLUSTERDOWN'));
+    if (request.visit === undefined && this.assembly.regrouping.delays(() => this.ask(request, done))) return;
+    if (request.kind === 'flush') return this.flush(done);
+    if (request.kind === 'size') return this.size(done);
+    if (request.kind === 'scan') return this.scan(request.cursor ?? 0, SCAN_STEPS, [], done);
+    const refusal = node.refusal(this.parts.clock.elapsed());
+    if (refusal !== null) return done(failed(refusal));
+    if (request.kind === 'take' && request.visit === undefined) return this.take(request, done);
+    if (request.kind === 'get') return this.run(request, done);
+    if (request.level !== SERIAL && node.forwarder.runsHere(slotOf(request.keys[0])))
+      return this.run(request, done);
+    node.forwarder.start(new SimForward(request, this.callFor, done));
+  }
+
+  /** A clean stop, during which clients go on for a while; `done` once everything is on disk, or false: it could not be written. */
+  stop(done: (clean: boolean) => void): void {
+    const { store, parts } = this;
+    const close = (): void => {
+      this.closed = true;
+      this.assembly.stop();
+      parts.transport.close();
+      this.assembly.saveFacts((error) => done(error === null && store.count(isUnwritten) === 0));
+    };
+    this.assembly.retire(() => void parts.clock.setTimer(parts.random.between(0, DRAIN_MS), close));
+  }
+
+  private flush(done: (outcome: Outcome) => void): void {
+    this.assembly.keyspace.flush(0, (failure) => done({ failure, dots: [], sights: [] }));
+  }
+
+  private size(done: (outcome: Outcome) => void): void {
+    this.assembly.keyspace.size(0, (failure, size) => done({ failure, dots: [], sights: [], size }));
+  }
+
+  /** Walks a part of the keyspace: all of it is thousands of steps. */
+  private scan(
+    cursor: number,
+    steps: number,
+    found: readonly string[],
+    done: (outcome: Outcome) => void,
+  ): void {
+    this.assembly.keyspace.scan(0, cursor, SCAN_COUNT, (failure, next, items) => {
+      const keys = [...found, ...items.map(({ key }) => key)];
+      if (failure !== null) done(failed(failure));
+      else if (next === 0 || steps === 1) done({ failure: null, dots: [], sights: [], scanned: keys, next });
+      else this.scan(next, steps - 1, keys, done);
+    });
+  }
+
+  private run(request: Request, done: (outcome: Outcome) => void): void {
+    this.callFor(request, done).start();
+  }
+
+  /** Waits until there is somebody to take. */
+  private take(request: Request, done: (outcome: Outcome) => void): void {
+    const { timeoutMs = 0, keys } = request;
+    let last = NOBODY_TAKEN;
+    const client = this.blocking.clients.add({
+      slots: [slotOf(keys[0])],
+      timeoutMs,
+      visit: (visit, visited) =>
+        this.ask({ ...request, visit }, (outcome) => {
+          last = outcome;
+          visited(outcome.ticket ?? 0, outcome.failure);
+        }),
+      blocked: () => {},
+      ended: (how) => {
+        if (how === 'served') done(last);
+        else done(typeof how === 'string' ? NOBODY_TAKEN : failed(how.error));
+      },
+    });
+    client.go();
+  }
+
+  private readonly callFor = (
+    request: Request,
+    done: (outcome: Outcome) => void,
+    peer: PeerId = SELF,
+  ): SimOperation => {
+    const { coordinator } = this.node;
+    const { checker, clock } = this.parts;
+    if (request.declared !== undefined)
+      return new SimScript({ coordinator, checker, request, clock: () => clock.now(), done });
+    const { queues } = this.blocking;
+    return new SimCall(coordinator, checker, request, () => clock.now(), done, { queues, peer });
+  };
+
+  private forwarded(incoming: IncomingCall): void {
+    const { payload, from } = incoming;
+    // The requests of other clients travel as JSON.
+    if (!payload.startsWith('{')) return this.server!.forwarded(incoming);
+    const answer = (outcome: Outcome): void => incoming.reply(JSON.stringify(outcome));
+    const call = this.callFor(JSON.parse(payload) as Request, answer, from);
+    this.node.takeForwarded(call, incoming, () => call.start());
+  }
+
+  private syncEverySecond(): void {
+    this.parts.clock.setTimer(SYNC_EVERY_MS, () => {
+      this.syncEverySecond();
+      if (this.parts.settings.syncMode === 'everysec') this.store.sync(() => {});
+    });
+  }
+}

@@ -1,0 +1,106 @@
+import { createWriteStream, fstatSync, realpathSync, statSync } from 'node:fs';
+import type { Writable } from 'node:stream';
+import { WholeFile } from '../../../storage/folder/index.js';
+import { size } from '../../formats/index.js';
+import { crc64 } from '../../transfer/rdb/index.js';
+import { type Answer, type NodeAddress, NodeLink } from './node-link.js';
+import { Progress } from './progress.js';
+
+const CHECKSUM_BYTES = 8;
+/** The shell's codes for a program that these end. */
+const SIGNALS = { SIGHUP: 129, SIGINT: 130, SIGTERM: 143 } as const;
+
+/** Where a backup goes. */
+type Target = Pick<WholeFile, 'write' | 'commit' | 'discard'>;
+
+/** The reply to KV.BACKUP NEXT. */
+type Piece = readonly [bytes: string, keys: number, percent: number, notes: readonly string[] | null];
+
+export interface BackupOptions {
+  /** The default is the node's `backup-format`. */
+  readonly format?: string;
+  readonly minority?: boolean;
+}
+
+/** `ringkv backup FILE|-`. Rejects unless all of it is stored. */
+export async function backUp(
+  address: NodeAddress,
+  path: string,
+  { format, minority }: BackupOptions,
+): Promise<void> {
+  const link = await NodeLink.open(address);
+  await link.command('KV.BACKUP', 'BEGIN', ...(format ? [format] : []), ...(minority ? ['MINORITY'] : []));
+  const opening = targetAt(path);
+  for (const [signal, code] of Object.entries(SIGNALS))
+    process.once(signal, () => void opening.then((one) => one.discard()).finally(() => process.exit(code)));
+  const target = await opening;
+  const progress = new Progress(process.stderr);
+  try {
+    const [bytes, keys, notes] = await copy(link, target, progress);
+    await target.commit();
+    // It only lets the node count the backup.
+    await link.command('KV.BACKUP', 'END').catch(() => {});
+    progress.clear();
+    for (const note of notes) process.stderr.write(Buffer.from(`ringkv: the backup has ${note}\n`, 'latin1'));
+    process.stderr.write(`${keys} keys backed up, ${size(bytes)}, checksum verified\n`);
+  } catch (error) {
+    const { message } = error as Error;
+    if (minority || !/NOQUORUM.*[1-9] of \d+ needed replicas/.test(message)) throw error;
+    throw new Error(`${message}. With --minority, the nodes that are left back up what they have`);
+  } finally {
+    progress.clear();
+    await target.discard();
+    link.close();
+  }
+}
+
+async function copy(
+  link: NodeLink,
+  target: Target,
+  progress: Progress,
+): Promise<[bytes: number, keys: number, notes: readonly string[]]> {
+  const ask = (): Promise<readonly Answer[]> => link.pipeline([['KV.BACKUP', 'NEXT']]);
+  let checksum: Buffer | undefined;
+  let total = 0;
+  for (let asked = ask(); ; ) {
+    const [answer] = await asked;
+    if (answer instanceof Error) throw answer;
+    const [text, keys, percent, notes] = answer as unknown as Piece;
+    if (notes === null) asked = ask();
+    const bytes = Buffer.from(text, 'latin1');
+    // This kind of sum is 0 over any bytes that are followed by their own sum.
+    checksum = crc64(bytes, checksum);
+    total += bytes.length;
+    if (notes !== null && (total <= CHECKSUM_BYTES || checksum.some((byte) => byte !== 0)))
+      throw new Error('the backup has arrived with a wrong checksum');
+    await target.write(bytes);
+    if (notes !== null) return [total, keys, notes];
+    progress.show(`${percent}%: ${keys} keys, ${size(total)}`);
+  }
+}
+
+async function targetAt(path: string): Promise<Target> {
+  if (path === '-') {
+    if (process.stdout.isTTY) throw new Error('a backup is for a file or a pipe, not for a terminal');
+    // `process.stdout` takes no notice when only a part fits on the disk.
+    return streamTarget(fstatSync(1).isFile() ? createWriteStream('', { fd: 1 }) : process.stdout);
+  }
+  const found = statSync(path, { throwIfNoEntry: false });
+  if (found?.isDirectory() || path.endsWith('/')) throw new Error(`${path} is a folder: name a file`);
+  // No file may take the place of a device, a pipe or a link.
+  if (found?.isFile() === false) return streamTarget(createWriteStream(path));
+  return WholeFile.begin(found === undefined ? path : realpathSync(path)).catch((error) => {
+    throw new Error(`${path} cannot be written: ${error.code ?? error.message}`);
+  });
+}
+
+function streamTarget(out: Writable): Target {
+  // Each write is told.
+  out.on('error', () => {});
+  return {
+    write: (bytes) =>
+      new Promise((resolve, reject) => out.write(bytes, (error) => (error ? reject(error) : resolve()))),
+    commit: async () => {},
+    discard: async () => {},
+  };
+}

@@ -1,0 +1,74 @@
+import type { Command } from 'commander';
+import { imagePassword, isServiceLink } from '../../formats/index.js';
+import type { NodePort } from './call.js';
+import type { NodeAddress } from './node-link.js';
+
+const DEFAULT_PORT = 6379;
+
+export interface PortGiven {
+  readonly host: string;
+  readonly port: number;
+  readonly tls: boolean;
+  readonly cacert?: string;
+  readonly cert?: string;
+  readonly key?: string;
+}
+
+/** Options that say which node is asked, and how; without them what the environment says of the node itself. */
+export function addPortOptions(command: Command, port: (text: string) => number): Command {
+  const { env } = process;
+  const own = env['RINGKV_PORT'];
+  const usual = isServiceLink('RINGKV_PORT', own) ? undefined : own;
+  return command
+    .option(
+      '--host <host>',
+      'address of the node to ask, or the path of its Unix socket',
+      (usual === '0' && env['RINGKV_UNIXSOCKET']) || '127.0.0.1',
+    )
+    .option('--port <port>', 'its port for clients', port, Number(usual ?? DEFAULT_PORT))
+    .option('--tls', 'by TLS', env['RINGKV_TLS']?.toLowerCase() === 'yes')
+    .option(
+      '--cacert <file>',
+      'certificates of the authorities to believe; without it those the system knows',
+      env['RINGKV_TLS_CA_CERT_FILE'],
+    )
+    .option('--cert <file>', 'certificate to show to the node', env['RINGKV_TLS_CERT_FILE'])
+    .option('--key <file>', 'private key of that certificate', env['RINGKV_TLS_KEY_FILE']);
+}
+
+export function portOf({ host, port, tls, cacert, cert, key }: PortGiven): NodePort {
+  return { host, port, tls: tls && !host.includes('/') ? { cacert, cert, key } : undefined };
+}
+
+export interface LoginGiven extends PortGiven {
+  readonly user?: string;
+  readonly password?: string;
+}
+
+/** The same, and as whom. */
+export function addLoginOptions(command: Command, port: (text: string) => number): Command {
+  return addPortOptions(command, port)
+    .option('--user <name>', 'the user to log in as; without it the default user')
+    .option(
+      '--password <password>',
+      'its password; better in the environment, as REDISCLI_AUTH, or RINGKV_REQUIREPASS for the default user',
+    );
+}
+
+export function addressOf({ user, password, ...given }: LoginGiven): NodeAddress {
+  const { RINGKV_REQUIREPASS: ofDefault, REDISCLI_AUTH: ofAnybody } = process.env;
+  const known = (user ?? 'default') === 'default' ? (ofDefault ?? ofAnybody) : ofAnybody;
+  return withImagePassword({ ...portOf(given), user, password: password ?? known ?? '' });
+}
+
+/** A node in the same container may have taken its password from `REDIS_PASSWORD`. */
+export function withImagePassword(address: NodeAddress): NodeAddress {
+  if (address.password !== '' || address.user !== undefined) return address;
+  try {
+    const password = imagePassword();
+    return password === undefined ? address : { ...address, password, mayBeOpen: true };
+  } catch {
+    // The node may need none. If it does, it says so.
+    return address;
+  }
+}

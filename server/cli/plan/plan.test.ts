@@ -1,0 +1,88 @@
+import { readFileSync } from 'node:fs';
+import { describe, expect, it } from 'vitest';
+import { MEASURED } from './measured.js';
+import { LIMITS, type Plan, RESOURCES } from './plan.js';
+import { countOf, rateOf, shareOf, sizeOf } from './quantity.js';
+import { type Answers, planned } from './request.js';
+
+describe('quantities are read as people type them', () => {
+  it.each([
+    [sizeOf, '10TB', 10 * 1024 ** 4],
+    [sizeOf, '1 KB', 1024],
+    [sizeOf, '1.5 GiB', 1.5 * 1024 ** 3],
+    [sizeOf, '100', 100],
+    [sizeOf, '512m', 512 * 1024 ** 2],
+    [countOf, '100k', 100_000],
+    [countOf, '1M', 1_000_000],
+    [countOf, '1,000,000', 1_000_000],
+    [countOf, '2 billion', 2e9],
+    [countOf, '20k/s', 20_000],
+    [shareOf, '5%', 0.05],
+    [shareOf, '5', 0.05],
+    [rateOf, '10Gbit', 1.25e9],
+    [rateOf, '100 Mbit/s', 12.5e6],
+  ] as const)('%o %s: %d', (read, text, value) => {
+    expect(read(text)).toBeCloseTo(value, 6);
+  });
+
+  it.each(['', 'ten', '10XB', '-1', '1e99', 'NaN', '10 GB GB', '%'])('%j is no size', (text) => {
+    expect(sizeOf(text)).toBeUndefined();
+  });
+});
+
+describe('the plan', () => {
+  function plan(answers: Answers): Plan {
+    const result = planned(answers);
+    if (typeof result === 'string') throw new Error(result);
+    return result.plan;
+  }
+  const isWithin = (loads: Plan['loads']): boolean => RESOURCES.every((one) => loads[one] <= LIMITS[one]);
+
+  it.each([
+    [{ reads: '1M' }, 'processor'],
+    [{ data: '100TB', hot: '0%' }, 'disk'],
+    [{ data: '10TB', hot: '50%', disk: '100TB' }, 'memory'],
+    [{ 'value-size': '1MB', reads: '20k', network: '1Gbit', disk: '100TB', memory: '1TB' }, 'network'],
+  ])('%j: the %s decides, and one machine less would not do', (answers, boundBy) => {
+    const { oneDown, oneLess, ...found } = plan(answers);
+    expect(found.boundBy).toBe(boundBy);
+    expect([isWithin(oneDown), isWithin(oneLess!)]).toEqual([true, false]);
+  });
+
+  it('has a machine for each copy, however little there is to do', () => {
+    expect(plan({ data: '1MB', replicas: '5' })).toMatchObject({
+      machines: 5,
+      boundBy: 'copies',
+      oneLess: null,
+    });
+  });
+
+  it('foresees growth', () => {
+    const [now, later] = ['0%', '20%'].map((growth) => plan({ data: '100TB', growth }).machines);
+    expect(later / now).toBeCloseTo(1.2 ** 12, 0);
+  });
+
+  it.each([
+    [{ data: 'much' }, /^data: 'much' is not understood; it could be 10TB$/],
+    [{ replicas: '2.5' }, /^replicas: it has to be a whole number$/],
+    [{ hot: '200%' }, /^hot: /],
+    [{ memory: '100MB' }, /^No number of such machines is enough/],
+  ])('%j is refused', (answers, why) => {
+    expect(planned(answers)).toMatch(why);
+  });
+
+  it('goes by the figures of bench/RESULTS.md', () => {
+    const results = readFileSync(new URL('../../../bench/RESULTS.md', import.meta.url), 'utf8');
+    const costOf = (work: string): number =>
+      Number(new RegExp(`^\\| ${work} \\|.*\\(([\\d.]+)\\) \\|[^|]+\\|$`, 'm').exec(results)![1]);
+    // Later runs differ a little, and need not change the plan.
+    for (const [work, cost] of [
+      ['GET', MEASURED.readUs],
+      ['SET, forwarded', MEASURED.writeUs],
+    ] as const)
+      expect(Math.abs(cost / costOf(work) - 1)).toBeLessThan(0.25);
+    const [, three, six] = /^\| 3 nodes become 6 \|.* \((\d+), (\d+)\)/m.exec(results)!.map(Number);
+    // Then half of the requests come to a node without the key.
+    expect(Math.abs((1 + MEASURED.awayTimes) / 2 / (six / three) - 1)).toBeLessThan(0.25);
+  });
+});

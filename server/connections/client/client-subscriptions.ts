@@ -1,0 +1,26 @@
+import { type ChannelKind, Kind, type Listeners } from '../../../cluster/pubsub/index.js';
+
+export { type ChannelKind, Kind, type Listeners };
+
+/** What a connection has subscribed to. */
+export class ClientSubscriptions {
+  private readonly names = {
+    [Kind.Channel]: new Set(),
+    [Kind.Pattern]: new Set(),
+    [Kind.ShardChannel]: new Set(),
+  } as Readonly<Record<ChannelKind, Set<string>>>;
+
+  of(kind: ChannelKind): Set<string> {
+    return this.names[kind];
+  }
+
+  /** As replies to SUBSCRIBE and the like count: channels and patterns together, and shard channels by themselves. */
+  countWith(kind: ChannelKind): number {
+    if (kind === Kind.ShardChannel) return this.of(kind).size;
+    return this.of(Kind.Channel).size + this.of(Kind.Pattern).size;
+  }
+
+  get size(): number {
+    return this.countWith(Kind.Channel) + this.countWith(Kind.ShardChannel);
+  }
+}

@@ -1,0 +1,172 @@
+import { TICK_MS } from '../../../cluster/node-part.js';
+import type { Stats } from '../../monitoring/observe/index.js';
+import type { SettingValues } from '../../settings/config/index.js';
+import { ByteWindow } from './byte-window.js';
+
+/** A node lags once this many ticks in a row were late. A single late tick is only a pause. */
+const LATE_TICKS = 3;
+/** Commands that a lagging node starts between two ticks. */
+const LAGGING_COMMANDS = 256;
+/** Commands that a held session may start before the next session has its turn. */
+const COMMANDS_PER_TURN = 16;
+/** A session may have this many bytes under way beside the large values of other sessions. */
+const SMALL_BYTES = 8 * 1024;
+/** The part of `max-requests` that a node's own clients keep, however many requests other nodes forward. */
+const OWN_SHARE = 1 / 4;
+/** The commands under way exceed their bound by a long command once they weigh so many times the bound. */
+const OVERDRAWN = 2;
+
+/** A session, as admission sees it. */
+export interface Applicant {
+  /** The weight of the session's commands under way. `Admission` keeps it up to date. */
+  admittedBytes: number;
+  /** Starts the commands that may start. */
+  pump(): void;
+  /** Has the session's replies written at the end of the turn. */
+  wake(): void;
+}
+
+/**
+ * Bounds the number and the bytes of the commands that a node's clients have under way. At a bound, sessions wait and
+ * take turns. A waiting session's socket is not read, which slows its client down.
+ *
+ * Only a client's own node holds a command back, and only before the command starts. An admitted command never needs
+ * admission again, so nodes cannot wait for each other.
+ */
+export class Admission {
+  readonly window = new ByteWindow();
+  /** The weight of the long commands that have ended. The listener resets it when it has their garbage collected. */
+  endedLongBytes = 0;
+  private commands = 0;
+  /** Without each session's `SMALL_BYTES`, so that many small commands cannot keep a large one out. */
+  private bytes = 0;
+  /** In the order of their turns. */
+  private readonly held = new Set<Applicant>();
+  /** The sessions that run KEYS, and those that wait to. */
+  private readonly listing = new Set<Applicant>();
+  private readonly waitingToList = new Set<Applicant>();
+  private current: Applicant | null = null;
+  private leftInTurn = 0;
+  private leftUntilTick = 0;
+  private lastTickMs = Number.POSITIVE_INFINITY;
+  private lateTicks = 0;
+
+  constructor(
+    private readonly limits: Pick<SettingValues, 'maxRequests' | 'maxLag' | 'maxPendingWriteBytes'>,
+    /** Requests in progress on this node, including those that other nodes have forwarded. */
+    private readonly requests: () => number,
+    private readonly stats: Pick<Stats, 'held' | 'heldByLag'>,
+    /** While unread replies fill their budget, only short commands start. */
+    private readonly readers: { readonly areFull: boolean } = { areFull: false },
+  ) {}
+
+  get isHolding(): boolean {
+    return this.held.size > 0;
+  }
+
+  get runsLongCommand(): boolean {
+    return this.bytes >= OVERDRAWN * this.limits.maxPendingWriteBytes;
+  }
+
+  /** Whether the session may start a command of this weight. If not, the session is pumped when its turn comes. */
+  admits(session: Applicant, bytes: number): boolean {
+    const hasTurn = this.held.size === 0 || (session === this.current && this.leftInTurn-- > 0);
+    const mayStart = this.hasBytesLeft ? hasTurn : session.admittedBytes + bytes <= SMALL_BYTES;
+    if (mayStart && this.hasCommandsLeft) {
+      if (this.lags) this.leftUntilTick--;
+      return true;
+    }
+    if (this.held.has(session)) return false;
+    this.held.add(session);
+    this.stats.held++;
+    if (this.lags) this.stats.heldByLag++;
+    return false;
+  }
+
+  /** Whether the session may start KEYS, whose reply is gathered in memory. If not, the session is woken when it may. */
+  admitsListing(session: Applicant, most: number): boolean {
+    const [first = session] = this.waitingToList;
+    if (first !== session || this.listing.size >= most || this.readers.areFull) {
+      this.waitingToList.add(session);
+      return false;
+    }
+    this.waitingToList.delete(session);
+    this.listing.add(session);
+    return true;
+  }
+
+  listingEnded(session: Applicant): void {
+    this.listing.delete(session);
+    this.waitingToList.delete(session);
+    this.wakeListing();
+  }
+
+  private wakeListing(): void {
+    const [first] = this.waitingToList;
+    first?.wake();
+  }
+
+  began(session: Applicant, bytes: number): void {
+    this.commands++;
+    this.weigh(session, session.admittedBytes + bytes);
+  }
+
+  ended(session: Applicant, bytes: number): void {
+    this.commands--;
+    if (bytes >= OVERDRAWN * this.limits.maxPendingWriteBytes) this.endedLongBytes += bytes;
+    this.weigh(session, session.admittedBytes - bytes);
+  }
+
+  /** The session's client is gone. */
+  forget(session: Applicant): void {
+    this.held.delete(session);
+    this.waitingToList.delete(session);
+  }
+
+  /** Gives the held sessions their turns while there is room. To be called in each turn of the event loop. */
+  letIn(): void {
+    if (this.held.size === 0) return;
+    // A session that is held again joins the end of the set, where this loop finds it.
+    for (const session of this.held) {
+      if (!this.hasBytesLeft || !this.hasCommandsLeft) break;
+      this.held.delete(session);
+      this.current = session;
+      this.leftInTurn = COMMANDS_PER_TURN;
+      session.pump();
+      session.wake();
+    }
+    this.current = null;
+  }
+
+  /** To be called every `TICK_MS`. */
+  tick(elapsedMs: number): void {
+    const isLate = elapsedMs - this.lastTickMs - TICK_MS > this.limits.maxLag;
+    this.lateTicks = isLate ? this.lateTicks + 1 : 0;
+    this.lastTickMs = elapsedMs;
+    this.leftUntilTick = LAGGING_COMMANDS;
+    this.window.tick(elapsedMs, this.bytes);
+    this.wakeListing();
+  }
+
+  private weigh(session: Applicant, bytes: number): void {
+    this.bytes += Math.max(bytes, SMALL_BYTES) - Math.max(session.admittedBytes, SMALL_BYTES);
+    session.admittedBytes = bytes;
+  }
+
+  private get lags(): boolean {
+    return this.lateTicks >= LATE_TICKS;
+  }
+
+  /** The last command may exceed the bound, so a command of any size gets its turn. */
+  private get hasBytesLeft(): boolean {
+    return (
+      this.bytes < Math.min(this.limits.maxPendingWriteBytes, this.window.bytes) && !this.readers.areFull
+    );
+  }
+
+  private get hasCommandsLeft(): boolean {
+    const { maxRequests } = this.limits;
+    if (this.lags && this.leftUntilTick <= 0) return false;
+    return this.commands < maxRequests * OWN_SHARE || Math.max(this.commands, this.requests()) < maxRequests;
+  }
+}

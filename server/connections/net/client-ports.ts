@@ -1,0 +1,86 @@
+import { chmodSync, lstatSync, rmSync } from 'node:fs';
+import { connect, type Socket } from 'node:net';
+import {
+  type ListenerTls,
+  SocketListener,
+  type SocketListenerOptions,
+} from '../../../cluster/transport/index.js';
+import { hasTcpPort, type SettingValues } from '../../settings/config/index.js';
+
+interface PortsTls {
+  readonly clients: ListenerTls | undefined;
+  readonly tlsPort: ListenerTls | undefined;
+}
+
+/** The places where clients connect: `port`, `tls-port` and `unixsocket`. */
+export class ClientPorts {
+  private readonly listeners: SocketListener[] = [];
+
+  constructor(
+    private readonly values: SettingValues,
+    private readonly tls: PortsTls | undefined,
+    private readonly options: Omit<SocketListenerOptions, 'tls'>,
+    /** `path` is given for the clients of the Unix socket. */
+    private readonly letIn: (socket: Socket, path?: string) => void,
+  ) {}
+
+  /** Resolves with the number of `port`, or 0 if there is none. Rejects when an address cannot be had. */
+  async listen(): Promise<number> {
+    const { values, tls } = this;
+    const { host, tcpBacklog, tlsPort, unixsocket } = values;
+    try {
+      if (unixsocket !== '') await this.listenOnPath(unixsocket);
+      if (tlsPort !== 0) await this.add(tls?.tlsPort).listen(host, tlsPort, tcpBacklog);
+      return hasTcpPort(values) ? await this.add(tls?.clients).listen(host, values.port, tcpBacklog) : 0;
+    } catch (error) {
+      this.close();
+      throw error;
+    }
+  }
+
+  /** The number of connections that are about to begin TLS. */
+  get arriving(): number {
+    return this.listeners.reduce((sum, { arriving }) => sum + arriving, 0);
+  }
+
+  stopListening(): void {
+    for (const listener of this.listeners) listener.stopListening();
+  }
+
+  close(): void {
+    for (const listener of this.listeners) void listener.close();
+  }
+
+  private add(tls: ListenerTls | undefined, path?: string): SocketListener {
+    const listener = new SocketListener({ ...this.options, tls }, (socket) => this.letIn(socket, path));
+    this.listeners.push(listener);
+    return listener;
+  }
+
+  private async listenOnPath(path: string): Promise<void> {
+    const mode = Number.parseInt(this.values.unixsocketperm, 8);
+    try {
+      await removeStale(path);
+      await this.add(undefined, path).listenOn({ path, backlog: this.values.tcpBacklog });
+      if (mode !== 0) chmodSync(path, mode);
+    } catch (error) {
+      const { code, message } = error as NodeJS.ErrnoException;
+      const reason = code === 'EACCES' ? 'its folder is missing, or this user may not write there' : message;
+      throw new Error(`unixsocket ${path} cannot be used: ${reason}`);
+    }
+  }
+}
+
+/** Removes the socket that a killed server has left. */
+async function removeStale(path: string): Promise<void> {
+  const found = lstatSync(path, { throwIfNoEntry: false });
+  if (found === undefined) return;
+  if (!found.isSocket()) throw new Error('a file that is no socket is in its place');
+  const probe = connect({ path });
+  const isInUse = await new Promise((resolve) => {
+    probe.on('connect', () => resolve(true)).on('error', () => resolve(false));
+  });
+  probe.destroy();
+  if (isInUse) throw new Error('another server listens there');
+  rmSync(path);
+}

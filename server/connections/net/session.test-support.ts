@@ -1,0 +1,111 @@
+import type { Clock } from '../../../cluster/environment.js';
+import type { Coordinator } from '../../../cluster/replication/coordinator.js';
+import { UnreadTime } from '../../../cluster/rpc/unread-time.js';
+import { setCommands } from '../../commands/strings/set.js';
+import type { ServerContext } from '../../execution/call/server-call.js';
+import { CommandCall } from '../../execution/exec/command-call.js';
+import type { Executor } from '../../execution/exec/executor.js';
+import { Transaction } from '../../execution/exec/transactions/transaction.js';
+import { CommandTable } from '../../execution/table/table.js';
+import { ClientState } from '../client/client.js';
+import { RequestDecoder } from '../resp/decoder.js';
+import { Admission } from './admission.js';
+import { Session, type SessionHost } from './session.js';
+
+/** A session whose commands begin, and end when the test says so. It knows SET. */
+export class SessionBench {
+  readonly topology = { membershipVersion: 1 };
+  readonly forwarder = { holdsAny: false, holds: () => this.forwarder.holdsAny };
+  now = 0;
+  /** CLIENT PAUSE is on. */
+  paused = false;
+  /** Too much waits for the disk. */
+  diskLags = false;
+  maxPipeline = 10;
+  /** How often the end of the turn was asked for. */
+  woken = 0;
+  /** Calls handed to the executor, which are used again once they are over, and the values they set. */
+  readonly started: CommandCall[] = [];
+  readonly values: string[] = [];
+  /** How long each had waited for the node. */
+  readonly waited: number[] = [];
+  readonly unread = new UnreadTime({ defer: (run: () => void) => run() } as Clock, {
+    stoppedMs: () => this.now,
+  });
+  readonly client = new ClientState(
+    1,
+    '',
+    '',
+    0,
+    false,
+    () => {},
+    () => ({ output: 0, input: 0 }),
+  );
+  readonly decoder = new RequestDecoder({
+    maxBulkBytes: () => 1000,
+    maxInlineBytes: 1000,
+    maxMultibulk: 1000,
+    authenticated: () => true,
+    maxQueryBuffer: () => 1 << 20,
+  });
+  readonly server = {
+    table: new CommandTable(setCommands),
+    settings: {
+      values: {
+        memoryLimit: 'auto',
+        cacheSize: 0,
+        maxPendingWriteBytes: 1 << 20,
+        minReplicasToWrite: 0,
+        sentinelPort: -1,
+      },
+    },
+    syncedCopies: { wrote: () => {} },
+    stats: { finished: () => {}, failed: () => {} },
+    crossSlot: { command: () => {} },
+    physicalDatabases: () => [0],
+    origin: { isLoading: false },
+    topology: () => null,
+    nowMs: () => this.now,
+    setTimer: (ms: number, run: () => void) => void setTimeout(run, ms),
+    preciseNow: () => this.now,
+    scripts: { long: { refuses: () => false } },
+    memory: { uses: { isOn: false } },
+  } as unknown as ServerContext;
+  readonly session: Session;
+
+  constructor() {
+    const { server } = this;
+    const executor = {
+      server,
+      node: {
+        ready: true,
+        topology: this.topology,
+        calls: { unread: this.unread },
+        forwarder: this.forwarder,
+      },
+      isStep: () => false,
+      redirects: { objection: () => null },
+      newCall: () => new CommandCall(server, {} as Coordinator),
+      start: (call: CommandCall) => {
+        this.started.push(call);
+        this.values.push(call.argv[2]);
+        this.waited.push(this.unread.ofClient(this.now));
+      },
+    } as unknown as Executor;
+    this.client.transaction = new Transaction(this.client, executor);
+    const host: SessionHost = {
+      executor,
+      admission: new Admission(
+        { maxRequests: 1000, maxLag: 1000, maxPendingWriteBytes: 1 << 20 },
+        () => 0,
+        server.stats,
+      ),
+      holdUp: () => this.paused || this.diskLags,
+      holdsKeys: () => false,
+      paused: () => this.paused,
+      wake: () => this.woken++,
+      maxPipeline: () => this.maxPipeline,
+    };
+    this.session = new Session(this.client, this.decoder, host);
+  }
+}

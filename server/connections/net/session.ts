@@ -1,0 +1,470 @@
+import { slotOf } from '../../../cluster/ring/index.js';
+import {
+  type CallOwner,
+  type CommandCall,
+  type Executor,
+  mayTouchAnything,
+  runsAlone,
+  slotForSteps,
+} from '../../execution/exec/index.js';
+import type { User } from '../../settings/acl/index.js';
+import type { ClientState } from '../client/index.js';
+import {
+  Errors,
+  ProtocolError,
+  type ReplyBytes,
+  ReplyWriter,
+  type RequestDecoder,
+  SkippedCommand,
+} from '../resp/index.js';
+import type { Admission, Applicant } from './admission.js';
+import {
+  endCaching,
+  giveRoomBack,
+  holdOf,
+  isAbout,
+  isListing,
+  isStep,
+  mayBeDiverted,
+  mayWrite,
+  takesRoom,
+  usesKeys,
+} from './call-traits.js';
+import { isWebBrowser, objectionTo, SUBSCRIBING } from './command-checks.js';
+import { LongReplies, type SendPart } from './long-replies.js';
+import { explainOutage } from './outage.js';
+import { PendingSlots } from './pending-slots.js';
+import { RefusalPace } from './refusal-pace.js';
+import { endStream, enqueue, redirect, reject, skippedLine } from './rejections.js';
+import { mostListings, Weights } from './weights.js';
+import { isOutOfMemory, mayReplicate } from './write-checks.js';
+
+/** What a session needs of its server. */
+export interface SessionHost {
+  readonly executor: Executor;
+  readonly admission: Admission;
+  /** True while no such command may start: CLIENT PAUSE, or storage and peers that lag behind. `resume` follows. */
+  holdUp(isWrite: boolean): boolean;
+  /** True while no command with keys may start: the cluster changes its mode. `resume` follows. */
+  holdsKeys(): boolean;
+  /** Whether CLIENT PAUSE is why. */
+  paused(isWrite: boolean): boolean;
+  /** The session has replies to write, or commands to start, at the end of this turn. */
+  wake(session: Session): void;
+  /** Commands of one connection under way at most. */
+  maxPipeline(): number;
+}
+
+/** Calls kept for reuse, so that a command costs no new object on the way most take. */
+const KEPT_CALLS = 32;
+
+/**
+ * One client's commands in their order. Those of a pipeline are under way together as long as nobody can tell: replies keep
+ * their order, and a command waits while an earlier one on its slot has not had its effect.
+ */
+export class Session implements CallOwner, Applicant {
+  admittedBytes = 0;
+  /** No command starts until the client has read more of its replies. */
+  isAheadOfClient = false;
+  private queue: CommandCall[] = [];
+  private head = 0;
+  /** Read from the client, but an earlier command has to have its effect first. */
+  private waiting: CommandCall | null = null;
+  /** The user that it was checked against. */
+  private checkedAs: User | null = null;
+  private readonly weights = new Weights();
+  /** What the client had sent up to this many bytes may have lain unread for so long, ms. */
+  private unreadMs = 0;
+  private unreadUpTo = 0;
+  private readonly slots = new PendingSlots();
+  /** The ring's `membershipVersion` when the oldest of the commands under way began. */
+  private membershipVersion = 0;
+  /** Under way by itself: nothing may start before its end. */
+  private alone: CommandCall | null = null;
+  private readonly free: CommandCall[] = [];
+  /** The first so many of them remember nothing of what they were about. */
+  private tidied = 0;
+  private readonly out = new ReplyWriter();
+  private refusals: RefusalPace | null = null;
+  private long: LongReplies | null = null;
+  /** What waits for replies. */
+  private afterwards: { readonly after: CommandCall; readonly run: () => void }[] = [];
+  private pumping = false;
+  private closed = false;
+
+  constructor(
+    readonly client: ClientState,
+    private readonly decoder: RequestDecoder,
+    private readonly host: SessionHost,
+  ) {}
+
+  /** Without it every reply is made whole. */
+  sendsPartsBy(send: SendPart): void {
+    this.long = new LongReplies(this.host.executor, this.client, send, () => this.emitDone());
+  }
+
+  /** Nothing under way and nothing to write. */
+  get idle(): boolean {
+    return this.settled && this.out.empty && !this.refusals?.isHolding;
+  }
+
+  /** Nothing under way: every reply there will be is there. */
+  get settled(): boolean {
+    return this.head === this.queue.length && this.waiting === null;
+  }
+
+  /** A command with keys has begun, and neither ended nor blocks. */
+  get touchesKeys(): boolean {
+    if (this.client.blocked?.isBlocked) return false;
+    return this.queue.slice(this.head).some((call) => call !== this.waiting && !call.done && usesKeys(call));
+  }
+
+  /** The command under way that may wait for an element. */
+  get blockedCall(): CommandCall | undefined {
+    if (this.client.blocked === null) return undefined;
+    return this.queue.findLast((call) => call !== this.waiting && !call.done);
+  }
+
+  /** The next command waits for something that may never end, such as a BLPOP or a client that reads no replies. */
+  get isBehindOpenWait(): boolean {
+    return this.alone?.admittedBytes === 0 || this.long?.isSending === true || this.isAheadOfClient;
+  }
+
+  get isPaused(): boolean {
+    return this.waiting !== null && this.pauses(this.waiting);
+  }
+
+  private pauses(call: CommandCall): boolean {
+    return this.host.paused(true) && this.host.paused(mayReplicate(call, this.client, call.server));
+  }
+
+  /** All that is left is a command that CLIENT PAUSE holds up. */
+  get heldByPause(): boolean {
+    return this.underWay <= 1 && !this.hasReplies && this.isPaused;
+  }
+
+  /** Has the end of this turn come by. */
+  wake(): void {
+    this.host.wake(this);
+  }
+
+  /** A command cannot start yet: what else the client sends need not be read. */
+  get blocked(): boolean {
+    return this.waiting !== null || this.isBusy;
+  }
+
+  private get isBusy(): boolean {
+    return this.full || this.isAheadOfClient || this.underWay >= this.host.maxPipeline();
+  }
+
+  /** At the end of a chunk of which some has yet to begin: if it lay unread while the node stood still, that counts then. */
+  beginsLater(): void {
+    const { node, server } = this.host.executor;
+    const unreadMs = node.calls.unread.ofClient(server.preciseNow());
+    if (unreadMs === 0) return;
+    this.unreadMs = Math.max(this.unreadMs, unreadMs);
+    this.unreadUpTo = this.client.bytesIn;
+  }
+
+  /** Bytes that were read of commands that have not started. */
+  get unstartedBytes(): number {
+    const waitingBytes = this.waiting === null ? 0 : this.weights.heldBytes;
+    return this.decoder.buffered + waitingBytes + this.client.transaction.bytes;
+  }
+
+  /** Replies have to be written before more commands start: a pipeline's must not all be in memory at once. */
+  get full(): boolean {
+    return this.out.full;
+  }
+
+  /** Replies that are final and in order, to be written now. */
+  takeReplies(): ReplyBytes {
+    return this.out.take();
+  }
+
+  get hasReplies(): boolean {
+    return !this.out.empty;
+  }
+
+  /**
+   * Bytes that are no reply. They come behind the replies to all commands under way: one that takes back what a command reads must not
+   * be in front of what it has read.
+   */
+  push(bytes: ReplyBytes, slots: ReadonlySet<number> | null): void {
+    const add = (): void => {
+      this.refusals?.release();
+      this.add(bytes);
+    };
+    if (this.settled) add();
+    else this.whenAnswered(add, slots);
+  }
+
+  private add(bytes: ReplyBytes): void {
+    if (this.closed) return;
+    // Otherwise somebody sees already to what is there.
+    if (this.out.empty) this.host.wake(this);
+    this.out.raw(bytes);
+  }
+
+  /** `slots`: only commands about these count; null: all. */
+  whenAnswered(run: () => void, slots: ReadonlySet<number> | null): void {
+    if (this.closed) return;
+    const { queue, waiting } = this;
+    let last = queue.length - (waiting === null ? 1 : 2);
+    // Behind others the client would hear of its own write long after the reply to it.
+    if (slots !== null) while (last >= this.head && !isAbout(queue[last], slots)) last--;
+    if (this.long?.isSending) last = Math.max(last, this.head);
+    if (last < this.head) run();
+    else this.afterwards.push({ after: queue[last], run });
+  }
+
+  /** When nothing of this turn needs it any more: a client that says nothing for hours keeps no values in memory. */
+  tidy(): void {
+    const { free } = this;
+    for (let i = Math.min(this.tidied, free.length); i < free.length; i++) free[i].letGo();
+    this.tidied = free.length;
+  }
+
+  /** The client is gone: commands under way end by themselves, their replies are dropped. */
+  close(): void {
+    this.closed = true;
+    this.client.hasLeft = true;
+    this.waiting = null;
+    this.host.admission.forget(this);
+    this.afterwards = [];
+    this.long?.close();
+    this.client.transaction.discard();
+    this.client.blocked?.end('gone');
+  }
+
+  /**
+   * Starts whatever can start. Called with each chunk, and at the end of a turn in which something was waited for; the caller sees
+   * to the replies that are there then.
+   */
+  pump(): void {
+    if (this.pumping || this.closed) return;
+    this.pumping = true;
+    while (this.startNext()) {}
+    this.pumping = false;
+  }
+
+  ran(call: CommandCall): void {
+    if (!this.slots.remove(call)) return;
+    if (call === this.alone && call.row.reaches) this.alone = null;
+    this.host.wake(this);
+  }
+
+  finished(call: CommandCall): void {
+    if (call.admittedBytes > 0) giveRoomBack(call, this, this.host.admission);
+    if (isListing(call)) this.host.admission.listingEnded(this);
+    this.weights.answered(call.reply.length);
+    // Not any call of such a row: one that is refused at once ends while another is under way.
+    const wasAlone = call === this.alone;
+    if (wasAlone) this.alone = null;
+    if (wasAlone || call.row.alone) endCaching(call);
+    const { stats } = this.host.executor.server;
+    const error = call.reply.errorLine;
+    if (error !== undefined) stats.failed(error);
+    if (call.inStats) stats.finished(call, error !== undefined);
+    if (this.closed) call.restOfReply = null;
+    if (call.restOfReply !== null) this.long!.keep(call);
+    this.emitDone();
+  }
+
+  private emitDone(): void {
+    const { queue } = this;
+    while (this.head < queue.length && queue[this.head].done) {
+      if (queue[this.head].restOfReply !== null) {
+        this.refusals?.release();
+        this.long!.start(queue[this.head]);
+        break;
+      }
+      const first = queue[this.head++];
+      this.emit(first);
+      if (this.afterwards.length > 0) this.runAfter(first);
+      if (this.free.length < KEPT_CALLS) this.free.push(first);
+    }
+    if (this.head === queue.length) {
+      // Emptied one by one a short queue keeps its memory; set to nothing it would ask for it anew with each command.
+      if (queue.length > KEPT_CALLS) queue.length = 0;
+      while (queue.length > 0) queue.pop();
+      this.head = 0;
+    } else if (this.head > 256) {
+      this.queue = queue.slice(this.head);
+      this.head = 0;
+    }
+    if (!this.pumping) this.host.wake(this);
+  }
+
+  private get underWay(): number {
+    return this.queue.length - this.head;
+  }
+
+  private startNext(): boolean {
+    const { waiting, client } = this;
+    if (waiting !== null && client.closeAfterReply) {
+      // The command before it may have ended without a reply. The client would take this command's reply for that one.
+      this.waiting = null;
+      this.queue.pop();
+      return false;
+    }
+    if (waiting !== null) {
+      const { server } = this.host.executor;
+      if (client.user !== this.checkedAs && waiting.row !== server.table.none) {
+        this.checkedAs = client.user;
+        waiting.refusal = objectionTo(waiting.row, waiting.argv, client, server);
+      }
+      if (!this.mayStart(waiting)) return false;
+      this.waiting = null;
+      // What it waited for may have been another database or protocol: an EXEC with a SELECT.
+      waiting.takeSettings(client);
+      // Its expiries count from here on, and a moment ago the node may have been asleep.
+      waiting.now = server.nowMs();
+      waiting.startedAt = server.preciseNow();
+      this.launch(waiting);
+      return true;
+    }
+    if (this.closed || this.isBusy || client.closeAfterReply) return false;
+    if (this.unreadMs > 0 && client.bytesIn - this.decoder.buffered >= this.unreadUpTo) this.unreadMs = 0;
+    const argv = this.decoder.next();
+    if (argv === null) return false;
+    if (argv instanceof ProtocolError) {
+      const call = this.host.executor.newCall();
+      this.queue.push(call);
+      endStream(call, client, this, argv.message);
+      return false;
+    }
+    if (argv instanceof SkippedCommand)
+      this.accept([argv.name], skippedLine(argv, client, this.host.executor));
+    else this.accept(argv);
+    return true;
+  }
+
+  /** `refusal`: the error line of a command that was too long to be read. */
+  private accept(argv: string[], refusal?: string): void {
+    const { client, host } = this;
+    const { server } = host.executor;
+    const now = server.nowMs();
+    client.lastCommandMs = now;
+    const found = refusal ?? (client.isLoader ? server.table : server.table.names).resolve(argv);
+    const call = this.free.pop() ?? host.executor.newCall();
+    if (this.tidied > this.free.length) this.tidied = this.free.length;
+    const row = typeof found === 'string' ? server.table.none : found;
+    call.init(argv, row, client, this, now);
+    call.startedAt = server.preciseNow();
+    this.queue.push(call);
+    const tooLarge = this.weights.take(call, this.underWay);
+    if (tooLarge !== null) call.row = server.table.none;
+    const objection =
+      typeof found === 'string' ? found : (tooLarge ?? objectionTo(row, argv, client, server));
+    call.refusal = objection;
+    if (objection !== null) {
+      if (isWebBrowser(argv[0])) return client.kill();
+    } else {
+      client.lastCommand = row.spec.name;
+    }
+    const isLone = this.underWay === 1 && this.decoder.buffered === 0;
+    const elsewhere =
+      objection === null ? host.executor.redirects.objection(client, row, argv, isLone) : null;
+    if (elsewhere !== null) {
+      redirect(call, elsewhere);
+    } else if (objection === null && client.transaction.takes(row)) {
+      enqueue(call);
+    } else if (this.mayStart(call)) {
+      this.launch(call);
+    } else {
+      this.waiting = call;
+      this.checkedAs = client.user;
+    }
+  }
+
+  /**
+   * Somebody has come or gone since: the next command may take another way, to who does not know yet what those under way have written, and
+   * would come before them there.
+   */
+  private isOvertaken(): boolean {
+    const { node } = this.host.executor;
+    const now = node.ready ? node.topology.membershipVersion : 0;
+    // The queue's last is the call itself.
+    if (this.underWay === 1) this.membershipVersion = now;
+    return this.membershipVersion !== now;
+  }
+
+  private mayStart(call: CommandCall): boolean {
+    if (!this.hasItsTurn(call)) return false;
+    if (isListing(call) && call.refusal === null)
+      return this.host.admission.admitsListing(this, mostListings(call.server));
+    return !usesKeys(call) || this.host.admission.admits(this, this.weights.of(call, this.underWay));
+  }
+
+  private hasItsTurn(call: CommandCall): boolean {
+    const { row } = call;
+    if (this.isOvertaken() && row.hasKeys) return false;
+    if (call.refusal !== null) return this.alone === null && this.underWay === 1;
+    if (this.alone !== null || this.isHeldUp(call)) return false;
+    // The queue's last is the call itself. The commands before it may free memory.
+    if (runsAlone(call) || isOutOfMemory(call, this.client, call.server)) return this.underWay === 1;
+    if (this.underWay > 1 && mayBeDiverted(call, this.host.executor)) return false;
+    call.isPipelined = this.underWay > 1 || this.decoder.buffered > 0;
+    if (isStep(call, this.host.executor)) return this.slots.size === 0;
+    if (this.slots.steps > 0) return !row.hasKeys;
+    const slot = slotForSteps(call);
+    call.isSlotStep = slot !== undefined && this.slots.isBusy(slot);
+    if (this.slots.size === 0) return true;
+    if (row.reaches && mayTouchAnything(call)) return false;
+    const hold = holdOf(call);
+    if (row.oneKey) return !this.slots.conflicts(slotOf(call.argv[1]), hold);
+    for (const { key } of row.keysOf(call.argv, call.db)) {
+      if (this.slots.conflicts(slotOf(key), hold)) return false;
+    }
+    return true;
+  }
+
+  private isHeldUp(call: CommandCall): boolean {
+    return this.host.holdUp(mayWrite(call)) || this.pauses(call) || (this.host.holdsKeys() && usesKeys(call));
+  }
+
+  private launch(call: CommandCall): void {
+    if (call.refusal !== null) return reject(call, call.refusal);
+    if (isOutOfMemory(call, this.client, call.server)) return reject(call, Errors.outOfMemory);
+    if (runsAlone(call)) this.alone = call;
+    else endCaching(call);
+    const { executor } = this.host;
+    const asStep = call !== this.alone && isStep(call, executor);
+    call.mayReplyInSteps = this.long !== null && !this.client.subscribed;
+    if (asStep) this.slots.add(call, 'step');
+    if (this.unreadMs === 0) executor.start(call);
+    else executor.node.calls.unread.begin(this.unreadMs, () => executor.start(call));
+    if (!call.done && takesRoom(call)) {
+      call.admittedBytes = this.weights.of(call, this.underWay);
+      this.host.admission.began(this, call.admittedBytes);
+    }
+    if (call.hasRun || asStep) return;
+    if (call.row.reaches && mayTouchAnything(call)) this.alone = call;
+    this.slots.add(call, holdOf(call));
+  }
+
+  private runAfter(call: CommandCall): void {
+    const due = this.afterwards.filter(({ after }) => after === call);
+    this.afterwards = this.afterwards.filter(({ after }) => after !== call);
+    for (const { run } of due) run();
+  }
+
+  private emit(call: CommandCall): void {
+    const { client } = this;
+    explainOutage(call.reply, client, call.server);
+    if (client.replyMode === 'on' || SUBSCRIBING.has(call.row.spec.name)) this.send(call.reply);
+    else call.reply.take();
+    if (client.replyMode === 'skip') client.replyMode = 'on';
+    else if (client.replyMode === 'skip-next') client.replyMode = 'skip';
+  }
+
+  private send(reply: ReplyWriter): void {
+    if (RefusalPace.isRefusal(reply.errorLine)) {
+      this.refusals ??= new RefusalPace(this.host.executor.server, (bytes) => this.add(bytes));
+      return this.refusals.refuse(reply.take());
+    }
+    this.refusals?.release();
+    this.out.raw(reply.take());
+  }
+}

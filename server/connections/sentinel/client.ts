@@ -1,0 +1,126 @@
+import type { Socket } from 'node:net';
+import { TLSSocket } from 'node:tls';
+import { plainHost, type ServerContext } from '../../execution/call/index.js';
+import { globMatch } from '../../formats/index.js';
+import { endSoon } from '../net/index.js';
+import { ProtocolError, ReplyWriter, RequestDecoder } from '../resp/index.js';
+import type { Monitor } from './monitor.js';
+import { seenBy, type View } from './view.js';
+
+/** The longest command, and the most bytes of subscriptions. No command of a Sentinel's client comes near it. */
+export const MAX_INPUT_BYTES = 16 * 1024;
+/** A client that leaves more events unread is disconnected. */
+const MAX_UNREAD_BYTES = 1024 * 1024;
+
+export interface SentinelContext {
+  readonly server: ServerContext;
+  readonly monitor: Monitor;
+  /** 40 hex digits. */
+  readonly id: string;
+  /** `sentinel-name`. */
+  readonly names: readonly string[];
+  readonly clients: ReadonlySet<SentinelClient>;
+}
+
+/** A command of the Sentinel port. `arity` is as in Redis: negative for "at least". */
+export type SentinelCommand = readonly [
+  arity: number,
+  run: (client: SentinelClient, args: readonly string[]) => void,
+];
+
+/** One connection to the Sentinel port. */
+export class SentinelClient {
+  name = '';
+  isAuthenticated: boolean;
+  readonly reply = new ReplyWriter();
+  readonly channels = new Set<string>();
+  readonly patterns = new Set<string>();
+  readonly host: string;
+  private readonly decoder: RequestDecoder;
+  private isWaiting = false;
+
+  constructor(
+    readonly id: number,
+    readonly socket: Socket,
+    readonly sentinel: SentinelContext,
+    private readonly run: (client: SentinelClient, argv: readonly string[]) => void,
+  ) {
+    this.host = plainHost(socket.remoteAddress);
+    this.isAuthenticated = sentinel.server.settings.values.sentinelRequirepass === '';
+    this.decoder = new RequestDecoder({
+      maxBulkBytes: () => MAX_INPUT_BYTES,
+      maxInlineBytes: MAX_INPUT_BYTES,
+      maxMultibulk: MAX_INPUT_BYTES,
+      authenticated: () => this.isAuthenticated,
+      // One chunk of a pipeline has up to 64 KB.
+      maxQueryBuffer: () => 8 * MAX_INPUT_BYTES,
+    });
+    socket.on('drain', () => this.serve());
+    socket.on('data', (chunk) => {
+      this.decoder.push(chunk);
+      this.serve();
+    });
+  }
+
+  get subscriptions(): number {
+    return this.channels.size + this.patterns.size;
+  }
+
+  /** The current view, with the addresses that this client can use. */
+  get view(): View | undefined {
+    const view = this.sentinel.monitor.refresh();
+    return view && this.see(view);
+  }
+
+  see(view: View): View {
+    return seenBy(view, this.socket instanceof TLSSocket, plainHost(this.socket.localAddress));
+  }
+
+  /** The next commands wait until the returned function is called. */
+  later(): () => void {
+    this.isWaiting = true;
+    return () =>
+      queueMicrotask(() => {
+        this.isWaiting = false;
+        this.serve();
+      });
+  }
+
+  publish(channel: string, message: string): void {
+    const send = (...parts: string[]): void => {
+      this.reply.push(parts.length);
+      for (const part of parts) this.reply.bulk(part);
+    };
+    if (this.channels.has(channel)) send('message', channel, message);
+    for (const pattern of this.patterns)
+      if (globMatch(pattern, channel)) send('pmessage', pattern, channel, message);
+    this.flush();
+    if (this.socket.writableLength > MAX_UNREAD_BYTES) this.socket.destroy();
+  }
+
+  end(): void {
+    this.flush();
+    endSoon(this.socket);
+  }
+
+  private serve(): void {
+    const { socket } = this;
+    this.flush();
+    while (socket.writable) {
+      if (this.isWaiting || socket.writableNeedDrain) return void socket.pause();
+      const argv = this.decoder.next();
+      if (argv === null) break;
+      if (argv instanceof ProtocolError) {
+        if (argv.message !== '') this.reply.error(argv.message);
+        this.end();
+      } else if (Array.isArray(argv)) this.run(this, argv);
+      this.flush();
+    }
+    socket.resume();
+  }
+
+  private flush(): void {
+    for (const bytes of [this.reply.take()].flat())
+      if (bytes !== '' && this.socket.writable) this.socket.write(bytes, 'latin1');
+  }
+}

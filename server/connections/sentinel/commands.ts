@@ -1,0 +1,197 @@
+// The commands of the Sentinel port. None of them reaches a key, a user or a channel of the port for data.
+import { timingSafeEqual } from 'node:crypto';
+import {
+  BAD_NAME,
+  HELLO_NEEDS_AUTH,
+  isPlainWord,
+  NO_PASSWORD_SET,
+  parseHello,
+  WRONG_PASSWORD,
+} from '../../commands/index.js';
+import { unknownCommand, unknownSubcommand } from '../../execution/table/index.js';
+import { hashOf } from '../../settings/acl/index.js';
+import { REDIS_VERSION } from '../../version.js';
+import { isWebBrowser } from '../net/index.js';
+import { Errors, toWire } from '../resp/index.js';
+import { MAX_INPUT_BYTES, type SentinelClient, type SentinelCommand } from './client.js';
+import { info } from './info.js';
+import { SUBCOMMANDS } from './subcommands.js';
+
+type Args = readonly string[];
+type Table = Readonly<Record<string, SentinelCommand>>;
+
+export function runCommand(client: SentinelClient, argv: Args): void {
+  const { reply } = client;
+  if (isWebBrowser(argv[0])) return client.end();
+  const found = resolve(argv);
+  if (typeof found === 'string') return reply.error(found);
+  const [name, [arity, run]] = found;
+  if (arity > 0 ? argv.length !== arity : argv.length < -arity) reply.error(Errors.arity(name));
+  else if (!client.isAuthenticated && !/^(auth|hello|quit)$/.test(name)) reply.error(Errors.noAuth);
+  else if (readsOnlyEvents(client) && !/subscribe$|^(ping|quit)$/.test(name))
+    reply.error(Errors.onlySubscribed(name));
+  else run(client, argv.slice(name.includes('|') ? 2 : 1));
+}
+
+/** The command and its full name, or an error. */
+function resolve(argv: Args): readonly [name: string, command: SentinelCommand] | string {
+  const [name, sub] = argv.slice(0, 2).map((word) => word.toLowerCase());
+  if (Object.hasOwn(COMMANDS, name)) return [name, COMMANDS[name]];
+  if (!Object.hasOwn(CONTAINERS, name)) return unknownCommand(argv);
+  if (sub === undefined) return Errors.arity(name);
+  return Object.hasOwn(CONTAINERS[name], sub)
+    ? [`${name}|${sub}`, CONTAINERS[name][sub]]
+    : unknownSubcommand(name, argv[1]);
+}
+
+function readsOnlyEvents({ subscriptions, reply }: SentinelClient): boolean {
+  return subscriptions > 0 && reply.resp === 2;
+}
+
+function logIn(client: SentinelClient, user: string, password: string): boolean {
+  const due = toWire(client.sentinel.server.settings.values.sentinelRequirepass);
+  const isRight =
+    user === 'default' &&
+    (due === '' || timingSafeEqual(Buffer.from(hashOf(password)), Buffer.from(hashOf(due))));
+  if (isRight) client.isAuthenticated = true;
+  else client.reply.error(WRONG_PASSWORD);
+  return isRight;
+}
+
+function auth(client: SentinelClient, args: Args): void {
+  const { reply, sentinel } = client;
+  if (args.length > 2) reply.error(Errors.syntax);
+  else if (args.length === 1 && sentinel.server.settings.values.sentinelRequirepass === '')
+    reply.error(NO_PASSWORD_SET);
+  else if (logIn(client, args.at(-2) ?? 'default', args.at(-1)!)) reply.ok();
+}
+
+function hello(client: SentinelClient, args: Args): void {
+  const { reply } = client;
+  const options = parseHello(['hello', ...args]);
+  if (typeof options === 'string') return reply.error(options);
+  if (options.credentials !== undefined && !logIn(client, ...options.credentials)) return;
+  if (!client.isAuthenticated) return reply.error(HELLO_NEEDS_AUTH);
+  client.name = options.name ?? client.name;
+  reply.resp = options.resp ?? reply.resp;
+  reply.map(6);
+  for (const part of [
+    'server',
+    'redis',
+    'version',
+    REDIS_VERSION,
+    'proto',
+    reply.resp,
+    'id',
+    client.id,
+    'mode',
+    'sentinel',
+    'modules',
+  ])
+    if (typeof part === 'number') reply.integer(part);
+    else reply.bulk(part);
+  reply.array(0);
+}
+
+function ping(client: SentinelClient, args: Args): void {
+  const { reply } = client;
+  if (args.length > 1) return reply.error(Errors.arity('ping'));
+  if (!readsOnlyEvents(client)) return args.length === 0 ? reply.simple('PONG') : reply.bulk(args[0]);
+  reply.array(2);
+  reply.bulk('pong');
+  reply.bulk(args[0] ?? '');
+}
+
+function role({ reply, sentinel: { names } }: SentinelClient): void {
+  reply.array(2);
+  reply.bulk('sentinel');
+  reply.array(names.length);
+  for (const name of names) reply.bulk(name);
+}
+
+function quit(client: SentinelClient): void {
+  client.reply.ok();
+  client.end();
+}
+
+function confirm({ reply, subscriptions }: SentinelClient, command: string, name: string | null): void {
+  reply.push(3);
+  reply.bulk(command);
+  reply.bulk(name);
+  reply.integer(subscriptions);
+}
+
+function subscribe(command: string, kind: 'channels' | 'patterns'): SentinelCommand {
+  return [
+    -2,
+    (client, names) => {
+      if ([...client[kind], ...names].join().length > MAX_INPUT_BYTES)
+        return client.reply.error(
+          `ERR a Sentinel's client may subscribe to names of ${MAX_INPUT_BYTES} bytes in all`,
+        );
+      for (const name of names) {
+        client[kind].add(name);
+        confirm(client, command, name);
+      }
+    },
+  ];
+}
+
+function unsubscribe(command: string, kind: 'channels' | 'patterns'): SentinelCommand {
+  return [
+    -1,
+    (client, given) => {
+      const names = given.length > 0 ? given : [...client[kind]];
+      if (names.length === 0) confirm(client, command, null);
+      for (const name of names) {
+        client[kind].delete(name);
+        confirm(client, command, name);
+      }
+    },
+  ];
+}
+
+function setName(client: SentinelClient, [name]: Args): void {
+  if (!isPlainWord(name)) return client.reply.error(BAD_NAME);
+  client.name = name;
+  client.reply.ok();
+}
+
+function lineOf({ id, host, socket, name, channels, patterns, reply }: SentinelClient): string {
+  return `id=${id} addr=${host}:${socket.remotePort} name=${name} db=0 sub=${channels.size} psub=${patterns.size} resp=${reply.resp}\n`;
+}
+
+function refused(error: string, arity: number): SentinelCommand {
+  return [arity, ({ reply }) => reply.error(error)];
+}
+
+const COMMANDS: Table = {
+  auth: [-2, auth],
+  hello: [-1, hello],
+  ping: [-1, ping],
+  role: [1, role],
+  info: [-1, info],
+  quit: [-1, quit],
+  subscribe: subscribe('subscribe', 'channels'),
+  psubscribe: subscribe('psubscribe', 'patterns'),
+  unsubscribe: unsubscribe('unsubscribe', 'channels'),
+  punsubscribe: unsubscribe('punsubscribe', 'patterns'),
+  publish: refused('ERR Only HELLO messages are accepted by Sentinel instances.', 3),
+  shutdown: refused('ERR this Sentinel is part of a RingKV node: send SHUTDOWN to the port for data', -1),
+  acl: refused(
+    'ERR this Sentinel is part of a RingKV node: its only login is the setting sentinel-requirepass',
+    -2,
+  ),
+};
+
+const CONTAINERS: Readonly<Record<string, Table>> = {
+  sentinel: SUBCOMMANDS,
+  client: {
+    id: [2, ({ reply, id }) => reply.integer(id)],
+    getname: [2, ({ reply, name }) => reply.bulk(name || null)],
+    setname: [3, setName],
+    setinfo: [4, ({ reply }) => reply.ok()],
+    info: [2, (client) => client.reply.verbatim('txt', lineOf(client))],
+    list: [2, ({ reply, sentinel }) => reply.verbatim('txt', [...sentinel.clients].map(lineOf).join(''))],
+  },
+};

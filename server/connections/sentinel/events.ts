@@ -1,0 +1,45 @@
+import { majority } from '../../../cluster/ring/index.js';
+import { addressOf, type Instance, otherSentinelsIn, replicasIn, type View } from './view.js';
+
+type SentinelEvent = readonly [channel: string, message: string];
+
+/** What a Sentinel publishes about the primary called `name` when its view changes. */
+export function eventsBetween(before: View, after: View, name: string): SentinelEvent[] {
+  const [from, to] = [before.primary, after.primary].map(({ host, port }) => `${host} ${port}`);
+  const master = `master ${name} ${from}`;
+  const quorum = majority(after.instances.length);
+  const events: SentinelEvent[] = [];
+  const isLost = after.isDown || (from !== to && !find(after.instances, before.primary)?.isUp);
+  if (isLost && !before.isDown) events.push(['+sdown', master]);
+  if (from !== to) {
+    if (isLost) events.push(['+odown', `${master} #quorum ${quorum}/${quorum}`]);
+    events.push(['+failover-end', master], ['+switch-master', `${name} ${from} ${to}`]);
+  } else if (before.isDown && !after.isDown) events.push(['-sdown', master]);
+  const slave = (one: Instance): string => `slave ${addressOf(one)} ${one.host} ${one.port} @ ${name} ${to}`;
+  const sentinel = (one: Instance): string =>
+    `sentinel ${one.id} ${one.host} ${one.sentinelPort} @ ${name} ${to}`;
+  return [
+    ...events,
+    // After a switch a Sentinel announces all replicas again. node-redis notices the switch only by that.
+    ...changes('+slave', from === to ? replicasIn(before) : [], replicasIn(after), slave),
+    ...changes('+sentinel', otherSentinelsIn(before), otherSentinelsIn(after), sentinel),
+  ];
+}
+
+function* changes(
+  added: string,
+  before: readonly Instance[],
+  after: readonly Instance[],
+  describe: (one: Instance) => string,
+): Generator<SentinelEvent> {
+  for (const one of after) {
+    const known = find(before, one);
+    if (known === undefined) yield [added, describe(one)];
+    if (one.isUp !== (known?.isUp ?? true)) yield [one.isUp ? '-sdown' : '+sdown', describe(one)];
+  }
+  for (const one of before) if (one.isUp && find(after, one) === undefined) yield ['+sdown', describe(one)];
+}
+
+function find(instances: readonly Instance[], { member }: Instance): Instance | undefined {
+  return instances.find((one) => one.member === member);
+}

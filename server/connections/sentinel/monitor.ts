@@ -1,0 +1,111 @@
+import { isDeepStrictEqual } from 'node:util';
+import type { SentinelFacts } from '../../../cluster/membership/index.js';
+import type { Assembly } from '../../../cluster/node/index.js';
+import type { NodePart } from '../../../cluster/node-part.js';
+import { isLoopback } from '../../../cluster/transport/index.js';
+import type { ServerContext } from '../../execution/call/index.js';
+import { Question } from '../../execution/node/index.js';
+import { instancesOf, otherSentinelsIn, primaryOf, type View } from './view.js';
+
+// What Sentinel ports ask each other.
+const STEP_DOWN = 'step-down';
+const EXPECT = 'expect';
+const YES = 'yes';
+
+/** Keeps the view that the Sentinel port shows. */
+export class Monitor implements NodePart {
+  port = 0;
+  /** The number of switches that this process has seen. */
+  epoch = 0;
+  onChange: (before: View, after: View) => void = () => {};
+  private view: View | undefined;
+  /** See `SentinelFacts`; 0 while this node does not serve. */
+  private since = 0;
+  private isRetired = false;
+
+  constructor(
+    private readonly server: ServerContext,
+    private readonly cluster: Assembly,
+  ) {}
+
+  get facts(): SentinelFacts {
+    return { port: this.port, since: this.since, isUsed: this.cluster.followTraffic.doClientsFollow };
+  }
+
+  tick(): void {
+    this.refresh();
+  }
+
+  /** The node is about to stop. */
+  retire(): void {
+    this.isRetired = true;
+    this.refresh();
+  }
+
+  /** The current view; undefined while the node is in no cluster. */
+  refresh(): View | undefined {
+    const { node, gossip, availability } = this.cluster;
+    if (!node.ready) return undefined;
+    const isDown = availability.isCutOff;
+    if (isDown !== (this.since === 0)) this.serveSince(isDown ? 0 : this.latestSince());
+    const views = gossip.views();
+    if (views.some(({ facts }) => facts?.sentinel?.isUsed)) this.markUsed();
+    const before = this.view;
+    const instances = instancesOf(node.topology, views, !isDown && !this.isRetired);
+    const primary = isDown && before ? before.primary : primaryOf(node.topology, views, instances);
+    const view = { self: instances[0], instances, primary, isDown };
+    this.view = view;
+    this.server.roles.primary = primary.member === view.self.member ? undefined : primary;
+    if (before === undefined || isDeepStrictEqual(before, view)) return view;
+    if (before.primary.member !== primary.member) this.epoch++;
+    this.onChange(before, view);
+    return view;
+  }
+
+  /** From here on writers follow the lead, so the lead must not follow the writers. */
+  markUsed(): void {
+    this.cluster.followTraffic.doClientsFollow = true;
+  }
+
+  /** Tells all members that a client on this host is about to connect to a replica: see `Roles`. */
+  expectReplicaClient(view: View, host: string): void {
+    const question = [EXPECT, host, ...(isLoopback(host) ? [view.self.host] : [])].join(' ');
+    this.answer(question);
+    for (const { member, isUp } of otherSentinelsIn(view))
+      if (isUp) this.cluster.node.query(member, Question.Sentinel, question, () => {});
+  }
+
+  /** Asks the primary to give its place to another member. */
+  failOver({ self, primary }: View, done: (isMoved: boolean) => void): void {
+    if (primary.member === self.member) done(this.stepDown());
+    else if (primary.sentinelPort === undefined) done(false);
+    else
+      this.cluster.node.query(primary.member, Question.Sentinel, STEP_DOWN, (answer) => done(answer === YES));
+  }
+
+  answer(question: string): string {
+    const [kind, ...hosts] = question.split(' ');
+    if (kind === EXPECT)
+      for (const host of hosts) this.server.roles.expectReplicaClient(host, this.server.nowMs());
+    return kind === STEP_DOWN && this.stepDown() ? YES : '';
+  }
+
+  private stepDown(): boolean {
+    const { node, followTraffic } = this.cluster;
+    this.markUsed();
+    if (node.topology.unsharded) return followTraffic.succession.stepDown();
+    this.serveSince(this.latestSince());
+    return this.refresh()?.primary.member !== node.topology.self;
+  }
+
+  /** A time behind those of all other members, even if their clocks are ahead. */
+  private latestSince(): number {
+    const told = this.cluster.gossip.views().map(({ facts }) => facts?.sentinel?.since ?? 0);
+    return Math.max(this.server.nowMs(), ...told) + 1;
+  }
+
+  private serveSince(since: number): void {
+    this.since = since;
+    this.cluster.gossip.spread();
+  }
+}

@@ -1,0 +1,155 @@
+// The subcommands of SENTINEL.
+import { isLoopback } from '../../../cluster/transport/index.js';
+import type { ReplyWriter } from '../resp/index.js';
+import type { SentinelClient, SentinelCommand } from './client.js';
+import { type Fields, primaryFields, replicaFields, sentinelFields } from './fields.js';
+import { otherSentinelsIn, replicasIn, type View } from './view.js';
+
+const UNKNOWN_NAME = 'ERR No such master with that name';
+const CUT_OFF = 'MASTERDOWN this node reaches too few others to know the primary: ask another Sentinel';
+
+function writeFields(reply: ReplyWriter, fields: Fields): void {
+  reply.map(Object.keys(fields).length);
+  for (const text of Object.entries(fields).flat()) reply.bulk(String(text));
+}
+
+function writeAll(reply: ReplyWriter, all: readonly Fields[]): void {
+  reply.array(all.length);
+  for (const fields of all) writeFields(reply, fields);
+}
+
+/** A subcommand whose only argument is the primary's name. */
+function named(run: (client: SentinelClient, view: View, name: string) => void): SentinelCommand {
+  return [
+    3,
+    (client, [name]) => {
+      const { view } = client;
+      if (!client.sentinel.names.includes(name)) client.reply.error(UNKNOWN_NAME);
+      else if (view === undefined) client.reply.error(CUT_OFF);
+      else run(client, view, name);
+    },
+  ];
+}
+
+function instead(advice: string): SentinelCommand {
+  return [-2, ({ reply }) => reply.error(`ERR this Sentinel is part of a RingKV node: ${advice}`)];
+}
+
+/** Libraries go on to the next Sentinel after a null. */
+const address: SentinelCommand = [
+  3,
+  ({ reply, view, sentinel }, [name]) => {
+    if (view === undefined || view.isDown || !sentinel.names.includes(name)) return reply.nullArray();
+    sentinel.monitor.markUsed();
+    reply.array(2);
+    reply.bulk(view.primary.host);
+    reply.bulk(String(view.primary.port));
+  },
+];
+
+/** node-redis goes on to the next Sentinel after an error. After the flag `s_down` it would ask this one for ever. */
+const primary = named(({ reply, sentinel: { monitor } }, view, name) => {
+  if (view.isDown) return reply.error(CUT_OFF);
+  monitor.markUsed();
+  writeFields(reply, primaryFields(view, name, monitor.epoch));
+});
+
+/** redis-py goes on to the next Sentinel after the flag `s_down`, and gives up after an error. */
+const primaries: SentinelCommand = [
+  2,
+  ({ reply, view, sentinel: { names, monitor } }) => {
+    monitor.markUsed();
+    writeAll(reply, view === undefined ? [] : names.map((name) => primaryFields(view, name, monitor.epoch)));
+  },
+];
+
+const replicas = named(({ reply, sentinel, host }, view) => {
+  sentinel.monitor.expectReplicaClient(view, host);
+  writeAll(
+    reply,
+    replicasIn(view).map((one) => replicaFields(view, one)),
+  );
+});
+
+const checkQuorum = named(({ reply }, view) => {
+  const usable = `${1 + otherSentinelsIn(view).filter(({ isUp }) => isUp).length} usable Sentinels.`;
+  if (!view.isDown) return reply.simple(`OK ${usable} Quorum and failover authorization can be reached`);
+  const lack = 'Not enough available Sentinels to reach the';
+  reply.error(
+    `NOQUORUM ${usable} ${lack} specified quorum for this master. ${lack} majority and authorize a failover`,
+  );
+});
+
+const failOver = named((client, view) => {
+  const { reply, sentinel } = client;
+  const { protectedMode, sentinelRequirepass } = sentinel.server.settings.values;
+  if (
+    protectedMode &&
+    sentinelRequirepass === '' &&
+    !isLoopback(client.host) &&
+    client.host !== view.self.host
+  )
+    return reply.error(
+      "DENIED SENTINEL FAILOVER is accepted only from this node's machine. Set sentinel-requirepass, or protected-mode no",
+    );
+  const goOn = client.later();
+  const done = (isMoved: boolean): void => {
+    if (isMoved) reply.ok();
+    else reply.error('NOGOODSLAVE No suitable replica to promote');
+    goOn();
+  };
+  if (view.isDown) done(false);
+  else sentinel.monitor.failOver(view, done);
+});
+
+const HELP: readonly string[] = [
+  'SENTINEL <subcommand> [<arg> [value] [opt] ...]. Subcommands are:',
+  ...Object.entries({
+    'GET-MASTER-ADDR-BY-NAME <name>': 'The host and port of the node that clients should use.',
+    'MASTER <name>': 'The state of that node.',
+    MASTERS: 'The same for each sentinel-name.',
+    'REPLICAS <name>': 'The other nodes.',
+    'SENTINELS <name>': 'The Sentinel ports of the other nodes.',
+    'CKQUORUM <name>': 'Whether this node reaches enough others.',
+    'FAILOVER <name>': 'Move the lead to another node.',
+    MYID: 'The ID of this node.',
+    HELP: 'This text.',
+  }).flatMap(([usage, text]) => [usage, `    ${text}`]),
+];
+
+function help({ reply }: SentinelClient): void {
+  reply.array(HELP.length);
+  for (const line of HELP) reply.simple(line);
+}
+
+const ownCluster = instead('it shows only its own cluster, under the names in the setting sentinel-name');
+const noSettings = instead('it has no settings of its own. Use CONFIG on the port for data');
+const noElection = instead('it takes no part in the elections of Redis Sentinels');
+
+export const SUBCOMMANDS: Readonly<Record<string, SentinelCommand>> = {
+  'get-master-addr-by-name': address,
+  'get-primary-addr-by-name': address,
+  master: primary,
+  primary,
+  masters: primaries,
+  primaries,
+  replicas,
+  slaves: replicas,
+  sentinels: named(({ reply }, view) => writeAll(reply, otherSentinelsIn(view).map(sentinelFields))),
+  ckquorum: checkQuorum,
+  failover: failOver,
+  myid: [2, ({ reply, sentinel }) => reply.bulk(sentinel.id)],
+  'pending-scripts': [2, ({ reply }) => reply.array(0)],
+  help: [2, help],
+  monitor: ownCluster,
+  remove: ownCluster,
+  reset: instead('to forget a dead node, run ringkv remove or ringkv replace'),
+  set: noSettings,
+  config: noSettings,
+  flushconfig: noSettings,
+  debug: noSettings,
+  'info-cache': instead('send INFO to the port for data'),
+  'simulate-failure': instead('to try a failure, stop a node or send SENTINEL FAILOVER'),
+  'is-master-down-by-addr': noElection,
+  'is-primary-down-by-addr': noElection,
+};

@@ -1,0 +1,82 @@
+import type { MemberView } from '../../../cluster/membership/index.js';
+import { leaderOf, membersToBe, NOBODY, ONLY_GROUP, type Topology } from '../../../cluster/ring/index.js';
+import { clusterNode } from '../../execution/call/index.js';
+
+/** A member as a Sentinel shows it: a server, and a Sentinel if it has that port. */
+export interface Instance {
+  readonly member: number;
+  readonly id: string;
+  readonly host: string;
+  readonly port: number;
+  /** The port for clients that have asked by TLS. */
+  readonly tlsPort: number;
+  readonly sentinelPort: number | undefined;
+  readonly isUp: boolean;
+}
+
+export interface View {
+  readonly self: Instance;
+  readonly instances: readonly Instance[];
+  /** The node that clients should use. While `isDown`, it is the last such node. */
+  readonly primary: Instance;
+  /** This node cannot serve, so it does not know where clients should go. */
+  readonly isDown: boolean;
+}
+
+export function instancesOf(topology: Topology, views: readonly MemberView[], isSelfUp: boolean): Instance[] {
+  return [topology.self, ...topology.peers].map((member) => {
+    const { facts } = views[member];
+    const { id, host, port } = clusterNode(topology.members[member], views[member]);
+    const isUp = member === topology.self ? isSelfUp : topology.alive[member] === 1;
+    return {
+      member,
+      id,
+      host,
+      port,
+      tlsPort: facts?.tlsPort ?? port,
+      sentinelPort: facts?.sentinel?.port,
+      isUp,
+    };
+  });
+}
+
+/** The leader. In a sharded cluster it is the live member that has served longest, unless that one is leaving. */
+export function primaryOf(
+  topology: Topology,
+  views: readonly MemberView[],
+  instances: readonly Instance[],
+): Instance {
+  const [self] = instances;
+  if (topology.unsharded) {
+    const leader = leaderOf(topology);
+    const named = leader === NOBODY ? topology.firstLive[ONLY_GROUP] : leader;
+    return instances.find(({ member }) => member === named) ?? self;
+  }
+  const staying = new Set(membersToBe(topology.ring).map(({ name }) => topology.numberOf(name)));
+  const since = ({ member }: Instance): number =>
+    (staying.has(member) && views[member].facts?.sentinel?.since) || Number.MAX_SAFE_INTEGER;
+  const live = instances.filter(({ isUp }) => isUp);
+  return live.sort((a, b) => since(a) - since(b) || (a.id < b.id ? -1 : 1))[0] ?? self;
+}
+
+/** The view with the addresses that one client can use. `localHost` stands in for a host such as 0.0.0.0. */
+export function seenBy(view: View, isTls: boolean, localHost: string): View {
+  const seen = (one: Instance): Instance => ({
+    ...one,
+    host: /^[0.:]+$/.test(one.host) ? localHost : one.host,
+    port: isTls ? one.tlsPort : one.port,
+  });
+  return { ...view, self: seen(view.self), primary: seen(view.primary), instances: view.instances.map(seen) };
+}
+
+export function replicasIn({ instances, primary }: View): Instance[] {
+  return instances.filter(({ member }) => member !== primary.member);
+}
+
+export function otherSentinelsIn({ instances, self }: View): Instance[] {
+  return instances.filter(({ member, sentinelPort }) => member !== self.member && sentinelPort !== undefined);
+}
+
+export function addressOf({ host, port }: Instance): string {
+  return host.includes(':') ? `[${host}]:${port}` : `${host}:${port}`;
+}

@@ -1,0 +1,139 @@
+import { execFileSync } from 'node:child_process';
+import { copyFileSync, readFileSync, writeFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { afterAll, beforeAll, beforeEach, expect, it } from 'vitest';
+import { type CertificateFiles, certificates } from '../../../compat-tests/harness/certificates.js';
+import { temporaryFolder } from '../../../compat-tests/harness/servers.js';
+import { Settings } from '../../settings/config/settings.js';
+import { openCertificates } from './certificates.js';
+
+const DAY_MS = 86_400_000;
+
+let folder: ReturnType<typeof temporaryFolder>;
+/** Two authorities, and what each has signed. */
+let before: CertificateFiles;
+let after: CertificateFiles;
+let inUse: CertificateFiles;
+beforeAll(async () => {
+  folder = temporaryFolder();
+  [before, after] = await Promise.all(['before', 'after'].map((name) => certificates(folder.path, name)));
+  const place = (name: string): string => join(folder.path, name);
+  inUse = { ca: place('ca.crt'), cert: place('tls.crt'), key: place('tls.key') };
+});
+afterAll(() => folder.remove());
+
+const KINDS = ['ca', 'cert', 'key'] as const;
+beforeEach(() => {
+  for (const kind of KINDS) copyFileSync(before[kind], inUse[kind]);
+});
+
+/** What a node has, its log, and a clock to set. */
+function opened(flags: Record<string, string> = {}) {
+  const files = { 'tls-cert-file': inUse.cert, 'tls-key-file': inUse.key, 'tls-ca-cert-file': inUse.ca };
+  const settings = Settings.load({ flags: { tls: 'yes', ...files, ...flags }, env: {} });
+  const warnings: string[] = [];
+  const log = {
+    info: () => {},
+    warn: (_: object, text: string) => void warnings.push(text),
+    error: () => {},
+  };
+  const clock = { now: Date.now() - 100 * DAY_MS };
+  const tls = openCertificates(settings, log, () => clock.now)!;
+  return { settings, warnings, clock, tls, shown: () => tls.clients!.identity().cert };
+}
+
+it('files that were renewed in their places are taken once they fit and are at rest', () => {
+  const { tls, warnings, shown } = opened();
+  const [old, renewed] = [before, after].map(({ cert }) => readFileSync(cert));
+  tls.look();
+  copyFileSync(after.cert, inUse.cert);
+  for (let looks = 0; looks < 4; looks++) tls.look();
+  expect(shown()).toEqual(old);
+  expect(warnings).toEqual([expect.stringMatching(/those from before stay in use: .*key values mismatch/)]);
+  copyFileSync(after.key, inUse.key);
+  tls.look();
+  expect(shown()).toEqual(old);
+  tls.look();
+  expect(shown()).toEqual(renewed);
+  expect(warnings).toHaveLength(1);
+});
+
+it('one that has expired is not taken for a renewed one, unless somebody insists', async () => {
+  const { settings, clock, tls, warnings, shown } = opened();
+  const short = await certificates(folder.path, 'short', 1);
+  clock.now = Date.now() + 1.5 * DAY_MS;
+  for (const kind of KINDS) copyFileSync(short[kind], inUse[kind]);
+  for (let looks = 0; looks < 2; looks++) tls.look();
+  expect(warnings).toContainEqual(expect.stringMatching(/those from before stay in use: they expired on/));
+  expect(shown()).toEqual(readFileSync(before.cert));
+  expect(settings.set([['tls-cert-file', inUse.cert]])).toBeNull();
+  expect(shown()).toEqual(readFileSync(short.cert));
+});
+
+it('one for servers alone is not taken where nodes talk by TLS: they could not call each other', () => {
+  const [cert, key] = ['server-only.crt', 'server-only.key'].map((name) => join(folder.path, name));
+  const made = ['-newkey', 'rsa:2048', '-nodes', '-keyout', key, '-out', cert, '-subj', '/CN=a node'];
+  const use = ['-addext', 'extendedKeyUsage=serverAuth'];
+  execFileSync('openssl', ['req', '-x509', ...made, ...use], { stdio: 'ignore' });
+  const files = [
+    ['tls-cert-file', cert],
+    ['tls-key-file', key],
+  ] as const;
+  expect(opened().settings.set(files)).toBeNull();
+  expect(opened({ 'tls-cluster': 'yes' }).settings.set(files)).toMatch(/server and client authentication/);
+});
+
+it('authorities that are not whole are not taken: nobody would be believed', () => {
+  const { settings, tls, shown } = opened();
+  const identity = tls.clients!.identity();
+  const ca = readFileSync(after.ca, 'utf8');
+  for (const [text, why] of [
+    ['', /tls-ca-cert-file holds no certificate/],
+    [`${ca}${ca.slice(0, 500)}`, /certificate 2 in tls-ca-cert-file is damaged/],
+  ] as const) {
+    writeFileSync(inUse.ca, text);
+    expect(settings.set([['tls-ca-cert-file', inUse.ca]])).toMatch(why);
+  }
+  expect(tls.clients!.identity()).toBe(identity);
+  expect(shown()).toEqual(readFileSync(before.cert));
+});
+
+it('CONFIG SET takes certificate and key together, or neither', () => {
+  const { settings, shown } = opened();
+  const [cert, key] = [
+    ['tls-cert-file', after.cert],
+    ['tls-key-file', after.key],
+  ] as const;
+  expect(settings.set([cert])).toMatch(
+    /^ERR CONFIG SET failed \(possibly related to argument 'tls-cert-file'\) - Unable to update TLS configuration: /,
+  );
+  expect(settings.values.tlsCertFile).toBe(inUse.cert);
+  expect(settings.set([cert, key])).toBeNull();
+  expect(shown()).toEqual(readFileSync(after.cert));
+});
+
+it('whether clients have to show a certificate changes for who comes next', () => {
+  const { settings, tls } = opened();
+  const before = tls.clients!.identity();
+  expect(settings.set([['tls-auth-clients', 'no']])).toBeNull();
+  expect(tls.clients!.asksForCertificate()).toBe(false);
+  // By this the port sees that it has to begin anew.
+  expect(tls.clients!.identity()).not.toBe(before);
+});
+
+it('an end that comes near is told once a day, and seen in the figures', () => {
+  const { clock, tls, warnings } = opened();
+  const end = clock.now + tls.figures()['tls_server_cert_expires_in_seconds'] * 1000;
+  tls.look();
+  expect(warnings).toEqual([]);
+  for (const daysLeft of [13.5, 13.4, 12.5, -0.5]) {
+    clock.now = end - daysLeft * DAY_MS;
+    tls.look();
+  }
+  expect(warnings).toEqual([
+    expect.stringMatching(/expires soon/),
+    expect.stringMatching(/expires soon/),
+    expect.stringMatching(/has expired/),
+  ]);
+  expect(tls.figures()['tls_server_cert_expires_in_seconds']).toBeLessThan(0);
+});

@@ -1,0 +1,109 @@
+import { X509Certificate } from 'node:crypto';
+import { existsSync, readdirSync, readFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { createSecureContext, type SecureContext } from 'node:tls';
+import type { Identity, TlsFiles } from '../../../cluster/transport/index.js';
+import { SettingError, type SettingValues } from '../../settings/config/index.js';
+
+const BEGIN = '-----BEGIN ';
+const CERTIFICATE = /^(X509 |TRUSTED )?CERTIFICATE-----/;
+/** The extended key usages of servers and of clients (RFC 5280); a certificate that names none is for all. */
+const BOTH_ENDS = ['1.3.6.1.5.5.7.3.1', '1.3.6.1.5.5.7.3.2'];
+
+/** What is in the files, not looked at. Throws SettingError: one is missing. */
+export function readFiles({ tlsCertFile, tlsKeyFile, tlsCaCertFile, tlsCaCertDir }: SettingValues): TlsFiles {
+  const authorities = [
+    ...(tlsCaCertFile === '' ? [] : [contentOf('tls-ca-cert-file', tlsCaCertFile)]),
+    ...(tlsCaCertDir === '' ? [] : authoritiesIn(tlsCaCertDir)),
+  ];
+  return {
+    cert: contentOf('tls-cert-file', tlsCertFile),
+    key: contentOf('tls-key-file', tlsKeyFile),
+    ca: authorities.length === 0 ? undefined : Buffer.from(authorities.join('\n')),
+  };
+}
+
+/** As OpenSSL does, this trusts only the files that are named by a hash, and passes over dead links. */
+function authoritiesIn(folder: string): Buffer[] {
+  let names: string[];
+  try {
+    names = readdirSync(folder).filter((name) => /^[0-9a-f]{8}\.\d+$/.test(name));
+  } catch (error) {
+    throw new SettingError(`tls-ca-cert-dir cannot be read: ${(error as Error).message}`);
+  }
+  const paths = names.sort().map((name) => join(folder, name));
+  return paths.filter(existsSync).map((path) => contentOf('tls-ca-cert-dir', path));
+}
+
+function contentOf(name: string, path: string): Buffer {
+  if (path === '') throw new SettingError(`${name} is empty; tls and tls-cluster need it`);
+  try {
+    return readFileSync(path);
+  } catch (error) {
+    throw new SettingError(`${name} cannot be read: ${(error as Error).message}`);
+  }
+}
+
+/** Until when others believe an identity, ms since 1970. */
+export interface Expiry {
+  /** The certificate, or what follows in its file. */
+  readonly certificate: number;
+  /** The authorities above it, as far as the node knows them; infinite: it knows none. */
+  readonly authority: number;
+}
+
+export interface Loaded {
+  readonly identity: Identity;
+  readonly expiry: Expiry;
+  /** Both ends of a connection may show this certificate. */
+  readonly isForBothEnds: boolean;
+}
+
+/** Throws SettingError: what was read does not fit together, or is not whole. */
+export function identityOf({ cert, key, ca }: TlsFiles): Loaded {
+  let context: SecureContext;
+  try {
+    context = createSecureContext({ cert, key, ca });
+  } catch (error) {
+    throw new SettingError(
+      `tls-cert-file, tls-key-file and tls-ca-cert-file cannot be used: ${(error as Error).message}`,
+    );
+  }
+  const own = certificatesIn('tls-cert-file', cert);
+  const authorities = ca === undefined ? [] : certificatesIn('tls-ca-cert-file', ca);
+  return {
+    identity: { cert, key, ca, context },
+    expiry: {
+      certificate: Math.min(...own.map(endOf)),
+      authority: endOfAuthorities(own.at(-1)!, authorities),
+    },
+    isForBothEnds: BOTH_ENDS.every((use) => own[0]!.keyUsage?.includes(use) ?? true),
+  };
+}
+
+/** OpenSSL takes a file of authorities in which there is none, or half of them, for a short list: nobody would be believed. */
+function certificatesIn(name: string, file: Buffer): X509Certificate[] {
+  const parts = file.toString('latin1').split(BEGIN).slice(1);
+  const found = parts.filter((part) => CERTIFICATE.test(part));
+  if (found.length === 0) throw new SettingError(`${name} holds no certificate`);
+  return found.map((part, i) => {
+    try {
+      return new X509Certificate(`${BEGIN}${part}`);
+    } catch (error) {
+      throw new SettingError(`certificate ${i + 1} in ${name} is damaged: ${(error as Error).message}`);
+    }
+  });
+}
+
+function endOf({ validTo }: X509Certificate): number {
+  return Date.parse(validTo);
+}
+
+/** Of an authority that was renewed with its old key the newest certificate counts. */
+function endOfAuthorities(signed: X509Certificate, authorities: readonly X509Certificate[]): number {
+  const above = authorities.filter((one) => signed.checkIssued(one) && signed.verify(one.publicKey));
+  if (above.length === 0) return Number.POSITIVE_INFINITY;
+  const newest = above.reduce((best, one) => (endOf(one) > endOf(best) ? one : best));
+  const others = authorities.filter((one) => !above.includes(one));
+  return Math.min(endOf(newest), endOfAuthorities(newest, others));
+}

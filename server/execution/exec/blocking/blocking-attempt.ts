@@ -1,0 +1,118 @@
+import type { AwaitedKey, Visit } from '../../../../cluster/blocking/index.js';
+import type { Operation } from '../../../../cluster/replication/index.js';
+import { slotOf } from '../../../../cluster/ring/index.js';
+import type { PeerId } from '../../../../cluster/rpc/index.js';
+import {
+  available,
+  isForGroup,
+  rowOf,
+  STREAM,
+  TOMBSTONE,
+  UnreadablePage,
+} from '../../../../storage/values/index.js';
+import type { Awaited } from '../../call/index.js';
+import { encodeCommand } from '../call-codec.js';
+import { type CallOwner, CommandCall } from '../command-call.js';
+import type { ExecHost } from '../exec-host.js';
+import { withPagesExplained } from '../working-set.js';
+
+/** The answer to a client that has to wait: no reply begins so. What follows is its ticket. */
+export const WAITS = '@';
+
+/**
+ * A blocking command on the coordinator of one of its slots: it takes what is there if it is the client's turn. Otherwise the client gets a place in
+ * the queues of its keys, in the same step.
+ */
+export class BlockingAttempt extends CommandCall {
+  /** Takes from this key. */
+  chosen: string | undefined;
+  private readonly queues = this.server.blocking.blocking.queues;
+
+  constructor(
+    { server, coordinator }: ExecHost,
+    { argv, row, client, settings }: Pick<CommandCall, 'argv' | 'row' | 'client' | 'settings'>,
+    private readonly awaited: Awaited,
+    private readonly visit: Visit,
+    /** The client's node. */
+    private readonly peer: PeerId,
+    owner: CallOwner,
+  ) {
+    super(server, coordinator);
+    this.init(argv, row, client, owner, server.nowMs());
+    this.applySettings(settings);
+    // Who only gets a place changes nothing.
+    this.isWrite = visit.takes;
+    this.serial &&= visit.takes;
+    const keys = new Set([...this.keysHere, ...(awaited.target === undefined ? [] : [awaited.target])]);
+    this.takeKeys(Array.from(keys, (key) => ({ db: this.db, key })));
+  }
+
+  override run(operation: Operation | null): void {
+    try {
+      this.takeOrWait(operation);
+    } catch (error) {
+      if (!(error instanceof UnreadablePage) || operation?.wrote) throw error;
+      this.queues.leave({ peer: this.peer, id: this.visit.id });
+      this.reply.take();
+      this.reply.error((withPagesExplained(error) as Error).message);
+    }
+  }
+
+  private takeOrWait(operation: Operation | null): void {
+    // Who arrives may change the key without taking anything: the first `XREADGROUP` of a consumer makes that one.
+    this.operation = operation;
+    const { visit, awaited, queues, peer } = this;
+    const waiter = { peer, id: visit.id };
+    const keys = this.keysHere.map(
+      (key): AwaitedKey => ({
+        db: this.physical[this.db],
+        slot: visit.slot,
+        key,
+        type: awaited.type,
+        of: awaited.of?.(key) ?? '',
+        most: awaited.most ?? 1,
+      }),
+    );
+    this.chosen = visit.takes ? keys.find((key) => this.mayTake(key) || this.isDue(key))?.key : undefined;
+    if (this.chosen !== undefined) {
+      queues.leave(waiter);
+      return super.run(operation);
+    }
+    if (visit.takes && visit.ticket === 0) for (const { key } of keys) awaited.arrives?.(this, key);
+    let { ticket } = visit;
+    for (const key of keys) ticket = queues.join(key, this.recordOf(key.key), waiter, ticket);
+    if (!visit.takes) for (const key of keys) if (this.isDue(key)) queues.callNow(key, waiter);
+    this.reply.take();
+    this.reply.raw(`${WAITS}${ticket}`);
+  }
+
+  override encode(): string | undefined {
+    return encodeCommand(this.settings, this.argv, this.visit);
+  }
+
+  private mayTake(place: AwaitedKey): boolean {
+    const { visit, queues, peer } = this;
+    const { key, type, of = '' } = place;
+    const found = this.typeOf(key);
+    if (type === STREAM && (found === STREAM || found === TOMBSTONE)) {
+      const elements = this.elements(key, type);
+      const row = rowOf(elements.large ?? { keys: () => elements.names() });
+      const count = available({ row, textOf: (name) => elements.get(name) }, of);
+      return queues.mayTake(place, { peer, id: visit.id }, count);
+    }
+    if (found === type) return queues.mayTake(place, { peer, id: visit.id }, this.elements(key, type).size);
+    // Of the wrong type: an error for who has just come, and nothing to who waits already.
+    return found !== TOMBSTONE && (visit.ticket === 0 || isForGroup(of));
+  }
+
+  private isDue({ key, type }: AwaitedKey): boolean {
+    const { awaited } = this;
+    return awaited.isDue !== undefined && this.typeOf(key) === type && awaited.isDue(this, key);
+  }
+
+  /** What it waits for in this slot. */
+  private get keysHere(): string[] {
+    const { awaited, visit } = this;
+    return [...new Set(awaited.keys)].filter((key) => slotOf(key) === visit.slot);
+  }
+}

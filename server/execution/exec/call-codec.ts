@@ -1,0 +1,268 @@
+import { constants } from 'node:buffer';
+import type { Visit } from '../../../cluster/blocking/index.js';
+import { Failure, NO_ROOM, TOO_LONG } from '../../../cluster/rpc/index.js';
+import { packStrings, unpackStrings } from '../../../storage/values/index.js';
+import type { ExecOutcome, QueuedCommand, ScriptReport, WatchedKey } from '../../connections/client/index.js';
+import type { ReplyBytes, RespVersion } from '../../connections/resp/index.js';
+import { ALL_RIGHTS, type Denial, type Rights, rightsFrom } from '../../settings/acl/index.js';
+import type { CommandTable } from '../table/index.js';
+import type { ScriptCaller } from './scripts/script-caller.js';
+
+/** What of a client's state goes along with its commands to another node. */
+export interface RemoteSettings {
+  readonly db: number;
+  readonly resp: RespVersion;
+  readonly readLevel: number;
+  readonly writeLevel: number;
+  readonly stage?: Stage | undefined;
+  /** CLIENT NO-TOUCH. */
+  readonly noTouch?: boolean;
+  /** KV.FOLLOW JOIN. */
+  readonly isFollower?: boolean;
+  /** See `pieces/long-set.ts`. */
+  readonly isStaged?: boolean;
+}
+
+/**
+ * Of one slot's part of a transaction over several. `trial`: it writes nothing. `tried`: all parts have passed their trial, so no size refuses it.
+ * Of any request, `joint`: see `joint.ts`.
+ */
+export type Stage = 'trial' | 'tried' | 'joint';
+
+/** One command of a client. `visit`: it is a blocking one, at the coordinator of one of its slots. */
+export interface RemoteCommand {
+  readonly kind: 'command';
+  readonly argv: string[];
+  readonly visit?: Visit;
+}
+
+export type RemoteRequest = { readonly settings: RemoteSettings } & (
+  | RemoteCommand
+  | { readonly kind: 'watch'; readonly keys: string[] }
+  | {
+      readonly kind: 'exec';
+      readonly watches: WatchedKey[];
+      readonly queued: QueuedCommand[];
+      readonly caller?: ScriptCaller;
+    }
+);
+
+export const GARBLED = Failure.of('ERR a garbled answer from another node');
+/** A script has used up its turn, and goes on as a long script on its client's node. That node knows it by its text: frozen. */
+export const TURN_USED_UP = Failure.of(
+  'ERR the script ran for longer than busy-reply-threshold allows; nothing of it was applied',
+);
+
+const COMMAND = 'c';
+const EXEC = 'x';
+/** An EXEC with its `ScriptCaller` as the last part. */
+const CALLED_EXEC = 's';
+const WATCH = 'w';
+const VISIT = 'b';
+/** In front of the settings. */
+const NO_TOUCH = 'n';
+const FOLLOWER = 'f';
+const STAGED = 's';
+const HEAD = /^(s)?(f)?(n)?(\d+) ([23]) (-?\d+) (-?\d+)(?: (trial|tried|joint))?$/;
+
+export function encodeCommand(
+  settings: RemoteSettings,
+  argv: readonly string[],
+  visit?: Visit,
+): string | undefined {
+  if (visit === undefined) return packStrings([COMMAND, head(settings), ...argv]);
+  const { id, ticket, takes, slot } = visit;
+  return packStrings([VISIT, head(settings), `${id} ${ticket} ${takes ? 1 : 0} ${slot}`, ...argv]);
+}
+
+export function encodeWatch(settings: RemoteSettings, keys: readonly string[]): string | undefined {
+  return packStrings([WATCH, head(settings), ...keys]);
+}
+
+export function encodeExec(
+  settings: RemoteSettings,
+  watches: readonly WatchedKey[],
+  queued: readonly QueuedCommand[],
+  caller?: ScriptCaller,
+): string | undefined {
+  const parts = [caller === undefined ? EXEC : CALLED_EXEC, head(settings), String(watches.length)];
+  for (const { db, key, state } of watches) parts.push(String(db), key, state);
+  for (const { db, argv } of queued) {
+    parts.push(String(db), String(argv.length));
+    // One by one: hundreds of thousands of arguments to `push` would not fit on the stack.
+    for (const argument of argv) parts.push(argument);
+  }
+  if (caller !== undefined) parts.push(encodeCaller(caller));
+  return packStrings(parts);
+}
+
+/** undefined when it is garbled or names a command this node does not have. */
+export function decodeRequest(payload: string, table: CommandTable): RemoteRequest | undefined {
+  const parts = unpackStrings(payload);
+  const settings = parts === undefined ? undefined : parseHead(parts[1]);
+  if (parts === undefined || settings === undefined) return undefined;
+  if (parts[0] === COMMAND && parts.length > 2) return { kind: 'command', settings, argv: parts.slice(2) };
+  if (parts[0] === VISIT && parts.length > 3) {
+    const [id, ticket, takes, slot] = parts[2].split(' ').map(Number);
+    const visit = { id, ticket, takes: takes === 1, slot };
+    return { kind: 'command', settings, argv: parts.slice(3), visit };
+  }
+  if (parts[0] === WATCH && parts.length > 2) return { kind: 'watch', settings, keys: parts.slice(2) };
+  if (parts[0] === EXEC) return decodeExec(settings, parts, table);
+  const caller = parts[0] === CALLED_EXEC ? decodeCaller(parts.pop()!) : undefined;
+  const request = caller && decodeExec(settings, parts, table);
+  return request && { ...request, caller: caller! };
+}
+
+function encodeCaller(caller: ScriptCaller): string {
+  const { userName, rights, renames, isOutOfMemory, lacksReplicas, isMonitored, reads } = caller;
+  const flags =
+    (isOutOfMemory ? 'o' : '') +
+    (isMonitored ? 'm' : '') +
+    (reads === 'reported' ? 't' : '') +
+    (lacksReplicas ? 'r' : '');
+  return packStrings([flags, userName, rights.isAll ? '' : rights.text, ...renames.flat()])!;
+}
+
+function decodeCaller(text: string): ScriptCaller | undefined {
+  const parts = unpackStrings(text);
+  if (parts === undefined || parts.length < 3 || parts.length % 2 === 0) return undefined;
+  const [flags, userName, rules, ...names] = parts;
+  const rights = decodeRights(rules);
+  const renames = names.flatMap((from, i) => (i % 2 === 0 ? [[from, names[i + 1]] as const] : []));
+  const reads = flags.includes('t') ? 'reported' : 'ignored';
+  const [isOutOfMemory, lacksReplicas, isMonitored] = ['o', 'r', 'm'].map((flag) => flags.includes(flag));
+  return rights && { userName, rights, renames, isOutOfMemory, lacksReplicas, isMonitored, reads };
+}
+
+function decodeRights(text: string): Rights | undefined {
+  try {
+    return text === '' ? ALL_RIGHTS : rightsFrom(text);
+  } catch {
+    // Rules that this node cannot read: the request is not run.
+    return undefined;
+  }
+}
+
+/** What could not be done has its error in the place of each reply. */
+export function replyAt(outcome: NonNullable<ExecOutcome>, index: number): ReplyBytes {
+  return outcome instanceof Failure ? `-${outcome.line}\r\n` : outcome[index];
+}
+
+/** Of an EXEC. That of a WATCH has a state for each key in the place of the replies. */
+export function encodeOutcome(outcome: ExecOutcome, reports?: readonly ScriptReport[]): string {
+  if (outcome === null) return packStrings(['aborted'])!;
+  const parts = outcome instanceof Failure ? ['error', outcome.line] : repliesOf(outcome, reports);
+  return (parts && packStrings(parts)) ?? TOO_LONG;
+}
+
+function repliesOf(outcome: readonly ReplyBytes[], reports?: readonly ScriptReport[]): string[] | undefined {
+  const length = outcome.reduce((sum, reply) => sum + lengthOf(reply), 0);
+  if (length > constants.MAX_STRING_LENGTH) return undefined;
+  if (reports === undefined) return ['ok', ...outcome.map(encodeReply)];
+  const lists = reports
+    .flatMap(({ shown, reads, denials }) => [shown, reads, denials.map(encodeDenial)])
+    .map((list) => packStrings(list));
+  const packed = lists.every((list) => list !== undefined) ? packStrings(lists) : undefined;
+  return packed === undefined ? undefined : ['reported', packed, ...outcome.map(encodeReply)];
+}
+
+function decodeReports(packed: string): ScriptReport[] {
+  const lists = (unpackStrings(packed) ?? []).map((list) => unpackStrings(list) ?? []);
+  const reports: ScriptReport[] = [];
+  for (let at = 0; at + 3 <= lists.length; at += 3)
+    reports.push({ shown: lists[at], reads: lists[at + 1], denials: lists[at + 2].map(decodeDenial) });
+  return reports;
+}
+
+function encodeDenial({ reason, object }: Denial): string {
+  return `${reason} ${object}`;
+}
+
+function decodeDenial(text: string): Denial {
+  const end = text.indexOf(' ');
+  return { reason: text.slice(0, end) as Denial['reason'], object: text.slice(end + 1) };
+}
+
+/** A reply to another node's command, as it travels. */
+export function encodeReply(reply: ReplyBytes): string {
+  if (typeof reply === 'string') return reply;
+  return lengthOf(reply) > constants.MAX_STRING_LENGTH ? TOO_LONG : reply.join('');
+}
+
+function lengthOf(reply: ReplyBytes): number {
+  return typeof reply === 'string' ? reply.length : reply.reduce((sum, part) => sum + part.length, 0);
+}
+
+export function decodeAnswer(answer: string): { outcome: ExecOutcome; reports?: readonly ScriptReport[] } {
+  if (answer === TOO_LONG || answer === NO_ROOM) return { outcome: Failure.inReply(answer)! };
+  const parts = unpackStrings(answer);
+  if (parts?.[0] === 'ok') return { outcome: parts.slice(1) };
+  if (parts?.[0] === 'reported' && parts.length > 1)
+    return { outcome: parts.slice(2), reports: decodeReports(parts[1]) };
+  if (parts?.[0] === 'aborted') return { outcome: null };
+  if (parts?.[1] === undefined) return { outcome: GARBLED };
+  return { outcome: parts[1] === TURN_USED_UP.line ? TURN_USED_UP : Failure.parse(parts[1]) };
+}
+
+function decodeExec(
+  settings: RemoteSettings,
+  parts: string[],
+  table: CommandTable,
+): Extract<RemoteRequest, { kind: 'exec' }> | undefined {
+  const watches: WatchedKey[] = [];
+  let at = 3;
+  for (let left = Number(parts[2]); left > 0; left--, at += 3) {
+    if (at + 3 > parts.length) return undefined;
+    watches.push({ db: Number(parts[at]), key: parts[at + 1], state: parts[at + 2] });
+  }
+  const queued: QueuedCommand[] = [];
+  while (at < parts.length) {
+    const end = at + 2 + Number(parts[at + 1]);
+    if (!(end <= parts.length) || end <= at + 2) return undefined;
+    const argv = parts.slice(at + 2, end);
+    const row = table.resolve(argv);
+    if (typeof row === 'string') return undefined;
+    queued.push({ db: Number(parts[at]), argv, row });
+    at = end;
+  }
+  return { kind: 'exec', settings, watches, queued };
+}
+
+function head(settings: RemoteSettings): string {
+  const { db, resp, readLevel, writeLevel, stage, noTouch, isFollower, isStaged } = settings;
+  const flags = (isStaged ? STAGED : '') + (isFollower ? FOLLOWER : '') + (noTouch ? NO_TOUCH : '');
+  const levels = `${flags}${db} ${resp} ${readLevel} ${writeLevel}`;
+  return stage === undefined ? levels : `${levels} ${stage}`;
+}
+
+/** Most commands come with the settings of the one before. */
+let lastHead = '';
+let lastSettings: RemoteSettings | undefined;
+
+function parseHead(text = ''): RemoteSettings | undefined {
+  if (text !== lastHead) {
+    lastSettings = settingsIn(text);
+    lastHead = text;
+  }
+  return lastSettings;
+}
+
+function settingsIn(text: string): RemoteSettings | undefined {
+  const [, staged, follower, noTouch, ...words] = HEAD.exec(text) ?? [];
+  if (words.length === 0) return undefined;
+  const [db, resp, readLevel, writeLevel] = words.map(Number);
+  const levels = {
+    db,
+    resp: resp as RespVersion,
+    readLevel,
+    writeLevel,
+    stage: words[4] as Stage | undefined,
+  };
+  return {
+    ...levels,
+    ...(noTouch && { noTouch: true }),
+    ...(follower && { isFollower: true }),
+    ...(staged && { isStaged: true }),
+  };
+}

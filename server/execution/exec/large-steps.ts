@@ -1,0 +1,110 @@
+import type { LongWork } from '../../../cluster/long-work.js';
+import type { Request } from '../../../cluster/replication/index.js';
+import { Failure } from '../../../cluster/rpc/index.js';
+import { loadAll, type RecordEntry, type RecordStore } from '../../../storage/records/index.js';
+import { requestBytes, SMALL_STEP_KEYS, unmeasuredKeys } from '../../settings/config/index.js';
+import type { ServerContext } from '../call/index.js';
+import { argumentBytes, loadedBytes, registerRefusal, valueMemory, valuesRefusal } from './step-memory.js';
+
+/** Records that are in memory together while a step is measured. */
+const KEYS_AT_ONCE = 512;
+/** A step that needs less than this share of a request's memory runs beside the next one. */
+const LIGHT_SHARE = 1 / 32;
+
+export type Commands = readonly { readonly argv: readonly string[] }[];
+
+/** A request with so many keys that their records may not fit into memory together. */
+interface LargeStep {
+  readonly request: Request;
+  readonly sentBytes: number;
+  /** The step fits, with arguments and stored values of `textBytes`. */
+  start(textBytes: number): void;
+  refuse(failure: Failure): void;
+}
+
+/**
+ * Lets the large steps of this node's clients start, one at a time.
+ *
+ * Every replica holds all records of a step in memory at once, and the request does not tell how long the stored
+ * values are. So this node first measures its own copies, a few at a time, while it serves other clients. A step that
+ * is refused here was never sent.
+ */
+export class LargeSteps {
+  /** The first one is being measured, or is under way. */
+  private readonly queue: LargeStep[] = [];
+
+  constructor(
+    private readonly server: ServerContext,
+    private readonly store: () => RecordStore,
+    private readonly work: LongWork,
+  ) {}
+
+  /** Whether the request has to be measured. `isFollowed`: later requests of its connection would overtake it meanwhile. */
+  takes(
+    { keys, serial, hold, isFollower }: Request & { readonly isFollower?: boolean },
+    isFollowed = false,
+  ): boolean {
+    if (serial && keys.count > SMALL_STEP_KEYS) return true;
+    if (keys.count === 1 || isFollowed || isFollower || hold !== undefined) return false;
+    return keys.count > unmeasuredKeys(this.server.settings.values);
+  }
+
+  /** Once the step has started, the next one waits for `end`. */
+  add(
+    request: Request,
+    commands: Commands,
+    start: LargeStep['start'],
+    refuse: LargeStep['refuse'] = (failure) => request.finish(failure),
+  ): void {
+    const sentBytes = commands.reduce((sum, { argv }) => sum + argumentBytes(argv), 0);
+    const step = { request, sentBytes, start, refuse };
+    if (this.fits(step, sentBytes) && this.queue.push(step) === 1) this.measure(step, 0, sentBytes);
+  }
+
+  /** Does nothing for a request that is no large step. */
+  end(request: Request): void {
+    if (this.queue[0]?.request !== request) return;
+    this.queue.shift();
+    const [next] = this.queue;
+    if (next !== undefined) this.work.soon(() => this.measure(next, 0, next.sentBytes));
+  }
+
+  /** Refuses a step that does not fit. If it runs in pieces instead, it keeps its turn. */
+  private fits({ request, sentBytes, refuse }: LargeStep, textBytes: number): boolean {
+    const refusal =
+      (request.serial ? registerRefusal(this.server, request.keys.count, textBytes) : null) ??
+      valuesRefusal(this.server, textBytes - sentBytes);
+    if (refusal === null) return true;
+    refuse(Failure.parse(refusal.message));
+    return false;
+  }
+
+  private measure(step: LargeStep, from: number, textBytes: number): void {
+    const { keys } = step.request;
+    if (!this.fits(step, textBytes)) return;
+    if (from >= keys.count) return this.start(step, textBytes);
+    const end = Math.min(
+      keys.count,
+      from + Math.min(KEYS_AT_ONCE, unmeasuredKeys(this.server.settings.values)),
+    );
+    const store = this.store();
+    const { isReplica } = this.server.topology()!;
+    const entries: RecordEntry[] = [];
+    for (let i = from; i < end; i++) {
+      const { db, slot, key } = keys.at(i);
+      if (isReplica[slot] === 1) entries.push(store.pin(db, slot, key));
+    }
+    loadAll(store, entries, () => {
+      const bytes = entries.reduce((sum, { record }) => sum + loadedBytes(record), textBytes);
+      for (const entry of entries) store.unpin(entry);
+      this.work.soon(() => this.measure(step, end, bytes));
+    });
+  }
+
+  private start({ request, start }: LargeStep, textBytes: number): void {
+    const isLight =
+      valueMemory(this.server, textBytes) < requestBytes(this.server.settings.values) * LIGHT_SHARE;
+    if (isLight && request.keys.count <= SMALL_STEP_KEYS) this.end(request);
+    start(textBytes);
+  }
+}

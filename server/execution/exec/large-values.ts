@@ -1,0 +1,122 @@
+import { ClusterLevel } from '../../../cluster/ring/index.js';
+import {
+  type Changes,
+  type Content,
+  chunked,
+  inherited,
+  type NewDot,
+} from '../../../cluster/versions/index.js';
+import {
+  CHUNKS,
+  ChunkedString,
+  type KeyRecord,
+  LargeVersion,
+  patchedText,
+  type RangeWrite,
+  STREAM,
+  STRING,
+} from '../../../storage/values/index.js';
+import { MARKS_DB, type ServerContext } from '../call/index.js';
+import { KEEP_EXPIRY, textIn, type Value } from '../table/index.js';
+import { FEW_EDITS, KeyAccess } from './key-access.js';
+
+/** A long string as a command sees it. Reading all of it counts against `max-command-memory`. */
+class LongValue implements Value {
+  readonly type = STRING;
+  private whole: string | undefined;
+
+  constructor(
+    readonly chunks: ChunkedString,
+    readonly expireAt: number,
+    private readonly readWhole: () => string,
+  ) {}
+
+  get payload(): string {
+    this.whole ??= this.readWhole();
+    return this.whole;
+  }
+}
+
+/** The bytes of the chunks in which these short patches begin. */
+function bytesOfChunks(patches: readonly RangeWrite[]): number {
+  const firsts = new Set(patches.map(([offset]) => Math.floor(offset / CHUNKS.bytes)));
+  return patches.reduce((sum, [, bytes]) => sum + bytes.length, firsts.size * CHUNKS.bytes);
+}
+
+/** Whether all members can take long strings in chunks, and values that move between keys. */
+export function hasChunks(server: ServerContext): boolean {
+  return (server.topology()?.clusterLevel ?? 0) >= ClusterLevel.Chunks;
+}
+
+/** The operations of a handler whose cost does not grow with a large value. */
+export abstract class LargeValues extends KeyAccess {
+  /** The staged value of a long `SET`, which takes the place of the one in its arguments. */
+  protected stagedValue: Value | undefined;
+
+  override look(key: string, db = this.db): Value | undefined {
+    const value = super.look(key, db);
+    if (!(value instanceof LargeVersion)) return value;
+    const { chunks, expireAt } = value;
+    return chunks ? new LongValue(chunks, expireAt, () => this.wholeText(key, value)!) : value;
+  }
+
+  override write(key: string, payload: string, expireAt: number, db = this.db): void {
+    const staged = this.stagedValue;
+    if (staged?.chunks === undefined) return super.write(key, staged?.payload ?? payload, expireAt, db);
+    const keeps = expireAt === KEEP_EXPIRY;
+    const until = keeps ? (this.look(key, db)?.expireAt ?? 0) : expireAt;
+    this.writeChunks(key, db, () => staged.chunks!, until, keeps ? 'value' : 'all');
+  }
+
+  patch(key: string, patches: readonly RangeWrite[], length: number, db = this.db, expireAt?: number): void {
+    const value = this.read(key, db);
+    const isLong = Math.max(length, textIn(value).length) > CHUNKS.above && hasChunks(this.server);
+    if (value?.chunks === undefined && !isLong)
+      return this.write(key, patchedText(value?.payload ?? '', patches, length), expireAt ?? KEEP_EXPIRY, db);
+    const patched = (dot: NewDot): ChunkedString =>
+      (value?.chunks ?? ChunkedString.of(value?.payload ?? '', dot)).patched(patches, length, dot);
+    if (this.whole !== this || patches.length > FEW_EDITS)
+      this.whole.workingSet.patch(db, key, bytesOfChunks(patches), value?.chunks?.length ?? length);
+    this.writeChunks(key, db, patched, expireAt ?? value?.expireAt ?? 0, expireAt ? 'all' : 'value');
+  }
+
+  stagePiece(name: string, piece: RangeWrite, expireAt: number): void {
+    this.patch(name, [piece], piece[0] + piece[1].length, MARKS_DB, expireAt);
+  }
+
+  move(key: string, value: Value): void {
+    const { chunks, expireAt } = value;
+    if (chunks !== undefined) return this.writeChunks(key, this.db, () => chunks, expireAt, 'all');
+    if (!(value instanceof LargeVersion) || !this.mayInherit(value)) return this.put(key, value, expireAt);
+    const index = this.placeOf(key);
+    const dot = this.coordinator.nextDot(this.operation!, this.placeThere(index));
+    // The clock may have been set back.
+    if (value.collection.elements.sum.newest >= dot.hlc) return this.put(key, value, expireAt);
+    const contentOf = (record: KeyRecord | null): Content =>
+      inherited(record, dot, value, expireAt, this.writers);
+    this.coordinator.change(this.operation!, this.placeThere(index), contentOf, dot);
+  }
+
+  /**
+   * Outside the register of an unsharded cluster, other nodes may write the target meanwhile, and a move would drop
+   * their elements. Streams merge by rules of their own, which know no moves.
+   */
+  private mayInherit({ type }: LargeVersion): boolean {
+    const topology = this.server.topology()!;
+    const isOrdered = topology.alone || (topology.unsharded && this.operation!.request.serial);
+    return isOrdered && type !== STREAM && hasChunks(this.server);
+  }
+
+  private writeChunks(
+    key: string,
+    db: number,
+    chunksBy: (dot: NewDot) => ChunkedString,
+    expireAt: number,
+    changes: Changes,
+  ): void {
+    this.changeAt(this.placeOf(key, db), (record, dot) => {
+      const chunks = new ChunkedString(chunksBy(dot).elements.copy());
+      return chunked(record, this.expiredUpTo, dot, chunks, expireAt, changes, this.writers);
+    });
+  }
+}

@@ -1,0 +1,169 @@
+import { type NewDot, versionsOf } from '../../../../cluster/versions/index.js';
+import { PIECES, StagedBody } from '../../../../storage/records/index.js';
+import {
+  type Element,
+  elementOf,
+  fnv1a,
+  type KeyRecord,
+  liesByName,
+  type Ranked,
+  type Version,
+  visible,
+} from '../../../../storage/values/index.js';
+import type { ReplyBytes } from '../../../connections/resp/index.js';
+import type { Staged } from '../../table/index.js';
+import type { CommandCall } from '../command-call.js';
+import type { ExecHost } from '../exec-host.js';
+import { STAGE_FIRST, type Staging, type StagingOrder } from '../staging.js';
+import { withPagesExplained } from '../working-set.js';
+import { Pieces } from './pieces.js';
+
+const NOT_APPLIED = 'the write was not applied';
+/** After so many in vain the command runs in one piece. */
+const MOST_TRIES = 3;
+
+/** A new collection on its way to the disk. */
+interface Filling {
+  readonly order: StagingOrder;
+  readonly dot: NewDot;
+  readonly body: StagedBody;
+  readonly versions: Iterator<readonly [string, Version] | undefined>;
+  readonly ranks: Iterator<Ranked> | undefined;
+  /** End the holds on the pages that it is made from. */
+  readonly releases: readonly (() => void)[];
+}
+
+/**
+ * A command of a node alone that makes a long collection out of others: `RENAME`, `COPY`, `SUNIONSTORE` and their like. With its keys held, a first run
+ * only tells of the elements, which are then written piece by piece to a body that no record names. The second run gives that body to the key.
+ *
+ * So the command needs little memory and holds up only other long commands and those who want its keys. A crash leaves all of it or nothing.
+ */
+export class LongStore extends Pieces implements Staging {
+  private filling: Filling | undefined;
+  private isFilled = false;
+  private tries = 0;
+  private reply: ReplyBytes = '';
+
+  constructor(
+    executor: ExecHost,
+    private readonly whole: CommandCall,
+  ) {
+    super(executor, true, 1);
+  }
+
+  take(order: StagingOrder): Staged | undefined {
+    const { filling } = this;
+    if (filling !== undefined && this.isUnchanged(filling, order))
+      return { dot: filling.dot, elements: filling.body.elements };
+    if (this.tries++ === MOST_TRIES) return undefined;
+    this.letGo();
+    const { coordinator } = this.executor;
+    const { key, type, elements, scores, records } = order;
+    const dot = order.nextDot();
+    this.filling = {
+      order,
+      dot,
+      body: new StagedBody(coordinator.store, { ...key, hash: fnv1a(key.key) }, type),
+      versions: versionsOf(dot, type, elements, coordinator.writers),
+      ranks: scores?.[Symbol.iterator](),
+      releases: records.map((record) => coordinator.hold(record)),
+    };
+    throw STAGE_FIRST;
+  }
+
+  protected begin(_ran: () => void, ended: () => void): boolean {
+    this.at = this.length;
+    this.run(ended);
+    return true;
+  }
+
+  protected answer(): void {
+    const { whole, failure } = this;
+    this.letGo();
+    if (failure !== null) return whole.fail(failure);
+    whole.reply.raw(this.reply);
+    whole.finish(null);
+  }
+
+  private letGo(): void {
+    this.filling?.body.end();
+    for (const release of this.filling?.releases ?? []) release();
+  }
+
+  /** A run that ends with `STAGE_FIRST` has no reply. */
+  private run(ended: () => void): void {
+    const { executor, whole, hold } = this;
+    const part = executor.partOf(whole, whole.argv, (reply) => {
+      this.reply = reply;
+      if (reply === '') this.fill(this.filling!, ended);
+      else ended();
+    });
+    part.now = hold?.now ?? whole.now;
+    part.physical = whole.physical;
+    part.hold = hold;
+    part.staging = hold === undefined ? undefined : this;
+    executor.startAdmitted(part);
+  }
+
+  private fill(filling: Filling, ended: () => void): void {
+    const fail = (failure: string): void => {
+      this.failure = failure;
+      ended();
+    };
+    const written = (error: Error | null): void => {
+      if (error !== null) fail(failureOf(error));
+      else if (this.isFilled) this.run(ended);
+      else this.fill(filling, ended);
+    };
+    this.plan(() => {
+      if (this.executor.node.stopped) return fail(`ERR the node has stopped; ${NOT_APPLIED}`);
+      let some: Element[];
+      let ranks: Ranked[] | undefined;
+      try {
+        some = this.nextElements(filling);
+        ranks = filling.ranks && some.map(() => filling.ranks!.next().value as Ranked);
+      } catch (error) {
+        return written(error as Error);
+      }
+      if (some.length === 0) written(null);
+      else filling.body.add(some, written, ranks);
+    });
+  }
+
+  private nextElements({ versions, order }: Filling): Element[] {
+    const some: Element[] = [];
+    const areByName = liesByName(order.type);
+    for (let left = PIECES.scattered, room = PIECES.bytes; left > 0 && room > 0; left--) {
+      const next = versions.next();
+      this.isFilled = next.done === true;
+      if (next.done) break;
+      if (next.value === undefined) continue;
+      const [name, version] = next.value;
+      some.push(elementOf(name, areByName, version));
+      room -= name.length + version.payload.length;
+    }
+    return some;
+  }
+
+  /** No command has touched the keys. But one may have expired or been flushed, or this node may write under another name by now. */
+  private isUnchanged({ order: first, dot }: Filling, { records, key, nextDot }: StagingOrder): boolean {
+    const { store, writers } = this.executor.coordinator;
+    const isSame = (record: KeyRecord | null, i: number): boolean => {
+      const before = first.records[i];
+      // What had expired may have been swept, and a tombstone forgotten.
+      return (
+        record === before ||
+        [before, record].every((one) => visible(one, this.hold!.now, writers) === undefined)
+      );
+    };
+    return records.every(isSame) && store.flushedUpTo(key.db) < dot.hlc && nextDot().writer === dot.writer;
+  }
+}
+
+function failureOf(error: Error): string {
+  const explained = withPagesExplained(error) as Error;
+  return explained === error
+    ? `MISCONF Errors writing to disk: ${error.message}; ${NOT_APPLIED}`
+    : explained.message;
+}

@@ -1,0 +1,103 @@
+import type { IncomingCall, PeerId } from '../../../cluster/rpc/index.js';
+import { ClientState, type ExecDone } from '../../connections/client/index.js';
+import { awaitedBy } from '../call/index.js';
+import { BlockingAttempt } from './blocking/blocking-attempt.js';
+import {
+  decodeRequest,
+  encodeOutcome,
+  encodeReply,
+  type RemoteCommand,
+  type RemoteSettings,
+} from './call-codec.js';
+import type { CallOwner, CommandCall } from './command-call.js';
+import type { Executor } from './executor.js';
+import { ExecRun } from './transactions/exec-run.js';
+import { Transaction } from './transactions/transaction.js';
+import { WatchRead } from './transactions/watch-read.js';
+
+/** Calls kept for reuse. */
+const KEPT_CALLS = 64;
+
+/** Runs what other nodes forward to the coordinator of a key. */
+export class RemoteCommands implements CallOwner {
+  /** By peer: stands for its clients, whose own state came along with the command. So their writes run in the order in which they came. */
+  private readonly clients: ClientState[] = [];
+  private readonly free: CommandCall[] = [];
+
+  constructor(private readonly executor: Executor) {}
+
+  run(incoming: IncomingCall): void {
+    const { server, node, coordinator } = this.executor;
+    const { reply } = incoming;
+    const request = decodeRequest(incoming.payload, server.table);
+    if (request === undefined) return reply('-ERR a garbled command from another node\r\n');
+    const { settings } = request;
+    if (request.kind === 'command') {
+      const call = this.callFor(request, settings, incoming.from);
+      if (call === undefined) return reply('-ERR another node sent a command that is not known here\r\n');
+      const isJoint = settings.stage === 'joint';
+      if (incoming.step !== undefined || isJoint) call.promote(isJoint);
+      return node.takeForwarded(call, incoming, () => coordinator.begin(call));
+    }
+    const done: ExecDone = (outcome, reports) => reply(encodeOutcome(outcome, reports));
+    if (request.kind === 'exec') {
+      const { queued, watches, caller } = request;
+      const input = { client: this.clientOf(incoming.from), settings, queued, watches, caller };
+      const run = new ExecRun(this.executor, input, server.nowMs(), done);
+      run.serial ||= incoming.step !== undefined;
+      if (settings.stage === 'joint') run.makeJoint();
+      return node.takeForwarded(run, incoming, () => run.start());
+    }
+    const refs = request.keys.map((key) => ({ db: settings.db, key }));
+    const read = new WatchRead(this.executor, settings, refs, server.nowMs(), done);
+    node.takeForwarded(read, incoming, () => coordinator.begin(read));
+  }
+
+  ran(): void {}
+
+  finished(call: CommandCall): void {
+    call.incoming!.reply(encodeReply(call.reply.take()));
+    if (call instanceof BlockingAttempt || this.free.length === KEPT_CALLS) return;
+    call.letGo();
+    this.free.push(call);
+  }
+
+  private clientOf(peer: PeerId): ClientState {
+    const { clients, executor } = this;
+    if (clients[peer] !== undefined) return clients[peer];
+    const noBuffers = () => ({ output: 0, input: 0 });
+    const client = new ClientState(
+      0,
+      'another node',
+      '',
+      executor.server.nowMs(),
+      false,
+      () => {},
+      noBuffers,
+    );
+    client.transaction = new Transaction(client, executor);
+    clients[peer] = client;
+    return client;
+  }
+
+  private callFor(
+    { argv, visit }: RemoteCommand,
+    settings: RemoteSettings,
+    from: PeerId,
+  ): CommandCall | undefined {
+    const { server } = this.executor;
+    const row = server.table.resolve(argv);
+    if (typeof row === 'string' || !row.hasKeys) return undefined;
+    if (visit !== undefined) {
+      const awaited = awaitedBy(row.spec, argv);
+      if (awaited === undefined) return undefined;
+      const command = { argv, row, client: this.clientOf(from), settings };
+      return new BlockingAttempt(this.executor, command, awaited, visit, from, this);
+    }
+    const call = this.free.pop() ?? this.executor.newCall();
+    call.init(argv, row, this.clientOf(from), this, server.nowMs());
+    call.applySettings(settings);
+    call.takeOwnKeys();
+    return call;
+  }
+}

@@ -1,0 +1,144 @@
+// Estimates the memory that a request needs for what its client has sent. The figures are measured peaks of the node that needs the most.
+
+import type { ClientState, RequestSize } from '../../connections/client/index.js';
+import { Refusal } from '../../connections/resp/index.js';
+import { heapRoomBytes, memoryLimitOf, requestBytes } from '../../settings/config/index.js';
+import { hasPeers, type ServerContext } from '../call/index.js';
+import type { CommandRow } from '../table/index.js';
+
+/** Memory for each key, for each element or score, and for each byte: its copies in the record, the log, RocksDB and messages. */
+const ON_ONE_NODE = { key: 650, element: 300, byte: 6 };
+const IN_A_CLUSTER = { key: 1500, element: 500, byte: 7 };
+
+/** Memory for an argument that is only held or passed on, and for each byte of a command without keys. */
+const HELD_ARGUMENT = 100;
+const KEYLESS_BYTE = 3;
+
+/** The first bytes of a request cost so many more copies, which are garbage. With more bytes the collector runs. */
+const GARBAGE = { bytes: 16 << 20, copies: 4 };
+
+/** A string that is stored in chunks is in memory twice for a moment, and may then take all of `memory-limit` above 256 MB. */
+const CHUNKED_BYTE = 4 / 3;
+/** The place of that string among the arguments, outside of transactions. */
+const CHUNKED_AT = new Map(Object.entries({ set: 2, setnx: 2, setex: 3, psetex: 3 }));
+
+/** The price of a queued command covers its name, one key and one value. */
+const FREE_ARGUMENTS = 3;
+
+/** The size of a command, or of the commands of a transaction, and the memory that they need. */
+export class RequestMemory implements RequestSize {
+  private count = 0;
+  private bytes = 0;
+  private chunkedBytes = 0;
+  /** Memory for objects, which lie in the heap of Node.js, and for copies of bytes, which mostly do not. */
+  private objects = 0;
+  private copies = 0;
+
+  /** `isQueued`: the commands are those of a transaction. */
+  constructor(
+    private readonly server: ServerContext,
+    private readonly isQueued: boolean,
+  ) {}
+
+  get needed(): number {
+    return Math.ceil(this.objects + this.copies + this.garbageBytes * GARBAGE.copies);
+  }
+
+  get fits(): boolean {
+    const { values } = this.server.settings;
+    return this.needed <= requestBytes(values) && this.objects <= heapRoomBytes(values);
+  }
+
+  get refusal(): string {
+    const { server, needed } = this;
+    const { values } = server.settings;
+    const what = this.isQueued ? 'transaction' : 'command';
+    const bound =
+      needed > requestBytes(values)
+        ? limitText(server)
+        : `the heap of Node.js (--max-old-space-size) leaves ${heapRoomBytes(values)}`;
+    return new Refusal(
+      `ERR this ${what} of ${this.bytes} bytes in ${this.count} arguments needs about ${needed} bytes of memory, and ${bound}: send less at once`,
+    ).message;
+  }
+
+  add(row: CommandRow, argv: readonly string[]): this {
+    let bytes = 0;
+    for (const { length } of argv) bytes += length;
+    const at = this.chunkedAt(row);
+    this.addSizes(row, argv.length, bytes, at === undefined ? 0 : (argv[at]?.length ?? 0));
+    // Only its arguments tell how many of them are keys.
+    if (row.hasKeys && !row.oneKey && row.spec.keys.last >= 0)
+      this.objects += row.keysOf(argv, 0).length * this.prices.key;
+    return this;
+  }
+
+  /** A SET is taken to be all value. */
+  with(row: CommandRow | undefined, count: number, bytes: number): RequestMemory {
+    const sum = Object.assign(new RequestMemory(this.server, this.isQueued), this);
+    sum.addSizes(row, count, bytes, this.chunkedAt(row) === undefined ? 0 : bytes);
+    return sum;
+  }
+
+  bytesLeft(row: CommandRow | undefined, count: number): number {
+    const empty = this.with(row, count, 0);
+    if (!empty.fits) return -1;
+    const left = requestBytes(this.server.settings.values) - empty.needed;
+    if (this.chunkedAt(row) !== undefined) return left / CHUNKED_BYTE;
+    const price = this.bytePrice(row);
+    const allGarbage = (GARBAGE.bytes - this.garbageBytes) * GARBAGE.copies;
+    return Math.max(left / (price + GARBAGE.copies), (left - allGarbage) / price);
+  }
+
+  private addSizes(row: CommandRow | undefined, count: number, bytes: number, chunked: number): void {
+    this.count += count;
+    this.bytes += bytes;
+    this.chunkedBytes += chunked;
+    if (this.isQueued) this.objects += this.prices.key;
+    this.objects += Math.max(0, count - FREE_ARGUMENTS) * this.argumentPrice(row);
+    this.copies += (bytes - chunked) * this.bytePrice(row) + chunked * CHUNKED_BYTE;
+  }
+
+  private get garbageBytes(): number {
+    return Math.min(this.bytes - this.chunkedBytes, GARBAGE.bytes);
+  }
+
+  private get prices(): typeof ON_ONE_NODE {
+    return hasPeers(this.server) ? IN_A_CLUSTER : ON_ONE_NODE;
+  }
+
+  private argumentPrice(row: CommandRow | undefined): number {
+    if (row === undefined || !carriesKeys(row)) return HELD_ARGUMENT;
+    if (!this.isQueued && hasPeers(this.server) && isCutAsNeeded(row)) return HELD_ARGUMENT;
+    const { last, step } = row.spec.keys;
+    return last < 0 ? this.prices.key / step : this.prices.element;
+  }
+
+  private bytePrice(row: CommandRow | undefined): number {
+    return row !== undefined && carriesKeys(row) ? this.prices.byte : KEYLESS_BYTE;
+  }
+
+  private chunkedAt(row: CommandRow | undefined): number | undefined {
+    return this.isQueued || row === undefined ? undefined : CHUNKED_AT.get(row.spec.name);
+  }
+}
+
+/** A command with subcommands may have keys in one of them. */
+function carriesKeys({ hasKeys, subcommands, spec }: CommandRow): boolean {
+  return hasKeys || subcommands.length > 0 || spec.name === 'kv.at';
+}
+
+/** In a cluster these commands run in pieces if they do not fit into one step. */
+function isCutAsNeeded({ spec }: CommandRow): boolean {
+  return spec.fanout !== undefined || ['mget', 'exists', 'touch'].includes(spec.name);
+}
+
+/** Nobody could send the commands of a loaded file or of a followed Redis in smaller parts. */
+export function takesAnySize({ isLoader, followRun }: ClientState): boolean {
+  return isLoader || followRun !== 0;
+}
+
+/** The part of a refusal that names the setting. */
+export function limitText({ settings: { values } }: ServerContext): string {
+  return `memory-limit ${memoryLimitOf(values)} leaves ${requestBytes(values)} for one request`;
+}

@@ -1,0 +1,86 @@
+import { ONLY_GROUP, type Topology } from '../../../cluster/ring/index.js';
+import { type Bounce, Failure, ForwardedRequest, type Lanes, type Step } from '../../../cluster/rpc/index.js';
+import { Errors } from '../../connections/resp/index.js';
+import type { Levels } from '../table/index.js';
+import type { ExecHost } from './exec-host.js';
+import { writesApart } from './joint.js';
+import type { Commands } from './large-steps.js';
+import type { Routable } from './routable.js';
+
+/**
+ * Takes a request to where it has to run: a plain read here, all else on the node that coordinates its keys. `lanes`: those of its connection, if
+ * later requests may follow before this one is answered.
+ */
+export function route(host: ExecHost, request: Routable, lanes?: Lanes): void {
+  const { topology, forwarder, coordinator } = host.node;
+  const { keys, serial } = request;
+  if (topology.alone || !(request.isWrite || serial)) coordinator.begin(request);
+  else if (!topology.unsharded && !keys.inOneSlot) request.finish(Failure.of(Errors.crossSlot));
+  // Linearizable requests always use the forwarder, which can retry on another leader.
+  else if (!serial && forwarder.runsHere(keys.slot)) coordinator.begin(request);
+  else forwarder.start(new Forwarded(host, request, lanes !== undefined), lanes);
+}
+
+/** Like `route`, but a large step is measured first. Its request calls `largeSteps.end` when it is over. */
+export function routeAnySize(host: ExecHost, request: Routable, commands: Commands, lanes?: Lanes): void {
+  if (!host.largeSteps.takes(request, lanes !== undefined)) route(host, request, lanes);
+  else host.largeSteps.add(request, commands, () => route(host, request, lanes));
+}
+
+/**
+ * Whether an unsharded cluster runs a request as a step of its register, though nothing in it is conditional. So it does with every write of a majority
+ * or more. Such a read is a step if it has to be of one moment with something else: `isJoint`.
+ */
+export function becomesStep(
+  host: ExecHost,
+  request: Levels & { readonly isWrite: boolean },
+  isJoint: boolean,
+): boolean {
+  if (!host.node.topology.hasSteps || !(request.isWrite || isJoint)) return false;
+  return host.coordinator.aboveMajority(request) >= 0;
+}
+
+/** Whether two slots may be written in one step. */
+export function inOneGroup(topology: Topology, slot: number, other: number): boolean {
+  return topology.alone || topology.groupOf(slot) === topology.groupOf(other);
+}
+
+/** A request on its way to its coordinator. */
+export class Forwarded extends ForwardedRequest {
+  constructor(
+    private readonly host: ExecHost,
+    protected readonly request: Routable,
+    isFollowed = false,
+  ) {
+    const { serial, keys, repeatable, wholeAnswer } = request;
+    const isStep = serial && host.node.topology.hasSteps;
+    super(isStep ? ONLY_GROUP : keys.slot, repeatable, serial);
+    this.isOfSlot = serial && !isStep && !request.isKeyless && (isFollowed || repeatable !== 'reads');
+    this.isJointWrite = request.isJoint === true && request.isWrite;
+    this.isStep = (isStep || this.isOfSlot) && wholeAnswer !== undefined;
+    request.onForward?.(this);
+  }
+
+  payload(): string | undefined {
+    return this.request.encode();
+  }
+
+  runHere(moved: (bounce?: Bounce) => void, step?: Step): void {
+    const { request } = this;
+    request.moved = moved;
+    request.step = step;
+    request.deadline = this.deadline;
+    request.doubtful = this.doubtful;
+    this.host.coordinator.begin(request);
+  }
+
+  answered(answer: string): void {
+    this.request.doubtful = this.doubtful;
+    this.request.answered(answer);
+  }
+
+  failed(failure: Failure): void {
+    if (writesApart(this.request, failure)) route(this.host, this.request);
+    else this.request.finish(failure);
+  }
+}

@@ -1,0 +1,229 @@
+import { Drafts, NotAtHand } from '../../../../cluster/replication/index.js';
+import { DEFAULT, type Level, ONE, QUORUM, SERIAL } from '../../../../cluster/ring/index.js';
+import { Failure } from '../../../../cluster/rpc/index.js';
+import {
+  type ElementMap,
+  type KeyRecord,
+  LargeElements,
+  SingleRecord,
+  visibleCollection,
+} from '../../../../storage/values/index.js';
+import type { QueuedCommand, WatchedKey } from '../../../connections/client/index.js';
+import type { ReplyBytes } from '../../../connections/resp/index.js';
+import { effectOf, JoinedCommands, ScriptNeeds } from '../../../scripts/index.js';
+import { commandBytes, SMALL_STEP_KEYS } from '../../../settings/config/index.js';
+import { hasPeers } from '../../call/index.js';
+import type { KeyRef } from '../../table/index.js';
+import { haveDatabases } from '../key-access.js';
+import type { Step } from '../step.js';
+import { fingerprint, isChanged, type WatchDone, WatchRead } from '../transactions/watch-read.js';
+import { DryRun } from './dry-run.js';
+import { asText } from './script-run.js';
+
+/** A run may keep a third of `max-command-memory` in keys and writes, and always this many bytes. */
+const LEAST_BYTES = 256 << 20;
+/** A key or a command counts so much beside its texts. */
+const ENTRY_BYTES = 256;
+/** What an argument counts beside its text. */
+const ARGUMENT_BYTES = 32;
+/** Keys of one read. */
+const KEYS_AT_ONCE = 1024;
+
+/** An error line that ends an `OptimisticRun`. */
+export class RunAborted extends Error {}
+
+/**
+ * The read phase of optimistic concurrency control: a run that takes its time, reads each key when it first needs it, and notes what it has seen and
+ * what it would write.
+ */
+export class OptimisticRun extends DryRun {
+  /** Every key that it has touched, as it found it. */
+  readonly reads: WatchedKey[] = [];
+  /** Commands that do to these keys what the run has done. */
+  private readonly effects: (QueuedCommand & { argv: string[] })[] = [];
+  private readonly joined = new JoinedCommands();
+  private wanted: readonly KeyRef[] = [];
+  /** When the first field expires that it has found, Unix ms: a watch does not notice that. */
+  private fieldsLastUntil = Number.POSITIVE_INFINITY;
+  private bytes = 0;
+  private readonly releases: (() => void)[] = [];
+  override readonly draftReads = { add: (place: number): void => this.remember(place) };
+  /** By place: the draft that a tracking client has read last. */
+  private readonly draftsRead = new Drafts();
+
+  constructor(
+    real: Step,
+    private readonly isFirstTry: boolean,
+  ) {
+    const { server } = real.executor;
+    super(real, server.nowMs(), server.physicalDatabases(), new ScriptNeeds());
+  }
+
+  get hasExpiredFields(): boolean {
+    return this.fieldsLastUntil <= this.executor.server.nowMs();
+  }
+
+  /** Does something that may lack a key or an answer, again until it has them. */
+  async patiently<Result>(work: () => Result): Promise<Result> {
+    for (;;) {
+      try {
+        return work();
+      } catch (thrown) {
+        if (!(thrown instanceof NotAtHand)) throw thrown;
+        await new Promise<void>((resolve) => thrown.obtain(resolve));
+        await this.fetch(this.wanted);
+        this.wanted = [];
+      }
+    }
+  }
+
+  async fetch(refs: readonly KeyRef[]): Promise<void> {
+    for (let at = 0; at < refs.length; at += KEYS_AT_ONCE) {
+      if (at > 0) await new Promise<void>((resolve) => this.executor.work.soon(resolve));
+      await this.executor.server.scripts.long.waitFor(() =>
+        this.fetchAtOnce(refs.slice(at, at + KEYS_AT_ONCE)),
+      );
+      if (this.serial) this.expectKeys(0);
+    }
+  }
+
+  /** Fetches the keys of commands that are about to run, so that they need no read each. */
+  async prefetch(commands: readonly string[][], db: number): Promise<void> {
+    const { server, node } = this.executor;
+    // In a sharded cluster each command must first show that its keys are in the script's slot.
+    if ((hasPeers(server) && !node.topology.unsharded) || this.input.caller?.renames.length) return;
+    const keys = new Set<string>();
+    for (const argv of commands) {
+      const row = server.table.find(argv);
+      if (!row?.arityFits(argv.length) || row.spec.name === 'select') break;
+      if (row.oneKey && this.rights.denial(row, argv) === null) keys.add(argv[1]);
+    }
+    await this.fetch(Array.from(keys, (key) => ({ db, key })).filter((ref) => !this.has(ref)));
+  }
+
+  private async fetchAtOnce(refs: readonly KeyRef[]): Promise<void> {
+    const { writers } = this.executor.coordinator;
+    for (const [i, record] of (await this.read(refs)).entries()) {
+      const { db, key } = refs[i];
+      if (this.has(refs[i])) continue;
+      this.keep([key]);
+      this.add(this.physical[db], key, record);
+      if (record !== null && !(record instanceof SingleRecord))
+        this.releases.push(this.executor.coordinator.hold(record));
+      this.reads.push({ db, key, state: fingerprint(record, this.now, writers) });
+      const elements = visibleCollection(record, this.now, writers)?.collection.elements;
+      if (elements !== undefined)
+        this.fieldsLastUntil = Math.min(this.fieldsLastUntil, firstExpiry(elements));
+    }
+  }
+
+  /** Until then the pages of the collections that it has read stay on the disk. */
+  release(): void {
+    for (const release of this.releases.splice(0)) release();
+  }
+
+  /** Whether its keys hold what they held when it read them. Then there was a moment at which all did. */
+  async isCurrent(): Promise<boolean> {
+    const { server, coordinator } = this.executor;
+    for (let at = 0; at < this.reads.length; at += KEYS_AT_ONCE) {
+      const reads = this.reads.slice(at, at + KEYS_AT_ONCE);
+      const records = await this.read(reads);
+      const now = server.nowMs();
+      if (reads.some(({ state }, i) => isChanged(state, fingerprint(records[i], now, coordinator.writers))))
+        return false;
+    }
+    return true;
+  }
+
+  override runCommand(command: QueuedCommand, resp?: 2 | 3): ReplyBytes {
+    this.wantKeysOf(command);
+    const { draftWrites } = this.operation;
+    const reply = super.runCommand(command, resp);
+    this.notices = null;
+    if (this.operation.draftWrites === draftWrites) return reply;
+    const argv = effectOf(command.row.spec.name, command.argv, asText(reply));
+    if (argv === null)
+      throw new RunAborted(`ERR a long script cannot change anything with '${command.row.spec.name}'`);
+    this.addEffect([...argv], command.db);
+    return reply;
+  }
+
+  async effectsInPieces(): Promise<QueuedCommand[]> {
+    const all: QueuedCommand[] = [];
+    for (const effect of this.effects) {
+      const pieces = this.joined.piecesOf(effect.argv);
+      for (const argv of pieces) all.push(pieces.length === 1 ? effect : { ...effect, argv });
+      if (pieces.length > 1) await new Promise<void>((resolve) => this.executor.work.soon(resolve));
+    }
+    return all;
+  }
+
+  /** Counts what stays in memory until the end. */
+  keep(texts: readonly string[], entryBytes = ENTRY_BYTES): void {
+    this.bytes += texts.reduce((sum, { length }) => sum + length, entryBytes);
+    if (this.bytes > LEAST_BYTES && this.bytes > commandBytes(this.executor.server.settings.values) / 3)
+      throw new RunAborted('ERR the keys and writes of the script do not fit into max-command-memory');
+  }
+
+  protected reach(refs: readonly KeyRef[]): void {
+    if (refs.length > SMALL_STEP_KEYS && this.serial) this.expectKeys(refs.length);
+    this.wanted = refs;
+    throw new NotAtHand();
+  }
+
+  /** All in one read: a command begins again for each read. The first key of all comes alone, since it decides the slot. */
+  private wantKeysOf({ row, argv, db }: QueuedCommand): void {
+    if (!row.hasKeys || this.keys.count === 0) return;
+    const refs = row.keysOf(argv, db);
+    if (refs.length > 1 && haveDatabases(refs, this.physical)) this.placesOf(refs);
+  }
+
+  /** For CLIENT TRACKING. A write takes its key out of the table, so a key that is read after one is read again behind that effect. */
+  private remember(place: number): void {
+    const { db, key, slot, record } = this.operation.places[place];
+    const draft = this.operation.record(place);
+    if (draft === record) return this.executor.server.tracking.remember(this.input.client, key, slot);
+    if (this.draftsRead.get(place) === draft) return;
+    this.draftsRead.set(place, draft);
+    this.addEffect(['exists', key], this.physical.indexOf(db));
+  }
+
+  private addEffect(argv: string[], db: number): void {
+    const { table, keyEvents } = this.executor.server;
+    if (!keyEvents.isOn && this.joined.join(argv, db)) return this.keep(argv.slice(2), ARGUMENT_BYTES);
+    this.keep(argv);
+    this.effects.push({ argv, row: table.find(argv)!, db, isOfScript: true });
+  }
+
+  /**
+   * The register compares with what a majority has. This node's own copy is nearly always the same, and saves a round
+   * trip for each key, so a run of many keys tries that first. A stale copy only makes the script run again.
+   */
+  private get levelOfReads(): Level {
+    const { settings, watches } = this.input;
+    if (!this.isCoordinated) return settings.readLevel === SERIAL ? DEFAULT : settings.readLevel;
+    const isLong = this.keys.count >= KEYS_AT_ONCE + watches.length;
+    return isLong && this.isFirstTry ? ONE : QUORUM;
+  }
+
+  private read(refs: readonly KeyRef[]): Promise<readonly (KeyRecord | null)[]> {
+    if (refs.length === 0) return Promise.resolve([]);
+    const { executor, input, now, physical } = this;
+    const readLevel = this.levelOfReads;
+    return new Promise((resolve, reject) => {
+      const done: WatchDone = (outcome) =>
+        outcome instanceof Failure ? reject(new RunAborted(outcome.reasonOfRead)) : resolve(read.records);
+      const read = new WatchRead(executor, { ...input.settings, readLevel }, refs, now, done, physical);
+      read.serial = false;
+      executor.coordinator.begin(read);
+    });
+  }
+}
+
+function firstExpiry(elements: ElementMap): number {
+  const times =
+    elements instanceof LargeElements
+      ? [elements.sum.firstExpiry]
+      : Array.from(elements, ([, { expireAt }]) => expireAt);
+  return times.reduce((first, at) => (at === 0 ? first : Math.min(first, at)), Number.POSITIVE_INFINITY);
+}

@@ -1,0 +1,72 @@
+import { expect, it } from 'vitest';
+import { NotAtHand } from '../../../../cluster/replication/operation.js';
+import { ReplyWriter } from '../../../connections/resp/reply.js';
+import type { LibraryStore } from '../../../scripts/library-store.js';
+import { ScriptNeeds } from '../../../scripts/script-needs.js';
+import { Scripts } from '../../../scripts/scripts.js';
+import { ALL_RIGHTS } from '../../../settings/acl/index.js';
+import type { CommandCall } from '../command-call.js';
+import type { Step } from '../step.js';
+import { runScript } from './script-run.js';
+import { ScriptTrace } from './script-trace.js';
+
+const BODY = 'return 7';
+const SHA = '59b6ab2fbe0ee4b25733de0f62e6cda4899ef8e9';
+
+/** A node that has just started, and the other one, which answers after so many questions. */
+function start(unanswered: number, answer: string): { run(): string; fetch(): void } {
+  let asked = 0;
+  const others = {
+    peers: () => [1],
+    members: () => 1,
+    ask: (_: number, __: string, done: (answer: string | null) => void) =>
+      done(asked++ < unanswered ? null : answer),
+    later: (run: () => void) => run(),
+  };
+  const libraries = { fact: {} } as unknown as LibraryStore;
+  const scripts = new Scripts(
+    others,
+    () => 0,
+    () => 500,
+    libraries,
+  );
+  const needs = new ScriptNeeds();
+  const step = {
+    needs,
+    input: {},
+    rights: ALL_RIGHTS,
+    publishes: [],
+    newTrace: () => new ScriptTrace(undefined),
+  } as unknown as Step;
+  let lacks: NotAtHand | undefined;
+  return {
+    run() {
+      const reply = new ReplyWriter();
+      const server = { scripts, topology: () => ({ alone: false }) };
+      const row = { spec: { name: 'evalsha', script: 'writes' } };
+      try {
+        runScript(step, { argv: ['EVALSHA', SHA, '0'], reply, server, row } as unknown as CommandCall);
+      } catch (thrown) {
+        if (!(thrown instanceof NotAtHand)) throw thrown;
+        lacks = thrown;
+        return 'lacks it';
+      }
+      return String(reply.take());
+    },
+    fetch: () => lacks!.obtain(() => {}),
+  };
+}
+
+it('a script that another node knows is asked for, however often the register runs it before', () => {
+  const { run, fetch } = start(3, `1${BODY}`);
+  expect([run(), run()]).toEqual(['lacks it', 'lacks it']);
+  fetch();
+  expect(run()).toBe(':7\r\n');
+});
+
+it('a script that nobody knows is refused once they have said so', () => {
+  const { run, fetch } = start(0, '');
+  expect(run()).toBe('lacks it');
+  fetch();
+  expect(run()).toMatch(/^-NOSCRIPT /);
+});

@@ -1,0 +1,269 @@
+import { NotAtHand } from '../../../../cluster/replication/index.js';
+import { Failure } from '../../../../cluster/rpc/index.js';
+import { denialOf } from '../../../commands/index.js';
+import { Kind } from '../../../connections/client/index.js';
+import { CommandError, Errors, isError, Refusal, type ReplyBytes } from '../../../connections/resp/index.js';
+import { globMatch, parseInt64 } from '../../../formats/index.js';
+import {
+  ALLOWED,
+  LOOKS_AT_ALL,
+  needsMemory,
+  type Program,
+  type ScriptCalls,
+  type ScriptInput,
+  ScriptTimeout,
+  withOwnWrites,
+} from '../../../scripts/index.js';
+import { type Denial, denialLine } from '../../../settings/acl/index.js';
+import { hasPeers, NO_REPLICAS } from '../../call/index.js';
+import { type CommandRow, countedKeys } from '../../table/index.js';
+import { TURN_USED_UP } from '../call-codec.js';
+import { replyingTo } from '../command-call.js';
+import type { CommandFrame } from '../command-frame.js';
+import { NOT_LOCAL, type Step } from '../step.js';
+import type { ScriptTrace } from './script-trace.js';
+
+const NO_SCRIPT = 'NOSCRIPT No matching script. Please use EVAL.';
+const FLUSHES = 'ERR FLUSHALL, FLUSHDB and SWAPDB are not allowed from script';
+export const ENDED = 'nothing of it was applied';
+/** Errors of ours that a script may catch: a Redis Cluster gives the first too, Lua itself raises the second, and the third asks for a merge. */
+const CATCHABLE = new RegExp(
+  `^-(${NOT_LOCAL}|ERR Error running script \\S+, not enough memory|SIBLINGS \\d+ concurrent versions)`,
+);
+/** How a look at the keyspace fails for our own reasons: nodes that do not answer, or a reply that is too long. */
+const LOOK_REFUSED = /^-(?!ERR )|^-ERR so many keys/;
+const SHA_LENGTH = 40;
+const NOTICE = 2;
+const PUBLISHES: ReadonlySet<string> = new Set(['publish', 'spublish']);
+
+/** Runs the script of an EVAL or its like, and writes the one reply. What it throws says that nothing may be left of the run. */
+export function runScript(step: Step, call: CommandFrame): void {
+  const trace = step.newTrace();
+  const prepared = prepareScript(step, call, trace);
+  if (typeof prepared === 'string') return call.reply.error(prepared);
+  call.server.scripts.run(prepared.program, prepared.input, prepared.calls, call.reply, step.rights);
+  call.reply.raw(finalReply(call.reply.take(), trace));
+}
+
+/** A script's reply. Throws a `Refusal` if the script has ended with an error of ours. */
+export function finalReply(reply: ReplyBytes, trace: ScriptTrace): ReplyBytes {
+  if (!isError(reply)) return reply;
+  if (CATCHABLE.test(asText(reply))) throw refusalOf(asText(reply));
+  trace.counts.endedWith(asText(reply));
+  return reply;
+}
+
+function refusalOf(errorReply: string): Refusal {
+  return new Refusal(Failure.inReply(errorReply)!.reasonOfRead);
+}
+
+export interface Prepared {
+  readonly program: Program;
+  readonly input: ScriptInput;
+  readonly calls: ScriptCalls & { readonly db: number };
+}
+
+/** All that a run needs, or an error line. Throws `NotAtHand` for a script that other nodes may know. */
+export function prepareScript(step: Step, call: CommandFrame, trace: ScriptTrace): Prepared | string {
+  const { argv, server } = call;
+  const isFunction = call.row.spec.name.startsWith('fcall');
+  const program = isFunction
+    ? (server.scripts.functionProgram(argv[1]) ?? 'ERR Function not found')
+    : programOf(step, call);
+  if (typeof program === 'string') return program;
+  const count = parseInt64(argv[2]);
+  if (count === undefined) return isFunction ? 'ERR Bad number of keys provided' : Errors.notInteger;
+  if (count > argv.length - 3) return "ERR Number of keys can't be greater than number of args";
+  if (count < 0) return "ERR Number of keys can't be negative";
+  const isReader = call.row.spec.script === 'reads';
+  const { flags } = program;
+  if (flags?.has('no-cluster') && hasPeers(server) && !server.topology()!.unsharded)
+    return "ERR Can not run script on cluster, 'no-cluster' flag is set.";
+  if (isReader && flags !== null && !flags.has('no-writes'))
+    return 'ERR Can not execute a script with write flag using *_ro command.';
+  const isFull = step.input.caller?.isOutOfMemory === true;
+  // The client's node has refused it already, unless it did not know the script.
+  if (isFull && needsMemory(flags)) return Errors.outOfMemory;
+  const keys = countedKeys(2, argv);
+  const calls = new ScriptRun(
+    step,
+    call,
+    trace,
+    isReader || flags?.has('no-writes') === true,
+    isFull && flags === null,
+  );
+  return { program, input: { keys, args: argv.slice(3 + keys.length) }, calls };
+}
+
+/** What the client is told of a script that ended in its middle. */
+export function endOfScript(thrown: unknown): string {
+  if (thrown instanceof Refusal) return thrown.message;
+  if (thrown instanceof ScriptTimeout) return TURN_USED_UP.line;
+  return `ERR the script ended with ${(thrown as Error).message}; ${ENDED}`;
+}
+
+function programOf({ needs, rights }: Step, { argv, row, server }: CommandFrame): Program | string {
+  const { scripts } = server;
+  if (!row.spec.name.startsWith('evalsha')) {
+    const script = scripts.take(argv[1], rights);
+    return typeof script === 'string' ? script : scripts.program(script);
+  }
+  const name = argv[1];
+  if (name.length !== SHA_LENGTH) return NO_SCRIPT;
+  const known = scripts.find(name);
+  if (known !== undefined) return scripts.program(known);
+  const question = `script ${name}`;
+  if (needs.answers.has(question) || !hasPeers(server)) return NO_SCRIPT;
+  throw new NotAtHand((done) =>
+    scripts.fetch(name, () => {
+      // Not before: the register may run it again without having fetched anything.
+      needs.answers.set(question, '');
+      done();
+    }),
+  );
+}
+
+/** What `redis.call` and its like do in one run of a script. */
+class ScriptRun implements ScriptCalls {
+  resp: 2 | 3 = 2;
+  db: number;
+  private readonly names: { find(argv: string[]): CommandRow | undefined };
+
+  constructor(
+    private readonly step: Step,
+    private readonly whole: CommandFrame,
+    private readonly trace: ScriptTrace,
+    private readonly isReader: boolean,
+    /** Until its first write: from there on it may not be stopped half-way. */
+    private lacksMemory: boolean,
+  ) {
+    this.db = whole.db;
+    const renames = step.input.caller?.renames ?? [];
+    this.names = renames.length === 0 ? whole.server.table : whole.server.table.namesWith(renames);
+  }
+
+  command(argv: string[]): string {
+    const row = this.names.find(argv);
+    const denial = row?.arityFits(argv.length) ? this.step.rights.denial(row, argv) : null;
+    const objection = this.objection(row, argv, denial);
+    if (objection !== null) {
+      const error = `-${objection}\r\n`;
+      this.trace.counts.rejected(row, error);
+      return error;
+    }
+    if (row!.isFlush) throw new Refusal(FLUSHES);
+    // SORT refuses its patterns itself, as a command that has run.
+    const reply = denial === null ? this.run(argv, row!) : `-${denialLine(denial, '')}\r\n`;
+    if (row!.isWrite) this.lacksMemory = false;
+    this.whole.server.stats.scriptCallsRun++;
+    this.trace.ran(row!, argv, this.db, reply);
+    return reply;
+  }
+
+  private run(argv: readonly string[], row: CommandRow): string {
+    if (PUBLISHES.has(row.spec.name)) return this.publish(argv, row);
+    try {
+      const command = { argv, row, db: this.db, isOfScript: true } as const;
+      if (row.hasKeys) return asText(this.step.runCommand(command, this.resp));
+      const { name } = row.spec;
+      const reply = name === 'scan' ? this.scan(argv, row) : this.runWithoutKeys(argv, row);
+      if (!LOOKS_AT_ALL.has(name)) return reply;
+      if (LOOK_REFUSED.test(reply)) throw refusalOf(reply);
+      return withOwnWrites(name, argv, reply, (among) => this.step.ownWrites(this.db, among));
+    } catch (thrown) {
+      if (thrown instanceof CommandError && !(thrown instanceof Refusal)) return `-${thrown.message}\r\n`;
+      throw thrown;
+    }
+  }
+
+  check(argv: string[]): string {
+    const row = this.names.find(argv);
+    if (row === undefined) return 'Invalid command passed to redis.acl_check_cmd()';
+    if (!row.arityFits(argv.length)) return 'Wrong number of args for redis.acl_check_cmd()';
+    const denial = denialOf(this.step, row, argv, this.whole.server.table);
+    return denial === null || denial.reason === 'pattern' ? ALLOWED : '';
+  }
+
+  log(level: number, text: string): void {
+    // As with Redis's default loglevel.
+    if (level >= NOTICE) this.whole.server.logOfScript(text, level > NOTICE);
+  }
+
+  private objection(
+    row: CommandRow | undefined,
+    argv: readonly string[],
+    denial: Denial | null,
+  ): string | null {
+    if (row === undefined) return 'ERR Unknown Redis command called from script';
+    if (!row.arityFits(argv.length)) return 'ERR Wrong number of args calling Redis command from script';
+    const { flags } = row.spec;
+    // The flags are those of Redis 7.0. In later ones a blocking command takes what is there, as in a transaction.
+    if (flags.includes('noscript') && !flags.includes('blocking'))
+      return 'ERR This Redis command is not allowed from script';
+    if (denial !== null && denial.reason !== 'pattern') {
+      this.trace.denied(denial);
+      return denialLine(denial, this.step.input.caller!.userName).replace(
+        'NOPERM',
+        'ERR ACL failure in script:',
+      );
+    }
+    if (!row.isWrite && !PUBLISHES.has(row.spec.name)) return null;
+    if (this.isReader) return 'ERR Write commands are not allowed from read-only scripts.';
+    if (row.isWrite && this.step.input.caller?.lacksReplicas) return NO_REPLICAS;
+    return this.lacksMemory && flags.includes('denyoom') ? Errors.outOfMemory : null;
+  }
+
+  /** Once, however often the script has to run: afterwards. How many will get it is known now. */
+  private publish(argv: readonly string[], row: CommandRow): string {
+    this.step.publishes.push({ argv, row, db: this.db, behind: this.step.notices?.length ?? 0 });
+    const kind = row.spec.name === 'publish' ? Kind.Channel : Kind.ShardChannel;
+    let clients = 0;
+    for (const listeners of this.whole.server.subscribers.cluster.everywhere())
+      clients += listeners.reached(kind, argv[1], globMatch);
+    return `:${clients}\r\n`;
+  }
+
+  private scan(argv: readonly string[], row: CommandRow): string {
+    const { step, db, whole } = this;
+    const { needs } = step;
+    const page = needs.scans.find(db, argv);
+    if (page !== undefined) return page;
+    const ask = (asked: readonly string[], tell: (reply: string) => void): void => {
+      const startMs = whole.server.preciseNow();
+      const owner = replyingTo((reply) => {
+        needs.spentMs += whole.server.preciseNow() - startMs;
+        tell(asText(reply));
+      });
+      step.startCall({ argv: asked, row, db }, 2, owner);
+    };
+    throw new NotAtHand((done) => needs.scans.read(db, argv, ask, done));
+  }
+
+  /** Some ask other nodes, or the disk: the script begins again when the answer is there. */
+  private runWithoutKeys(argv: readonly string[], row: CommandRow): string {
+    const { answers } = this.step.needs;
+    const question = `${this.db} ${this.resp} ${argv.join('\0')}`;
+    const known = answers.get(question);
+    if (known !== undefined) return known;
+    if (this.step.isAhead && LOOKS_AT_ALL.has(row.spec.name)) throw new NotAtHand();
+    // SELECT is for the script alone.
+    const { client } = this.whole;
+    const { db } = client;
+    client.db = this.db;
+    const call = this.step.startCall({ argv, row, db: this.db }, this.resp);
+    this.db = client.db;
+    client.db = db;
+    if (call.done) return asText(call.reply.take());
+    throw new NotAtHand((done) => {
+      call.owner = replyingTo((reply) => {
+        answers.set(question, asText(reply));
+        done();
+      });
+      if (call.done) call.owner.finished(call);
+    });
+  }
+}
+
+export function asText(reply: ReplyBytes): string {
+  return typeof reply === 'string' ? reply : reply.join('');
+}

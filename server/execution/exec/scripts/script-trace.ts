@@ -1,0 +1,57 @@
+import { partOf } from '../../../../storage/values/index.js';
+import type { ScriptReport } from '../../../connections/client/index.js';
+import { isError } from '../../../connections/resp/index.js';
+import { ScriptCounts, scriptLine } from '../../../monitoring/observe/index.js';
+import type { Denial } from '../../../settings/acl/index.js';
+import type { CommandRow } from '../../table/index.js';
+import type { ScriptCaller } from './script-caller.js';
+
+/** Bytes that MONITOR is shown of the calls of one script. Of further calls it gets the number. */
+const MAX_SHOWN_BYTES = 4 << 20;
+/** Denials of one script that reach ACL LOG, and characters of each key or channel. */
+const MAX_DENIALS = 256;
+const MAX_OBJECT_CHARS = 4096;
+
+/** What one run of a script has called. The node that ran it keeps the counts, and the client's node gets the report. */
+export class ScriptTrace {
+  readonly counts = new ScriptCounts();
+  private readonly shown: string[] = [];
+  private shownBytes = 0;
+  private notShown = 0;
+  private reads: Set<string> | undefined;
+  private readonly denials: Denial[] = [];
+
+  constructor(private readonly caller: ScriptCaller | undefined) {}
+
+  get report(): ScriptReport {
+    const { shown, notShown } = this;
+    return {
+      shown: notShown === 0 ? shown : [...shown, scriptLine([`... (${notShown} more calls)`], 0)],
+      reads: [...(this.reads ?? [])],
+      denials: this.denials,
+    };
+  }
+
+  /** `db`: the script's after the call. */
+  ran(row: CommandRow, argv: readonly string[], db: number, reply: string): void {
+    const { caller } = this;
+    this.counts.ran(row, isError(reply) ? reply : undefined);
+    if (caller === undefined) return;
+    if (caller.isMonitored && !row.spec.flags.includes('admin')) this.show(argv, db);
+    if (caller.reads !== 'reported' || !row.isRead) return;
+    this.reads ??= new Set();
+    for (const { key } of row.keysOf(argv, db)) this.reads.add(key);
+  }
+
+  denied({ reason, object }: Denial): void {
+    if (this.denials.length < MAX_DENIALS)
+      this.denials.push({ reason, object: partOf(object, 0, MAX_OBJECT_CHARS) });
+  }
+
+  private show(argv: readonly string[], db: number): void {
+    if (this.shownBytes >= MAX_SHOWN_BYTES) return void this.notShown++;
+    const line = scriptLine(argv, db);
+    this.shown.push(line);
+    this.shownBytes += line.length;
+  }
+}

@@ -1,0 +1,259 @@
+import { type Operation, type Request, RequestKeys, type Route } from '../../../cluster/replication/index.js';
+import { DEFAULT, type Level, slotOf } from '../../../cluster/ring/index.js';
+import type { Failure } from '../../../cluster/rpc/index.js';
+import { type KeyRecord, visible } from '../../../storage/values/index.js';
+import type { ClientState, QueuedCommand, ScriptReport, WatchedKey } from '../../connections/client/index.js';
+import { CommandError, type ReplyBytes } from '../../connections/resp/index.js';
+import type { OwnWrite, ScriptNeeds } from '../../scripts/index.js';
+import { ALL_RIGHTS, type Rights } from '../../settings/acl/index.js';
+import { SMALL_STEP_KEYS } from '../../settings/config/index.js';
+import type { KeyRef } from '../table/index.js';
+import type { RemoteSettings } from './call-codec.js';
+import { type CallOwner, type CommandCall, NOBODY_ELSE } from './command-call.js';
+import { CommandFrame } from './command-frame.js';
+import type { ExecHost } from './exec-host.js';
+import { haveDatabases, type Whole } from './key-access.js';
+import type { ScriptCaller } from './scripts/script-caller.js';
+import { ScriptTrace } from './scripts/script-trace.js';
+import { loadedBytes, registerRefusal, sizeRefusal, stepBytes } from './step-memory.js';
+import { fingerprint, isChanged } from './transactions/watch-read.js';
+import { WorkingSet } from './working-set.js';
+
+export const NOT_LOCAL = 'ERR Script attempted to access a non local key in a cluster node';
+
+/** What a client asks of a step. It is the same for each run of that step. */
+export interface StepInput {
+  readonly client: ClientState;
+  readonly settings: RemoteSettings;
+  readonly queued: readonly QueuedCommand[];
+  readonly watches: readonly WatchedKey[];
+  readonly caller?: ScriptCaller | undefined;
+}
+
+const hasKeys = ({ row }: QueuedCommand): boolean => row.hasKeys;
+const keysOf = ({ row, argv, db }: QueuedCommand): KeyRef[] => row.keysOf(argv, db);
+
+/** A PUBLISH of a script, which comes behind so many notices. */
+interface Publish extends QueuedCommand {
+  readonly behind: number;
+}
+
+/**
+ * Several commands that run on one set of records: a transaction, a script or a SORT. An `ExecRun` has the coordinator's records, a `DryRun` has
+ * copies. They differ in how they `reach` a key that nobody has declared.
+ */
+export abstract class Step implements Request, Whole {
+  readonly keys = new RequestKeys();
+  isWrite = false;
+  serial = false;
+  isJoint = false;
+  readLevel: Level = DEFAULT;
+  writeLevel: Level = DEFAULT;
+  deadline = 0;
+  hold: Route['hold'];
+  incoming: Route['incoming'];
+  moved: Route['moved'];
+  step: Route['step'];
+  workingSet: WorkingSet;
+  notices: (() => void)[] | null = null;
+  /** What scripts publish: when it is certain that they have run. */
+  readonly publishes: Publish[] = [];
+  /** One for each script that this run has begun. */
+  readonly traces: ScriptTrace[] = [];
+  readonly withKeys: readonly QueuedCommand[];
+  protected operation: Operation | null = null;
+  /** The names and stored values of the first `measuredKeys` keys take `measuredBytes`. */
+  private measuredKeys = 0;
+  private measuredBytes = 0;
+
+  constructor(
+    readonly executor: ExecHost,
+    readonly input: StepInput,
+    public now: number,
+    readonly physical: readonly number[],
+    readonly needs: ScriptNeeds,
+  ) {
+    this.workingSet = new WorkingSet(executor.server, !this.isTried);
+    this.withKeys = input.queued.every(hasKeys) ? input.queued : input.queued.filter(hasKeys);
+  }
+
+  abstract run(operation: Operation): void;
+  abstract finish(failure: Failure | null): void;
+  /** Adds these keys to its own, or throws `NotAtHand`. */
+  protected abstract reach(refs: readonly KeyRef[]): void;
+
+  /** The keys that it watches, and those that its commands name. */
+  get declared(): KeyRef[] {
+    const { withKeys, physical, input } = this;
+    const named = withKeys.length === 1 ? keysOf(withKeys[0]) : withKeys.flatMap(keysOf);
+    const refs = input.watches.length === 0 ? named : [...input.watches, ...named];
+    return haveDatabases(refs, physical) ? refs : refs.filter(({ db }) => physical[db] !== undefined);
+  }
+
+  get hasWatchedChange(): boolean {
+    const { writers } = this.executor.coordinator;
+    return this.input.watches.some((watched) =>
+      isChanged(watched.state, fingerprint(this.operation!.record(this.placeOf(watched)), this.now, writers)),
+    );
+  }
+
+  /** See `Operation`. */
+  get isAhead(): boolean {
+    return this.operation?.isAhead === true;
+  }
+
+  get isTried(): boolean {
+    return this.input.settings.stage === 'tried';
+  }
+
+  /** Whether it has to run on the coordinator of its keys. */
+  get isCoordinated(): boolean {
+    return !this.executor.node.topology.alone && (this.isWrite || (this.serial && !this.isJoint));
+  }
+
+  /** Runs a command that has keys and is no script. Throws `NotAtHand` where a record is lacking. */
+  runCommand(command: QueuedCommand, resp = this.input.settings.resp): ReplyBytes {
+    const refs = command.row.keysOf(command.argv, command.db);
+    if (!haveDatabases(refs, this.physical)) return this.startCall(command, resp).reply.take();
+    const places = refs.map((ref) => this.placeOf(ref));
+    const frame = this.takeFrame(command);
+    frame.reply.resp = resp;
+    for (const place of places) {
+      const { db, slot, key } = this.keys.at(place);
+      frame.keys.add(db, slot, key);
+    }
+    frame.join(this, places);
+    frame.execute(this.operation);
+    if (command.isOfScript) this.workingSet.releaseReads();
+    return this.endFrame(frame);
+  }
+
+  /** Starts a command without keys, which may answer later. */
+  startCall(command: QueuedCommand, resp = this.input.settings.resp, owner = NOBODY_ELSE): CommandCall {
+    const call = this.newCall(command, owner);
+    call.reply.resp = resp;
+    call.join(this, []);
+    call.runWithoutKeys();
+    return call;
+  }
+
+  newCall(command: QueuedCommand, owner: CallOwner = NOBODY_ELSE): CommandCall {
+    const call = this.executor.newCall();
+    call.init(command.argv, command.row, this.input.client, owner, this.now);
+    this.applySettings(call, command);
+    return call;
+  }
+
+  takeFrame(command: QueuedCommand): CommandFrame {
+    const { frames, server, coordinator } = this.executor;
+    const frame = frames.pop() ?? new CommandFrame(server, coordinator);
+    frame.load(command.argv, command.row, this.input.client, this.now);
+    frame.physical = this.physical;
+    this.applySettings(frame, command);
+    return frame;
+  }
+
+  /** Returns the frame's reply. */
+  protected endFrame(frame: CommandFrame): ReplyBytes {
+    if (!frame.isCaptured) {
+      frame.letGo();
+      this.executor.frames.push(frame);
+    }
+    return frame.reply.take();
+  }
+
+  private applySettings(frame: CommandFrame, { row, db, isOfScript }: QueuedCommand): void {
+    const { client, settings, caller } = this.input;
+    frame.db = db;
+    frame.noTouch = client.noTouch || settings.noTouch === true;
+    frame.isFollower = settings.isFollower === true;
+    frame.reply.resp = settings.resp;
+    const reads = caller?.reads ?? (isOfScript || client.tracking?.remembers ? 'remembered' : 'ignored');
+    frame.remembered = row.isRead && (isOfScript ? reads === 'remembered' : reads !== 'ignored');
+  }
+
+  /** Those of its scripts. */
+  get rights(): Rights {
+    return this.input.caller?.rights ?? ALL_RIGHTS;
+  }
+
+  newTrace(): ScriptTrace {
+    const trace = new ScriptTrace(this.input.caller);
+    this.traces.push(trace);
+    return trace;
+  }
+
+  /** Of its scripts; undefined: nobody needs them. */
+  get reports(): readonly ScriptReport[] | undefined {
+    return this.input.caller && this.traces.map(({ report }) => report);
+  }
+
+  /** It is certain that this run has taken place. */
+  countCalls(): void {
+    const { readLevel, writeLevel } = this.input.settings;
+    const serial = this.serial && this.isWrite;
+    for (const { counts } of this.traces)
+      this.executor.server.stats.ranScript(counts, { readLevel, writeLevel, serial });
+  }
+
+  /** The keys of a database that it has made or deleted so far. `among`: of these alone. */
+  ownWrites(db: number, among: readonly string[] | null): OwnWrite[] {
+    const { coordinator, server } = this.executor;
+    const isThere = (record: KeyRecord | null): boolean =>
+      visible(record, this.now, coordinator.writers) !== undefined;
+    const writes: OwnWrite[] = [];
+    const places =
+      among?.map((key) => this.keys.indexOf(this.physical[db], key)).filter((place) => place >= 0) ??
+      Array(this.keys.count).keys();
+    for (const i of places) {
+      const [before, now] = [this.operation!.places[i].record, this.operation!.record(i)];
+      if (before === now || this.keys.at(i).db !== this.physical[db]) continue;
+      if (isThere(before) === isThere(now)) continue;
+      const { key } = this.keys.at(i);
+      const command = { argv: ['type', key], row: server.table.named('type')!, db };
+      const type = isThere(now) ? this.runCommand(command, 2) : null;
+      writes.push({ key, type: type === null ? null : String(type).slice(1, -2) });
+    }
+    return writes;
+  }
+
+  placesOf(refs: readonly KeyRef[]): readonly number[] | null {
+    const lacking = refs.filter((ref) => !this.has(ref));
+    if (lacking.some((ref) => this.isElsewhere(ref))) return null;
+    if (lacking.length > 0) this.reach(lacking);
+    return refs.map((ref) => this.placeOf(ref));
+  }
+
+  /** Throws a `Refusal` unless so many further keys fit into memory. Their values are assumed to be like the others. */
+  protected expectKeys(more: number): void {
+    const { places } = this.operation!;
+    const count = places.length + more;
+    if (count <= SMALL_STEP_KEYS) return;
+    for (; this.measuredKeys < places.length; this.measuredKeys++) {
+      const { key, record } = places[this.measuredKeys];
+      this.measuredBytes += key.length + loadedBytes(record);
+    }
+    const textBytes = (this.measuredBytes * count) / Math.max(places.length, SMALL_STEP_KEYS);
+    const refusal = (this.serial ? registerRefusal : sizeRefusal)(this.executor.server, count, textBytes);
+    if (refusal !== null) throw refusal;
+    this.workingSet.ofKeys = stepBytes(count, textBytes);
+  }
+
+  protected has({ db, key }: KeyRef): boolean {
+    return this.keys.indexOf(this.physical[db], key) !== -1;
+  }
+
+  private placeOf(ref: KeyRef): number {
+    const place = this.keys.indexOf(this.physical[ref.db], ref.key);
+    if (place !== -1) return place;
+    if (this.isElsewhere(ref)) throw new CommandError(NOT_LOCAL);
+    this.reach([ref]);
+    return this.keys.count - 1;
+  }
+
+  /** On a coordinator of a sharded cluster all its keys have to be in one slot. */
+  private isElsewhere({ key }: KeyRef): boolean {
+    const isBound = this.keys.count > 0 && this.isCoordinated && !this.executor.node.topology.unsharded;
+    return isBound && slotOf(key) !== this.keys.slot;
+  }
+}

@@ -1,0 +1,403 @@
+import { askAgain, NotAtHand, Operation } from '../../../../cluster/replication/index.js';
+import { slotOf } from '../../../../cluster/ring/index.js';
+import { Failure, type Lanes } from '../../../../cluster/rpc/index.js';
+import { largeSiblings } from '../../../../storage/records/index.js';
+import type {
+  ExecDone,
+  ExecOutcome,
+  QueuedCommand,
+  ScriptReport,
+} from '../../../connections/client/index.js';
+import { CommandError, isError, Refusal, type ReplyBytes } from '../../../connections/resp/index.js';
+import { DraftReads } from '../../../messaging/tracking/index.js';
+import { ScriptNeeds, ScriptTimeout } from '../../../scripts/index.js';
+import { SMALL_STEP_KEYS } from '../../../settings/config/index.js';
+import { hasPeers, withInternal } from '../../call/index.js';
+import { isSerial, type KeyRef } from '../../table/index.js';
+import { decodeAnswer, encodeExec, encodeOutcome, GARBLED, TURN_USED_UP } from '../call-codec.js';
+import { replyingTo } from '../command-call.js';
+import type { ExecHost } from '../exec-host.js';
+import { isJoint, readsApart } from '../joint.js';
+import type { Routable } from '../routable.js';
+import { routeAnySize } from '../router.js';
+import { KeyGuess } from '../scripts/dry-run.js';
+import { travelling } from '../scripts/script-caller.js';
+import { endOfScript, runScript } from '../scripts/script-run.js';
+import { Step, type StepInput } from '../step.js';
+import { LoadedValues, stepBytes, valuesRefusal } from '../step-memory.js';
+import { WorkingSet } from '../working-set.js';
+import { Trial } from './trial.js';
+
+/** After so many runs that lacked something the next keys are guessed. Most scripts lack a key or two. */
+const GUESS_AFTER = 4;
+/** Runs that lacked something may take so many turns together. */
+const TURNS = 2;
+/** Those of a trial, and of a run whose commands have written and answered at once. */
+const NO_REPLIES: ReplyBytes[] = [];
+/** Short commands that can make a long string. */
+const PADS: ReadonlySet<string> = new Set(['setbit', 'setrange', 'bitfield']);
+const OUT_OF_TIME = new NotAtHand();
+
+/**
+ * EXEC: the queued commands in one step, on all of their records at once. Where a key is watched, or a command in it is linearizable by
+ * itself, so is the whole. A `Refusal` of one command ends the whole, and leaves nothing of it.
+ */
+export class ExecRun extends Step implements Routable {
+  doubtful = false;
+  /** Told when it has run, or found that a watched key had changed. */
+  hasRun: (aborted: boolean) => void = () => {};
+  /** Takes a run to where it has to be: one that follows on this, with keys that a script has turned out to need. */
+  begin: (run: ExecRun) => void = (run) => run.start();
+  /** It is only tried, as a piece of this trial: it writes nothing, and has no replies. */
+  trial: Trial | null = null;
+  draftReads: DraftReads | undefined;
+  readonly isKeyless: boolean;
+  private readonly mayReach: boolean;
+  /** Of the last run. Its replies are those of the commands with keys. A run that has lacked something has not taken place. */
+  private outcome: ExecOutcome | NotAtHand = NO_REPLIES;
+  private readonly replies: ReplyBytes[] = [];
+  /** Of scripts that have run elsewhere. */
+  private remoteReports: readonly ScriptReport[] | undefined;
+  /** Commands that have yet to answer, and one for the records. */
+  private unfinished = 1;
+  /** Of the keys that scripts reach. */
+  private reached: LoadedValues | undefined;
+
+  constructor(
+    executor: ExecHost,
+    input: StepInput,
+    now: number,
+    private readonly done: ExecDone,
+    physical = executor.server.physicalDatabases(),
+    needs = new ScriptNeeds(),
+  ) {
+    super(executor, input, now, input.settings.isFollower ? withInternal(physical) : physical, needs);
+    const { queued, watches, settings } = input;
+    this.mayReach = queued.some(({ row }) => row.reaches);
+    // Scripts that only read are reads, which any node can run.
+    this.isWrite = !this.mayReach || queued.some(({ row }) => row.isWrite || !row.reaches);
+    this.readLevel = settings.readLevel;
+    this.writeLevel = settings.writeLevel;
+    this.serial =
+      (watches.length > 0 || queued.some(({ row, argv }) => isSerial(row, argv, settings))) &&
+      hasPeers(executor.server);
+    const { declared } = this;
+    this.isKeyless = declared.length === 0;
+    for (const ref of declared.concat(needs.keys))
+      if (!this.has(ref)) this.keys.add(this.physical[ref.db], slotOf(ref.key), ref.key);
+  }
+
+  get isFollower(): boolean {
+    return this.input.settings.isFollower === true;
+  }
+
+  get isTrial(): boolean {
+    return this.trial !== null || this.input.settings.stage === 'trial';
+  }
+
+  /** Not with functions: their libraries could remember what a guess has made up. */
+  get mayRunDry(): boolean {
+    return !this.input.queued.some(({ row }) => row.spec.name.startsWith('fcall'));
+  }
+
+  get repeatable(): Routable['repeatable'] {
+    return this.input.queued.some(({ row }) => row.isWrite) ? 'no' : 'reads';
+  }
+
+  /** The commands without keys run on its client's node. */
+  encode(): string | undefined {
+    const { settings, watches } = this.input;
+    const caller = travelling(this.input);
+    const sent = this.isJoint ? { ...settings, stage: 'joint' as const } : settings;
+    return encodeExec(sent, watches, this.withKeys, caller);
+  }
+
+  answered(answer: string): void {
+    this.executor.largeSteps.end(this);
+    const { outcome, reports } = decodeAnswer(answer);
+    this.isJoint = false;
+    if (outcome instanceof Failure) this.finish(outcome);
+    else if (outcome === null || this.isTrial) this.done(outcome);
+    else if (outcome.length !== this.withKeys.length) this.done(GARBLED);
+    else this.startWith(outcome, reports);
+  }
+
+  wholeAnswer(): string | null {
+    return this.outcome instanceof NotAtHand ? null : encodeOutcome(this.outcome, this.reports);
+  }
+
+  /** See `joint.ts`. */
+  makeJoint(): void {
+    this.serial = true;
+    this.isJoint = true;
+  }
+
+  get mayBeJoint(): boolean {
+    const { keys } = this;
+    return (
+      keys.count > 1 &&
+      keys.inOneSlot &&
+      !this.isTrial &&
+      isJoint(this.executor.node, this, keys.slot, keys.count)
+    );
+  }
+
+  /** Takes the run to the node where it belongs. */
+  route(lanes?: Lanes): void {
+    routeAnySize(this.executor, this, this.withKeys, lanes);
+  }
+
+  /** Runs everything here. A step needs its journal even if it has yet to find its keys. */
+  start(): void {
+    if (this.keys.count > 0 || this.step !== undefined) return this.executor.coordinator.begin(this);
+    this.run(new Operation(this, this.executor.coordinator));
+    this.finish(null);
+  }
+
+  /** The commands with keys have run elsewhere with these replies; the others run here, and all replies come together. */
+  startWith(remote: readonly ReplyBytes[], reports?: readonly ScriptReport[]): void {
+    // Of a try on this node that its register handed on.
+    this.dropEffects();
+    this.outcome = remote;
+    this.remoteReports = reports;
+    this.finish(null);
+  }
+
+  run(operation: Operation): void {
+    this.operation = operation;
+    this.reached = undefined;
+    this.dropEffects();
+    const outcome = this.hasWatchedChange ? null : this.runAttributed();
+    this.outcome = outcome;
+    if (outcome instanceof NotAtHand) return this.waitInPlace(operation, outcome);
+    this.executor.server.crossSlot.step(this);
+    this.hasRun(outcome === null);
+  }
+
+  private dropEffects(): void {
+    this.notices = null;
+    this.publishes.length = 0;
+    this.traces.length = 0;
+  }
+
+  /** CLIENT TRACKING tells the writes of scripts from a client's own. */
+  private runAttributed(): ExecOutcome | NotAtHand {
+    const { client, queued } = this.input;
+    const isScripted =
+      client.tracking !== null && queued.some(({ row, isOfScript }) => row.isScript || isOfScript);
+    return isScripted ? this.executor.server.tracking.scripted(() => this.runWhole()) : this.runWhole();
+  }
+
+  /** No later command of its connection overtakes it while it gets what it has lacked. */
+  private waitInPlace(operation: Operation, lacks: NotAtHand): void {
+    if (!operation.mayWait || lacks === OUT_OF_TIME) return;
+    // A joint read may reach into other slots, and then goes on as a plain one.
+    if (this.isJoint && this.needs.keys.some(({ key }) => slotOf(key) !== this.keys.slot)) return;
+    for (const ref of this.needs.keys)
+      if (!this.has(ref)) operation.addKey(this.physical[ref.db], slotOf(ref.key), ref.key);
+    operation.obtain = lacks.obtain;
+  }
+
+  finish(failure: Failure | null): void {
+    this.executor.largeSteps.end(this);
+    if (failure !== null && readsApart(this.executor.coordinator, this, failure)) return;
+    if (failure !== null) return this.done(this.doubtful ? failure.doubted() : failure);
+    const { outcome } = this;
+    if (outcome === OUT_OF_TIME) return this.done(TURN_USED_UP);
+    if (outcome instanceof NotAtHand) return outcome.obtain(() => this.follow());
+    if (outcome === null || outcome instanceof Failure || this.isTrial) return this.done(outcome);
+    this.countCalls();
+    let told = 0;
+    for (const command of this.publishes) {
+      while (told < command.behind) this.notices![told++]();
+      this.newCall(command).runWithoutKeys();
+    }
+    if (outcome.length === this.input.queued.length) this.done(outcome, this.remoteReports ?? this.reports);
+    else {
+      if (outcome !== NO_REPLIES) this.runAll(outcome);
+      this.finishOne();
+    }
+    for (const tell of this.notices?.slice(told) ?? []) tell();
+  }
+
+  /** Writes at once only where no command can be refused, or a trial has shown that none is. */
+  private runWhole(): ExecOutcome | NotAtHand {
+    const { queued } = this.input;
+    const { server } = this.executor;
+    this.workingSet.clear();
+    if (this.serial) this.workingSet.ofKeys = stepBytes(this.keys.count, 0);
+    if (this.isTrial) return this.runTrial(this.trial ?? new Trial());
+    const mayBeRefused =
+      queued.some(({ row }) => row.mayBeRefused) || (this.hold === undefined && this.hasLargeValue);
+    // A draft runs as often as the register asks. So it leaves out what has no keys: that may not be done twice.
+    if (this.mayReach || this.serial || (mayBeRefused && queued.every(({ row }) => row.hasKeys)))
+      return this.runAsDraft(() => this.withKeys.map((command) => this.replyTo(command)));
+    // A piece of a long EXEC has been tried already.
+    const outcome = mayBeRefused && this.hold === undefined ? this.runTrial(new Trial()) : NO_REPLIES;
+    this.workingSet = new WorkingSet(server, false);
+    if (outcome === NO_REPLIES) this.runAll();
+    return outcome;
+  }
+
+  /** A string command may be refused too, if its string is long or is made long. */
+  private get hasLargeValue(): boolean {
+    if (this.input.queued.some(({ row }) => PADS.has(row.spec.name))) return true;
+    return this.operation!.places.some(({ record }) => largeSiblings(record) !== undefined);
+  }
+
+  /** Of a command with keys. */
+  private replyTo(command: QueuedCommand): ReplyBytes {
+    const reply = command.row.isScript ? this.runScript(command) : this.runCommand(command);
+    if (typeof reply === 'string') this.workingSet.replied(reply.length);
+    else for (const { length } of reply) this.workingSet.replied(length);
+    // The source has run it without an error. The importer's mark must not pass it.
+    if (this.input.settings.isFollower && isError(reply))
+      throw new Refusal(`${String(reply).slice(1, -2)} (in ${command.row.spec.name.toUpperCase()})`);
+    return reply;
+  }
+
+  private runTrial(trial: Trial): ExecOutcome | NotAtHand {
+    const { physical } = this;
+    const operation = this.operation!;
+    const { stats } = this.executor.server;
+    const { hits, misses } = stats;
+    trial.workingSet ??= this.workingSet;
+    this.workingSet = trial.workingSet;
+    const outcome = this.runAsDraft(() => {
+      trial.show(operation);
+      for (const command of this.input.queued) {
+        const { name } = command.row.spec;
+        if (command.row.hasKeys) this.replyTo(command);
+        else if (name === 'flushall') trial.flush(operation, physical);
+        else if (name === 'flushdb') trial.flush(operation, [physical[command.db]]);
+      }
+      trial.take(operation);
+      return NO_REPLIES;
+    });
+    Object.assign(stats, { hits, misses });
+    this.notices = null;
+    return outcome;
+  }
+
+  /** A register gets each key once, and nothing is left of a run that is refused or lacks something. */
+  private runAsDraft(work: () => ReplyBytes[]): ExecOutcome | NotAtHand {
+    const { needs, executor } = this;
+    const startMs = executor.server.preciseNow();
+    const replies = needs.isLong ? OUT_OF_TIME : this.draftOrRefuse(work);
+    if (!(replies instanceof NotAtHand)) return replies;
+    if (replies !== OUT_OF_TIME && ++needs.misses >= GUESS_AFTER) this.guessKeys();
+    needs.spentMs += executor.server.preciseNow() - startMs;
+    const { turnMs } = executor.server.scripts.long;
+    needs.isLong =
+      replies === OUT_OF_TIME || (this.mayTakeLong && turnMs > 0 && needs.spentMs > TURNS * turnMs);
+    return needs.isLong ? OUT_OF_TIME : replies;
+  }
+
+  private draftOrRefuse(work: () => ReplyBytes[]): ExecOutcome | NotAtHand {
+    try {
+      return this.input.client.tracking === null ? this.operation!.runAsDraft(work) : this.draftTracked(work);
+    } catch (thrown) {
+      if (!(thrown instanceof CommandError)) throw thrown;
+      return Failure.parse(thrown.message);
+    } finally {
+      this.draftReads = undefined;
+    }
+  }
+
+  private draftTracked(work: () => ReplyBytes[]): ReplyBytes[] | NotAtHand {
+    const { client } = this.input;
+    const { tracking } = this.executor.server;
+    const reads = new DraftReads(this.operation!, (key, slot) => tracking.remember(client, key, slot));
+    this.draftReads = reads;
+    const draft = (): ReplyBytes[] => {
+      const replies = work();
+      // What a trial has read nobody gets to see.
+      if (replies !== NO_REPLIES) reads.beforeWrites();
+      return replies;
+    };
+    const outcome = tracking.writing(client, () => this.operation!.runAsDraft(draft));
+    reads.afterWrites();
+    return outcome;
+  }
+
+  /** Not a piece of a long EXEC: that has begun to write, and holds its keys. Nor an importer's batch, whose mark no other thread knows. */
+  private get mayTakeLong(): boolean {
+    const { queued, settings } = this.input;
+    return this.hold === undefined && !settings.isFollower && queued.some(({ row }) => row.isScript);
+  }
+
+  /** Not for functions: their libraries could remember what a guess has made up. */
+  private guessKeys(): void {
+    const { queued } = this.input;
+    if (queued.length === 1 && this.keys.count > 0 && queued[0].row.spec.name.startsWith('eval'))
+      new KeyGuess(this).guess(this.operation!);
+  }
+
+  private runScript(command: QueuedCommand): ReplyBytes {
+    const frame = this.takeFrame(command);
+    try {
+      runScript(this, frame);
+    } catch (thrown) {
+      if (thrown instanceof NotAtHand) throw thrown;
+      if (thrown instanceof ScriptTimeout && this.mayTakeLong) throw OUT_OF_TIME;
+      throw new CommandError(endOfScript(thrown));
+    }
+    return this.endFrame(frame);
+  }
+
+  /** It runs again, with what was lacking. */
+  private follow(): void {
+    const next = new ExecRun(this.executor, this.input, this.now, this.done, this.physical, this.needs);
+    next.serial = this.serial && (this.isWrite || !this.isJoint);
+    next.hasRun = this.hasRun;
+    next.begin = this.begin;
+    next.trial = this.trial;
+    askAgain(next, this, this.operation);
+    this.begin(next);
+  }
+
+  /** `withKeys`: the replies of the commands with keys, which have run. */
+  private runAll(withKeys?: readonly ReplyBytes[]): void {
+    let taken = 0;
+    for (const [i, command] of this.input.queued.entries()) {
+      if (command.row.hasKeys) {
+        this.replies[i] = withKeys?.[taken++] ?? this.runCommand(command);
+        continue;
+      }
+      this.unfinished++;
+      const owner = replyingTo((reply) => {
+        this.replies[i] = reply;
+        this.finishOne();
+      });
+      this.startCall(command, this.input.settings.resp, owner);
+    }
+  }
+
+  private finishOne(): void {
+    if (--this.unfinished === 0) this.done(this.replies, this.remoteReports ?? this.reports);
+  }
+
+  /** Throws a `Refusal` once the values that a script has reached do not fit into memory. */
+  private expectValues({ places }: Operation): void {
+    if (this.isFollower) return;
+    this.reached ??= new LoadedValues();
+    const refusal = valuesRefusal(this.executor.server, this.reached.sumOf(places));
+    if (refusal !== null) throw refusal;
+  }
+
+  protected reach(refs: readonly KeyRef[]): void {
+    if (!this.mayReach) throw new Error('a transaction touches a key it has not fetched');
+    const operation = this.operation!;
+    this.expectValues(operation);
+    // The first keys of a very long list come by themselves: their values tell whether the others will fit.
+    const isSample = refs.length > SMALL_STEP_KEYS && this.keys.count < SMALL_STEP_KEYS;
+    if (this.serial || refs.length > SMALL_STEP_KEYS) this.expectKeys(refs.length);
+    const next = isSample ? refs.slice(0, SMALL_STEP_KEYS) : refs;
+    for (const ref of next) this.needs.keys.push(ref);
+    for (const { db, key } of next) {
+      const place = operation.reach(this.physical[db], slotOf(key), key);
+      this.trial?.show(operation, place);
+    }
+    if (isSample) this.reach(refs.slice(SMALL_STEP_KEYS));
+  }
+}

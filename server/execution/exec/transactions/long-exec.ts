@@ -1,0 +1,96 @@
+import { Failure } from '../../../../cluster/rpc/index.js';
+import type { ExecDone, QueuedCommand } from '../../../connections/client/index.js';
+import type { ReplyBytes } from '../../../connections/resp/index.js';
+import { unmeasuredKeys } from '../../../settings/config/index.js';
+import { replyAt } from '../call-codec.js';
+import type { ExecHost } from '../exec-host.js';
+import { Pieces } from '../pieces/pieces.js';
+import { takingReports } from '../scripts/script-caller.js';
+import type { StepInput } from '../step.js';
+import { LoadedValues, valuesRefusal } from '../step-memory.js';
+import { ExecRun } from './exec-run.js';
+import { Trial } from './trial.js';
+
+/** Commands of one piece: fewer than keys, since each costs more. */
+const COMMANDS_AT_ONCE = 256;
+/** A piece also ends with the command that brings it to so many arguments. */
+const ARGUMENTS_AT_ONCE = 1024;
+
+/**
+ * An EXEC of very many commands on a node alone. If a command may be refused, all pieces are tried first. The keys stay held from the trial on, so the
+ * real run finds what the trial has found.
+ */
+export class LongExec extends Pieces {
+  private trial: Trial | null;
+  private physical: readonly number[] | undefined;
+  private aborted = false;
+  private readonly held = new LoadedValues();
+  private readonly replies: ReplyBytes[] = [];
+
+  constructor(
+    executor: ExecHost,
+    private readonly input: StepInput,
+    private readonly done: ExecDone,
+  ) {
+    super(executor, true, input.queued.length);
+    const { queued } = input;
+    // The values of its keys stay in memory until its end, unless it replaces them.
+    const mayHoldTooMuch =
+      queued.length > unmeasuredKeys(executor.server.settings.values) &&
+      queued.some(({ row, argv }) => row.hasKeys && row.spec.overwrites?.(argv) !== true);
+    this.trial = mayHoldTooMuch || queued.some(({ row }) => row.mayBeRefused) ? new Trial() : null;
+  }
+
+  protected begin(ran: () => void, ended: () => void): boolean {
+    const { executor, input, trial, at } = this;
+    if (this.aborted) return false;
+    this.physical ??= executor.server.physicalDatabases();
+    const queued = pieceAt(input.queued, at);
+    this.at += queued.length;
+    // Whoever changes a watched key later on has to wait.
+    const watches = at === 0 ? input.watches : [];
+    let hasRun = false;
+    const piece = { ...input, queued, watches };
+    const done = takingReports(executor.server, piece, (outcome) => {
+      // Nothing follows on a trial that has failed, nor where the watched keys were not looked at.
+      if (outcome instanceof Failure && (trial !== null || (at === 0 && !hasRun)))
+        this.failure ??= outcome.line;
+      else if (outcome !== null && trial === null)
+        for (let i = 0; i < queued.length; i++) this.replies[at + i] = replyAt(outcome, i);
+      if (trial !== null)
+        this.failure ??= valuesRefusal(executor.server, this.held.sumOf(this.hold!.entries))?.message ?? null;
+      ended();
+    });
+    const run = new ExecRun(executor, piece, this.hold!.now, done, this.physical);
+    run.hold = this.hold;
+    run.trial = trial;
+    run.hasRun = (aborted) => {
+      hasRun = true;
+      this.aborted = aborted;
+      ran();
+    };
+    run.start();
+    return true;
+  }
+
+  protected override end(): void {
+    if (this.trial === null) return super.end();
+    this.trial = null;
+    this.at = 0;
+    this.goOn();
+  }
+
+  protected answer(): void {
+    this.done(this.failure !== null ? Failure.parse(this.failure) : this.aborted ? null : this.replies);
+  }
+}
+
+/** A flush is a piece by itself: see `flushesBesideDrafts` in `transaction.ts`. */
+function pieceAt(queued: readonly QueuedCommand[], at: number): readonly QueuedCommand[] {
+  const most = Math.min(queued.length, at + COMMANDS_AT_ONCE);
+  let end = at;
+  for (let count = 0; end < most && count < ARGUMENTS_AT_ONCE; ) count += queued[end++].argv.length;
+  const commands = queued.slice(at, end);
+  const flushAt = commands.findIndex(({ row }) => row.isFlush);
+  return flushAt === -1 ? commands : commands.slice(0, Math.max(1, flushAt));
+}

@@ -1,0 +1,443 @@
+import { SERIAL, slotOf } from '../../../../cluster/ring/index.js';
+import { Failure } from '../../../../cluster/rpc/index.js';
+import type {
+  ClientState,
+  ClientTransaction,
+  ExecDone,
+  QueuedCommand,
+  WatchedKey,
+} from '../../../connections/client/index.js';
+import { Errors, type ReplyBytes } from '../../../connections/resp/index.js';
+import type { CommandRow, KeyRef } from '../../table/index.js';
+import type { Stage } from '../call-codec.js';
+import type { CommandCall } from '../command-call.js';
+import type { Executor } from '../executor.js';
+import { RequestMemory, takesAnySize } from '../request-memory.js';
+import { becomesStep, inOneGroup, routeAnySize } from '../router.js';
+import { endOrGoOn } from '../scripts/long-script.js';
+import { callerOf, keysOf, takingReports } from '../scripts/script-caller.js';
+import type { StepInput } from '../step.js';
+import { CrossSlotExec, type CrossSlotHost, Parts, trySlots } from './cross-slot-exec.js';
+import { ExecRun } from './exec-run.js';
+import { LongExec } from './long-exec.js';
+import { databaseAfter, recheck } from './recheck.js';
+import { type WatchDone, WatchRead } from './watch-read.js';
+
+/** What an argument costs in memory beside its bytes, about. */
+const ARGUMENT_BYTES = 32;
+
+/** What MULTI does not queue, as in Redis's `processCommand`. */
+const RUN_INSIDE_MULTI = new Set(['exec', 'discard', 'multi', 'watch', 'quit', 'reset']);
+
+/** Of more commands than this some are looked at, and others have their turn. */
+const LONG_EXEC = 1024;
+/** The same for the arguments of a long script's writes, whose commands are joined. */
+const LONG_EFFECTS = 20_000;
+/** Commands whose slots are found, and replies put together, in one go. */
+const SORTED_AT_ONCE = 4000;
+const REPLIES_AT_ONCE = 20_000;
+
+const UNGUARDED = 'EXECABORT Transaction discarded because a WATCH before it failed.';
+
+/** A flush runs on all nodes, the keys' commands on one: nothing could hold their order. */
+const FLUSH_WITH_KEYS =
+  'ERR FLUSHALL and FLUSHDB are not allowed in a transaction with keys in a cluster of several nodes';
+
+/**
+ * A connection's MULTI and WATCH (https://redis.io/docs/latest/develop/interact/transactions/). EXEC runs all queued commands in
+ * one synchronous step on the node that coordinates their slot, so nothing comes between them; on a node alone and in an
+ * unsharded cluster the keys may be in any slots. In a sharded one each slot's commands are such a step by themselves, unless a key is watched.
+ */
+export class Transaction implements ClientTransaction {
+  private queued: QueuedCommand[] | null = null;
+  private queuedBytes = 0;
+  /** Of the queued commands; null outside of MULTI. */
+  private queuedMemory: RequestMemory | null = null;
+  /** Why the transaction is too large. Its commands are not kept. */
+  private refusal: string | null = null;
+  /** The database that the next queued command will find: a queued SELECT changes it. */
+  private db = 0;
+  private spoiled = false;
+  private watches: WatchedKey[] = [];
+  /** The database and key of each watch. */
+  private watchedNames: Set<string> | undefined;
+  /** Keys whose WATCH has failed since: an EXEC that relies on them must not run. */
+  private unguarded: KeyRef[] = [];
+  /** Keys whose tombstones stay for its sake, from before its WATCH reads them until its EXEC has run. */
+  private readonly kept: string[][] = [];
+
+  constructor(
+    private readonly client: ClientState,
+    private readonly executor: Executor,
+  ) {}
+
+  get active(): boolean {
+    return this.queued !== null;
+  }
+
+  get commands(): readonly QueuedCommand[] {
+    return this.queued ?? [];
+  }
+
+  /** Whether a queued command is a write. */
+  get writes(): boolean {
+    return this.queued?.some(({ row }) => row.isWrite) ?? false;
+  }
+
+  get bytes(): number {
+    return this.queued === null ? 0 : this.queuedBytes;
+  }
+
+  get memory(): RequestMemory {
+    return this.queuedMemory ?? new RequestMemory(this.executor.server, false);
+  }
+
+  get watched(): readonly KeyRef[] {
+    return this.watches;
+  }
+
+  /** Of all queued commands. */
+  get keys(): KeyRef[] {
+    return keysOf(this.commands);
+  }
+
+  /** Whether the command is to be queued instead of run. */
+  takes(row: CommandRow): boolean {
+    return this.queued !== null && !RUN_INSIDE_MULTI.has(row.spec.name);
+  }
+
+  /** An error while queueing: EXEC will refuse. */
+  spoil(): void {
+    if (this.queued !== null) this.spoiled = true;
+  }
+
+  /** An EXEC that is not even run ends the transaction; the error it is answered with. */
+  abort(objection: string): string {
+    this.discard();
+    return `EXECABORT Transaction discarded because of: ${objection.replace(/^ERR /, '')}`;
+  }
+
+  queue(argv: readonly string[], row: CommandRow): string | null {
+    if (this.queued === null || this.refusal !== null) return null;
+    const memory = this.memory.add(row, argv);
+    if (!memory.fits && !takesAnySize(this.client)) return this.refuse(memory.refusal);
+    for (const { length } of argv) this.queuedBytes += length + ARGUMENT_BYTES;
+    const { clientQueryBufferLimit } = this.executor.server.settings.values;
+    // What is queued counts as unread, as in Redis.
+    if (this.queuedBytes > clientQueryBufferLimit) {
+      this.executor.server.stats.inputLimitCloses++;
+      this.client.kill();
+      return null;
+    }
+    const command = { argv, row, db: this.db };
+    this.client.queued = this.queued.push(command);
+    this.db = databaseAfter(command, this.executor.server);
+    return null;
+  }
+
+  refuse(reason: string): string {
+    if (this.queued === null) return reason;
+    this.refusal ??= reason;
+    this.queued = [];
+    this.queuedBytes = 0;
+    this.queuedMemory = new RequestMemory(this.executor.server, true);
+    return reason;
+  }
+
+  /** False inside a transaction already begun. */
+  begin(): boolean {
+    if (this.queued !== null) return false;
+    this.queued = [];
+    this.queuedBytes = 0;
+    this.queuedMemory = new RequestMemory(this.executor.server, true);
+    this.db = this.client.db;
+    this.client.queued = 0;
+    return true;
+  }
+
+  /** Forgets queued commands and watched keys. */
+  discard(): void {
+    this.queued = null;
+    this.queuedMemory = null;
+    this.refusal = null;
+    this.spoiled = false;
+    this.client.queued = -1;
+    this.unwatch();
+  }
+
+  unwatch(): void {
+    this.watches = [];
+    this.watchedNames = undefined;
+    this.unguarded = [];
+    this.letGo(this.kept.splice(0));
+    this.client.watching = 0;
+  }
+
+  private letGo(kept: readonly string[][]): void {
+    for (const keys of kept) this.executor.node.watched.remove(keys);
+  }
+
+  /** `call` is the WATCH and is answered now or later. A key watched before keeps its first state. */
+  watch(call: CommandCall): void {
+    const keys = call.argv.slice(1);
+    const late = call.later();
+    const added = keys.filter((key) => !this.isWatched(call.db, key));
+    if (added.length > 0) this.kept.push(added);
+    this.executor.node.watched.add(added);
+    this.lookAt(call, keys, (outcome) => {
+      const named = new Set(keys);
+      const isOfThis = ({ db, key }: KeyRef): boolean => db === call.db && named.has(key);
+      this.unguarded = this.unguarded.filter((ref) => !isOfThis(ref));
+      if (outcome instanceof Failure) {
+        // In Redis it cannot fail: who sends it in a pipeline does not look.
+        for (const key of keys) this.unguarded.push({ db: call.db, key });
+        late.reply.error(outcome.line);
+      } else {
+        keys.forEach((key, i) => {
+          if (this.isWatched(call.db, key)) return;
+          this.watches.push({ db: call.db, key, state: outcome[i] });
+          this.watchedNames ??= new Set();
+          this.watchedNames.add(`${call.db} ${key}`);
+        });
+        this.client.watching = this.watches.length;
+        late.reply.ok();
+      }
+      late.done();
+    });
+  }
+
+  /**
+   * Whether a command reads a watched key, and nothing outside of its group: then it is asked of the slot's register, as WATCH and EXEC
+   * are. What it answers must not be older than what EXEC will find unchanged.
+   */
+  looksAtWatched(row: CommandRow, argv: readonly string[]): boolean {
+    if (row.isWrite || !row.hasKeys) return false;
+    const refs = row.keysOf(argv, this.client.db);
+    return (
+      refs.some(({ db, key }) => this.isWatched(db, key)) &&
+      refs.every(({ key }) => inOneGroup(this.executor.node.topology, slotOf(key), slotOf(refs[0].key)))
+    );
+  }
+
+  /** Runs what was queued; `call` is the EXEC and is answered now or later. */
+  exec(call: CommandCall): void {
+    const { queued: all, spoiled, watches, unguarded } = this;
+    if (all === null) return call.reply.error('ERR EXEC without MULTI');
+    if (this.refusal !== null) return call.reply.error(this.abort(this.refusal));
+    const kept = unguarded.length > 0 || spoiled ? [] : this.kept.splice(0);
+    this.discard();
+    if (unguarded.length > 0) return call.reply.error(UNGUARDED);
+    if (spoiled) return call.reply.error('EXECABORT Transaction discarded because of previous errors.');
+    const rechecked = recheck(all, this.client, call.server);
+    const queued = rechecked?.allowed ?? all;
+    // They are answered after the scripts have run, which may need them.
+    for (const { row, argv } of queued)
+      if (row.spec.name === 'script|load') call.server.scripts.take(argv[2], this.client.user.rights);
+    const late = call.later();
+    this.place(call, queued, watches, (outcome) => {
+      this.letGo(kept.splice(0));
+      const { stats } = this.executor.server;
+      if (outcome instanceof Failure) {
+        stats.finishedTogether(queued, call, outcome.line);
+        late.reply.error(outcome.line);
+      } else if (outcome === null) {
+        late.reply.nullArray();
+      } else if (rechecked !== null) {
+        stats.finishedTogether(queued, call, outcome, 0, outcome.length);
+        late.reply.array(all.length);
+        for (const reply of rechecked.withDenials(outcome)) late.reply.raw(reply);
+      } else {
+        late.reply.array(outcome.length);
+        const add = (reply: ReplyBytes, i: number): void => {
+          if (i % REPLIES_AT_ONCE === 0) stats.finishedTogether(queued, call, outcome, i, REPLIES_AT_ONCE);
+          late.reply.raw(reply);
+        };
+        return this.executor.work.each(outcome, REPLIES_AT_ONCE, add, () => late.done());
+      }
+      late.done();
+    });
+  }
+
+  private isWatched(db: number, key: string): boolean {
+    return this.watchedNames?.has(`${db} ${key}`) === true;
+  }
+
+  private lookAt(call: CommandCall, keys: readonly string[], done: WatchDone): void {
+    const { executor } = this;
+    const objection = this.executor.objection(call);
+    if (objection !== null) return done(Failure.parse(objection));
+    const refs = keys.map((key) => ({ db: call.db, key }));
+    const read: WatchRead = new WatchRead(executor, call.settings, refs, call.now, (outcome) => {
+      executor.largeSteps.end(read);
+      done(outcome);
+    });
+    routeAnySize(executor, read, [call]);
+  }
+
+  /** Whether CLIENT TRACKING applies to any of the commands. */
+  private remembers(queued: readonly QueuedCommand[]): boolean {
+    const { tracking } = this.client;
+    if (tracking === null) return false;
+    if (tracking.remembers) return true;
+    return tracking.options.optin && queued.some(({ row }) => row.spec.name === 'client|caching');
+  }
+
+  private inputOf(
+    { readLevel, writeLevel, settings: { noTouch }, isFollower }: CommandCall,
+    queued: readonly QueuedCommand[],
+    watches: readonly WatchedKey[],
+    stage?: Stage,
+  ): StepInput {
+    const { client, executor } = this;
+    const settings = { db: client.db, resp: client.resp, readLevel, writeLevel, stage, noTouch, isFollower };
+    const caller = callerOf(executor.server, client, queued, this.remembers(queued));
+    return { client, settings, queued, watches, caller };
+  }
+
+  /** Of the keys it reads: see `Tracking.expect`. */
+  private expectChanges(queued: readonly QueuedCommand[]): void {
+    const { client, executor } = this;
+    if (!this.remembers(queued)) return;
+    for (const { argv, row, db } of queued)
+      if (row.isRead && !row.isScript)
+        for (const { key } of row.keysOf(argv, db)) executor.server.tracking.expect(client, key, slotOf(key));
+  }
+
+  /** Here or on the coordinator of its slot. Of very many commands some at a time are looked at, so that others have their turn. */
+  place(
+    call: CommandCall,
+    queued: readonly QueuedCommand[],
+    watches: readonly WatchedKey[],
+    done: ExecDone,
+  ): void {
+    const { node, work } = this.executor;
+    const atOnce = (): void => this.placeAtOnce(call, queued, watches, done);
+    // An importer's mark and commands reach the disk together.
+    if (!node.ready || call.isFollower) return atOnce();
+    const isOfLongScript =
+      queued[0]?.isOfScript && queued.reduce((sum, { argv }) => sum + argv.length, 0) > LONG_EFFECTS;
+    if (
+      queued.length <= LONG_EXEC &&
+      !(node.topology.alone && (isOfLongScript || flushesBesideDrafts(queued)))
+    )
+      return atOnce();
+    if (node.topology.alone) {
+      const objection = this.executor.objection(call);
+      if (objection !== null) return done(Failure.parse(objection));
+      this.executor.server.syncedCopies.wrote(this.client, call.writeLevel, call.startedAt);
+      return new LongExec(this.executor, this.inputOf(call, queued, watches), done).start();
+    }
+    if (node.topology.unsharded || !this.mayBeCut(call, queued, watches)) return atOnce();
+    const parts = new Parts();
+    const run = (): void => {
+      if (parts.all.length === 1 || !parts.canBeCut) atOnce();
+      else this.runCrossSlot(call, queued, parts, done);
+    };
+    work.each(queued, SORTED_AT_ONCE, (command, place) => parts.add(command, place), run);
+  }
+
+  private placeAtOnce(
+    call: CommandCall,
+    queued: readonly QueuedCommand[],
+    watches: readonly WatchedKey[],
+    answer: ExecDone,
+    /** Of one slot's part of a transaction over several. */
+    part?: { readonly stage: Stage | undefined },
+  ): void {
+    const { executor } = this;
+    const { node } = executor;
+    const input = this.inputOf(call, queued, watches, part?.stage);
+    const done = takingReports(executor.server, input, answer);
+    const { hotReads, syncedCopies } = executor.server;
+    const end: ExecDone = (outcome, reports) => {
+      if (hotReads.on) hotReads.written(run.keys);
+      if (run.repeatable === 'no')
+        syncedCopies.wrote(this.client, run.serial ? SERIAL : run.writeLevel, call.startedAt);
+      if (run.isTrial) done(outcome);
+      else endOrGoOn(run, outcome, reports, done);
+    };
+    const run = new ExecRun(executor, input, call.now, end);
+    if (run.keys.count === 0) return this.startWithoutKeys(call, run);
+    if (hotReads.on) hotReads.written(run.keys);
+    const objection = this.executor.objection(call);
+    if (objection !== null) return done(Failure.parse(objection));
+    if (node.topology.alone) return run.route();
+    if (queued.some(isFlush)) return done(Failure.parse(FLUSH_WITH_KEYS));
+    if (!node.topology.unsharded && !run.keys.inOneSlot) {
+      if (!this.mayBeCut(call, queued, watches)) return done(Failure.parse(Errors.crossSlot));
+      const parts = new Parts(queued);
+      return parts.canBeCut
+        ? this.runCrossSlot(call, queued, parts, end)
+        : done(Failure.parse(Errors.crossSlot));
+    }
+    this.expectChanges(queued);
+    run.serial ||= becomesStep(executor, { ...input.settings, isWrite: run.repeatable === 'no' }, true);
+    // A transaction over several slots is not whole anyway, and would take a round in each.
+    if (run.mayBeJoint && part === undefined) run.makeJoint();
+    run.begin = (next) => {
+      if (!next.mayBeJoint) return next.start();
+      next.makeJoint();
+      next.route();
+    };
+    run.route();
+  }
+
+  /** A script that has declared no key may yet reach one. The transaction then goes where it would have gone with that key. */
+  private startWithoutKeys(call: CommandCall, run: ExecRun): void {
+    const { executor } = this;
+    run.begin = (next) => {
+      if (next.keys.count === 0) return next.start();
+      const objection = executor.objection(call);
+      if (objection !== null) return next.finish(Failure.parse(objection));
+      next.serial ||= becomesStep(executor, next, true);
+      if (next.mayBeJoint) next.makeJoint();
+      next.route();
+    };
+    run.start();
+  }
+
+  /** Whether its slots may each have a transaction of their own. */
+  private mayBeCut(
+    { readLevel, writeLevel, client, isFollower }: CommandCall,
+    queued: readonly QueuedCommand[],
+    watches: readonly WatchedKey[],
+  ): boolean {
+    const isWhole = isFollower || watches.length > 0 || readLevel === SERIAL || writeLevel === SERIAL;
+    const isAllowed = this.executor.server.settings.values.multiAcrossSlots || client.isImporting;
+    return !isWhole && isAllowed && !queued.some(isFlush);
+  }
+
+  private runCrossSlot(
+    whole: CommandCall,
+    queued: readonly QueuedCommand[],
+    parts: Parts,
+    done: ExecDone,
+  ): void {
+    const { executor } = this;
+    const alone: CrossSlotHost['alone'] = ({ argv, row, db }, answered) => {
+      const call = executor.partOf(whole, argv, answered, row);
+      call.db = db;
+      executor.start(call);
+    };
+    const hostFor = (stage?: Stage): CrossSlotHost => ({
+      alone,
+      together: (commands, ended) => this.placeAtOnce(whole, commands, [], ended, { stage }),
+      width: executor.server.settings.values.maxPipeline,
+      soon: (run) => executor.work.soon(run),
+    });
+    const run = (stage?: Stage): void => new CrossSlotExec(queued, parts.all, hostFor(stage), done).start();
+    if (!queued.some(({ row }) => row.isWrite)) return run();
+    // Without a trial no part may be refused for its size, or the other parts would be applied alone.
+    if (!queued.some(({ row }) => row.mayBeRefused)) return run('tried');
+    trySlots(queued, hostFor('trial'), (refusal) => (refusal === null ? run('tried') : done(refusal)));
+  }
+}
+
+function isFlush({ row }: QueuedCommand): boolean {
+  return row.isFlush;
+}
+
+/** A transaction with scripts runs as one draft, and its commands without keys run afterwards. A flush cannot wait for that. */
+function flushesBesideDrafts(queued: readonly QueuedCommand[]): boolean {
+  return queued.some(isFlush) && queued.some(({ row }) => row.reaches);
+}

@@ -1,0 +1,147 @@
+import {
+  ELEMENT_OVERHEAD,
+  type LargeElements,
+  TooManyExpired,
+  UnreadablePage,
+} from '../../../storage/values/index.js';
+import { Refusal } from '../../connections/resp/index.js';
+import { commandBytes } from '../../settings/config/index.js';
+import { hasPeers, quoted, type ServerContext } from '../call/index.js';
+import { ahead, type Edit, type Meter, memoryOfAll } from '../table/index.js';
+import { hasOlderPeers, valuesRefusal } from './step-memory.js';
+
+/** `max-command-memory` is never less. */
+const ALWAYS_BYTES = 1 << 20;
+/** By default every cluster stores this many elements at once, whatever the versions of its nodes. */
+const ALWAYS_STORED = 400_000;
+/** An element of a new collection takes this much more in a cluster, where it is encoded, sent and decoded. */
+const PROPOSED_ELEMENT_BYTES = 300;
+
+/**
+ * Counts the memory that a command, script or transaction needs for elements of collections: those that it has copied out of pages, and those that it
+ * has written. The page cache can take neither back. At `max-command-memory` it throws a `Refusal`.
+ */
+export class WorkingSet {
+  /** The memory of a large step's keys, which leaves less for elements (`step-memory.ts`). */
+  ofKeys = 0;
+  private read = 0;
+  private written = 0;
+  private replyBytes = 0;
+  /** By database and key. */
+  private writtenByKey: Map<string, number>[] | undefined;
+
+  constructor(
+    private readonly server: ServerContext,
+    /** False: a trial has found room, and other parts of the transaction may be applied already. */
+    private readonly refuses = true,
+  ) {}
+
+  clear(): void {
+    this.ofKeys = 0;
+    this.read = 0;
+    this.written = 0;
+    this.replyBytes = 0;
+    this.writtenByKey = undefined;
+  }
+
+  /** A command of a script has ended: its reply is in Lua's memory, which has its own bound. */
+  releaseReads(): void {
+    this.read = 0;
+  }
+
+  /** A command of a transaction has a reply of this length. Replies count against `memory-limit`. */
+  replied(bytes: number): void {
+    this.replyBytes += bytes;
+    if (this.replyBytes <= ALWAYS_BYTES || !this.refuses) return;
+    const refusal = valuesRefusal(this.server, this.replyBytes);
+    if (refusal !== null) throw refusal;
+  }
+
+  meterOf(key: string): Meter {
+    return {
+      expect: (bytes) => this.expect(key, bytes),
+      take: (bytes) => {
+        this.expect(key, bytes);
+        this.read += bytes;
+      },
+    };
+  }
+
+  expect(key: string, bytes: number): void {
+    const needed = Math.ceil(this.ofKeys + this.read + this.written + bytes);
+    if (needed <= ALWAYS_BYTES || !this.refuses) return;
+    const most = commandBytes(this.server.settings.values);
+    if (needed <= most) return;
+    throw new Refusal(
+      `ERR this needs at least ${needed} bytes of memory with the elements of ${quoted(key)}, and max-command-memory is ${most}: read, write or remove them in smaller steps`,
+    );
+  }
+
+  /** A new collection with at least so many elements is about to be written in one piece. */
+  expectStored(key: string, count: number): void {
+    const { server } = this;
+    const most = server.settings.values.maxStoredElements;
+    if (count <= Math.min(most, ALWAYS_STORED) || !this.refuses || !hasPeers(server)) return;
+    if (count > most) throw tooManyStored(key, count, String(most));
+    if (!server.settings.isDefault('max-stored-elements')) return;
+    if (hasOlderPeers(server))
+      throw tooManyStored(key, count, `${ALWAYS_STORED} until all nodes are upgraded`);
+    this.expect(key, count * PROPOSED_ELEMENT_BYTES);
+  }
+
+  /** Counts the new elements, and the pages that are copied for a change. However often a key changes, it counts with no more than it holds. */
+  edit(db: number, key: string, large: LargeElements | undefined, edits: readonly Edit[]): void {
+    const overhead = large === undefined && edits.length === 1 ? 0 : ELEMENT_OVERHEAD;
+    let added = 0;
+    for (const edit of edits)
+      if (typeof edit.to === 'string')
+        added += overhead + edit.to.length + ('name' in edit ? edit.name.length : 0);
+    const before = this.writtenByKey?.[db]?.get(key) ?? 0;
+    const old = large === undefined ? 0 : Math.min(before + pagesOf(large, edits), memoryOfAll(large));
+    this.wrote(db, key, old + added);
+  }
+
+  /** Counts the `added` bytes of changed chunks, of a long string that had `length` bytes. */
+  patch(db: number, key: string, added: number, length: number): void {
+    this.wrote(db, key, Math.min(length, this.writtenByKey?.[db]?.get(key) ?? 0) + added);
+  }
+
+  /** All that was written of the key takes so much. */
+  wrote(db: number, key: string, bytes: number): void {
+    this.writtenByKey ??= [];
+    this.writtenByKey[db] ??= new Map();
+    const more = bytes - (this.writtenByKey[db].get(key) ?? 0);
+    this.expect(key, more);
+    this.written += more;
+    this.writtenByKey[db].set(key, bytes);
+  }
+}
+
+function tooManyStored(key: string, count: number, most: string): Refusal {
+  return new Refusal(
+    `ERR this would write at least ${count} elements to ${quoted(key)} at once, and max-stored-elements is ${most}: write them in smaller steps`,
+  );
+}
+
+/** The memory of the saved leaves in which the edits lie. */
+function pagesOf(large: LargeElements, edits: readonly Edit[]): number {
+  if (large.home === undefined) return 0;
+  const pages = new Set<number>();
+  let bytes = 0;
+  const names = edits.filter((edit) => 'name' in edit).map(({ name }) => name);
+  for (const name of names.length > 1 ? ahead({ large }, names) : names) {
+    const { home, page, weight, size } = large.tree.nodeFor(large.placeOf(name), 0);
+    if (home === undefined || pages.has(page)) continue;
+    pages.add(page);
+    bytes += weight + size * ELEMENT_OVERHEAD;
+  }
+  return bytes;
+}
+
+/** What a client is told where a page of a collection cannot be read. Any other error stays as it is. */
+export function withPagesExplained(error: unknown): unknown {
+  if (error instanceof TooManyExpired) return new Refusal(`TRYAGAIN ${error.message}`);
+  if (!(error instanceof UnreadablePage)) return error;
+  const why = error.isDamage ? 'is damaged or gone' : 'could not be read';
+  return new Refusal(`ERR a part of the stored value of this key ${why} (${error.message})`);
+}

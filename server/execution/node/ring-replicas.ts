@@ -1,0 +1,22 @@
+import type { Log } from '../../../cluster/environment.js';
+import type { NodePart } from '../../../cluster/node-part.js';
+import { quorumObjection, type Topology } from '../../../cluster/ring/index.js';
+import { quorumsOf, type Settings } from '../../settings/config/index.js';
+
+/** Keeps the setting `replicas` at the N of the ring, so that CONFIG GET, the checks of CONFIG SET, and CONFIG REWRITE go by it. */
+export function followReplicas(settings: Settings, topology: () => Topology, log: Log): NodePart {
+  const follow = (level: 'info' | 'warn'): void => {
+    const { values } = settings;
+    const [setting, replicas] = [values.replicas, topology().ring.replicas?.[0]];
+    if (replicas === undefined || replicas === setting) return;
+    log[level](
+      { setting, replicas },
+      'the setting replicas only founds a cluster: this one goes by ringkv replicas',
+    );
+    // The change has checked the quorums that the nodes had then, not those of their config files.
+    const objection = quorumObjection(quorumsOf(values), setting, replicas);
+    if (objection !== null) log.warn({}, objection);
+    settings.adopt('replicas', String(replicas));
+  };
+  return { formed: () => follow('warn'), ringChanged: () => follow('info') };
+}

@@ -1,0 +1,66 @@
+import { readFacts, type SavedFacts } from '../../../cluster/node/index.js';
+import type { StorageEngine } from '../../../storage/engine/index.js';
+import { DamagedRow, metaKey, parseJsonRow } from '../../../storage/records/index.js';
+import { isLibrary, LIBRARIES_ROW, type StoredLibrary } from '../../scripts/index.js';
+import {
+  EVENTS_ROW,
+  type EventsSetting,
+  IMPORT_ROW,
+  type ImportState,
+  isImportState,
+  isOrigin,
+  NO_IMPORT,
+  ORIGIN_ROW,
+  type OriginFacts,
+} from '../call/index.js';
+import { KNOWN_CONFIG_ROW, type SavedConfig } from './known-config.js';
+
+/** The mapping of SWAPDB. */
+export const DATABASES_ROW = metaKey('databases');
+
+export interface SavedRows {
+  readonly facts: SavedFacts;
+  readonly databases: readonly number[] | undefined;
+  readonly libraries: readonly StoredLibrary[];
+  readonly origin: OriginFacts | undefined;
+  readonly followed: ImportState;
+  /** Missing too if the row is damaged: the other members tell it again. */
+  readonly events?: EventsSetting | undefined;
+  /** undefined too if the row is damaged: the config then counts as unchanged. */
+  readonly config: SavedConfig | undefined;
+}
+
+/** What this node kept about itself: what its cluster part needs, and the server's own. `latestMark`: see `readFacts`. */
+export function readRows(engine: StorageEngine, latestMark: number): Promise<SavedRows> {
+  return new Promise((resolve, reject) => {
+    engine.getMany(
+      [DATABASES_ROW, LIBRARIES_ROW, KNOWN_CONFIG_ROW, ORIGIN_ROW, IMPORT_ROW, EVENTS_ROW],
+      (error, [databases, libraries, known, originRow, importRow, events]) => {
+        if (error) return reject(error);
+        readFacts(engine, latestMark, (failure, facts) => {
+          if (facts === undefined) return reject(failure);
+          const mapping = databases && parseJsonRow(databases);
+          const kept = libraries === undefined ? [] : parseJsonRow(libraries);
+          const config = known && (parseJsonRow(known) as SavedConfig | undefined);
+          const origin = originRow && (parseJsonRow(originRow) as OriginFacts | undefined);
+          const followed = importRow === undefined ? NO_IMPORT : parseJsonRow(importRow);
+          if (databases !== undefined && !Array.isArray(mapping)) reject(new DamagedRow('SWAPDB'));
+          else if (!Array.isArray(kept) || !kept.every(isLibrary)) reject(new DamagedRow('FUNCTION LOAD'));
+          else if (originRow !== undefined && !isOrigin(origin))
+            reject(new DamagedRow('the origin of the data'));
+          else if (!isImportState(followed)) reject(new DamagedRow('KV.FOLLOW'));
+          else
+            resolve({
+              facts,
+              databases: mapping as readonly number[] | undefined,
+              libraries: kept,
+              config,
+              origin,
+              followed,
+              events: events && (parseJsonRow(events) as EventsSetting | undefined),
+            });
+        });
+      },
+    );
+  });
+}

@@ -1,0 +1,51 @@
+import { readFile } from 'node:fs/promises';
+import { resolve } from 'node:path';
+import { pathToFileURL } from 'node:url';
+import { isAsyncFunction } from 'node:util/types';
+import type { PolicyRule } from '../../settings/config/index.js';
+import { type ConflictPolicy, type MergeFunction, ownPolicy } from './conflict-policies.js';
+
+const MODULE = 'module:';
+
+/** Makes the policies of the table, loading operators' modules. Throws what is wrong with one. */
+export function loadPolicies(rules: readonly PolicyRule[]): Promise<ConflictPolicy[]> {
+  return Promise.all(
+    rules.map(async (rule) => {
+      if (!rule.policy.startsWith(MODULE)) return ownPolicy(rule);
+      return { rule, merge: await loadMerge(rule.policy.slice(MODULE.length)) };
+    }),
+  );
+}
+
+/** The text of each module in the table: what one path names may differ from node to node. What a module imports is not looked at. */
+export function readModules(rules: readonly PolicyRule[]): Promise<string[]> {
+  const modules = rules.filter(({ policy }) => policy.startsWith(MODULE));
+  return Promise.all(modules.map(({ policy }) => readFile(resolve(policy.slice(MODULE.length)), 'utf8')));
+}
+
+async function loadMerge(path: string): Promise<MergeFunction> {
+  let loaded: { readonly merge?: unknown };
+  try {
+    loaded = await import(pathToFileURL(resolve(path)).href);
+  } catch (error) {
+    throw new Error(`the module ${path} of conflict-policy cannot be loaded: ${(error as Error).message}`);
+  }
+  const { merge } = loaded;
+  if (typeof merge !== 'function')
+    throw new Error(`the module ${path} of conflict-policy exports no function named merge`);
+  if (isAsyncFunction(merge))
+    throw new Error(
+      `merge of the module ${path} of conflict-policy is async: it has to return a string at once`,
+    );
+  return (values) => {
+    const merged: unknown = merge(values);
+    // One that nobody waits for and that fails ends the process.
+    if (merged instanceof Promise) merged.catch(() => {});
+    if (typeof merged !== 'string') throw new Error('merge has returned no string');
+    if (!IS_BYTES.test(merged)) throw new Error('merge has returned characters that are no bytes');
+    return merged;
+  };
+}
+
+/** Values are handed over and taken back as strings of one byte per character. */
+const IS_BYTES = /^[\0-\xff]*$/;

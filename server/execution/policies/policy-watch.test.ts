@@ -1,0 +1,23 @@
+import { expect, it } from 'vitest';
+import type { MemberView } from '../../../cluster/membership/member-view.js';
+import { PolicyWatch } from './policy-watch.js';
+
+it('a member with other conflict policies is told of once, and again should it have them again', () => {
+  const said: string[] = [];
+  const watch = new PolicyWatch(['cart:* union'], { warn: (_, text) => void said.push(text) });
+  const other = new PolicyWatch([''], { warn: () => {} });
+  const view = (address: string, policies?: string): MemberView =>
+    ({ facts: { id: address, address, policies } }) as MemberView;
+  const same = view('a:1', watch.name);
+  const odd = view('b:1', other.name);
+  watch.look([same, view('old:1'), { facts: undefined } as MemberView]);
+  expect(said).toEqual([]);
+  watch.look([same, odd]);
+  watch.look([same, odd]);
+  expect(said).toEqual([
+    expect.stringMatching(/^conflict-policy, or a module in it, is not the same on b:1 as here/),
+  ]);
+  watch.look([same, view('b:1', watch.name)]);
+  watch.look([same, odd]);
+  expect(said).toHaveLength(2);
+});

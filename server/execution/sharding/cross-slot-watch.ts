@@ -1,0 +1,106 @@
+import type { CrossSlotUses } from '../../../cluster/rebalance/index.js';
+import type { RequestKeys } from '../../../cluster/replication/index.js';
+import { SERIAL, slotOf } from '../../../cluster/ring/index.js';
+import type { QueuedCommand } from '../../connections/client/index.js';
+import { isSerial, type KeyRef, type Levels } from '../table/index.js';
+import { patternsOf } from './key-patterns.js';
+
+/** Commands that run alone find their own way to keys of several slots, but for these. */
+const ALONE_IN_ONE_SLOT: ReadonlySet<string> = new Set(['watch', 'blmove', 'brpoplpush']);
+
+/** A transaction or a script that has run. */
+interface RanStep {
+  readonly input: {
+    readonly queued: readonly QueuedCommand[];
+    readonly watches: readonly unknown[];
+    readonly settings: Levels;
+  };
+  /** All that it has touched, */
+  readonly keys: RequestKeys;
+  /** and those of them that nobody had declared. */
+  readonly needs: { readonly keys: readonly KeyRef[] };
+}
+
+/** Holds what clients do against the rules of a sharded cluster. `compat-tests/sim/scenarios/ring/growing.test.ts` compares it with such a cluster. */
+export class CrossSlotWatch {
+  constructor(
+    readonly uses: Pick<CrossSlotUses, 'all' | 'areKept' | 'note'>,
+    private readonly settings: { readonly multiAcrossSlots: boolean },
+  ) {}
+
+  /** A command that is about to begin by itself. */
+  command(call: QueuedCommand & Levels): void {
+    const { row } = call;
+    if (row.oneKey || !row.hasKeys || row.reaches || !this.uses.areKept) return;
+    if (row.alone ? keepsToOneSlotAlone(call) : keepsToOneSlot(call, call)) this.judge(call);
+  }
+
+  step({ input: { queued, watches, settings }, keys, needs }: RanStep): void {
+    if (!this.uses.areKept || keys.inOneSlot) return;
+    const [first] = queued;
+    if (queued.length === 1 && watches.length === 0 && first.row.reaches) {
+      if (keepsToOneSlot(first, settings)) this.note(first.row.spec.name, namesOf(keys));
+      return;
+    }
+    const isSerialLevel = settings.readLevel === SERIAL || settings.writeLevel === SERIAL;
+    if (watches.length > 0 || isSerialLevel || !this.settings.multiAcrossSlots)
+      return this.note('exec', namesOf(keys));
+    // Each slot's commands would be a transaction of their own.
+    for (const command of queued)
+      if (!command.row.oneKey && command.row.hasKeys && keepsToOneSlot(command, settings))
+        this.judge(command);
+    if (needs.keys.length > 0) this.judgeUndeclared(queued, settings, needs.keys);
+  }
+
+  /** Nobody knows which script has touched which key: one that is in the slot of any of them passes. */
+  private judgeUndeclared(
+    queued: readonly QueuedCommand[],
+    levels: Levels,
+    reached: readonly KeyRef[],
+  ): void {
+    const scripts = queued.filter(({ row }) => row.reaches);
+    const bound = scripts.find((script) => keepsToOneSlot(script, levels));
+    if (bound === undefined) return;
+    const declared = scripts.map(keysOf);
+    const slots = new Set(declared.flat().map(slotOf));
+    const others = reached.map(({ key }) => key).filter((key) => !slots.has(slotOf(key)));
+    // A script without declared keys has the slot of the first that it touches.
+    const free = declared.filter(({ length }) => length === 0).length;
+    if (new Set(others.map(slotOf)).size > free)
+      this.note(bound.row.spec.name, [...keysOf(bound), ...others]);
+  }
+
+  private judge(command: QueuedCommand): void {
+    const keys = keysOf(command);
+    if (keys.length < 2) return;
+    const slot = slotOf(keys[0]);
+    if (keys.some((key) => slotOf(key) !== slot)) this.note(command.row.spec.name, keys);
+  }
+
+  private note(name: string, keys: readonly string[]): void {
+    this.uses.note({ command: name.toUpperCase(), ...patternsOf(keys) });
+  }
+}
+
+/** Other commands are reads, or are cut by key. */
+function keepsToOneSlot({ row, argv }: QueuedCommand, levels: Levels): boolean {
+  if (row.spec.readsAs?.(argv) !== undefined) return levels.readLevel === SERIAL;
+  return (row.isWrite && row.spec.fanout === undefined) || isSerial(row, argv, levels);
+}
+
+function keepsToOneSlotAlone(call: QueuedCommand & Levels): boolean {
+  const { argv, row } = call;
+  if (row.spec.name === 'xread') return call.readLevel === SERIAL;
+  if (row.spec.name !== 'xreadgroup') return ALONE_IN_ONE_SLOT.has(row.spec.name);
+  // One that waits for new entries takes them from one stream at a time.
+  const ids = argv.slice(-keysOf(call).length);
+  return !argv.some((word) => /^block$/i.test(word)) || ids.some((id) => id !== '>');
+}
+
+function keysOf({ row, argv, db }: QueuedCommand): string[] {
+  return row.keysOf(argv, db).map(({ key }) => key);
+}
+
+function namesOf(keys: RequestKeys): string[] {
+  return Array.from({ length: keys.count }, (_, i) => keys.at(i).key);
+}

@@ -1,0 +1,302 @@
+import type { Advice, ClusterView, MemberView } from '../../page/index.js';
+
+/** Below it a database has little room to compact, */
+const LITTLE_FREE = 0.2;
+/** and none. */
+const NO_FREE = 0.05;
+const CERTIFICATE_DAYS = 14;
+const DAY_SECONDS = 86_400;
+const SHOWN_NAMES = 3;
+const LATE_MS = 100;
+/** One request that takes long says nothing of the others. */
+const LEAST_PER_SECOND = 10;
+
+type Facts = Omit<ClusterView, 'advice' | 'state'>;
+type Rule = (facts: Facts) => Advice | undefined;
+
+/** What somebody should know and do, the gravest first. The same as `docs/monitoring.md`, for this very cluster. */
+export function adviceOn(facts: Facts): Advice[] {
+  const all = RULES.flatMap((rule) => rule(facts) ?? []);
+  const order = ['critical', 'warning', 'info'];
+  return all.sort((a, b) => order.indexOf(a.gravity) - order.indexOf(b.gravity));
+}
+
+const down: Rule = (facts) => {
+  const dead = facts.members.filter(({ state }) => state === 'down');
+  if (dead.length === 0) return undefined;
+  const [{ address }] = dead;
+  const { gravity, effect } = effectOf(facts);
+  const title = `${names(dead)} ${dead.length === 1 ? 'is' : 'are'} down`;
+  // A new member needs more than half of them.
+  if (dead.length * 2 >= facts.members.length)
+    return {
+      ...{ gravity, title, commands: [] },
+      text: `${effect} Start ${dead.length === 1 ? 'it' : 'them'} again; where a disk is lost, under the same address with an empty folder.`,
+    };
+  const spare = facts.members.length > facts.replicas;
+  return {
+    ...{ gravity, title },
+    text: `${effect} Start ${address} again. If the machine is lost for good, put a new one in its place${spare ? ', or take it out' : ''}.`,
+    commands: [
+      `ringkv replace ${word(address)} --host NEW_HOST --dir NEW_FOLDER --seeds ${seeds(facts)}`,
+      ...(spare ? [`ringkv remove ${word(address)}${at(facts)}`] : []),
+    ],
+  };
+};
+
+/** What it means to clients that somebody is away. */
+function effectOf({
+  ring: { withoutMajority, canLose = 0 },
+}: Facts): Pick<Advice, 'gravity'> & { effect: string } {
+  if (withoutMajority === 0 && canLose < 0)
+    return { gravity: 'critical', effect: 'Too few of the others can vote.' };
+  if (withoutMajority === 0)
+    return {
+      gravity: 'warning',
+      effect: 'The others serve all keys, and keep the writes that are missed.',
+    };
+  return {
+    gravity: 'critical',
+    effect: `${percent(withoutMajority)} of the keys have too few copies that are up: requests for them may fail.`,
+  };
+}
+
+const voteless: Rule = ({ ring: { votingTrouble, canLose = 0 } }) => {
+  if (!votingTrouble) return undefined;
+  return {
+    gravity: canLose < 0 ? 'critical' : 'info',
+    title: canLose < 0 ? 'Writes fail: too few nodes can vote' : 'Not all nodes can vote yet',
+    text: `${votingTrouble}.`,
+    commands: [],
+  };
+};
+
+const stuck: Rule = (facts) => {
+  const { waitingFor, phase, change } = facts.ring;
+  const dead = facts.members.filter(({ state, address }) => state === 'down' && waitingFor.includes(address));
+  if (phase === 'stable' || dead.length === 0) return undefined;
+  return {
+    gravity: 'warning',
+    title: `Moving slots waits for ${names(dead)}`,
+    text: `The change (${change}) goes on when it is up again. You can also take the change back.`,
+    commands: [`ringkv rollback${at(facts)}`],
+  };
+};
+
+const closed: Rule = ({ ring: { joinObjection } }) => {
+  if (joinObjection === undefined) return undefined;
+  return { gravity: 'warning', title: 'No node can join', text: `The ${joinObjection}.`, commands: [] };
+};
+
+const moving: Rule = ({ ring }) => {
+  if (ring.phase === 'stable' || ring.change.endsWith('sharding')) return undefined;
+  return {
+    gravity: 'info',
+    title: 'Slots are moving',
+    text: `${ring.change}. Clients are served meanwhile, and nothing has to be done.`,
+    commands: [],
+  };
+};
+
+const refusing: Rule = ({ members }) => {
+  const full = members.filter(({ report }) => report !== null && report.writeError !== '');
+  if (full.length === 0) return undefined;
+  return {
+    gravity: 'critical',
+    title: `The disk of ${names(full)} refuses writes`,
+    text: 'Its log says why. Free some space, or replace the disk; the others fill the new one.',
+    commands: ['df -h'],
+  };
+};
+
+const filledUp: Rule = (facts) => {
+  const free = ({ report }: MemberView): number =>
+    report === null || report.diskSize === 0 ? 1 : report.diskFree / report.diskSize;
+  const full = facts.members.filter((member) => free(member) < LITTLE_FREE);
+  if (full.length === 0) return undefined;
+  const least = Math.min(...full.map(free));
+  return {
+    gravity: least < NO_FREE ? 'critical' : 'warning',
+    title: `${names(full)} ${full.length === 1 ? 'has' : 'have'} little disk left: ${percent(least)}`,
+    text: 'The database needs room to compact. Make room, or add a node, which takes its share of the data.',
+    commands: [`ringkv server --host NEW_HOST --dir NEW_FOLDER --seeds ${seeds(facts)}`],
+  };
+};
+
+const suspect: Rule = (facts) => {
+  const { members, asked } = facts;
+  const { gravity, effect } = effectOf(facts);
+  const some = members.filter(({ state }) => state === 'suspect');
+  if (some.length === 0) return undefined;
+  return {
+    gravity,
+    title: `${asked} does not get through to ${names(some)}`,
+    text: `${effect} Right after a start that passes within seconds. If it stays, look at the network between the two.`,
+    commands: [`ping ${word(hostOf(some[0].address))}`],
+  };
+};
+
+/** A node whose disk refuses writes names itself slow; `refusing` tells of it. */
+const slow: Rule = ({ members }) => {
+  const some = members.filter(({ slow, state, report }) => slow && state === 'up' && !report?.writeError);
+  if (some.length === 0) return undefined;
+  return {
+    gravity: 'warning',
+    title: `${names(some)} ${some.length === 1 ? 'is' : 'are'} much slower than the others`,
+    text: 'The others do without it as far as they can. Its network loses packets, or its disk or processor is busy: look at the machine.',
+    commands: ['top', 'iostat -x 1'],
+  };
+};
+
+const clocks: Rule = ({ members }) => {
+  const wrong = members.filter(({ clockOffBy }) => clockOffBy !== 0);
+  if (wrong.length === 0) return undefined;
+  return {
+    gravity: 'critical',
+    title: `The clock of ${names(wrong)} is off by ${(Math.abs(wrong[0].clockOffBy) / 1000).toFixed(1)} s`,
+    text: 'The others keep it out until it is right. Let the machine follow a time server.',
+    commands: ['timedatectl set-ntp true'],
+  };
+};
+
+/** The alert `RingKVSlow` goes by the same time. */
+const late: Rule = ({ members }) => {
+  const busy = members.flatMap((member) =>
+    [member.report?.read, member.report?.write]
+      .filter((work) => work !== undefined && work.perSecond >= LEAST_PER_SECOND && work.p99 > LATE_MS)
+      .map((work) => ({ member, p99: work!.p99 })),
+  );
+  if (busy.length === 0) return undefined;
+  const { member, p99 } = busy.reduce((a, b) => (b.p99 > a.p99 ? b : a));
+  return {
+    gravity: 'info',
+    title: `Requests wait: one of 100 to ${member.address} takes ${Math.round(p99)} ms or longer`,
+    text: 'Some commands ask for much, or there is too much to do for a processor, a disk or the network.',
+    commands: [
+      `redis-cli ${redisCli(member)} slowlog get 10`,
+      `redis-cli ${redisCli(member)} latency latest`,
+    ],
+  };
+};
+
+const damaged: Rule = ({ members }) => {
+  const some = members.filter(({ report }) => (report?.damagedRecords ?? 0) > 0);
+  if (some.length === 0) return undefined;
+  return {
+    gravity: 'warning',
+    title: `The disk of ${names(some)} has returned wrong bytes`,
+    text: 'Damaged records are replaced once all who have a copy are up. If it happens again, replace the disk.',
+    commands: [`redis-cli ${redisCli(some[0])} kv.repair all`],
+  };
+};
+
+const unrepaired: Rule = ({ members, repair }) => {
+  const failing = members.filter(({ address }) => repair.failing.includes(address));
+  // While somebody is away there is nothing else to expect.
+  if (failing.length === 0 || members.some(({ state, filling }) => state !== 'up' || filling))
+    return undefined;
+  return {
+    gravity: 'warning',
+    title: `${names(failing)} could not compare all its data with the others`,
+    text: 'It tries again by itself. If this stays, its log names the reason.',
+    commands: [`redis-cli ${redisCli(failing[0])} kv.repair status`],
+  };
+};
+
+const certificates: Rule = ({ members }) => {
+  const left = ({ report }: MemberView): number => report?.certificateSeconds ?? Number.POSITIVE_INFINITY;
+  const old = members.filter((member) => left(member) < CERTIFICATE_DAYS * DAY_SECONDS);
+  if (old.length === 0) return undefined;
+  const days = Math.floor(Math.min(...old.map(left)) / DAY_SECONDS);
+  return {
+    gravity: days < 1 ? 'critical' : 'warning',
+    title: `A certificate of ${names(old)} ${days < 0 ? 'has run out' : `runs out in ${days} days`}`,
+    text: 'Put new files in the place of the old ones; nodes take them without a restart.',
+    commands: [],
+  };
+};
+
+const tooFew: Rule = (facts) => {
+  const { members, replicas } = facts;
+  if (members.length >= replicas) return undefined;
+  const alone = members.length === 1;
+  return {
+    gravity: alone ? 'info' : 'warning',
+    title: alone
+      ? 'This node is alone'
+      : `There are ${members.length} nodes for ${replicas} copies of each key`,
+    text: alone
+      ? `If its machine is lost, so is the data. With ${replicas} nodes each key has ${replicas} copies.`
+      : 'Until there are more, a key has fewer copies than it should.',
+    commands: alone ? [] : [`ringkv server --host NEW_HOST --dir NEW_FOLDER --seeds ${seeds(facts)}`],
+  };
+};
+
+const filling: Rule = ({ members }) => {
+  const some = members.filter((member) => member.filling && member.state === 'up');
+  if (some.length === 0 || members.length === 1) return undefined;
+  return {
+    gravity: 'info',
+    title: `${names(some)} ${some.length === 1 ? 'is' : 'are'} being filled by the others`,
+    text: 'It began with an empty disk. Keep the other nodes running until everything is copied.',
+    commands: [],
+  };
+};
+
+const versions: Rule = ({ members }) => {
+  const known = new Set(members.filter(({ state }) => state === 'up').map(({ version }) => version || '?'));
+  if (known.size < 2) return undefined;
+  return {
+    gravity: 'info',
+    title: 'Nodes run different versions',
+    text: `${[...known].sort().join(', ')}. Finish the upgrade before nodes join or leave.`,
+    commands: [],
+  };
+};
+
+const RULES: readonly Rule[] = [
+  ...[
+    voteless,
+    down,
+    refusing,
+    clocks,
+    stuck,
+    filledUp,
+    suspect,
+    slow,
+    damaged,
+    unrepaired,
+    certificates,
+    tooFew,
+  ],
+  ...[closed, late, moving, filling, versions],
+];
+
+function names(members: readonly MemberView[]): string {
+  const shown = members.slice(0, SHOWN_NAMES).map(({ address }) => address);
+  const rest = members.length - shown.length;
+  return rest > 0
+    ? `${shown.join(', ')} and ${rest} more`
+    : shown.join(' and ').replace(/ and (?=.* and )/g, ', ');
+}
+
+/** How the operator's commands reach the node that was asked. */
+function at({ asked }: Facts): string {
+  const port = portOf(asked);
+  return ` --host ${word(hostOf(asked))}${port === '6379' ? '' : ` --port ${port}`}`;
+}
+
+function seeds({ members }: Facts): string {
+  const live = members.filter(({ state }) => state === 'up').map(({ bus }) => bus);
+  return word(live.slice(0, SHOWN_NAMES).join(','));
+}
+
+const redisCli = ({ address }: MemberView): string => `-h ${word(hostOf(address))} -p ${portOf(address)}`;
+
+/** One word of a shell, whatever a node calls itself. */
+const word = (text: string): string =>
+  /^[\w.:,[\]-]+$/.test(text) ? text : `'${text.replaceAll("'", "'\\''")}'`;
+const hostOf = (address: string): string =>
+  address.slice(0, address.lastIndexOf(':')).replace(/^\[|\]$/g, '');
+const portOf = (address: string): string => address.slice(address.lastIndexOf(':') + 1);
+const percent = (share: number): string => `${(share * 100).toFixed(share < 0.1 ? 1 : 0)} %`;

@@ -1,0 +1,68 @@
+import { HTTPException } from 'hono/http-exception';
+import type { ContentfulStatusCode } from 'hono/utils/http-status';
+import { missingCommand } from '../../cli/operator/index.js';
+import type { Reply } from './inner-client.js';
+
+type Headers = Readonly<Record<string, string>>;
+
+/** With its length, which HEAD tells too. No cache keeps it, unless `more` says so. */
+export function answer(status: number, type: string, body: string | Buffer, more?: Headers): Response {
+  const length = String(Buffer.byteLength(body));
+  const headers = { 'content-type': type, 'content-length': length, 'x-content-type-options': 'nosniff' };
+  return new Response(body, { status, headers: { ...headers, 'cache-control': 'no-store', ...more } });
+}
+
+export function json(status: number, value: object, headers?: Headers): Response {
+  return answer(status, 'application/json', `${JSON.stringify(value)}\n`, headers);
+}
+
+export function plain(status: number, text: string): Response {
+  return answer(status, 'text/plain; charset=utf-8', `${text}\n`);
+}
+
+/** Ends a request early. */
+export function refuse(status: number, error: string, message: string): never {
+  throw refusal(json(status, { error, message }));
+}
+
+const refusal = (res: Response): Error => new HTTPException(res.status as ContentfulStatusCode, { res });
+
+/** Statuses by the first word of an error reply; anything else is the request's fault. */
+const STATUS: Readonly<Record<string, number>> = {
+  NOAUTH: 401,
+  WRONGPASS: 401,
+  NOPERM: 403,
+  WRONGTYPE: 409,
+  SIBLINGS: 409,
+  OOM: 507,
+  MISCONF: 503,
+  NOQUORUM: 503,
+  OVERLOADED: 503,
+  CLUSTERDOWN: 503,
+  LOADING: 503,
+  TRYAGAIN: 503,
+  EXECABORT: 503,
+};
+/** Nor are these, which have no word of their own. */
+const NODES_FAULT = /^ERR (the command was run|the connection|max number of clients)/;
+
+/** The error that a Redis client would get, as JSON. */
+export function errorAnswer(message: string): Response {
+  const missing = missingCommand(message);
+  if (missing !== undefined) return json(501, { error: 'renamed_command', message: missing });
+  const [code] = message.split(' ', 1);
+  const status = STATUS[code] ?? (NODES_FAULT.test(message) ? 503 : 400);
+  const headers: Record<string, string> = {};
+  if (status === 401) headers['www-authenticate'] = 'Basic realm="ringkv", charset="UTF-8"';
+  if (status === 503) headers['retry-after'] = '1';
+  return json(status, { error: code.toLowerCase(), message }, headers);
+}
+
+/** An error reply on its way to those who wait for it: each makes its own answer of it. */
+export class ErrorReply extends Error {}
+
+/** Throws what a client has to hear of it. */
+export function sound<T extends Reply>(reply: T): Exclude<T, Error> {
+  if (reply instanceof Error) throw new ErrorReply(reply.message);
+  return reply as Exclude<T, Error>;
+}

@@ -1,0 +1,42 @@
+import type { ServerContext } from '../../execution/call/index.js';
+import type { CommandRow } from '../../execution/table/index.js';
+import type { Metric, Sample } from './exposition.js';
+
+/** Commands by name, level and outcome. There are only so many of each, whatever clients send. */
+export function commandMetrics({ stats }: ServerContext, rows: readonly CommandRow[]): Metric[] {
+  const of = (value: (row: CommandRow) => number): Sample[] =>
+    rows.map((row) => [{ command: row.spec.name }, value(row)]);
+  return [
+    {
+      name: 'ringkv_commands_total',
+      type: 'counter',
+      help: 'Commands that were run, by their level (of those with keys) and outcome.',
+      samples: rows.flatMap(byLevel),
+    },
+    {
+      name: 'ringkv_commands_failed_total',
+      type: 'counter',
+      help: 'Commands that have ended in an error.',
+      samples: of(({ ran }) => ran.failed),
+    },
+    {
+      name: 'ringkv_commands_rejected_total',
+      type: 'counter',
+      help: 'Commands that were refused before they ran.',
+      samples: of(({ rejectedCalls }) => rejectedCalls),
+    },
+    {
+      name: 'ringkv_errors_total',
+      type: 'counter',
+      help: 'Error replies to clients, by their first word.',
+      samples: [...stats.errors].map(([kind, count]) => [{ kind }, count]),
+    },
+  ];
+}
+
+function byLevel({ spec, ran }: CommandRow): Sample[] {
+  return [...ran.byLevel()].flatMap(([level, ok, failed]): Sample[] => [
+    [{ command: spec.name, level, outcome: 'ok' }, ok],
+    [{ command: spec.name, level, outcome: 'failed' }, failed],
+  ]);
+}

@@ -1,0 +1,30 @@
+import { createServer, type RequestListener } from 'node:http';
+import { createServer as createTls } from 'node:https';
+import { getRequestListener } from '@hono/node-server';
+import { Hono } from 'hono';
+import { readFiles } from '../../connections/tls/index.js';
+import type { SettingValues } from '../../settings/config/index.js';
+import { errorAnswer, plain } from './answer.js';
+
+/**
+ * Answers while the node cannot serve yet for long: it is alive, and not ready. `reason`: what clients are told on their port. Returns what frees
+ * the port.
+ */
+export async function openLoadingHttp(values: SettingValues, reason: string): Promise<() => void> {
+  const app = new Hono()
+    .get('/health', () => plain(200, 'ok'))
+    .get('/ready', () => plain(503, reason))
+    .notFound(() => errorAnswer(reason));
+  const listener = getRequestListener(app.fetch, { hostname: 'localhost' });
+  const serve: RequestListener = (request, response) =>
+    void listener(request, response.setHeader('connection', 'close'));
+  const http = values.httpTls ? createTls(readFiles(values), serve) : createServer(serve);
+  await new Promise<void>((resolve, reject) => {
+    http.once('error', reject);
+    http.listen(values.httpPort, values.httpHost, resolve);
+  });
+  return () => {
+    http.close();
+    http.closeAllConnections();
+  };
+}

@@ -1,0 +1,105 @@
+import { Hono, type MiddlewareHandler } from 'hono';
+import { etag } from 'hono/etag';
+import { HTTPException } from 'hono/http-exception';
+import { votingTrouble } from '../../../cluster/ring/index.js';
+import { isFit } from '../../cli/operator/index.js';
+import { LOADING_FILES } from '../../execution/call/index.js';
+import { answer, ErrorReply, errorAnswer, json, plain, refuse } from './answer.js';
+import { ClusterOverview } from './cluster-overview.js';
+import { EXPOSITION_TYPE, exposition } from './exposition.js';
+import { refuseForeignSites } from './foreign-sites.js';
+import { type Deed, type HttpHost, Visitor } from './http-clients.js';
+import { deleteKey, getKey, putKey } from './kv.js';
+import { type HttpEnv, limitedBody } from './kv-request.js';
+import type { Metrics } from './metrics.js';
+import { openApi } from './openapi.js';
+import { PAGE_HEADERS, pageFiles } from './page-files.js';
+
+/** What is at which path. Load balancers ask `/health` and `/ready` without a password; all the rest is for users who may run the command that it stands for. */
+export function routes(host: HttpHost, metrics: Metrics): Hono<HttpEnv> {
+  const { server } = host;
+  const overview = new ClusterOverview(server);
+  /** Read when somebody looks: most nodes are watched by machines alone. */
+  let files: ReturnType<typeof pageFiles> | undefined;
+  const known: MiddlewareHandler<HttpEnv> = (c, next) => {
+    const visitor = Visitor.of(host, c.env.incoming.socket);
+    c.set('visitor', visitor);
+    return visitor.inTurn(() => visitor.admit(c.env.incoming).then(next));
+  };
+  /** For all that tells of keys. Probes and scrapers may call the node by any name. */
+  const ours: MiddlewareHandler<HttpEnv> = (c, next) => {
+    refuseForeignSites(c.env.incoming, server.settings.values, server.users.default.isOpen);
+    return next();
+  };
+  const as =
+    (...deed: Deed): MiddlewareHandler<HttpEnv> =>
+    (c, next) => {
+      c.var.visitor.need(deed);
+      return next();
+    };
+  const certified: MiddlewareHandler<HttpEnv> = (c, next) => {
+    if (c.var.visitor.lacksCertificate)
+      refuse(
+        401,
+        'unauthorized',
+        'tls-auth-clients is yes: show a client certificate over HTTPS, or log in with a password',
+      );
+    return next();
+  };
+  const limit = limitedBody(() => server.settings.values.protoMaxBulkLen);
+
+  const app = new Hono<HttpEnv>()
+    // The process is alive, whatever it can do.
+    .get('/health', () => plain(200, 'ok'))
+    .get('/ready', () => readiness(host))
+    .get('/metrics', known, as('INFO'), async () =>
+      answer(200, EXPOSITION_TYPE, await exposition(metrics.collect())),
+    )
+    .get('/cluster', ours, known, as('KV.RING'), async ({ var: { visitor } }) => {
+      const view = await overview.look(await visitor.clientAt());
+      return json(
+        200,
+        visitor.may(['KV.HOTKEYS']) && !visitor.lacksCertificate ? view : { ...view, hotKeys: [] },
+      );
+    })
+    .get('/openapi.json', known, () => json(200, openApi))
+    .on('GET', ['/', '/page/*'], known, as('KV.RING'), etag(), (c) => {
+      files ??= pageFiles();
+      const file = files.get(c.req.path);
+      return file === undefined ? c.notFound() : answer(200, file.type, file.text, PAGE_HEADERS);
+    })
+    .get('/kv/', ours, known, certified, getKey)
+    .put('/kv/', ours, known, certified, limit, putKey)
+    .delete('/kv/', ours, known, certified, limit, deleteKey);
+
+  for (const path of new Set(app.routes.map(({ path }) => path))) {
+    const allow = path === '/kv/' ? 'GET, HEAD, PUT, DELETE' : 'GET, HEAD';
+    app.all(path, () => json(405, { error: 'method_not_allowed', message: `only ${allow} here` }, { allow }));
+  }
+  return app
+    .notFound(({ req }) => json(404, { error: 'not_found', message: `there is nothing at ${req.path}` }))
+    .onError((error, { env }) => {
+      if (error instanceof HTTPException) return error.getResponse();
+      if (error instanceof ErrorReply) return errorAnswer(error.message);
+      // A client that goes away in the middle of its body is no fault of the node.
+      if (env.incoming.errored === null) server.failed('http', error);
+      return json(500, { error: 'internal' });
+    });
+}
+
+function readiness({ server, missing }: HttpHost): Response {
+  const why = missing();
+  if (why !== null) return plain(503, why);
+  if (server.origin.isLoading) return plain(503, LOADING_FILES);
+  const topology = server.topology()!;
+  if (server.availability.isOutOfService())
+    return plain(503, votingTrouble(topology) ?? 'this node reaches too few others for its default levels');
+  const { self } = topology;
+  const sights = server
+    .memberViews()
+    .map(({ state, facts }, i) => ({ state, filling: facts?.filling === true, self: i === self }));
+  const uptimeS = (server.nowMs() - server.startedMs) / 1000;
+  return isFit(sights, uptimeS)
+    ? plain(200, 'ready')
+    : plain(503, 'this node has yet to meet or to catch up with others');
+}

@@ -1,0 +1,213 @@
+import type { Level } from '../../../cluster/ring/index.js';
+import type { ClientState, QueuedCommand } from '../../connections/client/index.js';
+import { isError, type ReplyBytes } from '../../connections/resp/index.js';
+import {
+  bucketOf,
+  type CommandRow,
+  type CommandTable,
+  type Levels,
+  levelOf,
+} from '../../execution/table/index.js';
+import type { SettingValues } from '../../settings/config/index.js';
+import { LatencyEvents } from './latency-events.js';
+import { Monitors } from './monitors.js';
+import { Rate } from './rate.js';
+import { RecentLoad } from './recent-load.js';
+import { errorName, type ScriptCounts } from './script-counts.js';
+import { SlowLog } from './slow-log.js';
+import { usedMemory } from './used-memory.js';
+
+/** Commands of one slow transaction that are logged: a long one must not drive all others out of the log. */
+const LOGGED_TOGETHER = 16;
+
+/** A script can name errors as it likes: more kinds than this count as ERR. */
+const MOST_ERRORS = 128;
+
+/** What the statistics ask of a call. */
+interface TimedCall extends Levels {
+  readonly row: CommandRow;
+  readonly argv: readonly string[];
+  readonly client: ClientState;
+  readonly serial: boolean;
+  /** By `preciseNow`. */
+  readonly startedAt: number;
+}
+
+/** What the server has done since it started (or since CONFIG RESETSTAT). */
+export class Stats {
+  totalConnections = 0;
+  rejectedConnections = 0;
+  totalCommands = 0;
+  netIn = 0;
+  netOut = 0;
+  socketReads = 0;
+  socketWrites = 0;
+  /** Connections closed for `client-query-buffer-limit`, and for `client-output-buffer-limit`. */
+  inputLimitCloses = 0;
+  outputLimitCloses = 0;
+  /** How often a connection was held back by overload, and how often `max-lag` was exceeded then. */
+  held = 0;
+  heldByLag = 0;
+  /** Of the commands that went into the slow log. */
+  slow = { count: 0, usec: 0, mostUsec: 0 };
+  hits = 0;
+  misses = 0;
+  /** The work of scripts: their calls as they are run, also in runs that are thrown away. Joined calls count as one. */
+  scriptCallsRun = 0;
+  errorReplies = 0;
+  /** Of these replies, by their first word. */
+  readonly errors = new Map<string, number>();
+  readonly slowLog: SlowLog;
+  readonly latency: LatencyEvents;
+  readonly monitors = new Monitors();
+  readonly recent = new RecentLoad();
+  readonly commandRate = new Rate();
+  /** Bytes. */
+  readonly inputRate = new Rate();
+  readonly outputRate = new Rate();
+  /** The most that was used at any sample, bytes. */
+  memoryPeak = 0;
+  /** When that was, Unix ms. */
+  memoryPeakMs = 0;
+  readonly memoryAtStart = usedMemory();
+
+  constructor(
+    private readonly values: SettingValues,
+    private readonly preciseNow: () => number,
+    private readonly nowMs: () => number,
+  ) {
+    this.slowLog = new SlowLog(values, nowMs);
+    this.latency = new LatencyEvents(nowMs);
+  }
+
+  /** A command's reply is final. Times include the wait for replicas: it is what the client feels. */
+  finished(call: TimedCall, failed: boolean): void {
+    const usec = this.usecOf(call);
+    this.totalCommands++;
+    call.client.commandsRun++;
+    this.count(call.row, levelOf(call.row, call), usec, failed);
+    if (this.mayBeSlow(usec)) this.finishedSlowly(call.row, call.argv, call.client, usec);
+    if (this.monitors.on) this.monitors.tell(call.row, call.argv, call.client.db, call.client, this.nowMs());
+  }
+
+  /** `reply`: as the client gets it, from its minus sign on. */
+  failed(reply: string): void {
+    this.countErrors(errorName(reply), 1);
+  }
+
+  /** A script has run on this node, for a client of any node. The time of its calls counts as the script's. */
+  ranScript({ rows, errors }: ScriptCounts, levels: Levels & { readonly serial: boolean }): void {
+    for (const [row, { ok, failed, rejected }] of rows) {
+      row.ran.add(levelOf(row, levels), false, ok);
+      row.ran.add(levelOf(row, levels), true, failed);
+      row.rejectedCalls += rejected;
+      this.totalCommands += ok + failed;
+    }
+    if (errors !== undefined)
+      for (const [name, count] of errors) if (count > 0) this.countErrors(name, count);
+  }
+
+  /** What an EXEC has run: each took as long as the whole, which is one step. `outcome`: their replies, or why there are none. Of a long one a part at a time. */
+  finishedTogether(
+    commands: readonly QueuedCommand[],
+    exec: TimedCall,
+    outcome: string | readonly ReplyBytes[],
+    from = 0,
+    count = commands.length,
+  ): void {
+    const usec = this.usecOf(exec);
+    commands.slice(from, from + count).forEach(({ row, argv, db }, at) => {
+      const i = from + at;
+      this.totalCommands++;
+      exec.client.commandsRun++;
+      const failed = typeof outcome === 'string' || isError(outcome[i]);
+      this.count(row, levelOf(row, exec), usec, failed);
+      if (failed && typeof outcome !== 'string') this.failed(outcome[i] as string);
+      // A SELECT is shown in the database that it has chosen.
+      const shownDb = row.spec.name === 'select' ? (commands[i + 1] ?? exec.client).db : db;
+      if (this.monitors.on) this.monitors.tell(row, argv, shownDb, exec.client, this.nowMs());
+    });
+    if (from > 0 || !this.mayBeSlow(usec)) return;
+    for (const { row, argv } of commands.slice(0, LOGGED_TOGETHER))
+      this.finishedSlowly(row, argv, exec.client, usec);
+  }
+
+  /** The command inside of another one is over: a client has sent only that. */
+  finishedWithin(row: CommandRow, level: Level, startedAt: number, failed: boolean): void {
+    this.count(row, level, this.usecOf({ startedAt }), failed);
+  }
+
+  /** Called every 100 ms. */
+  sample(table: CommandTable): void {
+    const now = this.preciseNow();
+    this.recent.sample(table, now);
+    this.commandRate.sample(this.totalCommands, now);
+    this.inputRate.sample(this.netIn, now);
+    this.outputRate.sample(this.netOut, now);
+    this.sampleMemory();
+  }
+
+  /** What is used, bytes. */
+  sampleMemory(): number {
+    const used = usedMemory();
+    if (used > this.memoryPeak) [this.memoryPeak, this.memoryPeakMs] = [used, this.nowMs()];
+    return used;
+  }
+
+  reset(): void {
+    this.totalConnections = 0;
+    this.rejectedConnections = 0;
+    this.totalCommands = 0;
+    this.netIn = 0;
+    this.netOut = 0;
+    this.socketReads = 0;
+    this.socketWrites = 0;
+    this.inputLimitCloses = 0;
+    this.outputLimitCloses = 0;
+    this.slow = { count: 0, usec: 0, mostUsec: 0 };
+    this.hits = 0;
+    this.misses = 0;
+    this.scriptCallsRun = 0;
+    this.errorReplies = 0;
+    this.errors.clear();
+    for (const rate of [this.commandRate, this.inputRate, this.outputRate]) rate.reset();
+  }
+
+  private countErrors(name: string, count: number): void {
+    this.errorReplies += count;
+    const kind = this.errors.size < MOST_ERRORS || this.errors.has(name) ? name : 'ERR';
+    this.errors.set(kind, (this.errors.get(kind) ?? 0) + count);
+  }
+
+  private usecOf({ startedAt }: Pick<TimedCall, 'startedAt'>): number {
+    return Math.max(0, Math.round((this.preciseNow() - startedAt) * 1000));
+  }
+
+  private count(row: CommandRow, level: Level, usec: number, failed: boolean): void {
+    row.ran.add(level, failed);
+    row.usec += usec;
+    row.histogram[bucketOf(usec)]++;
+  }
+
+  private mayBeSlow(usec: number): boolean {
+    return usec > 1000 || this.values.slowlogLogSlowerThan < 1000;
+  }
+
+  private finishedSlowly(
+    { spec }: CommandRow,
+    argv: readonly string[],
+    client: ClientState,
+    usec: number,
+  ): void {
+    const { slowlogLogSlowerThan, latencyMonitorThreshold } = this.values;
+    if (slowlogLogSlowerThan >= 0 && usec >= slowlogLogSlowerThan && !spec.flags.includes('skip_slowlog')) {
+      this.slowLog.add(argv, usec, client);
+      const { slow } = this;
+      this.slow = { count: slow.count + 1, usec: slow.usec + usec, mostUsec: Math.max(slow.mostUsec, usec) };
+    }
+    if (latencyMonitorThreshold > 0 && usec >= latencyMonitorThreshold * 1000) {
+      const event = spec.flags.includes('fast') ? 'fast-command' : 'command';
+      this.latency.add(event, Math.round(usec / 1000));
+    }
+  }
+}

@@ -1,0 +1,50 @@
+import { readFileSync } from 'node:fs';
+import { resolve } from 'node:path';
+import { toWire } from '../../connections/resp/index.js';
+import { replaceFile, type Settings } from '../config/index.js';
+import { hasBlanks, type RuleContext } from './selector-rules.js';
+import { User } from './user.js';
+import { newUser, withRules } from './user-rules.js';
+
+const NOTHING_CHANGED =
+  'WARNING: ACL errors detected, no change to the previously active ACL rules was performed';
+
+/** Redis works in its `dir`, so a relative path begins there. */
+function pathOf(settings: Settings): string {
+  const { dir, aclfile } = settings.values;
+  return settings.isDefault('dir') ? aclfile : resolve(dir, aclfile);
+}
+
+/** The users of `aclfile`, or all that is wrong with it. No rule is quoted: it may be a password. */
+export function readAclFile(settings: Settings, context: RuleContext): User[] | string {
+  const shown = toWire(settings.values.aclfile);
+  let text: string;
+  try {
+    text = readFileSync(pathOf(settings), 'latin1');
+  } catch (error) {
+    return `Error loading ACLs, opening file '${shown}': ${toWire((error as Error).message)}`;
+  }
+  const users = new Map<string, User>();
+  let wrong = '';
+  for (const [i, line] of text.split('\n').entries()) {
+    const [keyword, name, ...rules] = line.replace(/^[ \t\r]+|[ \t\r]+$/g, '').split(' ');
+    if (keyword === '' || keyword.startsWith('#')) continue;
+    const place = `${shown}:${i + 1}`;
+    if (keyword !== 'user' || name === undefined)
+      wrong += `${place} should start with user keyword followed by the username. `;
+    else if (hasBlanks(name)) wrong += `${place}: the username contains invalid characters. `;
+    else if (users.has(name)) wrong += `Duplicate user '${name}' found on line ${i + 1}. `;
+    else {
+      const user = withRules(newUser(name, context), rules, context);
+      if (user instanceof User) users.set(name, user);
+      else wrong += `${place}: ${user.reason}. `;
+    }
+  }
+  return wrong === '' ? [...users.values()] : wrong + NOTHING_CHANGED;
+}
+
+/** Throws what the file system throws. */
+export function writeAclFile(settings: Settings, users: readonly User[]): void {
+  const text = users.map((user) => `${user.line}\n`).join('');
+  replaceFile(pathOf(settings), Buffer.from(text, 'latin1'), () => {});
+}

@@ -1,0 +1,58 @@
+import { partOf } from '../../../storage/values/index.js';
+
+/** A denial is added to an entry for the same thing among the newest so many, if that is no older than this. */
+const MERGED_AMONG = 10;
+const MERGED_WITHIN_MS = 60_000;
+/** Of a longer key, channel or user name the log keeps only the beginning. */
+const MAX_CHARS = 4096;
+
+export interface Denied {
+  readonly reason: 'command' | 'key' | 'channel' | 'auth';
+  readonly context: 'toplevel' | 'multi' | 'lua';
+  readonly object: string;
+  readonly userName: string;
+  /** The connection's line of CLIENT LIST. */
+  readonly clientInfo: string;
+}
+
+export interface DenialEntry extends Denied {
+  readonly id: number;
+  readonly count: number;
+  /** Unix ms. */
+  readonly createdMs: number;
+  readonly updatedMs: number;
+}
+
+/** ACL LOG, and the counts that INFO shows: what this node has refused. */
+export class DenialLog {
+  /** Newest first. */
+  entries: DenialEntry[] = [];
+  /** As in Redis, CONFIG RESETSTAT leaves them. */
+  readonly counts: Record<Denied['reason'], number> = { auth: 0, command: 0, key: 0, channel: 0 };
+  private nextId = 0;
+
+  constructor(
+    private readonly maxLength: () => number,
+    private readonly nowMs: () => number,
+  ) {}
+
+  add(denied: Denied): void {
+    const { entries } = this;
+    const { reason, context } = denied;
+    this.counts[reason]++;
+    const [object, userName] = [denied.object, denied.userName].map((text) =>
+      partOf(text, 0, Math.min(text.length, MAX_CHARS)),
+    );
+    const updatedMs = this.nowMs();
+    const isSame = (entry: DenialEntry): boolean =>
+      entry.reason === reason &&
+      entry.context === context &&
+      entry.object === object &&
+      entry.userName === userName &&
+      updatedMs - entry.updatedMs <= MERGED_WITHIN_MS;
+    const at = entries.slice(0, MERGED_AMONG).findIndex(isSame);
+    const old = at < 0 ? { id: this.nextId++, count: 0, createdMs: updatedMs } : entries.splice(at, 1)[0];
+    entries.unshift({ ...old, ...denied, object, userName, updatedMs, count: old.count + 1 });
+    entries.length = Math.min(entries.length, this.maxLength());
+  }
+}

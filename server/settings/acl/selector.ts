@@ -1,0 +1,80 @@
+import { type CommandRow, categoriesOf } from '../../execution/table/index.js';
+import { globMatch } from '../../formats/index.js';
+
+/** What a command needs of a key, and what a pattern grants. A command such as EXISTS needs neither, but some pattern must match. */
+export const READ = 1;
+export const WRITE = 2;
+
+export interface KeyPattern {
+  readonly glob: string;
+  readonly access: number;
+}
+
+/** One set of commands, keys and channels. A command is allowed if a single selector allows all that it needs. */
+export interface Selector {
+  /** In lower case and in their order; the first is `+@all` or `-@all`. */
+  readonly commands: readonly string[];
+  readonly keys: 'all' | readonly KeyPattern[];
+  readonly channels: 'all' | readonly string[];
+}
+
+export const EVERYTHING: Selector = { commands: ['+@all'], keys: 'all', channels: 'all' };
+
+export function allowsEverything({ commands, keys, channels }: Selector): boolean {
+  return keys === 'all' && channels === 'all' && commands.every((rule) => rule.startsWith('+'));
+}
+
+/** True, or the first arguments with which the command is allowed: none if it is not. */
+export function allowedCalls({ commands }: Selector, { spec, parent }: CommandRow): true | readonly string[] {
+  const names = new Set(['@all', spec.name, ...categoriesOf(spec)]);
+  if (parent !== undefined)
+    for (const name of [parent.spec.name, ...categoriesOf(parent.spec)]) names.add(name);
+  let allowed: true | string[] = [];
+  for (const rule of commands) {
+    if (names.has(rule.slice(1))) allowed = rule.startsWith('+') ? true : [];
+    else if (allowed !== true && rule.startsWith(`+${spec.name}|`))
+      allowed.push(rule.slice(spec.name.length + 2));
+  }
+  return allowed;
+}
+
+export type Matcher = (name: string) => boolean;
+
+/** Most patterns are a prefix and a star, which needs no glob. Most others fail at their plain beginning. */
+export function matcherOf(globs: readonly string[]): Matcher {
+  const patterns = globs.map((glob) => {
+    const [prefix] = glob.split(/[*?[\\]/, 1);
+    return { glob, prefix, isPrefix: glob === `${prefix}*` };
+  });
+  return (name) => {
+    for (const { glob, prefix, isPrefix } of patterns)
+      if (beginsWith(name, prefix) && (isPrefix || globMatch(glob, name))) return true;
+    return false;
+  };
+}
+
+/** V8 inlines this, whereas `startsWith` with a prefix that is no constant is a call. */
+function beginsWith(name: string, prefix: string): boolean {
+  if (name.length < prefix.length) return false;
+  for (let i = 0; i < prefix.length; i++) if (name.charCodeAt(i) !== prefix.charCodeAt(i)) return false;
+  return true;
+}
+
+export function keysText({ keys }: Selector): string {
+  if (keys === 'all') return '~*';
+  return keys
+    .map(({ glob, access }) => `${access === READ ? '%R' : access === WRITE ? '%W' : ''}~${glob}`)
+    .join(' ');
+}
+
+export function channelsText({ channels }: Selector): string {
+  return channels === 'all' ? '&*' : channels.map((glob) => `&${glob}`).join(' ');
+}
+
+/** As ACL LIST prints it. */
+export function selectorText(selector: Selector): string {
+  const reset = selector.channels === 'all' ? '' : 'resetchannels';
+  return [keysText(selector), reset, channelsText(selector), ...selector.commands]
+    .filter((part) => part !== '')
+    .join(' ');
+}

@@ -1,0 +1,78 @@
+import { parseLevel, QUORUM, type Quorums } from '../../../cluster/ring/levels.js';
+import { isLoopback, listenAddresses } from '../../../cluster/transport/listen-address.js';
+import type { SettingValues } from './table.js';
+import { BUS_PORT_OFFSET } from './topics/node.js';
+import { leavesDefaultOpen } from './users.js';
+
+export function quorumsOf(values: SettingValues): Quorums {
+  const { readQuorum, writeQuorum, minReplicasToWrite, minReplicasMaxLag } = values;
+  const minReplicas = minReplicasMaxLag === 0 ? 0 : minReplicasToWrite;
+  return { read: parseLevel(readQuorum) ?? QUORUM, write: parseLevel(writeQuorum) ?? QUORUM, minReplicas };
+}
+
+export function hasTcpPort({ port, unixsocket }: SettingValues): boolean {
+  return port !== 0 || unixsocket === '';
+}
+
+type Rule = readonly [isBroken: boolean, what: string];
+
+/** What no single setting can know: everything that is wrong with them together. */
+export function conflictsIn(values: SettingValues): string[] {
+  const { replicas, readQuorum, writeQuorum, heartbeatInterval, heartbeatTimeout } = values;
+  const { seeds, clusterSecret, conflictPolicy, databases, rebuild, port, busPort } = values;
+  const isAlone = seeds.length === 0;
+  const beyond = conflictPolicy.find(({ db }) => db !== null && db >= databases);
+  const rules: readonly Rule[] = [
+    [Number(readQuorum) > replicas, `read-quorum is ${readQuorum}, but replicas is only ${replicas}`],
+    [Number(writeQuorum) > replicas, `write-quorum is ${writeQuorum}, but replicas is only ${replicas}`],
+    [
+      heartbeatTimeout < 3 * heartbeatInterval,
+      `heartbeat-timeout is ${heartbeatTimeout} ms, it must be at least three times heartbeat-interval (${heartbeatInterval} ms)`,
+    ],
+    [
+      !isAlone && clusterSecret === '',
+      'cluster-secret is empty; nodes with seeds need one, the same on all of them (for example: openssl rand -hex 32)',
+    ],
+    [
+      beyond !== undefined,
+      `conflict-policy has a rule for ${beyond?.pattern}, but databases is ${databases}`,
+    ],
+    [
+      values.aclfile !== '' && values.user.length > 0,
+      'there are both an aclfile and user lines: keep all users in one of them',
+    ],
+    [
+      port !== 0 && port === values.tlsPort,
+      `port and tls-port are both ${port}: say port 0 for TLS alone, or tls optional for both on one port`,
+    ],
+    [
+      !hasTcpPort(values) && !isAlone && busPort === -1,
+      'port is 0, so bus-port cannot be port + 10000: give a bus-port',
+    ],
+    [
+      !hasTcpPort(values) && values.sentinelPort >= 0,
+      'sentinel-port is set, but there is no port to send clients to: give a port',
+    ],
+    [rebuild && isAlone, 'rebuild is yes, but there are no seeds: nobody could fill an empty database'],
+    [
+      port > 65535 - BUS_PORT_OFFSET && busPort === -1 && !isAlone,
+      `port is ${port}, so bus-port cannot be port + 10000: give a bus-port`,
+    ],
+  ];
+  return rules.filter(([isBroken]) => isBroken).map(([, what]) => what);
+}
+
+/** Redis's protected mode: without a password only this machine may come in, unless told otherwise. */
+export function unprotectedHosts(values: SettingValues): string[] {
+  const { host, httpHost, httpPort, requirepass, protectedMode } = values;
+  // The ACL file is not read here. If it leaves the default user open, connections from elsewhere are refused one by one.
+  if (!protectedMode || requirepass !== '' || values.aclfile !== '' || !leavesDefaultOpen(values.user))
+    return [];
+  const hosts = { ...(hasTcpPort(values) && { host }), ...(httpPort >= 0 && { 'http-host': httpHost }) };
+  return Object.entries(hosts)
+    .filter(([, list]) => !listenAddresses(list).every((one) => isLoopback(one.host)))
+    .map(
+      ([name, list]) =>
+        `${name} is ${list}, so anybody who reaches this machine could read and write: set requirepass, or protected-mode no`,
+    );
+}

@@ -1,0 +1,117 @@
+import { existsSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { afterAll, describe, expect, it } from 'vitest';
+import { membersOf } from '../../../cluster/kit.test-support.js';
+import { parseRing, ringText } from '../../../cluster/ring/ring-json.js';
+import { firstRing } from '../../../cluster/ring/ring-state.js';
+import { Settings } from './settings.js';
+
+it('a server that others can reach keeps its password, or says that it needs none', () => {
+  const settings = Settings.load({ flags: { host: '0.0.0.0', requirepass: 'secret' }, env: {} });
+  settings.protect();
+  expect(settings.set([['requirepass', '']])).toMatch(
+    /anybody who reaches this machine could read and write/,
+  );
+  expect(settings.values.requirepass).toBe('secret');
+  const open = Settings.load({ flags: { host: '0.0.0.0', 'protected-mode': 'no' }, env: {} });
+  open.protect();
+  expect([open.set([['requirepass', 'secret']]), open.set([['requirepass', '']])]).toEqual([null, null]);
+});
+
+it('CONFIG GET denies cluster support where everything else does', () => {
+  const settings = Settings.load({ flags: { 'cluster-redirects': 'no' }, env: {} });
+  expect(settings.get((name) => name === 'cluster-enabled')).toEqual([['cluster-enabled', 'no']]);
+});
+
+it('CONFIG REWRITE says what the environment or a flag will undo', () => {
+  const folder = mkdtempSync(join(tmpdir(), 'ringkv-test-'));
+  const config = join(folder, 'ringkv.conf');
+  writeFileSync(config, '');
+  const settings = Settings.load({ flags: { config }, env: { RINGKV_REQUIREPASS: 'old' } });
+  expect([settings.set([['timeout', '5']]), settings.rewrite()]).toEqual([null, null]);
+  settings.set([['requirepass', 'new']]);
+  expect(settings.rewrite()).toMatch(/^ERR .*undoes it: requirepass$/);
+  expect(readFileSync(config, 'utf8')).toContain('requirepass new');
+  rmSync(folder, { recursive: true });
+});
+
+it.each(['rack', 'announce-host'])('%s is never too long for a ring that has to be read again', (name) => {
+  const load = (value: string) => Settings.load({ flags: { [name]: value }, env: {} });
+  const longest = 'r'.repeat(255);
+  expect(() => load(`${longest}r`)).toThrow(/up to 255 characters/);
+  expect(() => load(longest)).not.toThrow();
+  const [member] = membersOf(1);
+  const address = `${longest}:65535`;
+  const ring = firstRing([{ ...member, rack: longest, name: address, tokens: address, busAddress: address }]);
+  expect(parseRing(ringText(ring))).toEqual(ring);
+});
+
+describe('a config file', () => {
+  const folder = mkdtempSync(join(tmpdir(), 'ringkv-test-'));
+  const config = join(folder, 'ringkv.conf');
+  afterAll(() => rmSync(folder, { recursive: true }));
+  const load = (text: string): Settings => {
+    writeFileSync(config, text);
+    return Settings.load({ flags: { config }, env: {} });
+  };
+
+  it('has all that is wrong with it told at once, each with its line', () => {
+    const wrong = [
+      'prot 1',
+      'requirepass "a',
+      'timeout soon',
+      'replicaof 10.0.0.1 6379',
+      'rename-command FLUSHALL',
+      'maxmemory-policy allkeys-mru',
+      'sentinel monitor a b 1 2',
+    ];
+    const said = (): string => {
+      try {
+        return load(['maxmemory 1gb', ...wrong].join('\n')).print('config');
+      } catch (error) {
+        return (error as Error).message;
+      }
+    };
+    const lines = said().split('\n');
+    expect(lines).toHaveLength(wrong.length);
+    const numbers = lines.map((line) => Number(/line (\d+)/.exec(line)?.[1]));
+    expect(numbers.sort((a, b) => a - b)).toEqual(wrong.map((_, i) => i + 2));
+  });
+
+  it('of the first release keeps its meaning, or the start says so', () => {
+    const kept = load('requirepass a b\\c\nuser "q r" "s t" read one\nuser u v\nrack=a\nport 0\ndir./b');
+    expect(kept.notes).toEqual(Array(2).fill(expect.stringContaining('read as its password')));
+    expect(kept.values).toMatchObject({ requirepass: 'a b\\c', rack: '=a', port: 0, dir: './b' });
+    expect(kept.print('user')).toBe('"q r" "s t" read ONE ; u v');
+    const changed = load('requirepass "a\\\\b"\nuser u \'v\'\n');
+    expect(changed.values).toMatchObject({ requirepass: 'a\\b', user: [{ words: ['v'] }] });
+    expect(changed.notes.slice(0, 2)).toEqual([
+      expect.stringMatching(/line 1.*requirepass/),
+      expect.stringMatching(/line 2.*user/),
+    ]);
+  });
+
+  it('of Redis means here what it means there', () => {
+    expect(load('port 0\ntls-port 6380\nbind * -::*\nloglevel notice').values).toMatchObject({
+      ...{ port: 6380, tls: 'yes', host: '0.0.0.0 -::', logLevel: 'info' },
+    });
+    const limits = 'client-output-buffer-limit';
+    const limited = load(`${limits} normal 1mb 0 0\n${limits} pubsub 2mb 1mb 9`);
+    expect(limited.set([[limits, 'pubsub 3mb']])).toMatch(/Wrong number of arguments in buffer limit/);
+    expect(limited.set([[limits, 'PUBSUB 3mb 0 9']])).toBe(null);
+    expect(limited.print(limits)).toBe('normal 1048576 0 0 slave 268435456 67108864 60 pubsub 3145728 0 9');
+    expect(load(`${limits} 1mb`).values.clientOutputBufferLimit.normal.hard).toBe(1048576);
+    expect(load('save ""').notes.join()).toMatch(/save.*no bind line/);
+  });
+
+  it('is not rewritten into one that could not be read', () => {
+    writeFileSync(join(folder, 'more.conf'), 'user a b');
+    const text = `include ${folder}/more.conf\nuser c d\n`;
+    const settings = load(text);
+    settings.set([['user', 'a b ; c e']]);
+    expect(settings.rewrite()).toMatch(/^ERR Rewriting config file: user is wrong/);
+    expect(readFileSync(config, 'utf8')).toBe(text);
+    expect(existsSync(`${config}.new`)).toBe(false);
+  });
+});

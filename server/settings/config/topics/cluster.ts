@@ -1,0 +1,135 @@
+import { MAX_REPLICAS } from '../../../../cluster/ring/ring-state.js';
+import { LEAST_WEIGHT, MOST_WEIGHT } from '../../../../cluster/ring/ring-tokens.js';
+import { MOST_FRAME_BYTES } from '../../../../cluster/transport/limits.js';
+import { MAX_DATABASES } from '../../../formats/index.js';
+import { addresses, decimal, GB, integer, MB, memory, oneOf, text, yesNo } from '../kinds.js';
+import { mutable, mutableBytes, mutableMs, row } from '../setting-row.js';
+import { ringName } from './node.js';
+
+/** The members of a cluster, and how they share the keys. */
+export const CLUSTER = {
+  'node-id': row(
+    text('32 hex digits or empty', /^([0-9a-f]{32})?$/),
+    '',
+    'ID of this node, until it is rebuilt; empty = the ID in the data folder, or a new one.',
+  ),
+  rack: row(ringName, '', 'Rack or zone, over which replicas are spread. Read when the node joins.'),
+  weight: row(
+    decimal(LEAST_WEIGHT, MOST_WEIGHT),
+    '1',
+    'Relative capacity of this node: with 2 it holds about twice the data. Read when the node joins.',
+  ),
+  seeds: row(
+    addresses(),
+    '',
+    'Bus addresses of the first members of a new cluster, or of some members of the cluster to join. Empty = a single node.',
+  ),
+  replace: row(
+    text(),
+    '',
+    'Member whose place and slots this empty node takes, by ID, ID prefix, bus address or client address. In a sharded cluster the member must be dead.',
+  ),
+  replicas: row(
+    integer(1, MAX_REPLICAS),
+    '3',
+    'N: replicas of each key in a new cluster. `ringkv replicas` changes N later; from then on this setting is ignored, and `CONFIG GET` shows the number in force.',
+    {
+      shared: true,
+    },
+  ),
+  sharding: row(
+    oneOf('auto', 'no', 'yes'),
+    'auto',
+    'Mode of a new cluster, or of a single node that grows (read at each start). auto = unsharded with at most `replicas` members, unless `cluster-redirects` is yes; it shards for another member if no client would break. yes = sharded. no = never shard automatically; such first members refuse to form a cluster if they are too many, or if one of them has yes.',
+  ),
+  vnodes: row(integer(1, 4096), '256', 'Tokens of each node on the ring. Fixed for the life of a cluster.', {
+    shared: true,
+  }),
+  'slot-prefixes': row(
+    text(
+      'beginnings of keys with a blank between two, without braces; a `*` stands for any text up to what follows it',
+      /^(\*?[^\s{}*]+(\*[^\s{}*]+)*( (?=\S)|$))*$/,
+    ),
+    '',
+    'Keys that start with the same matching prefix share a slot, as with a {hash tag}. `bq:*: rq:` gives each bee-queue queue one slot, and all of RQ another. Fixed for the life of a cluster and of a data folder.',
+    { shared: true },
+  ),
+  databases: row(
+    integer(1, MAX_DATABASES),
+    '16',
+    'Databases for SELECT. Each one that holds keys takes about 2 MB of memory.',
+    { shared: true },
+  ),
+  'cluster-redirects': row(
+    oneOf('auto', 'yes', 'no'),
+    'auto',
+    'Which clients get -MOVED instead of being forwarded. auto = those whose keys show that they route by slot. yes = all, and `redis_mode` is cluster. no = none, and the node answers like a Redis without cluster support. That is the default once it was filled from such a Redis.',
+    mutable,
+  ),
+  'multi-across-slots': row(
+    yesNo(),
+    'yes',
+    'In a sharded cluster, let a MULTI without WATCH span slots. It is then atomic only within each slot. no = refuse it with -CROSSSLOT.',
+    mutable,
+  ),
+  'stream-throttle': row(
+    memory(1024, 64 * GB),
+    '24mb',
+    'Bytes per second that a node may send and receive while slots move.',
+    mutableBytes,
+  ),
+  'stream-share': row(
+    integer(1, 100),
+    '20',
+    "Share of a busy node's time that rebalancing or a backup may use, in percent. Rebalancing also uses idle time, and moves at least 5000 records a second. 100 = clients wait.",
+    mutable,
+  ),
+  'handover-min-writes': row(
+    integer(0, 1_000_000_000),
+    '100',
+    'A node that receives most writes becomes the coordinator of all its slots, if that saves forwarding this many writes per second; 0 = never.',
+    mutable,
+  ),
+  'bus-max-frame-bytes': row(
+    memory(MB, MOST_FRAME_BYTES),
+    '545259520',
+    'Longest message sent to another node; it must fit the largest value. Longer incoming messages are accepted.',
+    { unit: 'bytes' },
+  ),
+  'heartbeat-interval': row(
+    integer(10, 60_000),
+    '200',
+    'Interval of pings on idle connections between nodes. A peer is suspected after about five missed pings.',
+    { unit: 'ms' },
+  ),
+  'heartbeat-timeout': row(
+    integer(30, 600_000),
+    '5000',
+    'Close the connection to a node that has been silent this long. The node is suspected and avoided much earlier.',
+    { unit: 'ms' },
+  ),
+  'hang-timeout': row(
+    integer(1000, 600_000),
+    '60000',
+    'Peers wait for a node that is busy with a single task. It counts as hung once the task has handled no key or element for this time, or has lasted ten times as long.',
+    { unit: 'ms' },
+  ),
+  'phi-threshold': row(
+    integer(1, 100),
+    '8',
+    'How unlikely a silence must be, given earlier heartbeats, before a node is suspected: 8 = once in 10^8 times.',
+    mutable,
+  ),
+  'gossip-interval': row(
+    integer(50, 60_000),
+    '1000',
+    'How often a node compares its view of the members with a few other nodes.',
+    mutableMs,
+  ),
+  'max-clock-drift': row(
+    integer(1, 3_600_000),
+    '500',
+    'Largest tolerated difference between clocks. A node that is further off is kept out until its clock is right, and versions from further ahead are refused.',
+    mutableMs,
+  ),
+} as const;

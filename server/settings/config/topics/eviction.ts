@@ -1,0 +1,44 @@
+import { EVICTION_POLICIES } from '../../../../cluster/settings.js';
+import { integer, memory, oneOf, yesNo } from '../kinds.js';
+import { mutable, mutableBytes, row } from '../setting-row.js';
+
+const INT_MAX = 2 ** 31 - 1;
+
+/** The bound on a node's data, and which keys go when it is reached. */
+export const EVICTION = {
+  maxmemory: row(
+    memory(0, Number.MAX_SAFE_INTEGER),
+    '0',
+    'Bound on the live keys and values of this node, on disk (docs/cache.md); 0 = none.',
+    mutableBytes,
+  ),
+  'maxmemory-policy': row(
+    oneOf(...EVICTION_POLICIES),
+    'noeviction',
+    'Which keys are evicted at `maxmemory`; noeviction = refuse writes with -OOM.',
+    mutable,
+  ),
+  'maxmemory-enforce': row(
+    yesNo(),
+    'no',
+    'Whether a `maxmemory` given at the start also counts with noeviction. CONFIG SET maxmemory always counts.',
+  ),
+  'maxmemory-samples': row(
+    integer(1, 64),
+    '5',
+    'Keys compared for every two that are evicted. More is more exact, and slower.',
+    mutable,
+  ),
+  'lfu-log-factor': row(
+    integer(0, INT_MAX),
+    '10',
+    'How slowly the LFU counter of a key rises; 0 = with every use.',
+    mutable,
+  ),
+  'lfu-decay-time': row(
+    integer(0, INT_MAX),
+    '1',
+    'Idle time in which the LFU counter of a key falls by one; 0 = never.',
+    { mutable: true, unit: 'minutes' },
+  ),
+} as const;

@@ -1,0 +1,103 @@
+import { DEFAULT, levelName, parseLevel } from '../../../cluster/ring/levels.js';
+import { printWords, wordsOf } from './words.js';
+
+/** One `user` line. Its rules are checked by server/settings/acl, which knows the commands. */
+export interface UserLine {
+  readonly name: string;
+  /** What is printed behind the name. */
+  readonly words: readonly string[];
+  /** What that means, in rules of ACL SETUSER. */
+  readonly rules: readonly string[];
+  /** One password, all keys and all commands. Such a user has all channels too, unless a rule or `acl-pubsub-default` says otherwise. */
+  readonly hasAllRights: boolean;
+}
+
+/** Stands between two users. */
+export const BETWEEN = ';';
+
+export const USERS_ALLOWED =
+  'a name and rules of ACL SETUSER, such as: app on >s3cret ~app:* +@read; or, for all rights, a name and a password, then if need be read and write, each with a level, such as: reports s3cret read one; a lone ; between two users';
+/** The forms of rules. Taken for a password, such a word would give all rights to anybody who guesses it. */
+const RULES = [
+  /^(on|off|nopass|reset(pass|keys|channels|dbs)?|all(keys|channels|dbs)|(all|no)commands|clearselectors)$/i,
+  /^((skip-)?sanitize-payload|(read|write|db)=[\w,]+|[#!][0-9a-f]{64}|\(.*\))$/is,
+  /^([~&<>]|%[rw]{1,2}(~|$)|[+-]@|[+-][a-z._:-]+(\||$))/i,
+];
+const ALL_RIGHTS = [/^on$/i, /^(~\*|allkeys)$/i, /^(\+@all|allcommands)$/i];
+const OTHER_RULES = /^(&\*|(all|reset)channels|(skip-)?sanitize-payload)$/i;
+/** Valkey writes it, and here every user has all databases. */
+const ALL_DATABASES = /^alldbs$/i;
+
+/** undefined when the text is no table of users, or names one twice. */
+export function parseUsers(text: string): readonly UserLine[] | undefined {
+  const words = wordsOf(text);
+  if (words === undefined) return undefined;
+  const users = partsOf(words).map((part) => shortLine(part) ?? redisLine(part));
+  return new Set(users.map(({ name }) => name)).size === users.length ? users : undefined;
+}
+
+function partsOf(words: readonly string[]): string[][] {
+  const parts: string[][] = [[]];
+  for (const word of words) {
+    if (word === BETWEEN) parts.push([]);
+    else parts.at(-1)!.push(word);
+  }
+  return parts.filter((part) => part.length > 0);
+}
+
+/** `reports s3cret read one`. */
+function shortLine([name, password, ...rest]: readonly string[]): UserLine | undefined {
+  if (password === undefined || name === 'default' || RULES.some((form) => form.test(password)))
+    return undefined;
+  const levels = { read: DEFAULT, write: DEFAULT };
+  for (let i = 0; i < rest.length; i += 2) {
+    const side = rest[i].toLowerCase();
+    const level = parseLevel(rest[i + 1] ?? '');
+    if ((side !== 'read' && side !== 'write') || level === undefined) return undefined;
+    levels[side] = level;
+  }
+  const chosen = Object.entries(levels).flatMap(([side, level]) =>
+    level === DEFAULT ? [] : [[side, levelName(level)]],
+  );
+  const rules = ['on', `>${password}`, '~*', '&*', '+@all', ...chosen.map((pair) => pair.join('='))];
+  return { name, words: [password, ...chosen.flat()], rules, hasAllRights: true };
+}
+
+function redisLine([name, ...words]: readonly string[]): UserLine {
+  const rules = words.filter((word) => !ALL_DATABASES.test(word));
+  return { name, words, rules, hasAllRights: passwordRule(rules) !== undefined };
+}
+
+/** A user's name for a message, without a password that a missing blank has joined to it. */
+export function shownName(name: string): string {
+  return name.replace(/[<>#:=].*/s, '***');
+}
+
+/** For the log: how the lines were read that could be meant as a password or as a rule. */
+export function readingsOf(lines: readonly UserLine[]): string[] {
+  return lines.flatMap(({ name, words }) => {
+    if (shortLine([name, ...words]) !== undefined)
+      return `user ${shownName(name)} has all rights: the word behind its name is no rule, so it is read as its password`;
+    if (words.length !== 1 || /^off$/i.test(words[0]) || name === 'default') return [];
+    return `user ${shownName(name)} cannot log in: the word behind its name is read as a rule, not as a password`;
+  });
+}
+
+/** The rule that gives its password to a user with all keys and commands. undefined: it has limits, or several passwords. */
+export function passwordRule(rules: readonly string[]): string | undefined {
+  const counted = rules.filter((rule) => !OTHER_RULES.test(rule) && !ALL_DATABASES.test(rule));
+  const left = counted.filter((rule) => !ALL_RIGHTS.some((right) => right.test(rule)));
+  const hasAll = ALL_RIGHTS.every((right) => counted.some((rule) => right.test(rule)));
+  return hasAll && left.length === 1 && /^([>#]|nopass$)/.test(left[0]) ? left[0] : undefined;
+}
+
+/** Whether the `user` lines leave the default user on and without a password of its own. */
+export function leavesDefaultOpen(lines: readonly UserLine[]): boolean {
+  const rules = lines.find(({ name }) => name === 'default')?.rules ?? ['on', 'nopass'];
+  const last = (kind: RegExp): string | undefined => rules.findLast((rule) => kind.test(rule))?.toLowerCase();
+  return last(/^(on|off|reset)$/i) === 'on' && last(/^([>#]|(nopass|resetpass|reset)$)/i) === 'nopass';
+}
+
+export function printUsers(users: readonly UserLine[]): string {
+  return printWords(users.flatMap(({ name, words }) => [BETWEEN, name, ...words]).slice(1));
+}

@@ -1,0 +1,19 @@
+import { expect, it } from 'vitest';
+import type { Snapshot } from '../../../cluster/snapshot/index.js';
+import { Backup, type BackupHost } from './backup.js';
+
+it('ends when it is cancelled, though a member never answers, and frees a snapshot that comes later', async () => {
+  let opened: (snapshot: Pick<Snapshot, 'close'>) => void = () => {};
+  const snapshots = {
+    open(done: typeof opened): void {
+      opened = done;
+    },
+  };
+  const backup = new Backup({ cluster: { snapshots } } as unknown as BackupHost, 'redis-8');
+  const piece = backup.nextPiece();
+  backup.cancel(new Error('the node is stopping'));
+  await expect(piece).rejects.toThrow('the node is stopping');
+  const closed: unknown[] = [];
+  opened({ close: (reason) => void closed.push(reason) });
+  expect([closed, backup.isWhole]).toEqual([['the node is stopping'], false]);
+});

@@ -1,0 +1,168 @@
+import { Unreachable } from '../../cli/operator/index.js';
+import { isRefusal, reasonOf } from '../../connections/resp/index.js';
+import { SMALL_STEP_KEYS } from '../../settings/config/index.js';
+import { type Argv, type Limits, passes } from '../import/index.js';
+import { MarkMoved, type Marks, type Position, slotMark } from './marks.js';
+import { CannotApply, NewCopyNeeded } from './stops.js';
+import type { StreamWrite, Unit } from './stream-reader.js';
+
+/** One key of a step is the mark. */
+const MOST_KEYS = SMALL_STEP_KEYS - 1;
+/** Transactions under way in a sharded target. A connection runs one at a time. */
+const CONNECTIONS = 32;
+
+export interface ApplierWorld {
+  /** The marks through the connection of this number. */
+  connection(number: number): Promise<Marks>;
+  /** The name of the shard's position. */
+  readonly mark: string;
+  /** Which shard of the source it is, and how many there are. */
+  readonly shard: number;
+  readonly shards: number;
+}
+
+/**
+ * Applies one shard's stream, each write once.
+ *
+ * - On a single node and in an unsharded cluster, a batch and the move of the position are one transaction.
+ * - In a sharded cluster each slot's part of a batch moves a mark in that slot, and the position follows when all have. After a restart, a slot's mark
+ *   tells which writes behind the position it has already. A transaction of the source stays whole within each slot.
+ * - Commands without keys, and transactions beyond `MOST_KEYS`, run while the position is marked as in doubt.
+ */
+export class Applier {
+  /** What the slots' marks are believed to hold. */
+  private readonly slotMarks = new Map<number, string>();
+  private id: string;
+
+  constructor(
+    private position: Position,
+    private readonly marks: Marks,
+    private readonly world: ApplierWorld,
+  ) {
+    this.id = position.id;
+  }
+
+  /** Comes first. Resolves with the mode by which writes are to be cut. */
+  async prepare(): Promise<Limits['mode']> {
+    const { mode } = this.marks.target.limits;
+    if (mode === 'sharded' && !this.position.bySlot) await this.moveTo({ bySlot: true });
+    return this.position.bySlot ? 'sharded' : mode;
+  }
+
+  /** `id`: the source's replication id, now that the units have come. */
+  async apply(units: readonly Unit[], id: string): Promise<void> {
+    this.id = id;
+    const most = this.marks.target.limits.mode === 'single' ? Number.POSITIVE_INFINITY : MOST_KEYS;
+    let [first, keys] = [0, 0];
+    for (const [i, unit] of units.entries()) {
+      const count = unit.writes.reduce((sum, write) => sum + write.keys, 0);
+      const isGuarded = count <= most && unit.writes.every((write) => write.keys > 0);
+      keys += count;
+      if (isGuarded && keys <= most) continue;
+      await this.guarded(units.slice(first, i));
+      if (!isGuarded) await this.inDoubt(unit);
+      [first, keys] = isGuarded ? [i, count] : [i + 1, 0];
+    }
+    await this.guarded(units.slice(first));
+    // They need no mark: a fault may lose a message, as between a Redis and its subscribers.
+    const messages = units.flatMap((unit) => unit.messages);
+    if (messages.length > 0) await this.marks.target.send(0, messages);
+  }
+
+  /** The next start takes a new copy. */
+  async giveUp(): Promise<void> {
+    await this.moveTo({ doubt: 0 });
+  }
+
+  private async guarded(units: readonly Unit[]): Promise<void> {
+    const last = units.at(-1);
+    if (last === undefined) return;
+    const writes = units.flatMap((unit) => unit.writes);
+    await this.write(writes, { id: this.id, offset: last.end, db: last.db });
+  }
+
+  private async inDoubt({ writes, end, db }: Unit): Promise<void> {
+    let doubt = 0;
+    let [part, keys]: [StreamWrite[], number] = [[], 0];
+    for (const write of writes) {
+      keys += write.keys;
+      if (write.keys === 0 || keys > MOST_KEYS) {
+        await this.write(part, { doubt: ++doubt });
+        [part, keys] = [[], write.keys];
+      }
+      if (write.keys === 0) await this.alone(write);
+      else part.push(write);
+    }
+    await this.write(part, { id: this.id, offset: end, db, doubt: undefined });
+  }
+
+  private async alone({ db, argv }: StreamWrite): Promise<void> {
+    const name = argv[0].toUpperCase();
+    const isOneOfSeveral = this.world.shards > 1;
+    // No command deletes exactly one master's keys: a walk would miss those that have expired, and those that a replica lacks.
+    if (isOneOfSeveral && name.startsWith('FLUSH'))
+      throw new NewCopyNeeded('a master of the source was flushed');
+    if (name.startsWith('FLUSH') && !(await this.marks.target.has(name)))
+      throw new NewCopyNeeded(`the source was flushed, and the target has no ${name}`);
+    const [answer] = await this.marks.target.send(db, [isOneOfSeveral ? repeatable(argv) : argv]);
+    if (!(answer instanceof Error) || (isOneOfSeveral && answer.message === 'ERR Library not found')) return;
+    const failure = `${name}: ${answer.message}`;
+    throw passes(answer) ? new NewCopyNeeded(failure) : new CannotApply(failure);
+  }
+
+  private async write(writes: readonly StreamWrite[], change: Partial<Position>): Promise<void> {
+    const { bySlot } = this.position;
+    try {
+      if (bySlot) await this.writeBySlot(writes);
+      await this.moveTo(change, bySlot ? [] : writes);
+    } catch (error) {
+      const { message } = error as Error;
+      if (message.startsWith('CROSSSLOT') && !bySlot) throw new Unreachable('the target has been sharded');
+      throw isRefusal(message) ? new CannotApply(reasonOf(message)) : error;
+    }
+  }
+
+  private async moveTo(change: Partial<Position>, writes: readonly StreamWrite[] = []): Promise<void> {
+    const next = { ...this.position, ...change };
+    await this.marks.move(this.world.mark, JSON.stringify(this.position), JSON.stringify(next), writes);
+    this.position = next;
+  }
+
+  private async writeBySlot(writes: readonly StreamWrite[]): Promise<void> {
+    const bySlot = new Map<number, StreamWrite[]>();
+    for (const write of writes)
+      if (bySlot.get(write.lane)?.push(write) === undefined) bySlot.set(write.lane, [write]);
+    const waiting = bySlot.entries();
+    const working = Array.from({ length: Math.min(CONNECTIONS, bySlot.size) }, async (_, number) => {
+      const marks = await this.world.connection(number);
+      for (const [slot, its] of waiting) await this.writeSlot(marks, slot, its);
+    });
+    await Promise.all(working);
+  }
+
+  private async writeSlot(marks: Marks, slot: number, all: readonly StreamWrite[]): Promise<void> {
+    const name = slotMark(slot, this.position.copy, this.world.shard);
+    for (;;) {
+      const from = this.slotMarks.get(slot) ?? '';
+      const [offset, id] = from.split(' ');
+      const writes = all.filter(({ end }) => end > Number(offset));
+      if (Number(offset) >= all[0].end && id !== this.id)
+        throw new NewCopyNeeded('the target has writes that a failover of the source may have lost');
+      if (writes.length === 0) return;
+      const to = `${writes.at(-1)!.end} ${this.id}`;
+      try {
+        await marks.move(name, from, to, writes);
+        return void this.slotMarks.set(slot, to);
+      } catch (error) {
+        if (!(error instanceof MarkMoved)) throw error;
+        this.slotMarks.set(slot, error.found);
+      }
+    }
+  }
+}
+
+/** Each master of a cluster is given the same libraries, and the target has one set of them. */
+function repeatable(argv: Argv): Argv {
+  const appends = /^function restore$/i.test(`${argv[0]} ${argv[1]}`) && argv[3]?.toUpperCase() !== 'FLUSH';
+  return appends ? ['FUNCTION', 'RESTORE', argv[2], 'REPLACE'] : argv;
+}

@@ -1,0 +1,84 @@
+import type { NodeAddress } from '../../cli/operator/index.js';
+
+const DEFAULT_PORT = 6379;
+const PASSWORD_VARIABLE = 'RINGKV_SOURCE_PASSWORD';
+const FORM = 'redis://[user@]host[:port], or rediss:// for TLS';
+const SENTINEL_PORT = 26379;
+export const SENTINEL_PASSWORD_VARIABLE = 'RINGKV_SENTINEL_PASSWORD';
+export const SENTINEL_FORM = 'redis+sentinel://[user@]host[:port][,host[:port]...]/name';
+/** The scheme without its `+sentinel`, the login, the hosts, and the master's name. */
+const SENTINEL_URL = /^(rediss?)[+-]sentinel:\/\/(.*@)?([^/#?@]+)(?:(?:\/0?#|[/#])([^/#?]*)(?:\/0?)?)?$/s;
+
+/** A server, or a Sentinel. The login and TLS are those of the servers. */
+export interface SourceAddress extends NodeAddress {
+  /** Set if the address is known to be a Sentinel's. */
+  readonly moreSentinels?: readonly NodeAddress[];
+  readonly masterName?: string | undefined;
+  readonly sentinelPassword?: string | undefined;
+}
+
+/** The files for TLS with the source. */
+export interface SourceGiven {
+  readonly sourceCacert?: string | undefined;
+  readonly sourceCert?: string | undefined;
+  readonly sourceKey?: string | undefined;
+}
+
+/** No error repeats the URL, which may hold a password. */
+export function sourceAddress(
+  text: string,
+  given: SourceGiven,
+  env: NodeJS.ProcessEnv = process.env,
+): SourceAddress {
+  if (!/^[\w+-]*sentinel:/.test(text)) return serverAddress(text, DEFAULT_PORT, given, env);
+  const [, scheme, login = '', hosts, name] = SENTINEL_URL.exec(text) ?? [];
+  if (hosts === undefined) throw new Error(`the source must be ${SENTINEL_FORM}`);
+  const [first, ...moreSentinels] = hosts
+    .split(',')
+    .map((host) => serverAddress(`${scheme}://${login}${host}`, SENTINEL_PORT, given, env));
+  return {
+    ...first,
+    moreSentinels,
+    masterName: name || undefined,
+    sentinelPassword: env[SENTINEL_PASSWORD_VARIABLE],
+  };
+}
+
+function serverAddress(
+  text: string,
+  usualPort: number,
+  given: SourceGiven,
+  env: NodeJS.ProcessEnv,
+): NodeAddress {
+  const url = URL.canParse(text) && !/%(?![0-9a-f]{2})/i.test(text) ? new URL(text) : undefined;
+  if (url === undefined || !/^rediss?:$/.test(url.protocol) || url.hostname === '' || url.hash !== '')
+    throw new Error(`the source must be ${FORM}`);
+  if (!/^(\/0?)?$/.test(url.pathname + url.search))
+    throw new Error(`all databases are copied, so the source must be just ${FORM}`);
+  const tls = { cacert: given.sourceCacert, cert: given.sourceCert, key: given.sourceKey };
+  return {
+    host: url.hostname.replace(/^\[|\]$/g, ''),
+    port: Number(url.port || usualPort),
+    tls: url.protocol === 'rediss:' ? tls : undefined,
+    user: decodeURIComponent(url.username) || undefined,
+    password: decodeURIComponent(url.password) || (env[PASSWORD_VARIABLE] ?? ''),
+  };
+}
+
+export function nameOf({ host, port }: NodeAddress): string {
+  return host.includes(':') ? `[${host}]:${port}` : `${host}:${port}`;
+}
+
+/** What the target remembers as the source. One Sentinel may watch several masters. */
+export function titleOf(source: SourceAddress): string {
+  return source.masterName === undefined ? nameOf(source) : `${nameOf(source)}/${source.masterName}`;
+}
+
+/** An error reply of the source, for the user. One to AUTH may repeat the password, so of that only the code is shown. */
+export function sourceError(address: NodeAddress, command: string, line: string): Error {
+  const name = nameOf(address);
+  if (command !== 'AUTH' && !line.startsWith('NOAUTH'))
+    return new Error(`${name} refuses ${command}: ${line}`);
+  const [code] = line.split(' ');
+  return new Error(`${name} refuses the login (${code}): its password belongs in ${PASSWORD_VARIABLE}`);
+}

@@ -1,0 +1,105 @@
+import { setTimeout as wait } from 'node:timers/promises';
+import type { NodeAddress } from '../../cli/operator/index.js';
+import { Evictions, Target } from '../import/index.js';
+import { compare } from './compare.js';
+import { importStatus, joinImport, Marks } from './marks.js';
+import { type Shard, Source, WHOLE } from './source.js';
+import { nameOf, type SourceAddress } from './source-address.js';
+import { SourceLink } from './source-link.js';
+import { SourcePause } from './source-pause.js';
+
+const LOOK_EVERY_MS = 20;
+/** If this program is killed, the source goes on by itself so long after the timeout. */
+const SPARE_MS = 5000;
+
+export interface SwitchOptions {
+  readonly source: SourceAddress;
+  readonly target: NodeAddress;
+  /** For catching up before the pause, and again for everything within it. */
+  readonly timeoutMs: number;
+  /** How long the source stays paused after a success. */
+  readonly pauseMs: number;
+  /** Keys to compare; 0: not even their number is compared. */
+  readonly sample: number;
+  /** Rejects when the user gives up. */
+  readonly interrupted: Promise<never>;
+  say(line: string): void;
+}
+
+/** `ringkv switch`. Promise: it either ends the import while the target has every write of a paused source, or lifts the pause and rejects. */
+export async function switchOver(options: SwitchOptions): Promise<void> {
+  const { timeoutMs, pauseMs, say } = options;
+  const target = await Target.open(options.target);
+  const status = await importStatus(target);
+  if (status.source === null)
+    throw new Error('the target follows no Redis: start `ringkv import redis://host --follow` first');
+  const marks = new Marks(await joinImport(options.target, status.run), () => {});
+  const source = new Source(options.source);
+  const shards = await source.shards();
+  const masters = await Promise.all(shards.map(({ address }) => SourceLink.open(address)));
+  const inTime = <T>(work: Promise<T>): Promise<T> =>
+    Promise.race([work, options.interrupted, late(timeoutMs)]);
+  // An importer that is down or far behind costs the writers no pause.
+  await inTime(caughtUp(shards, masters, marks));
+  const pause = await inTime(SourcePause.of(source, masters, shards[0].name !== WHOLE));
+  try {
+    const check = async (): Promise<void> => {
+      await pause.hold(timeoutMs + SPARE_MS);
+      say('the source takes no writes; waiting for the last ones');
+      await caughtUp(shards, masters, marks);
+      if (!(await source.isSettled(shards))) throw new Error('slots are moving in the source');
+      if (options.sample === 0) return;
+      const { keys, sampled } = await compare(masters, target, options.sample).catch((error: Error) =>
+        Evictions.ever(target).blame(error),
+      );
+      say(`both sides have ${keys} keys, and the ${sampled} that were compared are equal`);
+    };
+    await inTime(check());
+    const present = await source.shards();
+    if (present.some(({ address }, i) => nameOf(address) !== nameOf(shards[i]?.address ?? address)))
+      throw new Error('the source has another master');
+    await pause.hold(pauseMs);
+    await target.ask(0, 'KV.FOLLOW', 'END');
+  } catch (error) {
+    throw new Error(`${(error as Error).message}. Do not switch: ${await pause.lift()}`);
+  }
+  say('switch now: point your programs at RingKV');
+  say(
+    `The old server holds writes for ${pauseMs / 1000} seconds. Shut it down before then: later writes there are not copied.`,
+  );
+  if (pause.unreached.length > 0)
+    say(`warning: these replicas cannot be reached, and must stay down: ${pause.unreached.join(', ')}`);
+  if (pause.replicaNames.length > 0)
+    say(
+      `So do its replicas, which could be promoted: ${pause.replicaNames.join(', ')}. Stop any Sentinels first, then these.`,
+    );
+}
+
+async function late(ms: number): Promise<never> {
+  await wait(ms, undefined, { ref: false });
+  throw new Error(
+    `the target has not caught up within ${ms / 1000} seconds: is the importer running, and its lag small?`,
+  );
+}
+
+/** Resolves when the target has all that the masters have written so far. */
+async function caughtUp(
+  shards: readonly Shard[],
+  masters: readonly SourceLink[],
+  marks: Marks,
+): Promise<void> {
+  const ends = await Promise.all(
+    masters.map(async (master) => {
+      const end = await master.replication();
+      if (!end.isMaster)
+        throw new Error(
+          `${nameOf(master.address)} is a replica: name its master, whose writers have to pause`,
+        );
+      return end;
+    }),
+  );
+  for (; ; await wait(LOOK_EVERY_MS)) {
+    const positions = await marks.positions(shards);
+    if (positions?.every(({ id, offset }, i) => id === ends[i].id && offset >= ends[i].offset)) return;
+  }
+}

@@ -1,0 +1,202 @@
+import { randomUUID } from 'node:crypto';
+import { constants } from 'node:os';
+import { type NodeAddress, Progress } from '../../cli/operator/index.js';
+import { size, withoutPasswords } from '../../formats/index.js';
+import { openSaved, type SavedData } from '../rdb/index.js';
+import { empty, emptyingCommands } from './emptying.js';
+import { Evictions } from './evictions.js';
+import { type Checked, checkSaved, loadSaved, type SavedOptions } from './load-saved.js';
+import type { Loaded } from './loader.js';
+import { roomsOf, shortageOf } from './room.js';
+import { type Input, spooled } from './spooled.js';
+import { answerAsStandalone, keysIn } from './standalone.js';
+import { type Argv, passes, Target } from './target.js';
+
+/** So many things that cannot be taken are named, unless they are left out. */
+const MOST_NAMED = 20;
+
+export interface ImportOptions {
+  /** `restore` also brings users, and by default refuses any target that holds data. */
+  readonly command: 'import' | 'restore';
+  /** A file, a folder, or `-`; or what fetches the data, and shows how far it is. */
+  readonly source: string | ((progress: Progress) => Promise<SavedData>);
+  readonly address: NodeAddress;
+  /** What becomes of the target's data; undefined: the user has not said. */
+  readonly existing: 'replace' | 'merge' | undefined;
+  /** What cannot be taken is left out, and keys may be evicted. */
+  readonly partial: boolean;
+  readonly withUsers: boolean;
+  /** Starts a node in a temporary folder. */
+  readonly startTrialNode: (
+    settings: Record<string, number | string>,
+  ) => Promise<{ port: number; close(): Promise<void> }>;
+}
+
+/** `ringkv import` and `ringkv restore` of a file or folder. It ends the process: with 0 only if all is acknowledged, and nothing evicted. */
+export async function importSaved(options: ImportOptions): Promise<never> {
+  const run = new SavedImport(options);
+  for (const signal of ['SIGHUP', 'SIGINT', 'SIGTERM'] as const)
+    process.once(signal, () => run.fail(`stopped by ${signal}`, 128 + constants.signals[signal]));
+  await run.run().catch((error: Error) => run.fail(error.message, 1));
+  process.exit(0);
+}
+
+class SavedImport {
+  private readonly progress = new Progress(process.stderr);
+  private input: Input | undefined;
+  /** What the target holds if the import ends here. */
+  private state = 'nothing was written';
+
+  constructor(private readonly options: ImportOptions) {}
+
+  async run(): Promise<void> {
+    const { source, address, existing, withUsers, command } = this.options;
+    const startedAt = performance.now();
+    const target = await Target.open(address);
+    const data = typeof source === 'string' ? await this.open(source) : await source(this.progress);
+    this.say(`reading ${data.description} (${size(data.totalBytes ?? -1)})`);
+    const checked = await this.check(data, target);
+    const users = withUsers ? ownLast(checked.users, address.user ?? 'default') : [];
+    checked.rehearsal.note([...(existing === 'replace' ? await emptyingCommands(target) : []), ...users]);
+    await checked.rehearsal.tryOn(target);
+    if (existing === undefined) await this.refuseData(target, checked);
+    if (!this.options.partial) await this.refuseShortage(data, target, checked);
+    const news = checked.isStandalone ? await answerAsStandalone(target) : undefined;
+    if (news !== undefined) this.say(news);
+
+    const isRepeatable = command === 'import' && checked.commands === 0;
+    const again =
+      existing === 'replace' || isRepeatable ? 'again' : 'again with --replace, which deletes all its keys';
+    this.state = `the target holds a part of the data: run the command ${again}`;
+    if (existing === 'replace') await empty(target);
+    const evictions = await Evictions.fromNow(target);
+    const loaded = await loadSaved(data, target, checked.commands > 0, {
+      ...(this.options.partial && {
+        leftOut: () => {},
+        cutTail: () => {},
+        refused: (problem) => this.say(`left out ${problem}`),
+      }),
+      progress: this.progressOf('writing', data),
+    }).catch((error: Error) => (passes(error) ? Promise.reject(error) : evictions.blame(error)));
+    const evicted = await evictions.news();
+    this.state = 'all keys and libraries are written, but not all users';
+    for (const argv of users) await target.ask(0, ...argv);
+    this.state = `everything was written, but keys are missing: raise maxmemory and run the command ${again}; --partial accepts evictions`;
+    if (evicted !== undefined && !this.options.partial) throw new Error(evicted);
+    if (evicted !== undefined) this.say(evicted);
+    if (command === 'import' && checked.users.length > 0)
+      this.say(`${checked.users.length} users are not imported: ringkv restore brings them`);
+    this.say(summary(loaded, users.length, command, (performance.now() - startedAt) / 1000));
+  }
+
+  fail(why: string, code: number): never {
+    this.say(`ringkv: ${why}`);
+    this.say(`ringkv: ${this.state}`);
+    process.exit(code);
+  }
+
+  private async open(source: string): Promise<SavedData> {
+    this.input = await spooled(source);
+    return openSaved(this.input.path);
+  }
+
+  private async check(data: SavedData, target: Target): Promise<Checked> {
+    const { partial } = this.options;
+    let problems = 0;
+    const leftOut = (problem: string): void => {
+      if (++problems <= MOST_NAMED || partial) this.say(`${partial ? 'left out' : 'cannot take'} ${problem}`);
+    };
+    const checked = await checkSaved(data, target, {
+      leftOut,
+      cutTail: ({ message }) => leftOut(`the last write: ${message}`),
+      progress: this.progressOf('checking', data),
+    });
+    if (problems === 0 || partial) return checked;
+    const named = problems > MOST_NAMED ? `, of which ${MOST_NAMED} are named` : '';
+    throw new Error(`${counted(problems, 'item')} cannot be taken${named}; --partial takes the rest`);
+  }
+
+  /** A backup is to bring back one state, and the commands of an AOF build on an empty server. */
+  private async refuseData(target: Target, { commands }: Checked): Promise<void> {
+    const isRestore = this.options.command === 'restore';
+    if (!isRestore && commands === 0) return;
+    const keys = await keysIn(target);
+    const libraries = isRestore ? ((await target.ask(0, 'FUNCTION', 'LIST')) as unknown[]).length : 0;
+    if (keys + libraries === 0) return;
+    const held = keys > 0 ? counted(keys, 'key') : counted(libraries, 'function library');
+    const merge =
+      commands > 0 ? "runs the AOF's commands on them, flushes too" : 'overwrites those of the same name';
+    throw new Error(`the target holds ${held}: --replace deletes them first, and --merge ${merge}`);
+  }
+
+  private async refuseShortage(data: SavedData, target: Target, checked: Checked): Promise<void> {
+    const rooms = await roomsOf(target);
+    if (rooms.length === 0) return;
+    const bytes = checked.commands === 0 ? checked.bytes : await this.measure(data, target);
+    const freed =
+      this.options.existing === 'replace'
+        ? Number.MAX_SAFE_INTEGER
+        : checked.bytes * (await checked.rehearsal.sample.shareIn(target));
+    const shortage = shortageOf(rooms, bytes, freed);
+    if (shortage !== undefined) throw new Error(`${shortage}; --partial accepts evictions`);
+  }
+
+  /** The most bytes that the data counts for while an AOF is replayed. Only running its commands can tell. */
+  private async measure(data: SavedData, { limits }: Target): Promise<number> {
+    const password = randomUUID();
+    const node = await this.options.startTrialNode({ databases: limits.databases, requirepass: password });
+    const trial = await Target.open({ host: '127.0.0.1', port: node.port, tls: undefined, password });
+    let most = 0;
+    const written = async (): Promise<void> => {
+      const info = String(await trial.ask(0, 'INFO', 'memory'));
+      most = Math.max(most, Number(/^used_memory_dataset:(\d+)/m.exec(info)?.[1]));
+    };
+    try {
+      const progress = this.progressOf('measuring', data);
+      await loadSaved(data, trial, true, { progress, leftOut: () => {}, refused: () => {}, written });
+      return most;
+    } finally {
+      trial.close();
+      await node.close();
+    }
+  }
+
+  private progressOf(verb: string, data: SavedData): SavedOptions['progress'] {
+    return ({ keys, commands }) => {
+      const percent = Math.floor((100 * data.bytesRead) / Math.max(1, data.totalBytes ?? 0));
+      this.progress.show(`${verb}: ${percent}%, ${keys} keys${commands > 0 ? `, ${commands} commands` : ''}`);
+    };
+  }
+
+  private say(line: string): void {
+    const { input } = this;
+    this.progress.clear();
+    const named = input === undefined ? line : line.replaceAll(input.path, () => input.name);
+    process.stderr.write(`${withoutPasswords(named)}\n`);
+  }
+}
+
+/** The connection's own user may lose the right to change the others. */
+function ownLast(users: readonly Argv[], own: string): readonly Argv[] {
+  const name = Buffer.from(own).latin1Slice();
+  return users.toSorted((a, b) => Number(a[2] === name) - Number(b[2] === name));
+}
+
+function summary(loaded: Loaded, users: number, command: string, seconds: number): string {
+  const some = (count: number, noun: string): string[] => (count > 0 ? [counted(count, noun)] : []);
+  const written = [
+    counted(loaded.keys, 'key'),
+    ...some(loaded.commands, 'command'),
+    ...some(loaded.libraries, 'function library'),
+    ...some(users, 'user'),
+  ];
+  return [
+    `${written.join(', ')} ${command === 'import' ? 'imported' : 'restored'} in ${seconds.toFixed(1)} s`,
+    ...some(loaded.expired, 'key').map((keys) => `${keys} had expired`),
+    ...some(loaded.leftOut, 'item').map((items) => `${items} left out`),
+  ].join('; ');
+}
+
+function counted(count: number, noun: string): string {
+  return `${count} ${count === 1 ? noun : `${noun.replace(/ry$/, 'rie')}s`}`;
+}

@@ -1,0 +1,101 @@
+import { shownKey } from '../../formats/index.js';
+import { ReadError, type SavedData } from '../rdb/index.js';
+import { HoldingWriter } from './holding-writer.js';
+import { type Loaded, Loader, type LoaderOptions } from './loader.js';
+import { Rehearsal } from './rehearsal.js';
+import { RenamedCommands } from './renamed-commands.js';
+import type { Argv, Skip, Target } from './target.js';
+import { TargetWriter } from './writer.js';
+
+export interface SavedOptions extends Pick<LoaderOptions, 'leftOut' | 'partBytes'> {
+  /** Told of an AOF whose last command or transaction is unfinished. Without it, that is an error. */
+  readonly cutTail?: ((error: ReadError) => void) | undefined;
+  /** Told of a command or value that the target refuses. Without it, that is an error. */
+  readonly refused?: ((problem: string) => void) | undefined;
+  /** Awaited after each batch of items, when all of it is acknowledged. */
+  readonly written?: () => Promise<void>;
+  /** Called after each batch of items. */
+  readonly progress?: ((loaded: Loaded) => void) | undefined;
+}
+
+/** What the data holds. Keys whose time has passed count as keys. */
+export interface Checked extends Loaded {
+  /** See `Loader.users`. */
+  readonly users: readonly Argv[];
+  /** It has keys or commands, and is of a Redis without cluster support for all that is known. */
+  readonly isStandalone: boolean;
+  /** What its keys count for against `maxmemory`, before any command. */
+  readonly bytes: number;
+  /** Knows the commands that a load will send. */
+  readonly rehearsal: Rehearsal;
+}
+
+/** Reads all of the data as `loadSaved` does, and writes nothing. */
+export async function checkSaved(
+  data: SavedData,
+  target: Target,
+  options: SavedOptions = {},
+): Promise<Checked> {
+  const rehearsal = new Rehearsal(target.limits);
+  const loader = new Loader(rehearsal, { ...options, expiry: (expireAt) => expireAt, partBytes: 0 });
+  await feed(data, loader, target, options);
+  const { loaded, users } = loader;
+  if (loaded.commands > 0 && loaded.hasExpiries)
+    rehearsal.note([
+      ['SCAN', '0'],
+      ['PEXPIRETIME', ''],
+      ['PEXPIREAT', '', '1'],
+    ]);
+  const isStandalone = loaded.keys + loaded.commands > 0 && !loaded.isOfCluster && !data.hasClusterConfig;
+  const bytes = rehearsal.bytes - (loaded.commands > 0 ? 0 : rehearsal.expiredBytes);
+  return { ...loaded, bytes, users, isStandalone, rehearsal };
+}
+
+/** Writes the data, except for users. `hasCommands`: it may be an AOF, whose expiries are held until its end. */
+export async function loadSaved(
+  data: SavedData,
+  target: Target,
+  hasCommands: boolean,
+  options: SavedOptions = {},
+): Promise<Loaded> {
+  const { refused } = options;
+  const skip: Skip | undefined =
+    refused &&
+    ((argv, { message }) => {
+      loader.loaded.leftOut++;
+      refused(`${argv[0].toUpperCase()} ${shownKey(argv[1] ?? '')}: ${message}`);
+    });
+  const holding = hasCommands ? new HoldingWriter(target, undefined, skip) : undefined;
+  const loader = new Loader(holding ?? new TargetWriter(target, skip), {
+    ...options,
+    expiry: holding?.expiry,
+  });
+  try {
+    await feed(data, loader, target, options);
+    await holding?.release(loader.loaded.hasFieldExpiries);
+    return loader.loaded;
+  } finally {
+    holding?.close();
+  }
+}
+
+async function feed(
+  data: SavedData,
+  loader: Loader,
+  target: Target,
+  { cutTail, progress, written }: SavedOptions,
+): Promise<void> {
+  const renamed = new RenamedCommands(target);
+  try {
+    for await (const items of data.read()) {
+      await renamed.restore(items);
+      await loader.take(items);
+      if (written !== undefined) await loader.flush().then(written);
+      progress?.(loader.loaded);
+    }
+  } catch (error) {
+    if (!(error instanceof ReadError) || error.fault !== 'cut tail' || cutTail === undefined) throw error;
+    cutTail(error);
+  }
+  await loader.flush();
+}

@@ -1,0 +1,67 @@
+// Whether a load fits the target's `maxmemory`, which counts other bytes than that of Redis (docs/cache.md).
+import { boundFor } from '../../../cluster/eviction/index.js';
+import { KEY_OVERHEAD } from '../../../storage/indexes/index.js';
+import { elementBytes, LIST, type Version } from '../../../storage/values/index.js';
+import { size } from '../../formats/index.js';
+import type { WholeKey } from './key-commands.js';
+import type { Target } from './target.js';
+
+/** The name that a node gives an element of a list. */
+export const POSITION_BYTES = 16;
+/** What stands before the elements of a collection. */
+const HEADER_BYTES = 48;
+/** The bound that is named leaves so much for errors of the estimate. */
+const SPARE = 1.05;
+const MOST_SAMPLES = 4000;
+
+/** A member's `maxmemory`, its live bytes, and its slots out of `slots`. */
+export type Room = readonly [bound: number, used: number, held: number, slots: number];
+
+/** About what the key, or this part of it, will count for. */
+export function countedBytes({ key, value, part }: WholeKey): number {
+  if ('payload' in value) return KEY_OVERHEAD + key.length + value.payload.length;
+  let bytes = part?.before ? 0 : KEY_OVERHEAD + key.length + HEADER_BYTES;
+  for (const [name, payload, expireAt = 0] of value.elements)
+    bytes +=
+      elementBytes(name, { payload, expireAt } as Version) + (value.type === LIST ? POSITION_BYTES : 0);
+  return bytes;
+}
+
+/** Of the members that have a bound. RingKV 0.14 does not tell. */
+export async function roomsOf(target: Target): Promise<readonly Room[]> {
+  const [answer] = await target.send(0, [['KV.IMPORT', 'ROOM']]);
+  return Array.isArray(answer) ? (answer as readonly Room[]).filter(([bound]) => bound > 0) : [];
+}
+
+/** Why so many more bytes do not fit; undefined: they do. `freed`: bytes of the target that they replace. */
+export function shortageOf(rooms: readonly Room[], bytes: number, freed: number): string | undefined {
+  const short = rooms
+    .map(([bound, used, held, slots]) => ({
+      bound,
+      needed: boundFor(Math.max(0, used - (freed * held) / slots) + (bytes * held) / slots),
+    }))
+    .filter(({ bound, needed }) => needed > bound);
+  if (short.length === 0) return undefined;
+  const megabytes = Math.ceil((SPARE * Math.max(...short.map(({ needed }) => needed))) / 2 ** 20);
+  return `the data does not fit the target's maxmemory of ${size(short[0].bound)}, since RingKV counts bytes on its disk: it needs maxmemory ${megabytes}mb or more`;
+}
+
+/** An even sample of a load's keys, which tells how much of it replaces keys that the target has. */
+export class KeySample {
+  private keys: { readonly db: number; readonly key: string; readonly bytes: number }[] = [];
+  private seen = 0;
+  private stride = 1;
+
+  add({ db, key }: WholeKey, bytes: number): void {
+    if (this.seen++ % this.stride !== 0 || this.keys.push({ db, key, bytes }) < MOST_SAMPLES) return;
+    this.keys = this.keys.filter((_, i) => i % 2 === 0);
+    this.stride *= 2;
+  }
+
+  /** From 0 to 1, by bytes. */
+  async shareIn(target: Target): Promise<number> {
+    const answers = await Promise.all(this.keys.map(({ db, key }) => target.send(db, [['EXISTS', key]])));
+    const sum = (keys: KeySample['keys']): number => keys.reduce((all, { bytes }) => all + bytes, 0);
+    return sum(this.keys.filter((_, i) => answers[i][0] === 1)) / Math.max(1, sum(this.keys));
+  }
+}

@@ -1,0 +1,210 @@
+import type { Duplex } from 'node:stream';
+import {
+  type Answer,
+  addressOfMember,
+  fieldsOf,
+  isPassing,
+  missingCommand,
+  type NodeAddress,
+  NodeLink,
+  patiently,
+  type Reply,
+  Unreachable,
+} from '../../cli/operator/index.js';
+
+const KEYS_AT_ONCE = '1000';
+/** For each target: the names by which it knows renamed commands, by their own names in lower case. */
+const NAMES = new WeakMap<TargetAddress, Map<string, string>>();
+
+/** A command; its arguments are latin1 strings. */
+export type Argv = readonly string[];
+
+/** A node's port, or what makes a new connection to a node that asks for no password. */
+export type TargetAddress = NodeAddress | (() => Duplex);
+
+/** What a node takes: the reply of KV.IMPORT. */
+export interface Limits {
+  readonly mode: 'single' | 'unsharded' | 'sharded';
+  readonly databases: number;
+  readonly valueBytes: number;
+  readonly collectionBytes: number;
+  readonly siblings: number;
+  /** It evicts keys by their use. */
+  readonly evicts: boolean;
+  readonly slotPrefixes: string;
+}
+
+/** Whether the same command may succeed a little later, perhaps through another node. */
+export function passes(error: Error): boolean {
+  return error instanceof Unreachable || isPassing(error);
+}
+
+/** Is told of a write that is left out. */
+export type Skip = (argv: Argv, error: Error) => void;
+
+/** Whether the error is about this one command or value, and not about the state of the target. */
+export function isOfItem({ message }: Error): boolean {
+  return /^(ERR|WRONGTYPE|NOGROUP|BUSYGROUP|BUSYKEY|INVALIDOBJ|NOSCRIPT) /.test(message);
+}
+
+/** An error reply to `argv`, with its cause if that is a renamed command. */
+export function explained(error: Error, [name]: Argv): Error {
+  if (error instanceof Unreachable) return new Unreachable(`the node was lost: ${error.message}`);
+  return new Error(missingCommand(error.message) ?? `${name.toUpperCase()} failed: ${error.message}`);
+}
+
+/**
+ * The cluster that is written to, through one of its nodes, and through another if that one is lost. Each database has its
+ * own connection, so that no write follows a SELECT that failed.
+ */
+export class Target {
+  limits!: Limits;
+  private readonly links = new Map<number, Promise<NodeLink>>();
+  private others: readonly NodeAddress[] = [];
+  private isClosed = false;
+
+  private constructor(
+    private readonly address: TargetAddress,
+    private readonly greeting: readonly Argv[],
+  ) {}
+
+  /** Rejects if the node cannot be reached, refuses the login, or is no RingKV that can import. Each connection begins with `greeting`. */
+  static async open(address: TargetAddress, greeting: readonly Argv[] = []): Promise<Target> {
+    const target = new Target(address, greeting);
+    await patiently(() => target.linkTo(0));
+    if (typeof address !== 'function')
+      for (const [own, name] of address.renames ?? []) target.rename(own.toLowerCase(), name);
+    // Redis logs expired and evicted keys as DEL, even if its config file takes that name away.
+    if (greeting.length === 0 && !(await target.has('DEL'))) target.rename('del', 'UNLINK');
+    return target;
+  }
+
+  /** False: `rename-command` has taken the name away. */
+  async has(name: string): Promise<boolean> {
+    // The loader inside a node calls commands by their own names.
+    if (typeof this.address === 'function') return true;
+    const [answer] = await this.send(0, [['COMMAND', 'INFO', ...this.named([[name]])[0]]]);
+    return !(Array.isArray(answer) && answer[0] === null);
+  }
+
+  /** All connections to this target send the command by this name. */
+  rename(own: string, name: string): void {
+    const { address } = this;
+    if (typeof address !== 'function') NAMES.set(address, (NAMES.get(address) ?? new Map()).set(own, name));
+  }
+
+  /** The commands as they are sent. */
+  named(commands: readonly Argv[]): readonly Argv[] {
+    const names = NAMES.get(this.address);
+    return names
+      ? commands.map((argv) => argv.with(0, names.get(argv[0].toLowerCase()) ?? argv[0]))
+      : commands;
+  }
+
+  /** Sends the commands once. It rejects only if nothing was sent. A SELECT among them must be undone among them. */
+  async send(db: number, commands: readonly Argv[]): Promise<readonly Answer[]> {
+    return (await patiently(() => this.linkTo(db), passes)).pipeline(this.named(commands));
+  }
+
+  /** The replies to commands that may run twice. They are all sent again while one fails for a reason that passes. */
+  repeat(db: number, commands: readonly Argv[]): Promise<readonly Reply[]> {
+    return patiently(async () => {
+      const answers = await (await this.linkTo(db)).pipeline(this.named(commands));
+      const errors = answers.filter((answer) => answer instanceof Error);
+      if (errors.length === 0) return answers as readonly Reply[];
+      throw errors.find(passes) ?? explained(errors[0], commands[answers.indexOf(errors[0])]);
+    }, passes);
+  }
+
+  /** The same for one command. */
+  async ask(db: number, ...argv: string[]): Promise<Reply> {
+    return (await this.repeat(db, [argv]))[0];
+  }
+
+  /** Lends a connection in database 0, which is closed afterwards. */
+  async onOwnLink<T>(work: (link: NodeLink) => Promise<T>): Promise<T> {
+    const link = await this.connect(0);
+    return work(link).finally(() => link.close());
+  }
+
+  close(): void {
+    this.isClosed = true;
+    for (const link of this.links.values()) link.then((open) => open.close()).catch(() => {});
+  }
+
+  private async linkTo(db: number): Promise<NodeLink> {
+    for (;;) {
+      if (this.isClosed) throw new Error('the import has ended');
+      const opening = this.links.get(db) ?? this.connect(db);
+      this.links.set(db, opening);
+      const forget = (): boolean => this.links.get(db) === opening && this.links.delete(db);
+      const link = await opening.catch((error) => {
+        forget();
+        throw error;
+      });
+      if (!link.isClosed) return link;
+      forget();
+    }
+  }
+
+  private async connect(db: number): Promise<NodeLink> {
+    const { address } = this;
+    if (typeof address === 'function') return this.prepared(new NodeLink(address()), db);
+    let failure: unknown;
+    for (const one of [address, ...this.others]) {
+      try {
+        return await this.prepared(await NodeLink.open(one), db);
+      } catch (error) {
+        if (!passes(error as Error)) throw error;
+        failure ??= error;
+      }
+    }
+    throw failure;
+  }
+
+  private async prepared(link: NodeLink, db: number): Promise<NodeLink> {
+    try {
+      this.note(fieldsOf(await link.command('KV.IMPORT')));
+      for (const argv of this.greeting) await link.command(...argv);
+      if (db !== 0) await link.command('SELECT', String(db));
+      return link;
+    } catch (error) {
+      link.close();
+      const { message } = error as Error;
+      const missing = missingCommand(message);
+      if (missing === undefined) throw error;
+      throw new Error(missing.includes('KV.IMPORT') ? `${missing} It came with RingKV 0.11.` : missing);
+    }
+  }
+
+  private note(fields: ReadonlyMap<string, Reply>): void {
+    const { address } = this;
+    this.limits = {
+      mode: fields.get('mode') as Limits['mode'],
+      databases: Number(fields.get('databases')),
+      valueBytes: Number(fields.get('max-value-bytes')),
+      collectionBytes: Number(fields.get('max-collection-bytes')),
+      siblings: Number(fields.get('max-siblings')),
+      evicts: /-l[rf]u$/.test(String(fields.get('maxmemory-policy'))),
+      slotPrefixes: String(fields.get('slot-prefixes')),
+    };
+    const members = String(fields.get('members')).split(' ').filter(Boolean);
+    if (typeof address !== 'function') this.others = members.map((one) => addressOfMember(address, one));
+  }
+}
+
+/** The names that SCAN or one of its kin finds. */
+export async function* pages(
+  target: Target,
+  db: number,
+  scan: Argv,
+  options: Argv,
+): AsyncGenerator<readonly string[]> {
+  let cursor = '0';
+  do {
+    const page = await target.ask(db, ...scan, cursor, 'COUNT', KEYS_AT_ONCE, ...options);
+    const [next, names] = page as readonly [string, readonly string[]];
+    cursor = next;
+    if (names.length > 0) yield names;
+  } while (cursor !== '0');
+}

@@ -1,0 +1,142 @@
+import { DEFAULT } from '../../../cluster/ring/index.js';
+import type { ServerCall } from '../../execution/call/index.js';
+import { Target, TargetError } from './target.js';
+
+/** What MIGRATE is asked for. */
+export interface Migration {
+  /** A dump in the format to try where the target does not know the usual one; undefined: there is none. */
+  readonly otherFormat: (dump: string) => string | undefined;
+  readonly host: string;
+  readonly port: string;
+  readonly db: string;
+  readonly timeoutMs: number;
+  readonly keys: readonly string[];
+  /** The keys stay here as well. */
+  readonly copies: boolean;
+  readonly replaces: boolean;
+  /** The command that lets this node in; undefined: none is needed. */
+  readonly auth: readonly string[] | undefined;
+}
+
+/** Values of so many keys, or about so many bytes, are in memory at once. */
+const KEYS_AT_ONCE = 100;
+const BYTES_AT_ONCE = 16 << 20;
+/** Deletes a key if it still holds what was copied. */
+const DELETE_COPIED =
+  "if redis.call('DUMP', KEYS[1]) ~= ARGV[1] then return 0 end return redis.call('DEL', KEYS[1])";
+const CHANGED = 'ERR a key was changed while it was copied, and is still here: migrate it again with REPLACE';
+const NO_KEY = '+NOKEY';
+const UNKNOWN_FORMAT = /^-ERR (DUMP payload version|Bad data format)/;
+/** What PTTL says of keys that do not expire, and of those that are not there. */
+const FOR_EVER = ':-1\r\n';
+const GONE = ':-2\r\n';
+
+interface Copied {
+  readonly key: string;
+  readonly dump: string;
+  readonly ttl: string;
+}
+
+/** Copies keys to another server, and deletes those here that it has taken. The answer is one line. */
+export async function migrate(call: ServerCall, wanted: Migration): Promise<string> {
+  const keys = await present(call, wanted.keys);
+  if (keys.length === 0) return NO_KEY;
+  const address = `${wanted.host}:${wanted.port}`.toLowerCase();
+  const allowed = call.server.settings.values.migrateTargets;
+  if (!allowed.some((one) => one.toLowerCase() === address))
+    return '-ERR MIGRATE connects only to servers that the setting migrate-targets names; nothing was moved';
+  try {
+    const target = await Target.open(wanted.host, Number(wanted.port), wanted.timeoutMs);
+    try {
+      return await new Mover(call, wanted, target).move(keys);
+    } finally {
+      target.close();
+    }
+  } catch (error) {
+    if (error instanceof TargetError) return `-${error.message}`;
+    throw error;
+  }
+}
+
+class Mover {
+  private failure: string | null = null;
+
+  constructor(
+    private readonly call: ServerCall,
+    private readonly wanted: Migration,
+    private readonly target: Target,
+  ) {}
+
+  async move(keys: readonly string[]): Promise<string> {
+    const { auth, db } = this.wanted;
+    const greetings = [...(auth === undefined ? [] : [auth]), ['SELECT', db]];
+    for (const reply of await this.target.send(greetings)) this.note(reply);
+    if (this.failure !== null) return this.failure;
+    for (let i = 0; i < keys.length; ) i += await this.moveSome(keys.slice(i, i + KEYS_AT_ONCE));
+    return this.failure ?? '+OK';
+  }
+
+  /** Returns how many of the keys it has dealt with. */
+  private async moveSome(keys: readonly string[]): Promise<number> {
+    const { copies } = this.wanted;
+    const copied: Copied[] = [];
+    let count = 0;
+    for (let bytes = 0; count < keys.length && bytes < BYTES_AT_ONCE; ) {
+      const one = await this.read(keys[count++]);
+      bytes += one?.dump.length ?? 0;
+      if (one !== undefined) copied.push(one);
+    }
+    const replies = await this.restore(copied);
+    for (const [i, first] of replies.entries()) {
+      const dump = UNKNOWN_FORMAT.test(first) ? this.wanted.otherFormat(copied[i].dump) : undefined;
+      const [reply] = dump === undefined ? [first] : await this.restore([{ ...copied[i], dump }]);
+      this.note(reply);
+      if (!reply.startsWith('-') && !copies) await this.remove(copied[i]);
+    }
+    return count;
+  }
+
+  private restore(copied: readonly Copied[]): Promise<readonly string[]> {
+    const options = this.wanted.replaces ? ['REPLACE'] : [];
+    return this.target.send(copied.map(({ key, ttl, dump }) => ['RESTORE', key, ttl, dump, ...options]));
+  }
+
+  /** Undefined: it is gone, or cannot be copied. */
+  private async read(key: string): Promise<Copied | undefined> {
+    const ttl = await ask(this.call, ['PTTL', key]);
+    const dump = await ask(this.call, ['DUMP', key]);
+    const failure = [ttl, dump].find((reply) => reply.startsWith('-'));
+    if (failure !== undefined) this.failure ??= failure.trimEnd();
+    if (failure !== undefined || ttl === GONE || !dump.startsWith('$') || dump.startsWith('$-'))
+      return undefined;
+    // To RESTORE 0 means for ever, not that the key is in its last millisecond.
+    const ms = ttl === FOR_EVER ? 0 : Math.max(1, Number(ttl.slice(1)));
+    return { key, ttl: String(ms), dump: dump.slice(dump.indexOf('\r\n') + 2, -2) };
+  }
+
+  private async remove({ key, dump }: Copied): Promise<void> {
+    const reply = await ask(this.call, ['EVAL', DELETE_COPIED, '1', key, dump]);
+    if (reply.startsWith('-')) this.failure ??= reply.trimEnd();
+    else if (reply === ':0\r\n') this.failure ??= `-${CHANGED}`;
+  }
+
+  /** Of several errors the first is told. */
+  private note(reply: string): void {
+    if (reply.startsWith('-')) this.failure ??= `-ERR Target instance replied with error: ${reply.slice(1)}`;
+  }
+}
+
+async function present(call: ServerCall, keys: readonly string[]): Promise<readonly string[]> {
+  const found: string[] = [];
+  for (const key of new Set(keys)) if ((await ask(call, ['EXISTS', key])) !== ':0\r\n') found.push(key);
+  return found;
+}
+
+/** Runs a command of the same client. */
+function ask({ client, server }: ServerCall, argv: readonly string[]): Promise<string> {
+  return new Promise((resolve) => {
+    server.execute(client, argv, DEFAULT, (reply) =>
+      resolve(typeof reply === 'string' ? reply : reply.join('')),
+    );
+  });
+}

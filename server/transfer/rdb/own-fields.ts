@@ -1,0 +1,153 @@
+import { packStrings, unpackStrings } from '../../../storage/values/index.js';
+
+// What a backup holds that Redis has no place for. It goes into AUX fields, which Redis and Valkey skip with a line at
+// the log level `debug` (only names that begin with `%` are logged by default). A field about a key follows that key.
+// Names and layouts are in users' backups: frozen. Each value is a list of strings (`packStrings`).
+
+/** One of a key's concurrent versions. */
+export interface Sibling {
+  /** null: a delete. */
+  readonly value: string | null;
+  /** Unix ms; 0: never. */
+  readonly expireAt: number;
+}
+
+interface OfKey {
+  readonly db: number;
+  readonly key: string;
+}
+
+export type OwnField =
+  /** RingKV of this version wrote the file. */
+  | { readonly kind: 'version'; readonly version: string }
+  /** Behind the version: the cluster answered as a Redis without cluster support by default. */
+  | { readonly kind: 'standalone' }
+  /** `rules` as in ACL LIST, with hashed passwords. Users come behind all keys, and `default` last. */
+  | { readonly kind: 'user'; readonly name: string; readonly rules: readonly string[] }
+  /** The oldest first. The file has the key itself only if a plain client sees it. */
+  | (OfKey & { readonly kind: 'siblings'; readonly versions: readonly Sibling[] })
+  /** In the older format. A hash may have several of these. */
+  | (OfKey & {
+      readonly kind: 'field-expiries';
+      readonly fields: readonly (readonly [field: string, expireAt: number])[];
+    })
+  /** In the older format: what XCFGSET and XIDMPRECORD take. A stream may have several of these. */
+  | (OfKey & {
+      readonly kind: 'producers';
+      readonly seconds: number;
+      readonly most: number;
+      readonly entries: readonly (readonly [producer: string, name: string, id: string])[];
+    });
+
+const PREFIX = 'ringkv-';
+/** In the place of a sibling's expiry. */
+const DELETED = 'deleted';
+
+/** The name and value of its AUX field. Throws if no string can be so long. */
+export function encodeOwnField(field: OwnField): readonly [name: string, value: string] {
+  const value = packStrings(textsOf(field));
+  if (value === undefined) throw new RangeError(`the ${field.kind} of a key are too long for a backup`);
+  return [PREFIX + field.kind, value];
+}
+
+function textsOf(field: OwnField): readonly string[] {
+  if (field.kind === 'version') return [field.version];
+  if (field.kind === 'standalone') return ['yes'];
+  if (field.kind === 'user') return [field.name, ...field.rules];
+  const head = [String(field.db), field.key];
+  switch (field.kind) {
+    case 'siblings':
+      return head.concat(
+        field.versions.flatMap(({ value, expireAt }) => [
+          value ?? '',
+          value === null ? DELETED : `${expireAt}`,
+        ]),
+      );
+    case 'field-expiries':
+      return head.concat(field.fields.flatMap(([name, expireAt]) => [name, String(expireAt)]));
+    case 'producers':
+      return head.concat(String(field.seconds), String(field.most), field.entries.flat());
+  }
+}
+
+/**
+ * undefined: it is Redis's or somebody else's. 'unreadable': it is RingKV's, and damaged or of a later version; skipping it
+ * would lose data.
+ */
+export function decodeOwnField(name: string, value: string): OwnField | 'unreadable' | undefined {
+  if (!name.startsWith(PREFIX)) return undefined;
+  const texts = unpackStrings(value);
+  return (texts && texts.length > 0 && fieldOf(name.slice(PREFIX.length), texts)) || 'unreadable';
+}
+
+function fieldOf(kind: string, texts: readonly string[]): OwnField | undefined {
+  if (kind === 'version') return { kind, version: texts[0] };
+  if (kind === 'standalone') return { kind };
+  if (kind === 'user') return { kind, name: texts[0], rules: texts.slice(1) };
+  const [number, key, ...rest] = texts;
+  if (!isNumber(number) || rest.length === 0) return undefined;
+  const of = { db: Number(number), key };
+  if (kind === 'producers') {
+    const [seconds, most] = rest;
+    const entries = inGroups<[string, string, string]>(rest.slice(2), 3);
+    if (!isNumber(seconds) || !isNumber(most) || entries === undefined) return undefined;
+    return { kind, ...of, seconds: Number(seconds), most: Number(most), entries };
+  }
+  const pairs = inGroups<[string, string]>(rest, 2);
+  if (kind === 'field-expiries' && pairs?.every(([, time]) => isNumber(time)))
+    return { kind, ...of, fields: pairs.map(([field, time]) => [field, Number(time)]) };
+  if (kind !== 'siblings' || !pairs?.every(([, time]) => time === DELETED || isNumber(time)))
+    return undefined;
+  const versions = pairs.map(([value, time]) =>
+    time === DELETED ? { value: null, expireAt: 0 } : { value, expireAt: Number(time) },
+  );
+  return { kind, ...of, versions };
+}
+
+function isNumber(text: string | undefined): boolean {
+  return /^\d{1,19}$/.test(text ?? '');
+}
+
+function inGroups<Group extends string[]>(texts: readonly string[], size: number): Group[] | undefined {
+  if (texts.length % size !== 0) return undefined;
+  return Array.from(
+    { length: texts.length / size },
+    (_, i) => texts.slice(i * size, (i + 1) * size) as Group,
+  );
+}
+
+/** The commands that bring it back. Those about a key run in its database, in this order, after the key was written. */
+export function commandsOfOwnField(field: OwnField): readonly (readonly string[])[] {
+  switch (field.kind) {
+    case 'version':
+    case 'standalone':
+      return [];
+    case 'user':
+      return [['ACL', 'SETUSER', field.name, 'reset', ...field.rules]];
+    case 'siblings':
+      return siblingCommands(field.key, field.versions);
+    case 'field-expiries':
+      return field.fields.map(([name, at]) => ['HPEXPIREAT', field.key, String(at), 'FIELDS', '1', name]);
+    case 'producers':
+      return [
+        ['XCFGSET', field.key, 'IDMP-DURATION', String(field.seconds), 'IDMP-MAXSIZE', String(field.most)],
+        ...field.entries.map((entry) => ['XIDMPRECORD', field.key, ...entry]),
+      ];
+  }
+}
+
+/** SET takes the place of all that is there, and KV.PUT without a context of nothing. A version that has expired counts as a delete. */
+function siblingCommands(
+  key: string,
+  [oldest, ...newer]: readonly Sibling[],
+): readonly (readonly string[])[] {
+  const { value, expireAt } = oldest;
+  return [
+    ['SET', key, value ?? ''],
+    ...(value === null || expireAt !== 0 ? [['PEXPIREAT', key, String(expireAt)]] : []),
+    ...newer.map((one) => {
+      const until = one.value === null ? 1 : one.expireAt;
+      return ['KV.PUT', key, '', one.value ?? '', ...(until === 0 ? [] : ['PXAT', String(until)])];
+    }),
+  ];
+}
