@@ -99,6 +99,7 @@ it.each([
   bench.cacheBytes = 1 << 26;
   let record = bench.many('set', 30_000);
   bench.cacheBytes = elementsOf(record)!.bytes / share;
+  record = bench.stored('set')!;
   for (let round = 0; round < 40; round++) {
     const names = Array.from({ length: 100 }, (_, i) => `member ${round * 100 + i}`);
     record = bench.changed(record, Object.fromEntries(names.map((name) => [name, 'x'])));

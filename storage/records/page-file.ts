@@ -187,7 +187,9 @@ export class TreeFile<K, E extends K> implements PageCodec<K, E> {
     leaf.first = this.format.keyOf(leaf.first);
     leaf.home = this;
     leaf.page = leaf.patch.page;
-    this.file.disk.cache.add(leaf, memoryOfNode(leaf, this.format));
+    const { cache } = this.file.disk;
+    cache.add(leaf, memoryOfNode(leaf, this.format));
+    cache.trim();
   }
 
   /** Encodes a well filled leaf that has to stay in memory until the next checkpoint, which then only copies its bytes. */
