@@ -86,8 +86,10 @@ async function compare(load: Load): Promise<string[]> {
     return run;
   };
   // These two rounds compile the code, and find the size of a round.
-  await inTurn(systems, 2, play);
-  const [own, ...rest] = await inTurn(systems, options.rounds, play);
+  const able = await ableSystems(play);
+  await inTurn(able, 1, play);
+  const results = await inTurn(able, options.rounds, play);
+  const [own, ...rest] = systems.map((system) => results[able.indexOf(system)] ?? []);
   const cell = (of: (run: Run) => number): string =>
     [own, ...rest.slice(0, command.args.length)]
       .map((runs) => median(runs.map(of)))
@@ -95,10 +97,25 @@ async function compare(load: Load): Promise<string[]> {
       .reduce((text, figure) => `${text} (${figure})`);
   return [
     whole(medianFigures(own).throughput),
-    ...rest.map((runs) => pairedRatio(own, runs, 'throughput').toFixed(2)),
+    ...rest.map((runs) => (runs.length === 0 ? '' : pairedRatio(own, runs, 'throughput').toFixed(2))),
     cell(({ cpu }) => cpu),
     ...COUNTS.map((_, i) => cell(({ counts }) => counts[i])),
   ];
+}
+
+/** Plays one round. A peer that fails the load is left out of its row, but a failure of RingKV ends the run. */
+async function ableSystems(play: (system: Measured) => Promise<Run>): Promise<Measured[]> {
+  const able: Measured[] = [];
+  for (const system of systems) {
+    try {
+      await play(system);
+      able.push(system);
+    } catch (error) {
+      if (system.build !== undefined) throw error;
+      process.stderr.write(`${(error as Error).message}: ${(error as Error).cause}\n`);
+    }
+  }
+  return able;
 }
 
 async function counted(system: Measured, load: Load, requests: number): Promise<Run> {
