@@ -1,9 +1,10 @@
 import { type Ballot, compareBallots } from '../consensus/index.js';
 import type { Clock, Random } from '../environment.js';
+import { isAbove } from '../paxos/index.js';
 import type { PeerId } from '../rpc/index.js';
 import type { FactVoter } from './fact-voter.js';
 import type { FactWorld } from './shared-fact.js';
-import { isAbove, type Proposal, type VotedState } from './voted-state.js';
+import type { Proposal, VotedState } from './voted-state.js';
 
 /** A change that other changes keep disturbing fails after so many rounds. */
 const MOST_ROUNDS = 30;

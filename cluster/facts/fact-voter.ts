@@ -1,10 +1,10 @@
 import { jsonRow } from '../../storage/records/index.js';
+import { isAbove, recoveryQuorum } from '../paxos/index.js';
 import { type Member, majority } from '../ring/index.js';
 import type { PeerId } from '../rpc/index.js';
 import { type FactWorld, SharedFact } from './shared-fact.js';
 import {
   CAUGHT_UP_ROW,
-  isAbove,
   mergeVoted,
   type Note,
   noteText,
@@ -75,9 +75,8 @@ export class FactVoter {
     const { ring, self, gone } = node.topology;
     const others = this.numbersOf(ring.current).filter((member) => member !== self);
     const witnesses = others.filter((member) => this.heard.get(member) === true).length;
-    const n = ring.current.length;
     const hasHeardAll = others.every((member) => this.heard.has(member) || gone.has(member));
-    if (!hasHeardAll && witnesses <= n - majority(n)) return;
+    if (!hasHeardAll && witnesses < recoveryQuorum(ring.current.length)) return;
     this.isCaughtUp = true;
     // The mark must not reach the disk without what was heard.
     this.fact.take(this.fact.value, (failure) => {

@@ -1,5 +1,6 @@
 import { DamagedRow, metaKey, parseJsonRow } from '../../storage/records/index.js';
-import { type Ballot, compareBallots, NO_BALLOT } from '../consensus/index.js';
+import { type Ballot, NO_BALLOT } from '../consensus/index.js';
+import { higherBallot, higherProposal } from '../paxos/index.js';
 
 export const USERS_ROW = metaKey('users');
 /** Present while this disk is known to have forgotten none of its votes on the users. */
@@ -42,13 +43,9 @@ const UNVOTED: VotedState = { promised: NO_BALLOT, proposal: { ballot: NO_BALLOT
 
 /** The higher promise and the higher proposal. */
 export function mergeVoted(own: VotedState, told: VotedState): VotedState {
-  const proposal = isAbove(told.proposal.ballot, own.proposal.ballot) ? told.proposal : own.proposal;
-  const promised = isAbove(told.promised, own.promised) ? told.promised : own.promised;
+  const proposal = higherProposal(own.proposal, told.proposal);
+  const promised = higherBallot(own.promised, told.promised);
   return proposal === own.proposal && promised === own.promised ? own : { promised, proposal };
-}
-
-export function isAbove(one: Ballot, other: Ballot): boolean {
-  return compareBallots(one, other) > 0;
 }
 
 /** Throws `DamagedRow`: a node that went on without its users might let anybody in. */

@@ -1,4 +1,5 @@
-import { Backoff, type Ballot, compareBallots, Resending } from '../consensus/index.js';
+import { Backoff, type Ballot, Resending } from '../consensus/index.js';
+import { higherProposal } from '../paxos/index.js';
 import { majority, parseRing, type RingState, ringText, sameRing } from '../ring/index.js';
 import type { AcceptedRing, RingVote } from './ring-acceptor.js';
 import { VOTE_LIFE_MS } from './ring-vote-recovery.js';
@@ -120,9 +121,7 @@ export class RingProposals {
   promised(name: string, id: number, { vote, promised, accepted }: RingVote, now: number): void {
     const attempt = this.voted(name, id, 'prepare', vote, promised, now);
     if (attempt === undefined) return;
-    const { before } = attempt;
-    if (accepted !== null && (before === null || compareBallots(accepted.ballot, before.ballot) > 0))
-      attempt.before = accepted;
+    attempt.before = higherProposal(attempt.before, accepted);
     if (!this.isWon(attempt)) return;
     if (attempt.before !== null) attempt.ring = attempt.before.ring;
     const wanted = this.waiting[0];

@@ -1,5 +1,6 @@
-import { type Ballot, compareBallots, joinsAs, NO_BALLOT, roundsOverMs } from '../consensus/index.js';
-import { majority, type RingState } from '../ring/index.js';
+import { type Ballot, joinsAs, NO_BALLOT, roundsOverMs } from '../consensus/index.js';
+import { higherBallot, higherProposal, recoveryQuorum } from '../paxos/index.js';
+import type { RingState } from '../ring/index.js';
 import type { AcceptedRing, RingAcceptor } from './ring-acceptor.js';
 
 /** A vote counts for so long after it was asked for, ms. */
@@ -108,20 +109,13 @@ export class RingVoteRecovery {
     // Nobody has ever voted for anything together with this node: the cluster is new.
     if (isAll && told.every(({ fresh }) => fresh)) return this.becomeWhole(others);
     if (!this.inEarnest) return;
-    const n = this.voters().length;
     const remembering = told.filter(({ whole }) => whole).length;
-    if (isAll || remembering >= n - majority(n) + 1) this.takeOver(epoch, told);
+    if (isAll || remembering >= recoveryQuorum(this.voters().length)) this.takeOver(epoch, told);
   }
 
   private takeOver(epoch: number, told: readonly Remembered[]): void {
-    let promised = NO_BALLOT;
-    let accepted: AcceptedRing | null = null;
-    for (const one of told) {
-      if (compareBallots(one.promised, promised) > 0) promised = one.promised;
-      if (one.accepted === null) continue;
-      if (accepted === null || compareBallots(one.accepted.ballot, accepted.ballot) > 0)
-        accepted = one.accepted;
-    }
+    const promised = told.map((one) => one.promised).reduce(higherBallot, NO_BALLOT);
+    const accepted = told.map((one) => one.accepted).reduce(higherProposal, null);
     this.isSaving = true;
     const whole = accepted === null;
     this.options.acceptor.adopt({ epoch, promised, accepted, whole }, () => {

@@ -12,8 +12,8 @@ export const ROOMS: readonly string[] = [
   ...under(
     'cluster',
     `environment.ts long-work.ts ring/ rpc/ settings.ts node-part.ts
-     membership/ versions/ replication/ healing/ consensus/ facts/ keyspace/ change-feed/ pubsub/ rebalance/
-     handover/ eviction/ snapshot/ turn.ts blocking/ node/ transport/`,
+     membership/ versions/ replication/ healing/ consensus/ paxos/ facts/ keyspace/ change-feed/ pubsub/
+     rebalance/ handover/ eviction/ snapshot/ turn.ts blocking/ node/ transport/`,
   ),
   ...under(
     'server',

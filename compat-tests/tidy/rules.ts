@@ -37,7 +37,7 @@ const SIMULATOR_PROGRAM = /^compat-tests\/sim\/(\w+-)?main\.ts$|^compat-tests\/s
 
 /** The protocol's rooms: they step on messages and time that are handed in. */
 const PROTOCOL =
-  'cluster/(change-feed|consensus|handover|healing|keyspace|membership|rebalance|replication|ring|rpc|versions)/';
+  'cluster/(change-feed|consensus|handover|healing|keyspace|membership|paxos|rebalance|replication|ring|rpc|versions)/';
 
 /** Walls beside the order of `ROOMS`: the packages that a room may use, and where it may know less than all before it. The first that fits holds. */
 const MAY_IMPORT: readonly (readonly [room: RegExp, allowed: RegExp])[] = [
