@@ -33,8 +33,7 @@ import {
 } from './process/index.js';
 import { rowCacheBytes, type Settings } from './settings/config/index.js';
 
-const TAKEN_OUT =
-  'it was taken out of its cluster, which has gone on without it; to join again it needs an empty data folder';
+const TAKEN_OUT = 'this node was removed from its cluster; to join again, start it with an empty data folder';
 const SYNC_EVERY_MS = 1000;
 const SAMPLE_EVERY_MS = 100;
 
@@ -305,7 +304,9 @@ export class ServerAssembly {
       }
       this.syncEverySecond();
       this.frontend.listener.closeIdle();
-      this.markFormat().catch((error) => opened.log.error({ err: error }, 'the format could not be noted'));
+      this.markFormat().catch((error) =>
+        opened.log.error({ err: error }, 'could not record the data format in the data folder'),
+      );
       health.check(engine.health());
       compactor.look();
       rest.everySecond();

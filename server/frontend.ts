@@ -234,7 +234,12 @@ export class Frontend {
     cluster.node.addPart(followed.fact);
     cluster.sweeper.isHeld = () => followed.isOn;
     followed.fact.onChange = () => {
-      log.info(followed.state, followed.isOn ? 'a Redis is followed' : 'the followed import has ended');
+      log.info(
+        followed.state,
+        followed.isOn
+          ? 'an import with --follow is copying writes from a Redis'
+          : 'the import with --follow has ended',
+      );
       // What an earlier importer has sent, and this node has yet to run, must not land among the writes of the next.
       for (const client of this.listener.clients.values()) if (client.followRun !== 0) client.kill();
     };

@@ -58,7 +58,7 @@ export async function startServer(
   if (fit < values.maxclients)
     log.warn(
       { maxclients: values.maxclients, fit },
-      'this process may not open files for so many clients: ulimit -n',
+      'the limit on open files is too low for maxclients: raise it with ulimit -n',
     );
   const database = await openDatabase(settings, log);
   const { folder, engine } = database;

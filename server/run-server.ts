@@ -113,11 +113,11 @@ function startFailure(error: unknown, { values }: Settings): string {
         ? '--tls-port'
         : '--port or --bus-port';
   if (code === 'EADDRINUSE')
-    return `port ${port} on ${address} is in use: another server runs there; give another ${flag}`;
+    return `port ${port} on ${address} is in use: stop the program that listens there, or give another ${flag}`;
   if (code === 'EADDRNOTAVAIL')
     return `the address ${address} is not one of this machine: give another --host`;
   if (code === 'ENOTFOUND' || code === 'EAI_AGAIN')
-    return `the host name ${values.host} is not known here: give another --host`;
+    return `the host name ${values.host} cannot be resolved: give another --host`;
   if (code === 'EACCES' && port !== undefined)
     return `port ${port} may not be used by this user: give one above 1023`;
   return message;

@@ -65,7 +65,7 @@ function summary({ members, read, write, ring }: ClusterView): string {
       ? 'One node is up'
       : `All ${members.length} nodes of the ${ring.mode} cluster are up`;
   const perSecond = read.perSecond + write.perSecond;
-  if (perSecond === 0) return `${nodes}, and nobody asks for anything.`;
+  if (perSecond === 0) return `${nodes}, and no requests are coming in.`;
   const slowest = Math.max(read.p99, write.p99);
   return `${nodes}. 99 of 100 requests take at most ${ms(slowest)}.`;
 }

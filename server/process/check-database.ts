@@ -53,7 +53,7 @@ export async function runCheck({ dir }: { dir: string }): Promise<void> {
 /** Opening a database makes new files, which the node has to be able to read. */
 export function expectOwn(file: string): void {
   const owner = statSync(file, { throwIfNoEntry: false })?.uid;
-  if (owner === undefined) throw new Error('there is none');
+  if (owner === undefined) throw new Error('it does not exist');
   const user = process.geteuid?.() ?? owner;
   if (user !== owner) throw new Error(`it belongs to user ${owner}, not to ${user}: check it as that user`);
 }

@@ -43,7 +43,7 @@ async function commandLine(actions: Actions, asked: string | undefined): Promise
       .description('exit with 0 when the node answers PING, else with 1')
       .option(
         '--ready',
-        'only when it serves: it is a member of a cluster that has formed and has met the others, or alone',
+        'exit with 0 only if the node serves keys: it is a single node, or its cluster has formed and it has met the other members',
       )
       .option('--user <name>', 'with --ready: the user to log in as, with the password in REDISCLI_AUTH'),
     wholeNumber,
@@ -58,6 +58,6 @@ async function commandLine(actions: Actions, asked: string | undefined): Promise
 }
 
 function wholeNumber(text: string): number {
-  if (!/^\d{1,5}$/.test(text)) throw new InvalidArgumentError('Allowed are whole numbers up to 99999.');
+  if (!/^\d{1,5}$/.test(text)) throw new InvalidArgumentError('It must be a whole number up to 99999.');
   return Number(text);
 }

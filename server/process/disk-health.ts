@@ -27,7 +27,7 @@ const CLOSES_WITHIN_MS = 10_000;
 export function wayOut(alone: boolean): string {
   return alone
     ? 'restore the data folder from a backup'
-    : 'start this node with --rebuild yes, which keeps it aside and lets the other nodes fill an empty one';
+    : 'start this node with --rebuild yes, which moves the database aside and copies the data from the other nodes';
 }
 
 /** Of a log that was damaged. */
@@ -38,8 +38,8 @@ export function lossIn(folder: string, { bytes, reason }: DroppedLog): string {
 /** What becomes of these writes. */
 export function wayBack(alone: boolean): string {
   return alone
-    ? 'if they matter, restore the data folder from a backup'
-    : 'the other nodes bring back what they have of them';
+    ? 'if those writes matter, restore the data folder from a backup'
+    : 'the other nodes restore those of the writes that they hold';
 }
 
 /** Tells damage from a disk that is full, or was a moment ago: tables cannot be merged, and there has been room for it. */
@@ -87,7 +87,7 @@ export class DiskHealth implements EngineWatch {
   closing(): () => void {
     const timer = setTimeout(() => {
       this.effects.log.fatal(
-        `the database in ${this.folder} does not close: the process ends without that, and all that was acknowledged is in its log`,
+        `the database in ${this.folder} does not close, so the process exits without closing it; all acknowledged writes are in the log of the database`,
       );
       this.effects.end();
     }, CLOSES_WITHIN_MS);

@@ -60,7 +60,7 @@ export class FirstLoad {
         const wayOut =
           this.host.folder.load === 'mixed'
             ? `To keep what the node holds, move Redis's files out of ${folder}. To load them anew, put them into a new data folder`
-            : `The next start begins anew. To start empty, move Redis's files out of ${folder}`;
+            : `The next start loads the files again from the beginning. To start empty, move Redis's files out of ${folder}`;
         log.error({}, `${error.message}. ${wayOut}`);
         exit(passes(error) ? EXIT_FAILED : EXIT_SETTINGS, `the files in ${folder} could not be loaded`);
       }
@@ -106,8 +106,10 @@ export class FirstLoad {
         'every member must be up',
       );
     const { loaders, isLoaded } = origin.fact.value;
-    if (isLoaded) return 'the cluster has been loaded';
-    return loaders[0] === node.id ? undefined : `node ${loaders[0].slice(0, 8)} loads its own`;
+    if (isLoaded) return 'the cluster has already loaded its first data';
+    return loaders[0] === node.id
+      ? undefined
+      : `node ${loaders[0].slice(0, 8)} loads its own files into the cluster`;
   }
 
   /** Resolves with whether it has loaded data of a Redis without cluster support. */
@@ -155,13 +157,13 @@ export class FirstLoad {
     const evicted = await evictions.news();
     if (evicted !== undefined) log.warn({}, evicted);
     if (checked.users.length > 0)
-      log.warn({}, 'the users of this backup are not loaded: ringkv restore brings them');
+      log.warn({}, 'the users of this backup are not loaded: use ringkv restore to load them');
     const seconds = ((performance.now() - beganAt) / 1000).toFixed(1);
     log.info({ keys, expired, commands, libraries, leftOut }, `loaded in ${seconds} s`);
     if (checked.isStandalone && server.settings.isDefault('cluster-redirects'))
       log.info(
         {},
-        'cluster-redirects is no by default, since the data is of a Redis without cluster support',
+        'cluster-redirects is no by default, since the data comes from a Redis without cluster support',
       );
     return checked.isStandalone;
   }
@@ -196,8 +198,9 @@ export class FirstLoad {
         else if (problems.length < MOST_NAMED) problems.push(problem);
       },
       cutTail: ({ message }) => {
-        if (!aofLoadTruncated) throw new Error(`${message}; aof-load-truncated yes loads all before that`);
-        log.warn({}, `${message}; all before that is loaded`);
+        if (!aofLoadTruncated)
+          throw new Error(`${message}; set aof-load-truncated yes to load everything before that point`);
+        log.warn({}, `${message}; everything before that point is loaded`);
       },
       progress: this.progressOf('checking', data),
     });

@@ -23,7 +23,7 @@ export function addImportCommands(program: Command, wholeNumber: (text: string) 
       .addOption(new Option('--merge', 'write into a cluster that holds data').conflicts('replace'))
       .option(
         '--partial',
-        "leave out what cannot be taken, and an AOF's unfinished last write; accept evictions",
+        "skip data that RingKV cannot load and an AOF's incomplete last write, and accept evictions",
       );
 
   const importing = loading(
@@ -45,7 +45,12 @@ export function addImportCommands(program: Command, wholeNumber: (text: string) 
   const switching = program
     .command('switch <source>')
     .description("end `import --follow`: pause the source's writers, wait for their last writes, and compare")
-    .option('--timeout <seconds>', 'give up after so long, and lift the pause', wholeNumber, 30)
+    .option(
+      '--timeout <seconds>',
+      'give up after this time, and let the source take writes again',
+      wholeNumber,
+      30,
+    )
     .option('--pause <seconds>', 'how long the source stays paused after a success', wholeNumber, 600)
     .option('--sample <keys>', 'keys to compare; 0 compares nothing', wholeNumber, 1000);
   addSourceOptions(addLoginOptions(switching, wholeNumber)).action(
@@ -71,7 +76,7 @@ function noServer(): Promise<never> {
 
 function addSourceOptions(command: Command): Command {
   return command
-    .option('--source-cacert <file>', 'for rediss://: certificates of the authorities to believe')
+    .option('--source-cacert <file>', 'for rediss://: CA certificates to trust')
     .option('--source-cert <file>', 'certificate to show to the source')
     .option('--source-key <file>', 'private key of that certificate');
 }

@@ -41,7 +41,7 @@ export function addNodeCommands(
   program
     .command('check')
     .description(
-      'read the whole database of a node that is stopped: exit with 0 when it is whole, with 2 when it could not be read, else with another code',
+      'check the database of a stopped node by reading all of it; exit code 0 = intact, 2 = the check could not run, any other = damaged',
     )
     .option('--dir <folder>', 'its data folder', process.env['RINGKV_DIR'] ?? SETTINGS.dir.byDefault)
     .action((options: { dir: string }) => actions.check(options));
@@ -50,7 +50,7 @@ export function addNodeCommands(
     .command('force-new-cluster')
     .description('make a stopped node a cluster of its own, when most members are lost for good')
     .requiredOption('--dir <folder>', 'its data folder')
-    .option('--dry-run', 'only tell what may be missing')
+    .option('--dry-run', 'change nothing; only show which data may be missing')
     .action((options: { dir: string; dryRun?: boolean }) => actions.forceNewCluster(options));
 }
 

@@ -50,7 +50,7 @@ export async function openBus(
   const alone = values.seeds.length === 0 && !hasMet;
   if (!alone && values.clusterSecret === '')
     throw new SettingError(
-      'cluster-secret is empty; this node is a member of a cluster and needs the same as the others',
+      'cluster-secret is empty; this node is a member of a cluster and needs the same secret as the other members',
     );
   const port = alone ? 0 : await transport.listen(values.host, busPortOf(values));
   const ownName = ring?.members.find((member) => member.nodeId === nodeId)?.name;

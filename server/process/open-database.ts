@@ -105,12 +105,17 @@ async function hasLost({ folder, engine }: OpenDatabase, alone: boolean, log: Lo
 
 /** Some damage ends the process as soon as it is met, before a word can be said. */
 async function expectWhole(dir: string, folder: DataFolder, log: Logger): Promise<void> {
-  log.warn(`the last ${folder.quickEnds} runs ended soon, without a word: reading all of the database first`);
+  log.warn(
+    `the last ${folder.quickEnds} runs ended soon after the start, without a clean stop: checking the whole database for damage first`,
+  );
   const trouble = await troubleOf(dir);
   if (trouble?.isDamage !== true) await folder.forgetQuickEnds();
   if (trouble === null) return;
   const { isDamage, reason } = trouble;
-  if (!isDamage) return log.warn(`it could not be read to its end, which says nothing of it: ${reason}`);
+  if (!isDamage)
+    return log.warn(
+      `the check of the database did not finish, which does not mean that it is damaged: ${reason}`,
+    );
   await folder.markDamaged(reason);
   throw new Error(`the database in ${folder.databasePath} is damaged: ${reason}`);
 }
@@ -136,7 +141,11 @@ async function openEngine(folder: DataFolder, values: SettingValues, log: Logger
     log,
     elapsed: () => performance.now(),
     damaged: (what) => {
-      folder.markDamaged(what).catch((error) => log.error({ err: error }, 'the damage could not be noted'));
+      folder
+        .markDamaged(what)
+        .catch((error) =>
+          log.error({ err: error }, 'could not record in the data folder that the database is damaged'),
+        );
     },
     // `process.exit` waits for every thread that is in RocksDB.
     end: () => process.kill(process.pid, 'SIGKILL'),

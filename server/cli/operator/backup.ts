@@ -46,7 +46,7 @@ export async function backUp(
   } catch (error) {
     const { message } = error as Error;
     if (minority || !/NOQUORUM.*[1-9] of \d+ needed replicas/.test(message)) throw error;
-    throw new Error(`${message}. With --minority, the nodes that are left back up what they have`);
+    throw new Error(`${message}. Use --minority to back up the data of the remaining nodes`);
   } finally {
     progress.clear();
     await target.discard();
@@ -81,7 +81,8 @@ async function copy(
 
 async function targetAt(path: string): Promise<Target> {
   if (path === '-') {
-    if (process.stdout.isTTY) throw new Error('a backup is for a file or a pipe, not for a terminal');
+    if (process.stdout.isTTY)
+      throw new Error('a backup cannot be written to a terminal: name a file, or use a pipe');
     // `process.stdout` takes no notice when only a part fits on the disk.
     return streamTarget(fstatSync(1).isFile() ? createWriteStream('', { fd: 1 }) : process.stdout);
   }

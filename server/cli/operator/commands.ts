@@ -22,34 +22,38 @@ export function addOperatorCommands(program: Command, port: (text: string) => nu
   const command = (usage: string, description: string): Command =>
     asking(usage, description).option('--json', 'JSON, one object per line', false);
   const change = (usage: string, description: string): Command =>
-    command(usage, description).option('--no-wait', 'end when the change has begun, not when it is over');
+    command(usage, description).option(
+      '--no-wait',
+      'return as soon as the change has begun, without waiting for it to finish',
+    );
 
-  command('status', 'show the nodes, their state and what is going on').action((options) =>
+  command('status', 'show the nodes, their state and any change in progress').action((options) =>
     showStatus(optionsOf(options)),
   );
-  command('ring', 'show who owns how much of the ring, and what is still to move').action((options) =>
-    showRing(optionsOf(options)),
+  command('ring', 'show how much of the ring each node owns, and the slots that still have to move').action(
+    (options) => showRing(optionsOf(options)),
   );
   change(
     'leave [node]',
-    'let the node that is asked, or another one that is up, hand over its data and leave',
+    'make a running node hand over its data and leave the cluster (default: the node at --host and --port)',
   ).action((node, options) => leave(optionsOf(options), node));
   change('remove <node>', 'take a dead node out of the cluster').action((node, options) =>
     remove(optionsOf(options), node),
   );
-  change('weight <node> <weight>', 'give a node more or less of the ring: 1 is as much as the others').action(
-    (node, weight, options) => setWeight(optionsOf(options), node, weight),
-  );
+  change(
+    'weight <node> <weight>',
+    'change how much of the data a node holds: 1 is the normal share, 2 is about twice that',
+  ).action((node, weight, options) => setWeight(optionsOf(options), node, weight));
   change('replicas <count>', 'change how many nodes hold each key').action((count, options) =>
     setReplicas(optionsOf(options), count),
   );
-  change('rollback', 'take back the change of the ring that is under way').action((options) =>
+  change('rollback', 'cancel the ring change that is in progress').action((options) =>
     rollBack(optionsOf(options)),
   );
   change('shard', 'let the cluster spread its slots, so that it can have more members than replicas')
     .option(
       '--check',
-      'only tell what clients have done that would be refused then; exit code 3 if there is any',
+      'change nothing; list the commands that clients have sent and a sharded cluster would refuse (exit code 3 if there are any)',
     )
     .action((options) =>
       options.check ? checkSharding(optionsOf(options)) : setMode(optionsOf(options), 'sharded'),
@@ -61,16 +65,19 @@ export function addOperatorCommands(program: Command, port: (text: string) => nu
     .addOption(
       new Option(
         '--format <format>',
-        "redis-7 is also for Valkey; without it the node's backup-format",
+        "file format; use redis-7 for Valkey too (default: the node's backup-format)",
       ).choices(['redis-8', 'redis-7']),
     )
-    .option('--minority', 'also without a majority of the nodes; acknowledged writes may then be missing')
+    .option(
+      '--minority',
+      'back up even if no majority of the nodes is up; acknowledged writes may then be missing',
+    )
     .action((file, options) => backUpTo(optionsOf(options), file, options));
   asking(
     'export',
     'write all keys, function libraries and users to standard output, as commands that bring them back: for `redis-cli --pipe`',
   )
-    .option('--users', 'also the users of a Redis')
+    .option('--users', 'export the users even if the server is a Redis')
     .option('--no-users', 'without users')
     .action((options) => exportAll(optionsOf(options), options.users));
 }

@@ -181,7 +181,7 @@ class Exporter {
       if (error === null) continue;
       if (/^MOVED /.test(error.message))
         throw new Error(
-          'this node sends its clients to others: have it answer for all keys meanwhile, with CONFIG SET cluster-redirects auto',
+          'this node redirects clients with MOVED: run CONFIG SET cluster-redirects auto on it for the time of the export',
         );
       if (isPassing(error) || !(error instanceof ReplyError)) throw error;
     }

@@ -12,7 +12,7 @@ import { ringText, statusText, toleranceText } from './tables.js';
 /** Of `ringkv shard --check`, when a sharded cluster would refuse something. */
 const EXIT_WOULD_REFUSE = 3;
 
-const TAKEN_BACK = 'somebody has taken the change back';
+const TAKEN_BACK = 'an operator rolled the change back';
 
 /** Which node is asked, and how answers are shown. */
 export interface OperatorOptions extends NodeAddress {
@@ -80,7 +80,7 @@ export function setReplicas(options: OperatorOptions, count: string): Promise<vo
     holds: (view) => view.replicas === replicas,
     // A node that has waited for it joins at once.
     isOver: (view) => view.replicas === replicas && view.phase !== 'clearing',
-    undone: 'the change was taken back, by an operator or because a member was down',
+    undone: 'the change was rolled back, by an operator or because a member was down',
   }));
 }
 
@@ -101,7 +101,7 @@ export function setMode(options: OperatorOptions, mode: 'sharded' | 'unsharded')
     holds: (view) => view.mode === mode,
     // A node that has waited for it joins at once.
     isOver: (view) => view.mode === mode && view.phase !== 'clearing',
-    undone: 'the change was taken back, since a member was down or took too long; try again',
+    undone: 'the change was rolled back, since a member was down or took too long; try again',
   }));
 }
 
@@ -124,7 +124,8 @@ export function backUpTo(options: OperatorOptions, path: string, how: BackupOpti
 /** `ringkv export`. `withUsers`: see `userCommands`. */
 export function exportAll(options: OperatorOptions, withUsers: boolean | undefined): Promise<void> {
   return told(async () => {
-    if (process.stdout.isTTY) throw new Error('this is for a file or a pipe: ringkv export > backup.resp');
+    if (process.stdout.isTTY)
+      throw new Error('an export cannot be written to a terminal; redirect it: ringkv export > backup.resp');
     // `process.stdout` takes no notice when only a part fits on the disk.
     const out = fstatSync(1).isFile() ? createWriteStream('', { fd: 1 }) : process.stdout;
     // Nobody else needs a client library.
@@ -208,7 +209,7 @@ async function change(options: OperatorOptions, wanted: (view: RingView) => Want
     if (effect !== undefined && !options.json) say(effect(await watch.look()));
     if (options.wait && !isSo) {
       const view = await watch.untilStable(progress, isOver);
-      if (holds?.(view) === false) throw new Error(`it has not come about: ${undone}`);
+      if (holds?.(view) === false) throw new Error(`the change did not take effect: ${undone}`);
     }
     watch.close();
     if (!options.json) say(options.wait ? title : 'the change has begun: see `ringkv status`');

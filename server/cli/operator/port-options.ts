@@ -25,11 +25,11 @@ export function addPortOptions(command: Command, port: (text: string) => number)
       'address of the node to ask, or the path of its Unix socket',
       (usual === '0' && env['RINGKV_UNIXSOCKET']) || '127.0.0.1',
     )
-    .option('--port <port>', 'its port for clients', port, Number(usual ?? DEFAULT_PORT))
+    .option('--port <port>', 'client port of that node', port, Number(usual ?? DEFAULT_PORT))
     .option('--tls', 'by TLS', env['RINGKV_TLS']?.toLowerCase() === 'yes')
     .option(
       '--cacert <file>',
-      'certificates of the authorities to believe; without it those the system knows',
+      'CA certificates to trust (default: those of the system)',
       env['RINGKV_TLS_CA_CERT_FILE'],
     )
     .option('--cert <file>', 'certificate to show to the node', env['RINGKV_TLS_CERT_FILE'])
@@ -48,10 +48,10 @@ export interface LoginGiven extends PortGiven {
 /** The same, and as whom. */
 export function addLoginOptions(command: Command, port: (text: string) => number): Command {
   return addPortOptions(command, port)
-    .option('--user <name>', 'the user to log in as; without it the default user')
+    .option('--user <name>', 'user to log in as, if not the default user')
     .option(
       '--password <password>',
-      'its password; better in the environment, as REDISCLI_AUTH, or RINGKV_REQUIREPASS for the default user',
+      'password; it is safer to set REDISCLI_AUTH in the environment, or RINGKV_REQUIREPASS for the default user',
     );
 }
 

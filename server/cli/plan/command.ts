@@ -10,7 +10,7 @@ export function addPlanCommand(program: Command, wrongSettings: number): void {
     .option(`--${KEYS.name} <value>`, KEYS.title);
   for (const { name, title, byDefault } of QUESTIONS)
     command.option(`--${name} <value>`, `${title} (default: ${byDefault})`);
-  command.option('--json', 'JSON in place of words', false).action(({ json, ...given }) => {
+  command.option('--json', 'print JSON instead of text', false).action(({ json, ...given }) => {
     const answers: Answers = Object.fromEntries(
       Object.entries<string>(given).map(([name, value]) => [
         name.replace(/[A-Z]/g, (letter) => `-${letter.toLowerCase()}`),

@@ -63,7 +63,7 @@ describe('the plan', () => {
   });
 
   it.each([
-    [{ data: 'much' }, /^data: 'much' is not understood; it could be 10TB$/],
+    [{ data: 'much' }, /^data: 'much' is not valid; an example is 10TB$/],
     [{ replicas: '2.5' }, /^replicas: it has to be a whole number$/],
     [{ hot: '200%' }, /^hot: /],
     [{ memory: '100MB' }, /^No number of such machines is enough/],

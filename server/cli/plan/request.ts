@@ -51,7 +51,7 @@ export function planned(answers: Answers): { work: Work; machine: Machine; plan:
     if (question === KEYS && text === '') continue;
     const value = question.read(text);
     if (value === undefined || value < question.least)
-      return `${question.name}: '${text}' is not understood; it could be ${question.example}`;
+      return `${question.name}: '${text}' is not valid; an example is ${question.example}`;
     values[question.name] = value;
   }
   const whole = ['replicas', 'months', 'cores'].find((name) => !Number.isInteger(values[name]));
@@ -68,7 +68,7 @@ export function planned(answers: Answers): { work: Work; machine: Machine; plan:
     },
   };
   if (work.hot > 1) return 'hot: it is a part of the data, at most 100%';
-  if (work.months > 120) return 'months: nobody knows that far ahead; at most 120';
+  if (work.months > 120) return 'months: it can be at most 120';
   const { cores, memory, disk, network } = values as unknown as Machine;
   const machine = { cores, memory, disk, network };
   const plan = planFor(work, machine);

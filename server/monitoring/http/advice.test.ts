@@ -79,25 +79,25 @@ describe('advice', () => {
     const [other] = adviceOn(
       cluster([member('a'), member('b', { state: 'suspect' })], { withoutMajority: 1 }),
     );
-    expect(other).toMatchObject({ gravity: 'critical', title: 'a:6379 does not get through to b:6379' });
+    expect(other).toMatchObject({ gravity: 'critical', title: 'a:6379 cannot reach b:6379' });
   });
 
   it.each([
     [{ clockOffBy: 2500 }, 'critical', 'The clock of d:6379 is off by 2.5 s'],
     [{ report: { ...REPORT, writeError: 'full' } }, 'critical', 'The disk of d:6379 refuses writes'],
     [{ report: { ...REPORT, diskFree: 10 } }, 'warning', 'd:6379 has little disk left: 10 %'],
-    [{ state: 'suspect' }, 'warning', 'a:6379 does not get through to d:6379'],
+    [{ state: 'suspect' }, 'warning', 'a:6379 cannot reach d:6379'],
     [{ slow: true }, 'warning', 'd:6379 is much slower than the others'],
     [
       { report: { ...REPORT, certificateSeconds: 3 * 86_400 } },
       'warning',
-      'A certificate of d:6379 runs out in 3 days',
+      'A certificate of d:6379 expires in 3 days',
     ],
-    [{ report: { ...REPORT, damagedRecords: 1 } }, 'warning', 'The disk of d:6379 has returned wrong bytes'],
+    [{ report: { ...REPORT, damagedRecords: 1 } }, 'warning', 'The disk of d:6379 has returned damaged data'],
     [
       { report: { ...REPORT, write: { ...QUIET, perSecond: 50, p99: 140 } } },
       'info',
-      'Requests wait: one of 100 to d:6379 takes 140 ms or longer',
+      'Slow requests: 1 in 100 on d:6379 takes 140 ms or longer',
     ],
     [{ filling: true }, 'info', 'd:6379 is being filled by the others'],
     [{ version: '2' }, 'info', 'Nodes run different versions'],
@@ -118,7 +118,7 @@ describe('advice', () => {
       withoutMajority: 0.1,
     };
     const titles = adviceOn(cluster(four({ state: 'down' }), moving)).map(({ title }) => title);
-    expect(titles).toEqual(['d:6379 is down', 'Moving slots waits for d:6379', 'Slots are moving']);
+    expect(titles).toEqual(['d:6379 is down', 'The ring change is waiting for d:6379', 'Slots are moving']);
   });
 
   it('keeps whatever a node calls itself one word of a shell', () => {

@@ -31,7 +31,7 @@ const down: Rule = (facts) => {
   if (dead.length * 2 >= facts.members.length)
     return {
       ...{ gravity, title, commands: [] },
-      text: `${effect} Start ${dead.length === 1 ? 'it' : 'them'} again; where a disk is lost, under the same address with an empty folder.`,
+      text: `${effect} Start ${dead.length === 1 ? 'it' : 'them'} again. If a disk is lost, start that node at the same address with an empty data folder.`,
     };
   const spare = facts.members.length > facts.replicas;
   return {
@@ -49,11 +49,11 @@ function effectOf({
   ring: { withoutMajority, canLose = 0 },
 }: Facts): Pick<Advice, 'gravity'> & { effect: string } {
   if (withoutMajority === 0 && canLose < 0)
-    return { gravity: 'critical', effect: 'Too few of the others can vote.' };
+    return { gravity: 'critical', effect: 'Too few of the other nodes can vote to form a majority.' };
   if (withoutMajority === 0)
     return {
       gravity: 'warning',
-      effect: 'The others serve all keys, and keep the writes that are missed.',
+      effect: 'The other nodes serve all keys, and keep the missed writes for later delivery.',
     };
   return {
     gravity: 'critical',
@@ -77,8 +77,8 @@ const stuck: Rule = (facts) => {
   if (phase === 'stable' || dead.length === 0) return undefined;
   return {
     gravity: 'warning',
-    title: `Moving slots waits for ${names(dead)}`,
-    text: `The change (${change}) goes on when it is up again. You can also take the change back.`,
+    title: `The ring change is waiting for ${names(dead)}`,
+    text: `The change (${change}) continues when that node is up again. You can also roll the change back.`,
     commands: [`ringkv rollback${at(facts)}`],
   };
 };
@@ -130,8 +130,8 @@ const suspect: Rule = (facts) => {
   if (some.length === 0) return undefined;
   return {
     gravity,
-    title: `${asked} does not get through to ${names(some)}`,
-    text: `${effect} Right after a start that passes within seconds. If it stays, look at the network between the two.`,
+    title: `${asked} cannot reach ${names(some)}`,
+    text: `${effect} This is normal for a few seconds after a start. If it lasts, check the network between these nodes.`,
     commands: [`ping ${word(hostOf(some[0].address))}`],
   };
 };
@@ -143,7 +143,7 @@ const slow: Rule = ({ members }) => {
   return {
     gravity: 'warning',
     title: `${names(some)} ${some.length === 1 ? 'is' : 'are'} much slower than the others`,
-    text: 'The others do without it as far as they can. Its network loses packets, or its disk or processor is busy: look at the machine.',
+    text: 'The other nodes avoid it where they can. Check its machine for packet loss, a busy disk or a busy CPU.',
     commands: ['top', 'iostat -x 1'],
   };
 };
@@ -154,7 +154,7 @@ const clocks: Rule = ({ members }) => {
   return {
     gravity: 'critical',
     title: `The clock of ${names(wrong)} is off by ${(Math.abs(wrong[0].clockOffBy) / 1000).toFixed(1)} s`,
-    text: 'The others keep it out until it is right. Let the machine follow a time server.',
+    text: 'The other nodes refuse this node until its clock is right. Synchronize the clock with NTP.',
     commands: ['timedatectl set-ntp true'],
   };
 };
@@ -170,8 +170,8 @@ const late: Rule = ({ members }) => {
   const { member, p99 } = busy.reduce((a, b) => (b.p99 > a.p99 ? b : a));
   return {
     gravity: 'info',
-    title: `Requests wait: one of 100 to ${member.address} takes ${Math.round(p99)} ms or longer`,
-    text: 'Some commands ask for much, or there is too much to do for a processor, a disk or the network.',
+    title: `Slow requests: 1 in 100 on ${member.address} takes ${Math.round(p99)} ms or longer`,
+    text: 'Some commands are expensive, or a CPU, a disk or the network is overloaded. Check the slow log.',
     commands: [
       `redis-cli ${redisCli(member)} slowlog get 10`,
       `redis-cli ${redisCli(member)} latency latest`,
@@ -184,8 +184,8 @@ const damaged: Rule = ({ members }) => {
   if (some.length === 0) return undefined;
   return {
     gravity: 'warning',
-    title: `The disk of ${names(some)} has returned wrong bytes`,
-    text: 'Damaged records are replaced once all who have a copy are up. If it happens again, replace the disk.',
+    title: `The disk of ${names(some)} has returned damaged data`,
+    text: 'Damaged records are replaced once all their replicas are up. If it happens again, replace the disk.',
     commands: [`redis-cli ${redisCli(some[0])} kv.repair all`],
   };
 };
@@ -198,7 +198,7 @@ const unrepaired: Rule = ({ members, repair }) => {
   return {
     gravity: 'warning',
     title: `${names(failing)} could not compare all its data with the others`,
-    text: 'It tries again by itself. If this stays, its log names the reason.',
+    text: 'It tries again by itself. If the failure lasts, look in its log for the reason.',
     commands: [`redis-cli ${redisCli(failing[0])} kv.repair status`],
   };
 };
@@ -210,8 +210,8 @@ const certificates: Rule = ({ members }) => {
   const days = Math.floor(Math.min(...old.map(left)) / DAY_SECONDS);
   return {
     gravity: days < 1 ? 'critical' : 'warning',
-    title: `A certificate of ${names(old)} ${days < 0 ? 'has run out' : `runs out in ${days} days`}`,
-    text: 'Put new files in the place of the old ones; nodes take them without a restart.',
+    title: `A certificate of ${names(old)} ${days < 0 ? 'has expired' : `expires in ${days} days`}`,
+    text: 'Replace the certificate files. Nodes reload them without a restart.',
     commands: [],
   };
 };
@@ -227,7 +227,7 @@ const tooFew: Rule = (facts) => {
       : `There are ${members.length} nodes for ${replicas} copies of each key`,
     text: alone
       ? `If its machine is lost, so is the data. With ${replicas} nodes each key has ${replicas} copies.`
-      : 'Until there are more, a key has fewer copies than it should.',
+      : 'Each key has fewer copies than it should. Add nodes.',
     commands: alone ? [] : [`ringkv server --host NEW_HOST --dir NEW_FOLDER --seeds ${seeds(facts)}`],
   };
 };

@@ -10,7 +10,7 @@ export function commandMetrics({ stats }: ServerContext, rows: readonly CommandR
     {
       name: 'ringkv_commands_total',
       type: 'counter',
-      help: 'Commands that were run, by their level (of those with keys) and outcome.',
+      help: 'Commands that were run, by outcome and, for commands with keys, by consistency level.',
       samples: rows.flatMap(byLevel),
     },
     {

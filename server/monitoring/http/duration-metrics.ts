@@ -18,13 +18,13 @@ export function durations(server: ServerContext, rows: readonly CommandRow[]): M
     {
       name: 'ringkv_command_duration_seconds',
       type: 'histogram',
-      help: 'Time from the arrival of a command to its reply, of those with keys.',
+      help: 'Time from the arrival of a command to its reply, for commands with keys.',
       samples: [...totals.flatMap(([kind, { below }]) => bucketsOf(kind, below)), ...sums],
     },
     {
       name: 'ringkv_command_latency_seconds',
       type: 'summary',
-      help: 'The same of the last ten seconds, within 4 per cent.',
+      help: 'Latency of commands with keys. Quantiles cover the last ten seconds and are accurate to 4 percent.',
       samples: [...KINDS.flatMap((kind) => quantilesOf(server, kind)), ...sums],
     },
   ];

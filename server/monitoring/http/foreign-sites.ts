@@ -57,6 +57,6 @@ function refuseSite(header: 'Host' | 'Origin', value: string | undefined): never
   return refuse(
     403,
     'foreign_site',
-    `${header} is ${value}, which may be another site's page in a browser: set requirepass, or add the name to http-allowed-hosts`,
+    `${header} is ${value}, so the request may come from another site's page in a browser: set requirepass, or add the name to http-allowed-hosts`,
   );
 }

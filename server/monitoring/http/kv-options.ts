@@ -29,14 +29,18 @@ const OPTIONS: readonly Option[] = [
   },
   {
     like: /^(if|prev)|version|etag|^(cas|nx|xx)$/,
-    advice: 'a condition is the header If-Match or If-None-Match, or if_version in the JSON body of a PUT',
+    advice:
+      'set a condition with the header If-Match or If-None-Match, or if_version in the JSON body of a PUT',
   },
-  { like: /^sibl/, advice: 'all versions are shown by siblings=1, in the query of a GET' },
+  { like: /^sibl/, advice: 'to see all versions, put siblings=1 in the query of a GET' },
   { like: /^db|^database|^select$/, advice: '/kv serves database 0 only; use a Redis client for the others' },
-  { like: /^(val|value|data)$/, advice: 'the value is "value" in the JSON body of a PUT, or its raw body' },
+  {
+    like: /^(val|value|data)$/,
+    advice: 'send the value as "value" in the JSON body of a PUT, or as its raw body',
+  },
   {
     like: /^(raw|format|encoding)$/,
-    advice: 'raw bytes are application/octet-stream in Accept or Content-Type',
+    advice: 'for raw bytes, put application/octet-stream in Accept or Content-Type',
   },
   { like: /^(dry(run)?|recurs(e|ive)|prefix)$/, advice: 'a request is carried out, and on one key' },
 ];

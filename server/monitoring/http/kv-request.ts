@@ -44,7 +44,7 @@ export function limitedBody(mostBytes: () => number): MiddlewareHandler<HttpEnv>
 }
 
 function tooLong(c: KeyRequest): never {
-  return refuse(413, 'too_long', `a value may have ${c.var.mostBytes} bytes (proto-max-bulk-len)`);
+  return refuse(413, 'too_long', `a value may have at most ${c.var.mostBytes} bytes (proto-max-bulk-len)`);
 }
 
 export const isRaw = ({ req }: KeyRequest): boolean =>
@@ -61,7 +61,7 @@ function queryOf({ req }: KeyRequest, method: Method): Record<string, string | u
 
 export function getOf(c: KeyRequest): { readonly level: string | undefined; readonly siblings: boolean } {
   const { consistency, siblings = '0' } = queryOf(c, 'GET');
-  if (siblings !== '0' && siblings !== '1') bad('all versions are shown by siblings=1');
+  if (siblings !== '0' && siblings !== '1') bad('siblings has to be 0 or 1; siblings=1 shows all versions');
   return { level: levelOf(consistency), siblings: siblings === '1' };
 }
 
@@ -80,7 +80,7 @@ export async function putOf(c: KeyRequest): Promise<Put> {
   if (value.length > c.var.mostBytes) tooLong(c);
   const { ttl_seconds, consistency, if_version } = fields;
   if (if_version !== undefined && if_version !== null && typeof if_version !== 'string')
-    bad('"if_version" has to be a version that an answer has told, or null for none');
+    bad('"if_version" has to be a version from an earlier response, or null if the key must not exist');
   const ttl = query['ttl_seconds'] === undefined ? undefined : Number(query['ttl_seconds']);
   return {
     value,

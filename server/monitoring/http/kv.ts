@@ -34,7 +34,8 @@ export async function getKey(c: KeyRequest): Promise<Response> {
   const key = keyOf(c);
   const { level, siblings } = getOf(c);
   const oneOf = tagsOf(c, 'if-match')?.map(versionIn);
-  if (siblings && oneOf !== undefined) bad('If-Match does not go with siblings=1, whose answer has no ETag');
+  if (siblings && oneOf !== undefined)
+    bad('If-Match cannot be used with siblings=1, whose answer has no ETag');
   need(c, level, [siblings ? 'KV.SIBLINGS' : 'GET', key]);
   const client = await c.var.visitor.clientAt(level);
   if (siblings) return getSiblings(client, key);

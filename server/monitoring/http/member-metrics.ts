@@ -27,7 +27,7 @@ function service(server: ServerContext): Metric[] {
     {
       name: 'ringkv_in_service',
       type: 'gauge',
-      help: 'Whether this node reaches enough others for its default levels.',
+      help: '1 if this node reaches enough other nodes for its default consistency levels, else 0.',
       samples: [[{}, Number(!server.availability.isOutOfService())]],
     },
     {
@@ -83,7 +83,7 @@ function compared(server: ServerContext): Metric[] {
     {
       name: 'ringkv_member_compared_timestamp_seconds',
       type: 'gauge',
-      help: 'When this node has last compared its copies with those of a member; 0: not since its start. Of each two nodes one tells.',
+      help: 'When this node last compared its data with a member; 0 = not since this node started. Only one node of each pair reports it.',
       samples: of(({ lastFinished }) => lastFinished / 1000),
     },
     {

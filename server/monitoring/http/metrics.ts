@@ -50,7 +50,7 @@ export class Metrics {
       {
         name: 'ringkv_disk_free_bytes',
         type: 'gauge',
-        help: 'What is free of it.',
+        help: 'Free space on the disk that the data folder is on.',
         samples: [[{}, bavail * bsize]],
       },
     ];
@@ -62,18 +62,18 @@ export class Metrics {
       [{}, Math.max(0, ns / 1e9 - LOOK_EVERY_MS / 1000)],
     ]);
     delay.reset();
-    const help = 'How late the event loop was since the last request for metrics';
+    const help = 'Delay of the event loop since the last request for metrics';
     return [
       {
         name: 'ringkv_event_loop_delay_p99_seconds',
         type: 'gauge',
-        help: `${help}: 99 of 100 times at most.`,
+        help: `${help}, 99th percentile.`,
         samples: typical,
       },
       {
         name: 'ringkv_event_loop_delay_max_seconds',
         type: 'gauge',
-        help: `${help}, at worst.`,
+        help: `${help}, maximum.`,
         samples: worst,
       },
     ];
@@ -86,7 +86,7 @@ function cpu(): Metric {
   return {
     name: 'process_cpu_seconds_total',
     type: 'counter',
-    help: 'Processor time that the node has taken.',
+    help: 'CPU time that the node has used.',
     samples: [[{}, (user + system) / 1e6]],
   };
 }

@@ -24,7 +24,7 @@ const answer = (description: string, properties?: object): object => ({
 });
 const failure = { error: text, message: text };
 const FAILURES = {
-  400: answer('The request makes no sense.', failure),
+  400: answer('The request is not valid.', failure),
   401: answer('The password is missing or wrong.', failure),
   403: answer(
     'The user lacks the right. Or Host or Origin names another site, and there is no password.',
@@ -35,7 +35,7 @@ const FAILURES = {
     failure,
   ),
 };
-const WRONG_TYPE = { 409: answer('The key holds something else than a string.', failure) };
+const WRONG_TYPE = { 409: answer('The key does not hold a string.', failure) };
 const raw = { 'application/octet-stream': { schema: { type: 'string', format: 'binary' } } };
 
 /** What `/openapi.json` answers (https://spec.openapis.org/oas/v3.1.0). */
@@ -59,17 +59,20 @@ export const openApi = {
             schema: { type: 'string', enum: ['1'] },
             description: 'Show all concurrent versions.',
           },
-          header('If-Match', 'Only if this is the present version.'),
-          header('If-None-Match', 'The ETag that is known: 304 if it is still the same.'),
+          header('If-Match', 'Run the request only if the key has this version.'),
+          header(
+            'If-None-Match',
+            'An ETag from an earlier response. The answer is 304 if the key still has it.',
+          ),
         ],
         responses: {
           200: answer('The value, in base64, or its bytes if these were asked for.', {
             ...state,
             value: text,
           }),
-          304: answer('Nobody has written the key since.'),
+          304: answer('The key still has the version in If-None-Match.'),
           404: answer('There is no such key.', failure),
-          412: answer('The key is in another state.', failure),
+          412: answer('The version of the key does not meet the condition.', failure),
           ...WRONG_TYPE,
           ...FAILURES,
         },
@@ -78,9 +81,14 @@ export const openApi = {
         summary: 'Set a value',
         parameters: [
           consistency,
-          { name: 'ttl_seconds', in: 'query', schema: { type: 'number' }, description: 'With raw bytes.' },
-          header('If-Match', 'Only if this is the present version.'),
-          header('If-None-Match', '*: only if there is no such key.'),
+          {
+            name: 'ttl_seconds',
+            in: 'query',
+            schema: { type: 'number' },
+            description: 'Time to live in seconds, for a raw body.',
+          },
+          header('If-Match', 'Run the request only if the key has this version.'),
+          header('If-None-Match', 'With *, write only if the key does not exist.'),
         ],
         requestBody: {
           required: true,
@@ -101,41 +109,52 @@ export const openApi = {
           },
         },
         responses: {
-          200: answer('It is written.', state),
-          412: answer('The key is in another state.', failure),
+          200: answer('The value was written.', state),
+          412: answer('The version of the key does not meet the condition.', failure),
           413: answer('The value is longer than proto-max-bulk-len.', failure),
           ...FAILURES,
         },
       },
       delete: {
         summary: 'Delete a key',
-        parameters: [consistency, header('If-Match', 'Only if this is the present version.')],
+        parameters: [consistency, header('If-Match', 'Run the request only if the key has this version.')],
         responses: {
           204: answer('There is no such key any more.'),
           ...WRONG_TYPE,
-          412: answer('The key is in another state.', failure),
+          412: answer('The version of the key does not meet the condition.', failure),
           ...FAILURES,
         },
       },
     },
-    '/health': { get: { summary: 'Whether the process is alive', responses: { 200: answer('It is.') } } },
+    '/health': {
+      get: { summary: 'Whether the process is alive', responses: { 200: answer('The process is alive.') } },
+    },
     '/ready': {
       get: {
-        summary: 'Whether clients may be sent here',
-        responses: { 200: answer('They may.'), 503: answer('Why not, as text.') },
+        summary: 'Whether the node is ready for clients',
+        responses: {
+          200: answer('The node is ready.'),
+          503: answer('The node is not ready. The body gives the reason as text.'),
+        },
       },
     },
     '/cluster': {
       get: {
-        summary: 'The whole cluster at a glance: its ring, its members, what they do, what is to be done',
+        summary: 'Overview of the cluster: its ring, its members, their activity, and advice',
         responses: {
-          200: answer('As docs/http.md says.', { state: text, advice: { type: 'array' } }),
+          200: answer('The overview; docs/http.md describes its fields.', {
+            state: text,
+            advice: { type: 'array' },
+          }),
           ...FAILURES,
         },
       },
     },
     '/metrics': {
-      get: { summary: 'Figures for Prometheus', responses: { 200: answer('In its text format.') } },
+      get: {
+        summary: 'Metrics for Prometheus',
+        responses: { 200: answer('The metrics in the Prometheus text format.') },
+      },
     },
   },
 } as const;

@@ -74,7 +74,9 @@ export function routes(host: HttpHost, metrics: Metrics): Hono<HttpEnv> {
 
   for (const path of new Set(app.routes.map(({ path }) => path))) {
     const allow = path === '/kv/' ? 'GET, HEAD, PUT, DELETE' : 'GET, HEAD';
-    app.all(path, () => json(405, { error: 'method_not_allowed', message: `only ${allow} here` }, { allow }));
+    app.all(path, () =>
+      json(405, { error: 'method_not_allowed', message: `this path allows only ${allow}` }, { allow }),
+    );
   }
   return app
     .notFound(({ req }) => json(404, { error: 'not_found', message: `there is nothing at ${req.path}` }))
@@ -93,7 +95,10 @@ function readiness({ server, missing }: HttpHost): Response {
   if (server.origin.isLoading) return plain(503, LOADING_FILES);
   const topology = server.topology()!;
   if (server.availability.isOutOfService())
-    return plain(503, votingTrouble(topology) ?? 'this node reaches too few others for its default levels');
+    return plain(
+      503,
+      votingTrouble(topology) ?? 'this node reaches too few other nodes for its default consistency levels',
+    );
   const { self } = topology;
   const sights = server
     .memberViews()
@@ -101,5 +106,5 @@ function readiness({ server, missing }: HttpHost): Response {
   const uptimeS = (server.nowMs() - server.startedMs) / 1000;
   return isFit(sights, uptimeS)
     ? plain(200, 'ready')
-    : plain(503, 'this node has yet to meet or to catch up with others');
+    : plain(503, 'this node is still connecting to other nodes or catching up with them');
 }

@@ -17,11 +17,14 @@ export const BROKEN_PROMISES: Readonly<Record<string, BrokenPromise>> = {
     reason: 'traffic between nodes is encrypted only with tls-cluster yes',
     isMade: (value, { tlsCluster, seeds }) => value === 'yes' && tlsCluster !== 'yes' && seeds.length > 0,
   },
-  'tls-auth-clients-user': unless('off', 'a certificate names no user here: clients have to send AUTH'),
+  'tls-auth-clients-user': unless(
+    'off',
+    'RingKV does not log users in by certificate: clients have to send AUTH',
+  ),
   'hide-user-data-from-log': unless('no', 'warnings in the log may name keys'),
   'maxmemory-clients': unless(
     '0',
-    'clients are bounded one by one: use client-output-buffer-limit and client-query-buffer-limit',
+    'RingKV limits memory only per client: use client-output-buffer-limit and client-query-buffer-limit',
   ),
   'bind-source-addr': unless('', 'the system chooses the address that this node connects from'),
   'stream-idmp-duration': unless('100', 'the default is fixed here: use XCFGSET for each stream'),

@@ -43,7 +43,7 @@ export function conflictsIn(values: SettingValues): string[] {
     ],
     [
       port !== 0 && port === values.tlsPort,
-      `port and tls-port are both ${port}: say port 0 for TLS alone, or tls optional for both on one port`,
+      `port and tls-port are both ${port}: set port 0 for TLS alone, or tls optional for both on one port`,
     ],
     [
       !hasTcpPort(values) && !isAlone && busPort === -1,
@@ -53,7 +53,10 @@ export function conflictsIn(values: SettingValues): string[] {
       !hasTcpPort(values) && values.sentinelPort >= 0,
       'sentinel-port is set, but there is no port to send clients to: give a port',
     ],
-    [rebuild && isAlone, 'rebuild is yes, but there are no seeds: nobody could fill an empty database'],
+    [
+      rebuild && isAlone,
+      'rebuild is yes, but there are no seeds: a single node has no other nodes to copy its data from',
+    ],
     [
       port > 65535 - BUS_PORT_OFFSET && busPort === -1 && !isAlone,
       `port is ${port}, so bus-port cannot be port + 10000: give a bus-port`,

@@ -130,9 +130,9 @@ export function text(allowed = 'any text', pattern = /^/): Kind<string> {
   };
 }
 
-/** Numbers from 0 to 100, with blanks between them. */
+/** Numbers from 0 to 100, separated by spaces. */
 export function percentiles(): Kind<readonly number[]> {
-  const allowed = 'numbers from 0 to 100, with blanks between them';
+  const allowed = 'numbers from 0 to 100, separated by spaces';
   const parse = (list: string): number[] =>
     list === '' ? [] : list.split(' ').map((one) => (/^-?\d*\.?\d+$/.test(one) ? Number(one) : Number.NaN));
   const schema = z

@@ -87,7 +87,7 @@ export const REDIS_SETTINGS: Readonly<Record<string, RedisSetting>> = {
     read: (value) => LOG_LEVELS[value.toLowerCase()] ?? value,
     show: (level) => LEVELS_OF_REDIS[level] ?? level,
   },
-  'log-format': same('log-format', 'without effect, but for the values of RingKV', (value) =>
+  'log-format': same('log-format', 'ignored, unless the value is one that RingKV has', (value) =>
     /^(legacy|logfmt)$/i.test(value) ? undefined : value,
   ),
   user: same('user', 'the same', readUser),

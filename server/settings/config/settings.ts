@@ -90,7 +90,9 @@ export class Settings {
     if (file.idle.length > 0) {
       settings.notes.push(...settings.idle.load(file.idle, settings.values));
       if (!all.some(({ name }) => name === 'host'))
-        settings.notes.push('there is no bind line: Redis would listen on all addresses, RingKV does on one');
+        settings.notes.push(
+          'there is no bind line: Redis would listen on all addresses, but RingKV listens on only one; add a bind line to change that',
+        );
     }
     return settings;
   }
@@ -134,7 +136,7 @@ export class Settings {
     if (maxmemory === 0 || maxmemoryPolicy !== 'noeviction' || maxmemoryEnforce) return;
     this.put('maxmemory', '0');
     this.notes.push(
-      'maxmemory has no effect with noeviction; say maxmemory-enforce yes to refuse writes above it',
+      'maxmemory has no effect with noeviction; set maxmemory-enforce yes to refuse writes above it',
     );
   }
 

@@ -16,7 +16,7 @@ export interface UserLine {
 export const BETWEEN = ';';
 
 export const USERS_ALLOWED =
-  'a name and rules of ACL SETUSER, such as: app on >s3cret ~app:* +@read; or, for all rights, a name and a password, then if need be read and write, each with a level, such as: reports s3cret read one; a lone ; between two users';
+  'a name and rules of ACL SETUSER, such as: app on >s3cret ~app:* +@read; or, for all rights, a name and a password, optionally followed by read LEVEL and write LEVEL, such as: reports s3cret read one; separate two users with a ; that stands alone';
 /** The forms of rules. Taken for a password, such a word would give all rights to anybody who guesses it. */
 const RULES = [
   /^(on|off|nopass|reset(pass|keys|channels|dbs)?|all(keys|channels|dbs)|(all|no)commands|clearselectors)$/i,
@@ -77,9 +77,9 @@ export function shownName(name: string): string {
 export function readingsOf(lines: readonly UserLine[]): string[] {
   return lines.flatMap(({ name, words }) => {
     if (shortLine([name, ...words]) !== undefined)
-      return `user ${shownName(name)} has all rights: the word behind its name is no rule, so it is read as its password`;
+      return `user ${shownName(name)} has all rights: the word after its name is not an ACL rule, so it is read as its password`;
     if (words.length !== 1 || /^off$/i.test(words[0]) || name === 'default') return [];
-    return `user ${shownName(name)} cannot log in: the word behind its name is read as a rule, not as a password`;
+    return `user ${shownName(name)} cannot log in: the word after its name is read as a rule, not as a password`;
   });
 }
 

@@ -125,12 +125,12 @@ export class Backups implements BackupCalls {
   end(client: ClientState): boolean {
     const run = this.readers.get(client);
     const isWhole = run?.backup.isWhole === true && run.piece === undefined;
-    this.drop(client, isWhole ? undefined : new Error('its client has ended it'));
+    this.drop(client, isWhole ? undefined : new Error('the client cancelled the backup'));
     return isWhole;
   }
 
   forget(client: ClientState): void {
-    if (this.readers.has(client)) this.drop(client, new Error('its client has gone'));
+    if (this.readers.has(client)) this.drop(client, new Error('the client disconnected'));
   }
 
   /** Gives up all backups. Resolves when their drafts are deleted. */
@@ -212,7 +212,7 @@ export class Backups implements BackupCalls {
   }
 
   private startFor(client: ClientState, backup: Backup): Run {
-    this.drop(client, new Error('its client has begun another'));
+    this.drop(client, new Error('the client started another backup'));
     const run = this.start(client.address, backup);
     if (this.readers.size >= MOST_READERS)
       backup.cancel(new Error(`${MOST_READERS} other clients are reading backups from this node`));

@@ -88,7 +88,8 @@ export class Attempt {
     }
     await rehearsal.tryOn(target);
     const shortage = shortageOf(await roomsOf(target), rehearsal.bytes, Number.MAX_SAFE_INTEGER);
-    if (shortage !== undefined) throw new Error(`${shortage}, and room for the writes until the switch`);
+    if (shortage !== undefined)
+      throw new Error(`${shortage}, plus room for the writes that arrive until the switch`);
   }
 
   /** From here on it writes, as this run. */
@@ -166,7 +167,7 @@ export class Attempt {
       if (error instanceof CannotApply) await applier.giveUp();
       throw error;
     }
-    throw new Error('the stream has ended');
+    throw new Error('the replication stream from the source has ended');
   }
 
   private async watch(): Promise<never> {

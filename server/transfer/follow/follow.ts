@@ -92,7 +92,7 @@ export class Follow {
     const { say } = this.options;
     if (error instanceof CannotApply)
       throw new Error(
-        `a write of the source cannot be applied: ${error.message}. The next start of this command takes a new full copy; KV.FOLLOW END gives the import up`,
+        `a write of the source cannot be applied: ${error.message}. The next start of this command takes a new full copy; to abandon the import, send KV.FOLLOW END`,
       );
     if (error instanceof NewCopyNeeded) {
       this.mustCopy = true;
@@ -154,7 +154,9 @@ export class Follow {
   private async mayReplace({ source }: ImportStatus, target: Target): Promise<boolean> {
     if (this.options.replace || this.run !== 0 || source === titleOf(this.options.source)) return true;
     if (source !== null)
-      throw new Error(`the target is following ${source}: --replace deletes what it has from there`);
+      throw new Error(
+        `the target is following ${source}: use --replace to delete the data copied from there`,
+      );
     if (!(await isEmpty(target))) throw new Error('the target holds keys: --replace deletes them');
     return false;
   }

@@ -29,7 +29,7 @@ export const slotMark = (slot: number, copy: number, shard: number): string =>
 /** The mark holds neither what was expected nor what was to be written. */
 export class MarkMoved extends Error {
   constructor(readonly found: string) {
-    super("the target's mark is not where it was left");
+    super('the import position stored in the target is not the expected one');
   }
 }
 

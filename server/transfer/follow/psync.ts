@@ -149,7 +149,7 @@ export class PsyncLink {
   }
 
   private async receive(): Promise<void> {
-    const timer = setTimeout(() => this.socket.destroy(new Error('it is silent')), SILENCE_MS);
+    const timer = setTimeout(() => this.socket.destroy(new Error('it has stopped sending data')), SILENCE_MS);
     try {
       const { done, value } = await this.chunks.next();
       if (done) throw new Error('it has closed the connection');

@@ -30,7 +30,10 @@ const HELLO_WITHIN_MS = 10_000;
 export async function sentinelsOf(server: NodeAddress): Promise<Sentinels> {
   const { user = 'default', password } = server;
   const socket = call(server, true, () => {});
-  const timer = setTimeout(() => socket.destroy(new Error('no Sentinel was heard')), HELLO_WITHIN_MS);
+  const timer = setTimeout(
+    () => socket.destroy(new Error('no Sentinel announced itself in time')),
+    HELLO_WITHIN_MS,
+  );
   if (password !== '' || user !== 'default') socket.write(commandBytes(['AUTH', user, password]));
   socket.write(commandBytes(['SUBSCRIBE', HELLO_CHANNEL]));
   try {
@@ -112,7 +115,7 @@ export class Sentinels {
       .catch((error: Error) => {
         if (error instanceof Unreachable) throw error;
         throw new Error(
-          `${nameOf(address)} refuses the login: its password belongs in ${SENTINEL_PASSWORD_VARIABLE}`,
+          `${nameOf(address)} refuses the login: put its password in ${SENTINEL_PASSWORD_VARIABLE}`,
         );
       });
   }

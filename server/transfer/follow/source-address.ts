@@ -80,5 +80,5 @@ export function sourceError(address: NodeAddress, command: string, line: string)
   if (command !== 'AUTH' && !line.startsWith('NOAUTH'))
     return new Error(`${name} refuses ${command}: ${line}`);
   const [code] = line.split(' ');
-  return new Error(`${name} refuses the login (${code}): its password belongs in ${PASSWORD_VARIABLE}`);
+  return new Error(`${name} refuses the login (${code}): put its password in ${PASSWORD_VARIABLE}`);
 }

@@ -71,7 +71,7 @@ export async function switchOver(options: SwitchOptions): Promise<void> {
     say(`warning: these replicas cannot be reached, and must stay down: ${pause.unreached.join(', ')}`);
   if (pause.replicaNames.length > 0)
     say(
-      `So do its replicas, which could be promoted: ${pause.replicaNames.join(', ')}. Stop any Sentinels first, then these.`,
+      `Its replicas are paused too, since they could be promoted: ${pause.replicaNames.join(', ')}. Stop any Sentinels first, then these replicas.`,
     );
 }
 

@@ -13,11 +13,11 @@ export async function sideEffectsOn(shards: readonly Shard[]): Promise<string[]>
       const [info] = await server.link.pipeline([['INFO', 'replication']]);
       if (/^min_slaves_good_slaves:/m.test(String(info)))
         warnings.push(
-          `${name} counts it for min-replicas-to-write: raise that by one for as long as the importer runs`,
+          `${name} counts this importer for min-replicas-to-write: raise that setting by one for as long as the importer runs`,
         );
       if (await isWatched(server))
         warnings.push(
-          `the Sentinels of ${name} list it as a dead replica until SENTINEL RESET, and never promote it`,
+          `the Sentinels of ${name} list this importer as a dead replica until SENTINEL RESET, and never promote it`,
         );
     });
   return warnings.map((warning) => `warning: ${warning}`);

@@ -85,7 +85,7 @@ class SavedImport {
     if (evicted !== undefined && !this.options.partial) throw new Error(evicted);
     if (evicted !== undefined) this.say(evicted);
     if (command === 'import' && checked.users.length > 0)
-      this.say(`${checked.users.length} users are not imported: ringkv restore brings them`);
+      this.say(`${checked.users.length} users are not imported: use ringkv restore to load them`);
     this.say(summary(loaded, users.length, command, (performance.now() - startedAt) / 1000));
   }
 

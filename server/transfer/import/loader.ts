@@ -163,7 +163,7 @@ export class Loader {
     this.written = undefined;
     if (fits) return this.key(item, held, undefined, written);
     const remedy = most < collectionBytes ? 'give Node.js a larger heap' : 'upgrade all nodes of the target';
-    const tooLarge = `it takes about ${size(memory)} of memory, and may take ${size(most)}: ${remedy}`;
+    const tooLarge = `it needs about ${size(memory)} of memory, but the limit is ${size(most)}: ${remedy}`;
     const leaveOut = (): Promise<void> | undefined =>
       this.key(item, held, Number.isFinite(memory) ? tooLarge : TOO_LONG);
     return written === undefined ? leaveOut() : this.takeBack(item.db, item.key).then(leaveOut);
@@ -223,7 +223,7 @@ export class Loader {
     if (name === 'lua') this.logWrites().learn(text);
     const field = decodeOwnField(name, text);
     if (field === 'unreadable')
-      return this.leaveOut(`the field ${name}`, 'it is damaged, or of a later RingKV');
+      return this.leaveOut(`the field ${name}`, 'it is damaged, or was written by a newer RingKV');
     if (name === 'slot-info') this.loaded.isOfCluster = true;
     if (field === undefined) return undefined;
     if (field.kind === 'version' || field.kind === 'standalone') {

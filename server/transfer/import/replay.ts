@@ -87,7 +87,10 @@ export class Replay {
         const answer = answers[i];
         const isAgain = answer instanceof Error && passes(answer);
         const overtaken = isAgain ? undefined : waiting.get(write.lane);
-        if (overtaken) throw new Error(`a write has overtaken one that failed: ${overtaken.message}`);
+        if (overtaken)
+          throw new Error(
+            `a write failed and cannot be retried in order, since a later write has already run: ${overtaken.message}`,
+          );
         if (!isAgain) return this.settle(write, answer);
         if (!write.isIdempotent && isInDoubt(answer))
           throw new Error(

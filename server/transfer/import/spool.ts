@@ -45,7 +45,9 @@ export class Spool {
       file.length += bytes.length;
     } catch (error) {
       const { code } = error as NodeJS.ErrnoException;
-      throw new Error(`cannot write to the spool in ${this.folder} (${code}): name another folder in TMPDIR`);
+      throw new Error(
+        `cannot write temporary files in ${this.folder} (${code}): name another folder in TMPDIR`,
+      );
     }
     this.length += bytes.length;
     this.wake();

@@ -165,7 +165,8 @@ function* textsIn(reader: Reader, unpack: Unpack): Reading<IterableIterator<stri
 }
 
 function fieldExpiry(reader: Reader, expireAt: number): number {
-  if (!Number.isInteger(expireAt) || expireAt < 0) reader.flaw ??= 'the expiry of a field is no time';
+  if (!Number.isInteger(expireAt) || expireAt < 0)
+    reader.flaw ??= 'the expiry of a field is not a valid time';
   return Math.min(expireAt, Number.MAX_SAFE_INTEGER);
 }
 

@@ -177,7 +177,7 @@ export class Reader {
     const length = first === LZF ? yield* this.length() : stored;
     // LZF adds one byte to 32 at worst.
     if (length > stored * MAX_LZF_GROWTH || stored > 2 * length)
-      throw new Damage('a compressed string cannot have the length that it tells');
+      throw new Damage('a compressed string declares an impossible length');
     if (length > this.mostBytes) {
       yield* this.skip(stored);
       this.isTooLarge = true;

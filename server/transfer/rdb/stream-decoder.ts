@@ -96,7 +96,7 @@ export function* entriesAndFacts(reader: Reader, rdbType: number): Reading<Facts
   }
   const length = yield* reader.length();
   if (length !== found && !reader.isTooLarge)
-    reader.flaw ??= `a stream tells of ${length} entries, and has ${found}`;
+    reader.flaw ??= `a stream declares ${length} entries, but has ${found}`;
   const lastId = yield* idAt(reader);
   if (rdbType === SINCE_5) return { length, lastId, maxDeleted: FIRST_ID, added: length };
   // That of the first entry.
@@ -143,7 +143,7 @@ function* entriesIn(reader: Reader, key: string, packed: string): Generator<Part
 }
 
 function integer(text: string): bigint {
-  if (!/^-?\d{1,20}$/.test(text)) throw new Damage('the id of an entry is no number');
+  if (!/^-?\d{1,20}$/.test(text)) throw new Damage('the id of an entry is not a number');
   return BigInt(text);
 }
 
@@ -203,7 +203,7 @@ function* groupElements({ name, lastId, read, consumers, pending }: DumpedGroup)
 export function* producersIn(reader: Reader, rdbType: number): Reading<ProducerState | undefined> {
   if (!tellsOfProducers(rdbType)) return undefined;
   const [seconds, most] = [yield* reader.length(), yield* reader.length()];
-  if (seconds < 1 || most < 1) reader.flaw ??= 'a stream remembers its producers for no time';
+  if (seconds < 1 || most < 1) reader.flaw ??= 'a stream has an IDMP duration or size below 1';
   const holds = holder(reader);
   const entries = new Map<string, Part[]>();
   for (let producers = yield* reader.length(); producers > 0; producers--) {

@@ -13,13 +13,13 @@ export const BACKUPS = {
   'backup-format': row(
     oneOf('redis-8', 'redis-7'),
     'redis-8',
-    'Who can load backups besides RingKV: Redis 8, or also Redis 7 and Valkey.',
+    'File format of backups. RingKV and Redis 8 load both formats; Redis 7 and Valkey need redis-7.',
     mutable,
   ),
   'backup-interval': row(
     integer(0, YEAR_S),
     '0',
-    'This node writes a backup of the whole cluster once in every such period, counted from midnight UTC in 1970; 0 = never.',
+    'Interval at which this node writes a backup of the whole cluster, counted from midnight UTC in 1970; 0 = never.',
     { mutable: true, unit: 's' },
   ),
   'backup-keep': row(integer(1, 100_000), '7', 'How many of its scheduled backups this node keeps.', mutable),

@@ -7,7 +7,7 @@ export const CLIENTS = {
   maxclients: row(
     integer(1, 1_000_000),
     '10000',
-    'Most clients connected at once. The limit on open files can lower it.',
+    'Maximum number of connected clients. The limit on open files can lower it.',
     mutable,
   ),
   timeout: row(integer(0, 31_536_000), '0', 'Close a client that has been idle this long; 0 = never.', {
@@ -18,7 +18,11 @@ export const CLIENTS = {
     mutable: true,
     unit: 's',
   }),
-  'tcp-backlog': row(integer(1, 2 ** 31 - 1), '511', 'Connections waiting to be accepted.'),
+  'tcp-backlog': row(
+    integer(1, 2 ** 31 - 1),
+    '511',
+    'Maximum number of connections that wait to be accepted.',
+  ),
   'proto-max-bulk-len': row(
     memory(MB, 512 * MB),
     '512mb',
@@ -29,7 +33,7 @@ export const CLIENTS = {
   'client-query-buffer-limit': row(
     memory(MB, 4 * GB),
     '1gb',
-    'Most bytes of an incomplete command that a client may have pending.',
+    'Maximum size of a command that a client has not finished sending.',
     mutableBytes,
   ),
   'client-output-buffer-limit': row(
@@ -41,13 +45,13 @@ export const CLIENTS = {
   'max-pipeline': row(
     integer(1, 1_000_000),
     '1024',
-    'Most commands of one connection in progress at once. The rest waits unread.',
+    'Maximum number of commands in progress on one connection. Further commands wait unread.',
     mutable,
   ),
   'max-requests': row(
     integer(1, 10_000_000),
     '20000',
-    'Most requests in progress on a node, including those of other nodes. At the limit its clients wait and take turns. They always keep a quarter of it.',
+    'Maximum number of requests in progress on a node, including those from other nodes. At the limit, its clients wait and take turns. A quarter of the limit is always left for them.',
     mutable,
   ),
   'max-lag': row(
@@ -65,7 +69,7 @@ export const CLIENTS = {
   'tracking-table-max-keys': row(
     integer(0, 1_000_000_000),
     '1000000',
-    'Most keys remembered for CLIENT TRACKING. Beyond it, some are invalidated; 0 = no limit.',
+    'Maximum number of keys remembered for CLIENT TRACKING. Beyond it, some are invalidated; 0 = no limit.',
     mutable,
   ),
 } as const;

@@ -47,7 +47,7 @@ export const CLUSTER = {
   }),
   'slot-prefixes': row(
     text(
-      'beginnings of keys with a blank between two, without braces; a `*` stands for any text up to what follows it',
+      'key prefixes without braces, separated by spaces; a `*` matches any text up to the characters that follow it',
       /^(\*?[^\s{}*]+(\*[^\s{}*]+)*( (?=\S)|$))*$/,
     ),
     '',
@@ -57,13 +57,13 @@ export const CLUSTER = {
   databases: row(
     integer(1, MAX_DATABASES),
     '16',
-    'Databases for SELECT. Each one that holds keys takes about 2 MB of memory.',
+    'Number of databases for SELECT. Each one that holds keys takes about 2 MB of memory.',
     { shared: true },
   ),
   'cluster-redirects': row(
     oneOf('auto', 'yes', 'no'),
     'auto',
-    'Which clients get -MOVED instead of being forwarded. auto = those whose keys show that they route by slot. yes = all, and `redis_mode` is cluster. no = none, and the node answers like a Redis without cluster support. That is the default once it was filled from such a Redis.',
+    'Which clients get -MOVED instead of being forwarded. auto = those whose keys show that they route by slot. yes = all, and `redis_mode` is cluster. no = none, and the node answers like a Redis without cluster support. The default becomes no once the node has loaded the data of such a Redis.',
     mutable,
   ),
   'multi-across-slots': row(

@@ -9,7 +9,7 @@ export const EVICTION = {
   maxmemory: row(
     memory(0, Number.MAX_SAFE_INTEGER),
     '0',
-    'Bound on the live keys and values of this node, on disk (docs/cache.md); 0 = none.',
+    "Limit on the size of this node's live keys and values on disk (docs/cache.md); 0 = no limit.",
     mutableBytes,
   ),
   'maxmemory-policy': row(
@@ -26,7 +26,7 @@ export const EVICTION = {
   'maxmemory-samples': row(
     integer(1, 64),
     '5',
-    'Keys compared for every two that are evicted. More is more exact, and slower.',
+    'Number of keys sampled for every two that are evicted. A higher number is more exact, but slower.',
     mutable,
   ),
   'lfu-log-factor': row(

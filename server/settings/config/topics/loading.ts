@@ -6,19 +6,19 @@ export const LOADING = {
   'load-from': row(
     text(),
     '',
-    'Folder whose `dbfilename` or AOF a new node loads; empty = `dir`. If it has both, `appendonly` decides, or else the younger one counts. Where a copy hides which that is, the node stops.',
+    'Folder whose `dbfilename` or AOF a new node loads; empty = `dir`. If it has both, `appendonly` decides, or else the newer one is loaded. If copying has changed the file times so that the newer one is unknown, the node stops.',
   ),
   'load-partial': row(
     yesNo(),
     'no',
-    'Load those files without what RingKV cannot take, such as the keys of modules. With no, the node names it and stops.',
+    'When a new node loads an RDB file or AOF, skip data that RingKV does not support, such as the keys of modules. no = log that data and stop.',
   ),
   appenddirname: row(text(), 'appendonlydir', 'Folder of the AOF that a new node loads.'),
-  appendfilename: row(text(), 'appendonly.aof', 'Name of that AOF.'),
+  appendfilename: row(text(), 'appendonly.aof', 'File name of the AOF that a new node loads.'),
   'aof-load-truncated': row(
     yesNo(),
     'yes',
-    'Load an AOF whose last command or transaction is unfinished, without that.',
+    'If the last command or transaction of an AOF is incomplete, load everything before it.',
     mutable,
   ),
 } as const;

@@ -40,7 +40,12 @@ export const MEMORY = {
     'How long a node that does not hold a hot key may reuse its reply for reads at level ONE; 0 = off. A write through the same node drops the reply.',
     mutableMs,
   ),
-  'hot-key-cache-size': row(memory(0, 64 * GB), '16mb', 'Space for those replies.', mutableBytes),
+  'hot-key-cache-size': row(
+    memory(0, 64 * GB),
+    '16mb',
+    'Memory for cached replies of hot keys.',
+    mutableBytes,
+  ),
   'max-pending-write-bytes': row(
     memory(MB, 4 * GB),
     '64mb',

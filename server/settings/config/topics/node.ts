@@ -10,7 +10,7 @@ export const ringName = text('up to 255 characters', /^.{0,255}$/);
 /** Where a node listens, keeps its files and logs. */
 export const NODE = {
   host: row(
-    text('addresses to listen on, with blanks between them', /^\S+( +\S+)*$/),
+    text('addresses to listen on, separated by spaces', /^\S+( +\S+)*$/),
     '127.0.0.1',
     'Addresses to listen on, for clients and other nodes. An address that starts with `-` is optional.',
   ),
@@ -27,7 +27,7 @@ export const NODE = {
   unixsocketperm: row(
     text('an octal mode, such as 770', /^0?[0-7]{1,3}$/),
     '0',
-    'Permissions of that socket; 0 = by the umask.',
+    'Permissions of the Unix socket; 0 = use the umask.',
   ),
   'sentinel-port': row(
     integer(-1, 65535),
@@ -35,7 +35,7 @@ export const NODE = {
     'Port that answers as a [Sentinel](failover.md), usually 26379; -1 = none, 0 = any free port.',
   ),
   'sentinel-name': row(
-    text('names, with blanks or commas between them', /^[^\s,]+([ ,]+[^\s,]+)*$/),
+    text('names, separated by spaces or commas', /^[^\s,]+([ ,]+[^\s,]+)*$/),
     'mymaster',
     'Names by which clients ask the Sentinel port for this cluster.',
     { lines: ' ' },

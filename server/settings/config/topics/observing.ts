@@ -7,20 +7,20 @@ export const OBSERVING = {
   'slowlog-log-slower-than': row(
     integer(-1, 1_000_000_000_000),
     '10000',
-    'Commands that ran longer are kept in the slow log; negative = none.',
+    'Commands that run longer than this are kept in the slow log; negative = none.',
     { mutable: true, unit: 'µs' },
   ),
-  'slowlog-max-len': row(integer(0, 1_000_000), '128', 'Entries of the slow log.', mutable),
+  'slowlog-max-len': row(integer(0, 1_000_000), '128', 'Maximum number of entries in the slow log.', mutable),
   'slowlog-entry-max-argc': row(
     integer(2, 2 ** 31 - 1),
     '32',
-    'Arguments that an entry keeps of its command.',
+    'Maximum number of arguments kept in a slow log entry.',
     mutable,
   ),
   'slowlog-entry-max-string-len': row(
     integer(1, 2 ** 31 - 1),
     '128',
-    'Bytes that an entry keeps of each argument.',
+    'Maximum bytes of each argument kept in a slow log entry.',
     mutable,
   ),
   'latency-tracking': row(
@@ -38,7 +38,7 @@ export const OBSERVING = {
   'latency-monitor-threshold': row(
     integer(0, 3_600_000),
     '0',
-    'Events that took longer are kept for LATENCY; 0 = none.',
+    'Events that take longer than this are kept for LATENCY; 0 = none.',
     mutableMs,
   ),
   'notify-keyspace-events': row(

@@ -49,7 +49,7 @@ export const REPLICATION = {
   'max-siblings': row(
     integer(2, 1000),
     '64',
-    'Most concurrent versions of a key. Beyond it, KV.PUT is refused unless it replaces some. Versions that meet after a partition are always kept, counted and logged.',
+    'Maximum number of concurrent versions of a key. Beyond it, KV.PUT is refused unless it replaces some. Versions that meet after a partition are always kept, counted and logged.',
     mutable,
   ),
   'hint-throttle': row(
@@ -67,7 +67,7 @@ export const REPLICATION = {
   'max-hints-bytes': row(
     memory(0, 64 * GB),
     '256mb',
-    'Space for noting the keys that absent nodes miss. Repair handles the rest.',
+    'Space for hints, which record the keys whose writes an absent node has missed. Beyond it, repair catches the node up.',
     mutableBytes,
   ),
   'repair-interval': row(

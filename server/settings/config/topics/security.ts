@@ -22,11 +22,16 @@ export const SECURITY = {
   'acl-pubsub-default': row(
     oneOf('allchannels', 'resetchannels'),
     'resetchannels',
-    'Whether a new user has all channels or none.',
+    'Whether a new user may use all Pub/Sub channels or none.',
     mutable,
   ),
   'acllog-max-len': row(integer(0, 2 ** 31 - 1), '128', 'Entries that ACL LOG keeps.', mutable),
-  'cluster-secret': row(text(), '', 'Shared secret that every node must know to be let in.', secret),
+  'cluster-secret': row(
+    text(),
+    '',
+    'Shared secret that every node must know to connect to the other nodes.',
+    secret,
+  ),
   'protected-mode': row(
     yesNo(),
     'yes',
@@ -57,7 +62,7 @@ export const SECURITY = {
   'tls-port': row(
     integer(0, 65535),
     '0',
-    'A second port for clients, with TLS only; 0 = none. Beside `port 0` it is the only one.',
+    'A second port for clients, with TLS only; 0 = none. With `port 0` it is the only one.',
   ),
   'tls-cluster': row(
     oneOf('no', 'optional', 'yes'),
@@ -71,7 +76,7 @@ export const SECURITY = {
     'Certificate of this node, followed by its chain, PEM. Reloaded when the file changes, and by CONFIG SET.',
     mutable,
   ),
-  'tls-key-file': row(text(), '', 'Private key of that certificate, PEM.', mutable),
+  'tls-key-file': row(text(), '', 'Private key for `tls-cert-file`, PEM.', mutable),
   'tls-ca-cert-file': row(
     text(),
     '',
@@ -81,13 +86,13 @@ export const SECURITY = {
   'tls-ca-cert-dir': row(
     text(),
     '',
-    'Folder with more such certificates, named as by `openssl rehash`.',
+    'Folder with more certificates of trusted authorities, named as by `openssl rehash`.',
     mutable,
   ),
   'tls-auth-clients': row(
     yesNo(),
     'yes',
-    'Require TLS clients to show a certificate from one of these authorities.',
+    'Require TLS clients to show a certificate from a trusted authority.',
     mutable,
   ),
 } as const;

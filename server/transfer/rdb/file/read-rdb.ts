@@ -235,7 +235,10 @@ export class RdbParser implements Parser<RdbItem> {
     if (type !== undefined) yield* this.collection(type, rdbType);
     else if (rdbType === TYPE.array) yield this.unsupported(yield* skipArray(reader), 'RingKV has no arrays');
     else if (rdbType === TYPE.module)
-      yield this.unsupported(yield* skipModule(reader), 'its type is of a module, and RingKV has no modules');
+      yield this.unsupported(
+        yield* skipModule(reader),
+        'its type belongs to a module, and RingKV has no modules',
+      );
     else throw this.unknown(`a value that only its module, ${yield* moduleName(reader)}, can read`);
   }
 

@@ -110,7 +110,7 @@ export async function younger(rdb: string, aof: string, wayOut: string): Promise
   const isRewrittenSince = (await timeInside(parts[0])) >= saved - SAME_MOMENT_MS;
   if (isRewrittenSince || (await haveOwnTimes(rdb, aof, saved)))
     return { path: aof, why: `${rdb} is no younger` };
-  const reason = `the times of its files may be those of a copy, so either ${aof} or ${rdb} may be stale. ${wayOut}`;
+  const reason = `copying may have changed the times of its files, so either ${aof} or ${rdb} may be stale. ${wayOut}`;
   throw new ReadError('foreign', undefined, reason, dirname(rdb));
 }
 
