@@ -4,61 +4,73 @@ import { fnv1a, type KeyRecord } from '../../storage/values/index.js';
 import type { Log } from '../environment.js';
 import type { NodeContext } from '../node-part.js';
 
-/** Known at once: beyond it a damaged record is found again when it is read again. */
+/**
+ * Maximum number of damaged records that are tracked. Further ones are found again when they are next read.
+ */
 const MAX_LISTED = 4096;
-/** Looked at in one tick. */
+/** Maximum number of damaged records that are checked for repair in one tick. */
 const MAX_REPAIRS = 64;
-/** After a repair that came to nothing, ms: longer each time. */
+/** Delay after the first failed repair of a record, in ms. It doubles with each failure. */
 const RETRY_MS = 500;
 const MAX_RETRY_MS = 5000;
-/** A huge collection takes minutes to mend. After so long, ms, requests are answered as they are when a record cannot be mended. */
+/**
+ * Requests wait at most this long for a repair, in ms, and are then answered as if it had failed. Repairing a
+ * huge collection takes minutes.
+ */
 const PATIENCE_MS = 5000;
-/** How often damage is spoken of in the log. */
+/** Minimum time between two log lines about damaged records. */
 const SAY_EVERY_MS = 10_000;
-/** Of a key, in the log. */
+/** Number of characters of a key that a log line shows. */
 const KEY_CHARS_SHOWN = 64;
 
 interface Damaged {
   readonly row: DataKey;
   busy: boolean;
-  /** Nobody had it when all were asked. */
+  /** True if all replicas were asked and none had a sound copy. */
   isLost: boolean;
-  /** By `Clock.elapsed`. */
+  /** When the next repair attempt is due, by `Clock.elapsed`. */
   retryAtMs: number;
   pauseMs: number;
 }
 
-/** What becomes of the names under which this node makes versions. */
+/** Notifies the owner of this node's writer names that versions which this node wrote may have been lost. */
 export interface OwnVersions {
-  /** What it had made under the name of a fallback is gone. */
+  /**
+   * Called when a record that this node held as a fallback is gone, with any versions that it wrote there.
+   */
   forgot(): void;
-  /** The disk has lost versions it may have made under any name. Told once. */
+  /** Called when the disk has lost versions that this node may have written under any of its writer names. */
   lostSome(): void;
 }
 
-/** The copies of all other replicas are damaged as well. */
+/** The result of asking the other replicas when all of their copies are damaged too. */
 export const LOST = Symbol('lost');
 
-/** Finds out what all other replicas of a key together know of it; undefined: not all of them have told. See `consensus/recovery/damaged-key-recovery.ts`. */
+/**
+ * Fetches and merges the records that all other replicas have of a key. `found` is undefined if some replica
+ * did not answer. See `consensus/recovery/damaged-key-recovery.ts`.
+ */
 export type AskOthers = (
   entry: RecordEntry,
   done: (found: KeyRecord | null | typeof LOST | undefined) => void,
 ) => void;
 
 /**
- * Records whose bytes on this node's disk are damaged. A copy of the bytes goes into quarantine, the record is fetched from the
- * other replicas: when it is met, and before anything is written over it or it is to be vouched for (`RecordStore.loadWhole`).
+ * Repairs records whose bytes on this node's disk are damaged. The bytes are copied into quarantine, and the
+ * record is fetched from the other replicas. This happens when the damage is found, and before the record is
+ * overwritten or counted in a quorum (`RecordStore.loadWhole`).
  *
- * Promise: a damaged copy is replaced only by what all other replicas together know. Less could lack a write that
- * was acknowledged because this replica had it, and this replica would vouch for it again. Until then it is no answer, no vote and no
- * confirmation. Nor does a later version claim to have seen what this node had made and lost.
+ * Promise: a damaged copy is replaced only by the merged records of all other replicas. Fewer could lack a
+ * write that was acknowledged because this replica had it. Until then the copy gives no answer, vote or
+ * confirmation. No later version claims to have seen versions that this node wrote and lost.
  *
- * Where no replica has a sound copy, there is no more to be known: the key is *lost*, and may be overwritten or deleted, as on a node alone.
+ * If no replica has a sound copy, the key is *lost*. It can then be overwritten or deleted, as on a single
+ * node.
  */
 export class DamagedRecords {
   readonly counters = { found: 0, repaired: 0 };
   private readonly listed = new Map<string, Damaged>();
-  /** Who waits for what comes of the repairs under way. */
+  /** The running repairs, each with its start time and the callbacks that wait for its end. */
   private readonly mending = new Map<
     RecordEntry,
     { readonly sinceMs: number; readonly waiting: (() => void)[] }
@@ -87,12 +99,12 @@ export class DamagedRecords {
     });
   }
 
-  /** Records known to be damaged and not replaced yet. */
+  /** Number of records that are known to be damaged and have not been replaced yet. */
   get open(): number {
     return this.listed.size;
   }
 
-  /** From now on there are others to ask. */
+  /** Turns on repair from other replicas once the cluster has formed. */
   formed(): void {
     this.context.store.attach({ mend: (entry, done) => this.mend(entry, done) });
   }
@@ -105,7 +117,7 @@ export class DamagedRecords {
     let looked = Math.min(this.listed.size, MAX_REPAIRS);
     for (const [name, damaged] of this.listed) {
       if (looked-- === 0) return;
-      // To the end: those that have to wait hold up nobody.
+      // Move the record to the end of the list, so that records which must wait do not block the others.
       this.listed.delete(name);
       this.listed.set(name, damaged);
       if (!damaged.busy && elapsedMs >= damaged.retryAtMs) this.repair(name, damaged);
@@ -117,7 +129,8 @@ export class DamagedRecords {
     if (this.listed.has(name)) return;
     const row = { slot, db, hash, key };
     const isNew = bytes === null || this.quarantine.keep(row, bytes, this.context.clock.now());
-    // The key is damaged itself: whose row this was, nobody knows.
+    // If the key does not match its hash, the key itself is damaged, and there is no telling which key the
+    // row belonged to.
     const nameless = fnv1a(key) !== hash;
     if (nameless && !isNew) return;
     this.own.lostSome();
@@ -132,7 +145,8 @@ export class DamagedRecords {
     if (damaged === undefined) return;
     this.counters.repaired++;
     this.listed.delete(name);
-    // Whoever summed the records meanwhile has left it out, and writing again what the cache held adds nothing.
+    // Merkle sums computed while the record was damaged left it out, and rewriting the cached record does not
+    // add it. So have them recomputed.
     this.context.store.doubt(damaged.row);
   }
 
@@ -143,7 +157,8 @@ export class DamagedRecords {
       damaged.busy = false;
       if (this.listed.get(name) === damaged) {
         if (entry.record !== undefined) {
-          // An iterator met it, and the cache is sound; or it was only misread.
+          // Either a scan found the damage while the cached copy was sound, or a read failed only once.
+          // Rewrite the record.
           this.context.store.put(entry, entry.record);
           this.over(name);
         } else {
@@ -154,15 +169,18 @@ export class DamagedRecords {
       }
       this.context.store.unpin(entry);
     };
-    // To read what is lost again and again would have its place summed as often.
+    // Do not read a lost record again: each read would have its Merkle sums recomputed.
     if (entry.record !== undefined || (damaged.isLost && this.isOnlyReplica(slot))) return ended();
-    // As soon as they are all there it goes on.
+    // Some replica is down. The repair is retried on a later tick, once all are up.
     if (!this.canAsk(slot)) return this.context.store.unpin(entry);
     damaged.busy = true;
     this.context.store.loadWhole(entry, { loaded: ended });
   }
 
-  /** Nobody else would have to be asked, or all who would are up. */
+  /**
+   * Whether a repair can start: all replicas of the slot are up, or this node is no replica and need not ask
+   * them.
+   */
   private canAsk(slot: number): boolean {
     const topology = this.context.topology();
     return topology.isReplica[slot] === 0 || topology.liveReplicas(slot) === topology.sizeOf(slot);
@@ -179,7 +197,8 @@ export class DamagedRecords {
     if (!this.canAsk(entry.slot)) return done();
     this.mending.set(entry, { sinceMs: this.context.clock.elapsed(), waiting: [done] });
     entry.pins++;
-    // It may only have been misread, and be all there is of an acknowledged write.
+    // Read the record once more first. The first read may have been faulty, and this may be the only copy of
+    // an acknowledged write.
     this.context.store.load(entry, { loaded: () => this.replace(entry) });
   }
 
@@ -187,7 +206,7 @@ export class DamagedRecords {
     const topology = this.context.topology();
     if (entry.record !== undefined || entry.loadError !== null) return this.mended(entry);
     if (topology.isReplica[entry.slot] === 0) {
-      // What was kept for others is lost; there is nobody to ask.
+      // This node held the record only as a fallback. The copy is lost, and the replicas need not be asked.
       this.own.forgot();
       this.context.store.adoptAbsence(entry);
       return this.mended(entry);
@@ -197,9 +216,10 @@ export class DamagedRecords {
   }
 
   private learnt(entry: RecordEntry, found: KeyRecord | null | typeof LOST | undefined): void {
-    // Something may have come meanwhile that takes its place whatever it was.
+    // Stop if a record has replaced the damaged one in the meantime, or if some replica did not answer.
     if (entry.record !== undefined || found === undefined) return this.mended(entry);
-    // What comes of a round that is under way is all that will be known: without a record here it would wait for ever.
+    // A key with an undecided proposal is treated as absent instead of lost. Only the proposal can still
+    // supply a value, and without a record here it would wait forever.
     if (found === LOST && !entry.unsettled) {
       if (!entry.lost) this.loss.note(entry);
       entry.lost = true;
@@ -219,7 +239,7 @@ export class DamagedRecords {
   }
 }
 
-/** Something that is wrong with many records, said now and then. */
+/** Counts the records that have the same problem, and logs them in one line at intervals. */
 class Complaint {
   private count = 0;
   private one: DataKey | undefined;

@@ -3,12 +3,16 @@ import type { NodeContext } from '../node-part.js';
 import { outliving, renewed } from '../versions/index.js';
 import type { SweepWrites } from './sweep-writes.js';
 
-/** The coordinator has not renewed a version so long after its time, ms: it may have swept it, so any replica does it. */
+/**
+ * If the coordinator has not renewed a version this many ms after its expiry, any replica does so. The
+ * coordinator may have swept the version.
+ */
 const OVERDUE_MS = 10_000;
 
 /**
- * Writes anew a version whose own time has come, and that lives on by the later expiry of a sibling (`cluster/versions/expiry-edit.ts`). True: the
- * record has such a version and must not be swept. The sweeper comes back to it within a minute.
+ * Rewrites a version whose own expiry has passed but which a sibling's later expiry keeps alive
+ * (`cluster/versions/expiry-edit.ts`). Returns true if the record has such a version and so must not be
+ * swept. The sweeper checks it again within a minute.
  */
 export function renews(
   { topology, clock }: Pick<NodeContext, 'topology' | 'clock'>,

@@ -14,23 +14,28 @@ import type { Operation } from '../replication/index.js';
 import { edited } from '../versions/index.js';
 import type { SweepWrites } from './sweep-writes.js';
 
-/** One write looks at so many fields of a large hash, in leaves that hold an expired one. The next write follows at once. */
+/**
+ * Number of fields of a large hash that one write examines, in leaves that hold an expired field. The next
+ * write follows at once.
+ */
 export const FIELDS_PER_STEP = 4096;
 
 type Key = Pick<RecordEntry, 'db' | 'slot' | 'key'>;
 
-/** What a write has left of a hash. */
+/** What remains of a hash after a write has removed expired fields. */
 type Left = 'nothing' | 'live fields' | 'expired fields';
 
 /**
- * Takes expired fields out of hashes. Nobody sees them any more, so this only frees the disk. A whole version that has expired each replica sweeps by
- * itself. Fields go by an ordinary write of the key's coordinator: so replicas never hold different elements under one dot, and what was changed
- * on the other side of a partition stays, as with HDEL.
+ * Removes expired fields from hashes. Clients no longer see them, so this only frees disk space.
+ *
+ * Each replica sweeps a whole expired version by itself, but fields are removed by an ordinary write on the
+ * key's coordinator. So replicas never hold different elements under one dot, and changes made on the other
+ * side of a partition survive, as with HDEL.
  */
 export class FieldSweeper {
-  /** Fields of the hash were taken out, perhaps all of them. */
+  /** Called after expired fields were removed from a hash. `isGone` means that no field is left. */
   onExpired: (entry: Key, isGone: boolean) => void = () => {};
-  /** The hashes that are being swept in several writes, by database and key. */
+  /** The hashes that are being swept in several writes, each as database number and key. */
   private readonly underWay = new Set<string>();
 
   constructor(
@@ -38,7 +43,10 @@ export class FieldSweeper {
     private readonly writes: SweepWrites,
   ) {}
 
-  /** False: there is too much to do, so ask again soon. Where another node coordinates the key that one does it. */
+  /**
+   * Starts to remove the expired fields of a hash, if this node coordinates the key. Returns false if too
+   * much work is under way, so the caller should retry soon.
+   */
   readonly sweep = ({ db, slot, key }: Key): boolean => {
     if (!this.context.topology().coordinates(slot)) return true;
     const name = `${db} ${key}`;
@@ -56,17 +64,18 @@ export class FieldSweeper {
     });
   };
 
-  /** undefined: nothing was done. */
+  /** Removes expired fields in one write. Returns undefined if it changed nothing. */
   private takeOut(operation: Operation, now: number): Left | undefined {
     const { coordinator } = this.writes;
     const { writers } = coordinator;
     const siblings = operation.record(0)?.siblings ?? [];
     const isDue = siblings.some((version) => !hasExpired(version, now) && haveFieldsExpired(version, now));
-    // What else two sides of a partition have made of the key only a client may replace.
+    // If a concurrent version has another type than hash, only a client's write may replace it.
     if (!isDue || !siblings.every(({ type }) => type === HASH || type === TOMBSTONE)) return undefined;
     const all = largeOf(operation.record(0))?.collection.elements;
     const areTooMany = all !== undefined && haveTooManyExpired(all, now);
-    // Once a command has taken them all out, each step would make the next command do that again.
+    // If a command has already computed the hash without its expired fields, remove them all at once. Each
+    // partial write would make the next command compute that again.
     const isStepped = all !== undefined && (areTooMany || !isUnexpiredKnown(all));
     const some = isStepped ? someExpired(all, now, FIELDS_PER_STEP) : undefined;
     if (some === undefined || (some.areAll && !areTooMany)) {
@@ -74,7 +83,7 @@ export class FieldSweeper {
       return isGone(operation.record(0)!) ? 'nothing' : 'live fields';
     }
     const removals = some.names.map((name) => ({ name, to: null }));
-    // At time 0 the other expired fields stay.
+    // Edit with time 0, so that only the listed fields are removed and other expired fields stay.
     coordinator.change(operation, 0, (record, dot) => edited(record, 0, dot, HASH, removals, writers));
     if (isGone(operation.record(0)!)) return 'nothing';
     return some.areAll ? 'live fields' : 'expired fields';

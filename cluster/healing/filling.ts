@@ -5,39 +5,47 @@ import type { MemberFacts } from '../membership/index.js';
 import type { Topology } from '../ring/index.js';
 import type { PeerId } from '../rpc/index.js';
 
-/** What others say of themselves is looked at so often, and whether this node is whole, ms. */
+/** Interval for checking the peers' gossiped state and whether this node has finished filling, in ms. */
 const LOOK_EVERY_MS = 1000;
 
 export interface FillingWorld {
   readonly topology: () => Topology;
   readonly log: Log;
-  /** The disk is not known to have what it once had: it is new, or was set back to a backup. */
+  /** True if the disk may lack data that it once had, because it is new or was restored from a backup. */
   readonly isNew: boolean;
-  /** This node has made up for all it may have lost: see `consensus/recovery/vote-recovery.ts`. */
+  /**
+   * Whether this node has recovered everything that it may have lost (see
+   * `consensus/recovery/vote-recovery.ts`).
+   */
   readonly isWhole: () => boolean;
-  /** The identity under which the peer has greeted, 32 hex digits. */
+  /** Returns the node id from the peer's greeting, as 32 hex digits. */
   readonly idOf: (peer: PeerId) => string | undefined;
   readonly factsOf: (peer: PeerId) => MemberFacts | undefined;
 }
 
 /**
- * Whose disk is new and has yet to get what is theirs, or can be read only in parts. Such a member is a replica like any other: it takes writes, and is
- * one of a quorum. But what a single replica is asked, walks of the keyspace and reads at ONE, others answer as long as one of them is up.
+ * Tracks which members are *filling*: their disk is new and still lacks data, or is partly unreadable. Such a
+ * member accepts writes and counts in quorums like any replica. But requests to a single replica (keyspace
+ * walks and reads at ONE) go to other replicas while one of them is up.
  *
- * This node is whole when all live replicas of each of its slots were compared with it, and among them one that is not filling itself, or all
- * there are. Where all replicas are new nobody has anything to wait for: each answers as well as the next.
+ * This node finishes filling when, for each of its slots, it has been compared with all live replicas. These
+ * must include one that is not filling, or else be all replicas of the slot. If all replicas are new, there
+ * is nothing to wait for.
  *
- * What is known of others is hearsay (`MemberFacts.filling`). Of one whose predecessor alone was heard of the worst is assumed; and who is asked
- * by one that has not heard yet, says so itself (`keyspace.ts`).
+ * The state of peers comes by gossip (`MemberFacts.filling`). A peer counts as filling while the gossip still
+ * describes an earlier node at its address. A filling node also reports its state when a peer that has not
+ * heard yet asks it (`keyspace.ts`).
  */
 export class Filling {
-  /** Filling has ended for want of a source: all replicas of a slot were new. */
+  /** Called when filling ends without a source of data, because all replicas of some slot were new. */
   onAllLost: () => void = () => {};
   private filling: boolean;
-  /** Tables of the database are damaged, and do not mend while this process runs: walks over them end there. */
+  /** True if database tables are damaged, so that scans stop there. This lasts until the process ends. */
   private damaged = false;
   private isFormed = false;
-  /** With whom this node was compared; true: with one that was not filling itself. */
+  /**
+   * The peers with which this node has been compared. The value is true if the peer was not filling itself.
+   */
   private readonly sources = new Map<PeerId, boolean>();
   private lookAt = 0;
 
@@ -49,7 +57,10 @@ export class Filling {
     return this.filling || this.damaged;
   }
 
-  /** Rows could not be walked over. If it is for good, others are asked from now on, as long as one of them is up that has everything. */
+  /**
+   * Reports a failed scan. If the damage is permanent, this node counts as filling from then on, so that
+   * complete replicas are asked first.
+   */
   unreadable(error: Error): void {
     if (!isUnreadable(error)) return;
     this.damaged = true;
@@ -62,7 +73,7 @@ export class Filling {
     for (const peer of this.world.topology().peers) this.hear(peer);
   }
 
-  /** Others may be replicas of this node's slots now. */
+  /** Forgets past comparisons, because this node's slots may have other replicas in the new ring. */
   ringChanged(): void {
     this.sources.clear();
     for (const peer of this.world.topology().peers) this.hear(peer);
@@ -79,7 +90,7 @@ export class Filling {
     this.look();
   }
 
-  /** All that this node shares with the peer was compared, and is equal. */
+  /** Records that all slots shared with the peer have been compared and are equal. */
   compared(peer: PeerId): void {
     if (!this.filling) return;
     const isFull = this.world.topology().filling[peer] === 0;

@@ -1,23 +1,32 @@
 import type { Clock } from '../environment.js';
 import type { ClusterSettings } from '../settings.js';
 
-/** `gc-grace auto` for long contexts, ms. */
+/** With `gc-grace auto`, long causal contexts are pruned after this many ms. */
 const LONG_MS = 72 * 3_600_000;
-/** `gc-grace auto` for tombstones, ms. */
+/** With `gc-grace auto`, tombstones are normally kept for this many ms. */
 export const USUAL_GRACE_MS = 60_000;
-/** With so many new tombstones in a second they go as soon as may be. Fewer take at most 13 MB. */
+/**
+ * At this many new tombstones per second, the grace period drops to its minimum. Below this rate they take at
+ * most 13 MB.
+ */
 const HURRY_AT = 2000;
-/** Tombstones of one key get one row of the index in such a part of the grace period, so that a busy key does not fill the disk. */
+/**
+ * The grace period is divided into this many parts. A key gets at most one row of the tombstone index per
+ * part, so that a busy key does not fill the disk.
+ */
 const PARTS_OF_GRACE = 8;
 const LONGEST_PART_MS = 3_600_000;
 
-/** Where what is made now goes in the index: never too soon, and in steps. */
+/**
+ * Returns the time under which a new tombstone is indexed: `nowMs`, rounded up to the next part of the grace
+ * period.
+ */
 export function tombstoneSince(nowMs: number, graceMs: number): number {
   const part = Math.max(1, Math.min(LONGEST_PART_MS, Math.floor(graceMs / PARTS_OF_GRACE)));
   return Math.ceil(nowMs / part) * part;
 }
 
-/** How long a tombstone is kept at least. All times are ms. */
+/** Computes the grace period: the minimum time for which a tombstone is kept. All times are in ms. */
 export class Grace {
   private indexed = 0;
   private secondEndsAt = 0;
@@ -31,7 +40,7 @@ export class Grace {
     private readonly clock: Clock,
   ) {}
 
-  /** The operator has left it to the node. */
+  /** True if `gc-grace` is `auto`, so that the node chooses a short grace period itself. */
   get isShort(): boolean {
     return this.settings.gcGrace() === 'auto';
   }
@@ -45,18 +54,24 @@ export class Grace {
     return this.isHurried ? this.shortestMs : Math.max(USUAL_GRACE_MS, this.shortestMs);
   }
 
-  /** Every clock in the cluster has passed the tombstone by then, so that any later write is newer on all nodes. */
+  /**
+   * The long grace period. It is at least twice the allowed clock drift, so every clock has passed the
+   * tombstone and any later write is newer on all nodes.
+   */
   get longMs(): number {
     const grace = this.settings.gcGrace();
     return Math.max(grace === 'auto' ? LONG_MS : grace, 2 * this.settings.maxClockDrift());
   }
 
-  /** Requests that began before the delete are over too. */
+  /**
+   * The shortest safe grace period. It covers clock drift, and the timeout of requests that began before the
+   * delete.
+   */
   private get shortestMs(): number {
     return 2 * this.settings.maxClockDrift() + this.settings.requestTimeout();
   }
 
-  /** The time for a new row of the index. */
+  /** Counts a new row of the tombstone index, and returns the time under which to file it. */
   index(): number {
     const elapsed = this.clock.elapsed();
     if (elapsed >= this.secondEndsAt) {

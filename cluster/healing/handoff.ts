@@ -9,70 +9,81 @@ import { HintDelivery } from './hint-delivery.js';
 import { TokenBucket } from './token-bucket.js';
 
 export interface HandoffOptions {
-  /** Bytes a second, to all members together. */
+  /** Limit on hint delivery to all members together, in bytes per second. */
   readonly throttle: () => number;
-  /** Seconds. */
+  /** For how many seconds replicas keep hints for a member that is down (`hint-window`). */
   readonly window: () => number;
-  /** A record of which this node is no replica is removed here: see `OwnWriters`. */
+  /** Called when this node removes a record of which it is no replica (see `OwnWriters`). */
   readonly forgot: (record: KeyRecord | null) => void;
 }
 
-/** How things stand with one member, for KV.HINTS. */
+/** The status of the hints for one member, for KV.HINTS. */
 export interface HandoffFigures extends HintFigures {
-  /** As clients reach it; empty when it is no member any more. */
+  /** The address at which clients reach the member; empty if it has left the cluster. */
   readonly clientAddress: string;
   readonly delivering: boolean;
 }
 
-/** A record on its way to who lacks it. */
+/** A record that is being sent to the members that lack it. */
 interface Transfer {
   readonly delivery: HintDelivery;
   readonly hint: Hint;
-  /** Pinned until all is over. */
+  /** The record's cache entry, which stays pinned until the transfer ends. */
   readonly entry: RecordEntry;
-  /** Members to be sent the record: the hint's own, or in its stead all live replicas. */
+  /** The members that get the record: the hint's target, or all live replicas in its place. */
   readonly receivers: readonly number[];
   record: KeyRecord | null;
-  /** What was sent, to each of them. */
+  /** Size of the message that each receiver was sent. */
   bytes: number;
-  /** What the hint counted when the record was sent. */
+  /**
+   * The value of `hint.kept` when the record was sent. It differs later if the member has missed another
+   * write.
+   */
   kept: number;
-  /** Answers to come. */
+  /** Number of receivers that have not answered yet. */
   waiting: number;
   ok: boolean;
-  /** Somebody cannot take this one now, and others all the same. */
+  /**
+   * True if this record cannot be delivered at present because a copy is damaged. Other hints are not delayed
+   * by it.
+   */
   isPutOff: boolean;
 }
 
 interface Request {
   readonly peer: number;
-  /** In the peer's time. */
+  /** When the request times out, on the clock that `PeerTime` keeps for the peer. */
   readonly deadline: number;
   readonly transfer: Transfer;
 }
 
 const ANSWER_WITHIN_MS = 10_000;
 const RELOAD_AFTER_MS = 1000;
-/** Hints looked at in one go: the rest is for the next tick. */
+/** Maximum number of hints for one member that are handled at once. The rest wait for the next tick. */
 const MAX_STEPS = 1000;
-/** What a message costs beyond key and record, about. */
+/** Approximate size of a hint message without its key and record, in bytes. */
 const MESSAGE_OVERHEAD = 20;
 
 /**
- * Hinted handoff: sends members that are back what they missed, and lets go of each hint once its record is in their log.
+ * Hinted handoff: sends a member that is back the writes that it missed, and deletes each hint once the
+ * member has logged the record.
  *
- * Promise: nothing is forgotten that was not acknowledged, except by a replica about a member that was away longer than
- * `hint-window`, which anti-entropy then brings up to date from that same record. A fallback keeps its copy, which was counted as
- * its member's, until that member itself has it, or is no replica of the key any more: then all replicas are sent the record.
+ * Promise: a hint is deleted only after it was acknowledged, with one exception. A replica drops the hints
+ * for a member that was down longer than `hint-window`, and anti-entropy then delivers the same records. A
+ * fallback's copy counted in place of the member's, so the fallback keeps it until the member has it. If the
+ * member is no longer a replica of the key, all replicas are sent the record instead.
  */
 export class Handoff implements Hints {
   readonly messages: readonly number[] = [Message.HintAck];
   readonly counters = { sent: 0, sentBytes: 0, failed: 0, damaged: 0 };
-  /** A fallback drops no record for the moment: a snapshot could miss it on both nodes. */
+  /**
+   * While this returns true, a fallback keeps delivered records. Otherwise a snapshot being taken could miss
+   * them on both nodes.
+   */
   keepsRecords: () => boolean = () => false;
   private readonly deliveries = new Map<string, HintDelivery>();
   private readonly requests: PeerCalls<Request>;
-  /** Since when each member is down, by the clock that cannot be set; 0: it is up. */
+  /** Indexed by member: when it went down, on the monotonic clock; 0 if it is up. */
   private readonly downSince: number[] = [];
   private readonly bucket: TokenBucket;
   private readonly sender: RecordSender;
@@ -92,7 +103,7 @@ export class Handoff implements Hints {
     this.requests = new PeerCalls(context.requests, (request) => this.settle(request, false));
   }
 
-  // --- what is written down for whom ---
+  // --- storing hints ---
 
   keep(replica: number, entry: RecordEntry): boolean {
     const { members, isReplica } = this.context.topology();
@@ -115,7 +126,10 @@ export class Handoff implements Hints {
     return this.hints.full;
   }
 
-  /** Whether a replica still keeps hints for the member: not once it was away for longer than the window. */
+  /**
+   * Whether a replica still stores hints for the member. It stops once the member has been down longer than
+   * `hint-window`.
+   */
   mayKeep(member: number): boolean {
     const since = this.downSince[member] ?? 0;
     return since === 0 || this.context.clock.elapsed() - since <= this.options.window() * 1000;
@@ -130,13 +144,13 @@ export class Handoff implements Hints {
     });
   }
 
-  // --- time, members, answers ---
+  // --- node events and acknowledgements ---
 
   formed(): void {
     this.load();
   }
 
-  /** What is kept for members may be others' now. */
+  /** Restarts all deliveries, because hinted keys may have other replicas in the new ring. */
   ringChanged(): void {
     for (const delivery of this.deliveries.values()) delivery.restart();
   }
@@ -195,7 +209,7 @@ export class Handoff implements Hints {
     });
   }
 
-  /** Sends what may be sent now. */
+  /** Sends as many of one member's hints as the throttle and the limits on concurrency allow. */
   private pump(delivery: HintDelivery): void {
     const now = this.context.clock.elapsed();
     if (this.stopped || !delivery.mayGo(now)) return;
@@ -218,7 +232,8 @@ export class Handoff implements Hints {
       if (isTheirs && isUp) this.begin(delivery, hint, [member]);
       else if (isTheirs && isOurs && !mayKeep) this.drop(delivery, hint);
       else if (!isTheirs && isOurs) this.leaveToRepair(delivery, hint);
-      // What a fallback has was counted in its member's place: only who is no replica any more leaves it to the others, and who is leaving.
+      // A fallback's copy counted in place of the member's. It goes to the other replicas only if the member
+      // is no longer a replica, or if this node is leaving.
       else if (!isOurs && (!isTheirs || topology.isLeaving))
         this.begin(delivery, hint, this.liveReplicas(slot));
     }
@@ -242,7 +257,7 @@ export class Handoff implements Hints {
   }
 
   private begin(delivery: HintDelivery, hint: Hint, receivers: readonly number[]): void {
-    // A fallback whose replicas are all down waits for one of them.
+    // All replicas of the key are down, so the fallback tries again in a later pass.
     if (receivers.length === 0) return delivery.putOff(this.context.clock.elapsed());
     const entry = this.context.store.pin(hint.db, hint.slot, hint.key);
     delivery.underWay++;
@@ -277,13 +292,13 @@ export class Handoff implements Hints {
       return this.end(transfer);
     }
     if (record === null) {
-      // Deleted meanwhile, flushed, or never written: there is nothing to hand over.
+      // The key was deleted, flushed or never written, so there is nothing to deliver.
       if (transfer.kept === hint.kept) this.hints.forget(delivery.target, hint);
       return this.end(transfer);
     }
     transfer.record = record;
     transfer.kept = hint.kept;
-    // Of a large collection they fetch what they lack.
+    // A large collection is only offered, and the receivers fetch the parts that they lack.
     const { form, bytes: encoded } = this.sender.hinted(record, entry.hash);
     const type = form === 'offer' ? Message.HintOffer : Message.Hint;
     const bytes = encoded.length + entry.key.length + MESSAGE_OVERHEAD;
@@ -331,18 +346,23 @@ export class Handoff implements Hints {
     this.context.store.unpin(entry);
   }
 
-  /** Everybody asked has the record that was sent. */
+  /**
+   * Called when all receivers have acknowledged the record. Deletes the hint, and a fallback's copy, if that
+   * is safe.
+   */
   private delivered(transfer: Transfer): void {
     const { delivery, hint, entry, record } = transfer;
     const same = entry.record !== undefined && sameRecord(entry.record, record);
     if (this.context.topology().ownsRows(hint.slot)) {
-      // What is newer here and was not missed by the member again, it has got from who wrote it.
+      // If the record has changed here but the member has missed no further write, the member got the change
+      // from its writer.
       if (same || hint.kept === transfer.kept) this.forgetDelivered(delivery, hint);
       return;
     }
-    // What a fallback has is not its own: it goes too, unless it is newer, or the disk has yet to take something newer,
+    // A fallback deletes its copy after delivery, but not if the copy has changed since it was sent.
     if (!same) return;
-    // or anybody but this transfer has it in hand: to write it, or to write over it once other keys are there.
+    // Keep the copy for now if a newer version has yet to reach the disk, a snapshot is being taken, or
+    // another operation has pinned the entry to write it.
     if (recall(this.context.store, entry) || entry.pins > 1 || this.keepsRecords())
       return delivery.putOff(this.context.clock.elapsed());
     this.forgetDelivered(delivery, hint);
@@ -360,7 +380,10 @@ export class Handoff implements Hints {
     stateOf(entry).verifiedEpoch = 0;
   }
 
-  /** Our copy fails its checksum. What others know takes its place once all of them can be asked; the hint waits for that. */
+  /**
+   * Handles a hint whose local record is damaged. On a replica the hint waits until the record is repaired.
+   * If the record is lost, or was a fallback's copy, the hint is dropped.
+   */
   private waitDamaged(transfer: Transfer): void {
     const { delivery, hint, entry } = transfer;
     this.counters.damaged++;
@@ -376,7 +399,9 @@ export class Handoff implements Hints {
     this.context.store.adoptAbsence(entry);
   }
 
-  /** undefined: it is no member of the ring. */
+  /**
+   * Returns the number of the member with this name, or undefined if it is not another member of the ring.
+   */
   private memberOf(target: string): number | undefined {
     const topology = this.context.topology();
     const member = topology.numberOf(target);

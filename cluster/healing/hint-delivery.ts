@@ -1,35 +1,49 @@
 import type { Hint, HintStore } from '../../storage/indexes/index.js';
 
-/** Hints under way to one member at once, whatever their size. */
+/** Maximum number of hints in flight to one member, whatever their size. */
 const MAX_UNDER_WAY = 256;
-/** Bytes under way to one member at once; a record that is still being loaded counts as one of the usual size of the last. */
+/**
+ * Maximum bytes in flight to one member. A record that is still being loaded counts with the average size of
+ * recent records.
+ */
 const MAX_BYTES_UNDER_WAY = 1024 * 1024;
-/** Records being loaded at once: after many small ones the next may all be large. */
+/**
+ * Maximum number of records that are loaded at once. The average size is no safe guide, since large records
+ * may follow small ones.
+ */
 const MAX_LOADING = 16;
-/** The first guess at a record's size: a few at once until more is known. */
+/**
+ * The assumed size of a record before any was sent. It is high, so that delivery starts with few records at
+ * once.
+ */
 const FIRST_GUESS = 64 * 1024;
-/** After a hint that was not taken: the first pause, and the longest after more in a row. */
+/** Pause after a failed delivery. It doubles with each failure in a row, up to `MAX_PAUSE_MS`. */
 const PAUSE_MS = 100;
 const MAX_PAUSE_MS = 30_000;
-/** Between a round in which hints were put off and the next. */
+/** Pause before the next pass over the hints, if some were postponed in this pass. */
 const ROUND_PAUSE_MS = 2000;
 
 /**
- * The walk along the hints for one member, oldest first, again and again until none is left: what was not taken stays in its
- * place for the next round.
+ * Iterates over the hints for one member, oldest first, in repeated passes until none is left. A hint that
+ * was not delivered stays for the next pass.
  */
 export class HintDelivery {
   underWay = 0;
-  /** How many of these are being loaded, and how long the others are together. */
+  /**
+   * Number of hints in flight whose records are still being loaded. `bytes` is the total size of the others.
+   */
   loading = 0;
   bytes = 0;
-  /** What was dropped in this absence of the member has been logged. */
+  /** True once the warning about dropped hints has been logged for the member's current outage. */
   logged = false;
-  /** Replicas still keep what is for the member: by this the hints were gone through last. */
+  /** The value of `Handoff.mayKeep` for the member during the last pass over its hints. */
   mayKeep = true;
-  /** A whole round has found nothing to be done: what is left waits for the member, until something changes. */
+  /**
+   * True if a whole pass found nothing to do. The remaining hints wait until the member returns or the
+   * delivery is restarted.
+   */
   settled = false;
-  /** Something could not be handed on in this round, and is to be tried in another. */
+  /** True if some hint could not be delivered in this pass, so that another pass is needed. */
   private again = false;
   private walk: IterableIterator<Hint> | undefined;
   private usualBytes = FIRST_GUESS;
@@ -52,7 +66,10 @@ export class HintDelivery {
     return elapsedMs >= this.pausedUntil;
   }
 
-  /** The next hint to be seen to; undefined: none now. After a round another one begins once all are answered, if it is time. */
+  /**
+   * Returns the next hint to handle, or undefined if there is none at present. A new pass starts once all
+   * hints in flight are answered and its pause is over.
+   */
   next(elapsedMs: number): Hint | undefined {
     if (this.walk === undefined) {
       if (this.underWay > 0 || elapsedMs < this.nextRoundAt) return undefined;
@@ -76,19 +93,22 @@ export class HintDelivery {
     this.pausedUntil = 0;
   }
 
-  /** Not taken: the walk goes on after a pause, longer with each failure in a row. */
+  /** Pauses the delivery after a failed hint. The pause doubles with each failure in a row. */
   failed(elapsedMs: number): void {
     this.again = true;
     this.pausedUntil = elapsedMs + Math.min(MAX_PAUSE_MS, PAUSE_MS * 2 ** Math.min(this.failures++, 20));
   }
 
-  /** Not taken for a reason of its own: the others go on, and it has its turn again in the next round. */
+  /** Postpones one hint to the next pass, without delaying the other hints. */
   putOff(elapsedMs: number): void {
     this.again = true;
     this.nextRoundAt = elapsedMs + ROUND_PAUSE_MS;
   }
 
-  /** The member has come or gone, or other rules hold for what is kept for it: from the oldest on, at once. */
+  /**
+   * Starts again at once from the oldest hint. Called when the member goes up or down, or the rules for its
+   * hints change.
+   */
   restart(): void {
     this.walk = undefined;
     this.nextRoundAt = 0;

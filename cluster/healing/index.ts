@@ -1,5 +1,5 @@
-// Brings replicas together again and clears up: hint delivery, anti-entropy, damaged records, expired keys
-// and old tombstones.
+// Makes replicas equal again, and cleans up: hint delivery, anti-entropy, damaged records, expired keys and
+// old tombstones.
 
 export { AntiEntropy, type RepairControl, type StreamEnd } from './anti-entropy/anti-entropy.js';
 export type { RepairFigures } from './anti-entropy/peer-repair.js';

@@ -9,28 +9,38 @@ import {
 } from '../../storage/records/index.js';
 import { type KeyRecord, UNKNOWN } from '../../storage/values/index.js';
 
-/** A place in the order of all data: the next key has this slot and at least this hash. */
+/** The position of a scan: it continues in this slot, at the first key with at least this hash. */
 export interface ScanPlace {
   readonly slot: number;
   readonly hash: number;
 }
 
-/** Rows looked at for each key wanted, at most, before a scan returns with less: dead rows must not hold up a node. */
+/**
+ * A scan examines at most this many rows per requested key, and then returns with fewer keys. So deleted rows
+ * cannot stall the node.
+ */
 const ROWS_PER_KEY = 10;
 const ROWS_AT_LEAST = 1000;
-/** As many as RocksDB's binding brings in one trip. */
+/** The number of rows that the RocksDB binding returns in one call. */
 const MAX_ROWS_PER_READ = 1000;
-/** What a row is guessed to take, so that a small scan does not fetch rows it will throw away. */
+/**
+ * Estimated size of a row. It limits read-ahead, so that a small scan does not fetch rows that it will
+ * discard.
+ */
 const ROW_BYTES = 200;
-/** A scan returns with less when its keys are so long together, bytes: an answer to another node is one message. */
+/**
+ * A scan returns early once its keys add up to this many bytes, because an answer to another node must fit
+ * into one message.
+ */
 export const ENOUGH_BYTES = 1 << 20;
 
-/** Whether a plain client sees the key. */
+/** Whether the key exists for an ordinary client. */
 export type IsThere = (key: string, record: KeyRecord | null) => boolean;
 
 /**
- * Live keys of a database from `from` on, in the slots before `endSlot`. Calls back with at least one whole hash value's keys, and
- * with the place to go on from, or null at the end. Keys of one hash are never split, so a cursor loses none.
+ * Lists the live keys of a database on this node, from the position `from` up to but excluding `endSlot`.
+ * `done` receives the keys and the position at which to continue, or null at the end. Keys with the same hash
+ * are always returned together, so a cursor skips none.
  */
 export function scanLocal(
   store: RecordStore,
@@ -51,7 +61,7 @@ export function scanLocal(
 
 class LocalScan {
   private readonly keys: string[] = [];
-  /** Keys whose record is damaged, pinned. */
+  /** The pinned entries of scanned keys whose records are damaged. */
   private readonly damaged: RecordEntry[] = [];
   private rowsLeft: number;
   private bytes = 0;
@@ -90,7 +100,9 @@ class LocalScan {
     });
   }
 
-  /** Where to go on so that `row` is next, or the first row of our database after it. */
+  /**
+   * Returns the scan position of `row`, or of the first row after it that belongs to the scanned database.
+   */
   private placeOf(row: DataKey): ScanPlace {
     if (row.db > this.db) return { slot: row.slot + 1, hash: 0 };
     return { slot: row.slot, hash: row.db < this.db ? 0 : row.hash };
@@ -108,7 +120,8 @@ class LocalScan {
 
   private tell(error: Error | null, next: ScanPlace | null): void {
     for (const entry of this.damaged) {
-      // Of one that stays damaged nobody knows whether it is there: it is listed, as it is counted.
+      // If a record stays damaged, it is unknown whether the key exists. List it, since the key counts
+      // include it too.
       if (entry.record === undefined || this.isThere(entry.key, entry.record)) this.keys.push(entry.key);
       this.store.unpin(entry);
     }

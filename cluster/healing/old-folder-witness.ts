@@ -5,16 +5,19 @@ import type { NodeContext } from '../node-part.js';
 import { type FrameReader, Message, type PeerId } from '../rpc/index.js';
 import { covers } from '../versions/index.js';
 
-/** Keys of one `OldFolderAsk`, at most. */
+/** Maximum number of keys in one `OldFolderAsk` message. */
 export const KEYS_PER_CHECK = 1024;
 
-/** What a member says of a record in an old folder. The numbers are frozen. */
+/**
+ * A member's verdict on a record in another node's old data folder. The numbers are part of the wire format
+ * and must not change.
+ */
 export const Verdict = {
-  /** It is no replica of the key, or has itself lost data. */
+  /** The member cannot judge, because it is no replica of the key or has lost data itself. */
   NoSay: 0,
-  /** Its record shows that the key was not forgotten since. */
+  /** Keep the record: the member's copy shows that the key was not deleted and forgotten since. */
   Keep: 1,
-  /** The key was deleted, or has newer versions that the old folder will get by repair. */
+  /** Drop the record: the key was deleted, or has newer versions that repair will deliver. */
   Drop: 2,
   Later: 3,
 } as const;
@@ -23,9 +26,9 @@ export interface WitnessWorld extends NodeContext {
   readonly marks: FolderMarks;
   readonly isReady: () => boolean;
   readonly isFilling: () => boolean;
-  /** A reading above all that this node has deleted. */
+  /** Returns a reading of the hybrid clock that is later than every delete on this node. */
   readonly latestReading: () => number;
-  /** This node's own folder is old. */
+  /** Called when a peer's marks show that this node's own data folder is old. */
   readonly fellShort: (by: Shortfall) => void;
 }
 
@@ -33,11 +36,14 @@ interface Asked {
   readonly db: number;
   readonly slot: number;
   readonly key: string;
-  /** Only context and dots; null: it is damaged. */
+  /** The record's context and dots, without values; null if the record is damaged. */
   readonly record: KeyRecord | null;
 }
 
-/** Spreads the marks of folders to members that have missed them, and tells a node with an old folder what it may keep (`old-folder.ts`). */
+/**
+ * Sends the known folder marks to members that missed them, and tells a node with an old data folder which
+ * records it may keep (see `old-folder.ts`).
+ */
 export class OldFolderWitness {
   readonly messages = [Message.FolderMarks, Message.OldFolderAsk];
   readonly beforeRing = true;
@@ -50,7 +56,10 @@ export class OldFolderWitness {
     marks.endAlone(latestReading(), () => this.tellAll());
   }
 
-  /** No replica of some slot has its data. A cluster that has forgotten no tombstone, such as a new one, knows no folder as old. */
+  /**
+   * Records that all replicas of some slot have lost their data. This is skipped if no tombstone was ever
+   * forgotten, as in a new cluster, since no folder can then count as old.
+   */
   allLost(): void {
     const { marks, clock } = this.world;
     const { known } = marks;
@@ -90,7 +99,7 @@ export class OldFolderWitness {
     const { marks, fellShort, isReady } = this.world;
     const shortfall = marks.shortfallBy(forgotten);
     if (shortfall !== undefined) fellShort(shortfall);
-    // This node may have let in an old folder, for want of knowing better.
+    // Pass new marks on to all peers. Without them, this node may have admitted a peer whose folder is old.
     else if (marks.learn(forgotten) && isReady()) this.tellAll();
     return true;
   }
@@ -146,7 +155,10 @@ export class OldFolderWitness {
   }
 }
 
-/** Whether `own` still holds a version of `old` and has seen the others, or holds only versions that `old` has replaced. */
+/**
+ * Whether the key was not deleted and recreated between the two records. That is so if `own` still holds a
+ * version of `old` and has seen the others, or holds only versions that `old` has replaced.
+ */
 function isSameLife(own: KeyRecord, old: KeyRecord): boolean {
   const sharesOne = own.siblings.some((a) =>
     old.siblings.some((b) => a.writer === b.writer && a.hlc === b.hlc),

@@ -22,12 +22,15 @@ import type { ClusterSettings } from '../settings.js';
 import { highestHlc } from '../versions/index.js';
 import { KEYS_PER_CHECK, Verdict } from './old-folder-witness.js';
 
-/** About so many bytes of keys are asked about at once. */
+/** Approximate limit on the total length of the keys in one check, in bytes. */
 const BYTES_PER_CHECK = 1 << 20;
-/** After a check that has left keys undecided, ms. */
+/** Delay before a check that left keys undecided is repeated, in ms. */
 const AGAIN_MS = 250;
 const ANSWER_WITHIN_MS = 10_000;
-/** So long absent replicas are waited for, where most replicas have lost data and the promise is void anyway, ms. */
+/**
+ * How long to wait for absent replicas before undecided keys are kept, in ms. This applies only if most
+ * replicas have lost data, so that the promise below is void anyway, or if `gc-grace` is not `auto`.
+ */
 const PATIENCE_MS = 60_000;
 
 export interface OldFolderWorld extends Omit<NodeContext, 'topology'> {
@@ -36,16 +39,16 @@ export interface OldFolderWorld extends Omit<NodeContext, 'topology'> {
   readonly settings: Pick<ClusterSettings, 'replicas' | 'vnodes' | 'sloppy' | 'gcGrace'>;
 }
 
-/** A record that a forgotten tombstone may have deleted. */
+/** A record that may have been deleted by a tombstone which the cluster has since forgotten. */
 interface Suspect extends DataKey {
-  /** Its context and dots; null: it is damaged. */
+  /** The record's context and dots, without values; null if the record is damaged. */
   readonly record: KeyRecord | null;
   readonly verdicts: number[];
 }
 
 interface Check {
   readonly suspects: readonly Suspect[];
-  /** Where the next one begins; null: this is the last. */
+  /** The row at which the next check begins; null if this is the last check. */
   readonly next: Buffer | null;
   readonly topology: Topology;
   readonly answers: Answer[];
@@ -63,13 +66,16 @@ interface Asked extends PeerCall {
 }
 
 /**
- * Cleans a data folder that is older than a forgotten tombstone (`membership/folder-marks.ts`), before its node serves or sends any record.
+ * Removes deleted keys from a data folder that is older than a forgotten tombstone (see
+ * `membership/folder-marks.ts`). It runs before the node serves clients or sends any record.
  *
- * A record that is newer than all forgotten tombstones stays. For each other one the replicas of its key are asked, and those count that
- * have lost no data themselves. It stays if one of them vouches for it, and goes if none does. If all replicas are restored,
- * or have lost their data since, it stays.
+ * A record that is newer than all forgotten tombstones stays. For any other record the key's replicas are
+ * asked, and only those that have lost no data count. The record stays if one of them confirms it, and is
+ * dropped if none does. It also stays if all replicas were restored from backups or have lost their data
+ * since.
  *
- * Promise: the node forgets no more than a lost disk would, and keeps no deleted value of a key that has a sound replica.
+ * Promise: the node loses no more than it would with a lost disk, and keeps no deleted value of a key that
+ * has a sound replica.
  */
 export class OldFolder {
   readonly messages = [Message.OldFolderAnswer];
@@ -81,7 +87,10 @@ export class OldFolder {
   private isBusy = false;
   private stopped = false;
   private cursor = dataKeyFrom(0);
-  /** What was known when the walk began. If more turns out to be forgotten, it begins anew. */
+  /**
+   * The required mark and the newest forgotten tombstone, as known when the scan began. If either rises, the
+   * scan starts again.
+   */
   private goal = { mark: 0, upTo: 0 };
   private goOnAt = 0;
   private readonly startedAt: number;
@@ -118,7 +127,7 @@ export class OldFolder {
     return true;
   }
 
-  /** True if more was forgotten than the walk knew of. */
+  /** Restarts the scan and returns true if more tombstones were forgotten than was known when it began. */
   private beginsAnew(): boolean {
     const { marks } = this.world;
     const goal = { mark: marks.markOf(marks.nodeId), upTo: marks.upTo };
@@ -153,7 +162,10 @@ export class OldFolder {
     });
   }
 
-  /** The node has none of its own yet. Members are numbered by their place in the ring here. */
+  /**
+   * Builds a topology from the ring, because the node has none before it serves. Members are numbered by
+   * their position in the ring.
+   */
   private topology(): Topology {
     const { members, settings } = this.world;
     const ring = members.ring!;
@@ -164,7 +176,10 @@ export class OldFolder {
     return this.planned;
   }
 
-  /** Members that are no replicas are asked too, for their marks: these may show that a replica's folder is old as well. */
+  /**
+   * Asks the replicas for verdicts on the suspect records. All other members are asked for their marks, which
+   * may show that a replica's folder is old too.
+   */
   private ask(check: Check): void {
     const { members, clock } = this.world;
     const { topology } = check;
@@ -218,7 +233,8 @@ export class OldFolder {
     if (verdicts.includes(Verdict.Keep) || this.world.marks.predatesLoss) return Verdict.Keep;
     if (verdicts.includes(Verdict.Later)) return Verdict.Later;
     if (verdicts.includes(Verdict.Drop)) return Verdict.Drop;
-    // A node that is alone in its ring has yet to hear of the ring in which it was refused.
+    // A node that is alone in its saved ring has not yet learned the ring of the cluster that refused it, so
+    // it must wait.
     const heard = topology.alone ? 0 : verdicts.length + topology.isReplica[slot];
     if (heard === topology.replicas(slot).length) return Verdict.Keep;
     const { clock, settings } = this.world;

@@ -2,46 +2,57 @@ import type { Coordinator, Replica } from '../replication/index.js';
 import type { Throttle } from './anti-entropy/worker.js';
 import { TokenBucket } from './token-bucket.js';
 
-/** The pace is set anew so often, ms. */
+/** Interval at which the rate for moving slots is adjusted, in ms. */
 const LOOK_EVERY_MS = 1000;
-/** Moving goes faster while the node is less busy than this, and slower while it is busier. */
+/** Target utilisation of the node. The rate for moving slots rises below this value, and falls above it. */
 const BUSY = 0.85;
-/** Busier than this there is no time left: whatever moves takes it from clients. */
+/** At this utilisation the node is saturated, so moving slots takes time away from clients. */
 const FULL = 0.97;
-/** What becomes of the pace then, each time. */
+/** Factor by which each adjustment lowers the rate while the node is saturated. */
 const SLOWER = 0.5;
-/** It never gets slower than this, whatever its share, nor counts as bounded when it is faster, records a second. The slowest takes 6 % of a thread. */
+/**
+ * The lowest rate in records per second, whatever `stream-share` says. It takes 6 % of a thread. A rate of
+ * `FASTEST` counts as unlimited.
+ */
 const SLOWEST = 5000;
 const FASTEST = 1e6;
-/** So many records that move cost as much as one that is read or written for a client. */
+/** Moving this many records costs as much as reading or writing one record for a client. */
 const MOVED_PER_SERVED = 4;
-/** A node that does no more for clients than this, records a second, has time for them beside everything that moves. */
+/**
+ * If a node serves clients fewer records per second than this, only `stream-throttle` limits moving slots.
+ */
 const FEW_SERVED = 200;
-/** Slots move in portions, so that many small ones are read, sent and written together. */
+/**
+ * Records move in bursts of this many seconds' worth, so that many small slots are read, sent and written
+ * together.
+ */
 const PORTION_SECONDS = 0.1;
-/** How much the latest look says of what is done for clients, who come and go. */
+/** Weight of the latest measurement in the moving average of the client load. */
 const LATEST = 0.25;
 
 export interface PaceOptions {
-  /** Bytes a second, whatever else there is to do. */
+  /** Upper limit for moving slots in bytes per second, regardless of the client load. */
   readonly throttle: () => number;
-  /** Of 100 parts of what this node does while it has no time left, so many are for slots that move. */
+  /** Share of a saturated node's work that moving slots may use, in percent. */
   readonly share: () => number;
-  /** Records read and written for clients until now, as their coordinator and as a replica. */
+  /** Total records read and written for clients so far, as coordinator and as replica. */
   readonly served: () => number;
-  /** How much of the time since it was last asked this node, or its machine, was at work: 0 to 1. */
+  /**
+   * The fraction of the time since the last call during which this node or its machine was busy, from 0 to 1.
+   */
   readonly busy: () => number;
 }
 
 /**
- * How fast slots move. Without many clients as fast as `stream-throttle` allows. Beside clients it begins slowly and grows, by up to e^0.85 a second, as long
- * as there is time for it: so it settles where the node is 85 % busy. Where clients alone make it busier, or take all the time there is, it
- * settles at its share of what is done, so every change of the ring comes to its end, and clients keep the rest.
+ * Controls how fast slots move between nodes. With few clients, only `stream-throttle` limits the rate. Under
+ * client load the rate starts low and grows by up to a factor of e^0.85 per second, until the node is 85 %
+ * busy. If clients alone make the node busier than that, the rate settles at the configured share of the
+ * work. So every ring change finishes, and clients keep the rest.
  */
 export class StreamPace implements Throttle {
   private readonly bytes: TokenBucket;
   private readonly records = new TokenBucket(() => this.perSecond, PORTION_SECONDS);
-  /** Records a second. */
+  /** The current limit for moving slots, in records per second. */
   private perSecond = FASTEST;
   private lookedMs: number | undefined;
   private servedBefore = 0;
@@ -52,7 +63,9 @@ export class StreamPace implements Throttle {
     this.bytes = new TokenBucket(options.throttle);
   }
 
-  /** Records a second that may come and go now; undefined: as many as the throttle allows. */
+  /**
+   * The current limit in records per second, sent and received; undefined if only `stream-throttle` applies.
+   */
   get bound(): number | undefined {
     return this.perSecond === FASTEST ? undefined : this.perSecond;
   }
@@ -72,9 +85,9 @@ export class StreamPace implements Throttle {
     this.servedBefore = served;
   }
 
-  /** Whether anything may be done now. */
+  /** Whether both the byte limit and the record limit allow more work at present. */
   open(elapsedMs: number): boolean {
-    // Both are to know what time it is.
+    // Call `open` on both buckets, without short-circuiting, because that call also refills them.
     const isOpen = this.records.open(elapsedMs);
     return this.bytes.open(elapsedMs) && isOpen;
   }
@@ -95,7 +108,10 @@ export class StreamPace implements Throttle {
   }
 }
 
-/** Records read and written so far, as the coordinator (also of what is linearizable) and as a replica. */
+/**
+ * Returns the total records read and written so far as coordinator (including linearizable operations) and as
+ * replica.
+ */
 export function servedBy(
   coordinator: Pick<Coordinator, 'begun'>,
   replica: Pick<Replica, 'counters'>,

@@ -5,12 +5,15 @@ import { type Coordinator, type Operation, type Request, RequestKeys } from '../
 import { DEFAULT, type Level } from '../ring/index.js';
 import type { Failure } from '../rpc/index.js';
 
-/** Keys that are written at once. At the bound the sweeper asks again. */
+/** Maximum number of concurrent sweep writes. Further ones are refused, and the sweeper retries them. */
 const MOST_UNDER_WAY = 512;
 
 type Write = (operation: Operation, now: number) => void;
 
-/** Ordinary writes that no client has asked for: what the sweeper cannot do on each replica by itself. */
+/**
+ * Runs ordinary replicated writes on behalf of the sweeper, for changes that each replica cannot make by
+ * itself.
+ */
 export class SweepWrites {
   private underWay = 0;
 
@@ -19,7 +22,10 @@ export class SweepWrites {
     readonly coordinator: Coordinator,
   ) {}
 
-  /** False: there is too much to do. `ended` is told whether the write was made and acknowledged. */
+  /**
+   * Starts a write, or returns false if too many are under way. `ended` is told whether the write was made
+   * and acknowledged.
+   */
   begin(
     { db, slot, key }: Pick<RecordEntry, 'db' | 'slot' | 'key'>,
     write: Write,
@@ -57,7 +63,8 @@ class SweepWrite implements Request {
       this.write(operation, this.now);
       this.isMade = true;
     } catch (error) {
-      // Nothing has changed. The record is mended, and its row in the expiry index leads here again.
+      // An unreadable page leaves the record unchanged. It will be repaired, and the expiry index brings the
+      // sweeper back to it.
       if (!(error instanceof UnreadablePage)) throw error;
     }
   }

@@ -29,43 +29,62 @@ import {
 } from '../../storage/values/index.js';
 import type { Clock } from '../environment.js';
 
-/** An expired version is swept so long after its time, so that a replica whose clock runs ahead hides nothing still alive. */
+/**
+ * A version is swept this long after it expires, so that a replica with a fast clock does not remove a value
+ * that is still alive.
+ */
 const EXPIRY_GRACE_MS = 1000;
 const SWEEP_EVERY_MS = 250;
-/** The databases whose flushed records are being deleted. */
+/** The key of the row that lists the databases whose flushed records are still being deleted. */
 export const FLUSHING_ROW = metaKey('flushing');
-/** A disk that has failed is tried again so often: each time the database may have to be opened anew. */
+/** Minimum time between attempts to write to a failed disk. Each attempt may have to reopen the database. */
 const PROBE_EVERY_MS = 1000;
-/** Rows of the expiry index that are handled in one turn, when their records are cached, and with one commit: 5 ms or so. */
+/**
+ * Number of expiry index rows that are handled in one slice and one commit. That takes about 5 ms if the
+ * records are cached.
+ */
 const ROWS_PER_STEP = 512;
-/** One sweep in so many looks at the expiry index from its very beginning, should anything have been missed there: one a minute. */
+/**
+ * Once in this many sweeps, that is once a minute, the expiry index is read from its very start in case a row
+ * was missed.
+ */
 const SWEEPS_PER_WHOLE_INDEX = 240;
-/** Rows looked at in one sweep of what was flushed, and how long those may be that are read for it: what is left is done in the next. */
+/**
+ * Maximum number of rows that one sweep for flushed records reads. `BYTES_PER_SWEEP` limits their size. The
+ * next sweep continues from there.
+ */
 const ROWS_PER_SWEEP = 2000;
 const BYTES_PER_SWEEP = 16 << 20;
 
 /**
- * Clears in the background what is dead already for every reader: expired versions, found by the expiry index, lose their
- * payload and become tombstones of the same dot; flushed records are deleted.
+ * Removes in the background the data that readers can no longer see. Expired versions, found through the
+ * expiry index, lose their payload and become tombstones with the same dot. Flushed records are deleted.
  */
 export class Sweeper {
   readonly counters = { expired: 0, flushed: 0 };
-  /** A key of this node has expired. */
+  /** Called after an expired key was swept on this node. */
   onExpired: (entry: RecordEntry) => void = () => {};
-  /** True: expired versions stay, since a followed Redis may have renewed them. */
+  /**
+   * While this returns true, expired versions are not swept, because the Redis that this cluster follows may
+   * have renewed them.
+   */
   isHeld: () => boolean = () => false;
-  /** Where the sweep of flushed records goes on; null when there is none to do. */
+  /** The row at which the next sweep for flushed records starts; null if none is scheduled. */
   private flushFrom: Buffer | null = null;
-  /** Something was void in this walk: only one that finds nothing is the last, since what was cleared may not have been written. */
+  /**
+   * True if this pass over the disk has found flushed records. Passes repeat until one finds none, because a
+   * delete may have failed to reach the disk.
+   */
   private foundFlushed = false;
   private unswept = 0;
-  /** Whose marks were raised since the last walk that found nothing. */
+  /** The databases that were flushed since the last pass that found no flushed records. */
   private readonly flushedDbs = new Set<number>();
   private timer: unknown;
   private expiring = false;
   /**
-   * The expiry index has nothing of earlier times, Unix ms. What was deleted from it the engine has to step over until it has merged its tables:
-   * after a million expired keys each look from the beginning would take 50 ms.
+   * The expiry index has no rows before this time (Unix ms), so sweeps start here. The engine has to skip
+   * deleted rows until it compacts them: after a million expired keys, each read from the start would take 50
+   * ms.
    */
   private nothingBefore = 0;
   private sweeps = 0;
@@ -76,15 +95,24 @@ export class Sweeper {
   constructor(
     private readonly store: RecordStore,
     private readonly clock: Clock,
-    /** See `OwnClock`: what was swept too early is gone on this node, and looks to the others like what they have. */
+    /**
+     * Whether this node's clock can be trusted (see `OwnClock`). A version swept too early would be gone
+     * here, and repair would not notice the difference.
+     */
     private readonly isClockRight: () => boolean,
-    /** Takes expired fields out of a hash; false: not now. */
+    /** Removes expired fields from a hash. Returns false if it is too busy and must be called again later. */
     private readonly sweepFields: (entry: RecordEntry) => boolean,
-    /** True: a version lives on by the expiry of a sibling, and is written anew. */
+    /**
+     * Returns true if a sibling's later expiry keeps a version alive. That version is then rewritten instead
+     * of swept.
+     */
     private readonly renews: (entry: RecordEntry) => boolean,
   ) {}
 
-  /** `flushing`: what was left to do of these databases when the node stopped. */
+  /**
+   * Starts the periodic sweeps. `flushing` lists the databases that still had flushed records when the node
+   * stopped.
+   */
   start(flushing: readonly number[]): void {
     if (flushing.length > 0) this.flushed(flushing);
     this.planSweep();
@@ -94,7 +122,10 @@ export class Sweeper {
     this.timer = this.clock.setTimer(SWEEP_EVERY_MS, this.sweep);
   }
 
-  /** A version with this expiry (Unix ms) has been written: it may be over already. */
+  /**
+   * Reports a written version with this expiry (Unix ms), so that the next sweep finds it even if the time
+   * has passed.
+   */
   expects(expireAt: number): void {
     if (expireAt < this.nothingBefore) this.nothingBefore = expireAt;
   }
@@ -104,17 +135,19 @@ export class Sweeper {
     this.clock.clearTimer(this.timer);
   }
 
-  /** No flushed records are being deleted. */
+  /** True if no deletion of flushed records is running or pending. */
   get calm(): boolean {
     return !this.flushing && this.flushFrom === null;
   }
 
-  /** About how many flushed keys are still on the disk; 0 only when none is. */
+  /** The approximate number of flushed keys that are still on disk. It is 0 only if none is left. */
   get flushedLeft(): number {
     return this.calm ? 0 : Math.max(1, this.unswept);
   }
 
-  /** The flush marks of these databases were raised: everything on disk is looked at once. */
+  /**
+   * Reports that these databases were flushed, and starts a pass over the whole disk to delete their records.
+   */
   flushed(dbs: readonly number[], keys = 0): void {
     this.unswept += keys;
     for (const db of dbs) this.flushedDbs.add(db);
@@ -146,13 +179,17 @@ export class Sweeper {
     if (this.sweeps++ % SWEEPS_PER_WHOLE_INDEX === 0) this.nothingBefore = 0;
     const until = this.clock.now() - EXPIRY_GRACE_MS;
     const { from, to } = expiryRange(until, Math.min(until, this.nothingBefore));
-    // Taken back by what is written from now on, and by what has to stay.
+    // `expects` lowers this again for new writes with an earlier expiry, and for rows that this sweep has to
+    // leave.
     this.nothingBefore = until;
     this.expiring = true;
     this.sweepIndex(from, to);
   }
 
-  /** A step begins when the one before it is in the log: so all goes as fast as the disk takes it, and never piles up. */
+  /**
+   * Sweeps this range of the expiry index in slices. Each slice waits until the previous one is logged, so
+   * writes never pile up.
+   */
   private sweepIndex(from: Buffer, to: Buffer): void {
     const iterator = this.store.iterate({ from, to, keysOnly: true });
     iterator.next(ROWS_PER_STEP, (error, rows, finished) => {
@@ -177,17 +214,23 @@ export class Sweeper {
     });
   }
 
-  /** What could not be read or written stays, and its turn comes again with the next timer. */
+  /**
+   * Ends a sweep of the expiry index. After a failure the next sweep starts from the beginning, to retry the
+   * rows that were left.
+   */
   private endExpiring(failure: Error | null): void {
     this.expiring = false;
     if (failure !== null) this.nothingBefore = 0;
   }
 
-  /** `row` of the index, which led to the entry, goes with its versions of that time, but stays while the record cannot be read. */
+  /**
+   * Sweeps the entry's versions that expire at `expireAt`, and removes their `row` from the expiry index. The
+   * row stays while the record is unreadable.
+   */
   private expire(entry: RecordEntry, expireAt: number, row: Buffer): void {
     const { record } = entry;
     if (record?.siblings.some((version) => firstFieldExpiry(version) === expireAt)) {
-      // The row goes with the version that takes the record's place.
+      // The index row is removed later, by the write that removes the expired fields.
       if (!this.sweepFields(entry)) this.expects(expireAt);
       return;
     }
@@ -200,7 +243,7 @@ export class Sweeper {
         this.onExpired(entry);
       }
     }
-    // What is lost never comes back.
+    // Keep the index row of an unreadable record for a retry, unless the record is lost for good.
     if (record !== undefined || entry.lost) this.store.reindex(entry, row);
     else this.expects(expireAt);
   }
@@ -220,7 +263,7 @@ export class Sweeper {
         }
         rowsLeft -= rows.length;
         if (error === null && !finished && rowsLeft > 0 && bytesLeft > 0) return step();
-        // A flush during this sweep starts it anew.
+        // Use `??=`, because a flush during this sweep has reset the position to the beginning.
         if (error !== null) this.flushFrom ??= from;
         else if (!finished) this.flushFrom ??= behind(rows[rows.length - 1].key);
         else if (this.foundFlushed) this.walkAgain();
@@ -259,19 +302,28 @@ export class Sweeper {
     });
   }
 
-  /** Of a record only a part was flushed: see `FlushMarks.admit`, through which it came from the disk. */
+  /**
+   * Writes back a record of which only a part was flushed. `FlushMarks.admit` removed that part when the
+   * record was loaded.
+   */
   private writeWhatIsLeft(entry: RecordEntry): void {
     if (entry.record != null) this.store.put(entry, entry.record);
   }
 
-  /** Rows of the expiry index that lead to what was flushed: the store does not know it any more, and they may not be due for a year. */
+  /**
+   * Returns the expiry index rows of a flushed record. They must be deleted here: the store no longer knows
+   * the record, and they may not be due for a year.
+   */
   private expiriesOf({ hash }: DataKey, key: Buffer, value: Buffer): readonly Buffer[] {
     const record = decodeRecord(hash, this.store.writers, value, 0, value.length, true);
     if (record === CORRUPT) return [];
     return record.siblings.flatMap(expiriesOf).map((expireAt) => expiryKey(expireAt, key));
   }
 
-  /** Whether it was flushed cannot be seen. It is replaced by what others have; what is lost, FLUSHALL removes. */
+  /**
+   * Handles a damaged record in a flushed database. Loading it repairs it from other replicas. If it is lost,
+   * the flush removes it.
+   */
   private dropDamaged(row: DataKey): void {
     this.whenLoaded(row, (entry) => {
       if (!entry.lost) return;
@@ -293,12 +345,15 @@ export class Sweeper {
 
 const NEXT = Buffer.from([0]);
 
-/** The first key there could be after this one. */
+/** Returns the smallest possible key that sorts after this one. */
 function behind(key: Buffer): Buffer {
   return Buffer.concat([key, NEXT]);
 }
 
-/** undefined: it has none. */
+/**
+ * Returns the record with the versions that expire at `expireAt` turned into tombstones, or undefined if it
+ * has no such version.
+ */
 function withoutExpired(record: KeyRecord, expireAt: number): KeyRecord | undefined {
   const isDue = (version: Version): boolean => version.expireAt === expireAt && version.type !== TOMBSTONE;
   if (!record.siblings.some(isDue)) return undefined;

@@ -1,7 +1,10 @@
-/** How much may gather while nothing is taken, in seconds of the rate. */
+/** An idle bucket saves up at most this many seconds' worth of tokens. */
 const BURST_SECONDS = 0.1;
 
-/** So many bytes a second on average. Whoever finds anything in it may take more than there is, and the next waits for it. */
+/**
+ * Limits an average rate per second. While the bucket is open a caller may take more tokens than it holds,
+ * and later callers wait until the debt is paid.
+ */
 export class TokenBucket {
   private tokens = 0;
   private filledMs = 0;
@@ -9,14 +12,18 @@ export class TokenBucket {
 
   constructor(
     private readonly perSecond: () => number,
-    /** Once empty it opens again when it has as much as comes in so many seconds: few large portions are less work than many small ones. */
+    /**
+     * An empty bucket reopens only when it holds this many seconds' worth of tokens. A few large bursts cost
+     * less than many small ones.
+     */
     private readonly portionSeconds = 0,
   ) {}
 
-  /** Whether anything may be taken now. */
+  /** Refills the bucket, and returns whether tokens may be taken. */
   open(elapsedMs: number): boolean {
     const rate = this.perSecond();
-    // Who asks may go by the time of the last tick, and another by that of now: nothing is paid out twice.
+    // Some callers pass the time of the last tick, and others the current time. Ignore a step back, so that
+    // no interval is credited twice.
     const seconds = Math.max(0, elapsedMs - this.filledMs) / 1000;
     this.filledMs = Math.max(this.filledMs, elapsedMs);
     this.tokens = Math.min(rate * (BURST_SECONDS + this.portionSeconds), this.tokens + rate * seconds);

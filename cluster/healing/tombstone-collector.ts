@@ -32,65 +32,92 @@ import {
 
 export interface TombstoneCollectorOptions extends VoteOptions {
   readonly grace: Pick<Grace, 'ms' | 'longMs' | 'isShort' | 'isHurried'>;
-  /** How long an answer is waited for, ms. */
+  /** How long to wait for a member's answer, in ms. */
   readonly requestTimeout: () => number;
-  /** See `OwnClock`: a tombstone forgotten too early lets an old backup bring the key back. */
+  /**
+   * Whether this node's clock can be trusted (see `OwnClock`). If a tombstone is forgotten too early, an old
+   * backup can bring the key back.
+   */
   readonly isClockRight: () => boolean;
 }
 
-/** The index is walked so often in a grace period, but neither more often nor more seldom than this. */
+/**
+ * Number of passes over the tombstone index per grace period. The next two constants bound the pause between
+ * passes.
+ */
 const PASSES_PER_GRACE = 16;
 const SHORTEST_PAUSE_MS = 1000;
 const LONGEST_PAUSE_MS = 600_000;
-/** With a short grace all members must have been up for so long, ms: then no proposal is under way that one of them has missed the end of. */
+/**
+ * With `gc-grace auto`, all members must have been up for this many ms before tombstones are collected. By
+ * then no member can have missed the outcome of a pending proposal.
+ */
 const CALM_MS = 10_000;
 /**
- * In a hurry a walk begins at the first row that the walk before has left, but at most so long before its end, ms: the engine has to step over
- * every row that was deleted. Older rows wait for a walk of the whole index, one in `USUAL_GRACE_MS`.
+ * At a high delete rate, a pass starts at the first index row that the previous pass left, but at most this
+ * many ms before that pass's end. This saves the engine from skipping many deleted rows. Older rows wait for
+ * a full pass, once per `USUAL_GRACE_MS`.
  */
 const LOOK_BACK_MS = 10_000;
-/** In a hurry other replicas leave a row to the coordinator for so long after it is due, ms. */
+/**
+ * At a high delete rate, other replicas skip an index row for this many ms after it is due, so that the
+ * coordinator handles it first.
+ */
 const COORDINATOR_FIRST_MS = 2000;
-/** What the members are asked about stays in memory until all have answered: no more at once than so many bytes, and one record. */
+/**
+ * Limit on the total size of the records in one round, which stay in memory until all members have answered.
+ * The last record may exceed it.
+ */
 const ROUND_BYTES = 4 << 20;
-/** Of the index, read in one trip to the disk. */
+/** Bytes of the tombstone index that one disk read fetches. */
 const AHEAD_BYTES = 256 * 1024;
 
-/** A tombstone, or a record with a long context, that this node coordinates and that is old enough. Its entry is pinned. */
+/**
+ * A tombstone to forget, or a record whose long context is to be pruned. This node coordinates its key, its
+ * grace period is over, and its entry is pinned.
+ */
 interface Candidate {
   readonly entry: RecordEntry;
   readonly record: KeyRecord;
-  /** The row of the index that led to it. */
+  /** The key of the candidate's row in the tombstone index. */
   readonly row: Buffer;
   readonly since: number;
-  /** Its context as `ForgottenDots` keeps it, once all have agreed. */
+  /**
+   * The tombstone's context in the form that `ForgottenDots` stores. It is set once all members have agreed.
+   */
   dots?: readonly number[];
-  /** Nobody has said no yet. */
+  /** True as long as no member has refused this candidate. */
   agreed: boolean;
 }
 
-/** Candidates about which members are being asked, or which they are told to drop or prune. */
+/**
+ * One exchange with the members. It asks whether they agree to the candidates or, if `drop` is set, tells
+ * them to drop or prune these.
+ */
 interface Round {
   readonly drop: boolean;
   readonly candidates: readonly Candidate[];
 }
 
-/** What one member is asked about, in this order. */
+/** A request to one member. Its answer has one verdict per candidate, in the same order. */
 interface Asked extends PeerCall {
   readonly candidates: readonly Candidate[];
 }
 
 /**
- * Forgets deleted keys for good, and in records that live on the writers of whom nothing is left (`storage/values/collectable.ts`). The first replica of a key does it, following its index of tombstones, once the grace has
- * passed, and only while every member of the ring is up, and no slot moves: who copies one must not be handed what is forgotten meanwhile.
+ * Removes tombstones for good, and prunes from live records the writers that have no version left
+ * (`storage/values/collectable.ts`). A key's first replica does this from its tombstone index, after the
+ * grace period. It does so only while all members are up and no slot is moving, because a node that copies a
+ * slot must not receive what is being forgotten.
  *
- * Promise: a tombstone goes only when every replica holds the very same one or nothing, and no other member holds anything of
- * the key: no old value is left that it would have to hold down (the wound of riak_kv#1094). The others drop it first and
- * say so; a key that is written meanwhile is written by this node, which still knows what the new version has to
- * cover. Whatever goes wrong, a tombstone stays somewhere and spreads again.
+ * Promise: a tombstone is removed only if every replica holds the same tombstone or nothing, and no other
+ * member holds anything of the key. So no old value is left that could come back (the bug of riak_kv#1094).
+ * The other replicas drop it first, and confirm that. A write in the meantime runs on this node, which still
+ * knows what the new version has to cover. After any failure the tombstone remains on some node and spreads
+ * again.
  *
- * A context is pruned on the same terms, since it does the same: what it says of a writer without a version holds down that writer's old
- * versions, should they turn up (riak_core#613). Where one replica was told and another was not, merging brings back what was pruned.
+ * A context is pruned on the same terms, because its entry for a writer also suppresses that writer's old
+ * versions (riak_core#613). If only some replicas prune it, merging restores the entry.
  */
 export class TombstoneCollector {
   readonly messages = [Message.TombstoneAsk, Message.TombstoneAnswer];
@@ -100,20 +127,26 @@ export class TombstoneCollector {
   private walking = false;
   private stopped = false;
   private round: Round | null = null;
-  /** Where the walk goes on; null: from the beginning, once the pause is over. */
+  /** The index row at which the current pass continues; null between passes. */
   private cursor: Buffer | null = null;
-  /** The times of the index that the walk covers, and that of the first row which it has left, Unix ms. */
+  /**
+   * The current pass covers the index times between `from` and `until`. `firstLeft` is the time of the first
+   * row that it has left for later. All are Unix ms.
+   */
   private from = 0;
   private until = 0;
   private firstLeft = 0;
-  /** By node id, of the folders that have agreed in this round; null on a node that is alone. */
+  /** The folder marks of the members that have answered in this round, by node id; null on a single node. */
   private marks: Record<string, number> | null = null;
-  /** The JSON of what this round forgets. */
+  /** The `Forgotten` value of this round as JSON. It is sent with the order to drop the tombstones. */
   private note = '';
   private wholeWalkAt = 0;
   private disturbedAt = Number.NEGATIVE_INFINITY;
   private pauseUntilMs = 0;
-  /** Of the last tick: Unix ms, and for waiting the clock that cannot be set. */
+  /**
+   * The wall-clock time of the last tick, in Unix ms. `elapsedMs` is its monotonic time, which is used for
+   * waiting.
+   */
   private nowMs = 0;
   private elapsedMs = 0;
 
@@ -160,12 +193,15 @@ export class TombstoneCollector {
     return ring.phase === 'stable' && peers.every((peer) => alive[peer] === 1) && this.options.isClockRight();
   }
 
-  /** What is left of the walk does not wait for the next tick: as much may be deleted each second as is written. */
+  /**
+   * Continues an unfinished pass at once instead of at the next tick, so that collection can keep up with the
+   * rate of deletes.
+   */
   private goOn(): void {
     if (this.cursor !== null) this.walk();
   }
 
-  /** Looks at the next rows that are due. */
+  /** Reads the next batch of due rows from the tombstone index. */
   private walk(): void {
     if (this.walking || this.stopped || this.context.store.writeError !== null || !this.mayCollect) return;
     this.walking = true;
@@ -188,7 +224,10 @@ export class TombstoneCollector {
     this.firstLeft = this.until;
   }
 
-  /** `areLast`: there is nothing behind these rows. */
+  /**
+   * Picks the candidates among these index rows, and starts a round for them. `areLast` means that the pass
+   * has no further rows.
+   */
   private look(rows: readonly Entry[], areLast: boolean): void {
     const { store } = this.context;
     const due = rows.flatMap((row) => {
@@ -231,12 +270,12 @@ export class TombstoneCollector {
     return true;
   }
 
-  /** A row of this time stays for the next walk. */
+  /** Notes that an index row with this time stays, so that the next pass starts early enough to see it. */
   private leave(since: number): void {
     if (since >= this.until - LOOK_BACK_MS) this.firstLeft = Math.min(this.firstLeft, since);
   }
 
-  /** The next walk begins behind this row; null: after a pause, from the beginning. */
+  /** Moves the cursor past this index row. null ends the pass and starts the pause before the next one. */
   private visitedUpTo(row: Buffer | null): void {
     this.cursor = row === null ? null : Buffer.concat([row, NEXT]);
     const pause = this.options.grace.ms / PASSES_PER_GRACE;
@@ -244,7 +283,10 @@ export class TombstoneCollector {
       this.pauseUntilMs = this.elapsedMs + Math.max(SHORTEST_PAUSE_MS, Math.min(LONGEST_PAUSE_MS, pause));
   }
 
-  /** A context is pruned only after the long grace: `ForgottenDots` cannot stand in for it, and it takes little room. */
+  /**
+   * Whether the record is live and must wait for the long grace period before its context is pruned.
+   * `ForgottenDots` cannot replace a pruned context, and a context takes little space.
+   */
   private waitsLonger({ record }: RecordEntry): boolean {
     const { grace } = this.options;
     return grace.isShort && record != null && !isGone(record) && this.ageOf(record) < grace.longMs;
@@ -258,7 +300,10 @@ export class TombstoneCollector {
     store.putRow(key, null);
   }
 
-  /** The index goes by this node's clock alone, which may have been behind when the row was made; the hybrid clock never goes back. */
+  /**
+   * Returns the record's age in ms by its hybrid clock, which never goes back. The time in the index is less
+   * reliable, since this node's clock may have been behind.
+   */
   private ageOf(record: KeyRecord): number {
     return this.nowMs - hlcToMs(highestHlc(record));
   }
@@ -269,12 +314,15 @@ export class TombstoneCollector {
     return this.ageOf(entry.record!) >= this.options.grace.ms;
   }
 
-  /** Our own copy too must outlast a loss of power before anybody drops theirs. */
+  /**
+   * Syncs the local disk and then starts the round. This node's tombstones must survive a power loss before
+   * other replicas drop theirs.
+   */
   private prepare(candidates: readonly Candidate[]): void {
     const { marks } = this.options;
     this.marks = null;
     if (this.context.topology().alone) {
-      // The mark of an old copy from before the node had peers must not rise.
+      // Do not raise the mark on a single node: the folder may be an old copy from before the node had peers.
       marks.forgetsAlone();
       return this.context.store.sync((error) => this.begin(candidates, error));
     }
@@ -291,7 +339,10 @@ export class TombstoneCollector {
     else this.ask(false, candidates, new Map(others.map((peer) => [peer, candidates])));
   }
 
-  /** Notes what is about to be forgotten. The other members do so when they are told to drop it. */
+  /**
+   * Records the dots and folder marks of the tombstones that are about to be forgotten. Other members do the
+   * same when they are told to drop them.
+   */
   private takeNote(candidates: readonly Candidate[], marks: Forgotten['marks']): void {
     const { forgotten } = this.context.store;
     let upTo = 0;
@@ -306,11 +357,14 @@ export class TombstoneCollector {
     this.options.marks.learn({ upTo, marks });
   }
 
-  /** All were asked and have agreed to these: the other replicas are told to drop or prune them, this node goes last. */
+  /**
+   * Tells the other replicas to drop or prune the candidates to which all members have agreed. This node
+   * drops its own copies last.
+   */
   private dropElsewhere(candidates: readonly Candidate[]): void {
     const topology = this.context.topology();
     if (this.marks !== null) this.takeNote(candidates, this.marks);
-    // Every member gets the marks: an old folder may meet any of them first.
+    // Send the marks to every member, because a node with an old folder may connect to any of them first.
     const told = new Map<PeerId, Candidate[]>(
       this.marks === null ? [] : topology.peers.map((peer) => [peer, []]),
     );
@@ -381,7 +435,7 @@ export class TombstoneCollector {
     return true;
   }
 
-  /** Everybody has answered. */
+  /** Continues the round once all members have answered. */
   private answered(): void {
     const { candidates, drop } = this.round!;
     this.round = null;
@@ -413,7 +467,7 @@ export class TombstoneCollector {
     this.release(candidates);
   }
 
-  /** Nothing has become of the round; its keys come up again with the next walk. */
+  /** Aborts the current round. Its keys are tried again in the next pass. */
   private abandon(): void {
     if (this.round === null) return;
     this.calls.takeAll();
@@ -428,7 +482,7 @@ export class TombstoneCollector {
 
 const NEXT = Buffer.from([0]);
 
-/** The row of the index was made for another record than the entry has. */
+/** Whether the index row is outdated, because it was made for another record than the entry holds. */
 function isStale({ record }: RecordEntry, newest: Buffer): boolean {
   if (record === undefined) return false;
   return record === null || !isCollectable(record) || newestOf(record) !== newest.readDoubleBE(0);

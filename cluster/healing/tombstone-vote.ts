@@ -5,12 +5,17 @@ import type { NodeContext } from '../node-part.js';
 import { type FrameReader, Message } from '../rpc/index.js';
 import { digestA, digestB, stateOf } from '../versions/index.js';
 
-/** Keys of one `TombstoneAsk`, at most. */
+/** Maximum number of keys in one `TombstoneAsk` message. */
 export const KEYS_PER_ASK = 8192;
-/** Records that are read from the disk at once. Nearly all are tombstones, and short. */
+/**
+ * Number of records that are read from disk at once. It can be high because nearly all are short tombstones.
+ */
 export const LOADS_AT_ONCE = 1024;
 
-/** Bits of a `TombstoneAsk`: all have agreed, so drop them; and it goes with the marks of folders, as every one must. */
+/**
+ * Flags of a `TombstoneAsk`. `DROP` means that all members have agreed, so the receiver drops the tombstones.
+ * `MARKED` means that the sender uses folder marks; a message without it is rejected.
+ */
 export const DROP = 1;
 export const MARKED = 2;
 
@@ -20,7 +25,7 @@ export interface VoteOptions {
   readonly keysInUse: () => (key: string) => boolean;
 }
 
-/** A tombstone that a coordinator wants to be rid of, or a record whose context it wants to prune. */
+/** A tombstone that a coordinator wants to forget, or a record whose context it wants to prune. */
 interface Asked {
   readonly db: number;
   readonly slot: number;
@@ -29,17 +34,17 @@ interface Asked {
   readonly b: number;
 }
 
-/** The copy is what the disk holds: nothing about it is on its way, or in doubt. */
+/** Whether the cached record equals the one on disk, with no write of it pending or in doubt. */
 export function isSettled(store: RecordStore, entry: RecordEntry): boolean {
   if (entry.record === undefined || stateOf(entry).unwritten !== null) return false;
   return entry.dirtySeq <= store.committedSeq && !stateOf(entry).gated && !entry.unsettled;
 }
 
 /**
- * A replica's word on whether a tombstone may be forgotten, or a context pruned.
+ * Answers a coordinator that asks whether a tombstone may be forgotten, or a context pruned.
  *
- * Promise: after a yes this node has nothing that the record would still have to hold down, and no crash brings such a
- * thing back: either it holds the very record, synced, as a replica of the key, or it holds nothing of the key at all.
+ * Promise: after a yes, this node has no older version that the record would need to suppress, and no crash
+ * brings one back. Either it is a replica and has synced the same record, or it holds nothing of the key.
  */
 export class TombstoneVote {
   constructor(
@@ -47,7 +52,7 @@ export class TombstoneVote {
     private readonly options: VoteOptions,
   ) {}
 
-  /** False: the message is garbled. */
+  /** Handles a `TombstoneAsk` message. Returns false if it is malformed. */
   onAsk(peer: number, body: FrameReader): boolean {
     const request = body.u32();
     const how = body.u8();
@@ -63,7 +68,10 @@ export class TombstoneVote {
     return true;
   }
 
-  /** Of the dots and marks that come with the order to drop. False: they are garbled. */
+  /**
+   * Stores the dots and folder marks that come with the order to drop tombstones. Returns false if they are
+   * malformed.
+   */
   private takeNote(body: FrameReader): boolean {
     const count = body.u32();
     if (count * 8 > body.left) return false;
@@ -80,7 +88,8 @@ export class TombstoneVote {
     const isInUse = drop ? () => false : this.options.keysInUse();
     const verdicts: boolean[] = [];
     const visit = (entry: RecordEntry, i: number): boolean => {
-      // An operation that has the entry in hand may still bring an older record of the key.
+      // Refuse if another operation has pinned the entry, since it may still store an older record of the
+      // key.
       const isFree = !isInUse(entry.key) && (drop || entry.pins === 1);
       verdicts[i] = isFree && this.agrees(entry, asked[i]);
       if (drop && verdicts[i] && entry.record != null) store.put(entry, afterCollecting(entry.record));
@@ -89,7 +98,7 @@ export class TombstoneVote {
     const answer = (error: Error | null, mark?: number): void =>
       this.answer(peer, request, verdicts, error === null, mark);
     const visited = (): void => {
-      // What has been agreed to must be so after a loss of power too: the tombstone may have come only now.
+      // Sync before agreeing: the tombstone may have only just arrived, and must survive a power loss.
       if (drop) store.whenSettled(answer);
       else this.options.marks.advance(answer);
     };
@@ -100,7 +109,7 @@ export class TombstoneVote {
     const { store } = this.context;
     if (!isSettled(store, entry) || this.context.topology().ring.phase !== 'stable') return false;
     const record = entry.record ?? null;
-    // What has nothing cannot hand anything back.
+    // A node without a record of the key cannot bring an old value back.
     if (record === null) return true;
     if (this.context.topology().isReplica[entry.slot] === 0 || !isCollectable(record)) return false;
     return digestA(record, store.writers) === a && digestB(record, store.writers) === b;

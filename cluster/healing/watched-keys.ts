@@ -1,6 +1,6 @@
 /**
- * The keys that clients of this node watch, in any database. Their tombstones stay: `EXEC` could not tell otherwise that a missing key was
- * set and deleted again.
+ * The keys that clients of this node watch, in any database. Their tombstones are kept, or else `EXEC` could
+ * not tell that a missing key was set and deleted again.
  */
 export class WatchedKeys {
   private readonly counts = new Map<string, number>();
@@ -13,7 +13,7 @@ export class WatchedKeys {
     for (const key of keys) this.counts.set(key, (this.counts.get(key) ?? 0) + 1);
   }
 
-  /** Each was added before. */
+  /** Removes one watch from each key. Each key must have been added before. */
   remove(keys: readonly string[]): void {
     for (const key of keys) {
       const left = this.counts.get(key)! - 1;

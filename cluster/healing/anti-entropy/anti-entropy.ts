@@ -16,73 +16,84 @@ import { End, readList, Wire } from './wire.js';
 import { type Throttle, Worker } from './worker.js';
 
 export interface AntiEntropyOptions {
-  /** The trees tell of everything: they may be compared. */
+  /** Whether the Merkle trees cover all stored records, so that they can be compared with a peer's. */
   readonly ready: () => boolean;
-  /** Nothing has happened since the start by which they could show nothing where there is a record: no damage, no write that failed. */
+  /**
+   * Whether an empty tree leaf proves that no record is there. A damaged record or a failed write since the
+   * node started makes this false.
+   */
   readonly exact: () => boolean;
-  /** No hints are kept here for the peer: what it lacks after these is for us. */
+  /**
+   * Whether this node has no hints left for the peer. Anything that the peer still lacks is then left to
+   * repair.
+   */
   readonly handedOver: (peer: PeerId) => boolean;
-  /** Between two rounds with a peer, s; 0: never by itself. */
+  /** Seconds between two automatic repair rounds with a peer. 0 turns automatic rounds off. */
   readonly interval: () => number;
-  /** Bytes a second to all peers together. */
+  /** Limit on the repair traffic to all peers together, in bytes per second. */
   readonly throttle: () => number;
-  /** What comes and goes of slots that move, with all peers together. */
+  /** Throttles the data of moving slots, sent and received, for all peers together. */
   readonly pace: Throttle;
-  /** Gets from a peer what is missing here of a large collection: see `MissingBases`. */
+  /** Fetches from a peer the parts of a large collection that this node lacks (see `MissingBases`). */
   readonly complete: (peer: PeerId, entry: RecordEntry, done: Resume, pace: Pace) => void;
 }
 
-/** What commands may do with it. */
+/** The methods of anti-entropy that commands may call. */
 export type RepairControl = Pick<AntiEntropy, 'repair' | 'figures'>;
 
-/** What came of a stream. */
+/** The result of a stream, which copies moving slots to or from a peer. */
 export interface StreamEnd {
-  /** null: everything was compared, and what had to be sent is in its receiver's log, */
+  /**
+   * Why the stream failed. If null, all slots were compared and the receivers have logged the records, except
+   * for the keys that `slotsFailed` reports.
+   */
   readonly failure: string | null;
-  /** but for some keys of these slots: they could not be read, say. */
+  /** Slots in which some keys could not be transferred, for example because they could not be read. */
   readonly slotsFailed: ReadonlySet<number>;
-  /** Keys that were not the same on both sides. */
+  /** Number of keys that differed between the two nodes. */
   readonly keysDiffering: number;
 }
 
-/** Told once when a repair that was asked for is over: for each peer it failed with, why. */
+/** Called once when a requested repair ends, with one reason for each peer with which it failed. */
 export type RepairDone = (failures: readonly string[]) => void;
 
 interface Order {
   readonly peer: PeerId;
-  /** null: all of them. */
+  /** The slot to repair, or null for all slots shared with the peer. */
   readonly slot: number | null;
   readonly done: ((failure: string | null) => void)[];
-  /** Not to be begun before. */
+  /** The earliest time at which this repair may start, by `Clock.elapsed`. */
   notBefore: number;
   tries: number;
-  /** When the peer had no time for the first time. */
+  /** When the first attempt was refused or failed, by `Clock.elapsed`. */
   refusedSince?: number;
 }
 
-/** An order is given up after so many sessions that broke off, */
+/** A requested repair is abandoned after this many failed sessions. */
 const MAX_TRIES = 3;
-/** or after so long with a peer that has no time. */
+/** A requested repair is abandoned if the peer keeps refusing it for this long. */
 const MAX_REFUSALS_MS = 60_000;
 const AFTER_REFUSAL_MS = 1000;
 const MAX_ORDERS = 1000;
 /**
- * Walks over the disk that streams do at once, with whatever peers. Each waits for a group commit and for the event loop, for some milliseconds on a
- * busy node; slots are many and most of them small, so one walk after the other would leave the throttle unused.
+ * Number of disk scans that streams may run at once, for all peers together. Each scan waits for a group
+ * commit and for the event loop, which takes milliseconds on a busy node. Most slots are small, so one scan
+ * at a time would stay far below the throttle.
  */
 const STREAM_WALKS = 8;
 const RING_CHANGED = 'the ring has changed';
 
 /**
- * Anti-entropy (Dynamo 4.7): every two replicas compare the trees of the slots they share, at intervals, soon after one of
- * them was away, and when they are told to; what differs is sent both ways.
+ * Anti-entropy (Dynamo 4.7). Each pair of replicas compares the Merkle trees of its shared slots, and
+ * exchanges the records that differ. This happens at intervals, soon after one of them was down, and on
+ * request.
  *
- * Promise: once two replicas are connected and nobody writes, they hold the same after one round; and what that costs grows
- * with what differs, not with what there is. Of each pair the one whose name comes first begins; a node leads one session at
- * a time and follows one other.
+ * Promise: if two replicas are connected and no client writes, they hold the same data after one round. The
+ * cost grows with the differences, not with the amount of data. In each pair, the node whose name sorts first
+ * starts the rounds. A node leads one session at a time, and answers one other.
  *
- * Beside these, one *stream* at a time: slots that come to this node, or go from it, are compared with one of their replicas
- * (`rebalance`).
+ * In addition, one *stream* can run at a time. A stream compares slots that move to or from this node with
+ * one of their replicas (see `rebalance`).
  */
 export class AntiEntropy {
   readonly messages: readonly number[] = [
@@ -143,10 +154,11 @@ export class AntiEntropy {
     });
   }
 
-  // --- what others ask and are told ---
+  // --- requests and statistics ---
 
   /**
-   * Repairs one slot, or all, with every other replica. False: too much is waiting already.
+   * Repairs one slot (all slots if null) with every other replica. Returns false if too many repairs are
+   * queued.
    */
   repair(slot: number | null, done: RepairDone): boolean {
     const peers = this.sharing(slot);
@@ -164,7 +176,7 @@ export class AntiEntropy {
     return true;
   }
 
-  /** Repairs everything with one peer. False: too much is waiting already. */
+  /** Repairs all slots shared with one peer. Returns false if too many repairs are queued. */
   repairWith(peer: PeerId, done: (failure: string | null) => void): boolean {
     if (this.orders.length >= MAX_ORDERS) return false;
     this.order(peer, null, done);
@@ -173,8 +185,9 @@ export class AntiEntropy {
   }
 
   /**
-   * Compares these slots with a replica of them and makes good what differs; in one way or both. False: nothing is
-   * under way, as another stream is, this is not the time, or it has failed already.
+   * Compares these slots with a peer that is a replica of them, and copies the differences in one or both
+   * directions. Returns false if no stream was started: another one is running, this node is not ready, the
+   * peer is down, or the stream failed at once.
    */
   streamWith(peer: PeerId, slots: readonly number[], way: Way, done: (end: StreamEnd) => void): boolean {
     if (this.stream !== undefined || this.stopped || !this.options.ready()) return false;
@@ -186,21 +199,21 @@ export class AntiEntropy {
     });
     this.stream = session;
     session.start();
-    // It may have failed at once, and then `done` was told.
+    // If the session failed at once, `done` has already been called.
     return !session.closed;
   }
 
-  /** Bytes of slots that move, since the start. */
+  /** Bytes sent and received for moving slots since the node started. */
   get streamed(): { readonly sent: number; readonly received: number } {
     return this.streamer;
   }
 
-  /** Keys that slots on the move have brought, since the start. */
+  /** Counts of the keys received for moving slots since the node started. */
   get streamedKeys(): Readonly<StreamedKeys> {
     return this.ground.streamed;
   }
 
-  /** How things stand with every peer that shares slots with this node. */
+  /** Returns the repair status of every peer that shares slots with this node. */
   figures(): RepairFigures[] {
     return this.sharing(null).map((peer) => {
       const waiting = this.orders.some((order) => order.peer === peer);
@@ -208,7 +221,7 @@ export class AntiEntropy {
     });
   }
 
-  /** Of all peers together, for INFO. */
+  /** Returns the repair statistics summed over all peers, for INFO. */
   totals(): Readonly<Record<string, number>> {
     const all = this.figures();
     const sum = (of: (one: RepairFigures) => number): number =>
@@ -227,19 +240,25 @@ export class AntiEntropy {
     };
   }
 
-  /** The sum of everything both this node and the peer are to have: equal when they do. */
+  /**
+   * Returns this node's Merkle root over the slots that it shares with the peer. Both nodes compute the same
+   * root if their data is equal.
+   */
   rootWith(peer: PeerId): Sum {
     return this.shared(peer).root();
   }
 
-  // --- the node's ---
+  // --- node events ---
 
   formed(): void {
     for (const peer of this.sharing(null))
       this.peerRepair(peer).plan(this.context.clock.elapsed(), this.context.random.next());
   }
 
-  /** What two nodes share may be something else now: what is under way ends, and what was ordered begins anew. */
+  /**
+   * A ring change may alter which slots two nodes share. So running sessions are aborted, and requested
+   * repairs start again.
+   */
   ringChanged(): void {
     this.sharedWith.length = 0;
     const { isReplica, ring } = this.context.topology();
@@ -326,7 +345,7 @@ export class AntiEntropy {
     this.options.complete(peer, entry, end, (bytes, next) => by.goOn(bytes, next));
   }
 
-  /** Those that this node leads. */
+  /** The running sessions that this node leads: at most one repair and one stream. */
   private get sessions(): readonly Session[] {
     return [this.session, this.stream].filter((one) => one !== undefined);
   }
@@ -339,7 +358,7 @@ export class AntiEntropy {
     return new Session(peer, plan, this.ground, this.shared(peer), this.context.requests, repairRange, ended);
   }
 
-  // --- who is next ---
+  // --- scheduling ---
 
   private order(peer: PeerId, slot: number | null, done: (failure: string | null) => void): void {
     const waiting = this.orders.find((order) => order.peer === peer && order.slot === slot);
@@ -356,7 +375,7 @@ export class AntiEntropy {
     this.run(order);
   }
 
-  /** A round that is due by itself. */
+  /** Returns the next automatic repair round that is due, or undefined if there is none. */
   private dueOrder(now: number): Order | undefined {
     const interval = this.options.interval() * 1000;
     if (interval === 0) return undefined;
@@ -405,7 +424,10 @@ export class AntiEntropy {
     for (const done of order.done) done(failure);
   }
 
-  /** Peers that are replicas of the slot, or of any, together with this node. */
+  /**
+   * Returns the peers that replicate the slot together with this node. If `slot` is null, any shared slot
+   * counts.
+   */
   private sharing(slot: number | null): PeerId[] {
     const { members, self } = this.context.topology();
     return [...members.keys()].filter((peer) => {

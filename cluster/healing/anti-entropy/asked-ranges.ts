@@ -1,25 +1,27 @@
 import { type HashRange, neighbours } from '../../../storage/indexes/index.js';
 
-/** A range whose records a peer waits for. */
+/** A hash range whose records a peer has requested and not yet received. */
 export interface AskedRange {
   readonly request: number;
   readonly range: HashRange;
 }
 
 /**
- * Ranges that a peer has asked for whole and that are still to be read. Of slots with few keys a walk for each would cost more than
- * the keys: while one walk is under way the next questions gather, and those that lie together on the disk are answered together.
+ * Queue of the ranges for which a peer has requested all records. In slots with few keys, a disk scan per
+ * range would cost more than the keys themselves. So requests collect here while a scan runs, and the next
+ * scan answers all that are close together on disk.
  */
 export class AskedRanges {
-  /** A walk for them is under way, or planned. */
+  /** True while a disk scan for these ranges is running or scheduled. */
   isBusy = false;
   private waiting: AskedRange[] = [];
 
   constructor(private readonly rowsIn: (slot: number) => number) {}
 
   /**
-   * A session asks for nothing twice: whoever asks again for what is still waiting has begun another, and most likely hears no answer to the old
-   * questions. These are given up, and returned.
+   * Queues a range, and removes and returns the queued ranges that overlap it. A session never requests a
+   * range twice, so an overlap means that the peer has started another session and has probably abandoned the
+   * old requests.
    */
   add(asked: AskedRange): readonly AskedRange[] {
     const old = this.waiting.filter(({ range }) => overlap(range, asked.range));
@@ -28,7 +30,7 @@ export class AskedRanges {
     return old;
   }
 
-  /** They were taken, and not answered. */
+  /** Queues again the ranges that `take` returned but that were not answered. */
   putBack(asked: readonly AskedRange[]): void {
     this.waiting.push(...asked);
   }
@@ -38,8 +40,9 @@ export class AskedRanges {
   }
 
   /**
-   * The first on the disk and what one walk brings with it, in that order. A row comes once in a walk: of two that overlap, since one was put back,
-   * the second has to wait for the next.
+   * Removes and returns the first range in disk order, and the following ones that the same scan can read. A
+   * scan yields each row only once, so if two ranges overlap (after `putBack`), the second waits for the next
+   * scan.
    */
   take(): AskedRange[] {
     this.waiting.sort(({ range: a }, { range: b }) => a.slot - b.slot || a.db - b.db || a.from - b.from);

@@ -1,11 +1,12 @@
 import { type HashRange, leafOf, type SlotTrees } from '../../../storage/indexes/index.js';
 
 /**
- * Of a range in which this node had nothing when it was compared: whether it still has nothing but what a stream has brought there. Then a key that
- * has not come yet has no row here, and need not be looked for on the disk, which would be the dearest part of taking it. The sums of its
- * leaf tell: they are as the last record left them, unless somebody else has put something there.
+ * Tracks whether a range that was empty on this node still holds only the records that a stream has brought.
+ * If so, an incoming key has no row here, and the disk lookup, the most expensive part of storing it, can be
+ * skipped. The test is that the sums of the key's Merkle leaf have not changed since the last streamed
+ * record.
  *
- * Records come in the order of their hashes, so one leaf is looked at at a time.
+ * Records arrive in hash order, so only one leaf is tracked at a time.
  */
 export class EmptyLeaf {
   private leaf = -1;
@@ -17,7 +18,7 @@ export class EmptyLeaf {
     private readonly range: HashRange,
   ) {}
 
-  /** Nothing is in the leaf of the hash but what `came`. */
+  /** Whether the Merkle leaf of this hash holds only the records that this stream has stored. */
   isFor(hash: number): boolean {
     const { trees, range } = this;
     const leaf = leafOf(hash);
@@ -31,7 +32,7 @@ export class EmptyLeaf {
     );
   }
 
-  /** A record for which it was so has just been put. */
+  /** Remembers the leaf's sums after a streamed record was stored in a leaf that had no other records. */
   came(): void {
     this.a = this.trees.leafA(this.range.db, this.range.slot, this.leaf);
     this.b = this.trees.leafB(this.range.db, this.range.slot, this.leaf);

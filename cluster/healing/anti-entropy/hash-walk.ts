@@ -2,18 +2,19 @@ import { type HashRange, rowsOf, walkRows } from '../../../storage/indexes/index
 import type { RecordStore } from '../../../storage/records/index.js';
 import type { KeyRecord } from '../../../storage/values/index.js';
 
-/** A key and its record; UNKNOWN: it is damaged. */
+/** A key and its record. The record is UNKNOWN if it is damaged. */
 export interface Found {
   readonly key: string;
   readonly record: KeyRecord;
 }
 
-/** Which are meant. */
+/** A set of key hashes that selects the records to read. */
 export type Hashes = Pick<ReadonlySet<number>, 'has'>;
 
 /**
- * Reads the records of some ranges, which are in the order of the disk and do not overlap, in one walk: all or those of `wanted` hashes. They come in
- * the order of the keys' hashes, keys of one hash together. `visit` is told the number of the range, and returns false when it has seen enough.
+ * Reads the records of several ranges in one disk scan. The ranges must be in disk order and must not
+ * overlap. If `wanted` is not null, only keys with those hashes are read. `visit` is called in hash order
+ * with the index of the range and all keys of one hash, and returns false to stop the scan.
  */
 export function walkHashes(
   store: RecordStore,
@@ -65,12 +66,12 @@ function isOf(range: HashRange, { slot, db }: Place): boolean {
   return range.slot === slot && range.db === db;
 }
 
-/** The whole range comes before the row on the disk. */
+/** Whether the whole range lies before the row in disk order. */
 function isBehind(range: HashRange, row: Place & { readonly hash: number }): boolean {
   return (range.slot - row.slot || range.db - row.db || range.to - row.hash) < 0;
 }
 
-/** The part of a range in which these hashes are, in their order. */
+/** Narrows the range to the span from the first to the last of these sorted hashes. */
 export function around(range: HashRange, hashes: readonly number[]): HashRange {
   return { ...range, from: hashes[0], to: hashes[hashes.length - 1] };
 }

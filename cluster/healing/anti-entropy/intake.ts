@@ -8,21 +8,30 @@ import { type HybridClock, hasAllOf, NO_DOTS } from '../../versions/index.js';
 import { isOffer, type Offer, type SentRecord } from './wire.js';
 
 /**
- * What became of a record that came: `added` where there was none of its key, `failed` when it could not be taken and is missing still: our own
- * could not be read, say, and may hold more than the one peer knows.
+ * The outcome of merging a received record. `added` means that the key had no record here. `failed` means
+ * that the record was not stored, for example because the local copy is unreadable and may hold more than
+ * this one peer knows.
  */
 export type Taken = 'added' | 'changed' | 'same' | 'failed';
 
-/** Fetches from a peer what a pinned entry of ours lacks of a large collection, and merges it in. */
+/**
+ * Fetches from a peer the parts of a large collection that a pinned local entry lacks, and merges them in.
+ */
 export type Complete = (peer: PeerId, entry: RecordEntry, done: (isThere: boolean) => void) => void;
 
-/** `seq` is the group commit by which the record, or what has seen it, is in the log. */
+/**
+ * Receives the outcome of a merge. `seq` is the group commit that logs the record, or a newer one that covers
+ * it.
+ */
 type Done = (taken: Taken, seq: number) => void;
 
-/** Merges records that came by repair into our own. */
+/** Merges records received through repair into the local store. */
 export class Intake {
   readonly counters = { driftRefused: 0 };
-  /** Large collections that are being fetched, and the offers that wait for that: all peers mostly offer the same. */
+  /**
+   * The large collections being fetched, each with the other offers that wait for the fetch. Peers usually
+   * offer the same versions, so one fetch serves all.
+   */
   private readonly fetching = new Map<RecordEntry, (() => void)[]>();
 
   constructor(
@@ -34,7 +43,10 @@ export class Intake {
     private readonly complete: Complete,
   ) {}
 
-  /** `done` comes now or later. `isAbsent`: the disk is known to have nothing of the key. */
+  /**
+   * Merges one received record or offer. `done` may be called before this returns. `isAbsent` means that the
+   * key is known not to be on disk.
+   */
   take(peer: PeerId, sent: SentRecord | Offer, done: Done, isAbsent = false): void {
     const { db, slot, key } = sent;
     if (!this.admitClock(sent.record)) return done('failed', 0);
@@ -59,7 +71,7 @@ export class Intake {
       done(taken, seq);
     };
     const there = { context: offer.context, siblings: [offer] };
-    // Flushed meanwhile, it is not to come.
+    // A collection that was flushed in the meantime counts as present, so that it is not fetched.
     const isHere = (): boolean =>
       hasAllOf(entry.record ?? NO_DOTS, there) || this.store.flushedUpTo(entry.db) >= offer.hlc;
     if (isHere()) return end('same');
@@ -79,7 +91,8 @@ export class Intake {
     const isNew = entry.record == null;
     const changed = applyRecord(this.store, entry, record);
     const seq = entry.dirtySeq;
-    // Where the trees show nothing, everything is sent and no lists are compared, so no list puts the trees right.
+    // An empty leaf that has a record is wrong. Repair compares no key lists for empty leaves, so it would
+    // never correct the sums: have them recomputed.
     if (entry.record != null && this.showsNothing(entry)) this.store.doubt(entry);
     this.store.unpin(entry);
     done(changed ? (isNew ? 'added' : 'changed') : 'same', seq);

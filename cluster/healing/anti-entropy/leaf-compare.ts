@@ -3,15 +3,16 @@ import { INTERNAL_DB } from '../../../storage/records/index.js';
 import type { FrameReader } from '../../rpc/index.js';
 import { NOTHING, type Sum, same } from './shared-slots.js';
 
-/** Keys of one slot and database that are not the same on two nodes. */
+/** A hash range, within one slot and database, in which two nodes hold different records. */
 export interface DifferingRange extends HashRange {
-  /** One of the two has nothing there at all. */
+  /** Which of the two nodes has no records in this range; null if both have some. */
   readonly empty: 'ours' | 'theirs' | null;
 }
 
 /**
- * The leaves of a slot that differ from a peer's (undefined: all empty), neighbours together. Leaves of which neither has anything part nobody:
- * of a slot with few keys that would make as many ranges as keys, and each range is a walk over the disk.
+ * Returns the ranges in which a slot's Merkle leaves differ from the peer's. `theirs` is undefined if all its
+ * leaves are empty. Adjacent leaves form one range, even across leaves that are empty on both nodes.
+ * Otherwise a slot with few keys would yield one range, and so one disk scan, per key.
  */
 export function differingRanges(
   trees: SlotTrees,
@@ -20,7 +21,7 @@ export function differingRanges(
   theirs: readonly Sum[] | undefined,
 ): DifferingRange[] {
   const ranges: DifferingRange[] = [];
-  // Most of a node's databases are empty; their leaves need not be gone through.
+  // Most databases are empty on both nodes, so skip their leaves.
   if (theirs === undefined && trees.isEmpty(db, slot)) return ranges;
   let last: DifferingRange | undefined;
   for (let leaf = 0; leaf < LEAVES; leaf++) {
@@ -43,12 +44,16 @@ export function leavesOf({ from, to }: HashRange): number {
   return leafOf(to) - leafOf(from) + 1;
 }
 
-/** Set in a slot's number if a database's number follows it. Without it the internal database is meant. */
+/**
+ * Flag in an encoded slot number: a database number follows. Without this flag the internal database is
+ * meant.
+ */
 export const NAMES_DATABASE = 0x8000;
 
 /**
- * For each of the slots, the ranges that differ from the leaves that a peer has sent. The first 16 databases come
- * behind a bit mask. The leaves of the others come last, each behind its slot's number.
+ * Parses the Merkle leaves that a peer has sent, and returns for each slot the ranges that differ from this
+ * node's. In the message, the leaves of the first 16 databases follow a bit mask. Those of other databases
+ * come last, each after its slot number.
  */
 export function readDiffering(
   trees: SlotTrees,

@@ -4,56 +4,67 @@ import { Progress } from './session.js';
 import type { SharedSlots } from './shared-slots.js';
 import type { PeerBytes } from './wire.js';
 
-/** How repair stands with one peer, for KV.REPAIR and INFO. */
+/** The status of repair with one peer, for KV.REPAIR and INFO. */
 export interface RepairFigures {
-  /** As clients reach it. */
+  /** The address at which clients reach the peer. */
   readonly address: string;
-  /** This node begins the rounds with it: what follows is about those. */
+  /**
+   * Whether this node starts the repair rounds with the peer. The progress fields below describe only those
+   * rounds.
+   */
   readonly leads: boolean;
   readonly state: 'down' | 'running' | 'waiting' | 'idle';
   readonly slotsShared: number;
   readonly slotsCompared: number;
   readonly slotsDiffering: number;
   readonly slotsLeft: number;
-  /** Of the last session. */
+  /** Number of keys that differed in the latest session. */
   readonly keysDiffering: number;
-  /** Slots that are furthest behind and their leaves (of 16 in each database) that differ; 0: not looked at yet. */
+  /**
+   * The slots that differ most, each with its number of differing leaves (there are 16 per database). The
+   * number is 0 if the leaves have not been compared yet.
+   */
   readonly behind: readonly (readonly [slot: number, leaves: number])[];
-  /** Of all sessions so far, this node leading or following. */
+  /** This and the next three counters are totals over all sessions with the peer. */
   readonly keysSent: number;
   readonly keysReceived: number;
   readonly bytesSent: number;
   readonly bytesReceived: number;
   readonly rounds: number;
-  /** Unix ms; 0: never. */
+  /** When the last session finished, in Unix ms; 0 if none has. */
   readonly lastFinished: number;
-  /** Why the last session did not finish, or what it could not do; empty: nothing. */
+  /** Why the last session failed or was incomplete; empty if it succeeded. */
   readonly lastFailure: string;
 }
 
-/** A peer that came back is compared with after so long, ms: its hints come first. */
+/**
+ * Delay before a repair with a peer that has come back, in ms. It lets the peer's hints be delivered first.
+ */
 const QUICK_MS = 10_000;
-/** After a session that broke off, ms. */
+/** Delay before a failed repair session is retried, in ms. */
 const RETRY_MS = 30_000;
-/** Times vary by this share to either side, so that nodes started together do not all begin together. */
+/**
+ * Repair delays vary randomly by this fraction either way, so that nodes that started together do not all
+ * repair at once.
+ */
 const JITTER = 0.25;
 const SHOWN_BEHIND = 16;
 
-/** What this node knows of repair with one peer, and when the next round is due. */
+/** Keeps the repair statistics for one peer, and decides when the next round is due. */
 export class PeerRepair {
   private progress = new Progress();
   private running = false;
-  /** Of the sessions before the last. */
+  /** This and `keysReceived` are totals that exclude the latest session. */
   private keysSent = 0;
   private keysReceived = 0;
   private rounds = 0;
   private lastFinished = 0;
   private lastFailure = '';
-  /** The interval counts from here, */
+  /** The time from which the repair interval is counted. */
   private since = 0;
-  /** with this factor; */
+  /** Random factor by which the repair interval is multiplied. */
   private factor = 1;
-  /** or a round is due at this time already. */
+  /** When an early round is due, after the peer has returned or a session has failed. */
   private quickAt = Number.POSITIVE_INFINITY;
 
   constructor(
@@ -61,7 +72,7 @@ export class PeerRepair {
     private readonly bytes: PeerBytes,
   ) {}
 
-  /** The next round is an interval away. `chance` is uniform in [0, 1). */
+  /** Schedules the next round one interval from now. `chance` is a random number in [0, 1). */
   plan(now: number, chance: number): void {
     this.since = now;
     this.factor = jitter(chance);
@@ -72,13 +83,17 @@ export class PeerRepair {
     this.quickAt = Math.min(this.quickAt, now + QUICK_MS * jitter(chance));
   }
 
-  /** `handedOver`: nothing is on its way to the peer in another way. */
+  /**
+   * Whether a round should start. An early round also needs `handedOver`, which means that no hints for the
+   * peer are left.
+   */
   isDue(now: number, intervalMs: number, handedOver: boolean): boolean {
     return (handedOver && now >= this.quickAt) || now >= this.since + intervalMs * this.factor;
   }
 
   begun(progress: Progress): void {
-    // Only now: what was under way when a session broke off was still taken.
+    // Add the previous session's counts only here, because records in flight were still merged after it
+    // ended.
     this.keysSent += this.progress.keysSent;
     this.keysReceived += this.progress.keysReceived;
     this.progress = progress;
@@ -98,12 +113,12 @@ export class PeerRepair {
     if (whole) this.plan(now, chance);
   }
 
-  /** The peer led, and its records changed ours. */
+  /** Counts local keys that were changed by a session that the peer led. */
   taken(keys: number): void {
     this.keysReceived += keys;
   }
 
-  /** What the last session could not do; null: it did everything. */
+  /** A message with the number of keys that the last session failed to repair; null if there were none. */
   get shortfall(): string | null {
     const { keysFailed } = this.progress;
     return keysFailed === 0 ? null : `${keysFailed} keys could not be repaired`;
@@ -135,7 +150,7 @@ export class PeerRepair {
   }
 }
 
-/** Of each pair the one whose name comes first begins. */
+/** Whether this node starts the repair rounds with the peer. The node whose name sorts first does. */
 export function leads({ members, self }: Topology, peer: PeerId): boolean {
   return members[self].name <= members[peer].name;
 }

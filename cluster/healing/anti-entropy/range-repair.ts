@@ -12,28 +12,30 @@ import { NOTHING, type Sum, same } from './shared-slots.js';
 import { Ask, End, MAX_HASHES, type Offer, type SentRecord } from './wire.js';
 import { LISTED } from './worker.js';
 
-/** A range that is thought to hold no more than this is fetched whole, bytes. */
+/** A range estimated at no more than this many bytes is fetched whole, without comparing key lists. */
 const SMALL_BYTES = 4096;
 
 /**
- * One range of keys made equal with a peer's: both sides' lists are compared, page by page; of the keys that differ the peer's
- * records are fetched and merged into ours; then ours are pushed wherever the peer's are not the same. Only the one or the other, if the session
- * goes one way; and without lists where one side has nothing, or there is little to fetch.
+ * Makes one range of keys equal on this node and a peer. The two key lists are compared page by page. For
+ * keys that differ, the peer's records are fetched and merged, and then the local records are pushed if they
+ * still differ. A one-way session only fetches or only pushes. The lists are skipped if one node has nothing
+ * in the range, or if there is little to fetch.
  *
- * A page ends where the first of the two lists is full: all keys of an application may be in one slot, and one side may have few of them.
+ * A page ends where the first of the two lists is full. All keys of an application may be in one slot, and
+ * one node may have few of them.
  *
- * Lists are taken while writes go on, so a key may differ that is only on its way: then a record is sent once too often,
- * which merging makes harmless.
+ * Writes continue while the lists are made, so a key may differ only because a write is in flight. Its record
+ * is then sent needlessly, which is harmless because merging is idempotent.
  */
 export class RangeRepair {
-  /** The page's keys that differ, by hash, with what the peer has. */
+  /** The key hashes that differ in the current page, each with the peer's sum. */
   private differing = new Map<number, Sum>();
   private pageEnd = 0;
-  /** Records of the present answer. */
+  /** Number of records received so far in the current answer. */
   private came = 0;
-  /** Fetched records that are being merged. */
+  /** Number of fetched records that are still being merged. */
   private taking = 0;
-  /** What to do when they are; null while more are coming. */
+  /** Runs when all fetched records are merged. It is null while more records are expected. */
   private afterTaking: (() => void) | null = null;
   private readonly emptyLeaf: EmptyLeaf | null;
 
@@ -54,7 +56,7 @@ export class RangeRepair {
     else this.nextPage(from);
   }
 
-  /** It is fetched whole with less ado than two lists would make. */
+  /** Whether the range is so small that fetching it whole is cheaper than comparing key lists. */
   private get isSmall(): boolean {
     const { counts } = this.session.ground.summaries;
     const keys = (counts.slot(this.range.db, this.range.slot) * leavesOf(this.range)) / LEAVES;
@@ -109,7 +111,7 @@ export class RangeRepair {
         record: (sent) => this.take(sent),
         end: (records, upTo) => {
           const rest = wanted.filter((hash) => hash > upTo);
-          // It has to come on, or it would never end.
+          // Reject an answer that makes no progress, or the fetch would never end.
           if (rest.length === wanted.length) return false;
           this.allCame(records);
           this.whenTaken(() => this.fetchRecords(rest));
@@ -119,7 +121,10 @@ export class RangeRepair {
     );
   }
 
-  /** Without lists: we have nothing, or there is little. */
+  /**
+   * Fetches all records from this hash on, without comparing lists. Used if the range is empty here, or
+   * small.
+   */
   private fetchAll(from: number): void {
     const rest = { ...this.range, from };
     const { progress } = this.session;
@@ -152,7 +157,9 @@ export class RangeRepair {
     return true;
   }
 
-  /** The answer is over, and there are so many records. */
+  /**
+   * Ends an answer in which the peer announced this many records. Those that did not arrive count as failed.
+   */
   private allCame(records: number): void {
     this.session.progress.failed(this.range.slot, Math.max(0, records - this.came));
     this.came = 0;
@@ -170,7 +177,7 @@ export class RangeRepair {
     goOn();
   }
 
-  /** Ours of the keys that differ, from the one at `at` on, as far as the peer's are not the same. */
+  /** Pushes the local records of `hashes`, starting at index `at`, unless they equal the peer's by now. */
   private push(hashes: readonly number[], at = 0): void {
     if (at === hashes.length) return this.pageDone();
     const rest = { ...this.range, from: hashes[at], to: hashes[hashes.length - 1] };
@@ -179,7 +186,7 @@ export class RangeRepair {
     this.send(rest, this.differing, differs, (upTo) => this.push(hashes, hashes.indexOf(upTo, at) + 1));
   }
 
-  /** The peer has nothing: no lists are needed. */
+  /** Pushes all records from this hash on. The peer has nothing in the range, so no lists are compared. */
   private pushAll(from: number): void {
     const rest = { ...this.range, from };
     this.send(
@@ -193,7 +200,10 @@ export class RangeRepair {
     );
   }
 
-  /** Pushes records of a range that `isDue`, about as many as may be under way; `next` is told up to which hash. */
+  /**
+   * Pushes one batch of the records in the range that `isDue` accepts. `next` receives the last hash that the
+   * batch covered.
+   */
   private send(
     range: HashRange,
     wanted: Hashes | null,
@@ -218,7 +228,7 @@ export class RangeRepair {
       if (this.session.closed) return false;
       if (!isDue(hash, found)) return true;
       for (const one of found) {
-        // Of what is damaged there is nothing to give.
+        // A damaged record cannot be sent.
         if (one.record === UNKNOWN) continue;
         const isHead = headOf(one.record) !== undefined;
         if (!mayHaveSides(one.record)) send(one, isHead);

@@ -29,46 +29,58 @@ import {
 } from './wire.js';
 import { type Done, LISTED, type Worker } from './worker.js';
 
-/** Requests of one peer under way at once; more is nonsense. */
+/** Maximum number of open requests from one peer. More than that is a protocol error. */
 const MAX_OPEN = 64;
-/** An answer with records ends after so many bytes; the rest is asked for again. */
+/** A batch of records ends after this many bytes. The rest goes in the next batch. */
 export const RECORD_BYTES = 1 << 20;
-/** or so many of them, so that a pace is kept by small ones as well. */
+/** Maximum number of records in one batch, so that the throttle also works for small records. */
 export const RECORDS_AT_ONCE = 512;
-/** Whoever waits for an answer is told so often that it is being worked on. */
+/** Interval at which a waiting peer is told that its request is still being worked on. */
 const WORKING_EVERY_MS = 1000;
-/** A peer that was silent for so long has ended its session, and another may begin one. */
+/**
+ * If the peer being served is silent for this long, its session counts as ended and another peer may start
+ * one.
+ */
 const SESSION_ENDS_MS = 3000;
 
-/** Records that a peer pushes, until all are in our log. */
+/** The state of a batch of records that a peer pushes. It is kept until all of them are in the local log. */
 interface Push {
   received: number;
-  /** Said by the peer at the end; -1 before that. */
+  /** Number of records in the batch, which the peer announces at its end; -1 until then. */
   expected: number;
   taking: number;
   changed: number;
-  /** Records that could not be taken. */
+  /** Number of records that could not be merged. */
   failed: number;
-  /** What was taken may not have come into the log. */
+  /** True if a commit failed, so that merged records may be missing from the log. */
   doubtful: boolean;
   seq: number;
-  /** When the peer was told last that it is being worked on: large collections are fetched. */
+  /**
+   * When the peer was last told that the batch is still being worked on. Fetching large collections can take
+   * long.
+   */
   signAt: number;
 }
 
 interface PeerState {
-  /** Requests being worked on, with the time of the last sign of it. */
+  /** The requests being worked on, each with the time when the peer was last told so. */
   readonly open: Map<number, number>;
-  /** Those of them that wait to be read whole, for either worker. */
+  /**
+   * The open requests for all records of a range, queued separately for the repair worker and the stream
+   * worker.
+   */
   readonly whole: ReadonlyMap<Worker, AskedRanges>;
   readonly pushes: Map<number, Push>;
 }
 
-/** Keys that slots on the move have brought since the start: */
+/** Counts of the keys received for moving slots since the node started. */
 export interface StreamedKeys {
-  /** those this node had nothing of, */
+  /** Number of received keys for which this node had no record. */
   added: number;
-  /** and those it had another record of: written while they moved, or repaired. */
+  /**
+   * Number of received keys that changed an existing record, because they were written or repaired during the
+   * move.
+   */
   renewed: number;
 }
 
@@ -77,35 +89,38 @@ export function countStreamed(keys: StreamedKeys, taken: Taken): void {
   else if (taken === 'changed') keys.renewed++;
 }
 
-/** What the responder stands on. */
+/** The dependencies that repair sessions and the responder share. */
 export interface RepairGround {
   readonly store: RecordStore;
   readonly summaries: Summaries;
   readonly wire: Wire;
   readonly worker: Worker;
-  /** The same for slots on the move. */
+  /** The worker that runs the disk scans for moving slots. */
   readonly streamer: Worker;
   readonly streamed: StreamedKeys;
   readonly intake: Intake;
   readonly elapsed: () => number;
   readonly peerTime: PeerTime;
-  /** The trees tell of everything: they may be compared. */
+  /** Whether the Merkle trees cover all stored records, so that they can be compared with a peer's. */
   readonly ready: () => boolean;
-  /** Where they show nothing there is nothing. */
+  /** Whether an empty tree leaf proves that no record is stored there. */
   readonly exact: () => boolean;
-  /** What they said when the ring came to its present state. */
+  /** The slots' Merkle sums from the moment when the ring entered its current phase. */
   readonly past: TreeSnapshots;
   readonly shared: (peer: PeerId) => SharedSlots;
-  /** This node is a replica of the slot: it tells of it, and takes what it lacks. */
+  /**
+   * Whether this node is a replica of the slot. It answers repair requests and accepts records only for such
+   * slots.
+   */
   readonly isReplica: (slot: number) => boolean;
-  /** The slot comes to the peer, or goes from it. */
+  /** Whether the slot is moving to or from the peer. */
   readonly isMoving: (peer: PeerId, slot: number) => boolean;
 }
 
 /**
- * The answering side of a repair. It keeps no state of a session: the other side asks about trees, lists and records, and pushes
- * what we lack. One peer at a time, so that nobody is repaired from all sides at once; but whoever slots move to or from need not wait:
- * its throttle is one for all of them.
+ * The answering side of a repair. It keeps no session state: the peer asks for trees, key lists and records,
+ * and pushes the records that this node lacks. Only one peer is served at a time, so that a node is not
+ * repaired by all peers at once. Requests for moving slots are exempt, because they all share one throttle.
  */
 export class Responder {
   private readonly peers = new Map<PeerId, PeerState>();
@@ -114,7 +129,7 @@ export class Responder {
 
   constructor(
     private readonly ground: RepairGround,
-    /** Tells how many records of a peer have changed ours. */
+    /** Called with the number of local records that a peer's push has changed. */
     private readonly received: (peer: PeerId, changed: number) => void,
   ) {}
 
@@ -153,7 +168,7 @@ export class Responder {
     const { open } = state;
     if (open.size >= MAX_OPEN || open.has(request)) return false;
     const { wire, worker, streamer, isReplica, isMoving } = this.ground;
-    // The two do not know the same ring.
+    // The peer takes this node for a replica of the slot, so the two use different rings.
     if (!isReplica(range.slot)) return wire.sendEnd(peer, request, End.Cannot) >= 0;
     const isStream = isMoving(peer, range.slot);
     if (!isStream) this.engage(peer, Depth.Leaves);
@@ -162,14 +177,15 @@ export class Responder {
     if (what === Ask.All) {
       for (const old of state.whole.get(by)!.add({ request, range })) {
         open.delete(old.request);
-        // It may be of a session that still waits: a repair goes on beside a stream.
+        // Refuse the old request explicitly. Its session may still be waiting, since a repair and a stream
+        // can run together.
         wire.sendEnd(peer, old.request, End.Cannot);
       }
       this.answerWhole(peer, state, by);
       return true;
     }
     by.add((done) => {
-      // The peer may have gone meanwhile.
+      // The peer may have disconnected while the job was queued.
       if (this.peers.get(peer) !== state) return done(0, 0);
       const finish: Done = (bytes, records) => {
         open.delete(request);
@@ -182,7 +198,7 @@ export class Responder {
     return true;
   }
 
-  /** One walk at a time for each peer. */
+  /** Answers the peer's queued requests for whole ranges, with one disk scan at a time. */
   private answerWhole(peer: PeerId, state: PeerState, by: Worker): void {
     const whole = state.whole.get(by)!;
     if (whole.isBusy || whole.isEmpty) return;
@@ -200,7 +216,7 @@ export class Responder {
     });
   }
 
-  /** A record that the peer says we lack. */
+  /** Handles a record that the peer has pushed because this node lacks it. */
   onPushed(peer: PeerId, sent: SentRecord | Offer): boolean {
     const { pushes } = this.stateOf(peer);
     let push = pushes.get(sent.request);
@@ -229,13 +245,14 @@ export class Responder {
     return true;
   }
 
-  /** All records of a push were sent. */
+  /** Handles the peer's notice that it has sent all records of a push. */
   onPushEnd(peer: PeerId, request: number, records: number): boolean {
     const { pushes } = this.stateOf(peer);
     const push = pushes.get(request);
     if (push !== undefined && push.expected >= 0) return false;
     if (push === undefined || records !== push.received) {
-      // Of some it is not known any more what became of them: the peer was taken for dead meanwhile, and did not notice.
+      // This node took the peer for down in the middle of the push and dropped its state. The peer did not
+      // notice, so report that no record is confirmed.
       pushes.delete(request);
       return this.ground.wire.sendEnd(peer, request, End.Done, 0, 0) >= 0;
     }
@@ -260,7 +277,10 @@ export class Responder {
     }
   }
 
-  /** Whether the peer may go on: what leads to work is for one peer at a time. */
+  /**
+   * Returns whether the peer's request may be served. Requests at slot depth or deeper are served for one
+   * peer at a time.
+   */
   private engage(peer: PeerId, depth: number): boolean {
     if (depth < Depth.Slots) return true;
     const now = this.ground.elapsed();
@@ -292,7 +312,7 @@ export class Responder {
     }
   }
 
-  /** Which databases have anything of the slot, and the leaves of these. */
+  /** Writes a bit mask of the databases that have records in the slot, followed by their Merkle leaves. */
   private writeLeaves(out: Out, slot: number, databases: readonly number[]): void {
     const { trees } = this.ground.summaries;
     const used = databases.filter((db) => !trees.isEmpty(db, slot));
@@ -300,7 +320,10 @@ export class Responder {
     for (const db of used) this.writeSums(out, db, slot);
   }
 
-  /** See `readDiffering`. */
+  /**
+   * Writes the Merkle leaves of a database that the bit mask does not cover. `readDiffering` describes the
+   * format.
+   */
   private writeLaterLeaves(out: Out, db: number, slots: readonly number[]): void {
     for (const slot of slots) {
       if (this.ground.summaries.trees.isEmpty(db, slot)) continue;
@@ -327,7 +350,10 @@ export class Responder {
     });
   }
 
-  /** Reads these ranges, which lie together, in one walk; of as many as it has come to the peer is told how far they are answered. */
+  /**
+   * Reads these neighbouring ranges in one disk scan, and sends their records. For each range that the scan
+   * reached, the peer is told up to which hash the answer is complete.
+   */
   private answerRecords(
     peer: PeerId,
     asked: readonly AskedRange[],
@@ -338,7 +364,8 @@ export class Responder {
     const counts = asked.map(() => 0);
     let bytes = 0;
     let records = 0;
-    // Damaged ones, and large collections that two sides of a partition have changed.
+    // Records that must be loaded before they are sent: damaged ones, and large collections with concurrent
+    // versions.
     const unloaded: { readonly at: number; readonly entry: RecordEntry }[] = [];
     let last = asked.length - 1;
     let { to: upTo } = asked[last].range;
@@ -370,7 +397,8 @@ export class Responder {
           const offered = record != null ? sidesOf(record) : [];
           for (const one of offered) send(at, key, one, isLarge(one));
           if (record != null && offered.length === 0) send(at, key, record);
-          // The peer misses it, and knows that this was not all.
+          // Count the unreadable record without sending it, so that the peer knows that the answer is
+          // incomplete.
           if (record === undefined) counts[at]++;
           store.unpin(entry);
         }

@@ -13,14 +13,14 @@ import { GROUPS, type SharedSlots, SLOTS_PER_GROUP, type Sum, same } from './sha
 import { Depth, End, MAX_PLACES, type Offer, type SentRecord, type Wire } from './wire.js';
 import type { Job, Worker } from './worker.js';
 
-/** A step fails when nothing of its answer was heard for so long. */
+/** A session fails if the peer sends nothing in answer to a request for this long. */
 const SILENCE_MS = 10_000;
-/** Slots whose leaves are compared at once. */
+/** Number of slots whose Merkle leaves are requested in one message. */
 const SLOTS_AT_ONCE = 32;
-/** Ranges under way at once: enough to hide the way to a peer and back. */
+/** Number of ranges repaired concurrently, enough to hide the round trip to the peer. */
 const RANGES_AT_ONCE = 16;
 
-/** What an answer may bring; false from any of them: it makes no sense. */
+/** Handlers for the messages that can answer a request. Each returns false if the message is invalid. */
 export interface Answers {
   tree?(body: FrameReader): boolean;
   list?(list: RangeList): boolean;
@@ -28,19 +28,22 @@ export interface Answers {
   end?(records: number, number: number): boolean;
 }
 
-/** How far a session has come. */
+/** The progress counters of one repair session. */
 export class Progress {
   slotsCompared = 0;
-  /** Or to be looked at more closely. */
+  /** Number of slots that differ, including those whose leaves have yet to be compared. */
   slotsDiffering = 0;
   keysDiffering = 0;
   keysSent = 0;
   keysReceived = 0;
-  /** Keys that could not be read, sent, taken or written, */
+  /** Number of keys that could not be read, sent, merged or written. */
   keysFailed = 0;
-  /** and their slots. */
+  /** The slots that contain keys which could not be repaired. */
   readonly slotsFailed = new Set<number>();
-  /** Slots known to differ and not yet repaired, with the number of their leaves that do; 0: not looked at yet. */
+  /**
+   * The slots that differ and are not repaired yet, each with its number of differing leaves. The number is 0
+   * if the leaves have not been compared yet.
+   */
   readonly behind = new Map<number, number>();
 
   failed(slot: number, keys: number): void {
@@ -50,14 +53,17 @@ export class Progress {
   }
 }
 
-/** Whose lack is made good: that of this node (`pull`), that of the peer (`push`), or both. */
+/** The direction in which records are copied: to this node (`pull`), to the peer (`push`), or both. */
 export type Way = 'both' | 'pull' | 'push';
 
-/** What a session is for. */
+/** Says which slots a session repairs, and in which direction. */
 export interface SessionPlan {
-  /** null: all that both nodes are replicas of. */
+  /** The slots to repair, or null for all slots that both nodes replicate. */
   readonly slots: readonly number[] | null;
-  /** Slots are on the move: it goes by `stream-throttle`, which counts what is sent and what comes. */
+  /**
+   * True if the slots are moving between nodes. `stream-throttle` then limits the session, and counts both
+   * sent and received bytes.
+   */
   readonly isStream: boolean;
   readonly way: Way;
 }
@@ -66,13 +72,16 @@ interface Open extends PeerCall {
   readonly answers: Answers;
 }
 
-/** How a session ended: null, or why it could not go on. `refused`: the peer has no time now. */
+/**
+ * Called when a session ends. `failure` is null on success. `refused` means that the peer was busy or the
+ * session was aborted, so it may simply be retried.
+ */
 export type SessionEnd = (failure: string | null, refused: boolean) => void;
 
 /**
- * The asking side of a repair with one peer: compares trees from the top, then repairs what differs (Dynamo 4.7). It is led by
- * what the trees say at the moment of each question, so one that was broken off is simply begun again: what was repaired before
- * no longer differs.
+ * The asking side of a repair with one peer. It compares the Merkle trees from the root down, and then
+ * repairs what differs (Dynamo 4.7). Each request uses the trees as they are at that moment. So an
+ * interrupted session can simply start again, and skips what was already repaired.
  */
 export class Session {
   readonly progress = new Progress();
@@ -81,7 +90,7 @@ export class Session {
   private slots: number[] = [];
   private ranges: DifferingRange[] = [];
   private active = 0;
-  /** Leaves have been asked for. */
+  /** True while a request for Merkle leaves is waiting for its answer. */
   private comparing = false;
   private readonly worker: Worker;
 
@@ -106,7 +115,7 @@ export class Session {
     else this.repairSlots(slots);
   }
 
-  /** A record that was asked for came, and this became of it. */
+  /** Counts the outcome of merging a fetched record. */
   took(slot: number, taken: Taken): void {
     const { progress, plan, ground } = this;
     if (taken === 'failed') progress.failed(slot, 1);
@@ -117,7 +126,9 @@ export class Session {
 
   // --- questions and answers ---
 
-  /** Asks the peer; the session fails when it cannot be sent or is not answered in time. */
+  /**
+   * Sends a request to the peer. The session fails if the request cannot be sent or is not answered in time.
+   */
   ask(
     send: (wire: Wire, peer: PeerId, request: number) => number,
     answers: Answers,
@@ -128,7 +139,7 @@ export class Session {
     if (send(this.ground.wire, this.peer, request) === 0) this.fail('the peer cannot be sent to');
   }
 
-  /** Asks for records: in a stream not before its throttle allows it. */
+  /** Requests records from the peer. In a stream, the request first waits for the throttle. */
   askRecords(send: (wire: Wire, peer: PeerId, request: number) => number, answers: Answers): void {
     if (!this.plan.isStream) return this.ask(send, answers);
     this.work((done) => {
@@ -138,18 +149,21 @@ export class Session {
     });
   }
 
-  /** What so many records of a stream would take, going by those that came, in bytes. */
+  /**
+   * Estimates the size of this many records in bytes, from the records streamed so far. Returns Infinity if
+   * there were none.
+   */
   bytesOf(records: number): number {
     const { received, records: came } = this.worker;
     return came === 0 ? Number.POSITIVE_INFINITY : (records * received) / came;
   }
 
-  /** Queues work on the disk; skipped once the session is over. */
+  /** Queues a job that reads the disk. The job is skipped if the session has ended by its turn. */
   work(job: Job): void {
     this.worker.add((done) => (this.closed ? done(0, 0) : job(done)));
   }
 
-  /** Whether an answer to this is waited for. */
+  /** Whether this session is waiting for an answer to the request. */
   awaits(request: number): boolean {
     return this.open.get(this.peer, request) !== undefined;
   }
@@ -164,7 +178,7 @@ export class Session {
     return open === undefined || (open.answers.list?.(list) ?? false);
   }
 
-  /** `bytes`: of the message. */
+  /** Handles a record that was requested from the peer. `bytes` is the size of its message. */
   onRecord(sent: SentRecord | Offer, bytes: number): boolean {
     const open = this.open.get(this.peer, sent.request);
     if (open === undefined) return true;
@@ -193,12 +207,12 @@ export class Session {
     this.close(failure, false);
   }
 
-  /** It is nobody's fault, and may be begun again. */
+  /** Ends the session without counting it as a failure, so that it can be started again. */
   breakOff(reason: string): void {
     this.close(reason, true);
   }
 
-  /** Until when an answer that is waited for from now on has to come, or a sign of it. */
+  /** The deadline for the peer's next message about a request, counted from now. */
   private get patience(): number {
     return this.ground.peerTime.of(this.peer) + SILENCE_MS;
   }
@@ -210,7 +224,7 @@ export class Session {
     this.ended(failure, refused);
   }
 
-  // --- from the top ---
+  // --- comparing the trees, from the root down ---
 
   private askTree(depth: number, places: readonly number[], then: (body: FrameReader) => boolean): void {
     this.ask((wire, peer, request) => wire.sendTreeAsk(peer, request, depth, places), {
@@ -258,7 +272,10 @@ export class Session {
     this.repairSlots(differing);
   }
 
-  /** Of slots that go from here, those that the peer has had all of need no closer look: see `tree-snapshots.ts`. */
+  /**
+   * Repairs slots that move away from this node, but skips those whose records the peer already had in full
+   * (see `tree-snapshots.ts`).
+   */
   private skipHad(slots: readonly number[], others: readonly number[]): void {
     const some = slots.slice(0, MAX_PLACES);
     if (some.length === 0) return this.repairSlots(others);
@@ -318,7 +335,7 @@ export class Session {
       this.active++;
       this.repairRange(this, range, () => this.rangeDone(range));
     }
-    // The next slots are compared before the last ones are done, so that there is always work.
+    // Compare the next slots before the current ranges are finished, so that the session never idles.
     if (this.ranges.length < RANGES_AT_ONCE && !this.comparing && !this.closed) this.nextSlots();
   }
 
@@ -332,7 +349,7 @@ export class Session {
   }
 }
 
-/** So many sums to the end of the message; undefined when it has another length. */
+/** Reads `count` sums. Returns undefined unless they fill the rest of the message exactly. */
 function readSums(body: FrameReader, count: number): Sum[] | undefined {
   const sums = Array.from({ length: count }, () => ({ a: body.u32(), b: body.u32() }));
   return body.finished ? sums : undefined;

@@ -3,11 +3,14 @@ import { SLOTS } from '../../../storage/values/index.js';
 import type { Topology } from '../../ring/index.js';
 import type { PeerId } from '../../rpc/index.js';
 
-/** Slots are compared in groups before they are compared one by one. */
+/**
+ * Number of branches below the Merkle root. Each covers consecutive slots, which are compared one by one only
+ * if the branch differs.
+ */
 export const GROUPS = 128;
 export const SLOTS_PER_GROUP = SLOTS / GROUPS;
 
-/** A sum of the tree. */
+/** The 64-bit checksum of a Merkle tree node, in two halves. */
 export interface Sum {
   readonly a: number;
   readonly b: number;
@@ -19,9 +22,9 @@ export function same(one: Sum, other: Sum): boolean {
   return one.a === other.a && one.b === other.b;
 }
 
-/** The part of the trees that two nodes have in common: the slots both are replicas of. */
+/** The Merkle tree over the slots that both this node and a peer replicate. */
 export class SharedSlots {
-  /** 1 where both are. */
+  /** Indexed by slot: 1 if both nodes are replicas of the slot. */
   readonly has: Uint8Array;
   readonly count: number;
 

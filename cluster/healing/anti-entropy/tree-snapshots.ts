@@ -3,22 +3,23 @@ import { SLOTS } from '../../../storage/values/index.js';
 import { NOTHING, type Sum } from './shared-slots.js';
 
 /**
- * What the trees of this node's slots said at the moment when slots that had moved were others' to let go of.
+ * Remembers the Merkle sums of this node's slots from the moment when the old owners of moved slots began to
+ * drop them.
  *
- * Who has lost a slot takes no more writes, while its replicas go on: after seconds all of its rows look as if they differed, and would be listed and
- * sent, though none is needed. But if its sums are those that a replica had then, that replica has had all of it, and has it still, or what
- * has seen it.
+ * An old owner gets no more writes, while the replicas do. Within seconds its rows would seem to differ, and
+ * would be listed and sent needlessly. But if its sums equal those that a replica had at that moment, then
+ * the replica has all of its records, or newer versions of them.
  */
 export class TreeSnapshots {
   private sums: { readonly a: Uint32Array; readonly b: Uint32Array } | null = null;
 
   constructor(
     private readonly trees: SlotTrees,
-    /** The trees tell of everything, and nothing they told of can have been lost since. */
+    /** Whether the Merkle trees cover all records, and none of these records can have been lost since. */
     private readonly exact: () => boolean,
   ) {}
 
-  /** This node's own slots are these. */
+  /** Saves the current sums of the slots that `isReplica` marks. */
   take(isReplica: Uint8Array): void {
     const sums = { a: new Uint32Array(SLOTS), b: new Uint32Array(SLOTS) };
     for (let slot = 0; slot < SLOTS; slot++) {
@@ -33,7 +34,7 @@ export class TreeSnapshots {
     this.sums = null;
   }
 
-  /** NOTHING: it is not known. */
+  /** Returns the saved sum of the slot, or NOTHING if there is no reliable one. */
   of(slot: number): Sum {
     const { sums } = this;
     return sums === null || !this.exact() ? NOTHING : { a: sums.a[slot], b: sums.b[slot] };

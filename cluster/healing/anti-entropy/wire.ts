@@ -9,49 +9,58 @@ import {
 import { type CollectionChange, decodeChange, RecordSender } from '../../replication/index.js';
 import { type FrameReader, Message, type PeerId, type Transport } from '../../rpc/index.js';
 
-/** How far down the tree a question goes. The numbers are on the wire: frozen. */
+/**
+ * The level of the Merkle tree that a request asks for. The numbers are part of the wire format and must not
+ * change.
+ */
 export const Depth = {
   Root: 0,
   Groups: 1,
   Slots: 2,
   Leaves: 3,
-  /** Slots as they were when the present state of the ring began: see `tree-snapshots.ts`. */
+  /** Asks for the slots' sums from the start of the ring's current phase (see `tree-snapshots.ts`). */
   Past: 4,
 } as const;
 
-/** What is asked about a range of keys. The numbers are on the wire: frozen. */
+/** The kinds of request for a range of keys. The numbers are part of the wire format and must not change. */
 export const Ask = {
-  /** A list. */
+  /** Asks for the list of key hashes with their sums. */
   List: 0,
-  /** The records of some hashes. */
+  /** Asks for the records of the given hashes. */
   Some: 1,
-  /** All records: the asker has none. */
+  /** Asks for all records in the range. */
   All: 2,
 } as const;
 export type Ask = (typeof Ask)[keyof typeof Ask];
 
-/** What a `RepairEnd` says. The numbers are on the wire: frozen. */
+/** The kinds of `RepairEnd` message. The numbers are part of the wire format and must not change. */
 export const End = {
-  /** The records pushed with this request were all sent: say when they are in your log. */
+  /** The sender has pushed all records of this request. The receiver answers once it has logged them. */
   Pushed: 0,
-  /** The answer is complete: of so many records, and what did not come could not be read or sent. */
+  /**
+   * The answer is complete, and carries a count of records. If fewer arrived, the others could not be read or
+   * sent.
+   */
   Done: 1,
-  /** Not yet, but wait: it is being worked on. */
+  /** The request is still being worked on, so the asking node should keep waiting. */
   Working: 2,
-  /** There will be no answer now; later perhaps. */
+  /** The request is refused. A later attempt may succeed. */
   Cannot: 3,
 } as const;
 export type End = (typeof End)[keyof typeof End];
 
-/** Places (groups or slots) asked about in one message, at most; an answer about them has some 130 KB. */
+/** Maximum number of tree branches or slots in one request. The answer is then about 130 KB. */
 export const MAX_PLACES = 128;
-/** Hashes of keys in one message, at most. */
+/** Maximum number of key hashes in one message. */
 export const MAX_HASHES = 4096;
 
-/** A record on its way, as it stands in a message. */
+/** The contents of a message that carries one record. */
 export interface SentRecord {
   readonly request: number;
-  /** It was not asked for: the sender's tree said that we lack it. */
+  /**
+   * True if the receiver did not request the record: the sender's tree comparison showed that the receiver
+   * lacks it.
+   */
   readonly pushed: boolean;
   readonly db: number;
   readonly slot: number;
@@ -59,20 +68,26 @@ export interface SentRecord {
   readonly record: KeyRecord;
 }
 
-/** Of a large collection only which versions there are: it is fetched by who lacks any of them. */
+/**
+ * Announces the versions of a large collection without its elements. The receiver fetches the collection if
+ * it lacks any of them.
+ */
 export type Offer = Omit<SentRecord, 'record'> & { readonly record: CollectionChange };
 
 export function isOffer(sent: SentRecord | Offer): sent is Offer {
   return 'differences' in sent.record;
 }
 
-/** Bytes that went to each peer and came from it, for repair alone. */
+/** Bytes of repair traffic sent to and received from one peer. */
 export class PeerBytes {
   sent = 0;
   received = 0;
 }
 
-/** The messages of anti-entropy, written and read. Every `send` returns the bytes it took, 0 when it could not be sent. */
+/**
+ * Writes and reads the messages of anti-entropy. Each `send` method returns the size of the message in bytes,
+ * or 0 if it could not be sent.
+ */
 export class Wire {
   private readonly sender: RecordSender;
   private readonly bytesOf: PeerBytes[] = [];
@@ -133,7 +148,7 @@ export class Wire {
     return encoded === undefined ? 0 : this.sendKeyed(peer, Message.RepairRecord, sent, encoded);
   }
 
-  /** The record holds a large collection, or the head of one. */
+  /** Sends only the versions of a record that holds a large collection or its head record. */
   sendOffer(peer: PeerId, sent: SentRecord): number {
     const encoded = this.sender.offer(sent.record, fnv1a(sent.key));
     return this.sendKeyed(peer, Message.RepairOffer, sent, encoded);
@@ -176,7 +191,7 @@ export class Wire {
     return bytes;
   }
 
-  /** The rest of a `RepairRecord` or a `RepairOffer`; undefined when it is garbled. */
+  /** Parses the rest of a `RepairRecord` or `RepairOffer` message. Returns undefined if it is malformed. */
   readRecord(type: number, request: number, body: FrameReader): SentRecord | Offer | undefined {
     const pushed = body.u8() === 1;
     const db = body.u8();
@@ -194,10 +209,13 @@ export class Wire {
   }
 }
 
-/** What a message is written with. */
+/** The writer that builds a message for a peer. */
 export type Out = NonNullable<ReturnType<Transport['writer']>>;
 
-/** The rest of a `RangeList`: in order of the hashes, none beyond its end; undefined when it is garbled. */
+/**
+ * Parses the rest of a `RangeList` message. Returns undefined if it is malformed, or if its hashes are out of
+ * order or beyond the list's end.
+ */
 export function readList(body: FrameReader): RangeList | undefined {
   const end = body.u32();
   const hashes: number[] = [];

@@ -1,45 +1,50 @@
-/** Whether anything may be done now, and what was: `TokenBucket`, `StreamPace`. What was taken in advance may be given back: less than nothing. */
+/**
+ * A rate limiter, such as `TokenBucket` or `StreamPace`. `open` says whether work may start, and `take`
+ * charges for work. A negative amount refunds an advance charge.
+ */
 export interface Throttle {
   open(elapsedMs: number): boolean;
   take(bytes: number, records: number): void;
 }
 
-/** What a record costs that is only told of: as much as this part of one that is sent, or taken. */
+/** The cost of listing a record's hash, as a fraction of the cost of sending or storing the record. */
 export const LISTED = 1 / 8;
-/** A large record counts as one for each so many bytes. */
+/** The throttle counts a large record as one record for every this many bytes. */
 const BYTES_PER_RECORD = 4096;
-/** A job, and an answer, are thought to have so many records before there was any. */
+/** The number of records assumed for a job or an answer until a real one has been measured. */
 const FIRST_RECORDS = 32;
-/** How many jobs the usual goes by, about. */
+/** The moving average of records per job covers about this many jobs. */
 const JOBS = 8;
 
-/** To be called once, with what was sent. */
+/** A job calls this exactly once, with the bytes and records that it has sent. */
 export type Done = (bytes: number, records: number) => void;
 export type Job = (done: Done) => void;
 
 /**
- * All walking over the disk that repair does, `width` walks at a time, and none is begun while more was sent than the throttle allows:
- * so a repair takes so many readers' share of the disk at most, and clients are served beside it. What is under way when the throttle closes
- * still ends.
+ * Runs the disk scans of repair, at most `width` at a time, so that the disk can still serve clients. No scan
+ * starts while the throttle is exceeded, but running scans finish.
  *
- * A job is charged for when it begins, with what jobs usually take, and what is asked for when it is asked for. Otherwise all that begin while the
- * throttle is open would go together, and owe for a long time.
+ * Jobs and requests for records are charged in advance, at their average cost. Otherwise many would start
+ * together while the throttle is open, and the debt would then block it for a long time.
  */
 export class Worker {
-  /** All bytes that its jobs have sent, */
+  /** Total bytes that this worker's jobs have sent. */
   sent = 0;
-  /** and those that came and count as well. */
+  /** Total bytes received that were charged to the throttle. */
   received = 0;
-  /** These are so many records. */
+  /** Number of received records that were charged to the throttle. */
   records = 0;
   private readonly jobs: Job[] = [];
-  /** The next pieces of large records, to be asked for. */
+  /** Callbacks that request the next piece of a large record. They wait here for the throttle. */
   private readonly pieces: (() => void)[] = [];
   private running = 0;
   private stopped = false;
-  /** Records of a job that had any. */
+  /** Moving average of the records per job. Jobs without records are not counted. */
   private usual = FIRST_RECORDS;
-  /** How often records were asked for, how many came, and how many were charged for and have not come. */
+  /**
+   * Number of requests for records. `came` counts the records received, and `expected` those charged in
+   * advance that have yet to arrive.
+   */
   private asked = 0;
   private came = 0;
   private expected = 0;
@@ -59,7 +64,7 @@ export class Worker {
     this.run();
   }
 
-  /** Goes on if the throttle allows it: called now and then. */
+  /** Starts queued work as far as the throttle allows. Must be called periodically. */
   run(): void {
     while (this.pieces.length > 0 && !this.stopped && this.throttle.open(this.elapsed()))
       this.pieces.shift()!();
@@ -79,14 +84,17 @@ export class Worker {
     }
   }
 
-  /** A piece of so many bytes came: `next` asks for the next one, when the throttle allows it. */
+  /**
+   * Charges for a received piece of a large record, and calls `next` to request the following piece once the
+   * throttle allows it.
+   */
   goOn(bytes: number, next: () => void): void {
     this.charge(bytes);
     this.pieces.push(next);
     this.run();
   }
 
-  /** Records are asked for: as many as usually come count from now on. */
+  /** Charges the throttle in advance for a request, with the average number of records per answer. */
   expect(): void {
     const records = this.asked === 0 ? FIRST_RECORDS : this.came / this.asked;
     this.asked++;
@@ -94,7 +102,7 @@ export class Worker {
     this.throttle.take(0, records);
   }
 
-  /** The throttle is to count a record that came as well, unless it has. */
+  /** Charges the throttle for a received record, less what was charged for it in advance. */
   charge(bytes: number): void {
     const counted = Math.max(1, bytes / BYTES_PER_RECORD);
     const known = Math.min(counted, this.expected);
