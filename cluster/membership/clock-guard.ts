@@ -1,25 +1,29 @@
 import type { Log } from '../environment.js';
 
-/** A round trip that took longer measures nothing, ms. */
+/** A round trip longer than this many ms is too imprecise to measure a peer's clock, and is ignored. */
 const MAX_ROUND_TRIP_MS = 5000;
-/** One that took no longer shows also that our clock was not set meanwhile, however small the allowed drift, ms. */
+/**
+ * A round trip within this many ms also shows that the local clock was not set during it, however small
+ * `max-clock-drift` is.
+ */
 const QUICK_MS = 250;
-/** What a refusal over a clock says. */
+/** Matches the reason with which a peer refuses this node for its clock, and captures the offset. */
 const REFUSAL = /^clock off by (-?\d{1,15}) ms/;
 
 /**
- * Keeps nodes away whose clock is further off ours than `max-clock-drift`: expiry and the order of concurrent versions go by
- * clocks, and a hybrid clock follows the fastest.
+ * Refuses nodes whose clock differs from the local one by more than `max-clock-drift`. Expiry and the order
+ * of concurrent versions depend on clocks, and hybrid clocks follow the fastest one.
  *
- * A greeting was written before it is read, nobody knows how long before: one that is ahead proves a clock wrong, one that is
- * behind only raises the question. A round trip answers it (Cristian 1989): their reading against the middle of ours, in doubt
- * by half of what it took. Who was found off has to show the right time in its greeting before it is let in again.
+ * A greeting may have been delayed for any time. So a timestamp in the future proves that a clock is wrong,
+ * but one in the past does not. A round trip decides that (Cristian 1989): the peer's reading is compared
+ * with the midpoint of the trip, with an uncertainty of half its duration. A refused node is admitted again
+ * only when its greeting shows the right time.
  */
 export class ClockGuard {
-  /** By bus address: by how much the clock was off, ms. */
+  /** The nodes whose clocks are too far off: their offsets in ms, by bus address. */
   private readonly off = new Map<string, number>();
   private readonly agreeing = new Set<string>();
-  /** Found off by a clock of ours that was set since. */
+  /** Addresses of the nodes whose clocks were found to be off before the local clock was last set. */
   private readonly foundBefore = new Set<string>();
 
   constructor(
@@ -28,35 +32,41 @@ export class ClockGuard {
     private readonly log: Log,
   ) {}
 
-  /** By how much the node's clock is off, ms; 0 when nothing is known to be wrong with it. */
+  /** Returns the offset of the node's clock in ms, or 0 if it is not known to exceed the allowed drift. */
   offBy(address: string): number {
     return this.off.get(address) ?? 0;
   }
 
-  /** Whether the node's clock was found off since `ownWasSet`. */
+  /** Whether the node's clock was found to be off since the local clock was last set. */
   disagrees(address: string): boolean {
     return this.off.has(address) && !this.foundBefore.has(address);
   }
 
-  /** Whether a round trip has shown, since `ownWasSet`, that the node has the same time as this one. */
+  /** Whether a round trip has shown, since the local clock was last set, that the node has the same time. */
   agrees(address: string): boolean {
     return this.agreeing.has(address);
   }
 
-  /** Our own clock was set: what others had to say of it is void. */
+  /** Reports that the local clock was set, which makes earlier comparisons with other clocks invalid. */
   ownWasSet(): void {
     for (const address of this.off.keys()) this.foundBefore.add(address);
     this.agreeing.clear();
   }
 
-  /** By how much our own clock is off, judged by the others; 0 unless most of them, two at least, disagree with it. */
+  /**
+   * Estimates the offset of the local clock in ms. Returns 0 unless most of the other nodes, and at least
+   * two, disagree with it.
+   */
   ownOffBy(others: number): number {
     if (this.off.size < 2 || this.off.size * 2 <= others) return 0;
     const offsets = [...this.off.values()].sort((a, b) => a - b);
     return -offsets[offsets.length >> 1];
   }
 
-  /** Why a node that shows this clock in its greeting cannot be talked to; null when it can. */
+  /**
+   * Checks the clock reading in a node's greeting. Returns the reason to refuse the node, or null if the
+   * reading is acceptable.
+   */
   greeted(address: string, theirs: number): string | null {
     const offset = theirs - this.now();
     const limit = this.maxDriftMs();
@@ -64,21 +74,27 @@ export class ClockGuard {
     return isOff ? this.refuse(address, offset) : null;
   }
 
-  /** The node's clock showed `theirs` between `askedAt` and now; why it cannot be talked to, or null. */
+  /**
+   * Checks a clock reading that the node took between `askedAt` and now. Returns the reason to disconnect it,
+   * or null.
+   */
   measured(address: string, theirs: number, askedAt: number): string | null {
     const now = this.now();
     const took = now - askedAt;
-    // Our own clock was set meanwhile, or we were stopped.
+    // The local clock was set during the round trip, or this process was paused.
     if (took < 0 || took > MAX_ROUND_TRIP_MS) return null;
     const offset = Math.round(theirs - (askedAt + now) / 2);
     if (Math.abs(offset) - took / 2 > this.maxDriftMs()) return this.refuse(address, offset);
-    // Had our clock been set meanwhile, it would have taken longer.
+    // A short round trip also proves that the local clock was not set during it.
     if (took <= Math.max(this.maxDriftMs(), QUICK_MS)) this.agreeing.add(address);
     if (this.off.delete(address)) this.log.info({ address }, 'the clock of a node is right again');
     return null;
   }
 
-  /** A node has refused us; if it was for our clock, then its own is off ours by as much the other way. */
+  /**
+   * Handles a refusal by another node. If the reason is this node's clock, the other node is recorded with
+   * the opposite offset.
+   */
   refusedBy(address: string, reason: string): void {
     const offset = REFUSAL.exec(reason)?.[1];
     if (offset !== undefined) this.refuse(address, -Number(offset));

@@ -2,9 +2,12 @@ import type { DialOutcome, NodeIdHex, Transport } from '../rpc/index.js';
 import type { Greeting } from './greeting.js';
 import type { Membership } from './membership.js';
 
-/** Which addresses are dialled: those of the ring's members, and, while some have not been met, all where these may have moved to. */
+/**
+ * Decides which addresses this node dials: those of the ring's members and, while some member has not been
+ * met, all addresses to which it may have moved.
+ */
 export class DialList {
-  /** Who answered at an address last. */
+  /** For each dialled address, the id of the node that last answered there. */
   private readonly ledTo = new Map<string, NodeIdHex>();
 
   constructor(
@@ -12,23 +15,30 @@ export class DialList {
     private readonly transport: Pick<Transport, 'connect' | 'forget'>,
   ) {}
 
-  /** To be called when somebody was met, or the ring is another. */
+  /** Dials all wanted addresses. Call it after a node was met or the ring has changed. */
   dial(): void {
     const { membership } = this;
     const own = membership.ring === undefined ? undefined : membership.ownName;
     for (const address of membership.known) if (address !== own) this.transport.connect(address);
     if (own === undefined || membership.missing.length === 0) return;
-    // What was this node's address may be another's today.
+    // Also dial this node's name in the ring and the other seeds, since a missing member may have moved to
+    // one of those addresses.
     for (const address of [own, ...membership.strays]) this.transport.connect(address);
   }
 
-  /** A node was let in. If this one is a copy from before it had peers, it dials nobody; but only a dialler hears why it is refused. */
+  /**
+   * Dials back an admitted node with a newer ring if this node knows no peers. This node may run on a copy
+   * from before it had peers, and only the dialling side learns why it is refused.
+   */
   greeted({ epoch, busAddress }: Greeting): void {
     const { ring, known } = this.membership;
     if (ring !== undefined && known.length === 1 && epoch > ring.epoch) this.transport.connect(busAddress);
   }
 
-  /** Dialling an address has ended. Where nobody is who is looked for it is not tried again: another cluster may be there one day. */
+  /**
+   * Handles the outcome of dialling an address. A failed address at which no member is expected is not
+   * dialled again, since another cluster may use it later.
+   */
   ended(address: string, outcome: DialOutcome): void {
     if (outcome.kind === 'up') this.ledTo.set(address, outcome.nodeId);
     else if (this.isNeedless(address)) this.transport.forget(address);

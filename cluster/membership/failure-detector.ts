@@ -2,39 +2,50 @@ import type { Random } from '../environment.js';
 import { grown, type PeerId, type RequestNumbers, sample } from '../rpc/index.js';
 import { PhiDetector } from './phi-detector.js';
 
-/** Others are asked about a peer from this phi on: the answer is there when it would be suspected. */
+/**
+ * Indirect probes of a peer start at this phi, so that their answers have arrived by the time the peer
+ * becomes suspect.
+ */
 const ASK_PHI = 1;
-/** Members asked whether they hear a silent peer (SWIM's k). */
+/** Number of members that are asked to probe a silent peer (SWIM's k). */
 const ASKED = 3;
-/** How long an answer may take. */
+/** How long to wait for the answers to an indirect probe. */
 const ANSWER_MS = 500;
-/** From one question about a peer to the next. */
+/** Time between two indirect probes of the same peer. */
 const ASK_AGAIN_MS = 1000;
-/** A silent peer about which nobody can be asked is held down after so long. */
+/** If there is no other member to ask, an unreachable peer is declared down after this long. */
 const ALONE_MS = 10_000;
-/** A member that has just been let into the ring may be connected with some and not yet with others; nobody is asked about it for so long. */
+/**
+ * A new member is not probed indirectly for this long, because it may not have connected to all members yet.
+ */
 const NEWCOMER_MS = 3000;
-/** Signs of life, each in a tick of its own, after which a silent peer is trusted again. */
+/** A silent peer is used again after it has been heard in this many separate ticks. */
 const SIGNS_OF_RETURN = 2;
 
-/** What the detector asks and tells. */
+/** The callbacks through which the failure detector observes peers, sends probes and reports its verdicts. */
 export interface DetectorEffects {
-  /** A count that rises with everything that arrives from the peer; it may begin anew with a connection. */
+  /**
+   * Returns a counter that rises whenever anything arrives from the peer. It may restart with a new
+   * connection.
+   */
   signs(peer: PeerId): number;
-  /** Begins, or stops, to be used. */
+  /** Called when the peer becomes usable for requests, or stops being usable. */
   usable(peer: PeerId, is: boolean): void;
-  /** To be told to the peer itself: whether it is heard here. */
+  /** Called when this node starts or stops hearing the peer, so that the peer can be told. */
   hearing(peer: PeerId): void;
-  /** Asks the peer itself for a sign. */
+  /** Sends the peer a direct probe, which asks for a sign of life. */
   probe(peer: PeerId, number: number): void;
   /** Asks `helper` to probe `target`. */
   askFor(helper: PeerId, target: PeerId, number: number): void;
-  /** Nobody hears it. */
+  /** Declares the peer down, because no member that was asked can hear it. */
   down(peer: PeerId): void;
   isDown(peer: PeerId): boolean;
 }
 
-/** A question about a peer that is not heard. No `PeerCall`: several members answer it, some twice, and silence is a result. */
+/**
+ * An indirect probe of a silent peer. It is not a `PeerCall`, because several members answer it, some twice,
+ * and silence is a result too.
+ */
 interface IndirectProbe {
   readonly number: number;
   readonly peer: PeerId;
@@ -45,30 +56,31 @@ interface IndirectProbe {
 }
 
 /**
- * Whom this node can use. A peer is usable while it is connected, heard, and hears us:
+ * Decides which peers this node can use. A peer is usable while it is connected and the two nodes hear each
+ * other.
+ * - A lost connection makes a peer unusable at once. Silence does so by phi accrual (Hayashibara 2004), after
+ *   about a second.
+ * - A peer that reports that it cannot hear this node (a one-way cut) gets no requests, since it would not
+ *   receive them.
+ * - A peer is declared *down* only if other members cannot hear it either (SWIM's indirect probes).
  *
- * - a lost connection makes it unusable at once; silence does by phi (Hayashibara 2004), about a second after its last sign;
- * - a peer that says it does not hear us (a wire cut one way) gets no requests: it would not see them;
- * - it is held *down*, which is a statement about the peer and not about our wire, only when others that were asked do not
- *   hear it either (SWIM's indirect probes).
- *
- * Self-doubt (Lifeguard, Dadgar et al. 2018): time is counted in ticks of our own. A node that was stopped, or is too busy to
- * tick in time, has lived through less time than the others and accuses nobody of its own absence.
+ * Time is counted in this node's own ticks (Lifeguard, Dadgar et al. 2018). So a node that was paused, or was
+ * too busy to tick, does not blame its peers for the gap.
  */
 export class FailureDetector {
   private readonly phi: PhiDetector;
-  /** What this node has lived through, ms. */
+  /** The detector's clock in ms. It advances only with ticks, so it excludes this node's own pauses. */
   private awake = 0;
-  /** Who is to be judged at all. */
+  /** Indexed by peer: 1 if the peer is a member that the detector monitors. */
   private watched = new Uint8Array();
   private connected = new Uint8Array();
   private silent = new Uint8Array();
-  /** It says that it does not hear us. */
+  /** Indexed by peer: 1 if the peer reports that it cannot hear this node. */
   private deaf = new Uint8Array();
   private used = new Uint8Array();
-  /** Since when it is not usable. */
+  /** Indexed by peer: when it became unusable. */
   private lostAt = new Float64Array();
-  /** Until then nobody is asked about it. */
+  /** Indexed by peer: the time before which it is not probed indirectly. */
   private sparedUntil = new Float64Array();
   private signCounts = new Float64Array();
   private returning = new Uint8Array();
@@ -77,9 +89,9 @@ export class FailureDetector {
 
   constructor(
     private readonly options: {
-      /** From tick to tick, ms. */
+      /** Time between two ticks, in ms. */
       readonly tickMs: number;
-      /** A connected peer that has nothing to say is heard so often, ms. */
+      /** Interval at which an idle connected peer sends heartbeats, in ms. */
       readonly heartbeatMs: number;
       readonly threshold: () => number;
       readonly random: Random;
@@ -90,16 +102,16 @@ export class FailureDetector {
     this.phi = new PhiDetector(options.heartbeatMs);
   }
 
-  /** The peer is a member from now on. If its link is up already, `linkUp` comes now. */
+  /** Starts to monitor a new member. If it is already connected, the caller must call `linkUp` next. */
   watch(peer: PeerId): void {
     this.makeRoom(peer + 1);
     this.watched[peer] = 1;
     this.lostAt[peer] = this.awake;
-    // In the beginning everybody has been tried.
+    // Members known at startup get no grace period, because the node has already tried to reach them.
     this.sparedUntil[peer] = this.awake === 0 ? 0 : this.awake + NEWCOMER_MS;
   }
 
-  /** The peer is no member any more: whether it is heard or not is nobody's business, and is not told. */
+  /** Stops monitoring a peer that has left the ring, without reporting it as unusable. */
   unwatch(peer: PeerId): void {
     this.watched[peer] = 0;
     this.connected[peer] = 0;
@@ -128,12 +140,12 @@ export class FailureDetector {
     return this.used[peer] === 1;
   }
 
-  /** Something arrives from it, as far as we know: it is alive, whether or not it hears us. */
+  /** Whether the peer is connected and messages arrive from it. It may still be unable to hear this node. */
   hears(peer: PeerId): boolean {
     return this.connected[peer] === 1 && this.silent[peer] === 0;
   }
 
-  /** Connected, but nothing comes through. */
+  /** Whether the peer is connected but has fallen silent. */
   missesSigns(peer: PeerId): boolean {
     return this.connected[peer] === 1 && this.silent[peer] === 1;
   }
@@ -142,7 +154,7 @@ export class FailureDetector {
     return this.watched[peer] === 1 ? this.phi.phi(peer, this.awake) : 0;
   }
 
-  /** Usable peers, in no order. */
+  /** Returns the peers that this node can send requests to, in no particular order. */
   usablePeers(): PeerId[] {
     const list: PeerId[] = [];
     for (let peer = 0; peer < this.used.length; peer++) if (this.used[peer] === 1) list.push(peer);
@@ -156,7 +168,7 @@ export class FailureDetector {
     return list;
   }
 
-  /** There is a connection that works both ways: its handshake has just shown it. */
+  /** Marks the peer as connected. The handshake has just shown that the connection works both ways. */
   linkUp(peer: PeerId): void {
     if (this.watched[peer] !== 1) return;
     this.phi.greet(peer, this.awake);
@@ -174,13 +186,16 @@ export class FailureDetector {
     this.probeIndirectly(peer);
   }
 
-  /** The peer says whether it hears us. */
+  /** Records the peer's report of whether it can hear this node. */
   heardBy(peer: PeerId, hears: boolean): void {
     this.deaf[peer] = hears ? 0 : 1;
     this.judge(peer);
   }
 
-  /** An answer to a probe: `heard` by the peer itself or by a member that asked it. False: it is none of ours, or old. */
+  /**
+   * Records an answer to a probe. `heard` means that the probed peer responded, directly or through another
+   * member. Returns false if the number belongs to no open probe of this detector.
+   */
   answered(number: number, heard: boolean): boolean {
     const indirect = this.byNumber.get(number);
     if (indirect === undefined) return false;
@@ -189,12 +204,12 @@ export class FailureDetector {
     return true;
   }
 
-  /** Whether another member may be told that the peer is alive; a doubt is no. */
+  /** Whether this node can confirm to another member that the peer is alive. In case of doubt it cannot. */
   vouchesFor(peer: PeerId): boolean {
     return this.hears(peer) && this.phiOf(peer) < ASK_PHI;
   }
 
-  /** Once every `tickMs`. */
+  /** Advances the detector's clock and checks all peers. Call it once every `tickMs`. */
   tick(): void {
     this.awake += this.options.tickMs;
     const threshold = this.options.threshold();
@@ -237,7 +252,10 @@ export class FailureDetector {
     this.effects.usable(peer, usable);
   }
 
-  /** Puts the question whether anybody hears the peer, or draws the conclusion from the answers. */
+  /**
+   * Starts an indirect probe of the peer, or declares the peer down if the answers to the running probe
+   * justify that.
+   */
   private probeIndirectly(peer: PeerId): void {
     if (this.effects.isDown(peer) || this.awake < this.sparedUntil[peer]) return;
     const indirect = this.indirectProbes.get(peer);
@@ -254,7 +272,8 @@ export class FailureDetector {
 
   private condemned({ peer, asked, unheard }: IndirectProbe): boolean {
     if (unheard > 0) return true;
-    // Nobody answered: perhaps it is us who are cut off.
+    // If members were asked and none answered, this node may be the one that is cut off, so it accuses no
+    // peer.
     return asked === 0 && this.awake - this.lostAt[peer] >= ALONE_MS;
   }
 

@@ -5,28 +5,43 @@ import type { Greeting } from './greeting.js';
 
 export const MARKS_ROW = metaKey('folder marks');
 
-/** Identities remembered. The one with the lowest mark goes first. */
+/** Maximum number of node ids whose marks are kept. The lowest mark is dropped first. */
 const MAX_MARKS = 4096;
 
-/** What is known of tombstones that were forgotten. Merging takes the higher of each number. */
+/**
+ * A summary of the tombstones that the cluster has forgotten. Two summaries merge by taking the maximum of
+ * each number.
+ */
 export interface Forgotten {
-  /** None of them was above this reading of the hybrid clock. */
+  /** The highest hybrid clock reading of any forgotten tombstone. */
   readonly upTo: number;
-  /** By node id: a folder with a lower mark may hold a value that one of them had deleted. */
+  /**
+   * The mark that each node's folder must have, by node id. A folder with a lower mark may hold a value that
+   * a forgotten tombstone had deleted.
+   */
   readonly marks: Readonly<Record<string, number>>;
-  /** When all replicas of a slot last lost their data, Unix ms. That they lack a key of an earlier folder proves no delete. */
+  /**
+   * When all replicas of some slot last lost their data, in Unix ms. If they lack a key of an earlier folder,
+   * that does not prove a delete.
+   */
   readonly lostAt?: number;
 }
 
 export interface SavedMarks extends Forgotten {
   readonly nodeId: string;
-  /** The mark of this folder. */
+  /** The mark of this node's own data folder. */
   readonly mark: number;
-  /** The node has deleted keys without tombstones while it was alone, and `marks` does not say so yet. */
+  /**
+   * True if the node deleted keys without tombstones while it had no peers, and `marks` does not reflect that
+   * yet.
+   */
   readonly wasAlone?: boolean;
 }
 
-/** What a node with an old folder is told: the mark that it lacks, and `Forgotten.upTo`. */
+/**
+ * The information that a node with an old folder receives: the mark that its folder should have, and
+ * `Forgotten.upTo`.
+ */
 export interface Shortfall {
   readonly mark: number;
   readonly upTo: number;
@@ -35,15 +50,20 @@ export interface Shortfall {
 /**
  * Recognises a copy of a data folder that is older than a forgotten tombstone, whenever the copy was taken.
  *
- * A member raises and syncs its folder's *mark* before it agrees that tombstones are forgotten. Each member notes the marks of all, no
- * later than it drops the tombstones. Marks follow the clock, so a restored folder does not repeat those of its abandoned future.
+ * Each folder has a *mark*, a number that its node raises and syncs before it agrees to forget tombstones.
+ * Each member records the marks of all members, at the latest when it drops the tombstones. Marks follow the
+ * clock, so a restored folder does not reuse marks that its node had reached before the restore.
  *
- * Promise: a folder whose mark is not below the noted one holds nothing that a forgotten tombstone had deleted.
+ * Promise: a folder whose mark is at least the recorded one holds nothing that a forgotten tombstone had
+ * deleted.
  */
 export class FolderMarks {
-  /** This process has started on an old folder, which is yet to be cleaned (`healing/old-folder.ts`). */
+  /**
+   * True if this process started on an old folder whose deleted keys have not been removed yet
+   * (`healing/old-folder.ts`).
+   */
   isCleaning: boolean;
-  /** A peer has said that this folder is old. The process is about to end. */
+  /** True once a peer has reported that this folder is old. The process is then about to end. */
   isRefused = false;
   mark: number;
   upTo: number;
@@ -66,12 +86,15 @@ export class FolderMarks {
     this.isCleaning = isOldFolder(saved);
   }
 
-  /** An old folder has given up its votes, and its proposals could bring deleted keys back. */
+  /**
+   * Whether the saved proposals must be discarded. An old folder has given up its votes, and its proposals
+   * could bring deleted keys back.
+   */
   static voidsProposals(saved: SavedMarks | undefined): boolean {
     return isOldFolder(saved);
   }
 
-  /** The node must not serve. */
+  /** True while the node must not serve, because its data folder is old. */
   get holdsNode(): boolean {
     return this.isCleaning || this.isRefused;
   }
@@ -80,28 +103,37 @@ export class FolderMarks {
     return { upTo: this.upTo, marks: Object.fromEntries(this.marks), lostAt: this.lostAt };
   }
 
-  /** This folder may hold the only copies of keys. */
+  /**
+   * Whether this folder dates from before all replicas of some slot lost their data. It may then hold the
+   * only copies of keys.
+   */
   get predatesLoss(): boolean {
     return this.mark < this.lostAt;
   }
 
-  /** For this node's greeting. */
+  /** The fields about this folder that go into the node's greeting. */
   get told(): Pick<Greeting, 'mark' | 'cleaning'> {
     return { mark: this.mark || undefined, cleaning: this.isCleaning || undefined };
   }
 
-  /** The mark that the folder of that node must have. */
+  /** Returns the lowest mark that this node id's folder may have without counting as old. */
   markOf(nodeId: string): number {
     return this.marks.get(nodeId) ?? 0;
   }
 
-  /** Why this node cannot be let in; null when it can. One that cleans its folder serves nobody, and needs its peers. */
+  /**
+   * Returns the reason to refuse a node whose folder is old, or null. A node that is cleaning its folder is
+   * admitted, because it serves no requests and needs its peers.
+   */
   objection({ nodeId, mark = 0, cleaning }: Pick<Greeting, 'nodeId' | 'mark' | 'cleaning'>): string | null {
     if (cleaning === true || mark >= this.markOf(nodeId)) return null;
     return `its data folder may hold keys that were deleted since: mark ${this.markOf(nodeId)}, up to ${this.upTo}`;
   }
 
-  /** Raises this folder's mark. It is synced, with all that was put before, when `done` is called without an error. */
+  /**
+   * Raises this folder's mark. When `done` is called without an error, the mark and all earlier writes are
+   * synced.
+   */
   advance(done: (error: Error | null, mark: number) => void): void {
     if (this.holdsNode) return done(new Error('the data folder is old'), 0);
     const mark = this.nextMark(this.mark);
@@ -109,13 +141,19 @@ export class FolderMarks {
     this.save(true, (error) => done(error, mark));
   }
 
-  /** What this folder lacks by a peer's knowledge, unless that is being made up for. */
+  /**
+   * Returns the shortfall if a peer's marks show that this folder is old. Returns undefined if it is not old,
+   * or is already being cleaned.
+   */
   shortfallBy({ upTo, marks }: Forgotten): Shortfall | undefined {
     const mark = marks[this.nodeId] ?? 0;
     return mark > this.mark && !this.isCleaning ? { mark, upTo } : undefined;
   }
 
-  /** Takes note, ahead of all that is put later. True if any of it was news. */
+  /**
+   * Merges in a summary of forgotten tombstones, and logs it ahead of all later writes. Returns true if a
+   * mark or `lostAt` has risen.
+   */
   learn({ upTo, marks, lostAt = 0 }: Forgotten): boolean {
     const news = Object.entries(marks).filter(([nodeId, mark]) => mark > this.markOf(nodeId));
     const isNews = news.length > 0 || lostAt > this.lostAt;
@@ -127,20 +165,26 @@ export class FolderMarks {
     return isNews;
   }
 
-  /** Another disk has taken this one's place, so tombstones are forgotten without it from here on. */
+  /**
+   * Marks the folder of this node id as old. Another disk has replaced it, so tombstones will be forgotten
+   * without its consent.
+   */
   displace(nodeId: string): void {
     this.note(nodeId, this.nextMark(this.markOf(nodeId)));
     this.save(false);
   }
 
-  /** Call before a node that is alone deletes a key without a tombstone. */
+  /** Must be called before a single node deletes a key without a tombstone. */
   forgetsAlone(): void {
     if (this.wasAlone) return;
     this.wasAlone = true;
     this.save(false);
   }
 
-  /** The node has peers: copies of the time when it was alone are old from here on. `upTo`: above all that it has deleted. */
+  /**
+   * Raises the mark when a single node gets peers, so that copies from its time alone count as old. `upTo` is
+   * a hybrid clock reading later than all of its deletes.
+   */
   endAlone(upTo: number, noted: () => void): void {
     if (!this.wasAlone || this.holdsNode) return;
     this.wasAlone = false;
@@ -150,14 +194,16 @@ export class FolderMarks {
     this.save(true, noted);
   }
 
-  /** The next start is to clean this folder. Synced. */
+  /** Records, with a sync, that this folder is old, so that the next start cleans it. */
   fallShort({ mark, upTo }: Shortfall, done: Done): void {
     this.upTo = Math.max(this.upTo, upTo);
     this.note(this.nodeId, Math.max(mark, this.markOf(this.nodeId)));
     this.save(true, done);
   }
 
-  /** The folder holds nothing that was deleted before it should have had this mark. Synced. */
+  /**
+   * Records, with a sync, that the folder has been cleaned of all keys that were deleted before this mark.
+   */
   cleaned(mark: number, done: Done): void {
     this.mark = mark;
     this.save(true, (error) => {
@@ -166,7 +212,7 @@ export class FolderMarks {
     });
   }
 
-  /** Writes again what the disk has refused. */
+  /** Saves the marks again if the last attempt failed and the disk accepts writes. */
   tick(): void {
     if (this.isUnsaved && this.store.writeError === null) this.save(true);
   }
@@ -197,13 +243,16 @@ function isOldFolder(saved: SavedMarks | undefined): boolean {
   return saved !== undefined && saved.mark < (saved.marks[saved.nodeId] ?? 0);
 }
 
-/** What the refused node reads in an `objection`; undefined when it was refused for another reason. */
+/**
+ * Parses the shortfall out of a refusal made by `objection`. Returns undefined if the node was refused for
+ * another reason.
+ */
 export function shortfallIn(reason: string): Shortfall | undefined {
   const match = /deleted since: mark (\d{1,16}), up to (\d{1,16})/.exec(reason);
   return match === null ? undefined : { mark: Number(match[1]), upTo: Number(match[2]) };
 }
 
-/** What a peer has sent as JSON; undefined when it is garbled. */
+/** Parses a `Forgotten` that a peer has sent as JSON. Returns undefined if it is malformed. */
 export function parseForgotten(text: string): Forgotten | undefined {
   try {
     const { upTo, marks, lostAt = 0 } = JSON.parse(text) as Forgotten;

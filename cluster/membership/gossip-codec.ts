@@ -10,14 +10,16 @@ import {
 } from './gossip-messages.js';
 import type { Digest, MemberState } from './gossip-table.js';
 
-/** Members go by their names on the wire, by a number in each process. */
+/**
+ * Translates between members' names, which messages use, and their numbers, which are local to each process.
+ */
 export interface Names {
   nameOf(member: PeerId): string;
-  /** undefined: no member of ours. */
+  /** Returns the member's number, or undefined if no member has this name. */
   memberOf(name: string): PeerId | undefined;
 }
 
-/** What one member says about itself. */
+/** Maximum length of the facts that one member gossips about itself, in bytes. */
 const MAX_FACTS = 4096;
 
 export const GOSSIP_MESSAGES: readonly number[] = [
@@ -29,7 +31,7 @@ export const GOSSIP_MESSAGES: readonly number[] = [
   Message.ProbeAnswer,
 ];
 
-/** Writes one message. */
+/** Writes one gossip message as a frame. Returns false if it could not be sent. */
 export function writeGossip(out: FrameWriter, message: GossipMessage, names: Names): boolean {
   out.begin();
   switch (message.kind) {
@@ -57,7 +59,10 @@ export function writeGossip(out: FrameWriter, message: GossipMessage, names: Nam
   return out.end();
 }
 
-/** 'garbled', or null: about members that are none of ours, to be ignored. */
+/**
+ * Parses a gossip message. Returns 'garbled' if it is malformed, and null if it concerns an unknown member
+ * and should be ignored.
+ */
 export function readGossip(type: number, body: FrameReader, names: Names): GossipMessage | 'garbled' | null {
   const message = readBody(type, body, names);
   return body.finished ? message : 'garbled';
@@ -152,7 +157,7 @@ function readDigest(body: FrameReader, names: Names): Digest | undefined {
   const generation = body.f64();
   const version = body.u32();
   const down = body.u8() === 1;
-  // NaN and the like would compare with nothing.
+  // Reject generations such as NaN, which could not be ordered against others.
   if (member === undefined || !Number.isSafeInteger(generation) || generation < 0) return undefined;
   return { member, generation, version, down };
 }

@@ -1,32 +1,43 @@
 import type { PeerId } from '../rpc/index.js';
 import type { Digest, MemberState } from './gossip-table.js';
 
-/** Entries of one message at most: what does not fit goes with the next exchange. */
+/** Maximum number of entries in one gossip message. The rest goes with the next exchange. */
 export const MAX_ENTRIES = 4096;
-/** States of one message at most; they are longer than digests. */
+/**
+ * Maximum number of member states in one message. The limit is lower because states are longer than digests.
+ */
 export const MAX_STATES = 256;
 
-/** What both sides tell in every exchange. */
+/** The fields that both sides send in every gossip exchange. */
 interface Header {
   /** The sender's clock, Unix ms. */
   readonly clock: number;
-  /** Whether the sender hears the receiver: a wire may be cut one way. */
+  /** Whether the sender can hear the receiver. This detects a connection that works only one way. */
   readonly hears: boolean;
 }
 
-/** Opens an exchange. The sums are of the whole table: mostly the other's are the same, and nothing needs to be told. */
+/**
+ * Opens a gossip exchange. It carries checksums of the sender's whole table. They usually match the
+ * receiver's, and then no states are exchanged.
+ */
 export interface Syn extends Header {
   readonly kind: 'syn';
   readonly sumA: number;
   readonly sumB: number;
-  /** Of some members, or null: to be asked for if the sums differ. */
+  /**
+   * Digests of some members. If this is null and the checksums differ, the receiver replies with a Syn that
+   * has its own digests.
+   */
   readonly digests: readonly Digest[] | null;
 }
 
-/** What the sender of the Syn lacks, and what it shall send. */
+/**
+ * The answer to a Syn: the states that the Syn's sender lacks, and the members whose states it should send
+ * back.
+ */
 export interface Ack extends Header {
   readonly kind: 'ack';
-  /** The clock of the Syn that is answered. */
+  /** The `clock` value of the Syn that this message answers. */
   readonly echo: number;
   readonly states: readonly MemberState[];
   readonly wanted: readonly PeerId[];
@@ -44,21 +55,21 @@ export interface ProbeRequest {
   readonly target: PeerId;
 }
 
-/** Asks for a sign of life, on behalf of `asker`. */
+/** Asks the receiver for a sign of life, on behalf of `asker`. */
 export interface Probe {
   readonly kind: 'probe';
   readonly number: number;
   readonly asker: PeerId;
 }
 
-/** To the asker, or to the member that asked for it. */
+/** The answer to a probe. It goes to the asker, directly or through the member that probed on its behalf. */
 export interface ProbeAnswer {
   readonly kind: 'probe-answer';
   readonly number: number;
   readonly asker: PeerId;
-  /** false: the member that was asked does not hear the target either. */
+  /** False if the member that was asked to probe cannot hear the target either. */
   readonly heard: boolean;
-  /** Requests a second that the sender serves. */
+  /** Requests per second that the sender serves. */
   readonly load?: number;
 }
 

@@ -21,7 +21,7 @@ export interface GossipPartOptions extends NodeContext {
   readonly heartbeatMs: number;
   readonly phiThreshold: () => number;
   readonly gossipInterval: () => number;
-  /** The peer has answered `probe`. */
+  /** Called when the peer has answered a probe that was sent with `GossipPart.probe`. */
   readonly sign: (peer: PeerId, number: number) => void;
   readonly loads: PeerLoads;
   readonly node: {
@@ -31,16 +31,22 @@ export interface GossipPartOptions extends NodeContext {
   };
 }
 
-/** Joins gossip and the failure detector to the node: its messages, its time, its log. */
+/** Connects gossip and the failure detector to the node's messages, ticks and log. */
 export class GossipPart implements NodePart, Names {
   readonly messages = GOSSIP_MESSAGES;
   private gossip: Gossip | undefined;
-  /** By number: members of the ring, and this node. */
+  /** The names of the ring's members and of this node, indexed by member number. */
   private names: (string | undefined)[] = [];
   private readonly byName = new Map<string, PeerId>();
-  /** By number: what members said last, and its meaning, which is asked for some times a second. */
+  /**
+   * Caches each member's latest gossiped facts with their parsed form, which is needed several times a
+   * second.
+   */
   private readonly factsRead: { text: string; facts: MemberFacts | undefined }[] = [];
-  /** The start of this process: later than that of any before, as far as the clock was not set back. */
+  /**
+   * When this process started, in Unix ms. It is the gossip generation, and rises with each restart unless
+   * the clock is set back.
+   */
   private readonly bornAt: number;
 
   constructor(private readonly options: GossipPartOptions) {
@@ -55,13 +61,16 @@ export class GossipPart implements NodePart, Names {
     return this.byName.get(name);
   }
 
-  /** What this node holds the member of that name for. */
+  /** Returns whether this node considers the named member up, suspect or down. */
   stateOf(name: string): State {
     const member = this.byName.get(name);
     return member === undefined ? 'suspect' : this.gossip!.stateOf(member);
   }
 
-  /** Everybody by their numbers, members of the ring or not; empty before the cluster has formed. */
+  /**
+   * Returns this node's view of every known node, in the ring or not, indexed by member number. The list is
+   * empty until the cluster has formed.
+   */
   views(): MemberView[] {
     const { gossip } = this;
     if (gossip === undefined) return [];
@@ -80,7 +89,7 @@ export class GossipPart implements NodePart, Names {
     });
   }
 
-  /** What the member says of itself; undefined: it was not heard of yet. */
+  /** Returns the facts that the member gossips about itself, or undefined if none have arrived yet. */
   factsOf(member: PeerId): MemberFacts | undefined {
     if (this.gossip === undefined) return undefined;
     const text = this.gossip.table.factsOf(member);
@@ -96,7 +105,7 @@ export class GossipPart implements NodePart, Names {
     this.gossip?.probe(peer, number);
   }
 
-  /** Tells all others at once what this node has to say of itself. */
+  /** Gossips this node's current facts to all members at once, without waiting for the next round. */
   spread(): void {
     this.gossip!.table.declare(this.ownFacts());
     this.gossip!.spread();

@@ -1,39 +1,46 @@
 import { fnv1a } from '../../storage/values/index.js';
 import { grown, type PeerId } from '../rpc/index.js';
 
-/** A generation further ahead than this is damage, not news (CASSANDRA-8113): nobody could ever contradict it. */
+/**
+ * A generation further in the future than this is ignored as corrupt, because no restart could ever supersede
+ * it (CASSANDRA-8113).
+ */
 const MAX_GENERATION_AHEAD_MS = 366 * 86_400_000;
 
-/** How new somebody's knowledge of a member is. */
+/** Identifies how recent a node's knowledge of one member is. */
 export interface Digest {
   readonly member: PeerId;
-  /** Unix ms of the member's start, or more: rises with each. 0: nothing is known. */
+  /**
+   * The member's start time in Unix ms, or a higher number. It rises with each restart, and is 0 if nothing
+   * is known.
+   */
   readonly generation: number;
-  /** Rises with each change that the member itself makes to its state. */
+  /** Rises each time the member changes its own state. */
   readonly version: number;
-  /** Somebody found it dead in this version. */
+  /** True if some node has declared the member down at this version. */
   readonly down: boolean;
 }
 
-/** All that is known of a member. */
+/** The full gossiped state of a member: its digest and its facts. */
 export interface MemberState extends Digest {
-  /** What the member says about itself; its meaning is the business of the room above. */
+  /** The text that the member gossips about itself. The table does not interpret it. */
   readonly facts: string;
 }
 
 /**
- * What a node knows of the members by hearsay: for each the newest (generation, version) that reached it.
+ * The gossiped state of each member: the one with the highest (generation, version) that has reached this
+ * node.
  *
- * Promises: only a member itself raises its version, so what it says replaces whatever is said of its past; of one version the
- * bad news wins, and the accused refutes it by a higher version; merging is idempotent, commutative and associative, so all
- * tables become equal, in whatever order news travels. One entry per member: it grows with the ring only, and who has left is
- * forgotten as if it had never been known.
+ * Promises: only a member itself raises its version, so its statements replace all older ones about it. At
+ * the same version "down" wins, and the member refutes that with a higher version. Merging is idempotent,
+ * commutative and associative, so all tables converge in whatever order updates arrive. The table has one
+ * entry per member, and forgets a member that leaves.
  */
 export class GossipTable {
-  /** Sums over all entries: equal for equal tables. */
+  /** A checksum over all entries, in two halves. Equal tables have equal checksums. */
   sumA = 0;
   sumB = 0;
-  /** By number: 1 for members. There may be holes between them. */
+  /** Indexed by member number: 1 if the number belongs to a member. The numbers may have gaps. */
   private present = new Uint8Array();
   private generations = new Float64Array();
   private versions = new Uint32Array();
@@ -51,7 +58,7 @@ export class GossipTable {
     this.set({ member: self, generation, version: 1, down: false, facts });
   }
 
-  /** A member of which nothing is known yet. */
+  /** Adds a member whose state is not known yet. */
   add(member: PeerId, name: string): void {
     const size = member + 1;
     this.present = grown(this.present, size);
@@ -64,7 +71,7 @@ export class GossipTable {
     this.present[member] = 1;
   }
 
-  /** It is no member any more: what is still told of it is no news. */
+  /** Removes a member. Later gossip about it is ignored. */
   remove(member: PeerId): void {
     this.set({ member, generation: 0, version: 0, down: false, facts: '' });
     this.present[member] = 0;
@@ -74,7 +81,7 @@ export class GossipTable {
     return this.present[member] === 1;
   }
 
-  /** All members, by their numbers; this node is one of them. */
+  /** The numbers of all members, including this node. */
   get members(): PeerId[] {
     return [...this.present.keys()].filter((member) => this.has(member));
   }
@@ -92,7 +99,7 @@ export class GossipTable {
     return { ...this.digest(member), facts: this.facts[member] };
   }
 
-  /** Empty: it has said nothing, or was never in the table. */
+  /** Returns the member's gossiped facts, or an empty string if none are known. */
   factsOf(member: PeerId): string {
     return this.facts[member] ?? '';
   }
@@ -105,7 +112,10 @@ export class GossipTable {
     return this.members.map((member) => this.digest(member));
   }
 
-  /** Below 0: this table knows less of the member than the digest tells of; above 0: it knows more. */
+  /**
+   * Returns a negative number if the digest is newer than this table's entry, a positive one if it is older,
+   * and 0 if they are equal.
+   */
   compare(digest: Digest): number {
     const { member } = digest;
     if (this.generations[member] !== digest.generation) return this.generations[member] - digest.generation;
@@ -113,19 +123,19 @@ export class GossipTable {
     return this.downs[member] - (digest.down ? 1 : 0);
   }
 
-  /** This node has something new to say about itself. */
+  /** Sets this node's own facts, and raises its version if they have changed. */
   declare(facts: string): void {
     if (facts === this.factsOf(this.self)) return;
     const own = this.state(this.self);
     this.set({ ...own, version: own.version + 1, facts });
   }
 
-  /** Nobody hears the member: it is down in the version that is known here. */
+  /** Marks the member as down at the version that this table has. */
   accuse(member: PeerId): void {
     if (member !== this.self) this.set({ ...this.state(member), down: true });
   }
 
-  /** Takes in what another node knows. True when it was news. */
+  /** Merges a member's state from another node. Returns true if it was newer than the local entry. */
   merge(state: MemberState, now: number): boolean {
     if (state.generation > now + MAX_GENERATION_AHEAD_MS) return false;
     if (!this.has(state.member) || this.compare(state) >= 0) return false;
@@ -134,7 +144,10 @@ export class GossipTable {
     return true;
   }
 
-  /** Somebody holds us dead, or knows of a start of ours that we do not remember: what we say now is newer than both. */
+  /**
+   * Raises this node's own version or generation above a gossiped state that calls it down, or that comes
+   * from a start which it does not remember.
+   */
   private refute({ generation, version }: Digest): void {
     const own = this.state(this.self);
     if (generation > own.generation) this.set({ ...own, generation: generation + 1, version: 1 });
@@ -159,7 +172,7 @@ export class GossipTable {
   }
 }
 
-/** murmur3's finaliser over the two. */
+/** Mixes a value into a hash with murmur3's finaliser. */
 function mix(hash: number, value: number): number {
   let h = (hash ^ Math.imul(value, 0xcc9e2d51)) >>> 0;
   h = Math.imul(h ^ (h >>> 16), 0x85ebca6b);

@@ -13,46 +13,56 @@ import {
 import { type Digest, GossipTable, type MemberState } from './gossip-table.js';
 import type { State } from './member-view.js';
 
-/** Exchanges begun in each round. With three a rumour reaches a thousand members in four or five rounds. */
+/**
+ * Number of peers that a node gossips with in each round. With three, an update reaches a thousand members in
+ * four or five rounds.
+ */
 const FANOUT = 3;
-/** A round comes up to so much earlier or later than its time, so that nodes do not march in step. */
+/**
+ * The gossip interval varies randomly by this fraction either way, so that nodes do not all gossip at the
+ * same moment.
+ */
 const JITTER = 0.1;
 
 export interface GossipOptions {
   readonly self: PeerId;
-  /** This node's. */
+  /** This node's name in the ring. */
   readonly name: string;
   readonly generation: number;
   readonly facts: string;
   readonly tickMs: number;
   readonly heartbeatMs: number;
   readonly threshold: () => number;
-  /** From round to round, ms. */
+  /** Time between two gossip rounds, in ms. */
   readonly interval: () => number;
   readonly random: Random;
   readonly requests: RequestNumbers;
 }
 
-/** What gossip asks of the world. */
+/** The callbacks through which gossip sends messages and reports on peers. */
 export interface GossipEffects {
-  /** False: it cannot be sent to, for the moment. */
+  /** Sends a message. Returns false if the peer cannot be sent to at present. */
   send(peer: PeerId, message: GossipMessage): boolean;
   signs(peer: PeerId): number;
   usable(peer: PeerId, is: boolean): void;
-  /** This node holds it down: nobody hears it. */
+  /** Called when this node declares the peer down, because no member that was asked can hear it. */
   heldDown(peer: PeerId): void;
-  /** The peer's answer to a probe that is none of the failure detector's. */
+  /** Called with a peer's answer to a probe that the failure detector did not send. */
   sign(peer: PeerId, number: number): void;
-  /** A reading of the peer's clock, which we asked for at `askedAt` by ours. The peer may be dropped over it. */
+  /**
+   * Called with a reading of the peer's clock that was requested at local time `askedAt`. The peer may be
+   * disconnected if its clock is off.
+   */
   clock(peer: PeerId, theirs: number, askedAt: number): void;
 }
 
 /**
- * How all members come to know of all: once a round a few random members compare tables and exchange what the other lacks
- * (Demers et al. 1987, push-pull; the three-way Syn, Ack, Ack2 is Cassandra's). A quiet cluster exchanges sums only.
+ * Spreads every member's state to all members. In each round a node compares tables with a few random
+ * members, and they exchange what the other lacks (push-pull, Demers et al. 1987; Syn, Ack and Ack2 are
+ * Cassandra's). If nothing has changed, only checksums are exchanged.
  *
- * Whom this node uses is decided by what it hears itself (`failure-detector.ts`), never by hearsay; hearsay says who is down
- * for all, and who lives again.
+ * A node decides which peers to use only by its own observations (`failure-detector.ts`). Gossip says which
+ * members are down for everybody, and which are back.
  */
 export class Gossip {
   readonly detector: FailureDetector;
@@ -83,8 +93,9 @@ export class Gossip {
   }
 
   /**
-   * The members are these from now on, beside this node: by number, with a hole for each number that is nobody's. What is known of those
-   * who stay is kept. Those who are gone are not told to be lost; of those who are new the links that are up are told then.
+   * Sets the other members. `names` is indexed by member number, with undefined for unused numbers. Remaining
+   * members keep their state, and removed ones are not reported as lost. The caller then calls `linkUp` for
+   * each new member that is connected.
    */
   setMembers(names: readonly (string | undefined)[]): void {
     const { self } = this.options;
@@ -105,7 +116,7 @@ export class Gossip {
     return this.table.isDown(peer) && !this.detector.hears(peer) ? 'down' : 'suspect';
   }
 
-  /** Of a member. */
+  /** Reports that a member has connected, and starts a gossip exchange with it. */
   linkUp(peer: PeerId, now: number): void {
     this.now = now;
     this.detector.linkUp(peer);
@@ -116,17 +127,20 @@ export class Gossip {
     this.detector.linkDown(peer);
   }
 
-  /** Asks the peer for a sign of life; see `GossipEffects.sign`. */
+  /** Asks the peer for a sign of life. The answer goes to `GossipEffects.sign`. */
   probe(peer: PeerId, number: number): void {
     this.effects.send(peer, { kind: 'probe', number, asker: this.options.self });
   }
 
-  /** What this node says of itself has changed, and cannot wait for a round. */
+  /**
+   * Starts an exchange with every member at once, for a change of this node's state that cannot wait for a
+   * round.
+   */
   spread(): void {
     for (const peer of this.table.members) if (peer !== this.options.self) this.greet(peer);
   }
 
-  /** Once every `tickMs`. */
+  /** Runs the failure detector, and a gossip round if one is due. Call it once every `tickMs`. */
   tick(now: number): void {
     this.now = now;
     this.detector.tick();
@@ -159,11 +173,15 @@ export class Gossip {
   private round(): void {
     const { random } = this.options;
     for (const peer of sample(this.detector.usablePeers(), FANOUT, random)) this.syn(peer, null);
-    // Whoever is thought lost may be there again, and be the last to hear what is said of it.
+    // Also try one unusable peer. It may be back, and would otherwise be the last to learn that it was
+    // declared down.
     for (const peer of sample(this.detector.unusablePeers(), 1, random)) this.syn(peer, null);
   }
 
-  /** Tells one peer how new we are and whether we hear it. All else can wait for a round: there may be a thousand such peers. */
+  /**
+   * Sends one peer this node's own digest, and whether this node hears it. Other digests wait for a round,
+   * since there may be a thousand such peers.
+   */
   private greet(peer: PeerId): void {
     this.syn(peer, [this.table.digest(this.options.self)]);
   }
@@ -211,7 +229,7 @@ export class Gossip {
     const { self } = this.options;
     for (const state of states) {
       const isNews = this.table.merge(state, this.now);
-      // We were accused, and have refuted it.
+      // The state was a false report about this node, so send the refutation back at once.
       if (isNews && state.member === self)
         this.effects.send(from, { kind: 'ack2', states: [this.table.state(self)] });
     }
@@ -220,7 +238,7 @@ export class Gossip {
   private onProbeRequest(from: PeerId, { number, target }: ProbeRequest): void {
     const asker = from;
     if (!this.detector.vouchesFor(target)) {
-      // It is probed all the same, as far as it can be: an answer overrules this one.
+      // The target is still probed below. If it answers, that overrules this negative answer.
       this.effects.send(from, { kind: 'probe-answer', number, asker, heard: false });
     }
     this.effects.send(target, { kind: 'probe', number, asker });

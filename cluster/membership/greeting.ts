@@ -9,53 +9,73 @@ import {
   UNNAMED_CLUSTER_LEVEL,
 } from '../ring/index.js';
 
-/** What nodes tell each other when they meet, and whenever it changes. */
+/** A node's description of itself. It is sent when two nodes connect, and again whenever it changes. */
 export interface Greeting {
   readonly nodeId: string;
   readonly incarnation: number;
-  /** Which start of its data folder this is, and a number by chance for it: see `process-starts.ts`. */
+  /**
+   * Counts the starts of the sender's data folder. `boot` is a random number for this start (see
+   * `process-starts.ts`).
+   */
   readonly life: number;
   readonly boot: number;
-  /** The mark of its data folder, and whether it is old and being cleaned: see `folder-marks.ts`. */
+  /**
+   * The mark of the sender's data folder. `cleaning` is set while the folder is old and being cleaned (see
+   * `folder-marks.ts`).
+   */
   readonly mark?: number | undefined;
   readonly cleaning?: boolean | undefined;
-  /** The sender's clock when it wrote this, Unix ms. */
+  /** The sender's clock when it wrote this greeting, in Unix ms. */
   readonly clock: number;
   readonly busAddress: string;
   readonly clientAddress: string;
   readonly rack: string;
   readonly weight: number;
-  /** What it wants of a new cluster. */
+  /** The sender's `sharding` setting, which matters when a new cluster forms. */
   readonly sharding?: Sharding | undefined;
-  /** What must be equal in the whole cluster. */
+  /** The settings that must be equal on all nodes of the cluster. */
   readonly shared: Readonly<Record<string, string | number>>;
-  /** Its ring names N. Then `shared.replicas` is only a setting that nobody goes by, and may differ. */
+  /**
+   * True if the sender's ring stores the number of replicas. `shared.replicas` is then ignored, and may
+   * differ between nodes.
+   */
   readonly hasReplicas?: boolean;
-  /** Bus addresses of all members this node knows of, sorted; once there is a ring, of some of those in it. */
+  /**
+   * The sorted bus addresses of all members that the sender knows. Once there is a ring, the list may be cut
+   * short.
+   */
   readonly addresses: readonly string[];
-  /** For this node the cluster has formed: it answers requests from now on. Before, it cannot. */
+  /** True once the cluster has formed for the sender. Only then can it answer requests. */
   readonly formed: boolean;
-  /** It stops: it still answers what it was asked, and shall be asked nothing more. */
+  /** True if the sender is shutting down. It still answers open requests, but must not be sent new ones. */
   readonly stopping?: boolean;
-  /** It coordinates all slots that it is a replica of (`cluster/handover`). */
+  /** True if the sender coordinates all slots of which it is a replica (see `cluster/handover`). */
   readonly preferred?: boolean;
-  /** Its disk is new or restored. It has yet to recover its `votes`, or its `data` as well. */
+  /**
+   * Set if the sender's disk is new or restored: it has yet to recover its `votes`, or its `data` as well.
+   */
   readonly lacks?: 'data' | 'votes' | undefined;
-  /** The newest line of succession that it knows. */
+  /**
+   * The newest line of succession (the order in which members take over as coordinator) that the sender
+   * knows.
+   */
   readonly line?: Line;
-  /** Its folder is new, and has files of a Redis that are not loaded yet. */
+  /** True if the sender's data folder is new, and has Redis files that have yet to be loaded. */
   readonly loads?: boolean | undefined;
-  /** Of the ring it goes by; 0: of none yet. */
+  /** The epoch of the ring that the sender uses; 0 if it has no ring yet. */
   readonly epoch: number;
-  /** Which cluster that is: made of the names in its first ring; '' while there is none. */
+  /**
+   * Identifies the sender's cluster, and is derived from the names in its first ring. It is empty if there is
+   * no cluster yet.
+   */
   readonly cluster: string;
   readonly levels: ClusterLevels;
 }
 
-/** In the greeting of a node that does not know yet by which of the seeds it goes. */
+/** The bus address in the greeting of a node that has not yet found out which of the seeds it is. */
 export const UNKNOWN_ADDRESS = '';
 
-/** The member that a node is to be, as it says. */
+/** Builds the ring member that a node's greeting describes. */
 export function memberOf(greeting: Greeting): Member {
   return {
     name: greeting.busAddress,
@@ -68,13 +88,13 @@ export function memberOf(greeting: Greeting): Member {
   };
 }
 
-/** A greeting as it is sent, every char of it one byte: a rack may be named in any script. */
+/** Encodes a greeting as JSON in pure ASCII. Other characters, which a rack name may have, are escaped. */
 export function greetingText(greeting: Greeting): string {
   const escaped = (char: string): string => `\\u${char.charCodeAt(0).toString(16).padStart(4, '0')}`;
   return JSON.stringify(greeting).replace(/[\u0080-\uffff]/g, escaped);
 }
 
-/** A greeting that another node sent; undefined when it is none. */
+/** Parses a greeting from another node. Returns undefined if the text is not a valid greeting. */
 export function parseGreeting(text: string): Greeting | undefined {
   let value: Partial<Greeting> | null;
   try {

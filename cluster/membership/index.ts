@@ -1,4 +1,5 @@
-// Who belongs to the cluster, and who of them is up, slow or down: forming, gossip and the failure detector.
+// Tracks which nodes belong to the cluster, and which of them are up, slow or down: cluster formation, gossip
+// and failure detection.
 
 export { ClockGuard } from './clock-guard.js';
 export {

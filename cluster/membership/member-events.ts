@@ -4,20 +4,27 @@ import type { Greeting } from './greeting.js';
 import type { Outlived } from './process-starts.js';
 
 /**
- * What the node is told. `up` is of members of the ring only, once the cluster has formed; a `down` may be one too many.
+ * The membership events that the node handles. `up` is called only for members of the ring, after the cluster
+ * has formed. `down` may also be called without a matching `up`.
  */
 export interface MemberEvents {
   formed(topology: Topology): void;
   ringChanged(topology: Topology): void;
-  /** This node is in the ring no longer. `left`: it was there when it was taken out, and has handed over what it had. */
+  /**
+   * Called when this node is no longer in the ring. `left` is true if it left in an orderly way and handed
+   * over its data.
+   */
   removed(left: boolean): void;
-  /** The peer goes by the ring of that epoch. */
+  /** Called with the epoch of the ring that the peer uses. */
   sawEpoch(peer: PeerId, epoch: number): void;
-  /** A member is connected, has formed the cluster itself, and may be asked things. */
+  /** Called when a member is connected and has formed the cluster too, so that it can take requests. */
   up(peer: PeerId): void;
   down(peer: PeerId): void;
-  /** What a member says of itself, news or not. */
+  /** Called with each greeting of a member, whether or not it has changed. */
   says(peer: PeerId, greeting: Pick<Greeting, 'stopping' | 'preferred'>): void;
-  /** Our data folder is older than what others have seen of us: this node has to go on under a higher start number. */
+  /**
+   * Called when peers have seen a later state of this node than its data folder has. The node must restart
+   * with a higher start number.
+   */
   outlived(by: Outlived): void;
 }

@@ -1,77 +1,92 @@
-/** Down is one that nobody hears; suspect one that this node cannot use, or cannot use yet. */
+/**
+ * A member is `down` if no member can hear it, and `suspect` if this node cannot use it, or cannot use it
+ * yet.
+ */
 export type State = 'up' | 'suspect' | 'down';
 
-/** What a member says about itself to all. */
+/** The facts that a member gossips about itself. */
 export interface MemberFacts {
   readonly id: string;
-  /** Where clients reach it. */
+  /** The address at which clients reach the member. */
   readonly address: string;
-  /** How far it is with what the present change of the ring asks of it. */
+  /** The member's progress with its part of the current ring change. */
   readonly ring?: RingProgress;
-  /** Its disk is new, and has yet to get what is the member's. */
+  /** True if the member's disk is new and has yet to receive its data. */
   readonly filling?: boolean;
-  /** Its second port for clients, which speaks TLS. */
+  /** The member's additional client port for TLS, if it has one. */
   readonly tlsPort?: number | undefined;
   readonly sentinel?: SentinelFacts | undefined;
-  /** Its disk refuses writes. */
+  /** True if the member's disk refuses writes. */
   readonly diskFails?: boolean | undefined;
-  /** Whom it finds slow: names (`slow-members.ts`). */
+  /** The names of the members that this member finds slow (see `slow-members.ts`). */
   readonly slow?: readonly string[];
-  /** Names the rules by which it merges concurrent versions; undefined: it does not say. */
+  /**
+   * Identifies the rules by which the member merges concurrent versions; undefined if it does not report
+   * them.
+   */
   readonly policies?: string | undefined;
-  /** Which version of RingKV it runs; undefined: one that does not say. */
+  /** The version of RingKV that the member runs; undefined if it does not report it. */
   readonly release?: string | undefined;
-  /** All that it knows of, while the cluster is unsharded. */
+  /**
+   * The kinds of cross-slot command that the member knows to be in use. It is set only while the cluster is
+   * unsharded.
+   */
   readonly crossSlot?: readonly CrossSlotUse[] | undefined;
 }
 
-/** The Sentinel port of a member. */
+/** The facts that a member gossips about its Sentinel port. */
 export interface SentinelFacts {
   readonly port: number;
-  /** Since when the member has served without a break, Unix ms. A sharded cluster names the member with the earliest. */
+  /**
+   * Since when the member has served without interruption, in Unix ms. A sharded cluster names the member
+   * with the earliest time as its primary.
+   */
   readonly since: number;
-  /** A client has asked some member for the primary. */
+  /** True if a client has asked any member's Sentinel port for the primary. */
   readonly isUsed: boolean;
 }
 
-/** A kind of command that a sharded cluster would refuse. */
+/** A kind of command that a sharded cluster would refuse, because its keys are in different slots. */
 export interface CrossSlotUse {
   readonly command: string;
-  /** How its keys begin, for people. */
+  /** The beginnings of the command's keys, for display to the operator. */
   readonly keys: string;
-  /** The pattern of `slot-prefixes` that would put them into one slot; '': none would. */
+  /** The `slot-prefixes` pattern that would put these keys into one slot; empty if no pattern would. */
   readonly prefix: string;
 }
 
-/** A member's part in a change of the ring. */
+/** A member's progress with its part of a ring change. */
 export interface RingProgress {
-  /** The state of the ring for which this is said. */
+  /** The ring epoch to which this report refers. */
   readonly epoch: number;
   readonly done: boolean;
-  /** Slots that are still to be seen to, of so many in all. */
+  /** Number of slots that the member has yet to process, out of `total`. */
   readonly left: number;
   readonly total: number;
-  /** Of records that it has received for it. */
+  /** Bytes of records that the member has received for this ring change. */
   readonly bytes: number;
 }
 
-/** A member as this node sees it. */
+/** The state of a member as this node sees it. */
 export interface MemberView {
   readonly state: State;
   readonly phi: number;
-  /** 0: it was not heard of yet. */
+  /** The member's gossip generation; 0 if no gossip about it has arrived yet. */
   readonly generation: number;
   readonly version: number;
-  /** undefined: it was not heard of yet. */
+  /** The facts that the member gossips; undefined if none have arrived yet. */
   readonly facts: MemberFacts | undefined;
-  /** By how much its clock is off, ms: of others, if it is more than allowed; of this node, if most others say so. */
+  /**
+   * The offset of the member's clock in ms. For a peer it is 0 unless it exceeds the allowed drift. For this
+   * node it is 0 unless most peers disagree with its clock.
+   */
   readonly clockOffBy: number;
 }
 
-/** What a member carries. */
+/** The amount of data that a member stores. */
 export interface NodeLoad {
-  /** Of which it holds a copy, in all databases. */
+  /** Number of keys of which the member holds a copy, in all databases. */
   readonly keys: number;
-  /** That its database takes on its disk. */
+  /** Size of the member's database on disk. */
   readonly diskBytes: number;
 }

@@ -22,36 +22,53 @@ import { OF_CLIENTS, OF_MEMBERS } from './outsiders.js';
 import { PeerNumbers } from './peer-numbers.js';
 import { outlivedBy, ProcessStarts, type SavedStarts, STARTS_ROW } from './process-starts.js';
 
-/** Passes in a moment: not worth a line in the log. */
+/**
+ * The reason for refusing a node while either side does not know its own address. This passes quickly, so it
+ * is not logged.
+ */
 const NOT_YET = 'it is still finding out which of the seeds it is';
-/** So long a node that starts again waits for members that neither answer nor refuse, ms. */
+/** How long a restarted node waits for members that neither answer nor refuse the connection, in ms. */
 const SETTLE_MS = 1000;
-/** So long a node on an empty disk waits for others to meet it before it is a cluster of its own, ms: more than passes until they dial it. */
+/**
+ * How long a node with an empty disk waits before it forms a cluster of its own, in ms. An existing cluster
+ * would dial it within that time.
+ */
 const ALONE_MS = 3000;
-/** Who has left the ring is told so, finishes what its clients have asked, and is cut off after so long, if it has not gone before, ms. */
+/**
+ * A node that has left the ring gets this many ms to finish its clients' requests, and is then disconnected.
+ */
 const FAREWELL_MS = 10_000;
-/** The row in which the ring is kept, and who is in it. */
+/** The key of the row that stores the ring and its members. */
 export const MEMBERS_ROW = metaKey('members');
 
-/** Meets the other nodes: who is let in, by which number it goes, when all together are a cluster, and who is in it. */
+/**
+ * Handles the connections with other nodes. It admits or refuses them, numbers them, forms the cluster, and
+ * applies new rings.
+ */
 export class Members implements RingHost {
   readonly line: LineNews;
   private readonly numbers = new PeerNumbers();
   readonly greetings: (Greeting | undefined)[] = [];
-  /** Peers for which the cluster has formed, by their word over the connection we have. The others cannot answer yet. */
+  /**
+   * Indexed by peer: true if the peer has shown on its current connection that the cluster has formed for it.
+   * Only such peers can answer requests.
+   */
   private readonly serving: boolean[] = [];
   private ready = false;
-  /** While this node settles: addresses of members that it has neither met nor tried in vain. */
+  /**
+   * While this node waits to start serving: the addresses of the members that it has neither met nor failed
+   * to reach.
+   */
   private awaited: Set<string> | undefined;
   private readonly dialList: DialList;
   private settledAt = 0;
   private readonly starts: ProcessStarts;
   private topology: Topology | undefined;
-  /** The ring on the disk, or on its way there: it may be newer than the one in use. */
+  /** The latest ring that was written to disk, or is being written. It may be newer than the ring in use. */
   private kept: RingState | undefined;
   private now = 0;
   private startedAt = 0;
-  /** Who is in the ring no longer, and when it is cut off. */
+  /** The peers that have left the ring, each with the time at which it will be disconnected. */
   private readonly farewells = new Map<PeerId, number>();
 
   constructor(
@@ -69,7 +86,7 @@ export class Members implements RingHost {
     this.line = new LineNews(membership, this.greetings, () => this.topology, this.tellAll.bind(this));
   }
 
-  /** What the transport has to ask and tell about members. */
+  /** The callbacks that the transport calls for greetings and connection events. */
   get handlers(): Pick<TransportHandlers, 'hello' | 'onHello' | 'onUp' | 'onDown' | 'onDial'> {
     return {
       hello: () => Buffer.from(greetingText(this.membership.greeting())),
@@ -84,7 +101,7 @@ export class Members implements RingHost {
     return this.membership.greeting().nodeId;
   }
 
-  /** Seeds that have not been reached. Which of them is this node itself it may not know yet, but it can guess. */
+  /** The seeds that have not been reached yet, except this node's own address as far as that is known. */
   get missing(): readonly string[] {
     const { busAddress } = this.membership.greeting();
     return this.membership.missing.filter((address) => address !== busAddress);
@@ -125,14 +142,15 @@ export class Members implements RingHost {
     this.settleIfComplete();
   }
 
-  /** Whether the peer is in the ring. Others are talked to only about getting into it. */
+  /** Whether the peer is in the ring. `mayAsk` says which requests are served for other peers. */
   isMember(peer: PeerId): boolean {
     return this.membership.has(this.numbers.addresses[peer]);
   }
 
   /**
-   * Whether such a request of the peer is served: it is in the ring, or has left it only now and still has clients; or it knows a newer ring,
-   * in which it may be, and asks what any client might.
+   * Whether a request of this type from the peer is served. Members may send any. A node that has just left
+   * may still serve its clients. A node with a newer ring may be a member of that ring, so it may send client
+   * requests.
    */
   mayAsk(peer: PeerId, type: number): boolean {
     if (this.isMember(peer)) return true;
@@ -140,7 +158,7 @@ export class Members implements RingHost {
     return OF_CLIENTS.has(type) && this.greetings[peer]!.epoch > this.ring!.epoch;
   }
 
-  /** Nodes that are connected, and want to be members. */
+  /** The connected nodes that have no ring yet, and want to join this one. */
   get applicants(): readonly Member[] {
     return this.numbers.addresses.flatMap((_, peer) =>
       this.context.transport.isUp(peer) && !this.isMember(peer) && this.greetings[peer]?.epoch === 0
@@ -149,7 +167,7 @@ export class Members implements RingHost {
     );
   }
 
-  /** Connected peers, one of which can take this node into its cluster. */
+  /** The connected peers that can admit this node to their cluster. */
   get hosts(): readonly PeerId[] {
     return this.membership.hosts
       .filter((name) => this.isConnected(name))
@@ -194,13 +212,19 @@ export class Members implements RingHost {
     return topology;
   }
 
-  /** The member that the peer would be, as it says. */
+  /**
+   * Returns the member that the peer's greeting describes, whether or not it is in the ring. Returns
+   * undefined if the peer was never met.
+   */
   strangerAt(peer: PeerId): Member | undefined {
     const greeting = this.greetings[peer];
     return greeting && memberOf(greeting);
   }
 
-  /** Another after each start of the peer behind which its disk may have forgotten something. Empty: it was never met. */
+  /**
+   * Returns the peer's node id and incarnation. The text changes with each restart after which its disk may
+   * have lost writes. It is empty if the peer was never met.
+   */
   identityOf(peer: PeerId): string {
     const greeting = this.greetings[peer];
     return greeting === undefined ? '' : `${greeting.nodeId} ${greeting.incarnation}`;
@@ -211,8 +235,9 @@ export class Members implements RingHost {
   }
 
   /**
-   * A node that starts again knows who the members are, not who of them lives. It serves once it has met all, or tried in vain: else it
-   * would take for dead whom it has only not met yet, stand in for them, and write without what they know.
+   * Starts the node. A restarted node knows the members but not which of them are up, so it serves only after
+   * it has tried to reach each. Otherwise it would take live members for dead, act as their fallback, and
+   * write without their data.
    */
   start(elapsedMs: number): void {
     this.now = elapsedMs;
@@ -220,7 +245,7 @@ export class Members implements RingHost {
     const { ring, inRing } = this.membership;
     if (ring !== undefined && !inRing) return this.leave(undefined);
     if (ring !== undefined) {
-      // On a disk from before, the row has no shape, or no checksum.
+      // Rewrite the ring's row, because an older release may have stored it without shape or checksum.
       this.keepRing(ring);
       for (const what of this.membership.overruled) this.context.log.warn({}, what);
       this.awaitOthers(elapsedMs);
@@ -240,18 +265,21 @@ export class Members implements RingHost {
     return peer !== undefined && this.context.transport.isUp(peer);
   }
 
-  /** Tells all others to ask this node nothing more. */
+  /** Tells all peers that this node is stopping, so that they send it no more requests. */
   retire(): void {
     this.membership.stops();
     this.tellAll();
   }
 
-  /** It will serve in a moment, whatever happens. */
+  /**
+   * True while the node only waits for its first contact with the members, and so is certain to serve in a
+   * moment.
+   */
   get settling(): boolean {
     return this.awaited !== undefined && !this.options.marks.holdsNode;
   }
 
-  /** To be called some times a second. */
+  /** Handles timeouts. Call it several times a second. */
   tick(elapsedMs: number): void {
     this.now = elapsedMs;
     for (const [peer, due] of this.farewells) {
@@ -282,7 +310,8 @@ export class Members implements RingHost {
     if (this.context.transport.isUp(peer) && present?.nodeId !== nodeId) {
       return { accept: false, reason: `another node is connected as ${greeting.busAddress}` };
     }
-    // Synced: a new disk that takes over votes relies on this node to remember whose place it has.
+    // Sync this row: a new disk that takes over votes relies on this node to remember which disk it has
+    // replaced.
     if (this.starts.met(greeting, this.membership.members))
       this.context.store.putSynced(STARTS_ROW, jsonRow(this.starts.all));
     this.membership.letIn(greeting);
@@ -294,9 +323,10 @@ export class Members implements RingHost {
   private peerUp(peer: PeerId): void {
     const greeting = this.greetings[peer]!;
     this.context.log.info({ node: greeting.nodeId, address: greeting.busAddress }, 'peer connected');
-    // What has changed since the greeting of this connection, which other connections may have overtaken.
+    // Send this node's greeting again, because it may have changed since the handshake of this connection.
     this.sendNews(peer);
-    // The level may have risen since the peer was let in: its first news ends the connection.
+    // The cluster level may have risen since the peer was admitted. If the peer is too old for it, its next
+    // greeting ends the connection.
     if (this.membership.levelObjection(greeting) === null) this.heard(peer, greeting);
     this.tried(greeting.busAddress);
   }
@@ -310,7 +340,8 @@ export class Members implements RingHost {
   onNews(peer: PeerId, body: FrameReader): boolean {
     const greeting = parseGreeting(body.latin1());
     if (!body.finished || greeting === undefined) return false;
-    // Other marks were judged with the greeting, and may have risen since this news was sent.
+    // Check the folder mark again only if the peer was cleaning its folder. Other peers were checked at the
+    // handshake, and their marks may have risen since this message was sent.
     const byMark = this.greetings[peer]?.cleaning === true ? this.options.marks.objection(greeting) : null;
     this.greetings[peer] = greeting;
     const objection = this.membership.levelObjection(greeting) ?? byMark;
@@ -319,7 +350,7 @@ export class Members implements RingHost {
     return true;
   }
 
-  /** It has said over its present connection that it is to be asked nothing more. */
+  /** Whether the peer's latest greeting says that it is stopping and must get no more requests. */
   isStopping(peer: PeerId): boolean {
     return this.greetings[peer]?.stopping === true;
   }
@@ -332,14 +363,20 @@ export class Members implements RingHost {
     this.compareEpochs(peer, greeting.epoch);
   }
 
-  /** Who is behind is told the ring, also that it is none of it any more; who only wants to get into it is not. */
+  /**
+   * Reports the peer's epoch, so that a peer with an older ring is sent the current one, even if it is no
+   * longer a member. A node that only applies to join is not sent the ring.
+   */
   private compareEpochs(peer: PeerId, epoch: number): void {
     if (epoch > 0 || this.isMember(peer)) this.events.sawEpoch(peer, epoch);
     if (this.ready && epoch > 0 && epoch < this.ring!.epoch && !this.isMember(peer))
       this.farewells.set(peer, this.now + FAREWELL_MS);
   }
 
-  /** For the peer the cluster has formed: it says so, or it sends what nobody sends before. */
+  /**
+   * Records that the cluster has formed for the peer. The peer has said so, or has sent a message that
+   * implies it.
+   */
   serves(peer: PeerId): void {
     if (this.serving[peer]) return;
     this.serving[peer] = true;
@@ -358,7 +395,7 @@ export class Members implements RingHost {
     const knowsItselfNow = this.membership.tried(address);
     this.dialList.ended(address, outcome);
     const by = outcome.kind === 'refused' ? outlivedBy(outcome.reason, this.options.marks.mark) : undefined;
-    // First: a node with an old folder must not begin to serve.
+    // Report this before `tried`, which could let a node with an old folder begin to serve.
     if (by !== undefined) this.events.outlived(by);
     if (outcome.kind !== 'up') this.tried(address);
     if (outcome.kind === 'self') {
@@ -372,12 +409,12 @@ export class Members implements RingHost {
     if (knowsItselfNow || outcome.kind === 'self') this.reconsider();
   }
 
-  /** A member has been met, or cannot be. */
+  /** Stops waiting for this member, which has either connected or proved unreachable. */
   private tried(address: string): void {
     if (this.awaited?.delete(address)) this.settleIfComplete();
   }
 
-  /** Begins to serve, unless it still waits for members, or its folder is old. */
+  /** Begins to serve, unless this node still waits for members or its data folder is old. */
   settleIfComplete(): void {
     if (this.awaited?.size !== 0 || this.options.marks.holdsNode) return;
     this.awaited = undefined;
@@ -386,10 +423,13 @@ export class Members implements RingHost {
     this.formed();
   }
 
-  /** Forms the cluster once everybody agrees, and keeps dialling whom we know of. */
+  /**
+   * Forms the cluster if all founders agree, raises the cluster level if possible, and dials the known
+   * addresses.
+   */
   private reconsider(): void {
     const { membership } = this;
-    // Otherwise it was alone, and has got its name.
+    // The second case is a former single node that has just learned its own address.
     if (
       membership.tryToForm(this.mayBeAlone) ||
       (membership.inRing && !this.ready && this.awaited === undefined)
@@ -402,7 +442,10 @@ export class Members implements RingHost {
     this.dialList.dial();
   }
 
-  /** The level goes to the disk and to each peer ahead of whatever it allows. */
+  /**
+   * Raises the cluster level if possible. The new level is written to disk and sent to each peer before
+   * anything that depends on it.
+   */
   private raiseLevel(): void {
     const { membership, context } = this;
     const connected = (name: string) =>
@@ -444,7 +487,7 @@ export class Members implements RingHost {
   }
 
   private sendNews(peer: PeerId): void {
-    // However much is queued: nobody repeats it.
+    // Send this even if the peer's queue is full, because the message is never repeated.
     const out = peer === SELF ? undefined : this.context.transport.writer(peer, true);
     if (out === undefined) return;
     out.begin();

@@ -20,49 +20,60 @@ import {
 } from '../ring/index.js';
 import { type Greeting, memberOf, UNKNOWN_ADDRESS } from './greeting.js';
 
-/** Names of members in a greeting at most, once there is a ring: whoever is in it is told all of it. */
+/**
+ * Maximum number of member names in a greeting once there is a ring. Members receive the whole ring
+ * separately.
+ */
 const MAX_NAMED = 64;
 
-/** The bus port of a node that was started without seeds: it does not listen. */
+/**
+ * Matches the bus address of a node that was started without seeds. Such a node does not listen for peers.
+ */
 const NO_PORT = /:0$/;
 
-/** Said where `alias` is. */
+/** The log message for a seed that leads to this node under another name than it announces (see `alias`). */
 export const MISNAMED =
   'this seed is this node, which is announced by another name: seeds have to name each node once, as it is announced';
 
 /**
- * How a cluster comes together, and who is in it. The first one is static: the addresses given as seeds and those that the others were given
- * are one list; once every address has been reached and every node behind them has the same list, it is the cluster, with the ring of epoch
- * 1. From then on only the register of the ring changes it (`rebalance/ring-register.ts`); who comes later applies for membership.
+ * Forms the first cluster, and holds the current ring. The founders are this node's seeds together with the
+ * seeds of all nodes that it meets. Once all have been reached and all have the same list, they form the ring
+ * of epoch 1. After that only the ring's register changes the ring (`rebalance/ring-register.ts`), and new
+ * nodes apply to join.
  *
- * Promise: no node serves before it knows a ring with itself in it, and of each epoch there is one ring.
+ * Promise: no node serves before it knows a ring that includes it, and there is only one ring for each epoch.
  */
 export class Membership {
   private readonly addresses = new Set<string>();
   private readonly greetings = new Map<string, Greeting>();
   private ownAddress: string | undefined;
-  /** Seeds whose first dialling has not ended: one of them may be this node itself. */
+  /** The seeds whose first dial has not finished. One of them may turn out to be this node. */
   private readonly untried: Set<string>;
   private ringNow: RingState | undefined;
   private clusterName = '';
   /**
-   * The level on the disk. In an older folder it stays below `clusterLevel` until a member is met. So a node that
-   * has skipped 0.14.0 by mistake can return to its cluster with that version.
+   * The cluster level that is saved on disk. In an older folder it stays below `clusterLevel` until a member
+   * is met. So a node that has skipped 0.14.0 by mistake can return to its cluster with that version.
    */
   private level: number;
-  /** Everybody in the ring as last met, by name. */
+  /** The ring's members by name, each with the node id and client address from its latest greeting. */
   private readonly faces = new Map<string, Member>();
-  /** It knows the ring from an earlier run, or was told it, and has not tried all members yet. */
+  /**
+   * True while this node has a ring, saved or received, but has not yet tried to reach all of its members.
+   */
   private settling = false;
   private stopping = false;
   private readonly isNew: boolean;
-  /** See `Greeting`. */
+  /** This and the next two fields are copied into this node's `Greeting`, which explains them. */
   preferred = false;
   lacks: Greeting['lacks'];
   line: Line = NO_LINE;
-  /** Why the founders, who have all met, form no cluster. */
+  /** Why the founders form no cluster although all have met; null if nothing prevents it. */
   discord: string | null = null;
-  /** The ring of a node that was alone, and is to be reached by others from now on: it gets the name by which they know it. */
+  /**
+   * The saved ring of a former single node that has been given seeds. It is held here until the node learns
+   * the address by which peers know it.
+   */
   private nameless: SavedRing | undefined;
 
   constructor(
@@ -70,18 +81,19 @@ export class Membership {
       Greeting,
       'addresses' | 'busAddress' | 'formed' | 'stopping' | 'preferred' | 'epoch' | 'cluster' | 'levels'
     >,
-    /** How others reach this node, should no seed turn out to be it. */
+    /** The address at which other nodes reach this one, unless a seed turns out to be this node. */
     private readonly announced: string,
     seeds: readonly string[],
     saved: SavedRing | undefined,
     private readonly shape: LastingShape,
-    /** The operator has said by which name others reach this node. */
+    /** True if the operator has set the announced address explicitly. */
     private readonly isNamed = false,
     private readonly supportedLevel = NEWEST_CLUSTER_LEVEL,
   ) {
     this.isNew = saved === undefined;
     const level = saved?.clusterLevel ?? OLDEST_CLUSTER_LEVEL;
-    // No way leads back to members that cannot read the stamps which this node writes.
+    // A folder without a named level gets the oldest supported one at once, because older members could not
+    // read the stamps that this node writes.
     this.level = level === UNNAMED_CLUSTER_LEVEL ? OLDEST_CLUSTER_LEVEL : level;
     const wasUnreachable = saved?.members.every(({ name }) => NO_PORT.test(name));
     if (wasUnreachable && seeds.length > 0) this.nameless = saved;
@@ -97,17 +109,17 @@ export class Membership {
     this.ownAddress = saved.members.find((member) => member.nodeId === own().nodeId)?.name;
   }
 
-  /** Everybody to keep a connection with. */
+  /** The addresses to stay connected with: the ring's members, or the founders while there is no ring. */
   get known(): readonly string[] {
     return this.ringNow === undefined ? [...this.addresses] : namesOf(this.ringNow);
   }
 
-  /** Who is in the cluster, once it has formed. */
+  /** The current ring; undefined until the cluster has formed. */
   get ring(): RingState | undefined {
     return this.ringNow;
   }
 
-  /** The name by which this node goes in the ring. */
+  /** This node's name in the ring. */
   get ownName(): string {
     return this.ownAddress ?? this.announced;
   }
@@ -121,15 +133,18 @@ export class Membership {
     return this.faces.has(name);
   }
 
-  /** Everybody in the ring as last met. */
+  /** The ring's members, each with the node id and client address from its latest greeting. */
   get members(): readonly Member[] {
     return [...this.faces.values()].map((member) => this.faceOf(member));
   }
 
-  /** What this node is set up with, but is not in the ring with: there only a change of the ring changes it. */
+  /**
+   * Warnings about settings (rack and weight) that differ from this node's entry in the ring. Only a ring
+   * change can alter that entry.
+   */
   get overruled(): readonly string[] {
     if (this.ringNow === undefined) return [];
-    // Not as last met: its weight may have been changed since.
+    // Take the entry from the ring and not from `members`, because a ring change may have altered its weight.
     const placed = membersToBe(this.ringNow).find(({ name }) => name === this.ownName);
     if (placed === undefined) return [];
     const { rack, weight } = this.own();
@@ -138,7 +153,7 @@ export class Membership {
       found.push(
         `rack is ${rack}, but in the ring this node is in rack '${placed.rack}': to change it, let it leave, and join again with an empty folder`,
       );
-    // 1 is also what it is when nobody has said anything.
+    // A weight of 1 is the default, so it may not have been set at all, and causes no warning.
     if (weight !== 1 && weight !== placed.weight)
       found.push(
         `weight is ${weight}, but in the ring this node has ${placed.weight}: KV.WEIGHT, or ringkv weight, changes it`,
@@ -146,12 +161,12 @@ export class Membership {
     return found;
   }
 
-  /** Seeds that are not in the ring. */
+  /** The seed addresses that belong to no member of the ring. */
   get strays(): readonly string[] {
     return [...this.addresses].filter((address) => !this.has(address));
   }
 
-  /** To be kept on the disk with this ring, which may be newer than the one in use. */
+  /** Returns the state to save on disk for this ring, which may be newer than the ring in use. */
   saved(ring: RingState): SavedRing {
     const members = everybody(ring).map((member) => this.faceOf(this.faces.get(member.name) ?? member));
     const cluster = this.clusterName || nameOfCluster(ring);
@@ -163,8 +178,9 @@ export class Membership {
   }
 
   /**
-   * Raises the level to that of a connected node, or to what all members support, if all are connected: one that is away may come back with any
-   * build. `connected` gives a node's greeting. True when the level has risen.
+   * Raises the cluster level to that of a connected member, or, if all members are connected, to the highest
+   * that all support. An absent member might come back with any build. `connected` returns a member's
+   * greeting. Returns true if the level has risen.
    */
   raiseLevel(connected: (name: string) => Greeting | undefined): boolean {
     if (this.ringNow === undefined || this.level >= this.supportedLevel) return false;
@@ -179,7 +195,10 @@ export class Membership {
     return true;
   }
 
-  /** Why this node and that one cannot belong to one cluster, as far as their builds go; null: they can. */
+  /**
+   * Returns why the cluster levels of this node and the greeting's sender are incompatible, or null if they
+   * are compatible.
+   */
   levelObjection({ levels, busAddress }: Greeting): string | null {
     return (
       clusterLevelObjection(this.clusterLevel, busAddress, levels.supported) ??
@@ -187,35 +206,41 @@ export class Membership {
     );
   }
 
-  /** It goes by this ring from now on. */
+  /** Makes this ring the current one. */
   adopt(ring: RingState): void {
     if (this.ringNow === undefined) this.settling = true;
     this.ringNow = ring;
     this.clusterName ||= nameOfCluster(ring);
     const members = everybody(ring).map((member) => this.faces.get(member.name) ?? member);
-    // Who was taken out may be another cluster's tomorrow.
+    // Forget the seed addresses of members, because a removed member may later belong to another cluster.
     for (const name of this.faces.keys()) this.addresses.delete(name);
     this.faces.clear();
     for (const member of members) this.faces.set(member.name, member);
   }
 
-  /** This node is to be asked nothing more. */
+  /** Marks this node as stopping, so that its greeting tells peers to send no more requests. */
   stops(): void {
     this.stopping = true;
   }
 
-  /** It has met all members that it could. */
+  /**
+   * Records that this node has tried to reach all members. Its greeting then says that the cluster has
+   * formed.
+   */
   settled(): void {
     this.settling = false;
   }
 
-  /** Addresses that have not been reached yet, for the log and for clients' errors. */
+  /** The addresses that have not been reached yet. They are shown in the log and in errors for clients. */
   get missing(): readonly string[] {
     const reached = new Set([...this.greetings.values()].map((greeting) => greeting.busAddress));
     return this.known.filter((address) => address !== this.ownAddress && !reached.has(address)).sort();
   }
 
-  /** Members of a cluster that has formed without this node, while it belongs to none: one of them can take it in. */
+  /**
+   * While this node has no ring: the addresses of nodes whose cluster has formed without it. Any of them can
+   * admit it.
+   */
   get hosts(): readonly string[] {
     if (this.ringNow !== undefined || !this.knowsItself) return [];
     return [...this.greetings.values()]
@@ -241,7 +266,10 @@ export class Membership {
     };
   }
 
-  /** Ids of the founders that say they have files to load; none once the ring has changed. A new disk in a founder's place has another id. */
+  /**
+   * The ids of the founders that report Redis files to load. The list is empty once the ring has changed. A
+   * new disk in a founder's place has another id, and does not count.
+   */
   get loaders(): readonly string[] {
     return (this.ring?.epoch === 1 ? this.ring.current : []).flatMap(({ name, nodeId }) => {
       const greeting = this.greetingOf(name);
@@ -249,7 +277,10 @@ export class Membership {
     });
   }
 
-  /** Whether the first ring was made with this process in it. Its disk is new, but has lost nothing. */
+  /**
+   * Whether this process is one of the founders of the first ring. Its disk is then new, but has lost no
+   * data.
+   */
   get isFounding(): boolean {
     return (
       this.isNew &&
@@ -258,43 +289,52 @@ export class Membership {
     );
   }
 
-  /** The latest of the node of that name. */
+  /** Returns the latest greeting of the node with this name, which may be this node. */
   greetingOf(name: string): Greeting | undefined {
     return [this.greeting(), ...this.greetings.values()].find(({ busAddress }) => busAddress === name);
   }
 
   /**
-   * Whether this node knows by which of the seeds it goes. Before that it must not greet anybody: under another spelling of its
-   * address (a host name, say) it would be one member more.
+   * Whether this node knows which of the seeds, if any, is its own address. Until then it must not greet
+   * other nodes, or they could count it twice under two spellings of its address.
    */
   get knowsItself(): boolean {
     return this.ownAddress !== undefined || this.untried.size === 0;
   }
 
-  /** Dialling this address has ended, however. True when this node knows itself since then. */
+  /**
+   * Records that dialling this address has ended, with any outcome. Returns true if the address was an
+   * untried seed and this node now knows its own address.
+   */
   tried(address: string): boolean {
     const isNews = this.untried.delete(address) && this.knowsItself;
     this.nameAlone();
     return isNews;
   }
 
-  /** Dialling this address reached ourselves. */
+  /** Records that dialling this address has reached this node itself. */
   learnOwnAddress(address: string): void {
-    // In the ring it has a name already, though another member's address may be its own today.
+    // A node in a ring keeps its name, even if it has since moved to another member's address.
     if (this.ringNow !== undefined) return;
     this.ownAddress = address;
     this.addresses.add(address);
     this.nameAlone();
   }
 
-  /** The seed that has led to this node, if it is not the name that it was given. */
+  /**
+   * The seed that led to this node, if it differs from the address that the operator has set for it;
+   * otherwise undefined.
+   */
   get alias(): string | undefined {
     return this.isNamed && this.ringNow === undefined && this.ownAddress !== this.announced
       ? this.ownAddress
       : undefined;
   }
 
-  /** Why a node cannot be talked to; null when it can. */
+  /**
+   * Returns the reason to refuse a node for its settings, its cluster or its cluster level, or null if there
+   * is none.
+   */
   objection(greeting: Greeting): string | null {
     const own = this.own();
     const isOverruled = greeting.hasReplicas === true || this.ringNow?.replicas !== undefined;
@@ -308,17 +348,22 @@ export class Membership {
     return `${greeting.busAddress} belongs to another cluster than ${this.ownName}`;
   }
 
-  /** A node is let in: its address belongs to the list from now on, whatever becomes of the connection. */
+  /**
+   * Adds an admitted node to the founders while there is no ring. It stays one even if its connection fails.
+   */
   letIn(greeting: Greeting): void {
     if (this.ringNow === undefined) this.addresses.add(greeting.busAddress);
   }
 
-  /** A node that has been met, or has news. True when our own greeting, or what is kept on the disk, has changed by it. */
+  /**
+   * Processes a node's first or updated greeting. Returns true if this changes this node's own greeting, or
+   * the state to save on disk.
+   */
   met(greeting: Greeting): boolean {
     this.forgetPredecessor(greeting);
     this.greetings.set(greeting.nodeId, greeting);
     if (this.ringNow !== undefined) return this.replaceIdentity(greeting);
-    // From now on it is to belong to that one.
+    // The peer already belongs to a cluster, so this node will join that cluster and no other.
     if (greeting.cluster !== '') this.clusterName = greeting.cluster;
     const before = this.addresses.size;
     this.addresses.add(greeting.busAddress);
@@ -327,14 +372,15 @@ export class Membership {
   }
 
   /**
-   * Forms the first cluster if all is known and agreed. True when it has just been formed. Who is reached by others and knows of none of them
-   * forms one of its own only if it `mayBeAlone`: it may have lost its disk, and be about to be met.
+   * Forms the first cluster if all founders have been reached and agree. Returns true if it has just formed.
+   * A node that listens for peers but knows none forms a cluster only if `mayBeAlone`, since it may be a
+   * member that lost its disk.
    */
   tryToForm(mayBeAlone = false): boolean {
     this.discord = null;
     if (this.ringNow !== undefined) return false;
     if (!this.addresses.has(this.greeting().busAddress)) {
-      // Everybody was reached and none was us: we are one more.
+      // If all seeds have answered and none is this node, it adds itself to the founders.
       if (this.missing.length > 0) return false;
       this.learnOwnAddress(this.announced);
       return this.tryToForm(mayBeAlone);
@@ -344,10 +390,12 @@ export class Membership {
       this.addresses.has(one.busAddress),
     );
     if (all.length === 1 && !mayBeAlone && !NO_PORT.test(this.ownAddress)) return false;
-    // A name that leads to several nodes may have led each of them to itself.
+    // A seed name that resolves to several nodes may have led each of them to itself, so they must not each
+    // form a cluster.
     if (all.length === 1 && this.alias !== undefined) return false;
     const list = this.greeting().addresses.join();
-    // Whoever has a ring tells it: made of what the nodes say of themselves today, the first one might not be the same.
+    // If some node already has a ring, wait to receive it. A first ring built from the current greetings
+    // might differ from it.
     if (all.some((one) => one.addresses.join() !== list || one.epoch > 0)) return false;
     const unsharded = beginsUnsharded(all, this.shape.replicas);
     if (typeof unsharded === 'string') {
@@ -359,7 +407,10 @@ export class Membership {
     return true;
   }
 
-  /** A node that was alone knows by now how others reach it: under that name it goes on as the cluster it was. */
+  /**
+   * Once a former single node knows its address, this continues its cluster with a new ring that has the node
+   * under that name.
+   */
   private nameAlone(): void {
     if (this.nameless === undefined || !this.knowsItself) return;
     const { ring, cluster } = this.nameless;
@@ -376,20 +427,29 @@ export class Membership {
     this.settling = false;
   }
 
-  /** This node knows best who it is. */
+  /**
+   * Returns the member unchanged, except that this node's own entry gets its current node id and client
+   * address.
+   */
   private faceOf(member: Member): Member {
     if (member.name !== this.ownName) return member;
     const { nodeId, clientAddress } = this.own();
     return { ...member, nodeId, clientAddress };
   }
 
-  /** Who was at this address before is gone: its word on the members would never change again. */
+  /**
+   * Drops the greetings of earlier nodes at the same address. Their lists of members would never be updated
+   * again.
+   */
   private forgetPredecessor({ nodeId, busAddress }: Greeting): void {
     for (const [other, greeting] of this.greetings)
       if (other !== nodeId && greeting.busAddress === busAddress) this.greetings.delete(other);
   }
 
-  /** A member's address now has another identity: its disk was lost. What places it on the ring stays. */
+  /**
+   * Updates a member's node id and client address, and keeps its place on the ring. Returns true if the id
+   * has changed, which means that its disk was replaced.
+   */
   private replaceIdentity({ busAddress, nodeId, clientAddress }: Greeting): boolean {
     const old = this.faces.get(busAddress);
     if (old === undefined) return false;

@@ -1,8 +1,11 @@
 import { Message } from '../rpc/index.js';
 
-// Which messages are taken from nodes that are not in the ring: see `Members.mayAsk`.
+// These sets decide which messages are accepted from nodes outside the ring (see `Members.mayAsk`).
 
-/** What nodes ask for their clients. */
+/** The messages that a node sends on behalf of its clients. */
 export const OF_CLIENTS: ReadonlySet<number> = new Set([Message.Forward, Message.Query, Message.Read]);
-/** Records that name no ring. A removed node that returns may hold some that were deleted and forgotten since. */
+/**
+ * Messages that only members may send, because they carry records without a ring epoch. A removed node may
+ * hold records that were since deleted and forgotten.
+ */
 export const OF_MEMBERS: ReadonlySet<number> = new Set([Message.Hint, Message.HintOffer, Message.Repair]);

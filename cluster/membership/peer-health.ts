@@ -1,46 +1,60 @@
 import type { PeerId } from '../rpc/index.js';
 
-/** How far back a peer's average wait reaches, in ticks. */
+/** The moving average of a peer's response delay covers about this many ticks. */
 const MEMORY = 20;
-/** A peer that lets wait for longer on the average is slow, ms: one that stands still for half a second, or is always late by this, */
+/**
+ * A peer can count as slow once its average delay exceeds this many ms. A single stall of half a second is
+ * enough for that.
+ */
 const SLOW_MS = 35;
-/** as long as the others are so many times quicker. Else it is the load, or this node, or its wire (Lifeguard's local health). */
+/**
+ * A peer is slow only if its delay is also this many times the median of the others. Otherwise the cause is
+ * the load, this node or its network (Lifeguard's local health).
+ */
 const TIMES_SLOWER = 5;
 /**
- * A longer wait counts as this long, ms. One late message is nothing unusual: where slots change their coordinators for it, commands under way are in
- * doubt though nothing is wrong (seed 2 of the steps at SERIAL).
+ * Longer delays are capped at this many ms, so that one late message does not make a peer slow. A needless
+ * change of coordinator leaves running commands in doubt (the simulator shows this with seed 2 of the steps
+ * at SERIAL).
  */
 const LONGEST_WAIT_MS = 100;
-/** A slow peer has to be well for so long, ms; with each relapse for twice as long, up to a bound. */
+/**
+ * A slow peer must respond promptly for this many ms to count as healthy again. The time doubles with each
+ * relapse, up to `LONGEST_REST_MS`.
+ */
 const FIRST_REST_MS = 1000;
 const LONGEST_REST_MS = 300_000;
-/** One relapse is forgotten after so long in good health, ms. */
+/** A peer's count of relapses drops by one for each period of this many ms in good health. */
 const FORGIVEN_MS = 60_000;
 
 interface Health {
-  /** How long it lets wait, ms: now, and on the average. */
+  /** The peer's current response delay in ms. `average` is its moving average. */
   waitMs: number;
   average: number;
   isSlow: boolean;
   relapses: number;
-  /** Since when nothing was wrong with it, or the last relapse was forgotten. */
+  /** The start of the peer's current healthy period. It restarts when a relapse is forgiven. */
   wellSinceMs: number;
 }
 
 /**
- * Finds peers that are neither up nor down: they answer, but late, since their wire loses packets, or their disk or processor is many times
- * slower than those of others.
+ * Finds peers that are up but answer late, because their network loses packets or their disk or processor is
+ * far slower than those of the others.
  *
- * Promises: a peer is slow only in comparison with the others, so where most are, nobody is; who was slow has to be well for a while before it
- * counts as well, and for longer with each relapse (route flap damping, RFC 2439).
+ * Promises: a peer is slow only in comparison with the others, so if most peers are slow, none counts as
+ * slow. A slow peer must respond promptly for a while before it counts as healthy, and for longer after each
+ * relapse (route flap damping, RFC 2439).
  */
 export class PeerHealth {
   private readonly known = new Map<PeerId, Health>();
 
-  /** Some peer lets wait longer than usual: now the others have to be measured as well, to hold it against them. */
+  /**
+   * True if some peer's delay is above normal. All peers must then be probed, so that there are delays to
+   * compare it with.
+   */
   isWorried = false;
 
-  /** `isBusy`: the peer's load explains that it lets wait. */
+  /** `isBusy` returns true if the peer's load explains its delay. */
   constructor(private readonly isBusy: (peer: PeerId) => boolean) {}
 
   isSlow(peer: PeerId): boolean {
@@ -48,8 +62,8 @@ export class PeerHealth {
   }
 
   /**
-   * Some times a second: how long what was asked of each connected peer has waited for its answer, ms. True: somebody is slow from now on,
-   * or is not any more.
+   * Call this several times a second. `waits` says for each connected peer how long requests have been
+   * waiting for it, in ms. Returns true if some peer has become slow or has recovered.
    */
   tick(waits: ReadonlyMap<PeerId, number>, elapsedMs: number): boolean {
     this.isWorried = false;
@@ -59,7 +73,7 @@ export class PeerHealth {
       health.average += (health.waitMs - health.average) / MEMORY;
       if (health.average > SLOW_MS / TIMES_SLOWER) this.isWorried = true;
     }
-    // With one other there is nobody to hold it against.
+    // A single peer cannot be compared with any other.
     if (waits.size < 2) return false;
     const averages = [...waits.keys()].map((peer) => this.known.get(peer)!.average).sort((a, b) => a - b);
     let changed = false;
@@ -105,7 +119,10 @@ function mayReturn(health: Health, mostMs: number, now: number): void {
   health.wellSinceMs = now;
 }
 
-/** Of an ascending list in which `own` is one; of two in the middle the greater. */
+/**
+ * Returns the median of an ascending list after removing the element `own`. Of two middle values it returns
+ * the greater.
+ */
 function medianWithout(own: number, sorted: readonly number[]): number {
   const middle = (sorted.length - 1) >> 1;
   return sorted[own <= sorted[middle] ? middle + 1 : middle];

@@ -1,28 +1,31 @@
 import type { PeerId } from '../rpc/index.js';
 
-/** How far back a node's own load reaches, ms. */
+/** The moving average of this node's own load covers about this many ms. */
 const MEMORY_MS = 500;
-/** What a peer has said of its load holds for so long, ms: one that has fallen silent is not busy. */
+/** A peer's report of its load expires after this many ms, so that a silent peer does not count as busy. */
 const HOLDS_MS = 600;
-/** With fewer requests a second no healthy node keeps anybody waiting. */
+/**
+ * A peer with fewer requests per second than this never counts as busy, because such a load delays no healthy
+ * node.
+ */
 const BUSY_LOAD = 1000;
 const TIMES_BUSIER = 2;
 
 /**
- * Tells a busy peer from a slow one. The coordinator of a hot key keeps others waiting too, but so would any node that took its place: the key would
- * go from node to node, and have two coordinators each time.
+ * Distinguishes a busy peer from a slow one. The coordinator of a hot key also answers late, but so would any
+ * node that replaced it. The key would then move from node to node, and have two coordinators at each move.
  */
 export class PeerLoads {
   private last = { load: 0, served: 0, atMs: 0 };
   private readonly told = new Map<PeerId, { readonly load: number; readonly atMs: number }>();
 
   constructor(
-    /** Requests that this node has run or forwarded since its start. */
+    /** Returns the number of requests that this node has run or forwarded since it started. */
     private readonly served: () => number,
     private readonly elapsedMs: () => number,
   ) {}
 
-  /** Requests a second that this node serves, with those of this very turn. */
+  /** Requests per second that this node serves, including those of the current turn of the event loop. */
   get own(): number {
     const { load, served, atMs } = this.last;
     return Math.floor(
@@ -30,7 +33,7 @@ export class PeerLoads {
     );
   }
 
-  /** Some times a second. */
+  /** Updates this node's average load, and drops expired reports of peers. Call it several times a second. */
   tick(): void {
     const now = this.elapsedMs();
     this.last = { load: this.own, served: this.served(), atMs: now };
@@ -41,7 +44,10 @@ export class PeerLoads {
     this.told.set(peer, { load, atMs: this.elapsedMs() });
   }
 
-  /** Whether the peer serves far more than a third of the members do. Not than half of them: a hot key keeps two of three nodes busy. */
+  /**
+   * Whether the peer has a high load that is at least twice that of a third of the members. Requiring half of
+   * them would fail, because a hot key keeps two of three nodes busy.
+   */
   isBusy(peer: PeerId): boolean {
     const load = this.told.get(peer)?.load ?? 0;
     if (load < BUSY_LOAD) return false;

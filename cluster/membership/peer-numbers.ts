@@ -1,9 +1,11 @@
 import { type PeerId, SELF } from '../rpc/index.js';
 
-/** Addresses met by one process at most: numbers of peers have 16 bits. */
+/** Maximum number of addresses that one process can meet, because peer numbers have 16 bits. */
 const MAX_PEERS = 0x8000;
 
-/** The numbers by which this process knows other nodes. An address keeps its number until the process ends. */
+/**
+ * The numbers by which this process knows other nodes. An address keeps its number until the process ends.
+ */
 export class PeerNumbers {
   readonly byAddress = new Map<string, PeerId>();
   readonly addresses: string[] = [];
@@ -13,7 +15,7 @@ export class PeerNumbers {
     return this.next >= MAX_PEERS;
   }
 
-  /** A new address gets the next number. */
+  /** Returns the peer number of the address. A new address gets the next free number. */
   of(address: string): PeerId {
     return this.byAddress.get(address) ?? this.assign(address, this.next++);
   }

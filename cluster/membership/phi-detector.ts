@@ -1,29 +1,38 @@
 import { grown } from '../rpc/index.js';
 
-/** Intervals kept of each peer: at five signs a second the last twenty seconds. */
+/**
+ * Number of heartbeat intervals that are kept for each peer. At five heartbeats a second they cover twenty
+ * seconds.
+ */
 const WINDOW = 100;
-/** phi of a silence that no number would make more certain. */
+/** The upper limit of phi, at which a peer's failure counts as certain. */
 const CERTAIN = 999;
 
 /**
- * Phi accrual failure detection (Hayashibara, Défago, Yared, Katayama: "The φ Accrual Failure Detector", SRDS 2004, in the form
- * of Akka's `PhiAccrualFailureDetector`): not "dead or alive", but how unlikely the present silence is, given how regularly the
- * peer was heard before. phi 8 means: a peer as regular as this one is silent for so long once in 10^8 times.
+ * Phi accrual failure detection (Hayashibara, Défago, Yared, Katayama: "The φ Accrual Failure Detector", SRDS
+ * 2004), in the form of Akka's `PhiAccrualFailureDetector`. Phi measures how unlikely a peer's current
+ * silence is, given how regularly it was heard before. A phi of 8 means that a live peer would be silent this
+ * long once in 10^8 times.
  *
- * One detector serves all peers of a node. Times are whatever clock the owner counts by, ms.
+ * One detector serves all peers of a node. Times are in ms, on any clock that the caller chooses.
  */
 export class PhiDetector {
-  /** A silence up to this is nothing: phi is far below 1. */
+  /** A silence up to this long is normal, with a phi far below 1. */
   readonly calmMs: number;
-  /** Added to the mean: a busy disk or a collection of garbage is not news. */
+  /**
+   * Added to the mean heartbeat interval, so that a busy disk or a garbage collection raises no suspicion.
+   */
   private readonly pauseMs: number;
-  /** A peer that was regular to the millisecond is not dead for being late by two. */
+  /**
+   * Lower bound for the standard deviation, so that a very regular peer is not suspected for being slightly
+   * late.
+   */
   private readonly minDeviationMs: number;
-  /** A longer silence counts as this long: one stop of a minute must not make the next one invisible. */
+  /** Longer silences are sampled as this long, so that one pause of a minute does not hide the next. */
   private readonly longestMs: number;
   private last = new Float64Array();
   private sampledAt = new Float64Array();
-  /** The longest silence since the last sample was taken. */
+  /** Indexed by peer: the longest silence since the last sample was taken. */
   private worst = new Float64Array();
   private window = new Uint16Array();
   private samples = new Uint32Array();
@@ -31,7 +40,7 @@ export class PhiDetector {
   private sumOfSquares = new Float64Array();
 
   constructor(
-    /** A peer that has nothing to say is heard so often, ms. */
+    /** Interval at which an idle peer sends heartbeats, in ms. */
     private readonly expectedMs: number,
   ) {
     this.pauseMs = Math.max(250, 1.25 * expectedMs);
@@ -40,7 +49,7 @@ export class PhiDetector {
     this.calmMs = expectedMs + this.pauseMs;
   }
 
-  /** Makes room for peers with numbers below this. */
+  /** Grows the arrays to hold all peer numbers below `peers`. */
   grow(peers: number): void {
     this.last = grown(this.last, peers);
     this.sampledAt = grown(this.sampledAt, peers);
@@ -51,12 +60,12 @@ export class PhiDetector {
     this.sumOfSquares = grown(this.sumOfSquares, peers);
   }
 
-  /** How long the peer has not been heard. */
+  /** Returns the time since the peer was last heard. */
   silence(peer: number, now: number): number {
     return now - this.last[peer];
   }
 
-  /** The peer is met anew: the silence before says nothing, what is known of its regularity still does. */
+  /** Restarts the peer's silence after a new connection, and keeps its past intervals. */
   greet(peer: number, now: number): void {
     this.last[peer] = now;
     this.sampledAt[peer] = now;
@@ -64,8 +73,8 @@ export class PhiDetector {
   }
 
   /**
-   * A sign of life. Much traffic does not make silence suspicious, for it may end: one sample is taken per expected interval,
-   * the longest silence in it, and none counts as shorter than that interval.
+   * Records a sign of life. One sample is taken per heartbeat interval: the longest silence in it, but at
+   * least the interval itself. So the end of heavy traffic does not look like a failure.
    */
   heard(peer: number, now: number): void {
     const silence = now - this.last[peer];
@@ -77,7 +86,7 @@ export class PhiDetector {
     this.sampledAt[peer] = now;
   }
 
-  /** -log10 of the probability that a living peer would be silent for at least so long. */
+  /** Returns -log10 of the probability that a live peer would be silent for as long as this peer has been. */
   phi(peer: number, now: number): number {
     const count = Math.min(this.samples[peer], WINDOW);
     const mean = count === 0 ? this.expectedMs : this.sum[peer] / count;

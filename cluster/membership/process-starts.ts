@@ -3,43 +3,57 @@ import type { Member } from '../ring/index.js';
 import { type Shortfall, shortfallIn } from './folder-marks.js';
 import type { Greeting } from './greeting.js';
 
-/** One run of a node's process, as others remember it. */
+/** One run of a node's process, as its peers remember it. */
 export interface ProcessStart {
-  /** The start number of the node's data folder, by its name on the disk and on the wire. */
+  /** The start number of the node's data folder. It is called `life` on disk and on the wire. */
   readonly life: number;
-  /** By chance: two starts of two copies of one folder have the same count. */
+  /**
+   * A random number for this start. It tells apart two copies of one folder, which have the same start
+   * number.
+   */
   readonly boot: number;
   readonly incarnation: number;
-  /** Where it was met; '': another identity has been met there since. undefined on a disk from before it was kept. */
+  /**
+   * The bus address at which the node was met. It is empty if another node id has been met there since, and
+   * undefined in rows from older releases.
+   */
   readonly address?: string;
 }
 
-/** The row with the latest process starts of all nodes met. */
+/** The key of the row that stores the latest process start of every node met. */
 export const STARTS_ROW = metaKey('lives');
 
 export type SavedStarts = Readonly<Record<string, ProcessStart>>;
 
-/** What a node refused as stale has to go beyond. */
+/**
+ * The start number and incarnation that a node must exceed after peers have refused its data folder as
+ * outdated.
+ */
 export interface Outlived {
   readonly life: number;
   readonly incarnation: number;
-  /** Its folder is older than a forgotten tombstone too. */
+  /** Set if the folder is also older than a forgotten tombstone. */
   readonly shortfall?: Shortfall | undefined;
 }
 
-/** Identities remembered: a cluster of a thousand nodes that all lose their disks three times. The longest known that is no member's goes first. */
+/**
+ * Maximum number of node ids that are remembered, enough for a thousand nodes that each lose their disk three
+ * times. The oldest id of a non-member is dropped first.
+ */
 const MAX_STARTS = 4096;
-/** A disk that was replaced may have been started so often at most without having been met. */
+/** A replaced disk is assumed to have been started at most this many times without meeting this node. */
 const UNSEEN_STARTS = 1000;
-/** That of no process. */
+/** A boot number that no real process has. */
 const NO_BOOT = -1;
 
 /**
- * Remembers the latest start of every node met. A node whose data folder is older than that (a backup was restored, a machine was
- * set back to a snapshot) has forgotten writes of its own that others have. It must not go on under the name it made them with, or
- * its next version of a key would claim to have seen them, and they would be repaired away (riak_kv#679, the amnesia).
+ * Remembers the latest start of every node met, and refuses a node whose data folder is older, such as a
+ * restored backup or machine snapshot. That node has lost writes of its own that others still have. If it
+ * kept its writer name, its next version of a key would claim to have seen those writes, and repair would
+ * erase them (riak_kv#679).
  *
- * So has a disk in whose place another was met: it knows nothing of what was chosen since with the votes of that one.
+ * A disk is also refused once another disk was met in its place, because it knows nothing of what was chosen
+ * with that disk's votes.
  */
 export class ProcessStarts {
   private readonly starts: Map<string, ProcessStart>;
@@ -51,7 +65,10 @@ export class ProcessStarts {
     this.starts = new Map(Object.entries(saved));
   }
 
-  /** Why this node cannot be let in; null when it can. `byMark`: the objection of `FolderMarks`, which is told with this one to spare a restart. */
+  /**
+   * Returns the reason to refuse the node, or null if it may connect. `byMark` is the objection of
+   * `FolderMarks`. Both are reported together, so that the node needs only one restart.
+   */
   objection({ nodeId, life, boot }: Greeting, byMark: string | null = null): string | null {
     const known = this.starts.get(nodeId);
     if (known === undefined || life > known.life || (life === known.life && boot === known.boot))
@@ -59,7 +76,10 @@ export class ProcessStarts {
     return `${byMark === null ? '' : `${byMark}; `}its data folder is older than what was seen of it: life ${known.life}, incarnation ${known.incarnation}`;
   }
 
-  /** Takes note of a node that was let in, besides those that are members now. True when it is a start not met before. */
+  /**
+   * Records the start of an admitted node. The ids of `members` are kept if the table is full. Returns true
+   * if the start is new and must be saved.
+   */
   met(
     { nodeId, life, boot, incarnation, busAddress: address }: Greeting,
     members: readonly Pick<Member, 'nodeId'>[],
@@ -73,7 +93,10 @@ export class ProcessStarts {
     return true;
   }
 
-  /** Whoever was at this address until now is not let in again with the memory it has. */
+  /**
+   * Marks the nodes that were last met at this address as replaced, so that they are refused if they return
+   * with their old data.
+   */
   private outlive(address: string): void {
     for (const [nodeId, one] of this.starts) {
       if (one.address !== address) continue;
@@ -88,15 +111,15 @@ export class ProcessStarts {
     this.starts.delete(known.find((nodeId) => !present.has(nodeId)) ?? known[0]);
   }
 
-  /** To be kept on disk, and given to the constructor. */
+  /** All recorded starts, in the form that is saved on disk and passed to the constructor. */
   get all(): Readonly<Record<string, ProcessStart>> {
     return Object.fromEntries(this.starts);
   }
 }
 
 /**
- * What the refused node reads in an `objection`; undefined when it was refused for another reason. `mark`: that of its folder, which may have
- * risen while its greeting was on the way.
+ * Parses a refusal made by `objection`. Returns undefined if the node was refused for another reason. `mark`
+ * is the current mark of the refused node's folder, which may have risen since it sent its greeting.
  */
 export function outlivedBy(reason: string, mark = 0): Outlived | undefined {
   const match = /older than what was seen of it: life (\d{1,15}), incarnation (\d{1,5})$/.exec(reason);

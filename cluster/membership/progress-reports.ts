@@ -4,22 +4,24 @@ import { ClusterLevel, type Topology } from '../ring/index.js';
 import { type FrameReader, Message, type PeerId } from '../rpc/index.js';
 import type { ClusterSettings } from '../settings.js';
 
-/** The time between two reports, ms. */
+/** The minimum time between two progress reports, in ms. */
 const REPORT_MS = 200;
-/** A process that uses this much processor time between two ticks has a backlog, ms. */
+/** A process that uses this many ms of processor time between two ticks has a backlog. */
 const SATURATED_MS = 0.8 * TICK_MS;
-/** With ticks this far apart, peers notice that answers come late, ms. */
+/** If two ticks are this many ms apart, peers notice that this node answers late. */
 const LONG_TURN_MS = 1.5 * TICK_MS;
-/** A disk or a connection that has been occupied for this long has a backlog, ms. */
+/** A disk or connection that has been occupied for this many ms has a backlog. */
 const BACKLOG_MS = 200;
-/** If the process uses this share of a processor while a commit waits, RocksDB is taking in or merging rows. */
+/**
+ * If the process uses this share of a processor while a commit waits, RocksDB is taking in or merging rows.
+ */
 const DATABASE_SHARE = 0.05;
-/** So many records read from the disk between two ticks are a backlog. */
+/** Reading this many records from disk between two ticks counts as work on a backlog. */
 const MANY_LOADS = 256;
 
 /**
- * Watches this node's processor, disk and connections for progress on a backlog, and reports it to all peers. During
- * a long task the main thread cannot report, so the pulse thread does (`transport/pulse-thread.ts`).
+ * Watches this node's processor, disk and connections for progress on a backlog, and reports it to all peers.
+ * During a long task the main thread cannot report, so the pulse thread does (`transport/pulse-thread.ts`).
  */
 export class ProgressReports implements NodePart {
   readonly messages = [Message.Progress];
@@ -27,12 +29,15 @@ export class ProgressReports implements NodePart {
   private reportedMs = 0;
   /** A long turn has delayed this node's answers since the last report. */
   private wasBusy = false;
-  /** When the disk last ended a commit or had none, and when it last had none. */
+  /**
+   * The time and processor time when the disk last finished a commit or was idle. `diskIdleMs` is when it was
+   * last idle.
+   */
   private committed = { atMs: 0, processorMs: 0 };
   private diskIdleMs = 0;
-  /** By peer: when its connection last carried no long message. */
+  /** Indexed by peer: when its connection was last free of long messages. */
   private readonly linkIdleMs: number[] = [];
-  /** The members that the pulse thread knows of; undefined: it has to be told again. */
+  /** The topology whose members the pulse thread was last given; undefined if it must be given them again. */
   private pulsedIn: Topology | undefined;
 
   constructor(
@@ -69,8 +74,8 @@ export class ProgressReports implements NodePart {
     if (topology.clusterLevel < ClusterLevel.Progress) return;
     if (this.pulsedIn !== topology) this.aimPulses(topology);
     if (now - this.reportedMs < REPORT_MS) return;
-    // A node that has just started cannot connect to a busy one, but may wait for it through this node. Such a report
-    // does not say "busy", so it is not passed on again.
+    // A node that has just started cannot connect to a busy one, but may wait for it through this node. Such
+    // a report does not say "busy", so it is not passed on again.
     const isPeerBusy = topology.peers.some((peer) => progress.isBusy(peer, REPORT_MS));
     if (progress.ownMs > this.reportedMs || isPeerBusy) this.report(topology);
   }
@@ -87,7 +92,8 @@ export class ProgressReports implements NodePart {
     if (hasCommitted || !isWriting) return hasCommitted;
     const waitedMs = now - this.committed.atMs;
     if (processorMs - this.committed.processorMs >= DATABASE_SHARE * waitedMs) return true;
-    // A single sync shows no progress. After heavy work it may take long; in a quiet cluster the disk is stuck.
+    // A single sync shows no progress. After heavy work it may take long; in a quiet cluster the disk is
+    // stuck.
     const { requestTimeout, hangTimeout } = this.settings;
     return progress.quietMs < requestTimeout() && waitedMs < hangTimeout;
   }

@@ -1,7 +1,10 @@
-/** As long as the node ids of a Redis Cluster, which some clients and tools count on. */
+/** The length of a Redis Cluster node id, on which some clients and tools rely. */
 const DIGITS = 40;
 
-/** A node's id where Redis shows one: it begins with the 32 digits that the data folder and KV.NODES have. */
+/**
+ * Returns the node id as Redis commands show it: the 32 digits of the data folder and KV.NODES, padded with
+ * zeros.
+ */
 export function redisId(nodeId: string): string {
   return nodeId.padEnd(DIGITS, '0');
 }

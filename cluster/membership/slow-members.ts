@@ -5,32 +5,47 @@ import type { MemberFacts } from './member-view.js';
 import { PeerHealth } from './peer-health.js';
 import type { PeerLoads } from './peer-loads.js';
 
-/** A tick that comes later than this was not lived through: what has waited meanwhile waited for this node, ms. */
+/**
+ * If a tick comes more than this many ms after the previous one, this node itself was stalled, so the delays
+ * of peers are not counted.
+ */
 const LATE_TICK_MS = 1.5 * TICK_MS;
-/** Among many peers each is asked for signs less often, so that a node asks for 500 a second at most: ms from one to the next, for each peer there is. */
+/**
+ * The time between two probes of a peer is this many ms times the number of peers. So a node sends at most
+ * 500 probes a second.
+ */
 const ASK_SHARE_MS = 2;
-/** A sign that has not come is asked for again after so long, ms. */
+/** An unanswered probe is repeated after this many ms. */
 const REPEAT_MS = 1000;
-/** Of a slow peer that owes a sign for so long nothing is expected any more, ms: so that nobody waits for a second. */
+/**
+ * If a slow peer leaves a probe unanswered for this many ms, its calls are given up, so that clients wait
+ * less than a second.
+ */
 const SILENT_MS = 700;
-/** Or for so many heartbeats, if that is longer: rare heartbeats are how an operator asks for patience with silent nodes. */
+/**
+ * A silent slow peer gets this many heartbeat intervals if that is longer than `SILENT_MS`. Operators
+ * lengthen the interval to tolerate silent nodes.
+ */
 const SILENT_HEARTBEATS = 3.5;
-/** Members named at most, so that what a member says of itself stays short. */
+/** Maximum number of slow members that a node names in its gossip, to keep the gossip short. */
 const MAX_NAMED = 16;
-/** A disk that has refused a write has to refuse none for so long, ms: one that is nearly full takes some. */
+/**
+ * A disk counts as failing until it has refused no write for this many ms. A nearly full disk still accepts
+ * some writes.
+ */
 const DISK_REST_MS = 3000;
 
-/** By member, whom it finds slow. */
+/** For each member, the members that it finds slow. */
 type Accusations = ReadonlyMap<PeerId, readonly PeerId[]>;
 
-/** A part that asks peers. */
+/** A part of the node that sends requests to peers and waits for their answers. */
 interface Waiting {
-  /** How long what it has asked of the peer has waited for its answer, ms. */
+  /** Returns how long this part has been waiting for an answer from the peer, in ms. */
   waitsFor(peer: PeerId): number;
 }
 
 export interface SlowMembersOptions extends NodeContext {
-  /** What is asked of peers for clients. */
+  /** The parts of the node that send clients' requests to peers. */
   readonly node: {
     readonly coordinator: {
       readonly reads: Waiting & { peerSlow(peer: PeerId): void };
@@ -43,53 +58,64 @@ export interface SlowMembersOptions extends NodeContext {
   readonly loads: PeerLoads;
   readonly heartbeatMs: number;
   readonly registers: () => Waiting;
-  /** Asks the peer for a sign of life; its answer goes to `answered`. */
+  /** Sends the peer a probe. Its answer goes to `SlowMembers.answered`. */
   readonly ask: (peer: PeerId, number: number) => void;
-  /** What the member last said of itself. */
+  /** Returns the facts that the member last gossiped about itself. */
   readonly factsOf: (member: PeerId) => MemberFacts | undefined;
-  /** What this node finds has changed: the others are to hear of it at once. */
+  /** Gossips at once, after this node has changed its list of slow members. */
   readonly tell: () => void;
 }
 
-/** No `PeerCall`: it is never given up, since how long it takes is what is measured, and it is kept after its answer. */
+/**
+ * A probe that measures a peer's response time. It is not a `PeerCall`, because it never times out and is
+ * kept after its answer.
+ */
 interface Sign {
   readonly number: number;
   readonly askedMs: number;
-  /** When it was asked for again: a peer that is only starting answers nothing. */
+  /** When the probe was last sent. It is repeated because a peer that is still starting ignores it. */
   repeatedMs: number;
-  /** undefined: it is still to come. */
+  /** How long the answer took; undefined while it has not arrived. */
   tookMs?: number;
 }
 
 /**
- * Finds out with the other members who of them is slow. All go by what all say: so a slot has one coordinator, and who is slow knows it.
+ * Decides with the other members which of them are slow. All nodes use the reports of all members, so each
+ * slot has one coordinator, and a slow node knows that it is slow.
  *
- * A peer is measured by what is asked of it for clients anyway. How long a command takes says nothing about who runs it: so while the peer runs some, it
- * is asked for signs of life besides; and so is everybody once one of them lets wait, since only he is slow who is slower than the others.
+ * A peer is measured by the client requests that it gets anyway. The duration of a forwarded command says
+ * nothing about the node, so a peer that runs commands is also probed. Once any peer is late, all are probed
+ * for comparison.
  *
- * A node whose disk refuses writes answers at once, so nobody finds it slow: it names itself. So does one that is copying a huge collection, whose
- * commands would wait there for minutes.
+ * A node whose disk refuses writes still answers at once, so it names itself as slow. So does a node that is
+ * copying a huge collection, where commands would wait for minutes.
  */
 export class SlowMembers implements NodePart {
   private readonly health = new PeerHealth(
     (peer) => this.options.loads.isBusy(peer) || this.options.progress.isBusy(peer),
   );
-  /** By peer, the last that was asked for. */
+  /** The latest probe sent to each peer. */
   private readonly signs = new Map<PeerId, Sign>();
-  /** Whom this node itself finds slow. */
+  /** The peers that this node's own measurements show to be slow. */
   private found: readonly PeerId[] = [];
   isDiskFailing = false;
   private isCopying = false;
-  /** The last group commit before the one that has kept a round waiting, and until when that counts; null: none has. */
+  /**
+   * Set while this node's disk counts as slow. It holds the last group commit before the one that delayed a
+   * consensus round, and the time when this state ends.
+   */
   private lag: { readonly committedSeq: number; untilMs: number } | null = null;
   private tickedMs = 0;
-  /** The last group commit that is known to have failed, and from when on that is forgiven. */
+  /**
+   * The last group commit that is known to have failed. `diskWellFromMs` is when the disk counts as healthy
+   * again.
+   */
   private failedSeq = 0;
   private diskWellFromMs = 0;
 
   constructor(private readonly options: SlowMembersOptions) {}
 
-  /** The names of those whom this node finds slow, for the others. */
+  /** The names of the members that this node finds slow, possibly including itself, for gossip. */
   get accused(): readonly string[] {
     return this.named.slice(0, MAX_NAMED).map((peer) => this.options.topology().members[peer].name);
   }
@@ -146,7 +172,10 @@ export class SlowMembers implements NodePart {
     topology.failingDisks = failing.length + Number(this.isDiskFailing);
   }
 
-  /** This node's disk is far slower than those of its peers. They cannot tell, since a leader answers their probes. */
+  /**
+   * Makes this node name itself as slow, because its disk is far slower than its peers' disks. They cannot
+   * detect that, since a leader still answers their probes.
+   */
   diskLags(): void {
     const { store, clock, log, tell } = this.options;
     if (this.lag !== null) return;
@@ -176,7 +205,10 @@ export class SlowMembers implements NodePart {
     tell();
   }
 
-  /** What runs on a slow peer that does not even answer goes on elsewhere, or is in doubt, as if the peer were down; unless nobody else can do it. */
+  /**
+   * Treats the calls to a slow peer that has stopped answering as if the peer were down: they are retried
+   * elsewhere or end in doubt. A peer that still has to coordinate some slot is exempt.
+   */
   private leaveSilent({ slow, firstLive }: Topology, now: number): void {
     const silentMs = Math.max(SILENT_MS, SILENT_HEARTBEATS * this.options.heartbeatMs);
     for (const [peer, { askedMs, tookMs }] of this.signs)
@@ -184,7 +216,10 @@ export class SlowMembers implements NodePart {
         this.options.node.calls.peerDown(peer);
   }
 
-  /** How long what was asked of the peer has waited for its answer, ms; 0: nothing does. */
+  /**
+   * Returns the longest time that any request or probe has been waiting for the peer, in ms; 0 if none is
+   * waiting.
+   */
   private waitOf(peer: PeerId, now: number): number {
     const { node, registers } = this.options;
     const { reads, groups } = node.coordinator;
@@ -196,7 +231,10 @@ export class SlowMembers implements NodePart {
     );
   }
 
-  /** How long the last sign took, or has been waited for; and asks for the next. */
+  /**
+   * Returns how long the last probe of the peer took or has been waiting, in ms. Sends the next probe if one
+   * is due.
+   */
   private signMs(peer: PeerId, now: number): number {
     const sign = this.signs.get(peer);
     const { ask, node, topology, requests } = this.options;
@@ -229,7 +267,10 @@ export class SlowMembers implements NodePart {
     tell();
   }
 
-  /** Tells the topology who is slow. What was asked of those who are news others are asked as well. */
+  /**
+   * Marks the slow members in the topology. Requests that wait for a newly slow member are also sent to other
+   * members.
+   */
   private doWithout(accusations: Accusations, topology: Topology): void {
     const { coordinator, calls, forwarder } = this.options.node;
     const members = slowestOf(accusations);
@@ -248,7 +289,7 @@ export class SlowMembers implements NodePart {
     const accusations = new Map<PeerId, readonly PeerId[]>();
     if (this.named.length > 0) accusations.set(topology.self, this.named);
     for (const peer of topology.peers) {
-      // Who is not there has no say.
+      // Ignore the reports of members that are down.
       const names = topology.alive[peer] === 1 ? (factsOf(peer)?.slow ?? []) : [];
       if (names.length === 0) continue;
       const accused = names.map((name) => topology.numberOf(name)).filter((member) => member !== undefined);
@@ -259,8 +300,10 @@ export class SlowMembers implements NodePart {
 }
 
 /**
- * Whom to do without, by what each member says of the others. Whom most find slow is slow, and its own word counts for nothing: a wire that loses
- * packets makes it find others slow. Where two accuse each other it is the wire between them, and both are done without: a third reaches both.
+ * Returns the members that count as slow, given each member's report. The member with the most accusations is
+ * slow, and its own report is then ignored, since a lossy link makes it find others slow. If two members
+ * accuse each other, the link between them is at fault: both count as slow, so that a third, which reaches
+ * both, coordinates.
  */
 export function slowestOf(accusations: Accusations): Set<PeerId> {
   const slow = new Set<PeerId>();
