@@ -16,53 +16,79 @@ import { KeyList, type ListedKey } from './key-list.js';
 import type { KeyUses } from './key-uses.js';
 import { liveVersion, mayEvict, type Policy } from './policy.js';
 
-/** A key that the policy lets go, as it was found. */
+/** A key that the eviction policy allows to be evicted, as it was when it was found. */
 export interface Candidate extends ListedKey {
-  /** The coldest go first. */
+  /** The key's eviction priority. Keys with the highest value are evicted first. */
   readonly coldness: number;
 }
 
-/** Keys that are compared with each other. Fewer where their rows are longer together, but no fewer than `maxmemory-samples`. */
+/**
+ * Number of keys in a window, whose coldest are chosen for eviction. A window has fewer keys if their rows
+ * exceed `WINDOW_BYTES`, but at least `maxmemory-samples`.
+ */
 const WINDOW_KEYS = 2000;
 const WINDOW_BYTES = 4 << 20;
-/** An index row that is early by less than this still tells a key's place, ms. A key in constant use has no exact row. */
+/**
+ * An expiry index row that is less than this many ms before the key's real expiry is still used to rank the
+ * key. A key whose expiry is constantly renewed never has an exact row.
+ */
 const NEARLY_MS = 1000;
-/** Where less than this share of the keys has an expiry, they are found through the expiry index. */
+/**
+ * If less than this share of the keys has an expiry, `volatile-*` policies find their candidates through the
+ * expiry index.
+ */
 const FEW_EXPIRE = 1 / 4;
-/** A key that is so much less cold than the last victims were is spared: the hand may be amid the hot keys of one hash tag. */
+/**
+ * A key is spared if its coldness is below this fraction of the last victims' coldness. The window may hold
+ * only the hot keys of one hash tag.
+ */
 const SPARED_BELOW = 1 / 4;
-/** What is left of that bar after a window in which all were spared. */
+/** Factor by which the coldness threshold drops after a window in which all keys were spared. */
 const BAR_DECAY = 0.85;
-/** The list of keys may take this share of `cache-size`, beside it. */
+/** The in-memory list of keys may use this share of `cache-size`, in addition to the cache. */
 const LIST_SHARE = 1 / 2;
-/** The list serves while it has at least this share of the live keys, and the policy lets as many go. */
+/**
+ * The in-memory list is used only while it holds at least this share of the live keys, and the policy may
+ * evict that share.
+ */
 const MOST = 0.9;
 const NEXT = Buffer.from([0]);
 
 type Found = (error: Error | null, candidates: Candidate[]) => void;
 
 /**
- * Finds keys to evict. A hand goes round this node's rows, a window at a time, and the coldest of each window are chosen. A key that
- * stays has a whole round until it is looked at again, so far fewer are compared for each victim than random samples would need.
+ * Finds keys to evict. A cursor (the *hand*) circles through this node's rows one window at a time, and the
+ * coldest keys of each window are chosen. A key that stays is not examined again for a whole lap, so far
+ * fewer keys are compared per victim than with random samples.
  *
- * The rows of a busy cache are mostly tombstones. So if the names of all keys fit into memory, the hand lists them in one lap and then
- * goes round that list. The list may also have keys that are gone, or a key twice: the evictor looks at each record before it goes.
+ * In a busy cache most rows are tombstones. So if all key names fit into memory, one lap lists them, and
+ * later laps use that list. The list may hold deleted keys and duplicates, because the evictor checks each
+ * record before it evicts the key.
  */
 export class Candidates {
-  /** How often the hand has gone round. */
+  /** Number of laps that the cursor has made through all keys, including fractions. */
   laps = 0;
-  /** The first row that the hand has yet to read; undefined: it begins anywhere, so that those of several nodes are apart. */
+  /**
+   * The cursor: the next row to read. If it is undefined, the scan starts at a random slot, so that different
+   * nodes examine different keys.
+   */
   private hand: Buffer | undefined;
   private expiryHand: Buffer | undefined;
-  /** The expiry index has no candidate of an earlier time, Unix ms. Before it lie deleted rows, which an iterator would have to wade through. */
+  /**
+   * The expiry index has no candidate before this time (Unix ms). Scans start here, to avoid skipping over
+   * deleted rows.
+   */
   private firstExpiry = 0;
-  /** How cold the last victims were. */
+  /** The lowest coldness among the last chosen keys. Much warmer keys are spared. */
   private bar = 0;
-  /** Every key that is taken from it and stays is given back through `keep`. */
+  /**
+   * The in-memory queue of key names, if one is in use. A key that is taken from it and not evicted must be
+   * returned with `keep`.
+   */
   private list: KeyList | undefined;
-  /** Slots that the hand has to pass before the list has all keys. */
+  /** Number of slots that the cursor has yet to scan before the list holds all keys. */
   private unlisted = 0;
-  /** The mean of the last list's entries. */
+  /** The average size of an entry in the last list that grew too large, in bytes. */
   private entryBytes = 0;
 
   constructor(
@@ -76,7 +102,7 @@ export class Candidates {
     return this.list?.bytes ?? 0;
   }
 
-  /** So many keys take these bytes, on average. */
+  /** Estimates how many keys of average size add up to this many bytes. */
   keysIn(bytes: number): number {
     return Math.ceil((bytes * this.liveKeys) / Math.max(1, this.counts.bytes));
   }
@@ -85,7 +111,7 @@ export class Candidates {
     return this.counts.ofClients('total');
   }
 
-  /** The key is new, or was looked at and stays. */
+  /** Appends a key to the in-memory list, because it is new or was examined and not evicted. */
   keep(key: DataKey, hlc: number): void {
     const { list } = this;
     if (list === undefined || key.db === INTERNAL_DB) return;
@@ -100,26 +126,35 @@ export class Candidates {
     if (version !== undefined) this.keep(key, version.hlc);
   }
 
-  /** Keys of this node that the policy lets go. */
+  /** Returns the number of keys on this node that the policy allows to be evicted. */
   countFor({ order, isVolatile }: Policy): number {
     if (order === undefined) return 0;
     if (!isVolatile) return this.liveKeys;
     return this.counts.ofClients('withExpiry');
   }
 
-  /** A version with this expiry is being written. */
+  /**
+   * Reports that a version with this expiry is being written, so that scans of the expiry index start early
+   * enough.
+   */
   expects(expireAt: number): void {
     if (expireAt < this.firstExpiry) this.firstExpiry = expireAt;
   }
 
-  /** What was learned of the keys holds no more. */
+  /**
+   * Discards the key list, the coldness threshold and the earliest known expiry, for example after a change
+   * of policy or ring.
+   */
   reset(): void {
     this.firstExpiry = 0;
     this.bar = 0;
     this.list = undefined;
   }
 
-  /** undefined: the policy does not let the key go, or it is not this node's to choose. */
+  /**
+   * Returns the key as an eviction candidate. Returns undefined if it is not live, the policy protects it, or
+   * this node is not one of its replicas.
+   */
   of(
     policy: Policy,
     { db, slot, hash, key }: DataKey,
@@ -128,14 +163,18 @@ export class Candidates {
   ): Candidate | undefined {
     const version = liveVersion(record, this.context.store.writers);
     if (version === undefined || !mayEvict(policy, db, version)) return undefined;
-    // Its delete would not come here.
+    // Evicting a key of which this node is no replica would free nothing here, because the delete goes only
+    // to replicas.
     if (this.context.topology().isReplica[slot] === 0) return undefined;
     const { hlc, expireAt } = version;
     const listed = { db, slot, hash, key, hlc };
     return this.judged(listed, policy.order === 'ttl' ? -expireAt : this.coldness(policy, listed, now));
   }
 
-  /** The chosen keys of the next window, the coldest last. There may be none. `done` comes later. */
+  /**
+   * Examines the next window, and passes the chosen keys to `done`, the coldest last. There may be none.
+   * `done` is never called before this returns.
+   */
   next(policy: Policy, samples: number, done: Found): void {
     const { liveKeys, list } = this;
     const evictable = this.countFor(policy);
@@ -147,7 +186,7 @@ export class Candidates {
     if (policy.order === 'ttl') return this.expiringNext(policy, found);
     if (evictable < liveKeys * FEW_EXPIRE) return this.sweepIndex(policy, found);
     if (this.list !== undefined && isListed) return this.sweepList(policy, this.list, found);
-    // With room for the keys that the first lap lists twice.
+    // Start a list only if it will fit. The factor 1.5 leaves room for keys that the first lap lists twice.
     if (
       mayList &&
       this.list === undefined &&
@@ -201,7 +240,10 @@ export class Candidates {
     }
   }
 
-  /** The range ends where the window is expected to, so that the engine looks no further. */
+  /**
+   * Reads the next window of rows from disk. The range ends at the slot where the window should be full, so
+   * that the engine reads no further.
+   */
   private sweepRows(policy: Policy, samples: number, done: Found): void {
     const { store, clock, random } = this.context;
     const isSmall = this.liveKeys <= WINDOW_KEYS && this.counts.bytes <= WINDOW_BYTES;
@@ -225,7 +267,7 @@ export class Candidates {
       return isSmall || (found.length < 2 * WINDOW_KEYS && (bytes < WINDOW_BYTES || found.length < samples));
     };
     this.walk({ from, to: dataKeyFrom(end) }, visit, (error, next) => {
-      // After an error too: the rows behind a damaged table can still be read.
+      // Advance the cursor after an error too, because the rows beyond a damaged table can still be read.
       this.hand = next ?? dataKeyFrom(end % SLOTS);
       const slots = (next === undefined ? end : parseDataKey(next).slot) - parseDataKey(from).slot;
       this.laps += slots / SLOTS;
@@ -253,7 +295,8 @@ export class Candidates {
         this.expects(error === null && found.length > 0 ? -found[0].coldness : 0);
         done(error, found);
       });
-    // What `expects` was told before may not be on the disk yet.
+    // Wait for pending writes, because expiries that were reported to `expects` may not be in the index on
+    // disk yet.
     this.context.store.whenSettled(() => goOn(from));
   }
 
@@ -282,7 +325,8 @@ export class Candidates {
           entry.record !== undefined && !entry.record?.siblings.flatMap(expiriesOf).includes(expireAt);
         if (isEarly) store.reindex(entry, rows[i]);
         hasMoved ||= isEarly;
-        // The index also has the expiries of fields.
+        // The index also holds the expiries of hash fields, so check that this row stands for the key's own
+        // expiry.
         const earlyMs = (liveVersion(entry.record, store.writers)?.expireAt ?? 0) - expireAt;
         const isOwn = isEarly ? policy.order !== 'ttl' || earlyMs < NEARLY_MS : earlyMs === 0;
         if (candidate !== undefined && isOwn) found.push(candidate);
@@ -290,7 +334,8 @@ export class Candidates {
         return bytes < WINDOW_BYTES;
       };
       visitRecords(store, keys, visit, (visited) => {
-        // The rows of prolonged keys have moved to their true places, which may lie in this window too.
+        // Rows of keys with a renewed expiry have just been moved to their correct times, which may lie in
+        // this window too. So read it again.
         if (hasMoved && found.length === 0 && error === null)
           return store.whenSettled((failure) =>
             failure ? done(failure, [], undefined) : this.readIndex(policy, range, done),
@@ -302,7 +347,10 @@ export class Candidates {
     });
   }
 
-  /** `visit` returns false when it has seen enough. `next`: where to go on then; undefined: the range is done, or cannot be read. */
+  /**
+   * Visits the rows of a range until `visit` returns false. `done` then gets the position at which to
+   * continue. That is undefined if the range is finished or unreadable.
+   */
   private walk(
     range: Range,
     visit: (row: Entry) => boolean,

@@ -12,23 +12,29 @@ import { Fill, PeerBounds } from './peer-bounds.js';
 import { type Policy, policyNamed } from './policy.js';
 import { type DeleteHost, VictimDeletes } from './victim-deletes.js';
 
-/** Eviction begins this far below the bound, so that writes seldom wait, and frees as much again. A share of the bound, up to these bytes. */
+/**
+ * Eviction starts at this fraction below `maxmemory`, so that writes seldom wait, and stops at twice that
+ * distance. `MAX_MARGIN_BYTES` caps the margin.
+ */
 const MARGIN = 1 / 64;
 const MAX_MARGIN_BYTES = 4 << 20;
-/** Writes wait no longer for the evictor at a time, ms. Then they may add one margin. */
+/** Writes wait at most this many ms at a time for eviction. They may then add one more margin of data. */
 const MAX_HOLD_MS = 1000;
-/** A node that leaves eviction to another joins in when it has been above its bound for so long, ms. */
+/**
+ * A node that leaves eviction to another node starts to evict too once it has been above `maxmemory` for this
+ * many ms.
+ */
 const JOIN_IN_MS = 500;
 
-/** The smallest `maxmemory` under which so many live bytes cause no eviction. */
+/** Returns the smallest `maxmemory` at which this many live bytes cause no eviction. */
 export function boundFor(bytes: number): number {
   return Math.min(bytes / (1 - MARGIN), bytes + MAX_MARGIN_BYTES);
 }
 
 /**
- * Keeps this node's live bytes within `maxmemory`. README.md has the invariants.
+ * Keeps this node's live bytes within `maxmemory`, its *bound*. README.md has the invariants.
  *
- * Promise: where no node has a bound, nothing is noted, sent or read.
+ * Promise: if no node has a bound, eviction tracks, sends and reads nothing.
  */
 export class Eviction implements NodePart {
   readonly messages = [Message.Bound, Message.KeysUsed, Message.KeyRestored];
@@ -36,19 +42,22 @@ export class Eviction implements NodePart {
   readonly candidates: Candidates;
   readonly deletes: VictimDeletes;
   readonly evictor: Evictor;
-  /** Writes that have waited may go on. */
+  /** Called when the writes that were waiting for eviction may continue. */
   onRoom: () => void = () => {};
-  /** True: no key may be evicted at present. */
+  /** While this returns true, no key is evicted. */
   isSuspended: () => boolean = () => false;
   private readonly peers: PeerBounds;
-  /** The bound that the last `look` has found; 0: none. */
+  /** The value of `maxmemory` at the last check; 0 if there is no limit. */
   private bound = 0;
   private policy: Policy = policyNamed('noeviction');
-  /** Above these bytes writes wait. It is the bound, or follows the bytes down to a bound that was set below them. */
+  /**
+   * Writes wait while the live bytes exceed this value. It normally equals `maxmemory`. If that is set below
+   * the current size, this value follows the size down to it.
+   */
   private ceiling = Number.POSITIVE_INFINITY;
-  /** By `Clock.elapsed`; undefined: it is not above the ceiling. */
+  /** Since when the live bytes have exceeded the ceiling, by `Clock.elapsed`; undefined if they do not. */
   private behindSinceMs: number | undefined;
-  /** The same for the bound. */
+  /** Since when the live bytes have exceeded `maxmemory`, by `Clock.elapsed`; undefined if they do not. */
   private overSinceMs: number | undefined;
   private hasWaiters = false;
   private isRunning = false;
@@ -71,29 +80,38 @@ export class Eviction implements NodePart {
     });
   }
 
-  /** What is compared with `maxmemory`. */
+  /** The size of this node's live data, which `maxmemory` limits. */
   get liveBytes(): number {
     return this.counts.bytes;
   }
 
-  /** Redis would answer OOM: this node or a live peer is above its bound, and can evict nothing. */
+  /**
+   * True if this node or a live peer exceeds its `maxmemory` and can evict nothing. Redis answers OOM in that
+   * state.
+   */
   get isOverBound(): boolean {
     return this.peers.isFull || (this.bound > 0 && this.isFull);
   }
 
-  /** Keys are being evicted for this node, or will be without a further write. */
+  /** True if this node is evicting keys, or will do so even without a further write. */
   get isEvicting(): boolean {
     return this.evictor.isDeleting || this.wanted() > 0;
   }
 
-  /** Whether a write must wait for the evictor of this node or a peer; `onRoom` follows. */
+  /**
+   * Whether a write must wait for eviction on this node or a peer. If so, `onRoom` is called when it may
+   * continue.
+   */
   holdsWrites(): boolean {
     if (!this.peers.isBehind && !(this.bound > 0 && this.isBehind)) return false;
     this.hasWaiters = true;
     return true;
   }
 
-  /** To be called at the end of each turn, and when a setting has changed. */
+  /**
+   * Applies the current settings, starts eviction if needed, and releases waiting writes. Call it at the end
+   * of each turn, and after a setting has changed.
+   */
   look(): void {
     const { maxmemory, maxmemoryPolicy } = this.settings.eviction;
     if (!this.isRunning || (maxmemory === 0 && !this.uses.isOn && this.peers.policy === undefined)) return;
@@ -140,7 +158,8 @@ export class Eviction implements NodePart {
     this.peers.tick(elapsedMs);
     this.uses.tellAll();
     this.look();
-    // A batch may outlast the bound.
+    // Drive the evictor even without a limit, because a batch may still be running after `maxmemory` was
+    // turned off.
     this.evictor.goOn();
   }
 
@@ -166,7 +185,7 @@ export class Eviction implements NodePart {
   }
 
   private get isFull(): boolean {
-    // An empty Redis uses memory too, so `maxmemory 1` refuses its first write.
+    // An empty Redis uses memory too, so `maxmemory 1` must refuse even the first write.
     return Math.max(this.liveBytes, KEY_OVERHEAD) > this.bound && !this.canEvict;
   }
 
@@ -179,13 +198,16 @@ export class Eviction implements NodePart {
     return this.isFull ? Fill.Full : this.isBehind ? Fill.Behind : Fill.Within;
   }
 
-  /** The other replicas of a key see the same excess, and each of them frees its share before it sees what the others have freed. */
+  /**
+   * Returns the bytes that this node should free. Other replicas see the same excess and evict at the same
+   * time, so each frees only its share.
+   */
   private wanted(): number {
     const { bound, margin, liveBytes } = this;
     if (bound === 0 || liveBytes <= bound - margin || !this.canEvict) return 0;
     const { topology, clock } = this.context;
     const excess = liveBytes - (bound - 2 * margin);
-    // Nodes that are alike would all choose the same victims, so one of them evicts.
+    // Nodes with the same keys, limit and policy would choose the same victims, so only one of them evicts.
     if (this.peers.areAlike(bound, this.policy)) {
       if (topology().coordinates(ONLY_GROUP)) return excess;
       if (this.overSinceMs === undefined || clock.elapsed() < this.overSinceMs + JOIN_IN_MS) return 0;

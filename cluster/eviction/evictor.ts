@@ -8,51 +8,60 @@ import type { Candidate, Candidates } from './candidates.js';
 import type { Policy } from './policy.js';
 import type { Victim, VictimDeletes } from './victim-deletes.js';
 
-/** A batch ends with so many keys or bytes: its records are in memory together. */
+/**
+ * Maximum number of keys in an eviction batch. `BATCH_BYTES` limits its size, because all of its records are
+ * in memory together.
+ */
 const BATCH_KEYS = 1000;
 const BATCH_BYTES = 4 << 20;
-/** Chosen keys that are not needed within this time are chosen anew, ms. */
+/** Chosen keys that are not evicted within this many ms are put back, and a new choice is made. */
 const CHOICE_MS = 1000;
-/** A chosen key goes if this much is left of its coldness. */
+/** A chosen key is evicted only if it still has this fraction of the coldness with which it was chosen. */
 const STILL_COLD = 3 / 4;
-/** How long the deletes of a batch may take to reach this node's own copies, ms. */
+/** How long to wait for the deletes of a batch to reach this node's own copies, in ms. */
 const ARRIVAL_MS = 250;
-/** The pause after a failure, ms, */
+/** Pause after a failed attempt to evict, in ms. */
 const REST_MS = 100;
-/** and after deletes that did not arrive: this node cannot see what it has freed, and would empty the cache. */
+/**
+ * Pause after most deletes of a batch did not reach this node, in ms. The node cannot see what it has freed,
+ * and would otherwise evict every key.
+ */
 const BEHIND_REST_MS = 1000;
-/** After so many laps of the hand without a victim there is taken to be none. */
+/**
+ * After this many laps through the keys without a victim, the evictor assumes that there is none, and pauses.
+ */
 const LAPS_IN_VAIN = 3;
 
 export interface EvictorHost {
-  /** The bytes that this node should free now; 0: none. */
+  /** Returns the bytes that this node should free at present, or 0. */
   wanted(): number;
   policy(): Policy;
   samples(): number;
-  /** The evictor has done a step. */
+  /** Called after the evictor has chosen keys or ended a batch, so that the host checks the limit again. */
   stepped(): void;
 }
 
 interface Batch {
   readonly victims: Victim[];
-  /** Of the victims, pinned. */
+  /** The pinned cache entries of the victims, in the same order. */
   readonly entries: RecordEntry[];
 }
 
 /**
- * Frees bytes of this node, one batch at a time: it takes chosen keys, looks at their records once more, and has their coordinators
- * delete them.
+ * Frees space on this node one batch at a time. It takes the chosen keys, checks their records again, and
+ * asks their coordinators to delete them.
  *
- * Promise: the next batch begins when this node's own copies show the deletes of the last one, or after a rest.
+ * Promise: the next batch starts only when this node's own copies show the deletes of the last one, or after
+ * a pause.
  */
 export class Evictor {
-  /** Keys that were deleted for this node's bound. */
+  /** Counts the keys that were deleted to keep this node within `maxmemory`. */
   readonly counters = { evicted: 0 };
-  /** Its last try has failed or found nothing, so it is of no use to wait for it. */
+  /** True if the last attempt failed or found no victim, so that writes should not wait for the evictor. */
   isStalled = false;
-  /** A batch is under way. */
+  /** True while a batch of keys is being evicted. */
   isDeleting = false;
-  /** The coldest last. */
+  /** The keys chosen for eviction, with the coldest last. */
   private chosen: Candidate[] = [];
   private chosenFor: Policy | undefined;
   private chosenMs = 0;
@@ -69,7 +78,7 @@ export class Evictor {
     private readonly host: EvictorHost,
   ) {}
 
-  /** To be called whenever something may have changed. */
+  /** Starts the next choice or batch if eviction is needed. Call it whenever the state may have changed. */
   goOn(): void {
     if (this.arriving !== undefined) this.lookForArrival(this.arriving);
     if (this.isDeleting) return;
@@ -100,7 +109,10 @@ export class Evictor {
     });
   }
 
-  /** Leaves out the chosen keys that were used meanwhile, and those that are not needed. */
+  /**
+   * Evicts a batch of chosen keys to free `wanted` bytes. It skips keys that were used since they were
+   * chosen.
+   */
   private evict(policy: Policy, wanted: number): void {
     const { store, clock } = this.context;
     this.isDeleting = true;
@@ -138,13 +150,17 @@ export class Evictor {
     if (count > 0) this.lapOfLastVictim = this.candidates.laps;
     if (hasFailed) this.rest(REST_MS);
     else this.isStalled = false;
-    // Where one coordinator has failed the others may have deleted their part.
+    // End the batch at once only if nothing was deleted. If one coordinator failed, the others may still have
+    // deleted their keys.
     if (hasFailed && count === 0) return clock.defer(() => this.end(batch));
     this.arriving = { ...batch, untilMs: clock.elapsed() + ARRIVAL_MS };
     clock.defer(() => this.host.stepped());
   }
 
-  /** A victim that its coordinator has spared was written meanwhile, so that copy changes too. */
+  /**
+   * Ends the batch once all local copies of its victims have changed, or the wait has timed out. A victim
+   * that its coordinator spared was rewritten, so its copy changes too.
+   */
   private lookForArrival(batch: Batch & { readonly untilMs: number }): void {
     const isMissing = (victim: Victim, i: number): boolean =>
       this.deletes.isAsChosen(victim, batch.entries[i].record);
@@ -158,7 +174,7 @@ export class Evictor {
     this.release(batch);
   }
 
-  /** A quorum read puts this node's copy right. */
+  /** Reads the key at QUORUM, so that read repair updates this node's copy. */
   private repair({ db, slot, key }: Victim): void {
     const keys = new RequestKeys();
     keys.add(db, slot, key);
@@ -184,9 +200,10 @@ export class Evictor {
   private release({ entries }: Batch): void {
     this.isDeleting = false;
     for (const entry of entries) {
-      // One that has changed may be gone and back, and is then listed twice.
+      // Return surviving keys to the list. A key that was deleted and created again in the meantime is then
+      // listed twice.
       this.candidates.keepIfLive(entry, entry.record);
-      // It is not to take the place of what clients ask for.
+      // Mark the entry as short-lived, so that it does not push records that clients use out of the cache.
       entry.passing = true;
       this.context.store.unpin(entry);
     }

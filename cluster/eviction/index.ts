@@ -1,4 +1,4 @@
-// `maxmemory`: the bound on a node's live data, when keys were used, and which of them go.
+// Enforces `maxmemory`: tracks when keys were used, chooses victims, and evicts them.
 
 export { boundFor, Eviction } from './eviction.js';
 export { EVICT_QUERY } from './victim-deletes.js';

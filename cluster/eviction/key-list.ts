@@ -1,11 +1,11 @@
 import type { DataKey } from '../../storage/records/index.js';
 
-/** A key with the reading of a version that it has had. */
+/** A key with the hybrid clock reading of the version that it had when it was listed. */
 export interface ListedKey extends DataKey {
   readonly hlc: number;
 }
 
-/** db:u8 slot:u16 hash:u32 hlc:f64 length:u32, and the key behind them. */
+/** Size of an entry's header: db:u8 slot:u16 hash:u32 hlc:f64 length:u32. The key follows it. */
 const HEAD_BYTES = 19;
 const CHUNK_BYTES = 64 * 1024;
 
@@ -15,10 +15,10 @@ interface Chunk {
   end: number;
 }
 
-/** A queue of keys outside the heap. */
+/** A queue of keys, stored in buffers outside the JavaScript heap. */
 export class KeyList {
   length = 0;
-  /** Of its entries. */
+  /** Total size of the queued entries. */
   bytes = 0;
   private readonly chunks: Chunk[] = [];
 
@@ -38,7 +38,7 @@ export class KeyList {
     this.length++;
   }
 
-  /** The first one, of which there has to be one. */
+  /** Removes and returns the first key. The queue must not be empty. */
   shift(): ListedKey {
     const [chunk] = this.chunks;
     const { bytes, start } = chunk;

@@ -9,29 +9,42 @@ import { UseTable, useId } from './use-table.js';
 
 type Written = Pick<Version, 'hlc'>;
 
-/** Of `cache-size`, beside it. */
+/** The table of key uses may take this share of `cache-size`, in addition to the cache. */
 const TABLE_SHARE = 1 / 4;
-/** The table's unit of time. Its times wrap, so it tells idle times of up to `MAX_IDLE_MS`: about 200 days. */
+/**
+ * The resolution of the table's timestamps. They wrap around, so idle times are valid up to `MAX_IDLE_MS`,
+ * about 200 days.
+ */
 const TIME_MS = 16;
 const MAX_IDLE_MS = 2 ** 30 * TIME_MS;
-/** The lowest bit of a time: RESTORE has set it, and it holds although the key was written later. */
+/**
+ * Flag in the lowest bit of a timestamp. It means that RESTORE set the time, which then applies even though
+ * the key was written later.
+ */
 const RESTORED = 1;
-/** Redis's counter begins here, so that a new key does not go at once, and ends there (`evict.c`). */
+/**
+ * The initial value of the LFU counter, as in Redis (`evict.c`). It keeps a new key from being evicted at
+ * once.
+ */
 const LFU_FIRST = 5;
 const LFU_LAST = 255;
 const MINUTE_MS = 60_000;
-/** Uses for a peer leave with the next tick, or when there are so many. */
+/** Key uses are sent to a peer at the next tick, or as soon as this many have collected. */
 const USES_AT_ONCE = 4096;
 
 /**
- * When keys were used and how often, by the clients of all nodes. A node tells the key's replicas of each use, in batches that may be lost.
- * Nothing of it is on the disk: a key without an entry counts as last used when it was written.
+ * Tracks when and how often the clients of all nodes use keys. A node reports each use to the key's replicas,
+ * in batches that may be lost. Nothing is stored on disk: a key without an entry counts as last used when it
+ * was written.
  */
 export class KeyUses {
-  /** The policy that the uses are noted for; undefined: no node has a bound, and none are. */
+  /**
+   * The policy for which uses are tracked. It is undefined if no node has a `maxmemory`, and then nothing is
+   * tracked.
+   */
   policy: Policy | undefined;
   private table: UseTable | undefined;
-  /** By peer: ids that it has yet to be told. */
+  /** Indexed by peer: the ids of used keys that have not been reported to it yet. */
   private readonly untold: number[][] = [];
 
   constructor(
@@ -61,7 +74,7 @@ export class KeyUses {
       );
   }
 
-  /** A command is about to use the key, which has this record. */
+  /** Records that a command is about to use the key, whose current record is `record`. */
   touch({ db, slot, key }: StoredKey, record: KeyRecord | null, isWrite: boolean, now: number): void {
     if (!isWrite && this.policy!.order === 'lrm') return;
     if (liveVersion(record, this.context.store.writers) === undefined) return;
@@ -77,7 +90,7 @@ export class KeyUses {
     }
   }
 
-  /** RESTORE has written the key with this past. */
+  /** Sets a key's idle time and LFU counter on all of its replicas, as given to RESTORE. */
   restore({ db, slot, key }: StoredKey, idleMs = 0, count = LFU_FIRST): void {
     const id = useId(db, fnv1a(key));
     const topology = this.context.topology();
@@ -97,12 +110,16 @@ export class KeyUses {
     }
   }
 
-  /** The key has come to life by the version `born`, or is gone: the uses of an earlier life do not count. */
+  /**
+   * Drops a key's recorded uses when it is deleted (`born` is undefined), or those from before the version
+   * `born` that creates it anew.
+   */
   forget({ db, hash }: DataKey, born: Version | undefined): void {
     const place = this.table!.find(useId(db, hash));
     if (place < 0) return;
     const now = this.context.clock.now();
-    // A replica may hear of the first uses before it has the key.
+    // Keep uses that are not older than the new version, because a replica may hear of them before it
+    // receives the key.
     const isEarlier =
       born === undefined ||
       (!this.isRestored(place) && this.idleAt(place, now) > idleSince(born, now) + 2 * TIME_MS);
@@ -114,13 +131,16 @@ export class KeyUses {
     return place < 0 ? idleSince(version, now) : this.idleAt(place, now, hlcToMs(version.hlc));
   }
 
-  /** Redis's logarithmic counter. */
+  /** Returns the key's logarithmic LFU counter, as Redis defines it. */
   frequency(db: number, hash: number, version: Written, now: number): number {
     const place = this.placeOf(db, hash);
     return place < 0 ? this.decayed(LFU_FIRST, idleSince(version, now), now) : this.countAt(place, now);
   }
 
-  /** Above 0, and the higher the sooner the key goes. Twice as cold is twice as long idle, or one step less of the counter. */
+  /**
+   * Returns the key's eviction priority, a positive number; the highest is evicted first. It doubles if the
+   * idle time doubles, or under LFU if the counter drops by one.
+   */
   coldness(db: number, hash: number, version: Written, now: number): number {
     const idleMs = this.idleMs(db, hash, version, now);
     return this.areCounted ? rarity(this.frequency(db, hash, version, now), idleMs) : 1 + idleMs;
@@ -197,7 +217,10 @@ export class KeyUses {
     return this.areCounted ? rarity(this.countAt(place, now), idleMs) : idleMs;
   }
 
-  /** By the minutes that have begun meanwhile, as in Redis: a key that is used every few seconds decays too. */
+  /**
+   * Applies LFU decay for the minute boundaries crossed since the last use, as Redis does. So even a key that
+   * is used every few seconds decays.
+   */
   private decayed(count: number, idleMs: number, now: number): number {
     const { lfuDecayTime } = this.settings.eviction;
     if (lfuDecayTime === 0) return count;
@@ -214,7 +237,10 @@ function idleSince({ hlc }: Written, now: number): number {
   return Math.max(0, now - hlcToMs(hlc));
 }
 
-/** Of keys with the same counter the one that is idle for longer goes first. */
+/**
+ * Returns a key's coldness under LFU. Among keys with the same counter, the one that has been idle longest is
+ * evicted first.
+ */
 function rarity(count: number, idleMs: number): number {
   return (1 + idleMs / (idleMs + MINUTE_MS)) / 2 ** count;
 }

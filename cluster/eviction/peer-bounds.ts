@@ -2,22 +2,30 @@ import type { NodeContext } from '../node-part.js';
 import { type FrameReader, Message, type PeerId } from '../rpc/index.js';
 import { POLICIES, type Policy } from './policy.js';
 
-/** How a node stands to its `maxmemory`, with the numbers on the wire: frozen. */
+/**
+ * A node's state relative to its `maxmemory`. The numbers are part of the wire format and must not change.
+ */
 export const Fill = {
   Unbounded: 0,
   Within: 1,
-  /** Writes wait for its evictor. */
+  /** Eviction on the node lags behind, so writes must wait. */
   Behind: 2,
-  /** It is above its bound, and can evict nothing. */
+  /** The node exceeds its `maxmemory` and can evict nothing. */
   Full: 3,
 } as const;
 export type Fill = (typeof Fill)[keyof typeof Fill];
 
-/** A node with a bound repeats its word so often, ms, and with every tick while it is behind. */
+/**
+ * A node with a `maxmemory` repeats its report at this interval in ms, and at every tick while its eviction
+ * lags.
+ */
 const REPEAT_MS = 500;
-/** A word counts for so long, ms, */
+/** A peer's report of its `maxmemory` state expires after this many ms. */
 const HEARD_MS = 5000;
-/** but a node that has stopped holds up no write for longer than this. */
+/**
+ * A report that eviction lags holds up writes for only this many ms, so that a stalled peer cannot block
+ * them.
+ */
 const BEHIND_MS = 250;
 
 interface Heard {
@@ -27,9 +35,15 @@ interface Heard {
   readonly atMs: number;
 }
 
-/** What the members tell each other of their bounds: a write that comes in at one node fills the others too. */
+/**
+ * Exchanges each member's `maxmemory` state with the others, because a write that one node receives also
+ * fills the other replicas.
+ */
 export class PeerBounds {
-  /** Of the live peers: how many have a bound, the policy of one of them, and whether any is behind or full. */
+  /**
+   * Number of live peers that have a `maxmemory`. The next fields hold the policy of one such peer, and
+   * whether any live peer is behind or full.
+   */
   bounded = 0;
   policy: Policy | undefined;
   isBehind = false;
@@ -42,7 +56,7 @@ export class PeerBounds {
 
   constructor(private readonly context: NodeContext) {}
 
-  /** Tells the peers what has changed. */
+  /** Sends this node's state, policy and `maxmemory` to all peers, if any of them has changed. */
   tell(fill: Fill, policy: Policy, bound: number): void {
     if (
       fill === this.told &&
@@ -56,7 +70,7 @@ export class PeerBounds {
     this.send();
   }
 
-  /** Whether every live member holds all keys, under this bound and policy. */
+  /** Whether every live member holds all keys, and has this `maxmemory` and policy. */
   areAlike(bound: number, policy: Policy): boolean {
     const { peers, alive, n, ring } = this.context.topology();
     if (n <= peers.length || ring.phase !== 'stable') return false;
@@ -66,7 +80,7 @@ export class PeerBounds {
     });
   }
 
-  /** A member may know nothing yet. */
+  /** Sends this node's state again, for members that may have missed it. */
   repeat(): void {
     if (this.told !== Fill.Unbounded) this.send();
   }
@@ -109,7 +123,8 @@ export class PeerBounds {
       else if (alive[peer] === 1) {
         this.bounded++;
         this.isBehind ||= fill === Fill.Behind && slow[peer] === 0 && now < atMs + BEHIND_MS;
-        // A peer with the same keys and bound is fuller than this node only while it lacks deletes.
+        // Ignore a full peer with the same keys and settings. It can be fuller than this node only while it
+        // lacks some deletes.
         const isAlike = n > peers.length && bound === this.toldBound && policy === this.toldPolicy;
         this.isFull ||= fill === Fill.Full && !isAlike;
         this.policy = policy;

@@ -8,15 +8,18 @@ import {
 } from '../../storage/values/index.js';
 import { EVICTION_POLICIES, type EvictionPolicy } from '../settings.js';
 
-/** Which keys go first: least recently used, least frequently used, least recently modified, any, or those that expire next. */
+/**
+ * Which keys are evicted first: the least recently used, least frequently used, least recently modified,
+ * random ones, or those that expire next.
+ */
 type Order = 'lru' | 'lfu' | 'lrm' | 'random' | 'ttl';
 
 export interface Policy {
-  /** On the wire. */
+  /** The number that identifies the policy in messages between nodes. */
   readonly number: number;
-  /** Only keys with an expiry may go. */
+  /** True if only keys with an expiry may be evicted. */
   readonly isVolatile: boolean;
-  /** undefined: no key may go. */
+  /** The order of eviction; undefined for `noeviction`. */
   readonly order: Order | undefined;
 }
 
@@ -29,7 +32,7 @@ export function policyNamed(name: EvictionPolicy): Policy {
   return POLICIES[EVICTION_POLICIES.indexOf(name)];
 }
 
-/** The version by which a key counts as live; undefined: it does not. */
+/** Returns the version that makes the key count as live, or undefined if the key is deleted or missing. */
 export function liveVersion(record: KeyRecord | null | undefined, writers: WriterTable): Version | undefined {
   const version = standing(record ?? null, writers);
   return version?.type === TOMBSTONE ? undefined : version;

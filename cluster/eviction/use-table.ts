@@ -3,14 +3,15 @@ const FIRST_BUCKETS = 64;
 const ENTRY_BYTES = 4 + 4 + 1;
 const FREE = 0;
 
-/** Names a key in the table. Keys with the same id share an entry. */
+/** Returns the id of a key in the table of uses. Keys whose ids collide share an entry. */
 export function useId(db: number, hash: number): number {
   return Math.imul(hash ^ (db << 27) ^ ((db >> 5) << 24), 0x9e3779b1) >>> 0 || 1;
 }
 
 /**
- * When keys were last used and how often, by their ids: 9 bytes an entry, outside the heap. The table grows up to its bound. There a new
- * entry takes the place of the coldest of its bucket.
+ * A hash table of when and how often keys were used. Entries are found by key id, and take 9 bytes each
+ * outside the heap. Once the table has reached its maximum size, a new entry replaces the coldest one in its
+ * bucket.
  */
 export class UseTable {
   times = new Int32Array(FIRST_BUCKETS * WAYS);
@@ -20,7 +21,9 @@ export class UseTable {
 
   constructor(
     private readonly maxBytes: () => number,
-    /** Of the entry at this place. */
+    /**
+     * Returns the coldness of the entry at this index. The coldest entry of a full bucket is replaced first.
+     */
     private readonly coldness: (place: number) => number,
   ) {}
 
@@ -28,12 +31,14 @@ export class UseTable {
     return this.ids.length * ENTRY_BYTES;
   }
 
-  /** The place of the entry, until the next `add`; -1: there is none. */
+  /** Returns the index of the id's entry, or -1 if there is none. The index is valid until the next `add`. */
   find(id: number): number {
     return this.placeOf(id, this.bucketOf(id));
   }
 
-  /** The place for an id that has none. The caller fills it. */
+  /**
+   * Allocates an entry for an id that has none, and returns its index. The caller sets its time and count.
+   */
   add(id: number): number {
     let place = this.placeOf(FREE, this.bucketOf(id));
     if (place < 0 && this.grow()) place = this.placeOf(FREE, this.bucketOf(id));
@@ -48,7 +53,7 @@ export class UseTable {
     this.size--;
   }
 
-  /** Its first place. */
+  /** Returns the index of the first entry in the id's bucket. */
   private bucketOf(id: number): number {
     return Math.floor((id / 2 ** 32) * (this.ids.length / WAYS)) * WAYS;
   }
@@ -68,7 +73,7 @@ export class UseTable {
     return coldest;
   }
 
-  /** False: it is too empty for that, or at its bound. */
+  /** Enlarges the table. Returns false if it is less than half full, or has reached its maximum size. */
   private grow(): boolean {
     const { ids, times, counts } = this;
     const length = Math.min(2 * ids.length, Math.floor(this.maxBytes() / ENTRY_BYTES / WAYS) * WAYS);

@@ -19,28 +19,31 @@ import type { CallDone, Failure, PeerId } from '../rpc/index.js';
 import { digestA } from '../versions/index.js';
 import { liveVersion } from './policy.js';
 
-/** The question to a coordinator, with its number on the wire: frozen. It has two strings for each victim, `db digest` and the key. */
+/**
+ * The kind of query that asks a coordinator to evict keys. The number is part of the wire format and must not
+ * change. The payload has two strings per victim: `db digest`, and the key.
+ */
 export const EVICT_QUERY = 40;
-/** The answer is the number of deleted keys, and this behind it if some deletes have failed. */
+/** Appended to the answer, which is the number of deleted keys, if some deletes have failed. */
 const FAILED = '!';
 
-/** A key to be deleted if its record is still the one that was chosen. */
+/** A key to evict, provided that its record still has the digest with which it was chosen. */
 export interface Victim extends StoredKey {
   readonly digest: number;
 }
 
 export type Deleted = (count: number, hasFailed: boolean) => void;
 
-/** The node, as deletes need it. */
+/** The parts of the node that are needed to delete evicted keys. */
 export interface DeleteHost {
   readonly coordinator: Coordinator;
   readonly objection: () => string | null;
   query(peer: PeerId, kind: number, payload: string, done: CallDone): void;
 }
 
-/** Takes victims to their coordinators, which delete them by ordinary writes. */
+/** Sends eviction victims to their coordinators, which delete them by ordinary writes. */
 export class VictimDeletes {
-  /** This node has deleted the key, and enough replicas know. */
+  /** Called on the coordinator after it has evicted the key and enough replicas have confirmed that. */
   onEvicted: (key: StoredKey) => void = () => {};
 
   constructor(
@@ -48,7 +51,7 @@ export class VictimDeletes {
     private readonly node: DeleteHost,
   ) {}
 
-  /** `done` may be called before this returns. */
+  /** Has each victim deleted by its coordinator. `done` may be called before this returns. */
   delete(victims: readonly Victim[], done: Deleted): void {
     const { firstLive, self } = this.context.topology();
     const parts = new Map<PeerId, Victim[]>();
@@ -76,7 +79,7 @@ export class VictimDeletes {
     this.deleteHere(victims, (count, hasFailed) => reply(`${count}${hasFailed ? FAILED : ''}`));
   }
 
-  /** Whether nothing was written since the victim was chosen. */
+  /** Whether the key is still live and has not been written since it was chosen. */
   isAsChosen({ digest }: Victim, record: KeyRecord | null | undefined): boolean {
     const { writers } = this.context.store;
     return liveVersion(record, writers) !== undefined && digestA(record!, writers) === digest;
@@ -88,7 +91,10 @@ export class VictimDeletes {
     return this.context.topology().hasSteps && this.node.coordinator.aboveMajority(levels) >= 0;
   }
 
-  /** The tombstone hides nothing that another side of a partition has written meanwhile: that may have no expiry. */
+  /**
+   * Writes the victim's tombstone so that it hides no concurrent write from another side of a partition. That
+   * write may have no expiry, and so may be exempt from eviction.
+   */
   writeTombstone(operation: Operation, index: number): void {
     this.node.coordinator.write(operation, index, TOMBSTONE, NEVER_WRITTEN, 0);
   }
@@ -107,7 +113,7 @@ export class VictimDeletes {
       this.node.objection() === null ? victims.filter(({ slot }) => topology.coordinates(slot)) : [];
     if (own.length === 0) return done(0, true);
     const serial = this.isStep();
-    // A plain write has one set of replicas.
+    // A plain write goes to one set of replicas, so each victim needs a write of its own.
     const writes = serial || topology.alone ? [own] : own.map((victim) => [victim]);
     const part = summed(writes.length, (count, hasFailed) =>
       done(count, hasFailed || own.length < victims.length),
@@ -117,7 +123,7 @@ export class VictimDeletes {
   }
 }
 
-/** Takes the outcomes of so many parts. */
+/** Returns a callback that collects this many results, and then passes their total to `done`. */
 function summed(parts: number, done: Deleted): Deleted {
   let [left, all, anyFailed] = [parts, 0, false];
   return (count, hasFailed) => {
