@@ -4,30 +4,41 @@ import { spareVoters, type Topology } from '../ring/index.js';
 import type { PeerId } from '../rpc/index.js';
 import { LONG_PAUSE_MS, type Question, Summary, VOTES, WRITTEN, YES } from './wire.js';
 
-/** How long writes wait in each attempt, ms. Mostly they wait for three round trips. */
+/**
+ * The longest time for which writes are paused in each successive attempt, in ms. A pause usually ends after
+ * three round trips.
+ */
 const PAUSES_MS = [60, 60, 60, 60, 120, 250, 500, LONG_PAUSE_MS, LONG_PAUSE_MS, LONG_PAUSE_MS];
-/** Between two attempts clients have the nodes to themselves, ms. */
+/** Delay between two attempts, in ms, during which clients can write again. */
 const AGAIN_MS = 250;
-/** A member that has spoiled so many attempts is left out, if the others are enough. */
+/**
+ * A member that has made this many attempts fail is left out of the snapshot, if the other members suffice.
+ */
 const MAX_FAULTS = 4;
-/** From this attempt on slow members are left out too. */
+/** After this many attempts, slow members are left out of the snapshot too. */
 const WITHOUT_SLOW_FROM = 2;
 
-/** Puts a question to a member, which may be this node. An answer always comes. */
+/**
+ * Sends a question to a member, which may be this node. `done` is always called, even if the member does not
+ * answer.
+ */
 export type Ask = (member: PeerId, question: Question, done: (answer: string) => void) => void;
 
 export interface CutHost extends Pick<NodeContext, 'topology' | 'clock'> {
   readonly ask: Ask;
-  /** If there is no majority, one replica of each slot is enough. */
+  /** If true, one replica of each slot suffices when no majority is available. */
   readonly acceptsMinority: boolean;
   readonly newName: () => string;
-  /** All members have their views, and this node has yet to resume its writes. */
+  /**
+   * Called at the moment of the snapshot: all members have taken their views, and this node has not yet
+   * resumed its writes.
+   */
   readonly atMoment: () => void;
-  /** Why no attempt may be made; or null. */
+  /** Returns the error that prevents an attempt, or null if there is none. */
   readonly objection: () => string | null;
 }
 
-/** Views that together are of one moment. */
+/** The members' views that together show the data at one moment. */
 export interface Views {
   readonly name: string;
   readonly topology: Topology;
@@ -35,14 +46,16 @@ export interface Views {
 }
 
 /**
- * Has all live members take views of their rows at one moment: all pause, then all take a view, then all resume and say whether they have written
- * since. If one has, the attempt is repeated with a longer pause.
+ * Makes all live members take views of their rows at one moment. All pause their writes, then all take a
+ * view, and then all resume and report whether they have written since. If one has, the attempt is repeated
+ * with a longer pause.
  *
- * Promise: the views include a majority of each slot's replicas that remember their votes. Every proposal that was chosen before the last view was
- * accepted by one of these before its own view, and so is whole in it.
+ * Promise: for each slot, the views include a majority of replicas that remember their votes. So every
+ * proposal that was chosen before the last view was accepted by one of them before its own view, and is
+ * complete in that view.
  */
 export class Cut {
-  /** The name of the attempt that is under way. */
+  /** The unique name of the running attempt; undefined between attempts. */
   name: string | undefined;
   private attempts = 0;
   private isMinority = false;
@@ -50,7 +63,7 @@ export class Cut {
 
   constructor(
     private readonly host: CutHost,
-    /** Gets the views, or an error line. */
+    /** Receives the views, or an error message for the client. */
     private readonly done: (result: Views | string) => void,
   ) {}
 
@@ -99,7 +112,9 @@ export class Cut {
     else this.done(`NOQUORUM no snapshot was taken in ${this.attempts} attempts: ${reason}`);
   }
 
-  /** Without those that would spoil the attempt, as far as they can be done without. */
+  /**
+   * Returns the live members without the slow or repeatedly failing ones, as long as enough replicas remain.
+   */
   private fittest(topology: Topology, live: readonly PeerId[]): readonly PeerId[] {
     let members = live;
     for (const member of live) {
@@ -111,7 +126,7 @@ export class Cut {
     return members;
   }
 
-  /** The first refusal ends the attempt, so that nobody's writes wait in vain. */
+  /** Asks all members. The first refusal ends the attempt, so that writes do not stay paused in vain. */
   private askAll(
     members: readonly PeerId[],
     question: Question,
@@ -134,7 +149,7 @@ export class Cut {
     }
   }
 
-  /** The members' summaries, or why their views do not suffice. */
+  /** Returns the members' summaries, or a text that says why their views do not suffice. */
   private judge(
     topology: Topology,
     members: readonly PeerId[],
@@ -152,7 +167,10 @@ export class Cut {
     return lack === null ? summaries : `${lack} are reachable and complete`;
   }
 
-  /** Names a slot where too few replicas count; null: there is none. */
+  /**
+   * Returns a description of the first slot that has too few replicas for which `counts` is true, or null if
+   * all slots have enough.
+   */
   private lackOf(topology: Topology, counts: (member: PeerId, slot: number) => boolean): string | null {
     for (let slot = 0; slot < (topology.unsharded || topology.alone ? 1 : SLOTS); slot++) {
       let count = 0;

@@ -1,4 +1,4 @@
-// All keys of the cluster as they were at one moment, for backups.
+// Takes snapshots for backups: all keys of the cluster as they were at one moment.
 
 export type { SnapshotKey } from './key-reader.js';
 export type { Snapshot } from './snapshot.js';

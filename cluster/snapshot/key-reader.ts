@@ -25,49 +25,53 @@ import {
 import { type FlushMarks, merge, sameRecord } from '../versions/index.js';
 import type { Source, Sources, Stretch } from './sources.js';
 
-/** A batch ends with the large collection that brings it to so many bytes. */
+/** A batch ends once the large collections in it add up to this many bytes. */
 const BATCH_BYTES = 256 * 1024;
 const NO_ROWS = Buffer.alloc(0);
 
 export interface SnapshotKey {
-  /** As clients number it. */
+  /** The database number that clients use. */
   readonly db: number;
   readonly key: string;
-  /** All versions. Reading a large collection may throw `UnreadablePage`. Some may have expired, or be tombstones. */
+  /**
+   * All versions of the key, including expired ones and tombstones. Reading a large collection may throw
+   * `UnreadablePage`.
+   */
   readonly record: KeyRecord;
   /**
-   * What a plain client sees. undefined: the newest sibling is a tombstone, and an older one lives. A large hash keeps its expired fields, which may be
-   * all of them: the reader skips those up to `Snapshot.now`.
+   * The version that an ordinary client sees. It is undefined if the newest sibling is a tombstone while an
+   * older one is live. A large hash still contains its expired fields, possibly nothing else, so the reader
+   * must skip those that expire by `Snapshot.now`.
    */
   readonly shown: Version | undefined;
 }
 
-/** What belongs to the moment of a snapshot beside its rows. */
+/** The state at the moment of a snapshot that is needed to interpret its rows. */
 export interface Moment {
-  /** Unix ms: every expiry is judged by it. */
+  /** The time of the snapshot in Unix ms. All expiries are compared with it. */
   readonly now: number;
   readonly marks: FlushMarks;
-  /** The stored database for each of the clients' numbers. */
+  /** Maps each database number that clients use to the stored database. */
   readonly databases: readonly number[];
 }
 
-/** With a failure there are no keys. */
+/** Receives a batch of a snapshot's keys. If `failure` is set, `keys` is empty. */
 export type Pulled = (failure: string | null, keys: readonly SnapshotKey[], finished: boolean) => void;
 
-/** One source's row of a key. */
+/** The row of a key as one member's view has it. */
 interface Copy extends Entry {
   readonly source: Source;
 }
 
 /**
- * Walks the views in the order of their rows, and merges what they hold of each key. Where a source fails, the walk goes on at the same key with
- * another.
+ * Reads the members' views in row order, and merges their records of each key. If one source fails, reading
+ * continues at the same key from another.
  */
 export class KeyReader {
-  /** The first row that has not been fetched. */
+  /** The key of the first row that has not been fetched yet. */
   private from = dataKeyFrom(0);
   private stretch: Stretch | undefined;
-  /** Fetched rows in their order; those from `at` on are not merged yet. */
+  /** The fetched rows in key order. Those from index `at` on have not been merged yet. */
   private copies: Copy[] = [];
   private at = 0;
   private readonly numbers: number[] = [];
@@ -81,7 +85,7 @@ export class KeyReader {
     for (const [number, stored] of moment.databases.entries()) this.numbers[stored] = number;
   }
 
-  /** Slots that are done. */
+  /** Number of slots that have been read completely. */
   get slots(): number {
     return (this.copies[this.at]?.key ?? this.from).readUInt16BE(1);
   }
@@ -90,7 +94,7 @@ export class KeyReader {
     this.bodies.close();
   }
 
-  /** The collections of a batch can be read until the next call. */
+  /** Reads the next batch of keys. Its large collections stay readable only until the next call. */
   next(done: Pulled): void {
     this.bodies.release();
     if (this.at < this.copies.length || this.slots === SLOTS) return this.mergeSome([], 0, done);
@@ -101,7 +105,9 @@ export class KeyReader {
     this.readRows(stretch, () => this.mergeSome([], 0, done));
   }
 
-  /** Fetches rows of all sources, as far as each of them has been read. */
+  /**
+   * Fetches the next rows from all sources, and keeps those up to the position that every source has reached.
+   */
   private readRows({ sources, end }: Stretch, done: () => void): void {
     const range = { from: this.from, to: dataKeyFrom(end) };
     let copies: Copy[] = [];
@@ -137,7 +143,10 @@ export class KeyReader {
     this.at = 0;
   }
 
-  /** Turns fetched rows into keys. `bytes`: of the large collections among `keys`. */
+  /**
+   * Merges fetched rows and appends them to `keys`. `bytes` is the total size of the large collections
+   * already in `keys`.
+   */
   private mergeSome(keys: SnapshotKey[], bytes: number, done: Pulled): void {
     while (this.at < this.copies.length && bytes < BATCH_BYTES) {
       const first = this.copies[this.at];
@@ -150,7 +159,8 @@ export class KeyReader {
         this.at++;
         continue;
       }
-      // Copies without a body are merged at once: a call for each would fill the stack.
+      // A merge that reads no large value finishes synchronously. Continue in this loop then, because
+      // recursion would overflow the stack.
       let isNow = true;
       let isOver = false;
       let sum = bytes;
@@ -171,7 +181,10 @@ export class KeyReader {
     return this.copies[at]?.key ?? NO_ROWS;
   }
 
-  /** Merges the copies of the key at `this.at`, from `at` on, and moves behind them. undefined: a source has failed. */
+  /**
+   * Merges the copies of the current key from index `at` on, and advances to the next key. `done` gets
+   * undefined if a source has failed.
+   */
   private mergeCopies(
     row: DataKey,
     at: number,
@@ -193,7 +206,7 @@ export class KeyReader {
       this.mergeCopies(row, at + 1, [...seen, stored], both, done);
     };
     const head = headOf(stored);
-    // The body of a flushed head may be gone.
+    // Skip a flushed large value, because its elements may already be deleted.
     const isFlushed = head !== undefined && this.moment.marks.admit(row.db, stored) === null;
     if (isFlushed || seen.some((other) => sameRecord(other, stored))) take(null);
     else if (head === undefined) take(stored);
@@ -207,14 +220,16 @@ export class KeyReader {
         this.sources.fail(source, error.message);
         this.restartAt(copy.key);
       } else if (whole === undefined) this.damaged(row, copy);
-      // Concurrent versions may have a body each.
+      // Concurrent versions may each be a large value, so repeat until all of their elements are read.
       if (whole !== undefined && headOf(whole) !== undefined) this.readBody(row, copy, whole, done);
       else done(whole);
     };
     this.bodies.read(source.rows, source.isOwn, row, stored, read);
   }
 
-  /** undefined: the row is damaged. */
+  /**
+   * Decodes a copy's record. If the row is damaged, this marks its source as failed and returns undefined.
+   */
   private decode(row: DataKey, copy: Copy): KeyRecord | undefined {
     const { value, source } = copy;
     const isNamed = fnv1a(row.key) === row.hash;

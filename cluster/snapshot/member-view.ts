@@ -5,9 +5,12 @@ import type { AskOwner, Hold } from '../replication/index.js';
 import { LONG_PAUSE_MS, Summary, UNSUMMED, VOTES, WRITTEN, YES } from './wire.js';
 import type { SnapshotWorld } from './world.js';
 
-/** A member looks so often whether its proposals are settled, ms. */
+/** Interval at which a paused member checks whether its accepted proposals are decided, in ms. */
 const LOOK_MS = 1;
-/** In a long pause it waits this long for the proposals of busy members, ms. Writes wait meanwhile. */
+/**
+ * During a long pause, a member waits up to this many ms for the proposals of busy members. Writes wait as
+ * well.
+ */
 const BUSY_PATIENCE_MS = 20_000;
 const UNSETTLED = 'has writes whose outcome it does not know';
 export const NO_VIEW = 'has given up its view';
@@ -15,28 +18,28 @@ export const NO_VIEW = 'has given up its view';
 type Reply = (answer: string) => void;
 
 /**
- * One member's part in a cut: it pauses its writes, takes a view of its rows, and resumes.
+ * One member's part in taking a snapshot: it pauses its writes, takes a view of its rows, and resumes.
  *
- * Promise: if `resume` says yes, the view has every write that this node has run, and all of every chosen proposal that it has accepted, until then.
- * That is checked, not assumed: the pause ends by itself, and only makes it likely.
+ * Promise: if `resume` answers yes, the view has every write that this node had run by then, and all of every
+ * chosen proposal that it had accepted. `resume` verifies this, because the pause may have timed out earlier.
  */
 export class MemberView {
   rows: RowView | undefined;
-  /** When the asking node was last heard of, by `Clock.elapsed`. */
+  /** When the node that takes the snapshot last sent a request for this view, by `Clock.elapsed`. */
   heardMs: number;
-  /** Until `resume`, however long the pause has been over. */
+  /** True until `resume` or `close` is called, even if the pause has timed out before that. */
   isCutting = true;
   private summary: Summary | undefined;
   private hold: Hold | undefined;
   private pauseMs = 0;
-  /** Whether this node has changed nothing since the view was begun. */
+  /** Whether this node has written nothing since it began to take the view. */
   private isUnchanged: () => boolean = () => false;
 
   constructor(
     private readonly name: string,
     private readonly context: NodeContext,
     private readonly world: SnapshotWorld,
-    /** No majority is left to decide pending proposals, so the view is taken without them. */
+    /** True if no majority is left to decide pending proposals, so that the view is taken without them. */
     private readonly isMinority = false,
   ) {
     this.heardMs = context.clock.elapsed();
@@ -50,7 +53,8 @@ export class MemberView {
       this.whenCalm(reply, () => this.whenLogged(reply, () => reply(YES)));
     };
     if (!this.mayRunLongCommands) return begin();
-    // A long command is one step, though its pieces are logged one by one.
+    // Wait for a running long command to end. It must appear atomic, although its pieces are logged one by
+    // one.
     holds.take(false, (hold) => {
       this.hold = hold;
       if (this.isCutting) return begin();
@@ -59,12 +63,15 @@ export class MemberView {
     });
   }
 
-  /** `isEverybody`: all members take part, so each write that arrives here is in its coordinator's view. */
+  /**
+   * Takes the view of this node's rows. `isEverybody` means that all members take part, so any write
+   * replicated to this node is also in its coordinator's view.
+   */
   take(isEverybody: boolean, reply: Reply): void {
     this.whenCalm(reply, () => {
       const changes = this.changes(isEverybody);
       this.whenLogged(reply, () => {
-        // The question has come twice.
+        // This is a repeated request, and the view already exists.
         if (this.rows !== undefined) return reply(YES);
         this.isUnchanged = () => this.changes(isEverybody) === changes;
         this.rows = new RowView(this.context.store);
@@ -74,7 +81,10 @@ export class MemberView {
     });
   }
 
-  /** After all members have their views. */
+  /**
+   * Resumes writes after all members have taken their views. Returns the view's summary, or `WRITTEN` if this
+   * node has written since taking it.
+   */
   resume(): string {
     const isUnchanged = this.isUnchanged();
     this.isUnchanged = () => isUnchanged;
@@ -97,7 +107,10 @@ export class MemberView {
     if (hold !== undefined) holds.release(hold, (run) => run());
   }
 
-  /** Rises with everything that would make the view one of another moment than the others'. */
+  /**
+   * Returns a counter that rises with every event that would make this view inconsistent with those of the
+   * other members.
+   */
   private changes(isEverybody: boolean): number {
     const { node, registers } = this.world;
     const { store, topology } = this.context;
@@ -118,7 +131,10 @@ export class MemberView {
     return this.isMinority || !this.world.registers.held.isAnyOpen;
   }
 
-  /** Runs once every proposal that this node has accepted is in its records, or is an orphan. */
+  /**
+   * Calls `run` once every proposal that this node has accepted is applied to its records or is an orphan.
+   * Replies with a refusal if that takes too long.
+   */
   private whenCalm(reply: Reply, run: () => void, since = this.context.clock.elapsed()): void {
     const { clock } = this.context;
     if (!this.isCutting) reply(NO_VIEW);

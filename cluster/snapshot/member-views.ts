@@ -6,17 +6,22 @@ import { MemberView, NO_VIEW } from './member-view.js';
 import { AWAITED, type Question, rowsText, YES } from './wire.js';
 import type { SnapshotWorld } from './world.js';
 
-/** A view is closed when its node has not been heard of for so long, ms: it keeps RocksDB from deleting old tables. */
+/**
+ * A view is closed if the node that requested it is silent for this many ms, because an open view keeps
+ * RocksDB from deleting old tables.
+ */
 const SILENCE_MS = 30_000;
-/** Further snapshots are refused. Each view holds a few megabytes. */
+/** Maximum number of open views on a node; further snapshots are refused. Each view takes a few megabytes. */
 const MAX_VIEWS = 32;
 
-/** A value that every node has, and that a backup contains. */
+/**
+ * A cluster-wide value that a backup contains, such as the users or the functions. `tell` sends it to a peer.
+ */
 export interface ToldFact {
   tell(peer: PeerId, done: (isKept: boolean) => void): void;
 }
 
-/** The views that this node keeps for snapshots, its own and those of other nodes. */
+/** The views that this node keeps open, for its own snapshots and for those of other nodes. */
 export class MemberViews {
   readonly facts: ToldFact[] = [];
   private readonly views = new Map<string, MemberView>();

@@ -2,31 +2,37 @@ import { SLOTS } from '../../storage/values/index.js';
 import type { Clock } from '../environment.js';
 import type { KeyReader, Pulled } from './key-reader.js';
 
-/** A snapshot from which nothing is pulled for so long is closed, ms. */
+/** A snapshot is closed if no batch is read from it for this many ms. */
 const FORGOTTEN_MS = 600_000;
-/** Members are told so often that their views are still needed, ms. */
+/** Interval at which members are told that their views are still needed, in ms. */
 const KEEP_EVERY_MS = 5000;
-/** A node that serves fewer records a second has time for the snapshot beside them. */
+/** If the node serves clients at most this many records per second, the snapshot is read at full speed. */
 const FEW_SERVED = 200;
-/** Of a batch and its consumer no more counts as work, ms: the rest was waiting. */
+/**
+ * At most this many ms of the time since the last batch count as work. The rest is assumed to have been
+ * waiting.
+ */
 const LONGEST_WORK_MS = 25;
 
 export interface SnapshotHost {
   readonly clock: Clock;
-  /** Records read and written for clients so far. */
+  /** Returns the total number of records read and written for clients so far. */
   readonly served: () => number;
-  /** Of a busy node's time, in percent. */
+  /** The share of a busy node's time that reading the snapshot may use, in percent. */
   readonly share: () => number;
-  /** Tells all members that hold a view. */
+  /** Tells all members that hold a view for this snapshot to keep it or to close it. */
   readonly tell: (ask: 'keep' | 'close') => void;
 }
 
-/** All keys of one moment, pulled in batches. It closes itself after the last batch and after a failure. */
+/**
+ * All keys as they were at one moment, read in batches. The snapshot closes itself after the last batch or a
+ * failure.
+ */
 export class Snapshot {
-  /** Why nothing more can be pulled; null while it is open. */
+  /** The error that further reads get once the snapshot is closed; null while it is open. */
   private ended: string | null = null;
   private waiting: Pulled | null = null;
-  /** When the last batch was begun, and what had been served by then. */
+  /** When the last batch was started. `served` is the count of records served to clients at that time. */
   private pulledMs: number;
   private served: number;
   private keptMs: number;
@@ -34,9 +40,12 @@ export class Snapshot {
   constructor(
     private readonly host: SnapshotHost,
     private readonly reader: KeyReader,
-    /** The moment, Unix ms. */
+    /** The moment of the snapshot, in Unix ms. */
     readonly now: number,
-    /** Members that took no part. A write is missing if all nodes that have it are among them. */
+    /**
+     * The names of the members that took no part. A write is missing from the snapshot if only these members
+     * have it.
+     */
     readonly absent: readonly string[],
   ) {
     this.pulledMs = host.clock.elapsed();
@@ -44,14 +53,15 @@ export class Snapshot {
     this.served = host.served();
   }
 
-  /** How much has been pulled, from 0 to 1. */
+  /** The fraction of the slots that has been read, from 0 to 1. */
   get progress(): number {
     return this.reader.slots / SLOTS;
   }
 
   /**
-   * Gives the next batch, never before it returns; one call at a time. A batch may be empty, and has at most about a megabyte and one more key. Keys
-   * come in the order of their slots, so databases alternate. A failure is an error line without the `-`.
+   * Passes the next batch to `done`, never before this returns. Only one call may be open at a time. A batch
+   * may be empty, and has at most about a megabyte plus one key. Keys come in slot order, so databases are
+   * interleaved. A failure is a RESP error line without the `-`.
    */
   next(done: Pulled): void {
     const { clock } = this.host;
@@ -62,7 +72,7 @@ export class Snapshot {
     else clock.setTimer(restMs, () => this.pull());
   }
 
-  /** Frees the views on all nodes. A `next` under way gets the reason. It may be called again. */
+  /** Frees the views on all nodes. A pending `next` fails with `reason`. Closing twice is harmless. */
   close(reason = 'ERR the snapshot was closed'): void {
     if (this.ended !== null) return;
     this.ended = reason;
@@ -84,7 +94,10 @@ export class Snapshot {
     }
   }
 
-  /** Beside clients the snapshot and its consumer take only their share of the time. */
+  /**
+   * Returns how long to wait before the next batch, so that under client load the snapshot and its consumer
+   * use only their share of the time.
+   */
   private restMs(): number {
     const { clock, served, share } = this.host;
     const tookMs = clock.elapsed() - this.pulledMs;

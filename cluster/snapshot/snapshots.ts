@@ -16,13 +16,16 @@ import type { SnapshotWorld } from './world.js';
 const NOT_FORMED = 'CLUSTERDOWN the cluster has not formed yet; no snapshot was taken';
 const STOPPED = 'ERR the node is stopping';
 const NO_ANSWER = 'does not answer';
-/** A peer that is up and gives no answer is asked for the same rows so often. */
+/** Number of attempts to read the same rows from a peer that is up but does not answer. */
 const READ_TRIES = 3;
 const READ_AGAIN_MS = 100;
 
-/** Takes snapshots for this node's backups, and keeps views for those of other nodes. README.md has the promises. */
+/**
+ * Takes snapshots for this node's backups, and keeps views for those of other nodes. README.md has the
+ * promises.
+ */
 export class Snapshots implements NodePart {
-  /** The stored database for each of the clients' numbers (`SWAPDB`). */
+  /** Returns the stored database for each database number that clients use. `SWAPDB` changes this mapping. */
   databases: () => readonly number[] = () => [];
   private readonly views: MemberViews;
   private readonly opened = new Set<Snapshot>();
@@ -32,24 +35,30 @@ export class Snapshots implements NodePart {
   constructor(
     private readonly context: NodeContext,
     private readonly world: SnapshotWorld,
-    /** See `SnapshotHost`. */
+    /** The share of a busy node's time that reading a snapshot may use, in percent. */
     private readonly share: () => number,
   ) {
     this.views = new MemberViews(context, world, this.ask);
     world.handoff.keepsRecords = () => this.views.isCutting;
   }
 
-  /** Values that this node has from all members that take part, by the time a snapshot is open. */
+  /**
+   * The cluster-wide values, such as users and functions, that all participating members send to this node
+   * before a snapshot opens.
+   */
   get facts(): ToldFact[] {
     return this.views.facts;
   }
 
-  /** Views that this node keeps. */
+  /** Number of views that this node keeps open for snapshots. */
   get viewsKept(): number {
     return this.views.size;
   }
 
-  /** `done` gets the snapshot, or an error line without the `-`; perhaps before this returns. */
+  /**
+   * Takes a snapshot. `done` gets the snapshot or a RESP error line without the `-`, and may be called before
+   * this returns.
+   */
   open(done: (result: Snapshot | string) => void, acceptsMinority = false): void {
     const { topology, clock, random } = this.context;
     let moment: Omit<Moment, 'marks'>;

@@ -2,7 +2,7 @@ import type { RowReader } from '../../storage/records/index.js';
 import { SLOTS } from '../../storage/values/index.js';
 import type { Summary } from './wire.js';
 
-/** A member's view, as the node that takes the snapshot reads it. */
+/** A member's view, from which the node that takes the snapshot reads rows. */
 export interface Source {
   readonly name: string;
   readonly summary: Summary;
@@ -10,36 +10,44 @@ export interface Source {
   readonly isOwn: boolean;
 }
 
-/** Slots before `end` that are all read from the same sources. */
+/** A run of consecutive slots, up to but excluding `end`, that are all read from the same sources. */
 export interface Stretch {
   readonly end: number;
   readonly sources: readonly Source[];
 }
 
 /**
- * Chooses whose rows are read. Views with the same Merkle sum in a slot stand for each other, so mostly this node's own is enough.
+ * Chooses the members from which each slot is read. Views with the same Merkle sum in a slot are
+ * interchangeable, so this node's own view is usually enough.
  *
- * Promise: each different state of a slot is read from one view, a fallback's too. A state whose views have all failed is an error.
+ * Promise: each distinct state of a slot, including a fallback's, is read from one view. If all views with
+ * that state have failed, the snapshot fails.
  */
 export class Sources {
-  /** Why a source cannot be read: by slot, or under `SLOTS` in all of them. */
+  /** For each failed source, the reason by slot. The key `SLOTS` stands for all slots. */
   private readonly troubles = new Map<Source, Map<number, string>>();
 
-  /** `all`: the preferred ones first. */
+  /** `all` lists the sources in order of preference. */
   constructor(private readonly all: readonly Source[]) {}
 
-  /** Without a slot the source is lost. */
+  /** Marks the source as unreadable in this slot, or in all slots if none is given. */
   fail(source: Source, reason: string, slot = SLOTS): void {
     const bySlot = this.troubles.get(source) ?? new Map<number, string>();
     this.troubles.set(source, bySlot.set(slot, `${source.name} ${reason}`));
   }
 
-  /** A row may have been missed: no other source can make up for that. */
+  /**
+   * Marks all sources as unreadable. This is used if a row may have been missed, which no other source can
+   * make up for.
+   */
   failAll(reason: string): void {
     for (const source of this.all) this.troubles.set(source, new Map([[SLOTS, reason]]));
   }
 
-  /** The longest stretch that begins with this slot, or why the slot cannot be read. */
+  /**
+   * Returns the longest run of slots from `first` that can be read from the same sources, or the reason why
+   * `first` cannot be read.
+   */
   stretchFrom(first: number): Stretch | string {
     const sources = this.choose(first, this.all);
     if (typeof sources === 'string') return sources;

@@ -2,10 +2,16 @@ import { constants } from 'node:buffer';
 import { type Entry, sizeOf } from '../../storage/engine/index.js';
 import { SLOTS } from '../../storage/values/index.js';
 
-/** The kind of a `Query` between nodes: frozen. Its payload is a `Question` as JSON. */
+/**
+ * The kind of `Query` that snapshots send between nodes, with a `Question` in JSON as its payload. The number
+ * must not change.
+ */
 export const SNAPSHOT_QUERY = 50;
 
-/** `name`: of one attempt at a cut, and of the views that it leaves. Rows' keys are in hex. */
+/**
+ * A request from one node to another about a snapshot. `name` identifies the attempt and the views that it
+ * creates. `from` and `to` are row keys in hex.
+ */
 export type Question =
   | { readonly ask: 'facts' }
   | {
@@ -18,14 +24,26 @@ export type Question =
   | { readonly ask: 'resume' | 'keep' | 'close' | 'awaited'; readonly name: string }
   | { readonly ask: 'read'; readonly name: string; readonly from: string; readonly to: string };
 
-/** The longest pause that is asked for, ms. While members are busy it is renewed as long as it is `awaited`. */
+/**
+ * The longest pause of writes that is requested, in ms. While members are busy it is renewed, as long as the
+ * asking node confirms that it still waits.
+ */
 export const LONG_PAUSE_MS = 1000;
 
-/** An answer is this and what was asked for, or a sentence that says why not. */
+/**
+ * The prefix of a successful answer, followed by the requested data. Any other answer is a phrase that gives
+ * the reason for the refusal.
+ */
 export const YES = '+';
-/** Confirms `awaited`. An older node says a bare `YES` to any question about a view that it has. */
+/**
+ * The answer to `awaited` if the attempt is still running. It differs from `YES`, which an older node answers
+ * to any question about a view that it has.
+ */
 export const AWAITED = `${YES}awaited`;
-/** The refusal that is nobody's fault: a pause was too short. */
+/**
+ * The answer of a member that wrote after taking its view. The pause was too short, so this does not count
+ * against the member.
+ */
 export const WRITTEN = 'was written to meanwhile';
 
 export function parseQuestion(payload: string): Question | undefined {
@@ -36,14 +54,16 @@ export function parseQuestion(payload: string): Question | undefined {
   }
 }
 
-/** Bits of a slot in a `Summary`. The node remembers all that it has accepted in the slot. */
+/** Flag of a slot in a `Summary`: the member remembers all proposals that it has accepted in the slot. */
 export const VOTES = 1;
-/** The slot's sum may not be that of its rows. */
+/** Flag of a slot in a `Summary`: its Merkle sum may not match its rows, and must not be compared. */
 export const UNSUMMED = 2;
-/** flags:u8 a:u32 b:u32 */
+/** Size of one slot's entry in a `Summary`: flags:u8, and the Merkle sum as a:u32 b:u32. */
 const SLOT_BYTES = 9;
 
-/** What a member tells of its view. */
+/**
+ * A member's description of its view: the ring epoch, the flush marks, and each slot's flags and Merkle sum.
+ */
 export class Summary {
   constructor(
     readonly epoch: number,
@@ -51,7 +71,7 @@ export class Summary {
     private readonly slots: Buffer = Buffer.alloc(SLOTS * SLOT_BYTES),
   ) {}
 
-  /** undefined: the text is garbled. */
+  /** Parses a summary. Returns undefined if the text is malformed. */
   static parse(text: string): Summary | undefined {
     const end = text.indexOf('\n');
     const [epoch, ...marks] = text.slice(0, end).split(' ').map(Number);
@@ -92,7 +112,10 @@ export class Summary {
   }
 }
 
-/** finished:u8, then of each row length:u32 key length:u32 value. undefined: no string is so long. */
+/**
+ * Encodes rows as finished:u8, followed by length:u32 key length:u32 value for each row. Returns undefined if
+ * the result is too long for a string.
+ */
 export function rowsText(rows: readonly Entry[], finished: boolean): string | undefined {
   const bytes = rows.reduce((sum, row) => sum + 8 + sizeOf(row), 1);
   if (bytes + YES.length > constants.MAX_STRING_LENGTH) return undefined;
@@ -107,7 +130,7 @@ export function rowsText(rows: readonly Entry[], finished: boolean): string | un
   return out.latin1Slice();
 }
 
-/** undefined: the text is garbled. */
+/** Parses the output of `rowsText`. Returns undefined if the text is malformed. */
 export function parseRows(text: string): { rows: Entry[]; finished: boolean } | undefined {
   const bytes = Buffer.from(text, 'latin1');
   const rows: Entry[] = [];

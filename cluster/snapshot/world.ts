@@ -5,7 +5,7 @@ import type { Coordinator, Replica } from '../replication/index.js';
 import type { Peers } from '../rpc/index.js';
 import type { FlushMarks } from '../versions/index.js';
 
-/** The parts of a node that snapshots look at. */
+/** The parts of a node that snapshots depend on. */
 export interface SnapshotWorld {
   readonly node: Peers & { readonly coordinator: Coordinator; readonly replica: Replica };
   readonly registers: Registers;
