@@ -6,11 +6,14 @@ import type { FactVoter } from './fact-voter.js';
 import type { FactWorld } from './shared-fact.js';
 import type { Proposal, VotedState } from './voted-state.js';
 
-/** A change that other changes keep disturbing fails after so many rounds. */
+/** A change fails after losing this many rounds to concurrent changes. */
 const MOST_ROUNDS = 30;
-/** The longest wait after a lost round grows by this with each one, ms. */
+/** Each lost round adds this much to the maximum wait before the next attempt, in ms. */
 const BACKOFF_MS = 20;
-/** A proposal names so many proposers. One that is forgotten while it retries makes its change twice. */
+/**
+ * The maximum number of proposers that a proposal lists. If a proposer drops off the list while it retries,
+ * its change is applied twice.
+ */
 const MOST_PROPOSERS = 64;
 
 const HAS_LEFT = 'this node has left the cluster';
@@ -20,24 +23,30 @@ const IN_DOUBT = 'the change may or may not take effect';
 export interface ChangeWorld extends FactWorld {
   readonly clock: Clock;
   readonly random: Random;
-  /** Differs for each process of each node. */
+  /** The name in this node's ballots. It is unique to this process of this node. */
   readonly proposer: string;
 }
 
-/** Makes the next text from the latest one. It may run several times, and the result of one run counts. */
+/**
+ * Computes the new text from the latest text. Retries can call it several times, but only one call takes
+ * effect.
+ */
 export type Edit<Result> = (text: string) => { readonly text: string; readonly result: Result };
 
 export type FactOutcome<Result> =
   | { readonly failure: string }
-  /** `unconfirmed`: the names of the members that may still go by an older value. */
+  /** `unconfirmed` names the members that might still use an older value. */
   | { readonly failure: null; readonly result: Result; readonly unconfirmed: readonly string[] };
 
-/** The nodes that have voted, and whether each is caught up. */
+/** The nodes that have voted, each with whether it is caught up. */
 type Votes = ReadonlyMap<PeerId, boolean>;
 
-/** One change of a voted fact, by CASPaxos: it reads from a majority, edits, and writes to a majority. */
+/**
+ * One change of a voted fact, using CASPaxos: it reads the value from a majority, edits it, and writes it to
+ * a majority.
+ */
 export class FactChange<Result> {
-  /** The result of each proposal that was sent. */
+  /** The edit's result for each proposal that was sent, by ballot round. */
   private readonly results = new Map<number, Result>();
   private rounds = 0;
 
@@ -60,7 +69,10 @@ export class FactChange<Result> {
     this.poll({ promised: ballot, proposal }, epoch, () => this.propose(ballot, epoch));
   }
 
-  /** The answers to the prepare are merged in, so this node's own proposal is the highest of them. */
+  /**
+   * Runs the accept phase. The replies to the prepare are already merged in, so this node's stored proposal
+   * is the highest one and serves as the base.
+   */
   private propose(ballot: Ballot, epoch: number): void {
     const { topology } = this.world.node;
     const { promised, proposal: base } = this.voter.fact.value;
@@ -77,7 +89,10 @@ export class FactChange<Result> {
     });
   }
 
-  /** Another proposer may have built on a proposal that seemed lost. */
+  /**
+   * Returns the outcome of an earlier attempt of this change if the given proposal already includes it. This
+   * happens when another proposer built on an attempt that seemed lost.
+   */
   private earlierTry({ text, includes }: Proposal): ReturnType<Edit<Result>> | undefined {
     const own = includes.find(({ proposer }) => proposer === this.world.proposer);
     if (own === undefined || !this.results.has(own.round)) return undefined;
@@ -85,8 +100,8 @@ export class FactChange<Result> {
   }
 
   /**
-   * Puts a state to all live nodes and waits for all of them. If a quorum has voted for it in this epoch,
-   * `won` gets the nodes that have its proposal or a later one.
+   * Sends a state to all live nodes and waits for all of them. If a quorum voted for it in this epoch, calls
+   * `won` with the nodes that have its proposal or a later one.
    */
   private poll(state: VotedState, epoch: number, won: (holders: ReadonlySet<PeerId>) => void): void {
     const { voter } = this;
@@ -126,7 +141,10 @@ export class FactChange<Result> {
       });
   }
 
-  /** The old members decide until the ring is sealed, the new ones after it, and both while it is. */
+  /**
+   * Checks for a quorum. The old members decide before the `sealed` phase of a ring change, and the new
+   * members after it. During that phase both sides need a quorum.
+   */
   private isWon(votes: Votes): boolean {
     const { phase, current, other } = this.world.node.topology.ring;
     const sides = phase === 'sealed' ? [current, other!] : [current];

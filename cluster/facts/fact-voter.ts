@@ -16,17 +16,21 @@ import {
 } from './voted-state.js';
 
 /**
- * One node's copy of a voted fact, and its exchanges with peers. Every question and answer is merged in, so one message
- * serves as prepare, accept and gossip. An answer is a vote for a ballot if it shows no higher promise.
+ * One node's copy of a voted fact, and its exchanges with peers. The node merges every request and reply into
+ * its state, so one message type serves as prepare, accept and gossip. A reply counts as a vote for a ballot
+ * if it shows no higher promise.
  *
- * A node may thus take a proposal below its promise. That is safe: it does not count as a vote, and every proposal
- * builds on what was chosen before it.
+ * A node can therefore store a proposal below its promise. That is safe: it does not count as a vote, and
+ * every proposal builds on the values chosen before it.
  */
 export class FactVoter {
   readonly fact: SharedFact<VotedState>;
-  /** This node has every value that was chosen with its vote. A new or restored disk has to ask the others first. */
+  /**
+   * True if this node has every value that was chosen with its vote. A node with a new or restored disk must
+   * ask its peers first.
+   */
   isCaughtUp: boolean;
-  /** Peers that have answered this process, and whether they were caught up. */
+  /** The peers that have replied since this process started, each with whether it was caught up. */
   readonly heard = new Map<PeerId, boolean>();
   onHeard: () => void = () => {};
 
@@ -38,14 +42,17 @@ export class FactVoter {
     const kind = {
       row: USERS_ROW,
       merge: mergeVoted,
-      // Even without a proposal: the answer may bring one.
+      // Contact peers even if this node has no proposal, because their reply can contain one.
       isWorthTelling: () => world.node.ready,
       tell: (peer: PeerId, _: VotedState, done: (isKept: boolean) => void) => this.exchange(peer, done),
     };
     this.fact = new SharedFact(world, kind, saved.state);
   }
 
-  /** Tells a peer a state. `done` gets its answer once that is merged in here; undefined: there is none. */
+  /**
+   * Sends a state to a peer, merges the peer's reply into the local state, and passes the reply to `done`.
+   * `done` gets undefined if no valid reply arrives.
+   */
   ask(peer: PeerId, state: VotedState, withProposal: boolean, done: (answer?: Note) => void): void {
     this.world.node.query(peer, USERS_QUERY, noteText(this.noteOf(state, withProposal)), (text) => {
       const answer = parseNote(text);
@@ -58,17 +65,20 @@ export class FactVoter {
     });
   }
 
-  /** Answers when the question is merged in and on the disk. */
+  /** Merges a peer's request into the local state, and replies when the result is on disk. */
   answer(question: string, reply: (answer: string) => void): void {
     const note = parseNote(question);
     if (note === undefined) return reply('');
-    // Read before the disk is waited for: the answer must not vouch for anything later.
+    // Build the reply before waiting for the disk, so that it reports no later state that is still unsaved.
     const state = mergeVoted(this.fact.value, this.stateIn(note));
     const answer = this.noteOf(state, isAbove(state.proposal.ballot, note.has));
     this.take(note, (failure) => reply(failure === null ? noteText(answer) : ''));
   }
 
-  /** A chosen value is on a majority, and so on one of any n - majority + 1 others that have forgotten nothing. */
+  /**
+   * Marks this node as caught up once it has heard from all other members, or from enough caught-up members
+   * to overlap every majority. At least one of them has each chosen value.
+   */
   catchUp(): void {
     if (this.isCaughtUp) return;
     const { node, store } = this.world;
@@ -78,13 +88,16 @@ export class FactVoter {
     const hasHeardAll = others.every((member) => this.heard.has(member) || gone.has(member));
     if (!hasHeardAll && witnesses < recoveryQuorum(ring.current.length)) return;
     this.isCaughtUp = true;
-    // The mark must not reach the disk without what was heard.
+    // Save the merged state first: the caught-up mark must not reach the disk without it.
     this.fact.take(this.fact.value, (failure) => {
       if (failure === null) store.putSynced(CAUGHT_UP_ROW, jsonRow(true));
     });
   }
 
-  /** Whether these answers include a majority of caught-up members of a side of the ring, or all that are left of it. */
+  /**
+   * Returns true if the replies cover a majority of `side` with caught-up members, or cover every member of
+   * `side` that is not permanently lost.
+   */
   isQuorum(side: readonly Member[], answers: ReadonlyMap<PeerId, boolean>): boolean {
     const members = this.numbersOf(side);
     const { gone } = this.world.node.topology;
@@ -92,13 +105,16 @@ export class FactVoter {
     return members.filter((member) => answers.get(member) === true).length >= majority(members.length);
   }
 
-  /** Compares ballots first, so that a value travels only to a node that lacks it. */
+  /**
+   * Synchronizes the state with a peer. It sends only ballots first, and sends the value only if the peer
+   * lacks it.
+   */
   private exchange(peer: PeerId, done: (isKept: boolean) => void, withProposal = false): void {
     const state = this.fact.value;
     this.ask(peer, state, withProposal, (answer) => {
       if (answer === undefined) return done(false);
       if (isAbove(state.proposal.ballot, answer.has) && !withProposal) return this.exchange(peer, done, true);
-      // Until this node is caught up it keeps asking.
+      // Report failure until this node is caught up, so that the exchange is repeated.
       done(this.isCaughtUp);
     });
   }

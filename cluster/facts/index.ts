@@ -1,4 +1,5 @@
-// Shared facts: what every node keeps whole on its disk, a majority changes, and absent nodes are told later.
+// Shared facts are small values that every node stores in full. A change needs a majority, and absent nodes
+// receive it later.
 
 export { type FactWorld, SharedFact } from './shared-fact.js';
 export { Spreader } from './spreader.js';

@@ -3,7 +3,7 @@ import { majority } from '../ring/index.js';
 import type { PeerId, Peers } from '../rpc/index.js';
 import { Spreader } from './spreader.js';
 
-/** Gets an error line, or null. */
+/** A callback that gets an error reply, or null on success. */
 type Done = (failure: string | null) => void;
 
 export interface FactWorld {
@@ -12,22 +12,25 @@ export interface FactWorld {
 }
 
 export interface FactKind<Value> {
-  /** The row that holds the value, as JSON. */
+  /** The key of the row that stores the value as JSON. */
   readonly row: Buffer;
-  /** Must give the same result in any order, and `own` itself if `told` has nothing new. */
+  /**
+   * Merges a received value into the local one. The result must not depend on the order of merges, and must
+   * be `own` itself if `told` adds nothing.
+   */
   merge(own: Value, told: Value): Value;
   isWorthTelling(value: Value): boolean;
-  /** `isKept`: the peer has the value on its disk. */
+  /** Sends the value to a peer. `isKept` is true if the peer has stored it on disk. */
   tell(peer: PeerId, value: Value, done: (isKept: boolean) => void): void;
 }
 
 /**
- * A value that every node has in memory and on its disk, and that nodes merge when they meet. A part of the node.
+ * A value that every node holds in memory and on disk. Nodes merge their copies when they connect.
  *
- * Promise: a confirmed change is on the disks of a majority, and reaches every node that one of them can talk to.
+ * A confirmed change is on the disks of a majority, and reaches every node that can talk to one of them.
  */
 export class SharedFact<Value> {
-  /** Called as soon as the value has changed, before it is on the disk. */
+  /** Called as soon as the value has changed, before it is on disk. */
   onChange: () => void = () => {};
   readonly spreader: Spreader;
   private version = 0;
@@ -49,7 +52,7 @@ export class SharedFact<Value> {
     return this.current;
   }
 
-  /** Merges a value in at once. `done` is called when the result is on this node's disk. */
+  /** Merges a value into the local copy immediately. Calls `done` when the result is on this node's disk. */
   take(told: Value, done: Done): void {
     const merged = this.kind.merge(this.current, told);
     if (merged !== this.current) {
@@ -58,7 +61,8 @@ export class SharedFact<Value> {
       this.spreader.hurry();
       this.onChange();
     }
-    // Also without news: an earlier write may still be under way, or have failed.
+    // Check the saved version even if the merge changed nothing: an earlier write might be unfinished or have
+    // failed.
     const { version } = this;
     if (version === this.savedVersion) return done(null);
     const { store } = this.world;
@@ -68,7 +72,10 @@ export class SharedFact<Value> {
     });
   }
 
-  /** Merges a value in on all reachable nodes. It succeeds if a majority has the result on disk. */
+  /**
+   * Merges a value into the copies on all reachable nodes. Succeeds if a majority has stored the result on
+   * disk.
+   */
   change(told: Value, done: Done): void {
     const { node } = this.world;
     const others = node.ready ? node.topology.peers : [];

@@ -1,28 +1,38 @@
 import type { PeerId, Peers } from '../rpc/index.js';
 
-/** A peer that has not confirmed is told again after this time, ms. */
+/** How often the fact is resent to a peer that has not confirmed it, in ms. */
 const TELL_EVERY_MS = 1000;
 
-/** Tells a fact to every live peer until that peer confirms it: a message may be lost, or a disk refuse it. */
+/**
+ * Sends a fact to every live peer until the peer confirms it, because a message can be lost or a disk write
+ * can fail.
+ */
 export class Spreader {
-  /** The version that each peer is known to have. */
+  /** The version of the fact that each peer has confirmed. */
   private readonly confirmed = new Map<PeerId, string>();
   private tellNextMs = 0;
 
   constructor(
     private readonly node: Pick<Peers, 'topology' | 'isUp'>,
-    /** Differs for each state of the fact. null: there is nothing to tell. */
+    /**
+     * Returns a string that identifies the current state of the fact, or null if there is nothing to send.
+     */
     private readonly version: () => string | null,
     private readonly send: (peer: PeerId, done: (isKept: boolean) => void) => void,
   ) {}
 
-  /** The peer may have missed a change, or lost its disk. */
+  /**
+   * Sends the fact again to a peer that has come up, because it might have missed a change or lost its disk.
+   */
   peerUp(peer: PeerId): void {
     this.confirmed.delete(peer);
     this.tellIfBehind(peer);
   }
 
-  /** Passes a change on with the next tick: its author may not reach every node. */
+  /**
+   * Makes the next tick forward a change to the peers, because the node that made the change might not reach
+   * all of them.
+   */
   hurry(): void {
     this.tellNextMs = 0;
   }

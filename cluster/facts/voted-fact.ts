@@ -4,45 +4,55 @@ import { type ChangeWorld, type Edit, FactChange, type FactOutcome } from './fac
 import { FactVoter } from './fact-voter.js';
 import type { SavedVoted } from './voted-state.js';
 
-/** A starting node waits so long for connected peers to tell their value, ms. Then it serves with its own. */
+/**
+ * How long a starting node waits for connected peers to send their value, in ms. After that it serves with
+ * its own value.
+ */
 const AWAIT_PEERS_MS = 2000;
-/** A node without a ring waits so long for a member to answer its call, ms, */
+/** How long a node without a ring holds clients while it waits to connect to a member of a cluster, in ms. */
 const AWAIT_MEMBER_MS = 500;
-/** and so long to be taken in. */
+/**
+ * How long a node without a ring holds clients while it waits to be admitted to the cluster that it found, in
+ * ms.
+ */
 const AWAIT_JOIN_MS = 3000;
-/** After a failed attempt to carry the value over to new members the next one waits so long, ms. */
+/** The pause after a failed attempt to copy the value to the new members, in ms. */
 const CARRY_AGAIN_MS = 500;
 
 const NOT_FORMED = 'CLUSTERDOWN the cluster has not formed yet; nothing was changed';
 
 export interface VotedWorld extends ChangeWorld {
   readonly isConnected: (peer: PeerId) => boolean;
-  /** This node has no ring, and is connected to a member of a cluster. */
+  /** Returns true if this node has no ring yet and is connected to a member of a cluster. */
   readonly isJoining: () => boolean;
 }
 
-/** The reader of the text. */
+/** Callbacks for the component that uses the fact's text. */
 export interface FactListener {
   changed(): void;
-  /** `isAwaited` has become false. */
+  /** Called when the node stops waiting for its peers' values, that is, when `isAwaited` becomes false. */
   arrived(): void;
 }
 
 /**
- * A shared fact whose changes build on each other: the users, as a text that only the server understands.
+ * A shared fact whose changes build on each other. It holds the ACL users, as a text that only the server
+ * parses.
  *
- * Promises: a confirmed change builds on all that were confirmed before it, through any change of the ring. Reading
- * asks nobody. Ballots are counters, so no clock has a say.
+ * A confirmed change builds on all changes confirmed before it, even across ring changes. Reads are local.
+ * Ballots are counters, so correctness does not depend on clocks.
  */
 export class VotedFact implements NodePart {
   readonly beforeRing = true;
-  /** The node has started, and its peers have yet to tell their value: clients should wait. */
+  /**
+   * True while a starting node waits for its peers to send their value. Clients should be held during that
+   * time.
+   */
   isAwaited = false;
   private readonly voter: FactVoter;
   private listener: FactListener | undefined;
-  /** Changes take turns; the first is under way. */
+  /** Changes run one at a time. The first in this queue is running. */
   private readonly queue: (() => void)[] = [];
-  /** When the node started, or when it got its ring. */
+  /** When the wait for peers began: at the node's start, or when it got its ring. */
   private awaitedSinceMs: number | undefined;
   private readonly carried = { epoch: 0, nextMs: 0 };
 
@@ -54,12 +64,12 @@ export class VotedFact implements NodePart {
     this.voter.onHeard = () => this.endWaitIfHeard();
   }
 
-  /** Empty until the first change. */
+  /** The current value. It is empty until the first change. */
   get text(): string {
     return this.voter.fact.value.proposal.text;
   }
 
-  /** Whether this process has compared its value with a quorum's. */
+  /** True once this process has compared its value with the values of a quorum. */
   get isCompared(): boolean {
     const { node } = this.world;
     if (!node.ready) return false;
@@ -67,7 +77,10 @@ export class VotedFact implements NodePart {
     return this.voter.isQuorum(ring.current, new Map([...this.voter.heard, [self, this.voter.isCaughtUp]]));
   }
 
-  /** Before the node starts. A node without a listener has no clients, and asks its peers nothing. */
+  /**
+   * Registers the listener. Call it before the node starts. A node without a listener has no clients, so it
+   * does not contact its peers about the fact.
+   */
   listen(listener: FactListener): void {
     this.listener = listener;
     this.isAwaited = true;
@@ -79,7 +92,10 @@ export class VotedFact implements NodePart {
     };
   }
 
-  /** On a single node the change shows before this returns. */
+  /**
+   * Applies an edit to the text. In a single-node cluster, the new text is visible before this method
+   * returns.
+   */
   change<Result>(edit: Edit<Result>, done: (outcome: FactOutcome<Result>) => void): void {
     const { world, voter, queue } = this;
     if (!world.node.ready) return done({ failure: NOT_FORMED });
@@ -99,8 +115,8 @@ export class VotedFact implements NodePart {
   }
 
   /**
-   * Whether a sealed ring may go on: a majority of the new members has the value. If not, this sets it going, by a
-   * change that changes nothing.
+   * Returns true if a majority of the new members has the value, so that a ring change can leave the `sealed`
+   * phase. Otherwise it starts copying the value, by proposing it unchanged.
    */
   isCarriedOver(): boolean {
     const { carried, world } = this;
@@ -118,7 +134,10 @@ export class VotedFact implements NodePart {
     return false;
   }
 
-  /** `done(true)`: the peer has this node's value or a newer one, or this node has none to vouch for. */
+  /**
+   * Sends the value to a peer. `done` gets true if the peer has this value or a newer one, or if this node is
+   * not caught up and so has no reliable value to send.
+   */
   tell(peer: PeerId, done: (isKept: boolean) => void): void {
     this.voter.fact.spreader.tell(peer, (isKept) => done(isKept || !this.voter.isCaughtUp));
   }

@@ -3,21 +3,24 @@ import { type Ballot, NO_BALLOT } from '../consensus/index.js';
 import { higherBallot, higherProposal } from '../paxos/index.js';
 
 export const USERS_ROW = metaKey('users');
-/** Present while this disk is known to have forgotten none of its votes on the users. */
+/** This row exists while the disk is known to hold all of the node's votes on the users. */
 export const CAUGHT_UP_ROW = metaKey('users caught up');
-/** The number of the question on the wire: frozen. */
+/** The query number for the users in the wire protocol. It must never change. */
 export const USERS_QUERY = 30;
 
-/** A value of a voted fact. It builds on every value that was chosen under a lower ballot. */
+/** A proposed value of a voted fact. It builds on every value that was chosen under a lower ballot. */
 export interface Proposal {
   readonly ballot: Ballot;
   readonly text: string;
-  /** The latest proposal of each recent proposer that this one builds on. A retry sees by it that it has had its effect. */
+  /**
+   * For each recent proposer, the ballot of its latest proposal that this proposal builds on. A retry checks
+   * this list to see whether its change has already been applied.
+   */
   readonly includes: readonly Ballot[];
 }
 
 export interface VotedState {
-  /** Never below the proposal's ballot. */
+  /** The highest ballot that this node has promised. It is never below the proposal's ballot. */
   readonly promised: Ballot;
   readonly proposal: Proposal;
 }
@@ -27,28 +30,34 @@ export interface SavedVoted {
   readonly isCaughtUp: boolean;
 }
 
-/** What one node tells another, as a question and as an answer. */
+/** The message that nodes exchange about a voted fact. Requests and replies have the same form. */
 export interface Note {
   readonly epoch: number;
-  /** In a question it asks for that promise. */
+  /** The sender's promised ballot. In a request, it asks the receiver to promise that ballot too. */
   readonly promised: Ballot;
-  /** The ballot of the sender's proposal. */
+  /** The ballot of the proposal that the sender holds. */
   readonly has: Ballot;
-  /** Left out unless the receiver is taken to lack it. */
+  /** The proposal itself. It is sent only if the sender believes that the receiver lacks it. */
   readonly proposal?: Proposal;
   readonly isCaughtUp: boolean;
 }
 
 const UNVOTED: VotedState = { promised: NO_BALLOT, proposal: { ballot: NO_BALLOT, text: '', includes: [] } };
 
-/** The higher promise and the higher proposal. */
+/**
+ * Combines two states into one with the higher promise and the higher proposal. Returns `own` itself if
+ * nothing changes.
+ */
 export function mergeVoted(own: VotedState, told: VotedState): VotedState {
   const proposal = higherProposal(own.proposal, told.proposal);
   const promised = higherBallot(own.promised, told.promised);
   return proposal === own.proposal && promised === own.promised ? own : { promised, proposal };
 }
 
-/** Throws `DamagedRow`: a node that went on without its users might let anybody in. */
+/**
+ * Parses the stored users and votes. Throws `DamagedRow` if the row is corrupt, because a node that started
+ * without its users might admit any client.
+ */
 export function readVoted(row: Buffer | undefined, caughtUp: Buffer | undefined): SavedVoted {
   const state = row === undefined ? UNVOTED : (parseJsonRow(row) as VotedState | undefined);
   if (!isBallot(state?.promised) || !isProposal(state.proposal)) throw new DamagedRow('the users');
@@ -59,7 +68,7 @@ export function noteText(note: Note): string {
   return Buffer.from(JSON.stringify(note)).toString('latin1');
 }
 
-/** undefined: there is none, or it is garbled. */
+/** Returns undefined if the text is missing or malformed. */
 export function parseNote(text: string | null): Note | undefined {
   try {
     const note = JSON.parse(Buffer.from(text ?? '', 'latin1').toString()) as Note;

@@ -3,10 +3,13 @@ import { membersToBe, replicasToBe, type Sharding, type Topology } from '../ring
 import type { CrossSlotUses } from './cross-slot-uses.js';
 import type { RingControl } from './ring-control.js';
 
-/** A try that is taken back has held clients for nothing: the pause before the next doubles from so long to so long, ms. */
+/**
+ * The first pause between attempts to shard, in ms. It doubles up to `LONGEST_PAUSE_MS`, because every
+ * attempt that is rolled back has delayed clients for nothing.
+ */
 const FIRST_PAUSE_MS = 5000;
 const LONGEST_PAUSE_MS = 300_000;
-/** Uses that an objection names. */
+/** The maximum number of cross-slot uses that the refusal message lists. */
 const NAMED_USES = 3;
 
 const SHARDS_FIRST = 'the cluster is sharded first';
@@ -17,18 +20,19 @@ export interface AutoShardingWorld {
   readonly log: Log;
   readonly control: Pick<RingControl, 'regroup'>;
   readonly uses: Pick<CrossSlotUses, 'all' | 'tick'>;
-  /** Names of the members, and of the nodes that want to join, whose setting `sharding` is this. */
+  /** Returns the names of the members and joining nodes whose `sharding` setting has this value. */
   readonly whoWants: (sharding: Sharding) => readonly string[];
 }
 
 /**
- * Shards an unsharded cluster for a node that would be one member more than there are replicas.
+ * Shards an unsharded cluster when a joining node would make the members outnumber the replicas.
  *
- * Promise: not if a client has done what a sharded cluster refuses, up to the moment in which clients are held.
+ * The cluster stays unsharded if any client has used keys in a way that a sharded cluster refuses. This
+ * covers all uses up to the moment when clients are paused for the change.
  */
 export class AutoSharding {
   private isAsking = false;
-  /** The mode is changing since this node has asked for it. */
+  /** True while the sharding change in progress is one that this node requested automatically. */
   private isOwnChange = false;
   private pauseMs = FIRST_PAUSE_MS;
   private notBeforeMs = 0;
@@ -36,7 +40,9 @@ export class AutoSharding {
 
   constructor(private readonly world: AutoShardingWorld) {}
 
-  /** Why no further node can join unless an operator shards the cluster; null: one can. */
+  /**
+   * The reason why no further node can join until an operator shards the cluster, or null if a node can join.
+   */
   get objection(): string | null {
     if (!this.isFull) return null;
     const { uses, whoWants } = this.world;
@@ -51,14 +57,20 @@ export class AutoSharding {
     return `setting sharding is no on ${against.join(', ')}, and ${rule}: ringkv shard overrules the setting`;
   }
 
-  /** The change of the mode that is under way must not go through. */
+  /**
+   * True if the automatic sharding in progress must be rolled back, because a client has used keys of several
+   * slots together.
+   */
   get vetoes(): boolean {
     if (!this.isOwnChange) return false;
     this.world.uses.tick();
     return this.world.uses.all.length > 0;
   }
 
-  /** Why the node of that name has to wait; null: it may join. The cluster begins to shard itself, if it has to and may. */
+  /**
+   * Returns the reason why the named node must wait before joining, or null if it can join. Starts sharding
+   * the cluster if that is necessary and allowed.
+   */
   makeRoom(name: string): string | null {
     const { topology, clock } = this.world;
     const { ring } = topology();

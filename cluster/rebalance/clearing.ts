@@ -5,53 +5,62 @@ import type { StreamEnd } from '../healing/index.js';
 import { Dropping, type Pass } from './dropping.js';
 import { firstOf, fullest, type MigrationTask, type MigrationWorld, Patience } from './migration-task.js';
 
-/** While the ring is being cleared, a write that was begun before may still bring something: it is looked for so often, ms. */
+/**
+ * How often the `clearing` phase rescans for rows of slots that this node no longer owns, in ms. Writes that
+ * began earlier can still add such rows.
+ */
 const SCAN_EVERY_MS = 2000;
-/** How often it is looked whether nothing is left of a slot by itself, ms. */
+/** How often the task checks whether a slot has become empty without its help, in ms. */
 const LOOK_EVERY_MS = 500;
-/** After a slot in which something was in use, ms. */
+/** The pause before a slot is retried after a row was in use or the disk failed, in ms. */
 const PAUSE_MS = 200;
-/** Slots that are looked at at once: each mostly waits for the disk, and for others' turns of the event loop. */
+/** How many slots are scanned concurrently. A scan mostly waits for the disk and the event loop. */
 const AT_ONCE = 8;
-/** So many neighbouring slots are compared with the same replica, so that what may go then lies together on the disk. */
+/**
+ * This many adjacent slots are compared with the same replica, so that the rows to drop are adjacent on disk.
+ */
 const TOGETHER = 64;
 const NOTHING = [0, 0] as const;
 
-/** A slot of which something is here that has no business here. */
+/** The state of a slot that this node does not own but still has rows or votes for. */
 class Foreign {
-  /** Some of its rows are no fallback's. */
+  /** True if a scan found a row in the slot that has no hint, and so is not held as a fallback. */
   isLooked = false;
-  /** A replica has all that is here, as it was when the sums of the slot were these. */
+  /**
+   * True if a replica has all local rows of the slot, as of the moment when its checksums were `a` and `b`.
+   */
   isSafe = false;
   a = 0;
   b = 0;
 
-  /** Its rows are not touched before that time. */
+  /** `notBeforeMs` is the earliest time at which the slot's rows are scanned, compared or dropped. */
   constructor(public notBeforeMs: number) {}
 }
 
 /**
- * Lets go of slots that are not this node's: those it has lost by the present change of the ring, and whatever an earlier one has left, that was
- * given up or that it did not live to see the end of. Each is compared with one of its replicas, until that has all that is here. Then its rows are
- * dropped, without tombstones, and what registers remember of it is forgotten (scylladb#5251).
+ * Removes the data of slots that this node does not own. These are the slots lost in the current ring change,
+ * and leftovers of earlier changes that were rolled back or interrupted. The task pushes each slot to one of
+ * its replicas until that replica has all local rows. It then drops the rows without tombstones, and forgets
+ * the slot's Paxos state (scylladb#5251).
  *
- * Why one replica is enough: no acknowledged write needs this copy. As many replicas as it needs have it without this one (`sealing.ts`), also when
- * the replica that was asked dies for good the next moment. What only this node has, nobody was promised more of than that one replica has it, and
- * one replica still does; repair takes it to the others.
+ * One replica is enough because no acknowledged write depends on this copy. Enough replicas have each such
+ * write (`sealing.ts`), even if the chosen replica is lost right afterwards. A write that only this node has
+ * was promised at most one copy. It keeps one, and repair spreads it.
  *
- * Promise: no row is dropped that no replica has, and none that has a hint: that is a fallback's, which handing it over ends
- * (`handoff.ts`). After it, a row on a node that is no replica of its slot has a hint.
+ * A row is never dropped unless a replica has it. A row with a hint is never dropped: it is held as a
+ * fallback, and handoff removes it (`handoff.ts`). After clearing, every row on a node that is not its
+ * replica has a hint.
  */
 export class Clearing implements MigrationTask {
   done = false;
   total = 0;
   private readonly foreign = new Map<number, Foreign>();
-  /** Slots with rows of fallbacks only, when their sums were these. */
+  /** Slots that hold only hinted rows, each with its checksums at the time of that finding. */
   private readonly fallbacks = new Map<number, readonly [a: number, b: number]>();
   private readonly patience = new Patience();
   private readonly epoch: number;
   private readonly dropping: Dropping;
-  /** The next to be looked at, and how many are. */
+  /** The slots that are queued for a scan. */
   private unseen: number[] = [];
   private looking = 0;
   private comparing = false;
@@ -78,9 +87,9 @@ export class Clearing implements MigrationTask {
     this.elapsedMs = elapsedMs;
     const { known, hints } = this.world;
     const topology = this.world.topology();
-    // Without its hints a fallback's row looks like one that nobody waits for.
+    // Wait until the hints are loaded: without them, a row held as a fallback looks like a leftover.
     if (!known() || !hints.loaded || topology.inRing[topology.self] === 0) return;
-    // Without hints no row is a fallback's any more.
+    // Once all hints are gone, the rows that were skipped as hinted must be scanned again.
     const isOver = hints.count === 0 && this.fallbacks.size > 0;
     if (isOver) this.fallbacks.clear();
     const isDue = topology.ring.phase === 'clearing' && elapsedMs >= this.scanAtMs;
@@ -97,7 +106,7 @@ export class Clearing implements MigrationTask {
   private scan(): void {
     const topology = this.world.topology();
     const isClearing = topology.ring.phase === 'clearing';
-    // What is asked by who does not know yet that the ring has changed is still answered.
+    // Keep the rows for one request timeout, to answer nodes that do not know the new ring yet.
     const wait = isClearing && !this.scanned ? this.world.requestTimeout() : 0;
     for (let slot = 0; slot < SLOTS; slot++) {
       if (topology.ownsRows(slot) || this.foreign.has(slot)) continue;
@@ -109,7 +118,7 @@ export class Clearing implements MigrationTask {
     this.scanAtMs = this.elapsedMs + SCAN_EVERY_MS;
   }
 
-  /** There are rows of it, and not only those of fallbacks. */
+  /** Returns true if the slot has local rows, unless all of them are known to be hinted. */
   private isLeft(slot: number): boolean {
     return !this.isAs(slot, NOTHING) && !this.isAs(slot, this.fallbacks.get(slot));
   }
@@ -119,7 +128,10 @@ export class Clearing implements MigrationTask {
     return sums !== undefined && trees.slotA(slot) === sums[0] && trees.slotB(slot) === sums[1];
   }
 
-  /** The slot's register is forgotten at once: others vote now. If there are no rows either, that was all. */
+  /**
+   * Forgets the slot's Paxos state immediately, since other nodes vote on it. If no rows are left either, the
+   * slot is finished.
+   */
   private letGo(slot: number): void {
     const { registers } = this.world;
     if (registers.remembers(slot) && !registers.forget(slot)) return;
@@ -132,13 +144,13 @@ export class Clearing implements MigrationTask {
     if (!this.comparing && this.looking === 0) this.compare();
   }
 
-  /** Slots that may be touched now, and are so. */
+  /** Yields the slots that match the predicate, still have rows, and are past their waiting time. */
   private *due(is: (foreign: Foreign) => boolean): Iterable<number> {
     for (const [slot, foreign] of this.foreign)
       if (is(foreign) && foreign.notBeforeMs <= this.elapsedMs && this.isLeft(slot)) yield slot;
   }
 
-  // --- whether there is anything but fallbacks' rows ---
+  // --- finding rows without hints ---
 
   private lookAtSome(): void {
     if (this.unseen.length === 0 && this.looking === 0)
@@ -179,13 +191,13 @@ export class Clearing implements MigrationTask {
     return [trees.slotA(slot), trees.slotB(slot)];
   }
 
-  // --- whether a replica has everything ---
+  // --- pushing the rows to a replica ---
 
   private compare(): void {
     const topology = this.world.topology();
     const isAble = (replica: number): boolean =>
       topology.alive[replica] === 1 && this.patience.isOver(replica, this.elapsedMs);
-    // Which replica is a matter of the slot, so that all of them take their part.
+    // Choose the replica by slot number, so that the replicas share the work.
     const peerOf = (slot: number): number | undefined => {
       const able = topology.replicas(slot).filter(isAble).sort();
       return able[Math.floor(slot / TOGETHER) % able.length];
@@ -201,7 +213,7 @@ export class Clearing implements MigrationTask {
     );
   }
 
-  /** What is compared is the slot as it is now. */
+  /** Records the slot's current checksums, to detect writes that arrive after the comparison starts. */
   private note(slot: number): void {
     const foreign = this.foreign.get(slot)!;
     [foreign.a, foreign.b] = this.sumsOf(slot);
@@ -217,9 +229,12 @@ export class Clearing implements MigrationTask {
     this.next();
   }
 
-  // --- letting go ---
+  // --- dropping the rows ---
 
-  /** Nothing came since the slot was compared. Otherwise it is compared again. */
+  /**
+   * Returns true if the slot has not changed since it was compared. A changed slot is marked for another
+   * comparison.
+   */
   private isUnchanged(slot: number): boolean {
     const foreign = this.foreign.get(slot);
     if (foreign === undefined || this.world.topology().epoch !== this.epoch) return false;
@@ -230,12 +245,14 @@ export class Clearing implements MigrationTask {
   private passed({ slot, dropped, busy }: Pass): void {
     const foreign = this.foreign.get(slot);
     if (foreign === undefined || this.world.topology().epoch !== this.epoch) return;
-    // Something is in use, or the disk has failed, or something comes before this is seen: then it is compared again, as it is then.
+    // Any rows that remain (in use, hit by a disk error, or newly written) must be compared again before they
+    // are dropped.
     foreign.isSafe = false;
     foreign.notBeforeMs = this.elapsedMs + PAUSE_MS;
     if (busy === 0) {
       foreign.isLooked = false;
-      // What came while rows went was not looked at.
+      // Skip the slot in future only if this pass dropped nothing: rows that arrived during a drop were
+      // not examined.
       if (dropped === 0) this.fallbacks.set(slot, [foreign.a, foreign.b]);
     }
     this.letGo(slot);

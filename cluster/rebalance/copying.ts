@@ -8,29 +8,39 @@ import {
   slotsIn,
 } from './migration-task.js';
 
-/** A pass over all slots that finds no more keys to bring than this is the last: what is still missing takes a moment. */
+/**
+ * Copying ends after a pass that finds at most this many differing keys, because the rest is quick to
+ * transfer.
+ */
 const LITTLE_KEYS = 1000;
-/** So is one that took no longer than this, ms: what is written in such a time `sealed` brings as well, which looks at all slots anyway. */
+/**
+ * Copying ends after a pass that takes at most this long, in ms. The `sealed` phase compares all slots
+ * anyway, and transfers the writes of so short a time.
+ */
 const SHORT_MS = 60_000;
-/** Nor is there another one when this took more than such a share of the time of the one before: as much would be written meanwhile again. */
+/**
+ * Copying ends if a pass takes more than this fraction of the previous pass's time, because new writes arrive
+ * about as fast as they are copied.
+ */
 const STEADY_SHARE = 0.5;
 const MAX_PASSES = 5;
 
 /**
- * The slots that come to this node are copied ahead, while their replicas go on as if it were not there: it compares each with one of them, by the
- * trees, so that what it has already is not sent again. From the fullest replica first, some slots at a time, so that all help alike.
+ * Copies the slots that this node gains, while their old replicas keep serving alone. Each slot is compared
+ * with one old replica by Merkle tree, so only missing data is sent. The task pulls a batch of slots at a
+ * time from the replica with the most slots left, which spreads the load.
  *
- * Nothing is promised by a copy but that little is left to be done in `sealed`; so it is simply begun anew after a restart, and what came
- * before it no longer differs.
+ * Copying guarantees nothing; it only shortens the `sealed` phase. After a restart it begins again, and data
+ * that was already copied is not resent.
  */
 export class Copying implements MigrationTask {
   done: boolean;
   readonly total: number;
-  /** Of the present pass. */
+  /** The slots that the current pass has not copied yet. */
   private todo: Set<number>;
   private pass = 1;
   private found = 0;
-  /** When it began, and how long the one before took. */
+  /** When the current pass began. */
   private beganMs: number | undefined;
   private tookBeforeMs = Number.POSITIVE_INFINITY;
   private busy = false;
@@ -40,7 +50,7 @@ export class Copying implements MigrationTask {
 
   constructor(private readonly world: MigrationWorld) {
     const topology = world.topology();
-    // Where all replicas are lost nobody has anything to be copied.
+    // Skip slots whose replicas are all permanently lost, since there is nothing to copy from.
     this.slots = slotsIn(topology.gainedBy(topology.self)).filter(
       (slot) => !topology.sources(slot).every((replica) => topology.gone.has(replica)),
     );
@@ -49,7 +59,7 @@ export class Copying implements MigrationTask {
     this.done = this.total === 0;
   }
 
-  /** Not copied even once. */
+  /** The number of slots that have not been copied even once. */
   get left(): number {
     return this.pass === 1 ? this.todo.size : 0;
   }
@@ -75,7 +85,8 @@ export class Copying implements MigrationTask {
     this.patience.ended(peer, end, this.elapsedMs);
     this.found += end.keysDiffering;
     if (end.failure !== null) return;
-    // Keys that failed are left to `sealed`: one that is damaged may need replicas that the change is to do without.
+    // Leave failed keys to the `sealed` phase. Repairing a damaged key might need the very replicas that this
+    // change removes.
     for (const slot of slots) this.todo.delete(slot);
     if (this.todo.size === 0) this.endPass();
     if (!this.done) this.next();

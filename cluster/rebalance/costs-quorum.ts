@@ -2,9 +2,11 @@ import { SLOTS } from '../../storage/values/index.js';
 import { isJoint, majority, type Topology } from '../ring/index.js';
 
 /**
- * Whether some slot has no quorum with these members down, and would have one if the change of the ring were taken back: while both sides serve
- * together it takes one replica more. So it is when a rack fails that has the replica a slot comes from and the one it goes to, or when a machine dies
- * over taking a dead one's place.
+ * Returns true if, with these members down, some slot has no quorum but would have one after a rollback of
+ * the ring change.
+ *
+ * While old and new replicas serve together, a quorum needs one more replica. The case arises if a rack with
+ * both the old and the new owner of a slot fails, or if a node dies while it replaces a dead one.
  */
 export function costsQuorum(topology: Topology, down: readonly number[]): boolean {
   const { ring, gone } = topology;

@@ -4,7 +4,10 @@ import type { CrossSlotUse } from '../membership/index.js';
 import type { Topology } from '../ring/index.js';
 
 export const CROSS_SLOT_ROW = metaKey('cross-slot uses');
-/** Kinds of use that are kept. Further ones are left out: all of them travel with each node's gossip. */
+/**
+ * The maximum number of distinct cross-slot uses that are recorded. Further ones are ignored, because every
+ * node gossips the whole list.
+ */
 export const MOST_USES = 16;
 
 export interface CrossSlotUsesWorld {
@@ -12,26 +15,27 @@ export interface CrossSlotUsesWorld {
   readonly store: Pick<RecordStore, 'putSynced'>;
   readonly log: Log;
   readonly saved: readonly CrossSlotUse[];
-  /** What the peer tells of them. */
+  /** Returns the cross-slot uses that the peer reports in its gossip. */
   readonly toldBy: (peer: number) => readonly CrossSlotUse[] | undefined;
-  /** Tells all members at once. */
+  /** Sends this node's gossip to all members immediately. */
   readonly tell: () => void;
 }
 
 /**
- * What clients of an unsharded cluster have done that a sharded one would refuse. Each node keeps all that any member tells, on its disk, so the
- * record outlives the node that made it. It ends when the cluster is sharded.
+ * Records the commands in an unsharded cluster that used keys of several slots, which a sharded cluster would
+ * refuse. Each node stores the uses that any member reports, so a record outlives the node that made it.
+ * Sharding the cluster clears the records.
  */
 export class CrossSlotUses {
   all: readonly CrossSlotUse[];
-  /** The cluster is unsharded. */
+  /** True while uses are recorded, which is while the cluster is unsharded. */
   areKept = false;
 
   constructor(private readonly world: CrossSlotUsesWorld) {
     this.all = world.saved;
   }
 
-  /** A client of this node has done so. */
+  /** Records a cross-slot use by a client of this node, and tells the other members if it is new. */
   note(use: CrossSlotUse): void {
     if (!this.add(use)) return;
     const { command, keys } = use;
@@ -51,14 +55,17 @@ export class CrossSlotUses {
     if (!this.areKept && this.all.length > 0) this.keep([]);
   }
 
-  /** Takes over what the others tell. */
+  /** Adds the uses that the peers report to the local list. */
   tick(): void {
     if (!this.areKept) return;
     const { topology, toldBy } = this.world;
     for (const peer of topology().peers) for (const use of toldBy(peer) ?? []) this.add(use);
   }
 
-  /** False: it is known, or there is no room for it. */
+  /**
+   * Returns false if the use was not added: it is already listed, the list is full, or the cluster is
+   * sharded.
+   */
   private add(use: CrossSlotUse): boolean {
     const { all } = this;
     if (!this.areKept || all.length >= MOST_USES) return false;

@@ -5,24 +5,24 @@ import { recall } from '../replication/index.js';
 import { stateOf } from '../versions/index.js';
 import type { MigrationWorld } from './migration-task.js';
 
-/** Walks over the disk at once: each mostly waits for it, and for others' turns of the event loop. */
+/** How many disk scans run concurrently. A scan mostly waits for the disk and the event loop. */
 const AT_ONCE = 4;
-/** What a row costs that goes: as much as this part of one that is sent, or taken. */
+/** The cost of dropping a row for the throttle, relative to the cost of sending or receiving a row. */
 const DROPPED = 1;
 
-/** What became of the rows of a slot that were to go. */
+/** The result of one attempt to drop the rows of a slot. */
 export interface Pass {
   readonly slot: number;
   dropped: number;
-  /** Rows that stay with this node as a fallback. */
+  /** The number of rows that were kept because this node holds them as a fallback. */
   hinted: number;
-  /** Others that had to stay: in use, or not to be read or written now. */
+  /** The number of other rows that were kept, because they were in use or the disk failed. */
   busy: number;
 }
 
 /**
- * Takes the rows of slots off this node that some replica has all of, slots that lie together on the disk in one go, at the pace at which
- * slots move. A row goes only when nothing is under way with it, and never one with a hint.
+ * Deletes the local rows of slots after a replica has confirmed that it has them. Adjacent slots are deleted
+ * in one scan, throttled like the rest of rebalancing. Rows that are in use or have a hint are kept.
  */
 export class Dropping {
   private readonly worker: Worker;
@@ -32,7 +32,7 @@ export class Dropping {
   constructor(
     private readonly world: MigrationWorld,
     elapsed: () => number,
-    /** The slot's turn has come; whether its rows are to go still. */
+    /** Called just before a slot's rows are dropped. Returns false if they must be kept after all. */
     private readonly isDue: (slot: number) => boolean,
     private readonly over: (pass: Pass) => void,
   ) {
@@ -40,12 +40,12 @@ export class Dropping {
     this.worker = new Worker(world.pace, elapsed, AT_ONCE);
   }
 
-  /** Its rows are going. */
+  /** Returns true while the slot's rows are being dropped. */
   has(slot: number): boolean {
     return this.under.has(slot);
   }
 
-  /** Slots that rise. */
+  /** Queues slots for dropping. They must be in ascending order. */
   add(slots: readonly number[]): void {
     for (let at = 0; at < slots.length; ) {
       const count = neighbours(slots.slice(at), this.world.rowsIn);
@@ -61,7 +61,7 @@ export class Dropping {
     }
   }
 
-  /** Goes on if the pace allows it: called now and then. */
+  /** Continues dropping if the throttle allows it. Call it periodically. */
   run(): void {
     this.worker.run();
   }
@@ -87,15 +87,19 @@ export class Dropping {
     });
   }
 
-  /** The ring is the one by which the slots are foreign. */
+  /**
+   * True while the ring has not changed since this object was created, so the slots still belong to other
+   * nodes.
+   */
   private get isValid(): boolean {
     return this.world.topology().epoch === this.epoch;
   }
 
-  /** Nothing is under way with it, and the slot is still foreign. */
+  /** Returns true if the row can be dropped: no operation is using it, and the ring has not changed. */
   private isFree(entry: RecordEntry): boolean {
     if (!this.isValid || stateOf(entry).replicate !== null) return false;
-    // What this disk did not take, the replicas are to see first; nobody else writes the key here any more.
+    // If an earlier write of this key failed on this disk, keep the row so that the replicas get that write
+    // first. Nothing else will write the key here again.
     if (recall(this.world.store, entry)) return false;
     return entry.corrupt || isSettled(this.world.store, entry);
   }
@@ -105,7 +109,7 @@ export class Dropping {
     if (error === null && next !== null && this.isValid)
       return this.worker.add((done) => this.drop(passes, next, done));
     for (const pass of passes.values()) {
-      // Those with hints were counted among them.
+      // `kept` included the hinted rows, so subtract them from the busy count.
       pass.busy += error === null ? -pass.hinted : 1;
       this.under.delete(pass.slot);
       this.over(pass);

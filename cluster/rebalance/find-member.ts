@@ -1,12 +1,13 @@
 import { type MemberFacts, redisId } from '../membership/index.js';
 import type { Member } from '../ring/index.js';
 
-/** Shorter beginnings of an id are likely to be a mistake. */
+/** The minimum length of a node id prefix. A shorter one is likely a typing mistake. */
 const MIN_PREFIX = 4;
 
 /**
- * The one of these nodes that is meant by its id, the beginning of it, its bus address or its client address. undefined: none is; a text: it may be more
- * than one. `factsOf`: what a member says of itself, which may be newer than what this node has met.
+ * Finds a node by its id, an id prefix, its bus address or its client address. Returns undefined if no node
+ * matches, and an error message if several do. `factsOf` returns a member's gossip, which can be newer than
+ * the entry in `nodes`.
  */
 export function findMember(
   nodes: readonly Member[],

@@ -1,4 +1,5 @@
-// Moves slots while clients go on: nodes join, leave and are replaced, by a vote on each next ring.
+// Moves slots between nodes while clients keep working. Nodes join, leave and are replaced by a vote on each
+// new ring.
 
 export { AutoSharding } from './auto-sharding.js';
 export { CROSS_SLOT_ROW, CrossSlotUses, MOST_USES } from './cross-slot-uses.js';

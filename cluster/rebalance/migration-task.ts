@@ -6,15 +6,18 @@ import type { Log } from '../environment.js';
 import type { AntiEntropy, StreamEnd, Throttle } from '../healing/index.js';
 import type { Level, Topology } from '../ring/index.js';
 
-/** Slots of one stream at most, so that peers take turns. */
+/** The maximum number of slots in one stream, so that peers take turns. */
 const SLOTS_PER_STREAM = 256;
-/** A peer is left alone so long after a stream with it that failed, ms. */
+/** How long a peer is skipped after a stream with it has failed, in ms. */
 const RETRY_MS = 1000;
 
-/** What one phase of a change of the ring asks of this node. It is made when the phase begins, and dropped when the ring changes. */
+/**
+ * This node's work in one phase of a ring change. The task is created when the phase begins and discarded
+ * when the ring changes.
+ */
 export interface MigrationTask {
   readonly done: boolean;
-  /** Slots that are still to be seen to, of so many in all. */
+  /** The number of slots that the task still has to process, out of `total`. */
   readonly left: number;
   readonly total: number;
   tick(elapsedMs: number): void;
@@ -25,29 +28,32 @@ export interface MigrationWorld {
   readonly streams: Pick<AntiEntropy, 'streamWith' | 'streamed'>;
   readonly voteRecovery: Pick<VoteRecovery, 'takeOver' | 'complete'>;
   readonly registers: Pick<Registers, 'remembers' | 'forget'>;
-  /** The task of both phases in which the mode changes. */
+  /** The task for the `joint` and `sealed` phases of sharding or unsharding the cluster. */
   readonly regrouping: MigrationTask;
   readonly store: RecordStore;
   readonly trees: SlotTrees;
-  /** About how many rows this node has of a slot. */
+  /** Estimates how many rows this node has in a slot. */
   readonly rowsIn: (slot: number) => number;
-  /** The trees tell of everything. */
+  /** Returns true once the Merkle trees cover all local rows. */
   readonly known: () => boolean;
   readonly hints: Pick<HintStore, 'isHinted' | 'loaded' | 'count'>;
-  /** The state of the ring that the peer is known to have come to. */
+  /** Returns the latest ring epoch that the peer is known to use. */
   readonly epochOf: (peer: number) => number;
-  /** Another after each start of the peer behind which its disk may have forgotten something. */
+  /** Returns a string that changes whenever the peer restarts in a way that could have lost data. */
   readonly identityOf: (peer: number) => string;
   readonly writeQuorum: () => Level;
-  /** ms */
+  /** Returns the request timeout in ms. */
   readonly requestTimeout: () => number;
   readonly pace: Throttle;
-  /** A record of which this node is no replica is about to be removed here; null: it is damaged. */
+  /**
+   * Called just before this node removes a record that it is not a replica of. The argument is null if the
+   * record is damaged.
+   */
   readonly forgot: (record: KeyRecord | null) => void;
   readonly log: Log;
 }
 
-/** Peers that are not to be asked for a while, since it came to nothing. */
+/** Tracks failed streams for each peer, so that a failing peer is skipped for a while. */
 export class Patience {
   private readonly until = new Map<number, number>();
   private readonly failures = new Map<number, number>();
@@ -62,20 +68,23 @@ export class Patience {
     return elapsedMs >= (this.until.get(peer) ?? 0);
   }
 
-  /** In a row. */
+  /** Returns the number of consecutive failed streams with the peer. */
   failuresOf(peer: number): number {
     return this.failures.get(peer) ?? 0;
   }
 }
 
-/** The numbers of the slots that are marked. */
+/** Returns the numbers of the slots whose entry in `marks` is 1. */
 export function slotsIn(marks: Uint8Array): number[] {
   const slots: number[] = [];
   for (let slot = 0; slot < marks.length; slot++) if (marks[slot] === 1) slots.push(slot);
   return slots;
 }
 
-/** Who of these has to do with most of the slots; undefined: nobody with any. */
+/**
+ * Returns the peer that is listed for the most slots, among the peers that `may` allows. Returns undefined if
+ * there is none.
+ */
 export function fullest(
   slots: Iterable<number>,
   peersOf: (slot: number) => Iterable<number>,
@@ -89,7 +98,7 @@ export function fullest(
   return best;
 }
 
-/** The first of them that are so, as many as go in a stream. */
+/** Returns the first slots that match the predicate, up to the number that fits in one stream. */
 export function firstOf(slots: Iterable<number>, is: (slot: number) => boolean): number[] {
   const some: number[] = [];
   for (const slot of slots) {

@@ -13,7 +13,9 @@ import { MigrationTasks } from './migration-tasks.js';
 /** Clients' requests take so long at most, ms. */
 export const REQUEST_MS = 2000;
 
-/** One node of a ring that changes: its records, anti-entropy and hints are real, its registers the test's. */
+/**
+ * One node of a ring that changes: its records, anti-entropy and hints are real, its registers the test's.
+ */
 export class MigrationNode extends ReplicaBench {
   readonly migrationTasks: MigrationTasks;
   readonly hints: HintStore;

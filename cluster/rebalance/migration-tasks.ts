@@ -4,12 +4,15 @@ import { Copying } from './copying.js';
 import type { MigrationTask, MigrationWorld } from './migration-task.js';
 import { Sealing } from './sealing.js';
 
-/** What is said of progress is renewed so often at most: it goes to all members. */
+/**
+ * The minimum interval between updates of the reported progress, in ms. Each update is gossiped to all
+ * members.
+ */
 const SAY_EVERY_MS = 1000;
-/** Of a phase that asks for nothing but to know that it has begun. */
+/** The task for a phase in which a node only has to learn the new ring. */
 const NOTHING_TO_DO: MigrationTask = { done: true, left: 0, total: 0, tick: () => {} };
 
-/** What this node does for changes of the ring, and what it tells of that: a part of the node (`cluster/node-part.ts`). */
+/** Runs this node's task for each phase of a ring change, and reports its progress. It is a `NodePart`. */
 export class MigrationTasks {
   private migrationTask: MigrationTask = NOTHING_TO_DO;
   private clearing: Clearing | undefined;
@@ -36,7 +39,7 @@ export class MigrationTasks {
     this.said = this.progress();
   }
 
-  /** What all are told; undefined before there is a ring. */
+  /** Returns the progress that this node gossips, or undefined before there is a ring. */
   facts(): RingProgress | undefined {
     return this.said !== undefined && this.world.topology().ring.regrouping ? this.progress() : this.said;
   }

@@ -5,16 +5,27 @@ import type { Progress } from '../rpc/index.js';
 import type { MigrationTask } from './migration-task.js';
 import { voteCutoff } from './vote-cutoff.js';
 
-/** A change of the mode that is not through after so long is taken back, ms: early enough for the commands that wait. */
+/**
+ * Returns how long sharding or unsharding can take before it is rolled back, in ms. The limit leaves paused
+ * commands time to run before they time out.
+ */
 export function regroupMs(requestTimeoutMs: number): number {
   return Math.min(Math.max(0.75 * requestTimeoutMs, 1000), 5000);
 }
 
-/** Clients are held this much longer, ms, and while members are busy. Then they are refused until the vote ends. */
+/**
+ * How long clients stay paused beyond the rollback deadline, in ms; busy members extend it. After that,
+ * commands with keys are refused until the vote ends.
+ */
 const VOTE_MS = 3000;
-/** Once the change is decided, clients wait so long at most for members that do not know it yet, ms. */
+/**
+ * After the change is decided, the longest time that clients stay paused for members that have not learned of
+ * it, in ms.
+ */
 const LAST_NEWS_MS = 1000;
-/** Clients wait, so the node looks far more often than it ticks, ms. */
+/**
+ * The polling interval during the change, in ms. It is much shorter than a tick because clients are paused.
+ */
 const LOOK_MS = 2;
 
 const UNDECIDED =
@@ -24,40 +35,44 @@ export interface RegroupingWorld {
   readonly topology: () => Topology;
   readonly clock: Clock;
   readonly progress: Progress;
-  /** ms */
+  /** Returns the request timeout in ms. */
   readonly requestTimeout: () => number;
   readonly store: Pick<RecordStore, 'sync'>;
-  /** This node has sent a request on, or coordinates one, that is not answered. */
+  /** Returns true if a request that this node forwarded or coordinates is still unanswered. */
   readonly isBusy: () => boolean;
-  /** This node remembers all its votes, and knows the outcome of each proposal that it has accepted. */
+  /** Returns true if this node has all its votes and knows the outcome of every proposal that it accepted. */
   readonly isSettled: () => boolean;
-  /** The state of the ring that the peer is known to have come to. */
+  /** Returns the latest ring epoch that the peer is known to use. */
   readonly epochOf: (peer: number) => number;
-  /** The change must not go through, by what the members have told. */
+  /** Returns true if the change must be rolled back because of cross-slot uses that members have reported. */
   readonly isVetoed: () => boolean;
   readonly takeBack: () => void;
-  /** Tells all members at once how far this node is. */
+  /** Sends this node's progress to all members immediately. */
   readonly tell: () => void;
-  /** Takes the ring to its next phase, if it is time. */
+  /** Advances the ring to its next phase if the members are ready. */
   readonly drive: () => void;
 }
 
 /**
- * This node's part while the cluster changes its mode. README.md has the reasoning.
+ * This node's work while the cluster is being sharded or unsharded. README.md explains the protocol.
  *
- * Promises: a node that is done in `joint` has no command of a client under way, and begins none. A node that is done in `sealed` has no proposal on
- * its disk, and accepts none. So a key changes its register while nothing is undecided in either.
+ * A node that is done in the `joint` phase has no client command running and starts none. A node that is done
+ * in the `sealed` phase has no proposal on disk and accepts none. A key therefore moves to another register
+ * only while neither register has an undecided proposal.
  */
 export class Regrouping implements MigrationTask {
   readonly left = 0;
   readonly total = 0;
-  /** No command with keys may begin. */
+  /** True while new commands with keys must wait. */
   holdsClients = false;
-  /** Why commands with keys are refused, when they were held for too long: a whole error line. */
+  /**
+   * The error reply for commands with keys after they were paused for too long, or null if they are not
+   * refused.
+   */
   refusal: string | null = null;
-  /** A command with keys has begun and not ended, wherever it is: set by the server. */
+  /** Returns true if any command with keys has started and not finished. The server sets this callback. */
   hasCommands: () => boolean = () => false;
-  /** The epoch whose task is done, and the one for which the log is being synced or the change taken back. */
+  /** The latest epoch for which this node has finished its task. */
   private doneEpoch = 0;
   private endingEpoch = 0;
   private holdsUntilMs = 0;
@@ -70,7 +85,9 @@ export class Regrouping implements MigrationTask {
     return this.doneEpoch === this.world.topology().epoch;
   }
 
-  /** True: clients are held, and `resume` is called once when that ends. */
+  /**
+   * If clients are paused, returns true and calls `resume` once when the pause ends. Otherwise returns false.
+   */
   delays(resume: () => void): boolean {
     if (this.holdsClients) this.held.add(resume);
     return this.holdsClients;
@@ -104,7 +121,10 @@ export class Regrouping implements MigrationTask {
     this.lookSoon(true);
   }
 
-  /** `isNews`: the ring is another, which all parts of the node have heard by then. */
+  /**
+   * Schedules the next check. `isNews` means that the ring has just changed: the timer then fires without
+   * delay, once all parts of the node have seen the change, and gossips the progress.
+   */
   private lookSoon(isNews: boolean): void {
     const { clock, tell } = this.world;
     clock.clearTimer(this.timer);
@@ -134,11 +154,13 @@ export class Regrouping implements MigrationTask {
     const { ring, epoch } = topology();
     if (this.done || this.endingEpoch === epoch || !isSettled()) return;
     if (ring.phase === 'joint') return isBusy() || this.hasCommands() ? undefined : this.finish(epoch);
-    // By then they have told of all that their clients did.
+    // Wait until all live members use this ring. By then they have reported all cross-slot uses of their
+    // clients.
     if (!this.allKnow()) return;
     this.endingEpoch = epoch;
     if (isVetoed()) return takeBack();
-    // After a loss of power a proposal that was put away would be back, in a register that is none any more.
+    // Sync first. Otherwise a power failure could bring back a settled proposal in a register that no longer
+    // exists.
     store.sync((error) => {
       if (this.endingEpoch !== epoch) return;
       this.endingEpoch = 0;
@@ -151,7 +173,7 @@ export class Regrouping implements MigrationTask {
     this.world.tell();
   }
 
-  /** Every member that is up goes by this node's ring. */
+  /** Returns true if every live member uses this node's ring or a newer one. */
   private allKnow(): boolean {
     const { peers, alive, epoch } = this.world.topology();
     return peers.every((peer) => alive[peer] === 0 || this.world.epochOf(peer) >= epoch);

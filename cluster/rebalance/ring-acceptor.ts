@@ -2,26 +2,32 @@ import { checked, metaKey, type RecordStore, uncheckedBody } from '../../storage
 import { type Ballot, NO_BALLOT, NO_VOTE, refusal } from '../consensus/index.js';
 import { type RingState, ringOf } from '../ring/index.js';
 
-/** The row with a node's votes on the next ring: what `Votes` says, in JSON, behind its checksum. */
+/** The key of the row that stores this node's votes on the next ring: `Votes` as JSON, with a checksum. */
 export const RING_VOTES_ROW = metaKey('ring-votes');
 
-/** The ring that was accepted last, and under which ballot. */
+/** The ring that an acceptor accepted last, with the ballot of that proposal. */
 export interface AcceptedRing {
   readonly ballot: Ballot;
   readonly ring: RingState;
 }
 
-/** What an acceptor has to remember: its part in the vote on the ring of one epoch. Those before are decided. */
+/** An acceptor's durable state in the vote on one epoch's ring. Earlier epochs are already decided. */
 export interface Votes {
-  /** The epoch that is voted on; 0: of none is anything known. */
+  /** The epoch being voted on, or 0 if the acceptor has no record of any vote. */
   readonly epoch: number;
   readonly promised: Ballot;
   readonly accepted: AcceptedRing | null;
-  /** It is all it ever promised and accepted. Otherwise it is all only for this one epoch (see `ring-vote-recovery.ts`). */
+  /**
+   * True if the acceptor has lost none of its votes. If false, the record is complete only for this epoch
+   * (see `ring-vote-recovery.ts`).
+   */
   readonly whole: boolean;
 }
 
-/** `none`: it has no vote, or its disk failed: as if it had not answered. */
+/**
+ * An acceptor's reply. The vote is `none` if the acceptor cannot vote or its disk failed, which counts as no
+ * reply.
+ */
 export interface RingVote {
   readonly vote: 'yes' | 'no' | 'none';
   readonly promised: Ballot;
@@ -29,40 +35,41 @@ export interface RingVote {
 }
 
 /**
- * A node's votes on the next ring: an acceptor of single-decree Paxos (Lamport 2001), one instance for each epoch.
+ * The acceptor in the vote on the next ring. It runs one instance of single-decree Paxos (Lamport 2001) per
+ * epoch.
  *
- * Promises: a yes is on the disk, synced, before it is said; nothing is accepted below a promise; nothing is said about an epoch below the
- * highest voted on.
+ * It syncs a vote to disk before it replies yes. It accepts no ballot below its promise, and does not vote on
+ * an epoch below the highest one that it has voted on.
  */
 export class RingAcceptor {
-  /** undefined: this disk has never been voted with, and nothing may be said. */
+  /** Undefined if the disk has no record of votes. The node must not vote in that state. */
   private votes: Votes | undefined;
 
   constructor(
     private readonly store: RecordStore,
     saved: Votes | undefined,
-    /** Whether this node votes on that epoch, as its ring says. */
+    /** Returns true if, according to its ring, this node is a voter for that epoch. */
     private readonly isVoter: (epoch: number) => boolean,
   ) {
     this.votes = saved;
   }
 
-  /** This disk has never been voted with. */
+  /** True if the disk has no record of votes at all. */
   get blank(): boolean {
     return this.votes === undefined;
   }
 
-  /** It remembers all it ever promised and accepted. */
+  /** True if the acceptor still has every promise and acceptance that it ever made. */
   get whole(): boolean {
     return this.votes?.whole === true;
   }
 
-  /** Whether it remembers all it ever promised and accepted about that epoch. */
+  /** Returns true if the acceptor has all its promises and acceptances for that epoch. */
   remembers(epoch: number): boolean {
     return this.votes !== undefined && (this.votes.whole || this.votes.epoch === epoch);
   }
 
-  /** What it has promised and accepted about that epoch. */
+  /** Returns the promised ballot and the accepted ring for that epoch. */
   about(epoch: number): Pick<Votes, 'promised' | 'accepted'> {
     return this.votes?.epoch === epoch ? this.votes : BLANK;
   }
@@ -75,11 +82,11 @@ export class RingAcceptor {
     this.vote(ring.epoch, ballot, { ballot, ring }, done);
   }
 
-  /** Goes on with this memory in place of the one that was lost; `done` once the disk has it, or has failed. */
+  /** Replaces lost votes with recovered ones. Calls `done` when the disk write has succeeded or failed. */
   adopt(votes: Votes, done: (error: Error | null) => void): void {
     const seq = this.store.putSynced(RING_VOTES_ROW, encode(votes));
     this.store.whenOver(seq, (error) => {
-      // Not before: until then it would have to be forgotten again.
+      // Use the recovered votes only once they are on disk, so that a failed write needs no undoing.
       if (error === null) this.votes = votes;
       done(error);
     });
@@ -109,7 +116,7 @@ function encode(votes: Votes): Buffer {
   return checked(Buffer.from(JSON.stringify(votes)));
 }
 
-/** What the row says; undefined: there is none. */
+/** Parses the stored votes. Returns undefined if the row is missing. A corrupt row reads as lost votes. */
 export function readVotes(row: Buffer | undefined): Votes | undefined {
   if (row === undefined) return undefined;
   const body = uncheckedBody(row);
@@ -123,8 +130,8 @@ export function readVotes(row: Buffer | undefined): Votes | undefined {
 const BLANK: Pick<Votes, 'promised' | 'accepted'> = { promised: NO_BALLOT, accepted: null };
 const FORGOTTEN: Votes = { epoch: 0, ...BLANK, whole: false };
 
-/** The row of a disk that has been voted with, nobody knows how. */
+/** The row contents that mark a node as having voted but lost the record of its votes. */
 export const FORGOTTEN_VOTES = encode(FORGOTTEN);
 
-/** The row of the only member of a new cluster. */
+/** The initial row contents for the only member of a new cluster, which has no votes to recover. */
 export const NO_VOTES_YET = encode({ ...FORGOTTEN, whole: true });

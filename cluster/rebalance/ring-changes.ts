@@ -14,19 +14,28 @@ import {
   rolledBack,
 } from '../ring/index.js';
 
-/** What is to become of a ring: the next one; null: it is so already, or is on the way there; a text: why it cannot be. */
+/**
+ * The result of planning a change: the next ring, null if the change is already done or in progress, or a
+ * string with the reason for refusing it.
+ */
 type Outcome = RingState | string | null;
 
 export const WAIT =
   'another change of the ring has gone too far to be added to: wait until it is done, or roll it back';
 
-/** Whose the slots are to be when the change that is under way is done; null: it is too late to change that, or N is changing, which goes alone. */
+/**
+ * Returns the members that will own the slots after the change in progress. Returns null if that change
+ * cannot be extended: it is past copying, or it changes the number of replicas.
+ */
 export function targetOf(ring: RingState): readonly Member[] | null {
   if (ring.phase === 'stable') return ring.current;
   return ring.phase === 'copying' && !changesReplicas(ring) ? ring.other : null;
 }
 
-/** One step towards what is wanted: a change begins, or one that is still copying gets another target. */
+/**
+ * Computes the next ring for a membership change. It starts a new change, or gives a new target to one that
+ * is still copying.
+ */
 export function stepTowards(ring: RingState, change: RingChange<Member>, founded: RingShape): Outcome {
   const shape = { ...founded, replicas: replicasToBe(ring, founded.replicas) };
   const all = everybody(ring);
@@ -36,7 +45,7 @@ export function stepTowards(ring: RingState, change: RingChange<Member>, founded
   if (change.kind === 'replace' && isIn(members, change.by.name)) return null;
   if (change.kind !== 'join' && !isIn(all, change.name)) return `unknown node ${change.name}`;
   if (change.kind !== 'join' && !isIn(members, change.name)) {
-    // It was to leave, and has died over it.
+    // The node died while it was leaving, so mark it as permanently lost.
     if (change.kind === 'remove' && target !== null && !ring.gone.includes(change.name))
       return changed(ring, target, goneBy(ring, change));
     return change.kind === 'weight' || change.kind === 'replace' ? `${change.name} is leaving` : null;
@@ -47,13 +56,13 @@ export function stepTowards(ring: RingState, change: RingChange<Member>, founded
   const plan = planChange(target, change, shape);
   if ('refused' in plan) return plan.refused;
   if (isSame(plan.members, target)) return null;
-  // Who comes back to where it began takes it back.
+  // If the new target equals the original members, roll the change back.
   return ring.other !== null && isSame(plan.members, ring.current)
     ? rolledBack(ring)
     : changed(ring, plan.members, goneBy(ring, change));
 }
 
-/** The first step towards the other mode. */
+/** Computes the ring that starts sharding or unsharding the cluster. */
 export function stepToMode(ring: RingState, unsharded: boolean, founded: RingShape): Outcome {
   const replicas = replicasToBe(ring, founded.replicas);
   const isSo = (ring.unsharded === true) === unsharded;
@@ -65,7 +74,7 @@ export function stepToMode(ring: RingState, unsharded: boolean, founded: RingSha
   return regrouped(ring) ?? WAIT;
 }
 
-/** The first step towards another N. */
+/** Computes the ring that starts changing the number of replicas. */
 export function stepToReplicas(ring: RingState, replicas: number, founded: RingShape): Outcome {
   const from = replicasToBe(ring, founded.replicas);
   if (replicas === from) return null;
@@ -75,7 +84,7 @@ export function stepToReplicas(ring: RingState, replicas: number, founded: RingS
   return resized(ring, from, replicas) ?? WAIT;
 }
 
-/** Back to where it was before the change that is under way. */
+/** Computes the ring that rolls back the change in progress. */
 export function undone(ring: RingState): Outcome {
   if (ring.phase === 'stable') return 'no change of the ring is under way';
   if (ring.phase === 'clearing')
@@ -83,13 +92,16 @@ export function undone(ring: RingState): Outcome {
   return rolledBack(ring);
 }
 
-/** Who of `current` is lost for good once the change has begun. Who dies while it joins had nothing to lose. */
+/**
+ * Returns the names of the `current` members that count as permanently lost once this change begins. A node
+ * that dies while joining is not listed, since it owned no data.
+ */
 function goneBy({ current, gone }: RingState, change: RingChange<Member>): readonly string[] {
   const isLost = change.kind === 'remove' || (change.kind === 'replace' && !change.lives);
   return isLost && isIn(current, change.name) ? [...gone, change.name].sort() : gone;
 }
 
-/** The same members in the same places. */
+/** Returns true if both lists have the same members with the same tokens, racks and weights. */
 function isSame(a: readonly Member[], b: readonly Member[]): boolean {
   const text = (members: readonly Member[]) =>
     members

@@ -15,7 +15,10 @@ import { findMember } from './find-member.js';
 import { stepToMode, stepToReplicas, stepTowards, undone } from './ring-changes.js';
 import type { RingRegister } from './ring-register.js';
 
-/** `failure`: why it is not so, or that nobody knows; null: the ring is changing, or has. `note`: what whoever asked should know. */
+/**
+ * `failure` is null if the change has started or finished. Otherwise it gives the reason, or says that the
+ * outcome is unknown. `note` is a warning for the operator, or null.
+ */
 export type RingControlDone = (failure: string | null, note: string | null) => void;
 
 const NOBODY = 'no member of the ring is called so: see KV.RING for their ids and addresses';
@@ -28,21 +31,22 @@ export interface RingControlWorld {
   readonly register: RingRegister;
   readonly ring: () => RingState | undefined;
   readonly topology: () => Topology;
-  /** Everybody in the ring as last met. */
+  /** Returns all members of the ring, with the details that this node last received from them. */
   readonly members: () => readonly Member[];
-  /** Nodes that are connected and want to be members. */
+  /** Returns the connected nodes that are asking to join. */
   readonly applicants: () => readonly Member[];
-  /** What this node holds a member for. */
+  /** Returns a member's state according to this node's failure detector. */
   readonly stateOf: (name: string) => State;
-  /** What it says of itself; undefined: it was not heard of yet. */
+  /** Returns what a member gossips about itself, or undefined if nothing has arrived yet. */
   readonly factsOf: (name: string) => MemberFacts | undefined;
-  /** The settings. The ring may name another N. */
+  /** The ring parameters from the settings. The ring itself can override the number of replicas. */
   readonly shape: RingShape;
 }
 
 /**
- * Changes of the ring as people ask for them. Each begins a change (`done` is called when it has begun), adds to one that is still copying, or
- * is refused. How nodes are called: see `cluster/rebalance/find-member.ts`.
+ * The ring changes that operators request. Each request starts a change, extends one that is still copying,
+ * or is refused. `done` is called when the change has started. `find-member.ts` lists the ways to name a
+ * node.
  */
 export class RingControl {
   constructor(private readonly world: RingControlWorld) {}
@@ -51,13 +55,16 @@ export class RingControl {
     return this.world.ring();
   }
 
-  /** Takes in a node, or with `replaces` puts it in the place of a member: one that is down, or any of an unsharded cluster. */
+  /**
+   * Adds a node to the ring. If `replaces` is not empty, the node takes that member's place. The replaced
+   * member must be down unless the cluster is unsharded.
+   */
   join(member: Member, replaces: string, done: RingControlDone): void {
     if (replaces !== '') return this.putInPlace(member, replaces, done);
     this.change({ kind: 'join', member }, done);
   }
 
-  /** It hands over what it has, and goes. */
+  /** Removes a live member, which first hands its data over to the others. */
   leave(node: string, done: RingControlDone): void {
     this.about(node, done, (name) => {
       const state = this.world.stateOf(name);
@@ -66,7 +73,7 @@ export class RingControl {
     });
   }
 
-  /** It is gone for good: others take over from those that are left. */
+  /** Removes a permanently lost member. Its slots are copied from the remaining replicas. */
   remove(node: string, done: RingControlDone): void {
     this.about(node, done, (name) => {
       const refusal = this.mustBeDown(name, 'it can hand over what it has: let it leave');
@@ -75,7 +82,7 @@ export class RingControl {
     });
   }
 
-  /** A node that wants to be a member takes the place of one: see `join`. */
+  /** Replaces a member with a node that is waiting to join. See `join`. */
   replace(node: string, applicant: string, done: RingControlDone): void {
     const found =
       this.meant(this.world.applicants(), applicant) ?? `${applicant} is not a node that waits to join`;
@@ -87,7 +94,10 @@ export class RingControl {
     this.about(node, done, (name) => this.change({ kind: 'weight', name, weight }, done));
   }
 
-  /** Makes all slots one group, or each slot a group. Clients' commands with keys wait for a moment. */
+  /**
+   * Unshards the cluster (all slots share one register) or shards it (each slot has its own). Commands with
+   * keys pause briefly.
+   */
   regroup(unsharded: boolean, done: RingControlDone): void {
     const { register, shape, topology } = this.world;
     register.change(
@@ -101,7 +111,10 @@ export class RingControl {
     );
   }
 
-  /** Gives every slot so many replicas. `quorumsOf` tells the settings of a member, by its number; undefined: it has not answered. */
+  /**
+   * Changes the number of replicas per slot. `quorumsOf` returns a member's quorum settings, or undefined if
+   * the member has not reported them.
+   */
   setReplicas(
     replicas: number,
     quorumsOf: (member: number) => Quorums | undefined,
@@ -128,7 +141,9 @@ export class RingControl {
     this.world.register.change(undone, (failure) => done(failure, null));
   }
 
-  /** Why a change that takes all members would be begun in vain; null: it would not. */
+  /**
+   * For a change that needs all members, returns an error message if a member is not up, and null otherwise.
+   */
   private unfitFor(what: string): string | null {
     const { members, peers, alive } = this.world.topology();
     const away = peers.find((peer) => alive[peer] === 0);
@@ -153,11 +168,13 @@ export class RingControl {
   }
 
   private putInPlace(member: Member, node: string, done: RingControlDone): void {
-    // Where it has begun already the other may be gone.
+    // If the new node is already in the ring, the replacement has begun and the old member might be gone, so
+    // do not look it up.
     if (this.world.members().some(({ name }) => name === member.name))
       return this.change({ kind: 'replace', name: node, by: member }, done);
     this.about(node, done, (name, { rack }) => {
-      // A sharded cluster can take in a new node first, and let the old one leave.
+      // Only an unsharded cluster replaces a live member. A sharded one can add the new node first and then
+      // let the old one leave.
       const lives = this.world.ring()?.unsharded === true && this.world.stateOf(name) === 'up';
       const refusal = lives ? null : this.mustBeDown(name, 'it is not replaced while it lives');
       if (refusal !== null) return done(refusal, null);
@@ -194,7 +211,10 @@ export class RingControl {
     return state === 'suspect' ? `${name} is not known to be down yet: try again in some seconds` : null;
   }
 
-  /** Goes on with the member that is called so, or says that there is none. */
+  /**
+   * Looks up the member that `node` names and passes it to `goOn`. Fails through `done` if there is no unique
+   * match.
+   */
   private about(node: string, done: RingControlDone, goOn: (name: string, member: Member) => void): void {
     const found = this.meant(this.world.members(), node) ?? NOBODY;
     if (typeof found === 'string') done(found, null);

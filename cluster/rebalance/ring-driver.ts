@@ -7,13 +7,22 @@ import { regroupMs } from './regrouping.js';
 import type { RingChange, RingChanged } from './ring-proposals.js';
 import { replicasMissed, slotsToSeal } from './sealing.js';
 
-/** How often it looks whether the ring may go on, ms. */
+/** How often the driver checks whether the ring can enter its next phase, in ms. */
 const LOOK_MS = 100;
-/** So much later than the one before each of the voters takes the step, if nobody has, ms. */
+/**
+ * Each voter waits this much longer than the previous one before it proposes the next phase, in ms. This
+ * avoids competing proposals.
+ */
 const STAGGER_MS = 250;
-/** So long the next step waits for members that live and do not go by the present ring, ms: one whose disk takes nothing, say. */
+/**
+ * How long the next phase waits for a live member that does not use the current ring, for example because its
+ * disk is failing, in ms.
+ */
 const BEHIND_PATIENCE_MS = 10_000;
-/** So long a change may cost slots their quorum, ms: long enough for a process that is started again. */
+/**
+ * How long a ring change can leave slots without a quorum before it is rolled back, in ms. It is long enough
+ * for a process to restart.
+ */
 const COSTLY_MS = 30_000;
 
 const TAKEN_BACK =
@@ -25,52 +34,64 @@ const NOT_REGROUPED =
 export interface RingDriverWorld {
   readonly topology: () => Topology;
   readonly progress: Pick<Progress, 'isBusy'>;
-  /** Everybody by number, as this node sees them. */
+  /** Returns this node's view of each member, indexed by member number. */
   readonly views: () => readonly (MemberView | undefined)[];
   readonly change: (change: RingChange, done: RingChanged) => void;
-  /** Whether a majority of the new members has the users. Asking sets that going. */
+  /**
+   * Returns true if a majority of the new members has the ACL users. If not, the call starts copying them.
+   */
   readonly hasCarriedUsers: () => boolean;
   readonly writeQuorum: () => Level;
-  /** ms */
+  /** Returns the request timeout in ms. */
   readonly requestTimeout: () => number;
   readonly log: Log;
 }
 
 /**
- * Takes a change of the ring from phase to phase, as soon as the members have done what the phase asks of them (they say so in their gossip,
- * `MemberFacts.ring`):
+ * Advances a ring change to its next phase when the members have finished their tasks. They report that by
+ * gossip (`MemberFacts.ring`).
+ * - Every phase waits until all live members use its ring, because a node that is two epochs behind has its
+ *   requests refused. `joint` waits for nothing else.
+ * - `copying` and `sealed` wait for every member that gains or must verify slots, even if it is down.
+ *   `copying` also waits until enough old replicas of each slot are up or declared lost, which no later phase
+ *   allows.
+ * - `clearing` waits for the live members that lose slots or leave.
  *
- * - `copying` and `sealed` last until all who gain slots, or have to make sure of them, are done, dead or alive: without them the change makes no sense;
- *   and `copying` until enough old replicas of each slot live, or are declared lost, which can be done in no later phase;
- * - `joint` only until all who live go by it, as every phase does: who is two steps behind is refused by all, and so are its clients;
- * - `clearing` until all who lose slots, or leave, are done, as far as they live.
+ * If a change waits for members that are down and leaves slots without a quorum, the driver rolls it back,
+ * since no operator might be present.
  *
- * A change that waits for members who are down, and costs slots their quorum meanwhile, is taken back: nobody may be there to do it.
+ * Sharding and unsharding leave `joint` and `sealed` only when every member is done. Clients are paused
+ * meanwhile, so such a change is rolled back quickly.
  *
- * A change of the mode leaves `joint` and `sealed` only when every member, dead or alive, is done. Clients wait meanwhile, so it is taken back soon.
- *
- * The first live voter by name takes the step, the others only if it does not. Should two do it, the register decides it once.
+ * The first live voter by name proposes the next phase, and the others follow only if it does not. If two
+ * propose, Paxos picks one.
  */
 export class RingDriver {
   private epoch = 0;
-  /** When this node began to go by it. */
+  /** When this node began to use the current epoch. */
   private sinceMs = 0;
   private nowMs = 0;
-  /** When a change of the mode is taken back. */
+  /** The deadline at which unfinished sharding or unsharding is rolled back. */
   private regroupUntilMs = 0;
   private lookedMs = Number.NEGATIVE_INFINITY;
-  /** Since when nothing holds the ring any more. */
+  /** Since when no member has been blocking the next phase. Undefined while one is. */
   private freeMs: number | undefined;
   private isProposing = false;
-  /** Whether the change costs slots their quorum, with whom being down, and since when. */
+  /**
+   * Whether the change leaves slots without a quorum, and since when. `whom` is the cache key: the epoch and
+   * the members that are down.
+   */
   private costly = { is: false, whom: '', sinceMs: 0 };
   private missed = { epoch: 0, membershipVersion: 0, level: DEFAULT, replicas: [] as readonly number[] };
-  /** Whether a member has something to do in this epoch, as far as that was asked. */
+  /** Caches, for each member number, whether the member has a task in this epoch. */
   private readonly migrationTasks = new Map<number, boolean>();
 
   constructor(private readonly world: RingDriverWorld) {}
 
-  /** All who live go by the present ring, or have had their time for it: the ring may go on, as far as they are concerned. */
+  /**
+   * True if every live member uses the current ring, or the wait for it has timed out. The ring must not
+   * change again before that.
+   */
   get isKnown(): boolean {
     const topology = this.world.topology();
     this.notice(topology);
@@ -78,7 +99,7 @@ export class RingDriver {
     return topology.peers.every((peer) => !this.isAwaited(topology, peer, views[peer]));
   }
 
-  /** The members that the ring waits for: numbers. */
+  /** The numbers of the members that block the next phase. */
   get holding(): readonly number[] {
     const topology = this.world.topology();
     if (topology.ring.phase === 'stable') return [];
@@ -94,7 +115,8 @@ export class RingDriver {
   }
 
   private replicasMissed(topology: Topology): readonly number[] {
-    // It looks at all slots: again only when somebody has come or gone, or the level was changed.
+    // The computation scans all slots, so repeat it only when the ring, a member's state or the write quorum
+    // has changed.
     const { missed } = this;
     const { epoch, membershipVersion } = topology;
     const level = this.world.writeQuorum();
@@ -138,7 +160,10 @@ export class RingDriver {
     this.propose(epoch, rolledBack);
   }
 
-  /** So long the change has cost slots their quorum, ms. Who is only out of this node's reach does not count. */
+  /**
+   * Returns how long the change has left slots without a quorum, in ms. Only members that are declared down
+   * count, not those that merely this node cannot reach.
+   */
   private costsFor(topology: Topology): number {
     const views = this.world.views();
     const down = topology.peers.filter((peer) => views[peer]?.state === 'down');
@@ -155,7 +180,7 @@ export class RingDriver {
     this.world.change(
       (ring) => (ring.epoch === epoch ? step(ring) : null),
       () => {
-        // Whatever came of it: if the ring is the same, it looks again.
+        // Ignore the outcome. If the ring has not changed, the next check proposes again.
         this.isProposing = false;
         this.freeMs = undefined;
       },
@@ -183,10 +208,13 @@ export class RingDriver {
     return this.hasMigrationTask(topology, member);
   }
 
-  /** It lives and does not go by this ring yet, as far as is known. */
+  /**
+   * Returns true if the ring must wait for this member: it is up, is not known to use this ring yet, and the
+   * wait has not timed out.
+   */
   private isAwaited({ ring, alive, self }: Topology, member: number, view: MemberView | undefined): boolean {
     if (member === self || alive[member] === 0) return false;
-    // A busy member that fell two rings behind would have its clients' requests refused.
+    // Wait longer for a busy member. If it fell two epochs behind, its clients' requests would be refused.
     const patienceMs = this.world.progress.isBusy(member) ? MAX_WAIT_MS : BEHIND_PATIENCE_MS;
     if (this.nowMs - this.sinceMs > patienceMs) return false;
     if (ring.regrouping && this.nowMs >= this.regroupUntilMs) return false;
@@ -207,7 +235,7 @@ export class RingDriver {
   }
 }
 
-/** The place of this node among the live voters, by name; -1: it is none. */
+/** Returns this node's position among the live voters sorted by name, or -1 if it is not one of them. */
 function rankOf(topology: Topology): number {
   const { ring, members, alive, self } = topology;
   const live = ring.current.map(({ name }) => name).filter((name) => alive[topology.numberOf(name)!] === 1);

@@ -3,43 +3,49 @@ import type { Member } from '../ring/index.js';
 import { type FrameReader, Message, type Transport } from '../rpc/index.js';
 import type { RingControl } from './ring-control.js';
 
-/** A node that wants to be a member asks so often, ms. */
+/** How often a node repeats its request to join, in ms. */
 const ASK_MS = 1000;
-/** After so many questions in vain it asks another member. */
+/** After this many unsuccessful join requests, the node tries another member. */
 const PATIENCE = 5;
-/** Chars of a node's name, and of an answer, at most. */
+/** The maximum length of the text in a join request or its reply, in characters. */
 const MAX_TEXT = 1024;
-/** Nodes at most whose wish to join is being voted on here. */
+/** The maximum number of join requests that this node handles concurrently. */
 const MAX_JOINING = 16;
 
 export interface RingJoiningWorld {
   readonly transport: Transport;
   readonly log: Log;
   readonly control: RingControl;
-  /** The member that this node is to replace; '': none. */
+  /** The member that this node will replace, or an empty string if it joins as an additional member. */
   readonly replaces: string;
-  /** Connected peers that can take this node into their cluster; none, when it is a member. */
+  /**
+   * Returns the connected peers that can admit this node to their cluster. The list is empty once this node
+   * is a member.
+   */
   readonly hosts: () => readonly number[];
-  /** Why the founders of a cluster, this node among them, form none. */
+  /**
+   * Returns the reason why this node and the other founders cannot form a cluster, or null if there is no
+   * such obstacle.
+   */
   readonly discord: () => string | null;
-  /** The member that the peer is to be, as it says. */
+  /** Returns the member entry that a joining peer would get, from what the peer reports about itself. */
   readonly memberAt: (peer: number) => Member | undefined;
-  /** Why the cluster cannot have one more member yet; null: it can. */
+  /** Returns the reason why the cluster cannot admit the named node yet, or null if it can. */
   readonly makeRoom: (name: string) => string | null;
-  /** The peer is told the ring. */
+  /** Sends the current ring to the peer. */
   readonly tell: (peer: number) => void;
 }
 
 /**
- * How a node becomes a member of a cluster that has formed without it: it asks one of the members, again and again, until it is told a ring
- * with itself in it. Whoever is asked has the ring changed.
+ * Joins a node to an existing cluster. The node repeatedly asks a member until it receives a ring that
+ * includes it. The member that is asked proposes the ring change.
  */
 export class RingJoining {
   readonly messages = [Message.JoinAsk, Message.JoinAnswer];
   readonly beforeRing = true;
-  /** Why nobody can be taken in by this node now; null: who asks can be. */
+  /** Returns the reason why this node currently refuses all join requests, or null if it accepts them. */
   objection: () => string | null = () => null;
-  /** What this node was answered last, while it is no member. */
+  /** The latest reason why this node could not join, or an empty string. */
   private answer = '';
   private askedMs = Number.NEGATIVE_INFINITY;
   private asked = 0;
@@ -47,7 +53,10 @@ export class RingJoining {
 
   constructor(private readonly world: RingJoiningWorld) {}
 
-  /** Why this node is no member yet of the cluster it has met; null: it is one, or has met none. */
+  /**
+   * The reason why this node has not yet joined the cluster that it found. It is null if the node is a member
+   * or has found no cluster.
+   */
   get waitsFor(): string | null {
     if (this.world.hosts().length === 0) return this.world.discord();
     return this.answer === '' ? 'no member has answered' : this.answer;

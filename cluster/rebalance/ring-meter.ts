@@ -2,23 +2,23 @@ import type { MemberView } from '../membership/index.js';
 import type { Phase, Topology } from '../ring/index.js';
 import { changeText, type PhaseProgress, progressOf } from './ring-progress.js';
 
-/** The rate is that of the last so many ms, */
+/** Rates are averaged over a sliding window of this length, in ms. */
 const WINDOW_MS = 10_000;
-/** once so much of them is known. */
+/** No rate is reported until the samples span this much time, in ms. */
 const ENOUGH_MS = 2000;
 const MAX_SAMPLES = 64;
 
-/** A change of the ring as operators see it. */
+/** The progress of a ring change, as shown to operators. */
 export interface RingFigures extends PhaseProgress {
   readonly epoch: number;
   readonly phase: Phase;
-  /** In words; empty: no change is under way. */
+  /** A description of the change, or an empty string if no change is in progress. */
   readonly change: string;
-  /** Lately. */
+  /** The recent transfer rate. */
   readonly bytesPerSecond: number;
-  /** Until this phase is over, if it goes on as lately; null: nobody can say. */
+  /** The estimated time until this phase ends at the recent rate, or null if there is no estimate. */
   readonly secondsLeft: number | null;
-  /** Names of the members that the next phase waits for. */
+  /** The names of the members that block the next phase. */
   readonly waitingFor: readonly string[];
 }
 
@@ -28,15 +28,18 @@ interface Sample {
   readonly bytes: number;
 }
 
-/** Measures how fast a change of the ring gets on. Bytes are of the whole change, slots of its present phase. */
+/**
+ * Measures the speed of a ring change. Byte counts cover the whole change, and slot counts cover the current
+ * phase.
+ */
 export class RingMeter {
   private epoch = 0;
   private samples: Sample[] = [];
-  /** Of the phases before this one. */
+  /** The bytes transferred in the earlier phases of this change. */
   private bytesBefore = 0;
   private bytesNow = 0;
 
-  /** To be called about once a second. */
+  /** Records the current progress. Call it about once a second. */
   sample(elapsedMs: number, topology: Topology, views: readonly MemberView[]): void {
     const { ring } = topology;
     if (ring.epoch !== this.epoch) {
@@ -53,7 +56,9 @@ export class RingMeter {
       this.samples.shift();
   }
 
-  /** `holding`: the members that the phase waits for (`ring-driver.ts`). */
+  /**
+   * Returns the progress to show. `holding` lists the members that block the next phase (`ring-driver.ts`).
+   */
   figures(topology: Topology, views: readonly MemberView[], holding: readonly number[]): RingFigures {
     const { ring } = topology;
     const progress = progressOf(topology, views);

@@ -1,27 +1,33 @@
 import type { MemberView } from '../membership/index.js';
 import { changesReplicas, everybody, type Member, type RingState, type Topology } from '../ring/index.js';
 
-/** What the present change of the ring makes of a member. */
+/** A member's role in the current ring change. */
 export type Role = 'member' | 'joining' | 'leaving' | 'replacing' | 'replaced' | 'reweighted';
 
-/** How far the present phase of a change is, all members together. */
+/** The progress of the current phase of a ring change, summed over all members. */
 export interface PhaseProgress {
-  /** Slots that members still have to see to, of so many; a slot counts once for each member that has to. */
+  /**
+   * The number of slots still to process, out of `total`. A slot counts once for each member that must
+   * process it.
+   */
   readonly left: number;
   readonly total: number;
-  /** Of records that were received. */
+  /** The bytes of records transferred in this phase. */
   readonly bytes: number;
 }
 
 const NOTHING: PhaseProgress = { left: 0, total: 0, bytes: 0 };
 
-/** Where the slots are going: from the first to the second. In `clearing` they have gone. */
+/**
+ * Returns the members before and after the change. In the `clearing` phase, `current` already holds the new
+ * members.
+ */
 function directionOf({ phase, current, other }: RingState): readonly [readonly Member[], readonly Member[]] {
   if (other === null) return [current, current];
   return phase === 'clearing' ? [other, current] : [current, other];
 }
 
-/** What the present change makes of each member of either side, by name. */
+/** Returns the role of every old and new member in the current change, by name. */
 export function rolesIn(ring: RingState): ReadonlyMap<string, Role> {
   const [from, to] = directionOf(ring);
   const before = new Map(from.map((member) => [member.name, member]));
@@ -36,7 +42,10 @@ export function rolesIn(ring: RingState): ReadonlyMap<string, Role> {
   return new Map(everybody(ring).map(({ name }) => [name, role(name)]));
 }
 
-/** The present change in words, such as `b:1 joining, c:1 leaving`; empty when there is none. */
+/**
+ * Describes the current change, for example `b:1 joining, c:1 leaving`. Returns an empty string if there is
+ * none.
+ */
 export function changeText(ring: RingState): string {
   if (ring.regrouping) return ring.unsharded ? 'sharding' : 'unsharding';
   if (changesReplicas(ring)) {
@@ -49,7 +58,7 @@ export function changeText(ring: RingState): string {
     .join(', ');
 }
 
-/** How far the present phase is, by what the members say of themselves. */
+/** Sums the progress that the members report for the current phase. */
 export function progressOf(topology: Topology, views: readonly MemberView[]): PhaseProgress {
   const { ring, self, peers } = topology;
   if (ring.phase === 'stable') return NOTHING;
@@ -69,7 +78,7 @@ export function progressOf(topology: Topology, views: readonly MemberView[]): Ph
   return { left, total, bytes };
 }
 
-/** So many slots a member has to see to in this phase. */
+/** Returns the number of slots that a member must process in this phase. */
 function migrationTaskOf(topology: Topology, member: number): number {
   const { phase } = topology.ring;
   if (phase === 'joint') return 0;
@@ -79,7 +88,7 @@ function migrationTaskOf(topology: Topology, member: number): number {
 
 export function sum(flags: Uint8Array): number {
   let all = 0;
-  // An iterator takes ten times as long, and there are 16384.
+  // An indexed loop is ten times as fast as an iterator, and there are 16384 slots.
   for (let i = 0; i < flags.length; i++) all += flags[i];
   return all;
 }

@@ -4,17 +4,23 @@ import { majority, parseRing, type RingState, ringText, sameRing } from '../ring
 import type { AcceptedRing, RingVote } from './ring-acceptor.js';
 import { VOTE_LIFE_MS } from './ring-vote-recovery.js';
 
-/** What is wanted of the ring: the next one; null: nothing any more; a text: why not. It is asked again when the ring has changed. */
+/**
+ * Computes the next ring from the current one. Returns null if no change is needed, or a string with the
+ * reason for refusing. It is called again if another change is decided first.
+ */
 export type RingChange = (ring: RingState) => RingState | string | null;
 
-/** null: it is so. Otherwise why not, or that nobody knows. */
+/**
+ * Gets null if the change succeeded. Otherwise it gets a message with the reason for the failure, or saying
+ * that the outcome is unknown.
+ */
 export type RingChanged = (failure: string | null) => void;
 
-/** So long a change is tried, ms. */
+/** How long a change is retried before it times out, in ms. */
 const PATIENCE_MS = 15_000;
-/** So long one that was refused by a voter waits for the others, ms. */
+/** If any voter has refused an attempt, the attempt is abandoned once it is this old, in ms. */
 const DUEL_MS = 300;
-/** Changes that wait for their turn at most. */
+/** The maximum number of queued ring changes. Further ones are refused. */
 const MAX_WAITING = 64;
 
 export const RING_BUSY = 'too many changes of the ring are waiting already';
@@ -27,15 +33,18 @@ export const IN_DOUBT = 'not decided in time; the change may still happen';
 
 export interface ProposalWorld {
   readonly ring: () => RingState;
-  /** All who live go by it, so that it may change again (`RingDriver.isKnown`): who misses two changes in a row is refused by all. */
+  /**
+   * Returns true if all live members use the current ring (`RingDriver.isKnown`). The next change waits for
+   * that, because all peers refuse the requests of a node that is two epochs behind.
+   */
   readonly isKnown: () => boolean;
-  /** This process of this node: the name in its ballots. */
+  /** The name in this node's ballots. It is unique to this process of this node. */
   readonly proposer: string;
-  /** Uniform in [0, 1). */
+  /** Returns a uniform random number in [0, 1). */
   readonly chance: () => number;
   readonly prepare: (name: string, id: number, epoch: number, ballot: Ballot) => void;
   readonly accept: (name: string, id: number, ballot: Ballot, ring: RingState) => void;
-  /** It is decided: to be kept, and then to be the ring. */
+  /** Called with a decided ring, which the node must store and then use. */
   readonly decided: (ring: RingState) => void;
   readonly nextId: () => number;
 }
@@ -44,7 +53,7 @@ interface Wanted {
   readonly change: RingChange;
   readonly done: RingChanged;
   readonly deadline: number;
-  /** What it led to and was put to the vote, as long as that may still be decided. */
+  /** The ring that was proposed for this change, as long as it can still be decided. Otherwise null. */
   proposed: RingState | null;
 }
 
@@ -54,7 +63,9 @@ interface Attempt {
   readonly epoch: number;
   readonly voters: readonly string[];
   readonly startedMs: number;
-  /** What is wanted, until somebody tells of what may be decided already. */
+  /**
+   * The ring to propose. It is replaced if a voter reports an accepted ring, which might already be decided.
+   */
   ring: RingState;
   before: AcceptedRing | null;
   stage: 'prepare' | 'accept' | 'decided';
@@ -64,8 +75,9 @@ interface Attempt {
 }
 
 /**
- * Puts changes of the ring to the vote, one after the other: the proposer of single-decree Paxos. What an earlier proposer may have had
- * decided it proposes instead of its own, and then comes back to its own on the new ring.
+ * The proposer in the vote on the ring (single-decree Paxos). It proposes queued changes one at a time. If an
+ * earlier proposer's ring might have been decided, it proposes that ring first, and then retries its own
+ * change on top of it.
  */
 export class RingProposals {
   private readonly waiting: Wanted[] = [];
@@ -85,7 +97,7 @@ export class RingProposals {
     if (this.waiting.length === 1) this.begin(now);
   }
 
-  /** Changes whose deadline is `cutoff` or earlier are given up. */
+  /** Fails the changes whose deadline is at or before `cutoff`, and advances the current attempt. */
   tick(now: number, cutoff = now): void {
     for (const late of this.waiting.filter(({ deadline }) => deadline <= cutoff))
       this.end(late, late.proposed === null ? this.whyNot() : IN_DOUBT);
@@ -98,13 +110,13 @@ export class RingProposals {
       this.send(attempt, (name) => !attempt.yes.has(name) && !attempt.no.has(name));
   }
 
-  /** Somebody can be asked again, or is not behind any more. */
+  /** Resends the current prepare or accept to a voter that has become reachable or has caught up. */
   resend(name: string): void {
     const { attempt } = this;
     if (attempt !== undefined) this.send(attempt, (voter) => voter === name && !attempt.yes.has(voter));
   }
 
-  /** There is another ring. */
+  /** Ends the changes that the new ring fulfils, and starts the next waiting change. */
   ringChanged(ring: RingState, now: number): void {
     this.attempt = undefined;
     this.backoff = new Backoff();
@@ -112,7 +124,8 @@ export class RingProposals {
       const { proposed } = wanted;
       if (proposed === null) continue;
       if (sameRing(proposed, ring)) this.end(wanted, null);
-      // The vote on that epoch is over, and it has lost; of one that was skipped nobody here knows.
+      // Another ring won this epoch, so this proposal has lost. If its epoch was skipped, the outcome stays
+      // unknown.
       else if (proposed.epoch === ring.epoch) wanted.proposed = null;
     }
     this.begin(now);
@@ -140,7 +153,9 @@ export class RingProposals {
     this.world.decided(attempt.ring);
   }
 
-  /** Takes the vote into account; undefined: it changes nothing. */
+  /**
+   * Counts a vote. Returns the current attempt if the vote is a valid yes for it, and undefined otherwise.
+   */
   private voted(
     name: string,
     id: number,
@@ -221,13 +236,17 @@ export class RingProposals {
   private end(wanted: Wanted, failure: string | null): void {
     const at = this.waiting.indexOf(wanted);
     this.waiting.splice(at, 1);
-    // What was proposed goes on for whoever waits next; otherwise nobody needs it, and the next proposer finds it.
+    // Drop the ended change's attempt unless it is already decided. The next proposer finds any ring that
+    // voters accepted.
     if (at === 0 && this.attempt?.stage !== 'decided') this.attempt = undefined;
     wanted.done(failure);
   }
 }
 
-/** A ring that nobody can read would be decided and kept by this node alone, which then could not start with it. */
+/**
+ * Refuses a ring that could not be parsed back from its text. Only this node would store such a ring, and it
+ * would then fail to restart.
+ */
 function readable(next: ReturnType<RingChange>): ReturnType<RingChange> {
   if (next === null || typeof next === 'string') return next;
   return parseRing(ringText(next)) === undefined ? NOT_READABLE : next;

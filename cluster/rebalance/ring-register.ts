@@ -6,30 +6,37 @@ import { type AcceptedRing, RingAcceptor, type RingVote, type Votes } from './ri
 import { type RingChange, type RingChanged, RingProposals } from './ring-proposals.js';
 import { RingVoteRecovery } from './ring-vote-recovery.js';
 
-/** A peer is told the ring, or asked for it, at most so often, ms. */
+/**
+ * The minimum interval between sending the same ring to a peer, or between asking a peer for its ring, in ms.
+ */
 const TELL_AGAIN_MS = 500;
-/** While the ring changes somebody by chance is told how far we are so often, ms: news may have been lost. */
+/**
+ * During a ring change, this node compares epochs with a random member at this interval in case it missed an
+ * update, in ms.
+ */
 const COMPARE_MS = 1000;
 const VOTES = ['none', 'yes', 'no'] as const;
 
 export interface RingRegisterOptions extends Omit<NodeContext, 'topology'> {
   readonly host: RingHost;
-  /** See `ProposalWorld`. */
+  /**
+   * Returns true if the live members know the current ring, so that it can change again. See `ProposalWorld`.
+   */
   readonly isKnown: () => boolean;
   readonly nodeId: string;
-  /** This process of this node, for ballots. */
+  /** The name in this node's ballots. It is unique to this process of this node. */
   readonly proposer: string;
   readonly saved: Votes | undefined;
-  /** See `voteCutoff`. */
+  /** Returns the time up to which deadlines of ring changes count as expired. See `voteCutoff`. */
   readonly cutoff: (now: number) => number;
 }
 
 /**
- * Who decides what the next ring is: single-decree Paxos for each epoch, voted on by those whose the slots are in the ring before
- * (`current`), a majority of them. So from every ring there is one way on, whoever proposes, and whoever dies over it.
+ * Decides each next ring by single-decree Paxos. The voters are the `current` members of the previous ring,
+ * and a majority decides. Every ring therefore has exactly one successor, even if proposers compete or crash.
  *
- * A ring that is decided is kept on the disk before it is used, then told to all by who had it decided; whoever is seen to be behind is told, too. Only decided
- * rings are ever told, so one that skips some epochs is as good.
+ * A node stores a decided ring on disk before using it. The proposer then sends it to all members, and any
+ * node sends it to a peer that is behind. Only decided rings are sent, so a node can safely skip epochs.
  */
 export class RingRegister {
   readonly beforeRing = true;
@@ -44,13 +51,13 @@ export class RingRegister {
   readonly acceptor: RingAcceptor;
   private readonly voteRecovery: RingVoteRecovery;
   private readonly proposals: RingProposals;
-  /** The newest decided ring that is known, and not yet in use. */
+  /** The newest decided ring that this node has learned but does not use yet. */
   private learnt: RingState | undefined;
-  /** The epoch that was decided here last. */
+  /** The latest epoch whose vote this node completed as the proposer. */
   private decidedHere = 0;
   private isSaving = false;
   private comparedMs = 0;
-  /** When each peer was last told the ring or asked for it. */
+  /** When the ring was last sent to each peer, and with which epoch. */
   private readonly toldMs = new Map<number, { epoch: number; ms: number }>();
   private readonly askedMs = new Map<number, number>();
 
@@ -79,18 +86,21 @@ export class RingRegister {
     });
   }
 
-  /** Whether this node may vote on the next ring, as far as it remembers. */
+  /** True if this node has its record of votes for the next epoch, which it needs in order to vote. */
   get remembers(): boolean {
     const { ring } = this.options.host;
     return ring !== undefined && this.acceptor.remembers(ring.epoch + 1);
   }
 
-  /** A change that was asked for here may be decided any moment. */
+  /** True while a ring change requested on this node is waiting to be decided. */
   get isChanging(): boolean {
     return this.proposals.isWaiting;
   }
 
-  /** Changes the ring, unless `change` finds that it is not to be. `done` is called once, in some seconds at the latest. */
+  /**
+   * Proposes the ring that `change` computes, unless `change` refuses. Calls `done` exactly once: with the
+   * outcome, or on timeout.
+   */
   change(change: RingChange, done: RingChanged): void {
     if (this.options.host.ring === undefined) return done('there is no ring yet');
     this.proposals.change(change, this.options.clock.elapsed(), done);
@@ -121,7 +131,10 @@ export class RingRegister {
     if (name !== undefined) this.voteRecovery.linkDown(name);
   }
 
-  /** A peer is seen to go by the ring of that epoch; 0: by none yet. */
+  /**
+   * Handles the news that a peer uses the ring of this epoch (0 if it has no ring). Sends the local ring if
+   * the peer is behind, and asks for the peer's ring if it is ahead.
+   */
   sawEpoch(peer: number, epoch: number): void {
     const own = this.options.host.ring?.epoch ?? 0;
     if (epoch < own) this.tell(peer);
@@ -143,9 +156,9 @@ export class RingRegister {
     }
   }
 
-  // --- the ring ---
+  // --- spreading decided rings ---
 
-  /** A ring that is known to be decided. */
+  /** Stores a decided ring and then uses it, if it is newer than the ring that this node knows. */
   private learn(ring: RingState): void {
     const { epoch } = this.learnt ?? this.options.host.ring ?? { epoch: 0 };
     if (ring.epoch > epoch) this.learnt = ring;
@@ -159,7 +172,7 @@ export class RingRegister {
     this.isSaving = true;
     store.whenOver(host.keepRing(ring), (error) => {
       this.isSaving = false;
-      // The disk is tried again with the next tick: until then this node is behind.
+      // The next tick retries the write. Until it succeeds, this node keeps using the older ring.
       if (error !== null) return;
       if (this.learnt === ring) this.learnt = undefined;
       this.use(ring);
@@ -173,7 +186,8 @@ export class RingRegister {
     if (before !== undefined && before.epoch >= ring.epoch) return;
     host.useRing(ring);
     log.info({ epoch: ring.epoch, phase: ring.phase, members: namesOf(ring) }, 'the ring has changed');
-    // Whoever was told lets others see that it is further, who then ask: all telling all would be too much in a large ring.
+    // Only the proposer broadcasts the ring, since all-to-all messages are too costly in a large cluster.
+    // Nodes that miss it ask when they see a peer's higher epoch.
     if (this.decidedHere === ring.epoch) this.tellAll([ring, before ?? ring]);
     this.proposals.ringChanged(ring, clock.elapsed());
   }
@@ -205,7 +219,7 @@ export class RingRegister {
     const ring = parseRing(body.latin1());
     if (ring === undefined || !body.finished) return false;
     const { host } = this.options;
-    // Who belongs to no ring yet waits for one that it belongs to.
+    // A node without a ring ignores rings that do not include it.
     if (host.ring !== undefined || namesOf(ring).includes(host.ownName)) this.learn(ring);
     return true;
   }
@@ -237,7 +251,7 @@ export class RingRegister {
     if (peer !== undefined) this.ask(peer);
   }
 
-  // --- the vote ---
+  // --- voting ---
 
   private isVoter(epoch: number): boolean {
     const { ring, ownName } = this.options.host;
@@ -302,7 +316,10 @@ export class RingRegister {
     return true;
   }
 
-  /** Whether the peer asks about the epoch that is voted on here as well; one that is behind is told, from one that is ahead we learn. */
+  /**
+   * Returns true if the peer's message is about the epoch that this node is voting on. If either node is
+   * behind, this also starts the transfer of the newer ring.
+   */
   private isTheirs(peer: number, epoch: number): boolean {
     this.sawEpoch(peer, epoch - 1);
     return this.options.host.ring?.epoch === epoch - 1;
@@ -355,7 +372,10 @@ export class RingRegister {
   }
 }
 
-/** null: there is none; undefined: it is garbled. */
+/**
+ * Reads the accepted ring from a vote. Returns null if the voter has accepted none, and undefined if the
+ * message is malformed.
+ */
 function readAccepted(body: FrameReader): AcceptedRing | null | undefined {
   const ballot = readBallot(body);
   if (ballot === undefined || ballot.round === 0) return ballot && null;

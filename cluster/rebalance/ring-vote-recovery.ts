@@ -3,66 +3,78 @@ import { higherBallot, higherProposal, recoveryQuorum } from '../paxos/index.js'
 import type { RingState } from '../ring/index.js';
 import type { AcceptedRing, RingAcceptor } from './ring-acceptor.js';
 
-/** A vote counts for so long after it was asked for, ms. */
+/** A proposer counts a vote only if it arrives within this time after the attempt began, in ms. */
 export const VOTE_LIFE_MS = 5000;
-/** Rounds that may count on votes of an earlier process are over after so long, ms. */
+/**
+ * How long after its start a node waits until no round can still count votes of its previous process, in ms.
+ */
 const WAIT_MS = roundsOverMs(VOTE_LIFE_MS);
-/** An unanswered question is asked again after so long, ms. */
+/** How often an unanswered recovery request is resent, in ms. */
 const ASK_AGAIN_MS = 1000;
 
-/** What a voter says that was asked what it remembers about an epoch. */
+/** A voter's reply to a request for its votes on an epoch. */
 export interface Remembered {
   readonly promised: Ballot;
   readonly accepted: AcceptedRing | null;
-  /** It has all its memory. */
+  /** True if the voter has lost none of its own votes. */
   readonly whole: boolean;
-  /** There is nothing the asker could have forgotten of what the two did together. */
+  /** True if the asking node has never voted together with this voter, so it cannot have lost such a vote. */
   readonly fresh: boolean;
 }
 
 export interface RingVoteRecoveryOptions {
-  /** undefined: there is none yet. */
+  /** Returns the current ring, or undefined if the node has none yet. */
   readonly ring: () => RingState | undefined;
   readonly self: () => string;
-  /** This node's own, as its disk has it. */
+  /** This node's id, as stored on its disk. */
   readonly nodeId: string;
   readonly acceptor: RingAcceptor;
-  /** Asks a voter what it remembers about the vote on that epoch. Returns the number of the question. */
+  /** Asks a voter for its promise and accepted ring in that epoch. Returns the request id. */
   readonly ask: (name: string, epoch: number) => number;
 }
 
 /**
- * How a node that has lost its votes (an empty disk, or one set back to a backup) comes to vote on the ring again: it takes over what the
- * others remember. Whatever was chosen, or promised to a majority, with its lost vote is known to all but one of a majority of the others;
- * so it is met by n - majority + 1 of them, if they have their memory, or by all others, if not. Rounds that were under way may still count on
- * lost votes; it waits until they are over.
+ * Lets a node that has lost its votes (an empty disk, or a restored backup) vote on the ring again, by
+ * copying the other voters' state. Anything chosen or promised with the lost vote is known to the rest of
+ * some majority. The node therefore asks n - majority + 1 voters that still have their votes, or else all
+ * other voters. Before that it waits for the end of all rounds that could still count a lost vote.
  *
- * Where one of them has accepted something, that may be decided, and there may have been votes on the epoch behind it: then this memory is
- * good for this epoch only. Where none has, nothing was decided when they were asked, and nothing behind it voted on.
+ * If one of those voters has accepted a ring, that ring might be decided, and the node might have voted on
+ * the following epoch. The recovered state is then valid for this epoch only. If none has accepted a ring,
+ * nothing was decided when they replied, so no later epoch had been voted on.
  *
- * A node that joins has never voted, so there is nothing it could have forgotten.
+ * A joining node has never voted, so it has nothing to recover.
  */
 export class RingVoteRecovery {
-  /** What the voters have said about `epoch`. */
+  /** The voters' replies about `epoch`, by voter name. */
   private readonly told = new Map<string, Remembered>();
-  /** Questions whose answers count. */
+  /** The ids of the requests whose replies are still valid. */
   private readonly asked = new Set<number>();
   private epoch = 0;
   private startedMs: number | undefined;
   private inEarnest = false;
   private askedMs = Number.NEGATIVE_INFINITY;
   private isSaving = false;
-  /** Voters that were without memory, over the connection there is, when this node got its own. */
+  /**
+   * Voters that had no record of votes when this node initialized its own. A voter is removed when its
+   * connection drops.
+   */
   private readonly knownEmpty = new Set<string>();
 
   constructor(private readonly options: RingVoteRecoveryOptions) {}
 
-  /** For an answer to that member: there is nothing it could have forgotten of what it did together with this node. */
+  /**
+   * Returns the `fresh` flag for a reply to that member: true if the member cannot have lost a vote that it
+   * cast together with this node.
+   */
   isFreshFor(name: string): boolean {
     return !this.options.acceptor.whole || this.knownEmpty.has(name);
   }
 
-  /** Whoever has just come can answer: in a new cluster all are to vote as soon as all are there. */
+  /**
+   * Asks a newly connected voter immediately, so that a new cluster can vote as soon as all founders are
+   * connected.
+   */
   linkUp(name: string): void {
     const { acceptor, ask } = this.options;
     if (this.startedMs === undefined || acceptor.remembers(this.epoch)) return;
@@ -106,7 +118,7 @@ export class RingVoteRecovery {
     const others = this.others();
     const told = others.flatMap((other) => this.told.get(other) ?? []);
     const isAll = told.length === others.length;
-    // Nobody has ever voted for anything together with this node: the cluster is new.
+    // No member has ever voted together with this node, so the cluster is new.
     if (isAll && told.every(({ fresh }) => fresh)) return this.becomeWhole(others);
     if (!this.inEarnest) return;
     const remembering = told.filter(({ whole }) => whole).length;
@@ -133,7 +145,6 @@ export class RingVoteRecovery {
     });
   }
 
-  /** The other voters. */
   private others(): readonly string[] {
     const self = this.options.self();
     return this.voters().filter((name) => name !== self);

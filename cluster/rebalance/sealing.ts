@@ -3,39 +3,42 @@ import type { StreamEnd } from '../healing/index.js';
 import { type Level, majority, QUORUM, replicasNeeded, type Topology } from '../ring/index.js';
 import { firstOf, type MigrationTask, type MigrationWorld, Patience } from './migration-task.js';
 
-/** A live replica with which it came to nothing so often is done without, if the others are enough. */
+/**
+ * After this many consecutive failed streams, sealing stops waiting for a live replica, provided that the
+ * other replicas suffice.
+ */
 const MAX_FAILURES = 5;
-/** A replica that is without its own memory is asked again after so long, ms. */
+/** The wait before asking a replica again that is still recovering its own votes, in ms. */
 const ASK_AGAIN_MS = 1000;
-/** How often it is worked out whether that is so, ms. */
+/** How often the task checks whether each slot has been pulled from enough replicas, in ms. */
 const LOOK_EVERY_MS = 500;
 
-/** What was taken over from one of the replicas that have everything. */
+/** The progress of pulling votes and rows from one old replica. */
 class Source {
-  /** Promises and proposals are asked for, or are not to be before that time, */
+  /** True once the replica has been asked for its promises and proposals. A retry waits until `askAtMs`. */
   isAsked = false;
   askAtMs = 0;
-  /** and are on this node's disk. */
+  /** True once the replica's promises and proposals are on this node's disk. */
   isTaken = false;
-  /** Slots whose data rows have not been compared since then. */
+  /** The slots whose data rows still have to be compared with this replica. */
   readonly todo = new Set<number>();
 
   constructor(readonly identity: string) {}
 }
 
 /**
- * Makes sure that this node has all of the slots that come to it. Their replicas until now take nothing more in this phase that was begun while
- * they alone were the replicas; so of what they have taken, a replica that is known to be in this phase knows all it will ever know. And whatever is
- * written since goes to the new replicas as well.
+ * Makes sure that this node has all data of the slots that it gains. In the `sealed` phase, old replicas
+ * refuse writes that began while they were the only replicas. An old replica in this phase therefore has all
+ * such writes that it will ever have, and later writes also go to the new replicas.
  *
- * From each of enough replicas: first promises and proposals of the registers, then the data rows. In this order: a proposal that is settled in between
- * is found in the rows.
+ * The task pulls the promises and proposals from each source first, and then the data rows. In that order, a
+ * proposal that is settled in between is found in the rows.
  *
- * How many are enough: as many as meet every acknowledged write and every majority; if some of them are gone for good, all that are left. And
- * all that are alive, since there may be writes at lower levels.
+ * It needs enough sources to overlap every write quorum and every majority, or all that remain if some are
+ * permanently lost. It also pulls from every live source, since clients can write at lower levels.
  *
- * Where the new ring has fewer replicas of a slot than the old one had (N falls, or there are fewer members than N), a majority of the new may have
- * been the minority of the old: there all of them make sure.
+ * If a slot gets fewer replicas than before (N falls, or there are fewer members than N), a majority of the
+ * new replicas might have been a minority of the old. All new replicas of such a slot then run this task.
  */
 export class Sealing implements MigrationTask {
   done = false;
@@ -55,7 +58,8 @@ export class Sealing implements MigrationTask {
     const { self } = topology;
     this.slots = [...slotsToSeal(topology, self)];
     this.wanted = new Set(this.slots);
-    // Who is lost for good is not asked, though somebody may be at its address again: with an empty disk, and never a memory to wait for.
+    // Skip permanently lost replicas. A new node at the same address has an empty disk, and would never have
+    // the votes that this task waits for.
     for (const slot of this.slots)
       for (const replica of topology.sources(slot))
         if (replica !== self && !topology.gone.has(replica)) this.sourceOf(replica).todo.add(slot);
@@ -66,7 +70,7 @@ export class Sealing implements MigrationTask {
   tick(elapsedMs: number): void {
     this.elapsedMs = elapsedMs;
     if (this.done) return;
-    // It has to remember its own votes first.
+    // This node must finish recovering its own votes first.
     if (this.total > 0 && !this.world.voteRecovery.complete) return;
     this.forgetOthers();
     this.askAll();
@@ -74,7 +78,10 @@ export class Sealing implements MigrationTask {
     if (elapsedMs >= this.lookAtMs) this.look();
   }
 
-  /** A replica that may have forgotten something since it was asked is asked anew: compared now, what it has lost would not be missed. */
+  /**
+   * Starts over with each replica that restarted and might have lost data. Otherwise the comparison could
+   * finish without noticing the loss.
+   */
   private forgetOthers(): void {
     const { topology, identityOf } = this.world;
     for (const [peer, { identity }] of this.sources) {
@@ -101,7 +108,10 @@ export class Sealing implements MigrationTask {
     }
   }
 
-  /** The replica is up, and takes nothing any more that was begun before. */
+  /**
+   * Returns true if the replica is up and has entered the `sealed` phase, so it refuses writes from before
+   * the joint phase.
+   */
   private isSealed(peer: number): boolean {
     const topology = this.world.topology();
     return topology.alive[peer] === 1 && this.world.epochOf(peer) >= topology.epoch;
@@ -128,7 +138,8 @@ export class Sealing implements MigrationTask {
     this.patience.ended(peer, end, this.elapsedMs);
     if (end.failure !== null) return;
     for (const slot of slots) todo.delete(slot);
-    // What the replica could not read now, or this node not take, may be all there is of an acknowledged write. The other slots come first.
+    // Retry failed slots after the others. A row that the replica could not read, or this node could not
+    // store, might be the only copy of an acknowledged write.
     for (const slot of end.slotsFailed) todo.add(slot);
     this.compareNext();
   }
@@ -143,7 +154,8 @@ export class Sealing implements MigrationTask {
       this.done = true;
       return;
     }
-    // What was taken over counts for a majority now: it has to outlast a loss of power.
+    // Sync before reporting done. The pulled data will count towards majorities, so it must survive a power
+    // failure.
     this.syncing = true;
     this.world.store.sync((error) => {
       this.syncing = false;
@@ -159,7 +171,8 @@ export class Sealing implements MigrationTask {
     let able = 0;
     let isLiveMissing = false;
     for (const replica of replicas) {
-      // One that only is away may have taken writes that nobody else has.
+      // Skip only permanently lost replicas. One that is merely down might hold writes that no other replica
+      // has.
       if (topology.gone.has(replica)) continue;
       able++;
       const source = replica === self ? undefined : this.sourceOf(replica);
@@ -181,13 +194,19 @@ export class Sealing implements MigrationTask {
   }
 }
 
-/** Of so many replicas, of which `able` are not gone for good, those that have to tell what they have. */
+/**
+ * Returns how many old replicas a slot must be pulled from. `able` is the number of its replicas that are not
+ * permanently lost.
+ */
 function sourcesNeeded(replicas: number, able: number, writeQuorum: Level): number {
   const written = replicasNeeded(writeQuorum, replicas, QUORUM);
   return Math.min(able, Math.max(majority(replicas), replicas - written + 1));
 }
 
-/** The replicas that are away and without which some slot cannot be sealed: they have to come back, or to be declared lost. */
+/**
+ * Returns the unreachable replicas without which some slot cannot be sealed. They must come back or be
+ * declared lost.
+ */
 export function replicasMissed(topology: Topology, writeQuorum: Level): readonly number[] {
   const { alive, gone, peers } = topology;
   const away = peers.filter((peer) => alive[peer] === 0 && !gone.has(peer));
@@ -206,12 +225,12 @@ export function replicasMissed(topology: Topology, writeQuorum: Level): readonly
   return [...missed].sort((a, b) => a - b);
 }
 
-/** Whether that one of a slot's new replicas may not have all of it. */
+/** Returns true if `target`, one of a slot's new replicas, might lack some of the slot's data. */
 function mayLack(sources: Uint16Array, targets: Uint16Array, target: number): boolean {
   return targets.length < sources.length || !sources.includes(target);
 }
 
-/** Slots of which the member is to be a replica, and that it may not have all of. */
+/** Yields the slots that the member will be a replica of and might not have all data for. */
 export function* slotsToSeal(topology: Topology, member: number): Generator<number> {
   for (let slot = 0; slot < SLOTS; slot++) {
     const targets = topology.targets(slot);

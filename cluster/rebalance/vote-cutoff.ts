@@ -2,8 +2,8 @@ import { majority, type Topology } from '../ring/index.js';
 import type { Progress } from '../rpc/index.js';
 
 /**
- * Waits for a vote on the ring have expired if their deadline is this time or earlier. They last while members are
- * busy, provided that a majority of the voters is alive.
+ * Returns the time up to which deadlines count as expired when waiting for a vote on the ring. While a
+ * majority of the voters is alive, busy members extend the wait.
  */
 export function voteCutoff(topology: Topology, progress: Pick<Progress, 'cutoff'>, now: number): number {
   const voters = topology.ring.current;
