@@ -7,39 +7,49 @@ import { Followers } from './followers.js';
 import { Following } from './following.js';
 import { isVisibleChange } from './visible-change.js';
 
-/** A chosen proposal or another write has changed this node's record, or a peer has reported a change of its own. */
+/**
+ * The source of a change event: a chosen proposal or another write changed the local record, or a peer
+ * reported a change.
+ */
 export type ChangeOrigin = 'proposal' | 'write' | 'peer';
 
-/** Who wants to know of changes: server-assisted client caches. */
+/** Receives key changes, to invalidate client-side caches (CLIENT TRACKING). */
 export interface ChangeListener {
-  /** What is read of the key is, or may be, another than before. It may come more than once for one change, and in any database. */
+  /**
+   * Called when the key's value may have changed in any database. One change can be reported more than once.
+   */
   changed(key: string, slot: number, origin?: ChangeOrigin): void;
   tick?(elapsedMs: number): void;
-  /** Keys of these slots may have changed, and nobody can say which. */
+  /**
+   * Called when change events may have been missed. Any key in a slot for which `isLost` is true may have
+   * changed.
+   */
   lost(isLost: (slot: number) => boolean): void;
   flushed(): void;
-  /** Whether it still has to hear of the slot. */
+  /** Returns true if the listener still needs change events for the slot. */
   needs(slot: number): boolean;
 }
 
-/** Hears of every visible change of this node's own records. */
+/** A callback for every change of a local record that a reader could notice. */
 export type ChangeWatcher = (entry: RecordEntry, record: KeyRecord | null) => void;
 
-/** Slots that nobody needs any more are let go of so often, ms. */
+/** How often the node stops following slots that the listener no longer needs, in ms. */
 const LET_GO_EVERY_MS = 10_000;
 
 /**
- * Tells the listener of this node, and the nodes that follow it, which keys have changed, wherever they were written.
+ * Reports changed keys to this node's listener and to the nodes that follow this one, wherever the write
+ * happened.
  *
- * Promise: a value that a read of this node has returned after `follow(slot)` is either still what every replica that was asked has, or
- * `changed`, `lost` or `flushed` has come, or comes as soon as the change is known to a replica this node is connected with. A
- * request follows behind the `Follow` on the same connection, so who answers a read tells of everything that comes after. Every
- * replica tells of what is put into its record store, by whatever way it came there: writes, repairs, handed-over hints, proposals of registers,
- * expiry. What cannot be told for certain is told as lost.
+ * If a value read after `follow(slot)` changes on a connected replica, the listener gets `changed`, `lost` or
+ * `flushed`. A read travels behind the `Follow` message on the same connection, so the replica that answers
+ * it reports all later changes. Replicas report every update of their record store: writes, repairs, hints,
+ * proposals and expiry. If events might have been missed, the listener gets `lost`.
  */
 export class ChangeFeed {
   readonly messages = [Message.Follow, Message.Changed, Message.ChangesLost, Message.FeedPulse];
-  /** A database was flushed on this node, for whoever keeps something of it for a moment. */
+  /**
+   * Callbacks that run when a database is flushed on this node, so that short-lived caches can be cleared.
+   */
   readonly onFlushed: (() => void)[] = [];
   private readonly followers: Followers;
   private readonly following: Following;
@@ -50,7 +60,7 @@ export class ChangeFeed {
 
   constructor(
     private readonly context: Pick<NodeContext, 'store' | 'topology' | 'transport' | 'requests'>,
-    /** `flush` has to be called at the end of this turn, before the frames leave. */
+    /** Schedules a call of `flush` at the end of this turn, before the frames are sent. */
     plan: () => void,
   ) {
     const { transport, requests } = context;
@@ -62,30 +72,33 @@ export class ChangeFeed {
     this.following = new Following(transport, events, requests);
   }
 
-  /** Slots this node follows at its peers. */
+  /** The number of slots that this node follows on its peers. */
   get followed(): number {
     return this.following.slots.size;
   }
 
-  /** Nodes that follow this one. */
+  /** The number of nodes that follow this node. */
   get followedBy(): number {
     return this.followers.size;
   }
 
-  /** Begins to tell of changes; null: no more. */
+  /** Sets the listener for key changes. Pass null to remove it and stop following all slots. */
   listen(listener: ChangeListener | null): void {
     this.listener = listener;
     if (listener === null) this.letGo(() => false);
     this.hook();
   }
 
-  /** null: no more. */
+  /** Sets the watcher for changes of local records. Pass null to remove it. */
   watch(watcher: ChangeWatcher | null): void {
     this.watcher = watcher;
     this.hook();
   }
 
-  /** Before the slot's keys are read. Changes on this node are told anyhow. */
+  /**
+   * Subscribes to the peers' changes in a slot. Call it before reading the slot's keys. Local changes are
+   * always reported.
+   */
   follow(slot: number): void {
     if (!this.following.slots.has(slot)) this.following.add(slot);
   }
@@ -94,19 +107,19 @@ export class ChangeFeed {
     if (this.following.slots.size < SLOTS) this.following.addAll();
   }
 
-  /** A database was flushed on this node. */
+  /** Tells the listener and the followers that a database was flushed on this node. */
   flushed(): void {
     this.listener?.flushed();
     this.followers.allChanged();
     for (const tell of this.onFlushed) tell();
   }
 
-  /** The end of a turn. */
+  /** Sends the changes collected in this turn of the event loop to the followers. */
   flush(): void {
     this.followers.flush();
   }
 
-  // --- the node's part ---
+  // --- NodePart ---
 
   onMessage(type: number, peer: PeerId, body: FrameReader): boolean {
     if (type !== Message.Follow) return this.following.onMessage(type, peer, body);
@@ -127,7 +140,10 @@ export class ChangeFeed {
     this.lost(peer);
   }
 
-  /** It may have taken writes in the meantime, and told nobody. */
+  /**
+   * Treats the peer's slots as changed, because it might have taken unreported writes while it was
+   * unreachable.
+   */
   peerUp(peer: PeerId): void {
     this.lost(peer);
   }
@@ -154,7 +170,10 @@ export class ChangeFeed {
     if (idle.length > 0) this.following.remove(idle);
   }
 
-  /** Costs nothing where nobody asks. */
+  /**
+   * Attaches the change callback to the store only while something listens, so that writes otherwise pay
+   * nothing for it.
+   */
   private hook(): void {
     const isAsked = this.listener !== null || this.watcher !== null || this.followers.size > 0;
     this.context.store.attach({
@@ -170,7 +189,10 @@ export class ChangeFeed {
     });
   }
 
-  /** What the peer would have told: of the slots it is a replica of, and of those where others stand in. */
+  /**
+   * Tells the listener that a peer's events may have been missed. This affects the slots that the peer
+   * replicates, and slots with a replica down, where it might be a fallback.
+   */
   private lost(peer: PeerId): void {
     if (this.listener === null) return;
     const topology = this.context.topology();
@@ -179,7 +201,10 @@ export class ChangeFeed {
     );
   }
 
-  /** After a change of the ring: of slots with other replicas than before nothing is certain. */
+  /**
+   * After a ring change, tells the listener that events may have been missed for all slots whose replicas
+   * changed.
+   */
   private noticeMoves(): void {
     const now = this.context.topology();
     const then = this.topologyThen;

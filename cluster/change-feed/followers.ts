@@ -2,32 +2,39 @@ import { SLOTS } from '../ring/index.js';
 import { type FrameReader, Message, type PeerId, type Transport } from '../rpc/index.js';
 import { SlotSet } from './slot-set.js';
 
-/** How a `Follow` is meant: frozen. */
+/**
+ * Says whether a `Follow` message adds its slots, replaces all followed slots with them, or removes them. The
+ * wire numbers must never change.
+ */
 export const How = { These: 0, OnlyThese: 1, NotThese: 2 } as const;
 
-/** Changed keys gathered in one turn before they are told all the same. */
+/** When this many changed keys are buffered, they are sent without waiting for the end of the turn. */
 const MAX_GATHERED = 10_000;
-/** A message with changed keys is closed when it is longer, in bytes, or has so many. */
+/**
+ * A message of changed keys is cut off once it reaches this many bytes, and the remaining keys go into the
+ * next one.
+ */
 const MAX_MESSAGE_BYTES = 64 * 1024;
 const MAX_MESSAGE_KEYS = 10_000;
 const PULSE_EVERY_MS = 1000;
 
-/** A node that wants to hear of changes here. */
+/** A peer that has subscribed to key changes on this node. */
 interface Follower {
   readonly session: number;
   readonly slots: SlotSet;
-  /** Messages sent to it in this session. */
+  /** The number of messages sent to the follower in this session. */
   number: number;
-  /** Something could not be sent: it has to be told so. */
+  /** True if a message could not be sent, and the follower has yet to be told that it missed changes. */
   lost: boolean;
 }
 
 /**
- * Tells other nodes which keys have changed here, of the slots they follow: one message each per turn, numbered, so that who misses
- * one knows. What cannot be sent is not kept: they are told that anything may have changed.
+ * Sends changed keys to the peers that follow their slots, batched per turn of the event loop. Messages are
+ * numbered, so a follower can detect a gap. Changes that cannot be sent are dropped, and the follower is told
+ * that any key may have changed.
  */
 export class Followers {
-  /** By slot: how many follow it. */
+  /** The number of followers of each slot. */
   private readonly counts = new Uint16Array(SLOTS);
   private readonly followers = new Map<PeerId, Follower>();
   private gathered = new Map<string, number>();
@@ -35,7 +42,7 @@ export class Followers {
 
   constructor(
     private readonly transport: Transport,
-    /** `flush` has to be called at the end of this turn. */
+    /** Schedules a call of `flush` at the end of this turn. */
     private readonly plan: () => void,
   ) {}
 
@@ -43,7 +50,7 @@ export class Followers {
     return this.followers.size;
   }
 
-  /** False: garbled. */
+  /** Handles a peer's `Follow` message. Returns false if it is malformed. */
   onFollow(peer: PeerId, body: FrameReader): boolean {
     const session = body.u32();
     const how = body.u8();
@@ -53,7 +60,8 @@ export class Followers {
     if (how === How.OnlyThese) this.forget(peer);
     let follower = this.followers.get(peer);
     if (follower === undefined) {
-      // What it means to add to was lost on the way: it will see that by the pulse, or by there being none.
+      // Ignore an update for an unknown session, whose first message was lost. The peer notices that it gets
+      // no pulses and starts again.
       if (how !== How.OnlyThese || ranges.length === 0) return true;
       follower = { session, slots: new SlotSet(), number: 0, lost: false };
       this.followers.set(peer, follower);
@@ -82,7 +90,7 @@ export class Followers {
     else if (this.gathered.size === 1) this.plan();
   }
 
-  /** Anything may have changed: a database was flushed. */
+  /** Tells all followers that any key may have changed. It is called after a database is flushed. */
   allChanged(): void {
     for (const [peer, follower] of this.followers) this.lose(peer, follower);
   }
@@ -125,7 +133,7 @@ export class Followers {
   }
 
   private send(peer: PeerId, follower: Follower, keys: readonly string[]): void {
-    // They will be told that anything may have changed.
+    // Skip a follower that has missed changes. It will be told that any key may have changed.
     if (follower.lost) return;
     const out = this.transport.writer(peer);
     if (out === undefined) {

@@ -3,33 +3,40 @@ import { type FrameReader, Message, type PeerId, type RequestNumbers, type Trans
 import { How } from './followers.js';
 import { type SlotRange, SlotSet } from './slot-set.js';
 
-/** A peer that follows us pulses every second: after so long without one it has not heard of us, ms. */
+/**
+ * A followed peer sends a pulse every second. After this long without a message from it, the subscription is
+ * restarted, in ms.
+ */
 const SILENCE_MS = 5000;
-/** A pulse may have crossed with what we asked for since: until then it is not held against us, ms. */
+/**
+ * For this long after a subscription update, a pulse with the wrong slot count is tolerated, because the two
+ * messages might have crossed, in ms.
+ */
 const CROSSING_MS = 2000;
 
-/** What this node hears from one peer. */
+/** The state of this node's subscription to one peer's changes. */
 interface Followed {
   session: number;
-  /** Number of the last message. */
+  /** The sequence number of the last message received from the peer. */
   number: number;
-  /** When it was last asked for something, and last heard, by `Clock.elapsed`. */
+  /** When the last `Follow` message was sent to the peer, on the scale of `Clock.elapsed`. */
   askedAt: number;
   heardAt: number;
-  /** Something could not be asked for. */
+  /** True if a `Follow` message could not be sent, so the subscription must be restarted. */
   broken: boolean;
 }
 
-/** What becomes of what is heard. */
+/** Callbacks for the changes that peers report. */
 export interface FollowingEvents {
   changed(key: string): void;
-  /** Anything that this peer would have told may have changed. */
+  /** Called when messages from the peer were missed, so any key that it reports on may have changed. */
   lost(peer: PeerId): void;
 }
 
 /**
- * Follows slots at all connected peers: says which, takes what they tell, and notices when something is missing: by the numbers of
- * their messages, by their pulse, by the end of a connection. Then everything counts as changed, and it starts anew.
+ * Subscribes to key changes in a set of slots on all connected peers. It detects missed messages from
+ * sequence numbers, pulses and closed connections. It then reports all of that peer's keys as changed, and
+ * subscribes again if necessary.
  */
 export class Following {
   readonly slots = new SlotSet();
@@ -42,7 +49,10 @@ export class Following {
     private readonly requests: RequestNumbers,
   ) {}
 
-  /** From now on; a message that leaves for a peer after this finds it following. */
+  /**
+   * Starts following a slot. Each peer gets the subscription before any message that is sent to it after this
+   * call.
+   */
   add(slot: number): void {
     if (!this.slots.add(slot)) return;
     this.added(this.slots.size === 1, [[slot, slot]]);
@@ -72,7 +82,10 @@ export class Following {
     this.peers.delete(peer);
   }
 
-  /** False: garbled. */
+  /**
+   * Handles a peer's report of changed keys, its report of lost changes, or its pulse. Returns false if the
+   * message is malformed.
+   */
   onMessage(type: number, peer: PeerId, body: FrameReader): boolean {
     const session = body.u32();
     const number = body.u32();
@@ -105,7 +118,10 @@ export class Following {
     }
   }
 
-  /** What is still on its way in a session that goes on is heard. */
+  /**
+   * Tells the peers about newly followed slots. Only the first slot starts a new session, so that messages in
+   * flight stay valid.
+   */
   private added(first: boolean, ranges: readonly SlotRange[]): void {
     for (const [peer, followed] of this.peers)
       if (first) this.begin(peer, followed);

@@ -1,4 +1,4 @@
-// Tells the nodes that follow a slot that one of its keys has changed.
+// Reports changed keys to the nodes that follow their slots.
 
 export type { ChangeOrigin } from './change-feed.js';
 export { ChangeFeed, type ChangeListener } from './change-feed.js';

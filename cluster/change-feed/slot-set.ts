@@ -1,9 +1,8 @@
 import { SLOTS } from '../ring/index.js';
 
-/** From the first to the last, both in it. */
+/** A range of slots that includes both ends. */
 export type SlotRange = readonly [first: number, last: number];
 
-/** A set of slots that knows its size. */
 export class SlotSet {
   size = 0;
   private readonly flags = new Uint8Array(SLOTS);
@@ -12,7 +11,7 @@ export class SlotSet {
     return this.flags[slot] === 1;
   }
 
-  /** False: it was there already. */
+  /** Adds a slot. Returns false if it was already in the set. */
   add(slot: number): boolean {
     if (this.flags[slot] === 1) return false;
     this.flags[slot] = 1;

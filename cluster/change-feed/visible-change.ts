@@ -1,8 +1,9 @@
 import { type KeyRecord, TOMBSTONE, type Version, written } from '../../storage/values/index.js';
 
 /**
- * Whether a reader could tell the two records of a key apart. Expiry by the clock alone makes no new record; what the sweeper then makes
- * of it does count. What else a record has come to know of without another version in it is nobody's business.
+ * Returns true if a reader could tell the two records of a key apart. A change of the causal context alone
+ * does not count. Expiry counts only when the sweeper rewrites the record, since the passing of time creates
+ * no new record.
  */
 export function isVisibleChange(before: KeyRecord | null, after: KeyRecord | null): boolean {
   const olds = shown(before);
@@ -12,7 +13,10 @@ export function isVisibleChange(before: KeyRecord | null, after: KeyRecord | nul
 
 const NONE: readonly Version[] = [];
 
-/** A delete beside a value counts: it may hide it. Where there are only deletes one is as good as another. */
+/**
+ * Returns the versions that affect what a reader sees. A tombstone beside a value is included, because it can
+ * hide the value. A record with only tombstones yields none.
+ */
 function shown(record: KeyRecord | null): readonly Version[] {
   return record?.siblings.some(({ type }) => type !== TOMBSTONE) ? written(record.siblings) : NONE;
 }

@@ -5,8 +5,9 @@ import { foundText, numbers, parse, parseFound, Query } from './keyspace-questio
 import { HASHES, type LocalKeyspace } from './local-keyspace.js';
 
 /**
- * In an unsharded cluster only the coordinator is sure to have every acknowledged write, so the other nodes ask it first for a walk. It answers once it
- * has caught up with a majority. Without its answer, for whatever reason, `done` gets undefined, and the walk asks one replica as in a sharded cluster.
+ * Sends SCAN and DBSIZE queries to the coordinator of an unsharded cluster, the only node that is sure to
+ * have every acknowledged write. The coordinator answers only if it has caught up with a majority. If it
+ * gives no answer, `done` gets undefined, and the caller asks a single replica as in a sharded cluster.
  */
 export class CoordinatorWalks {
   constructor(
@@ -15,7 +16,7 @@ export class CoordinatorWalks {
     private readonly isCaughtUp: () => boolean,
   ) {}
 
-  /** Whether another node has to be asked. */
+  /** True if the cluster has a coordinator for all keys and it is another node. */
   get isElsewhere(): boolean {
     return this.node.topology.hasSteps && this.coordinator !== SELF && this.coordinator !== NOBODY;
   }

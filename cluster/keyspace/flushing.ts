@@ -7,36 +7,51 @@ import type { CallDone, Peers } from '../rpc/index.js';
 import { type FlushMarks, type HybridClock, hlcFromMs, hlcToMs } from '../versions/index.js';
 import { parse, Query } from './keyspace-questions.js';
 
-/** Writes wait this long for the mark unless members are busy, ms. It is about the time to notice a dead node. */
+/**
+ * How long a node pauses its writes while it waits for the flush mark, in ms; busy members extend it. It is
+ * about the time needed to detect a dead node.
+ */
 const PAUSE_MS = 1000;
-/** Nodes whose writes do not wait may write anew what was there, until the flush has come: it may take so long, ms. */
+/**
+ * How far the flush mark is set ahead of the clock, in ms. Nodes whose writes are not paused can rewrite old
+ * data until the mark reaches them, and this margin covers those writes.
+ */
 const ON_ITS_WAY_MS = 50;
-/** The most that slow answers put a mark ahead, ms. A wait for a busy member must not use up `max-clock-drift`. */
+/**
+ * The most that slow replies can move the flush mark ahead, in ms. Waiting for a busy member must not use up
+ * `max-clock-drift`.
+ */
 const MAX_LEAD_MS = 200;
-/** Whom the flusher cannot reach others may: so long they have to pass the mark on, ms. */
+/**
+ * How long the reply to a flush is delayed so that peers can forward the mark to nodes that this node cannot
+ * reach, in ms.
+ */
 const PASSED_ON_MS = 250;
 export const FLUSH_ROW = metaKey('flush-marks');
 
 type Failure = string | null;
 
-/** The nodes whose writes wait for our mark, and the name under which they do. */
+/** The peers that have paused their writes for a flush by this node, and the unique name of that flush. */
 interface AskedPause {
   readonly name: string;
   readonly peers: Set<number>;
 }
 
 /**
- * FLUSHALL and FLUSHDB: a mark in time, below which everything is gone, is given to all nodes, and told until each has it.
+ * Implements FLUSHALL and FLUSHDB. A flush sets a mark: a timestamp that voids all older versions. The mark
+ * is resent until every node has it.
  *
- * Promise: nothing that is flushed comes back because a node that the flushing one reaches has changed it meanwhile. From the moment it tells its
- * clock until it has the mark, its writes wait.
+ * Each reachable node pauses its writes from the moment it reports its clock until it has the mark. So none
+ * of them can bring flushed data back by modifying it during the flush.
  */
 export class Flushing {
-  /** A peer whose clock is behind refuses the marks for a while. */
+  /**
+   * Resends the marks until each peer confirms them. A peer whose clock is behind refuses them for a while.
+   */
   readonly spreader: Spreader;
-  /** FLUSHALLs that this node has asked others to wait for. */
+  /** Counts the flushes for which this node has paused its peers. The count makes their names unique. */
   private begun = 0;
-  /** The names of those that have not ended. */
+  /** The names of this node's unfinished flushes. */
   private readonly underWay = new Set<string>();
 
   constructor(
@@ -47,10 +62,11 @@ export class Flushing {
     private readonly hlc: HybridClock,
     private readonly databases: number,
     private readonly pause: WritePause,
-    /** The sweeper and the counter have something to do. */
+    /** Called with the flushed databases, so that their records get deleted and their key counts reset. */
     private readonly flushed: (dbs: readonly number[]) => void,
   ) {
-    // What was flushed before a crash may lie ahead of a clock that was set back, or of one slower than the flusher's.
+    // Start the clock above the stored marks. They can be ahead of it if the clock was set back or is slower
+    // than the flushing node's.
     hlc.startAbove(Math.max(...marks.all));
     this.spreader = new Spreader(
       node,
@@ -60,7 +76,7 @@ export class Flushing {
     );
   }
 
-  /** `db` undefined = all databases. */
+  /** Flushes one database, or all of them if `db` is undefined. */
   flush(db: number | undefined, done: (f: Failure) => void): void {
     const others = this.node.topology.peers;
     const peers = others.filter((peer) => this.node.isUp(peer));
@@ -96,7 +112,10 @@ export class Flushing {
     node.query(flusher, Query.FlushUnderWay, name, (answer) => done(answer === '1'));
   }
 
-  /** The mark has to lie above every write acknowledged so far, also those of a node whose clock is ahead of ours. Or why there is none. */
+  /**
+   * Reads the peers' clocks and computes a mark above every acknowledged write, even on a node whose clock is
+   * ahead. `done` gets the mark or an error reply.
+   */
   private askClocks(
     peers: readonly number[],
     pause: AskedPause,
@@ -119,14 +138,16 @@ export class Flushing {
         if (--left > 0) return;
         if (failed) return done('NOQUORUM a node did not answer; nothing was flushed');
         const tookMs = Math.ceil(this.clock.elapsed() - begun);
-        // This node has gone on writing.
+        // Read the local clock again, because this node kept writing while it waited.
         mark = Math.max(mark, this.aboveAll());
-        // Somebody may have been asked a while after us.
+        // Estimate the slowest clock at this moment by adding the time since the first reading.
         const slowest = hlcToMs(earliest) + tookMs;
-        // Refused by some now, and taken by them later: with it would go what was written until then.
+        // Refuse a mark too far ahead of the slowest clock. That node would accept it only later, and would
+        // then lose the writes made in between.
         if (this.hlc.isTooFarAhead(mark, slowest)) return done(NOTHING_FLUSHED);
-        // By the time of day: counted from the mark, one flush after the other would push all clocks further ahead. But for what asking has
-        // taken, which is less than a flush takes: somebody's clock may be ahead of ours.
+        // Add the margin to the wall clock, not to the mark, or repeated flushes would push all clocks ever
+        // further ahead. The mark gets only the query time added, in case a peer's clock is ahead; that is
+        // less than a flush takes.
         const leadMs = Math.min(tookMs, MAX_LEAD_MS);
         const above = Math.max(
           hlcFromMs(hlcToMs(mark) + leadMs),
@@ -137,26 +158,38 @@ export class Flushing {
     }
   }
 
-  /** To a node that has asked for our clock: from then on our writes wait for its mark. */
+  /**
+   * Returns this node's clock reading for a flushing node. Unless `name` is empty, it also pauses local
+   * writes until that flush's mark arrives.
+   */
   tellClock(name: string): string {
     if (name === '') return JSON.stringify(this.aboveAll());
     this.pause.begin(name, PAUSE_MS, (done) => this.askFlusher(name, done));
     return JSON.stringify([this.aboveAll()]);
   }
 
-  /** The marks that our writes have waited for; none: nothing is flushed. */
+  /**
+   * Applies the marks of a flush for which writes were paused, and resumes the writes. An empty list means
+   * that the flush was cancelled.
+   */
   raisePaused(name: string, marks: readonly number[], done: (f: Failure) => void): void {
     const isInTime = this.pause.has(name);
     this.raise(marks, (failure) => done(failure ?? (isInTime ? null : TOO_LATE)));
     this.pause.end(name);
   }
 
-  /** No lower than any dot of what this node has acknowledged. To ask for it does not take a clock that is wrong along. */
+  /**
+   * Returns a timestamp at least as high as any write that this node has acknowledged. It does not advance
+   * the hybrid clock, so a wrong wall clock has no lasting effect.
+   */
   aboveAll(): number {
     return Math.max(hlcFromMs(this.clock.now()), this.hlc.highest);
   }
 
-  /** Takes marks over, another node's or new ones. `done`: they are on the disk, or why not. */
+  /**
+   * Raises the local flush marks to the given ones. `done` gets null once they are on disk, or an error
+   * reply.
+   */
   raise(marks: readonly number[], done: (f: Failure) => void): void {
     const now = this.clock.now();
     if (marks.some((mark) => mark > 0 && !this.hlc.observe(mark, now))) return done(TOO_FAR_AHEAD);
@@ -165,7 +198,8 @@ export class Flushing {
       for (const db of raised) this.store.readmit(db, this.marks.all[db]);
       this.store.putRow(FLUSH_ROW, jsonRow(this.marks.all));
       this.flushed(raised);
-      // Also those that whoever flushed does not know of yet: slots may come to them next.
+      // Forward the marks to all peers, including new members that the flushing node does not know yet and
+      // that might gain slots.
       this.spreader.hurry();
     }
     this.store.whenSettled((error) => {
@@ -194,7 +228,8 @@ export class Flushing {
     const one = (ok: boolean): void => {
       if (!ok) missed++;
       if (--left > 0) return;
-      // Who has yet to hear of it would go on with what was flushed, and see its own new writes flushed then.
+      // Delay the reply if some nodes were unreachable. Until they get the mark, they serve flushed data and
+      // their new writes can be flushed.
       if (missed === 0 && peers.length < this.node.topology.peers.length)
         this.clock.setTimer(PASSED_ON_MS, () => done(null));
       else if (missed === 0) done(null);

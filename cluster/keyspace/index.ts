@@ -1,4 +1,4 @@
-// Questions and orders about all keys of all nodes: scanning, counting, flushing.
+// Operations on all keys of the cluster: scanning, counting and flushing.
 
 export { FLUSH_ROW } from './flushing.js';
 export { ClusterKeyspace, cursorAt } from './keyspace.js';

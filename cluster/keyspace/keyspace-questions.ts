@@ -2,49 +2,62 @@ import { packStrings, unpackStrings } from '../../storage/values/index.js';
 import type { NodeContext } from '../node-part.js';
 import type { CallFailure, Peers, TopologyWaiter } from '../rpc/index.js';
 
-/** So long a question about slots that have moved is asked again while nothing changes, ms, */
+/** How long a query about moved slots is retried while the topology stays the same, in ms. */
 const RING_PATIENCE_MS = 2000;
-/** and so often. */
+/** The interval between retries of a query about moved slots, in ms. */
 const ASK_AGAIN_MS = 50;
 
 /**
- * Keys that are longer together are told as they are, behind their lengths: JSON makes six characters of some bytes, and no string is so long.
+ * A scan reply whose keys total more bytes than this is length-prefixed instead of JSON. JSON can expand a
+ * byte to six characters, which could exceed the maximum string length.
  */
 const LONG_KEYS = 16 * 1024 * 1024;
 
-/** Questions about the whole keyspace, with their numbers on the wire: frozen. 5 is that of `member-loads.ts`, 30 that of `facts/`. */
+/**
+ * The wire numbers of queries about the whole keyspace. They must never change. `member-loads.ts` uses 5, and
+ * `facts/` uses 30.
+ */
 export const Query = {
   Scan: 1,
   Size: 2,
   Clock: 3,
   Flush: 4,
-  /** The first two of one that is known to be filling: nobody else can be asked. */
+  /**
+   * `ScanAnyway` and `SizeAnyway` make a node answer even though it is still filling its disk. They are used
+   * when no other replica is available.
+   */
   ScanAnyway: 6,
   SizeAnyway: 7,
-  /** Some slots at once, wherever they lie. */
+  /** Scans a list of slots that need not be adjacent. */
   ScanSlots: 8,
-  /** `Flush` for a node whose writes wait for it since it told its clock. 9 is that of `calls.ts`, 11 that of `handover.ts`. */
+  /**
+   * Like `Flush`, for a node that paused its writes when it reported its clock. `calls.ts` uses 9, and
+   * `handover.ts` uses 11.
+   */
   FlushPaused: 10,
-  /** Whether the flush of this name is still under way. An older node gives an empty answer, which means no. */
+  /** Asks whether the named flush is still running. An older node sends an empty answer, which means no. */
   FlushUnderWay: 22,
-  /** Of all slots, for the coordinator of an unsharded cluster. */
+  /** `CoordinatorScan` and `CoordinatorSize` ask the coordinator of an unsharded cluster about all slots. */
   CoordinatorScan: 20,
   CoordinatorSize: 21,
 } as const;
 
-/** The answer of a node that has not all of the slots asked for: it knows another ring. */
+/** The answer of a node that, according to its own ring, is not a replica of all requested slots. */
 export const MOVED = 'moved';
-/** The answer of a node whose disk is new, while another replica that has more is up. */
+/** The answer of a node that is still filling a new disk, while a more complete replica is up. */
 export const FILLING = 'filling';
 
-/** Whoever was asked has died or stopped: another replica can tell as well. */
+/**
+ * Returns true if a query failed because the peer died or stopped, so another replica can be asked instead.
+ */
 export function isGone(failure: CallFailure | null): boolean {
   return failure === 'connection-lost' || failure === 'not-sent';
 }
 
 /**
- * Asks again when whoever was asked had not the slots, or was gone: at once if this node has learnt of another ring, or of somebody who came or went, since its
- * `membershipVersion` was this; else as soon as it does, and every so often, for it may be the other one who has yet to learn. `until`: what the try before was given.
+ * Retries a query whose peer was gone or no longer had the slots. It retries immediately if the topology has
+ * changed since `membershipVersion`. Otherwise it retries on the next change or after a short wait, since the
+ * peer might be the one that is behind. `until` is the deadline that the previous retry received.
  */
 export function askAgain(
   { topology, forwarder }: Peers,
@@ -66,7 +79,7 @@ export function askAgain(
   if (end <= progress.cutoff() || !forwarder.hold(waiter)) giveUp();
 }
 
-/** An answer; undefined: it is none. */
+/** Parses a JSON answer. Returns undefined if the answer is missing, empty or malformed. */
 export function parse<T>(answer: string | null): T | undefined {
   if (answer === null || answer === '') return undefined;
   try {
@@ -76,21 +89,24 @@ export function parse<T>(answer: string | null): T | undefined {
   }
 }
 
-/** A list of non-negative integers, empty when it is anything else. */
+/** Parses a JSON array of non-negative integers. Returns an empty array for any other input. */
 export function numbers(payload: string): number[] {
   const list = parse<unknown>(payload);
   if (!Array.isArray(list)) return [];
   return list.every((one) => Number.isSafeInteger(one) && one >= 0) ? list : [];
 }
 
-/** The answer to a scan: where to go on, and what was found. '': there is too much of it for any answer. */
+/**
+ * Encodes the answer to a scan: the next cursor and the keys found. Returns an empty string if the keys are
+ * too large to encode.
+ */
 export function foundText(next: number, keys: readonly string[]): string {
   const length = keys.reduce((sum, key) => sum + key.length, 0);
   if (length <= LONG_KEYS) return JSON.stringify([next, keys]);
   return packStrings([String(next), ...keys]) ?? '';
 }
 
-/** What `foundText` has made; undefined: it is no such answer. */
+/** Decodes an answer made by `foundText`. Returns undefined if the answer is missing or malformed. */
 export function parseFound(answer: string | null): [next: number, keys: string[]] | undefined {
   if (answer === null || answer.startsWith('[')) return parse(answer);
   const [next, ...keys] = unpackStrings(answer) ?? [];

@@ -21,13 +21,12 @@ import {
 } from './keyspace-questions.js';
 import { type Counted, HASHES, type LocalDone, LocalKeyspace, type ShownByPolicy } from './local-keyspace.js';
 
-/** RANDOMKEY chooses among so many: the more a walk looks for at once, the sooner it is through what was deleted. */
+/** RANDOMKEY picks among this many scanned keys. A larger batch gets past runs of deleted keys sooner. */
 const CHOICE = 50;
-/** Keys of a slot asked for in one step. */
+/** The maximum number of keys requested per scan when listing the keys of a slot. */
 const SLOT_KEYS_STEP = 10_000;
 const ALL_SLOTS: readonly number[] = Array.from({ length: SLOTS }, (_, slot) => slot);
 
-/** One key a scan has found. */
 export interface FoundKey {
   readonly key: string;
 }
@@ -35,12 +34,12 @@ export interface FoundKey {
 type Failure = string | null;
 type Scanned = (failure: Failure, next: number, keys: readonly string[]) => void;
 
-/** The cursor of a scan that finds this key next. */
+/** Returns the scan cursor that points at this key. */
 export function cursorAt(key: string): number {
   return slotOf(key) * HASHES + fnv1a(key);
 }
 
-/** What it looks at and writes to. */
+/** The local state that keyspace operations read and modify. */
 export interface KeyspaceRecords {
   readonly store: RecordStore;
   readonly counts: LiveCounts;
@@ -48,22 +47,23 @@ export interface KeyspaceRecords {
   readonly hlc: HybridClock;
   readonly recounter: Counted;
   readonly pause: WritePause;
-  /** This node leads an unsharded cluster, and its rows have all that was chosen. */
+  /** Returns true if this node leads an unsharded cluster and its rows contain every chosen write. */
   readonly isCaughtUp: () => boolean;
 }
 
-/** What others are told of. */
+/** Receives the events of keyspace operations that other parts of the node must handle. */
 export interface KeyspaceListener {
-  /** The sweeper and the counter have something to do. */
+  /** Called with the flushed databases, so that their records get deleted and their key counts reset. */
   flushed(dbs: readonly number[]): void;
-  /** A walk over this node's rows has ended in an error. */
+  /** Called when a scan of this node's rows fails with a disk error. */
   unreadable(error: Error): void;
 }
 
 /**
- * The database as a whole, seen from any node: each slot is asked of this node if it is a replica of it, else of the slot's
- * first live one; of one that is filling (`healing/filling.ts`) only where there is no other. Levels do not apply here: what one replica
- * lacks, its answer lacks. In an unsharded cluster the coordinator is asked first.
+ * Scans, counts and flushes the keys of the whole cluster from any node. Each slot is read locally if this
+ * node is a replica, and otherwise from its first live replica. A replica that is still filling
+ * (`healing/filling.ts`) is the last resort. Consistency levels do not apply, so the result misses keys that
+ * the chosen replica lacks. An unsharded cluster asks its coordinator first.
  */
 export class ClusterKeyspace implements NodePart {
   private readonly flushing: Flushing;
@@ -88,8 +88,9 @@ export class ClusterKeyspace implements NodePart {
   }
 
   /**
-   * See `server/execution/call/keyspace.ts`. With more nodes than replicas one node has but a few neighbouring slots: where those hold less than is wanted, everybody
-   * is asked at once for those that come next. With a `type` only keys of it are told.
+   * Returns the next keys of a cluster-wide scan (see `server/execution/call/keyspace.ts`). `type` filters by
+   * value type. With more nodes than replicas, a node holds only short runs of adjacent slots. If one run has
+   * too few keys, the following slots are requested from all their nodes in parallel.
    */
   scan(
     db: number,
@@ -121,7 +122,10 @@ export class ClusterKeyspace implements NodePart {
     });
   }
 
-  /** See `server/execution/call/keyspace.ts`. */
+  /**
+   * Visits all keys of a database from the local cache, if this node can answer for every slot. `isAll` is
+   * false if the caller must scan instead. See `server/execution/call/keyspace.ts`.
+   */
   eachCached(db: number, most: number, visit: (key: string) => void, done: (isAll: boolean) => void): void {
     const { epoch } = this.node.topology;
     if (this.walks.isElsewhere || !ALL_SLOTS.every((slot) => this.serverOf(slot) === SELF))
@@ -129,7 +133,10 @@ export class ClusterKeyspace implements NodePart {
     this.local.eachCached(db, most, visit, (isAll) => done(isAll && this.node.topology.epoch === epoch));
   }
 
-  /** What comes from that slot on, as far as all who have some of it tell; where one does not, nothing: it has to be asked for by itself. */
+  /**
+   * Scans the slots from `first` onwards on all their nodes in parallel. If any node fails, it returns no
+   * keys and a cursor at `first`, so that the next call scans that slot normally.
+   */
   private scanAhead(
     db: number,
     first: number,
@@ -165,7 +172,7 @@ export class ClusterKeyspace implements NodePart {
     }
   }
 
-  /** Who is asked for which of these slots; null: nobody can be asked for one of them. */
+  /** Groups the slots by the node to ask for them. Returns null if some slot has no available replica. */
   private byServer(slots: readonly number[]): ReadonlyMap<number, readonly number[]> | null {
     const slotsOf = new Map<number, number[]>();
     for (const slot of slots) {
@@ -178,7 +185,7 @@ export class ClusterKeyspace implements NodePart {
     return slotsOf;
   }
 
-  /** `scan`, which may end at `endSlot` and does not go beyond it. */
+  /** Scans one node's run of adjacent slots from the cursor, stopping before `endSlot`. */
   private scanBefore(
     endSlot: number,
     db: number,
@@ -203,7 +210,7 @@ export class ClusterKeyspace implements NodePart {
         end,
         count,
         (failure, keys, next) => {
-          // What cannot be read here another replica may have, at least from some slot on.
+          // After a local read error, retry if another replica has taken over some of these slots.
           if (failure !== null && (this.serverOf(slot) !== SELF || this.endOfRun(slot, SELF) < end))
             return this.scanBefore(endSlot, db, cursor, count, done, until, type);
           done(failure, next, keys);
@@ -318,7 +325,7 @@ export class ClusterKeyspace implements NodePart {
     this.flushing.flush(db, done);
   }
 
-  /** Answers another node. */
+  /** Answers a keyspace query from another node. */
   answer(kind: number, payload: string, reply: (answer: string) => void): void {
     if (kind === Query.Scan || kind === Query.ScanAnyway) {
       const question = numbers(payload);
@@ -395,8 +402,8 @@ export class ClusterKeyspace implements NodePart {
   }
 
   /**
-   * Another node takes this one for a replica that has all of these slots; that may be no longer so, or not yet. Null: it is, or it
-   * answers `anyway`.
+   * Checks whether this node can answer a peer's query about these slots. Returns `MOVED` if it is not a
+   * replica of all of them, `FILLING` if its copy is incomplete and `anyway` is false, and otherwise null.
    */
   private objection(slots: readonly number[], anyway: boolean): string | null {
     const { node } = this;
@@ -408,7 +415,10 @@ export class ClusterKeyspace implements NodePart {
     return this.node.topology.filling[peer] === 1;
   }
 
-  /** Slots of this node: what it has found counts if it has not begun to let go of any of them meanwhile. */
+  /**
+   * Scans local slots. It fails with `MOVED` if the ring changes during the scan, because the node might have
+   * begun to drop their rows.
+   */
   private scanOwn(db: number, slots: readonly number[], count: number, done: LocalDone): void {
     const { epoch } = this.node.topology;
     this.local.scanSlots(db, slots, count, (failure, keys, next) =>
@@ -419,11 +429,12 @@ export class ClusterKeyspace implements NodePart {
   private serverOf(slot: number): number {
     const { topology } = this.node;
     const server = topology.isSource(slot) ? SELF : topology.firstLiveSource(slot);
-    // A new disk would report no keys, though a replica that is away may have many.
+    // Do not ask a node with an empty disk while another replica is down: it would report no keys, although
+    // that replica might have many.
     return topology.empty.has(server) && topology.missesReplica(slot) ? NOBODY : server;
   }
 
-  /** The first slot after `slot` that another node has to be asked for. */
+  /** Returns the first slot after `slot` that a node other than `server` must be asked for. */
   private endOfRun(slot: number, server: number): number {
     let end = slot + 1;
     while (end < SLOTS && this.serverOf(end) === server) end++;

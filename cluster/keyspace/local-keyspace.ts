@@ -5,30 +5,32 @@ import type { Clock } from '../environment.js';
 import { ENOUGH_BYTES, type IsThere, scanLocal } from '../healing/index.js';
 import { LongWork } from '../long-work.js';
 
-/** A cursor is the place of the next key, slot and hash in one number. */
+/**
+ * The number of key hashes per slot. A scan cursor is the position of the next key: `slot * HASHES + hash`.
+ */
 export const HASHES = 2 ** 32;
-/** Stretches of neighbouring slots that are looked through for one answer. */
+/** The maximum number of runs of adjacent slots that are scanned for one answer. */
 const MOST_STRETCHES = 256;
-/** Cached keys looked at in one piece. */
+/** The number of cached keys examined in one slice of work. */
 const CACHED_AT_ONCE = 2000;
 
-/** Where policies for concurrent versions make a key of what is none by its newest version. */
+/** Lets scans find keys that a conflict policy shows although their newest version is deleted or expired. */
 export interface ShownByPolicy {
-  /** Whether there may be any in that database. */
+  /** Returns true if the database can contain keys that only a conflict policy makes visible. */
   concerns(db: number): boolean;
   isShown(db: number, key: string, record: KeyRecord, nowMs: number): boolean;
 }
 
-/** Whether the counts of keys are complete: they are counted afresh after an unclean stop. */
+/** Tells whether the key counts are complete. The keys are recounted after an unclean shutdown. */
 export interface Counted {
   readonly known: boolean;
   whenCounted(run: () => void): void;
 }
 
-/** `next`: a cursor to go on from. */
+/** The callback of a local scan. `next` is the cursor to continue from. */
 export type LocalDone = (failure: string | null, keys: string[], next: number) => void;
 
-/** The keys that this node's own disk holds, listed and counted. */
+/** Lists and counts the keys on this node's own disk. */
 export class LocalKeyspace {
   private readonly work: LongWork;
 
@@ -38,13 +40,16 @@ export class LocalKeyspace {
     private readonly counted: Counted,
     private readonly clock: Clock,
     private readonly byPolicy: ShownByPolicy | undefined,
-    /** A walk over the rows has ended in an error. */
+    /** Called when a scan of the rows fails with a disk error. */
     private readonly unreadable: (error: Error) => void,
   ) {
     this.work = new LongWork(clock);
   }
 
-  /** Visits the keys without a walk over the disk, which takes ten times as long. Not `isAll`: the cache does not know them all, or they are more than `most`. */
+  /**
+   * Visits a database's keys from the cache, which is ten times as fast as a disk scan. `isAll` is false if
+   * the cache lacks some keys or there are more than `most`.
+   */
   eachCached(db: number, most: number, visit: (key: string) => void, done: (isAll: boolean) => void): void {
     const { store } = this;
     const entries = this.counts.total(db) > most ? undefined : store.allOf(db);
@@ -56,12 +61,15 @@ export class LocalKeyspace {
       if (record === undefined) isAll = false;
       else if (isThere(key, record)) visit(key);
     };
-    // What the cache is ahead of the log is not told before it is there.
+    // The cache can be ahead of the log, so report the result only once pending writes are logged.
     const end = (): void => store.whenSettled(() => done(isAll && store.failedSeq === failedSeq));
     this.work.each(entries, CACHED_AT_ONCE, look, end);
   }
 
-  /** About `count` keys from that hash of that slot on, in the slots before `end`, perhaps of one type only; `next` is 0 at the end of all. */
+  /**
+   * Lists about `count` keys, starting at the given slot and hash and stopping before slot `end`. `type`
+   * filters by value type. The next cursor is 0 after the last slot of the keyspace.
+   */
   scan(
     db: number,
     slot: number,
@@ -85,7 +93,10 @@ export class LocalKeyspace {
     });
   }
 
-  /** About `count` keys of these slots, which rise; `next` is 0 when that is all there is in them. */
+  /**
+   * Lists about `count` keys of the given slots, which must be in ascending order. The next cursor is 0 when
+   * the slots have no more keys.
+   */
   scanSlots(db: number, slots: readonly number[], count: number, done: LocalDone): void {
     const found: string[] = [];
     let bytes = 0;
@@ -121,15 +132,21 @@ export class LocalKeyspace {
     });
   }
 
-  /** About how many slots, one after the other in the whole cluster, hold so many keys, where this node has `held` slots. */
+  /**
+   * Estimates how many consecutive slots contain `keys` keys, from the key density of the `held` slots that
+   * this node stores.
+   */
   slotsWith(db: number, keys: number, held: number): number {
-    // A node that joins, or leaves, has none to judge by.
+    // Use a default if there is no basis for an estimate, as on a joining or leaving node.
     if (!this.counted.known || held === 0) return UNCOUNTED_SLOTS;
     const total = this.counts.total(db);
     return total === 0 ? SLOTS : Math.ceil((keys * held) / total);
   }
 
-  /** All databases lie together on the disk: the way to a key of a small one leads past all keys of the others. */
+  /**
+   * Returns true if the slot is known to have no keys in this database. Skipping such slots matters because
+   * databases share the disk order, so a scan of a small one passes the keys of all others.
+   */
   private isEmpty(db: number, slot: number): boolean {
     return this.counted.known && this.byPolicy?.concerns(db) !== true && this.counts.slot(db, slot) === 0;
   }

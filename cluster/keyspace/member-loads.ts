@@ -3,10 +3,13 @@ import type { LiveCounts } from '../../storage/indexes/index.js';
 import type { NodeLoad } from '../membership/index.js';
 import type { Peers } from '../rpc/index.js';
 
-/** The question for it, among those about the keyspace (`keyspace.ts`); frozen. */
+/**
+ * The wire number of the query for a node's load. It shares its number space with `Query` and must never
+ * change.
+ */
 export const LOAD_QUERY = 5;
 
-/** Asks the members of the ring what they carry. */
+/** Asks the members of the ring for their key counts and disk usage. */
 export class Loads {
   constructor(
     private readonly node: Peers,
@@ -14,7 +17,7 @@ export class Loads {
     private readonly engine: StorageEngine,
   ) {}
 
-  /** By the members' numbers; undefined where nobody answered. */
+  /** Collects the loads, indexed by member number. The entry of a member that did not answer is undefined. */
   ask(done: (loads: readonly (NodeLoad | undefined)[]) => void): void {
     const { self, peers, members } = this.node.topology;
     const loads: (NodeLoad | undefined)[] = members.map(() => undefined);

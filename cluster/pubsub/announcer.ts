@@ -1,27 +1,37 @@
 import { Message, type PeerId, type Transport } from '../rpc/index.js';
 import type { Kind, Listeners } from './listeners.js';
 
-/** A message is closed when it is longer, in bytes, or names so many. */
+/**
+ * The size limit for the names in one subscription message, in bytes. Further names go into the next message.
+ */
 const MAX_MESSAGE_BYTES = 64 * 1024;
 const MAX_MESSAGE_NAMES = 10_000;
-/** While so much is queued for a peer the rest waits for the next tick. */
+/** While more bytes than this are queued for a peer, further subscription updates wait for the next tick. */
 const MAX_QUEUED_BYTES = 1024 * 1024;
-/** What a usable peer has not confirmed for so long it is told again, ms. */
+/**
+ * If a live peer has not confirmed an update within this time, all subscriptions are sent to it again, in ms.
+ */
 const AGAIN_AFTER_MS = 1000;
 
-/** What a peer knows of the listeners here. */
+/** Tracks which of this node's subscriptions have been sent to one peer. */
 interface Told {
-  /** Changed since it was last told, as kind and name. */
+  /** The channels and patterns whose subscriber counts have changed since they were last sent to the peer. */
   readonly due: Map<string, readonly [kind: Kind, name: string]>;
-  /** Messages sent to it, and the number of the one that the next continues; 0: none, it begins anew. */
+  /**
+   * `count` is the number of messages sent to the peer. `before` is the number of the message that the next
+   * one continues, or 0 if the next one starts a full list.
+   */
   count: number;
   before: number;
-  /** A message has to go even if it names nothing. */
+  /** True if a message must be sent even if it lists no names. */
   owed: boolean;
-  /** The last change that everything up to it was sent, and confirmed; 0: there is more to come. */
+  /**
+   * `sent` is the change number up to which all changes were sent, or 0 while a full list is incomplete.
+   * `heard` is the highest change number that the peer has confirmed.
+   */
   sent: number;
   heard: number;
-  /** When it was last sent something, by `Clock.elapsed`. */
+  /** When the last message was sent to the peer, on the scale of `Clock.elapsed`. */
   sentAt: number;
 }
 
@@ -32,20 +42,23 @@ interface Waiter {
 }
 
 export interface AnnouncerOptions {
-  /** `flush` has to be called at the end of this turn, before the frames leave. */
+  /** Schedules a call of `flush` at the end of this turn, before the frames are sent. */
   readonly plan: () => void;
   readonly elapsed: () => number;
-  /** How long a new subscriber waits for the peers to confirm its subscription, ms. */
+  /** Returns how long a new subscriber waits for the peers to confirm its subscription, in ms. */
   readonly patience: () => number;
-  /** See `Progress.cutoff`: a busy peer is waited for beyond `patience`. */
+  /**
+   * Returns the time up to which deadlines count as expired. Busy peers extend the wait beyond `patience`
+   * (see `Progress.cutoff`).
+   */
   readonly cutoff: () => number;
-  /** Whether the peer may be asked things: nobody waits for others. */
+  /** Returns true if the peer can take requests. Subscribers wait for confirmation only from such peers. */
   readonly isUsable: (peer: PeerId) => boolean;
 }
 
 /**
- * Tells the peers who listens here. It sends how many there are of what has changed, not the changes: so it may be sent again, and what
- * changes twice in one turn is sent once.
+ * Tells the peers about this node's subscriptions. It sends the current subscriber count of each changed name
+ * instead of a delta. Resending is therefore safe, and a name that changes twice in one turn is sent once.
  */
 export class Announcer {
   private readonly peers = new Map<PeerId, Told>();
@@ -65,14 +78,17 @@ export class Announcer {
     this.options.plan();
   }
 
-  /** Calls back when every usable peer knows who listens here by now: what it publishes from then on comes here. */
+  /**
+   * Calls `done` when every live peer has confirmed this node's current subscriptions, or on timeout. A peer
+   * that has confirmed forwards matching messages to this node.
+   */
   whenHeard(done: () => void): void {
     const waiter = { change: this.change, deadline: this.options.elapsed() + this.options.patience(), done };
     if (this.isOver(waiter)) done();
     else this.waiters.push(waiter);
   }
 
-  /** The end of a turn. */
+  /** Sends the subscription changes of this turn of the event loop to the peers. */
   flush(): void {
     for (const [peer, told] of this.peers) this.tell(peer, told);
   }
@@ -135,7 +151,8 @@ export class Announcer {
         out.u32(this.own.of(kind, name));
         out.latin1(name);
       }
-      // A name that is longer than a message may be stays unknown to it.
+      // If a name is too long for a message, the peer never learns it. Another message is then sent without
+      // it.
       told.owed = !out.end();
       if (!told.owed) told.before = told.count;
     }

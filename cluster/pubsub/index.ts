@@ -1,4 +1,4 @@
-// Takes a published message to the nodes that have subscribers for it.
+// Delivers published messages to the nodes that have subscribers for them.
 
 export { CHANNEL_KINDS, type ChannelKind, Kind, type Listeners } from './listeners.js';
 export { PubSub } from './pubsub.js';

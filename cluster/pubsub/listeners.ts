@@ -1,4 +1,7 @@
-/** What a client can listen to, with its number on the wire: frozen. `Events`: which keyspace notifications a node wants. */
+/**
+ * The kinds of subscription, with wire numbers that must never change. `Events` announces which keyspace
+ * notifications a node wants.
+ */
 export const Kind = { Channel: 0, Pattern: 1, ShardChannel: 2, Events: 3 } as const;
 export type Kind = (typeof Kind)[keyof typeof Kind];
 export type ChannelKind = Exclude<Kind, typeof Kind.Events>;
@@ -6,11 +9,13 @@ export const CHANNEL_KINDS = [Kind.Channel, Kind.Pattern, Kind.ShardChannel] as 
 
 const KINDS: readonly Kind[] = Object.values(Kind);
 
-/** How many clients of one node listen to what. */
+/** The number of subscribers on one node for each channel and pattern. */
 export class Listeners {
   private readonly counts = KINDS.map(() => new Map<string, number>());
 
-  /** `clients` 0: nobody any more. What is of no kind known here is of a newer node, and is left out. */
+  /**
+   * Sets the subscriber count of a name; 0 removes it. Unknown kinds come from newer nodes and are ignored.
+   */
   set(kind: number, name: string, clients: number): void {
     if (clients === 0) this.counts[kind]?.delete(name);
     else this.counts[kind]?.set(name, clients);
@@ -24,7 +29,9 @@ export class Listeners {
     return this.counts[kind];
   }
 
-  /** Who gets a message of a channel. */
+  /**
+   * Returns how many subscribers receive a message on this channel, including matching pattern subscriptions.
+   */
   reached(kind: Kind, channel: string, matches: (pattern: string, text: string) => boolean): number {
     let clients = this.of(kind, channel);
     if (kind !== Kind.Channel) return clients;

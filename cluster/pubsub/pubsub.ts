@@ -3,36 +3,43 @@ import { type FrameReader, Message, type PeerId, type Transport } from '../rpc/i
 import { Announcer, type AnnouncerOptions } from './announcer.js';
 import { type ChannelKind, Kind, Listeners } from './listeners.js';
 
-/** Bytes of messages that may join a peer's full queue, so that large writes crowd no message out. More are lost. */
+/**
+ * How many bytes of published messages can be added to a peer's full queue, so that large writes do not crowd
+ * them out. Further messages are dropped.
+ */
 const RESERVE_BYTES = 32 * 1024 * 1024;
-/** Roughly what a message takes beside its channel and text. */
+/** The approximate size of a published message on the wire, excluding its channel and payload. */
 const HEADER_BYTES = 16;
 
 export interface PubSubOptions extends AnnouncerOptions {
-  /** Whether a channel is one of the pattern's. */
+  /** Returns true if the channel name matches the glob pattern. */
   readonly matches: (pattern: string, channel: string) => boolean;
 }
 
 /**
- * Publish and subscribe between nodes. Each knows which channels and patterns have listeners on the others, so a message goes only to
- * nodes where somebody gets it.
+ * Publish and subscribe between nodes. Each node knows the other nodes' subscriptions, and sends a message
+ * only to nodes with a matching subscriber.
  *
- * Promise: at most once, as in Redis. Messages published on one node come in their order. Who has subscribed (`whenHeard`) gets what is
- * published afterwards on any node, as long as the two nodes are connected and `RESERVE_BYTES` is not used up.
+ * Delivery is at most once, as in Redis. Messages published on the same node arrive in order. After
+ * `whenHeard`, a subscriber gets the messages published on any node, as long as the two nodes stay connected
+ * and `RESERVE_BYTES` is not used up.
  */
 export class PubSub implements NodePart {
   readonly messages = [Message.Listeners, Message.ListenersHeard, Message.Publish];
-  /** Hands a message of another node to the listeners here. */
+  /** Delivers a message that was published on another node to this node's subscribers. */
   deliver: (kind: ChannelKind, channel: string, message: string) => void = () => {};
-  /** Other nodes have other listeners than before. */
+  /** Called when the subscriptions on another node have changed. */
   listenersChanged: () => void = () => {};
   private readonly own = new Listeners();
   private readonly peers = new Map<PeerId, Listeners>();
-  /** Those who have told all of their listeners. To the others everything is sent, since somebody may listen there. */
+  /**
+   * The peers whose subscriptions are fully known. Other peers get every message, since they might have a
+   * subscriber.
+   */
   private readonly known = new Set<PeerId>();
-  /** Of the last message about these that was taken. */
+  /** For each peer, the sequence number of the last subscription message that was accepted from it. */
   private readonly numbers = new Map<PeerId, number>();
-  /** By peer: bytes published since a message last found room in its queue. */
+  /** For each peer, the bytes published to it since its queue became full. */
   private readonly reserveUsed: number[] = [];
   private readonly announcer: Announcer;
 
@@ -43,18 +50,23 @@ export class PubSub implements NodePart {
     this.announcer = new Announcer(this.own, transport, options);
   }
 
-  /** So many clients of this node listen to it from now on. */
+  /**
+   * Sets how many of this node's clients subscribe to a channel or pattern, and announces that to the peers.
+   */
   listen(kind: Kind, name: string, clients: number): void {
     this.own.set(kind, name, clients);
     this.announcer.changed(kind, name);
   }
 
-  /** See `Announcer.whenHeard`. */
+  /** Calls `done` when the live peers have confirmed this node's subscriptions. See `Announcer.whenHeard`. */
   whenHeard(done: () => void): void {
     this.announcer.whenHeard(done);
   }
 
-  /** Sends it to the other nodes where somebody listens; how many clients that are, as far as is known here. */
+  /**
+   * Sends a message to the other nodes that have subscribers for it. Returns the number of those subscribers,
+   * as far as this node knows.
+   */
   publish(kind: ChannelKind, channel: string, message: string): number {
     let clients = 0;
     for (const [peer, listeners] of this.peers) {
@@ -65,7 +77,7 @@ export class PubSub implements NodePart {
     return clients;
   }
 
-  /** What clients of the whole cluster listen to, by node. */
+  /** Yields the subscriptions of this node and of each connected peer. */
   *everywhere(): Generator<Listeners> {
     yield this.own;
     yield* this.peers.values();
@@ -75,12 +87,12 @@ export class PubSub implements NodePart {
     this.announcer.flush();
   }
 
-  /** Some peer had no room for all that `flush` had for it. */
+  /** True if subscription updates are still unsent because a peer's queue was full. */
   get hasUntold(): boolean {
     return this.announcer.hasUntold;
   }
 
-  // --- the node's part ---
+  // --- NodePart ---
 
   onMessage(type: number, peer: PeerId, body: FrameReader): boolean {
     if (type === Message.Listeners) return this.onListeners(peer, body);
@@ -99,7 +111,7 @@ export class PubSub implements NodePart {
   }
 
   linkUp(peer: PeerId): void {
-    // Its word may have come first.
+    // Keep existing subscriptions: the peer's announcement can arrive before this event.
     if (!this.peers.has(peer)) this.peers.set(peer, new Listeners());
     this.announcer.linkUp(peer);
   }
@@ -126,7 +138,8 @@ export class PubSub implements NodePart {
       this.peers.set(peer, new Listeners());
       this.known.delete(peer);
     } else if (before !== this.numbers.get(peer)) {
-      // One was lost, or came before this node was ready: the peer waits in vain, and begins anew.
+      // A message was lost, or arrived before this node was ready. Do not confirm, so that the peer resends
+      // its full list.
       this.known.delete(peer);
       return true;
     }
