@@ -1,34 +1,40 @@
 /**
- * What the protocol core is handed instead of reaching for it: time, chance, and the end of a turn. Real ones are built in
- * the composition root, simulated ones in `compat-tests/sim/`.
+ * The protocol code gets time, randomness and logging only through these interfaces. The server passes real
+ * implementations, and `compat-tests/sim/` passes simulated ones.
  */
 export type TimerHandle = unknown;
 
 export interface Clock {
-  /** Unix ms, whole. */
+  /** Returns the Unix time in whole milliseconds. */
   now(): number;
-  /** ms since some moment, with fractions; goes on evenly when the clock is set. For waiting: deadlines, timeouts. */
+  /**
+   * Returns monotonic time in fractional milliseconds, unaffected by changes of the system clock. Use it for
+   * deadlines and timeouts.
+   */
   elapsed(): number;
-  /** Runs after everything that is ready in this turn of the event loop: the moment to write what has gathered. */
+  /**
+   * Runs a callback after all work that is ready in this turn of the event loop. Use it to flush batched
+   * writes.
+   */
   defer(run: () => void): void;
   setTimer(ms: number, run: () => void): TimerHandle;
   clearTimer(timer: TimerHandle): void;
 }
 
-/** What a node knows about its own process. */
+/** Measurements and liveness signals of the node's own process. */
 export interface Vitals {
-  /** The main thread has ticked. */
+  /** Records that the main thread is still running its ticks. */
   tick(): void;
-  /** Processor time since the start, ms. */
+  /** Returns the CPU time that the process has used since it started, in ms. */
   processorMs(): number;
-  /** Time since the start in which the process was stopped rather than busy, ms. */
+  /** Returns the total time that the process was suspended, as opposed to busy, in ms. */
   stoppedMs(): number;
-  /** Sets the bus addresses that get signs of life while the main thread is in a long task. */
+  /** Sets the bus addresses that receive heartbeats while the main thread is in a long task. */
   pulseTo(addresses: readonly string[]): void;
 }
 
 export interface Random {
-  /** Uniform in [0, 1). */
+  /** Returns a uniform random number in [0, 1). */
   next(): number;
 }
 

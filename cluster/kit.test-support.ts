@@ -1,6 +1,6 @@
 /**
- * The kit for unit tests of every room: a clock, a bus, members, rings and a log. Nothing moves until the test says
- * so. The matching store is `StoreBench`.
+ * The kit for unit tests of every room: a clock, a bus, members, rings and a log. Nothing moves until the
+ * test says so. The matching store is `StoreBench`.
  */
 
 import type { Clock, Log } from './environment.js';
@@ -17,7 +17,7 @@ const LONGEST_BYTES = 1 << 24;
 
 export const QUIET: Log = { info: () => {}, warn: () => {}, error: () => {} };
 
-/** A log whose warnings and errors end up in this list. */
+/** Returns a log that appends its warnings and errors to this list. */
 export function logTo(warnings: string[]): Log {
   const note = (_: object, text: string): void => void warnings.push(text);
   return { ...QUIET, warn: note, error: note };

@@ -1,22 +1,28 @@
 import type { Clock } from './environment.js';
 
-/** So long pieces of long work run in one turn of the event loop, ms; the last of them may take longer. */
+/**
+ * The time budget for slices of long work in one turn of the event loop, in ms. The last slice can overrun
+ * it.
+ */
 const TURN_MS = 8;
 
-/** Long work is done in pieces, of a few milliseconds each. After some of them everything else has its turn. */
+/**
+ * Runs long work in slices of a few milliseconds, and yields to the event loop when a turn's budget is used
+ * up.
+ */
 export class LongWork {
   private readonly waiting: (() => void)[] = [];
   private isRunning = false;
 
   constructor(private readonly clock: Pick<Clock, 'elapsed' | 'defer'>) {}
 
-  /** Runs `piece` in one of the next turns, behind those that wait already. */
+  /** Queues a slice of work for a later turn, behind the slices that are already queued. */
   soon(piece: () => void): void {
     this.waiting.push(piece);
     if (this.waiting.length === 1 && !this.isRunning) this.clock.defer(this.turn);
   }
 
-  /** Visits items in their order, `atOnce` in a piece; few of them at once. */
+  /** Visits the items in order, `atOnce` items per slice. The first slice runs immediately. */
   each<T>(
     items: readonly T[],
     atOnce: number,

@@ -3,10 +3,10 @@ import type { Clock, Log, Random } from './environment.js';
 import type { Topology } from './ring/index.js';
 import type { FrameReader, PeerId, Progress, RequestNumbers, Transport } from './rpc/index.js';
 
-/** What every part of a node works with. */
+/** The dependencies that every part of a node receives. */
 export interface NodeContext {
   readonly store: RecordStore;
-  /** The current topology. It is a new object after each ring change. */
+  /** Returns the current topology. It is a new object after each ring change. */
   readonly topology: () => Topology;
   readonly transport: Transport;
   readonly clock: Clock;
@@ -16,34 +16,41 @@ export interface NodeContext {
   readonly progress: Progress;
 }
 
-/** The time between two ticks of a node, ms. */
+/** The time between two ticks of a node, in ms. */
 export const TICK_MS = 50;
 
 /**
- * A state machine of the protocol beside the coordinator and the replica, such as gossip, handoff or anti-entropy.
- * The node gives it messages, ticks and member events. It sends through its own `NodeContext`.
+ * A protocol state machine such as gossip, handoff or anti-entropy. The node passes it messages, ticks and
+ * membership events, and it sends messages through its own `NodeContext`.
  */
 export interface NodePart {
-  /** The message types that go to its `onMessage`. */
+  /** The message types that the node routes to this part's `onMessage`. */
   readonly messages?: readonly number[];
-  /** The part gets messages and ticks before there is a ring, and hears from nodes outside the ring. */
+  /**
+   * If true, the part also gets messages and ticks before there is a ring, and messages from nodes outside
+   * the ring.
+   */
   readonly beforeRing?: boolean;
-  /** False: the message is garbled; the connection is closed. */
+  /** Handles a message. Returns false if the message is malformed, which closes the connection. */
   onMessage?(type: number, peer: PeerId, body: FrameReader): boolean;
-  /** The cluster has formed, or is known from the disk: from now on there is a topology, and messages come. */
+  /**
+   * Called when the cluster has formed or its ring was loaded from disk. After this call there is a topology,
+   * and messages arrive.
+   */
   formed?(): void;
-  /** The topology has changed. Anything derived from `before` is stale. */
+  /** Called after a ring change. Anything derived from `before` is stale. */
   ringChanged?(topology: Topology, before: Topology): void;
-  /** A member can take requests: it is connected, and messages get through both ways. */
+  /** Called when a member can take requests: it is connected, and messages get through in both directions. */
   peerUp?(peer: PeerId): void;
   peerDown?(peer: PeerId): void;
-  /** The bare connection, which may be up while nothing gets through. The failure detector needs it. */
+  /** Called when a connection opens, even if no messages get through yet. The failure detector uses it. */
   linkUp?(peer: PeerId): void;
   linkDown?(peer: PeerId): void;
   /**
-   * Every `TICK_MS`, or later. `nowMs` is Unix ms, which may be set; `elapsedMs` goes on evenly: for deadlines (see `Clock`).
+   * Called every `TICK_MS`, or later under load. `nowMs` is Unix time, which can jump. `elapsedMs` is
+   * monotonic, so use it for deadlines.
    */
   tick?(nowMs: number, elapsedMs: number): void;
-  /** The part must not plan or send anything after this. */
+  /** Called at shutdown. The part must not schedule or send anything afterwards. */
   stop?(): void;
 }

@@ -1,75 +1,85 @@
 import type { SyncMode } from '../storage/records/index.js';
 import type { Level, Sharding } from './ring/index.js';
 
-/** What the operator decided, as far as replicas are concerned. Functions are asked each time: they may change while it runs. */
+/**
+ * The operator's settings that the cluster code needs. Settings that can change at runtime are functions, to
+ * be called on each use.
+ */
 export interface ClusterSettings {
   readonly replicas: number;
   readonly vnodes: number;
-  /** Of a new cluster. */
+  /** The sharding mode that a newly formed cluster starts in. */
   readonly sharding: Sharding;
-  /** See `setSlotPrefixes`. */
+  /** Patterns of key prefixes that put matching keys into one slot. See `setSlotPrefixes`. */
   readonly slotPrefixes: string;
-  /** Whether other nodes stand in for dead replicas. */
+  /** True if other nodes act as fallbacks for dead replicas (sloppy quorums). */
   readonly sloppy: boolean;
   readonly databases: number;
   readonly rack: string;
-  /** Names the rules by which clients see concurrent versions, for others to compare. */
+  /** Identifies this node's conflict policies, so that other nodes can check that theirs are the same. */
   readonly policies?: string;
-  /** Which version of RingKV this is, for others to show. */
+  /** This node's RingKV version, which other nodes display. */
   readonly release?: string;
-  /** The highest cluster level that this build supports; the simulator plays other builds by it. */
+  /** The highest cluster level that this build supports. The simulator sets it to imitate other releases. */
   readonly supportedLevel?: number | undefined;
-  /** Share of the vnodes, 1 = normal. */
+  /** This node's relative share of the vnodes; 1 is the normal share. */
   readonly weight: number;
   readonly readQuorum: () => Level;
   readonly writeQuorum: () => Level;
-  /** ms */
+  /** How long a request waits while no node makes progress, in ms. */
   readonly requestTimeout: () => number;
-  /** ms */
+  /** The largest tolerated difference between the nodes' clocks, in ms. */
   readonly maxClockDrift: () => number;
-  /** How often a connected peer is heard that has nothing to say, ms. */
+  /** The interval between heartbeats on an idle connection to a peer, in ms. */
   readonly heartbeatInterval: number;
-  /** A task or a disk write that takes longer counts as hung, ms. */
+  /** A task or disk write that takes longer than this counts as hung, in ms. */
   readonly hangTimeout: number;
   readonly phiThreshold: () => number;
-  /** From one round of gossip to the next, ms. */
+  /** The interval between gossip rounds, in ms. */
   readonly gossipInterval: () => number;
-  /** bytes */
+  /** The size of the cache of decoded records, in bytes. */
   readonly cacheSize: () => number;
-  /** bytes */
+  /** The size of the cache of short records in their disk format, in bytes. */
   readonly rowCacheSize: () => number;
   readonly appendfsync: () => SyncMode;
-  /** Writes that wait for the disk before clients are held up, bytes. */
+  /** Clients are throttled when more than this many bytes of writes are waiting for the disk. */
   readonly maxPendingWriteBytes: () => number;
-  /** bytes */
+  /** How many bytes of records are encoded for the disk and replicas in one turn of the event loop. */
   readonly turnWriteBytes: () => number;
-  /** ms; see `healing/grace.ts`. */
+  /** The minimum time that a tombstone is kept, in ms. See `healing/grace.ts`. */
   readonly gcGrace: () => number | 'auto';
-  /** New tombstones a second from which they go as soon as may be; the simulator has few. */
+  /**
+   * The rate of new tombstones per second at which their grace period drops to the minimum. The simulator
+   * lowers it, since it creates few.
+   */
   readonly hurryAt?: number;
-  /** bytes a second */
+  /** The bandwidth limit for delivering hints, in bytes per second. */
   readonly hintThrottle: () => number;
-  /** s */
+  /** How long hints are kept for an absent node, in seconds. */
   readonly hintWindow: () => number;
-  /** bytes */
+  /** The space limit for hints, in bytes. */
   readonly maxHintsBytes: () => number;
   readonly maxSiblings: () => number;
-  /** bytes */
+  /** The space limit for damaged records that are kept for inspection, in bytes. */
   readonly maxQuarantineBytes: () => number;
-  /** s; 0: never by itself */
+  /** The interval between automatic repairs, in seconds; 0 disables them. */
   readonly repairInterval: () => number;
-  /** bytes a second */
+  /** The bandwidth limit for repair, in bytes per second. */
   readonly repairThrottle: () => number;
-  /** bytes a second */
+  /** The bandwidth limit for moving slots between nodes, in bytes per second. */
   readonly streamThrottle: () => number;
-  /** Requests a second for which a node asks to coordinate more slots; 0: never. */
+  /**
+   * A node asks to coordinate more slots if that saves forwarding this many writes per second; 0 disables it.
+   */
   readonly handoverMinWrites: () => number;
-  /** of 100 */
+  /** The share of a busy node's time that rebalancing can use, in percent. */
   readonly streamShare: () => number;
   readonly eviction: EvictionSettings;
 }
 
-/** In Redis's order. Their places are their numbers on the wire: frozen. */
+/**
+ * The eviction policies in Redis's order. Their indexes are sent on the wire, so the order must never change.
+ */
 export const EVICTION_POLICIES = [
   'volatile-lru',
   'volatile-lfu',
@@ -85,13 +95,13 @@ export const EVICTION_POLICIES = [
 
 export type EvictionPolicy = (typeof EVICTION_POLICIES)[number];
 
-/** Redis's settings of these names. They may change while the node runs. */
+/** The eviction settings, named as in Redis. They can change at runtime. */
 export interface EvictionSettings {
-  /** bytes; 0: no bound */
+  /** The size limit that triggers eviction, in bytes; 0 means no limit. */
   readonly maxmemory: number;
   readonly maxmemoryPolicy: EvictionPolicy;
   readonly maxmemorySamples: number;
   readonly lfuLogFactor: number;
-  /** minutes; 0: never */
+  /** The idle time after which a key's LFU counter is decremented, in minutes; 0 disables the decay. */
   readonly lfuDecayTime: number;
 }

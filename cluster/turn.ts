@@ -1,11 +1,14 @@
 import type { Clock } from './environment.js';
 
-/** What leaves at the end of a turn, in this order: each stage feeds the ones behind it. */
+/**
+ * The stages at the end of an event loop turn, in the order in which they run. Each stage produces output for
+ * the later ones.
+ */
 export type Stage = 'commands' | 'disk' | 'peers' | 'clients';
 
 interface Step {
   readonly run: () => void;
-  /** null: it runs in every turn. */
+  /** Returns true if work remains for the next turn. It is null for a callback that runs in every turn. */
   readonly isLeft: (() => boolean) | null;
   isDue: boolean;
 }
@@ -20,8 +23,8 @@ function runDue(steps: readonly Step[]): void {
 }
 
 /**
- * The end of a turn of the event loop: everything that gathered in it leaves together, in one fixed order: commands that may
- * start now, the disk's batch (whose records also go into the peers' frames), one frame per peer, one write per client.
+ * Flushes the work batched in one turn of the event loop, in a fixed order: commands that can start, the disk
+ * batch (whose records also go into the peers' frames), one frame per peer, and one write per client.
  */
 export class Turn {
   private readonly stages: Readonly<Record<Stage, Step[]>> = {
@@ -35,8 +38,8 @@ export class Turn {
   constructor(
     private readonly clock: Clock,
     /**
-     * Runs the rest of the turn after the disk's callbacks that are due: where a batch is in the log at once, the word of it still goes with this
-     * turn's frames and replies.
+     * Runs the rest of the turn after the disk's due callbacks. If a batch reaches the log synchronously, its
+     * acknowledgements then leave with this turn's frames and replies.
      */
     private readonly afterDisk: (run: () => void) => void = (run) => run(),
   ) {}
@@ -46,8 +49,8 @@ export class Turn {
   }
 
   /**
-   * A stage of a part that has nothing to do in most turns. It runs at the end of those in which the function that is returned was called, and of
-   * later ones as long as something `isLeft`.
+   * Adds a callback that runs only on request. Calling the returned function schedules it for the end of this
+   * turn. It also runs in later turns while `isLeft` returns true.
    */
   addOnDemand(stage: Stage, run: () => void, isLeft: () => boolean = () => false): () => void {
     const step = { run, isLeft, isDue: false };
@@ -58,7 +61,7 @@ export class Turn {
     };
   }
 
-  /** Something gathered: the stages run once at the end of this turn. */
+  /** Schedules the stages to run once at the end of this turn. */
   plan(): void {
     if (this.planned) return;
     this.planned = true;
@@ -66,7 +69,7 @@ export class Turn {
   }
 
   private readonly run = (): void => {
-    // What gathers behind its own stage plans the next turn.
+    // Clear the flag first, so that work added after its stage has run schedules another turn.
     this.planned = false;
     runDue(this.stages.commands);
     runDue(this.stages.disk);

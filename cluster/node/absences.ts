@@ -1,15 +1,18 @@
 import type { Vitals } from '../environment.js';
 import type { Topology } from '../ring/index.js';
 
-/** After a pause of this length others may have taken the node for dead, ms. Suspicion takes well longer. */
+/**
+ * After the main thread pauses this long, in ms, the node assumes that peers might have marked it as down.
+ * Actual failure detection takes much longer.
+ */
 const ABSENCE_MS = 400;
 
 /**
- * Notices that the main thread was away. Other nodes may have coordinated meanwhile, so this node must verify again
- * that its records are the newest.
+ * Detects pauses of the main thread. Other nodes might have coordinated writes during a pause, so this node
+ * must then verify again that its records are the newest.
  */
 export class Absences {
-  /** When the node was last seen running, by `Clock.elapsed`. */
+  /** When the main thread was last seen running, on the scale of `Clock.elapsed`. */
   private awakeAt = 0;
   private stoppedAtTick = 0;
   private longTasks = 0;
@@ -20,8 +23,9 @@ export class Absences {
   ) {}
 
   /**
-   * `Topology.membershipVersion` without the rises for long tasks. Registers go by it: ballots fence them, and
-   * verifying the keys of a large step is a long task itself, so it would begin again for ever.
+   * `Topology.membershipVersion` without the increments caused by long tasks. Registers use it because
+   * ballots already fence them. Verifying the keys of a large step is itself a long task, so it would
+   * otherwise restart forever.
    */
   get leaseVersion(): number {
     return this.topology().membershipVersion - this.longTasks;

@@ -54,7 +54,7 @@ import type { NodeInputs } from './node-inputs.js';
 import { ownMembership, RingParts } from './ring-parts.js';
 import { writeFacts } from './saved-facts.js';
 
-/** Makes and joins one node's protocol parts, for the server and for the simulator alike. */
+/** Creates and connects the protocol parts of one node. The server and the simulator both use it. */
 export class Assembly {
   readonly records: LocalStore;
   readonly store: RecordStore;
@@ -416,12 +416,12 @@ export class Assembly {
   }
 
   /**
-   * Starts talking to peers. `forwarded` runs a command that another node sent here; `answered` handles questions for
-   * the server.
+   * Starts communication with peers. `forwarded` runs a command that another node sent here, and `answered`
+   * handles the queries that belong to the server.
    */
   start(
     forwarded: CallHandlers['forwarded'],
-    /** Returns true if it takes the question. */
+    /** Handles a peer's query. Returns false if the query is of a kind that it does not handle. */
     answered: (question: number, payload: string, reply: (answer: string) => void) => boolean = () => false,
   ): void {
     this.node.start({
@@ -440,7 +440,10 @@ export class Assembly {
     this.sweeper.start(this.inputs.saved.flushing);
   }
 
-  /** Before `stop`, when there is time: see `Node.retire`. */
+  /**
+   * Tells the peers to stop sending requests, and waits for the open ones. Call it before `stop` in a
+   * graceful shutdown.
+   */
   retire(done: () => void): void {
     this.node.retire(done);
   }
@@ -450,11 +453,14 @@ export class Assembly {
     this.sweeper.stop();
   }
 
-  /** The last step of a clean stop: waits for all writes, takes no more, and saves the clock and the summaries. */
+  /**
+   * Finishes a clean shutdown: refuses new writes, waits for pending ones, and saves the clock, key counts
+   * and Merkle trees.
+   */
   saveFacts(done: Done): void {
     this.store.seal(() => {
-      // The summaries are inexact after a damaged row, which may read correctly next time, or a failed write, which
-      // may be on the disk after all.
+      // Save the key counts and Merkle trees only if they are exact. A damaged row might read correctly next
+      // time, and a failed write might be on disk after all.
       const isExact =
         this.records.recounter.exact &&
         this.damaged.counters.found === 0 &&

@@ -3,7 +3,10 @@ import type { NodeContext, NodePart } from '../node-part.js';
 import { DEFAULT, type Level, QUORUM, servesLevel } from '../ring/index.js';
 import type { ClusterSettings } from '../settings.js';
 
-/** A node reports that it cannot serve only after this time, so that probes pass over a failover, ms. */
+/**
+ * A node reports itself out of service only after being unable to serve for this long, in ms, so that health
+ * probes ignore a failover.
+ */
 const GRACE_MS = 2000;
 
 interface Levels {
@@ -20,11 +23,16 @@ interface AvailabilityParts {
   readonly voteRecovery: { readonly complete: boolean };
 }
 
-/** Knows which members cannot vote, and whether this node can serve its clients. Probes and the Sentinel port ask it. */
+/**
+ * Tracks which members cannot vote, and whether this node can serve its clients. Health probes and the
+ * Sentinel port use it.
+ */
 export class Availability implements NodePart {
-  /** When this node could last serve its default levels, by `Clock.elapsed`. */
+  /**
+   * When this node was last able to serve at its default consistency levels, on the scale of `Clock.elapsed`.
+   */
   private servedMs = Number.NEGATIVE_INFINITY;
-  /** The answers of `servesLevel` for one `membershipVersion`. */
+  /** Caches the results of `servesLevel` until the `membershipVersion` changes. */
   private readonly served = new Map<Level, boolean>();
   private version = 0;
 
@@ -37,7 +45,7 @@ export class Availability implements NodePart {
     membership.lacks = this.ownLack;
   }
 
-  /** Whether requests at these levels can succeed at this moment. */
+  /** Returns true if requests at these consistency levels can currently succeed. */
   serves({ readLevel, writeLevel }: Levels = DEFAULTS): boolean {
     const { readQuorum, writeQuorum } = this.settings;
     return (
@@ -47,17 +55,23 @@ export class Availability implements NodePart {
     );
   }
 
-  /** Whether another node may serve where this one cannot. If a level above a majority fails here, it fails everywhere. */
+  /**
+   * True if this node can serve neither its default levels nor a majority, so another node might do better. A
+   * level above a majority that fails here fails on every node.
+   */
   get isCutOff(): boolean {
     return !this.serves() && !this.serves(MAJORITIES);
   }
 
-  /** How long the node has been unable to serve its default levels, ms. Infinite if it has never served. */
+  /**
+   * How long the node has been unable to serve its default consistency levels, in ms. It is infinite if the
+   * node has never served.
+   */
   get outageMs(): number {
     return this.serves() ? 0 : this.context.clock.elapsed() - this.servedMs;
   }
 
-  /** Whether a client with these levels should go to another node. */
+  /** Returns true if a client that uses these consistency levels should switch to another node. */
   isOutOfService(levels: Levels = DEFAULTS): boolean {
     return this.outageMs >= GRACE_MS && !this.serves(levels);
   }
@@ -89,7 +103,10 @@ export class Availability implements NodePart {
     return filling.isFilling && !this.membership.isFounding ? 'data' : 'votes';
   }
 
-  /** Greetings tell what a disk lacks, so a peer's first answer is never taken for that of a full one. */
+  /**
+   * Updates which members lack their votes or data. Members report that in their greeting, so it is known
+   * before their first reply could be trusted by mistake.
+   */
   private countVoters(): void {
     const { members } = this.parts.node;
     const topology = this.context.topology();

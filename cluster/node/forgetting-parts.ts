@@ -14,7 +14,10 @@ interface OtherParts {
   readonly filling: Filling;
 }
 
-/** The parts that forget tombstones, and that deal with data folders which are older than what others have seen. */
+/**
+ * Builds the parts that purge tombstones, and those that detect a data folder older than the state that peers
+ * have seen.
+ */
 export class ForgettingParts {
   readonly collector: TombstoneCollector;
   private isOutlived = false;
@@ -48,7 +51,7 @@ export class ForgettingParts {
     filling.onAllLost = () => witness.allLost();
   }
 
-  /** Notes on the disk that it is an old one, and has the process start again. */
+  /** Records on disk that this data folder is outdated, and then asks the process to restart. */
   outlived(by: Outlived): void {
     const { engine, log, outlived } = this.inputs;
     const { folderMarks } = this.others.records;

@@ -1,4 +1,4 @@
-// One node: its parts, how they are made and joined, and what it keeps about itself between starts.
+// Builds a node from its parts, and stores the state that it keeps about itself between starts.
 
 export { Assembly } from './assembly.js';
 export type { Availability } from './availability.js';

@@ -22,20 +22,25 @@ import {
 } from '../versions/index.js';
 import type { NodeInputs } from './node-inputs.js';
 
-/** What the store tells and asks other parts of the node. */
+/** The callbacks through which the store notifies and queries other parts of the node. */
 interface StoreEvents {
-  /** A record will expire at this time. */
+  /** Called with the expiry time of a stored record. */
   readonly expires: (expireAt: number) => void;
-  /** The scan that counts the records has failed. */
+  /** Called if the scan that counts the records fails. */
   readonly unreadable: (error: Error) => void;
-  /** The node has no peers, and no proposals that a former cluster has left. */
+  /** Returns true if the node has no peers and no proposals left over from a former cluster. */
   readonly isAlone: () => boolean;
-  /** See `RecordStoreOptions`. */
+  /**
+   * Returns true if long strings can be stored in chunks, which requires that all peers understand that
+   * format.
+   */
   readonly mayChunk: () => boolean;
   readonly isWatched: (key: string) => boolean;
 }
 
-/** This node's record store with its counts and Merkle trees, and the clock and writer names for new versions. */
+/**
+ * This node's record store with its counts and Merkle trees, and the clock and writer names for new versions.
+ */
 export class LocalStore {
   readonly writers = new WriterTable();
   readonly counts = new LiveCounts(SLOTS, this.writers);
@@ -104,18 +109,24 @@ export class LocalStore {
     this.forkRows.tick();
   }
 
-  /** Tombstones up to this reading may have been forgotten, also by the clock that is furthest ahead of ours. */
+  /**
+   * Returns the timestamp up to which tombstones may have been purged, on this node or on a peer whose clock
+   * is as far ahead as allowed.
+   */
   readonly forgottenUpTo = (): number =>
     Math.max(this.folderMarks.upTo, this.hlc.furthest(this.inputs.clock.now() - this.grace.longMs));
 
-  /** On a node that is alone a tombstone has nothing to hold down. */
+  /**
+   * Returns true if a deleted key needs no tombstone. That can be so on a node without peers, where no other
+   * replica can bring the key back.
+   */
   private forgetsAtOnce({ key }: RecordEntry): boolean {
     if (!this.events.isAlone() || !this.grace.isShort || this.events.isWatched(key)) return false;
     this.folderMarks.forgetsAlone();
     return true;
   }
 
-  /** The disk has lost versions that this node made. */
+  /** Records that the disk has lost versions that this node created. */
   readonly lostSome = (): void => {
     if (this.own.lostSome()) this.inputs.lostSome();
   };

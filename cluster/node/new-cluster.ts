@@ -1,4 +1,5 @@
-// Turns the folder of a stopped member into that of a cluster of its own, as etcd's `--force-new-cluster` does.
+// Turns the data folder of a stopped member into a new single-node cluster, as etcd's `--force-new-cluster`
+// does.
 import type { Done, StorageEngine } from '../../storage/engine/index.js';
 import { jsonRow } from '../../storage/records/index.js';
 import { MEMORY_ROW, WHOLE } from '../consensus/index.js';
@@ -12,11 +13,14 @@ export interface Survivor {
   readonly ring: SavedRing;
   readonly self: Member;
   readonly others: readonly Member[];
-  /** The number of slots of which it has no complete copy. */
+  /** The number of slots of which the surviving node has no complete copy. */
   readonly missingSlots: number;
 }
 
-/** undefined if the node is no member of a cluster with others. */
+/**
+ * Describes the node's place in its saved ring. Returns undefined if it is not a member of a cluster with
+ * other nodes.
+ */
 export function survivorOf(facts: SavedFacts, nodeId: string): Survivor | undefined {
   if (facts.ring === undefined) return undefined;
   const { members, ring, shape } = facts.ring;
@@ -31,8 +35,9 @@ export function survivorOf(facts: SavedFacts, nodeId: string): Survivor | undefi
 }
 
 /**
- * Writes a ring with the survivor alone, in one synced batch. The cluster gets a new name, so that it and the former
- * members refuse each other. Pending proposals stay: they may have been acknowledged, and the node adopts them.
+ * Writes a ring that contains only the survivor, in one synced batch. The cluster gets a new name, so that it
+ * and the former members refuse each other. Pending proposals are kept and later adopted, because they may
+ * have been acknowledged.
  */
 export function writeNewCluster(engine: StorageEngine, survivor: Survivor, name: string, done: Done): void {
   const { self, facts } = survivor;
@@ -47,7 +52,8 @@ export function writeNewCluster(engine: StorageEngine, survivor: Survivor, name:
   batch.put(MEMBERS_ROW, jsonRow(saved));
   batch.put(RING_VOTES_ROW, NO_VOTES_YET);
   batch.put(MEMORY_ROW, WHOLE);
-  // An old folder would wait for ever for peers to tell it which keys were deleted.
+  // Clear the marks. Otherwise an outdated folder would wait forever for peers to tell it which keys were
+  // deleted.
   if (facts.folderMarks !== undefined) batch.put(MARKS_ROW, jsonRow({ ...facts.folderMarks, marks: {} }));
   batch.write(true, done);
 }

@@ -9,8 +9,8 @@ import type { Turn } from '../turn.js';
 import type { SavedFacts } from './saved-facts.js';
 
 /**
- * Everything that a node is built from. The server hands in real things (`server/assembly.ts`), the simulator
- * simulated ones.
+ * The dependencies that a node is built from. The server passes real ones (`server/assembly.ts`), and the
+ * simulator passes simulated ones.
  */
 export interface NodeInputs {
   readonly settings: ClusterSettings;
@@ -21,44 +21,55 @@ export interface NodeInputs {
   readonly log: Log;
   readonly turn: Turn;
   readonly vitals: Vitals;
-  /** The share of time since the last call, 0 to 1, in which this node or a process that it waits for was busy. */
+  /**
+   * Returns the fraction of time since the last call, from 0 to 1, in which this node or a process that it
+   * waits for was busy.
+   */
   readonly busy: () => number;
-  /** 32 hex digits. */
+  /** The node's id, as 32 hex digits. */
   readonly nodeId: string;
   readonly incarnation: number;
-  /** Which start of the data folder this is. */
+  /** The sequence number of this start of the data folder. */
   readonly startNumber: number;
-  /** Requests are numbered from here on: see `CoordinatorOptions`. */
+  /** The number at which this process begins to number its requests. See `CoordinatorOptions`. */
   readonly firstRequest: number;
   readonly seeds: readonly string[];
   /** This node's bus address, used if no seed turns out to be this node. */
   readonly busAddress: string;
-  /** The operator set `busAddress`, so seeds must name this node by it. */
+  /**
+   * True if the operator set `busAddress` explicitly, so the seed list must name this node by that address.
+   */
   readonly isNamed?: boolean;
   readonly clientAddress: () => string;
-  /** The other ports that clients may be told of. */
+  /** Returns the TLS and Sentinel ports that this node advertises to clients. */
   readonly ports?: () => Pick<MemberFacts, 'tlsPort' | 'sentinel'>;
   readonly saved: SavedFacts;
   /**
-   * Peers have seen a later start of this node than its data folder knows. The node must stop, and restart with a
-   * still later start number and a higher incarnation.
+   * Called when peers have seen a later start of this node than its data folder records. The node must
+   * restart with an even later start number and a higher incarnation.
    */
   readonly outlived: (by: Outlived) => void;
   /**
-   * This node was removed from the ring and must stop. `left`: it was up during the removal and has handed over its
-   * data.
+   * Called when this node was removed from the ring and must stop. `left` is true if it was up during the
+   * removal and has handed over its data.
    */
   readonly removed: (left: boolean) => void;
-  /** The member that this node replaces if its folder is empty; '' for none. */
+  /** The member that this node replaces if its data folder is empty, or an empty string for none. */
   readonly replaces: string;
   /**
-   * The disk has lost versions that this node made. The next start must take a higher incarnation, even after a clean
-   * stop.
+   * Called when the disk has lost versions that this node created. The next start must use a higher
+   * incarnation, even after a clean shutdown.
    */
   readonly lostSome: () => void;
-  /** See `GroupCommitOptions`. */
+  /**
+   * Durably records the data folder's new format before the first rows in that format are written. See
+   * `GroupCommitOptions`.
+   */
   readonly markPaged?: (format: BodyFormat, done: Done) => void;
-  /** See `Greeting.loads`. */
+  /**
+   * Returns true if the data folder is new and contains Redis files that are not loaded yet. See
+   * `Greeting.loads`.
+   */
   readonly hasFilesToLoad?: () => boolean;
   readonly shownByPolicy?: ShownByPolicy;
 }

@@ -49,7 +49,9 @@ interface NodeOptions extends CoordinatorOptions, Pick<ClusterSettings, OwnSetti
   readonly savedStarts: SavedStarts | undefined;
   readonly clocks: ClockGuard;
   readonly marks: FolderMarks;
-  /** See `MemberEvents`. */
+  /**
+   * Called when peers have seen a later start of this node than its data folder records. See `MemberEvents`.
+   */
   readonly outlived: (by: Outlived) => void;
   readonly removed: (left: boolean) => void;
   readonly sawEpoch: (peer: PeerId, epoch: number) => void;
@@ -57,19 +59,19 @@ interface NodeOptions extends CoordinatorOptions, Pick<ClusterSettings, OwnSetti
 
 const NOTHING = (): void => {};
 
-/** A linearizable request that this replica cannot lead is declined after this time, ms. */
+/** The delay before this replica declines a linearizable request that it cannot lead, in ms. */
 const DECLINE_AFTER_MS = 20;
 const NOT_REPLICA = 'NOQUORUM the write was sent to a node that does not hold its key; it was not applied';
 
 /**
- * How long a node waits to become the coordinator of a forwarded request, ms. Noticing a lost connection takes a
- * fraction of it.
+ * How long a node waits to become the coordinator of a forwarded request before declining it, in ms. Noticing
+ * a lost connection takes a fraction of this time.
  */
 const TAKE_PATIENCE_MS = 100;
 
 /**
- * The driver: it owns the timers, hands each message to its part, and flushes at the end of each turn. It decides
- * nothing itself.
+ * Drives the parts of a node: it owns the timers, routes each message to its part, and flushes output at the
+ * end of each turn. It makes no protocol decisions itself.
  */
 export class Node {
   readonly coordinator: Coordinator;
@@ -87,9 +89,11 @@ export class Node {
   private readonly partOf: (NodePart | undefined)[] = [];
   private timer: unknown;
   private lookTimer: unknown;
-  /** The node is about to end, and must begin nothing. */
+  /** True once the node is shutting down. No new work may start after that. */
   stopped = false;
-  /** The error line with which every request is refused, whatever the load; or null. */
+  /**
+   * Returns the error reply with which all requests are currently refused, or null if requests are accepted.
+   */
   objection: () => string | null = () => null;
   private isRemoved = false;
   readonly absences: Absences;
@@ -155,13 +159,13 @@ export class Node {
     turn.addStage('peers', () => transport.flush());
   }
 
-  /** Before `start`. */
+  /** Registers a part to receive messages, ticks and membership events. Call it before `start`. */
   addPart(part: NodePart): void {
     this.parts.push(part);
     for (const type of part.messages ?? []) this.partOf[type] = part;
   }
 
-  /** Starts talking. The node serves once it is `ready`. */
+  /** Starts communication with peers. The node serves requests once it is `ready`. */
   start(services: CallHandlers): void {
     this.calls.serve(services);
     this.context.transport.attach({
@@ -174,7 +178,10 @@ export class Node {
     this.tick();
   }
 
-  /** Tells the peers to send no more requests. Calls `done` when their open requests are answered, or after a while. */
+  /**
+   * Tells the peers to send no more requests. Calls `done` when their open requests are answered, or after a
+   * timeout.
+   */
   retire(done: () => void): void {
     if (!this.ready || this.topology.peers.length === 0) return done();
     this.members.retire();
@@ -204,12 +211,12 @@ export class Node {
     return this.topologyNow !== undefined && !this.isRemoved;
   }
 
-  /** The node is restarting and will be ready in a moment: see `Members.start`. */
+  /** True while the node is restarting and will be ready shortly. See `Members.start`. */
   get settling(): boolean {
     return this.members.settling;
   }
 
-  /** Seeds that have not been reached; clients are told while the cluster is forming. */
+  /** The seeds that this node has not reached yet. Clients see them while the cluster is forming. */
   get missing(): readonly string[] {
     return this.members.missing;
   }
@@ -219,43 +226,50 @@ export class Node {
     return this.topologyNow;
   }
 
-  /** The error line that refuses a request which arrived at `elapsedMs`, before anything is done; or null. */
+  /**
+   * Returns the error reply for a request that arrived at `elapsedMs` if it must be refused before it starts,
+   * and null otherwise.
+   */
   refusal(elapsedMs: number): string | null {
-    // After a pause, requests that arrived meanwhile are read before the next tick.
+    // Check for a process pause here, because requests that arrived during it are read before the next tick.
     this.absences.notice(elapsedMs);
     return this.objection();
   }
 
   /**
-   * Begins a forwarded request, unless its sender has given up. A node that is neither a
-   * replica of the keys nor becomes their fallback declines, so that another node can take the request. A fallback
-   * never takes a linearizable request.
+   * Starts a forwarded request unless its sender has given up. A node that is neither a replica of the keys
+   * nor becomes their fallback declines, so that another node can take the request. A fallback never takes a
+   * linearizable request.
    */
   takeForwarded(request: Request, call: IncomingCall, begin: () => void): void {
     const decline = (): void => call.decline();
     request.deadline = call.deadline;
     request.incoming = call;
     const now = this.context.clock.elapsed();
-    // The deadline may have passed only because this process was stopped. The sender knows whether there is time left.
+    // Hand an expired request back to the sender. The deadline may have passed only because this process was
+    // suspended, and the sender knows whether time is left.
     if (call.deadline <= now && call.deadline <= this.progress.cutoff())
       return call.step === undefined ? decline() : call.reply(OUT_OF_TURN);
     const refusal = this.refusal(now);
-    // A refusal would not tell the sender what came of an earlier try.
+    // Decline a retry instead of failing it, because an error would not tell the sender whether an earlier
+    // attempt was applied.
     if (refusal !== null) return call.step?.isRetry ? decline() : request.finish(Failure.parse(refusal));
-    // Decline after a delay: when no replica can lead, the sender asks them all in turn.
+    // Delay the decline. When no replica can lead, the sender tries them all in turn, and would otherwise
+    // spin.
     if (request.serial)
       request.moved = (bounce = DECLINED) =>
         void this.context.clock.setTimer(DECLINE_AFTER_MS, () => call.reply(bounce));
     request.step = call.step && { id: call.step, replay: call.reply, finished: NOTHING };
     if (this.mayCoordinate(request)) return begin();
-    // The sender may have seen a replica die that still looks alive here, and have chosen this node as its fallback.
+    // Wait for a topology change. The sender may have chosen this node as the fallback for a dead replica
+    // that still looks alive here.
     const waiter: TopologyWaiter = {
       slot: null,
       deadline: now + TAKE_PATIENCE_MS,
       again: () => (this.mayCoordinate(request) ? begin() : decline()),
       giveUp: decline,
     };
-    // If it were declined, the request would come back at once.
+    // If the request cannot wait, fail it. A declined request would come straight back.
     if (!this.forwarder.hold(waiter)) request.finish(Failure.parse(NOT_REPLICA));
   }
 
@@ -268,7 +282,7 @@ export class Node {
     return true;
   }
 
-  /** Asks a peer about the whole keyspace. */
+  /** Sends a query to a peer, and passes the answer to `done`. */
   query(peer: PeerId, kind: number, payload: string, done: CallDone): void {
     this.calls.query(peer, kind, payload, done);
   }
@@ -341,8 +355,8 @@ export class Node {
   }
 
   /**
-   * A node gets no requests before it says that it serves. It does get the records of its slots, and their senders
-   * wait for an acknowledgement.
+   * Discards a message that this node cannot process yet. Peers send no requests before a node serves, but
+   * they do replicate writes to it and wait for a reply, so those are declined explicitly.
    */
   private decline(peer: PeerId, type: number, body: FrameReader): boolean {
     return type === Message.WriteEnd ? this.replica.declineGroup(peer, body) : true;
@@ -364,12 +378,13 @@ export class Node {
   }
 
   private removed(left: boolean): void {
-    // A node that leaves keeps serving until it stops, so that its clients' open requests are answered.
+    // A node that leaves gracefully keeps serving until it stops, so that its clients' open requests are
+    // answered.
     this.isRemoved = !left;
     this.options.removed(left);
   }
 
-  /** Switches to a new ring. Members that are not in it count as gone. */
+  /** Switches to a new ring. Members that are missing from it are treated as down. */
   private ringChanged(topology: Topology): void {
     const before = this.topology;
     this.topologyNow = topology;
@@ -393,15 +408,18 @@ export class Node {
     this.calls.linkDown(peer);
   }
 
-  /** A stopping member still answers the requests that it has. */
+  /**
+   * Applies the flags in a member's greeting. A stopping member gets no new requests, but still answers those
+   * that it has.
+   */
   private memberSays(peer: PeerId, { stopping, preferred }: Pick<Greeting, 'stopping' | 'preferred'>): void {
     if (stopping) this.topology.setAlive(peer, false);
     if (this.topology.setPreferred(peer, preferred === true) || stopping) this.forwarder.changed();
   }
 
   /**
-   * Sets whether a member can take requests. Nothing waits for a member that cannot, but its messages stay valid
-   * while its connection is up.
+   * Sets whether a member can take requests. Requests stop waiting for a member that cannot, but its messages
+   * are still processed while its connection is up.
    */
   setUsable(peer: PeerId, usable: boolean): void {
     if (usable && this.members.isStopping(peer)) return;

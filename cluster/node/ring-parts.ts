@@ -15,15 +15,19 @@ import { inModeAlone } from '../ring/index.js';
 import type { Node } from './node.js';
 import type { NodeInputs } from './node-inputs.js';
 
-/** The identity with which this node greets others, and the seeds and ring that it starts from. */
+/**
+ * Builds this node's membership state: the identity in its greetings, its seeds, and the ring that it starts
+ * from.
+ */
 export function ownMembership(inputs: NodeInputs, marks: FolderMarks): Membership {
   const { settings, nodeId, incarnation, startNumber, clock, clientAddress, random, saved } = inputs;
   const { replicas, vnodes, databases, slotPrefixes, rack, weight, sloppy } = settings;
-  // Without prefixes the field is left out.
+  // Omit the `slot-prefixes` field from greetings if no prefixes are set.
   const prefixes: Record<string, string> = slotPrefixes === '' ? {} : { 'slot-prefixes': slotPrefixes };
   const boot = Math.floor(random.next() * 2 ** 48);
   const sharding = settings.sharding !== 'yes' ? settings.sharding : undefined;
-  // Proposals that a shrunken cluster left undecided must be settled in the mode in which they were made.
+  // Keep the sharding mode while undecided proposals remain from a larger cluster. They must be settled in
+  // the mode in which they were made.
   const mayChangeMode = saved.ring !== undefined && saved.registers.proposals.length === 0;
   return new Membership(
     () => ({
@@ -51,7 +55,7 @@ export function ownMembership(inputs: NodeInputs, marks: FolderMarks): Membershi
   );
 }
 
-/** The parts that decide ring changes and drive them to their end. */
+/** Builds the parts that decide ring changes and drive them to completion. */
 export class RingParts {
   readonly register: RingRegister;
   readonly control: RingControl;
@@ -59,7 +63,7 @@ export class RingParts {
   readonly autoSharding: AutoSharding;
   readonly joining: RingJoining;
   readonly driver: RingDriver;
-  /** Their voters are the ring's members. */
+  /** The ACL users. They are built here because the ring's members vote on them. */
   readonly users: VotedFact;
 
   constructor(
@@ -118,7 +122,8 @@ export class RingParts {
       memberAt: (peer) => members.strangerAt(peer),
       tell: (peer) => this.register.sawEpoch(peer, 0),
     });
-    // A restored folder repeats start numbers.
+    // Include the first request number to make the proposer unique, because a restored folder repeats start
+    // numbers.
     const proposer = `${nodeId}.${startNumber}.${firstRequest}`;
     const isConnected = (peer: number): boolean => context.transport.isUp(peer);
     const isJoining = (): boolean => members.hosts.length > 0;

@@ -29,14 +29,18 @@ const CLOCK_ROW = metaKey('clock');
 const ABANDONED_ROW = metaKey('abandoned clock');
 const COUNTS_ROW = metaKey('counts');
 const TREES_ROW = metaKey('trees');
-/** Of the keys there can be on the disk, behind the checksums of the summaries it belongs to: versions of before leave it as it is. */
+/**
+ * The row with the summary of which keys can be on disk. It starts with the checksums of the counts and trees
+ * that it belongs to, because older releases update those and leave this row stale.
+ */
 const KEYS_ROW = metaKey('keys');
 
 const CLOCK_BYTES = 8;
 
 /**
- * The last reading of the hybrid clock is lost, which is known to the disk now: after a clean stop too the node must go on under a new
- * incarnation, or with a clock set back it could make the same dot twice.
+ * Reports that the saved reading of the hybrid clock was corrupt and has been deleted. The node must use a
+ * new incarnation even after a clean shutdown. Otherwise a clock that was set back could produce the same dot
+ * twice.
  */
 export class LostClock extends DamagedRow {
   constructor() {
@@ -44,34 +48,47 @@ export class LostClock extends DamagedRow {
   }
 }
 
-/** What a node kept about itself over its last stop. */
+/** The state about itself that a node reads from disk at startup. */
 export interface SavedFacts {
   readonly clock: number;
-  /** See `HybridClock.abandoned`. */
+  /**
+   * The highest reading of the hybrid clock before it was last reset to an earlier time. See
+   * `HybridClock.abandoned`.
+   */
   readonly abandoned: number;
   readonly marks: readonly number[] | undefined;
-  /** Databases whose flushed records were not all deleted yet. */
+  /** The databases whose flushed records are not all deleted yet. */
   readonly flushing: readonly number[];
   readonly ring: SavedRing | undefined;
-  /** undefined: this disk has never been voted with. */
+  /** The node's votes on the next ring, or undefined if the disk has no record of votes. */
   readonly ringVotes: Votes | undefined;
-  /** undefined: none were met, or the row is damaged: they are learned anew. */
+  /**
+   * The starts of peers that this node has seen. It is undefined if the row is missing or damaged, and they
+   * are then learned again.
+   */
   readonly starts: SavedStarts | undefined;
-  /** undefined: there are none, or the row is damaged: then peers take the folder for an old one. */
+  /**
+   * The marks by which peers tell whether this data folder is up to date. It is undefined if the row is
+   * missing or damaged, and peers then treat the folder as outdated.
+   */
   readonly folderMarks: SavedMarks | undefined;
   readonly registers: SavedRegisters;
-  /** None if the row is damaged: the other members tell them again. */
+  /**
+   * The recorded cross-slot uses. The list is empty if the row is damaged, and the other members then report
+   * them again.
+   */
   readonly crossSlot: readonly CrossSlotUse[];
   readonly users: SavedVoted;
-  /** See `Scrub`. */
+  /** True if the disk may have lost rows, so large values must be checked for missing pages. See `Scrub`. */
   readonly isScrubDue: boolean;
-  /** Only after a clean stop. */
+  /** The saved key counts and Merkle trees. They exist only after a clean shutdown. */
   readonly summaries: SavedSummaries | undefined;
 }
 
 /**
- * Reads them at the start. The summaries are taken out: they are true only after a clean stop. A flush mark without a checksum that is above
- * `latestMark`, a reading of the hybrid clock, is not believed.
+ * Reads the node's saved state at startup. It deletes the saved key counts and Merkle trees, which are valid
+ * only right after a clean shutdown. It fails if a flush mark has no checksum and is above `latestMark`, a
+ * hybrid clock reading.
  */
 export function readFacts(
   engine: StorageEngine,
@@ -139,7 +156,7 @@ export function readFacts(
       } catch (damage) {
         return done(damage as Error, undefined);
       }
-      // On a disk from before they were checked they are not.
+      // Rewrite the flush marks with a checksum, since older releases stored them without one.
       if (facts.marks !== undefined) batch.put(FLUSH_ROW, jsonRow(facts.marks));
       batch.write(false, (failure) => done(failure, failure === null ? facts : undefined));
     };
@@ -147,8 +164,9 @@ export function readFacts(
 }
 
 /**
- * The disk has lost nobody knows what: the summaries vouch for rows that are gone, and votes may be. The next start, which has to be under a new
- * incarnation, finds a disk like one that was set back to a backup, and makes up for it. Synced.
+ * Prepares for a restart after the disk has lost unknown data. It deletes the key counts and Merkle trees,
+ * and marks the votes as lost, with a synced write. The next start must use a new incarnation, and recovers
+ * as it would from a restored backup.
  */
 export function forgetFacts(engine: StorageEngine, done: Done): void {
   const batch = engine.batch();
@@ -158,7 +176,10 @@ export function forgetFacts(engine: StorageEngine, done: Done): void {
   batch.write(false, (error) => (error === null ? forgetMemory(engine, done) : done(error)));
 }
 
-/** Before a clean stop: the clock, and the summaries when they are true. Synced. */
+/**
+ * Saves the hybrid clock, and the key counts and Merkle trees if given, before a clean shutdown. The write is
+ * synced.
+ */
 export function writeFacts(
   engine: StorageEngine,
   { latest, abandoned }: Pick<HybridClock, 'latest' | 'abandoned'>,
@@ -179,25 +200,36 @@ export function writeFacts(
   batch.write(true, done);
 }
 
-/** The checksums of both: the same trees are those of the same records. */
+/**
+ * Returns the checksums of the key counts and the Merkle trees, which together identify the set of records.
+ */
 function sumOf({ counts, trees }: SavedSummaries): Buffer {
   return Buffer.concat([counts, trees].map((row) => checked(row).subarray(0, 4)));
 }
 
-/** undefined: it is damaged, or from before other records were written. */
+/**
+ * Extracts the saved key summary. Returns undefined if the row is damaged or belongs to other counts and
+ * trees.
+ */
 function keysOf(summaries: SavedSummaries, row: Buffer): Buffer | undefined {
   const body = uncheckedBody(row);
   const sum = sumOf(summaries);
   return body?.subarray(0, sum.length).equals(sum) === true ? body.subarray(sum.length) : undefined;
 }
 
-/** undefined: it is damaged. From before it was checked it has only the reading. */
+/**
+ * Parses the saved clock reading. Returns undefined if the row is damaged. Rows from older releases have no
+ * checksum.
+ */
 function readClock(row: Buffer): number | undefined {
   const reading = row.length === CLOCK_BYTES ? row : uncheckedBody(row);
   return reading?.length === CLOCK_BYTES ? reading.readDoubleBE(0) : undefined;
 }
 
-/** Peers know the marks too, but not before they are met, and until then what was flushed would be seen again. */
+/**
+ * Parses the flush marks, and throws if they are damaged. The node cannot start without them, because flushed
+ * keys would reappear until a peer sent the marks.
+ */
 function readMarks(row: Buffer, latest: number): readonly number[] {
   const marks = parseJsonRow(row);
   if (!Array.isArray(marks) || !marks.every((mark) => Number.isSafeInteger(mark) && mark >= 0))

@@ -6,7 +6,10 @@ const under = (folder: string, names: string): string[] =>
     .split(/\s+/)
     .map((name) => `${folder}/${name}`);
 
-/** The rooms, and the files that lie between them, from the inner to the outer: each may import only those before it. */
+/**
+ * The rooms (module folders) and the files between them, from the innermost to the outermost. Each can import
+ * only those listed before it.
+ */
 export const ROOMS: readonly string[] = [
   ...under('storage', 'buffer-latin1.d.ts values/ engine/ folder/ records/ indexes/'),
   ...under(
@@ -27,30 +30,34 @@ export const ROOMS: readonly string[] = [
   ),
 ];
 
-/** Imports that pass by a room's face, since a face loads all that it shows. So does `await import`, which is there to load little. */
+/**
+ * The imports that can bypass a room's `index.ts` (its face), because importing the face loads the whole
+ * room. `await import` can also bypass it, since its purpose is to load little.
+ */
 const PAST_THE_FACE: readonly (readonly [from: RegExp, to: RegExp])[] = [
-  // Browsers fetch each file that the page imports, the ring's too, and cannot run what needs Node.js.
+  // Browsers fetch every file that the page imports, including the ring's, and cannot run code that needs
+  // Node.js.
   [/^server\/(page|cli\/plan)\//, /./],
   [/^cluster\/ring\/[^/]*$/, /^storage\/values\/(slots|writers)\.ts$/],
-  // Probes run `ringkv health` every few seconds: it loads no server.
+  // Probes run `ringkv health` every few seconds, so that command must not load the server.
   [/^server\/main\.ts$/, /^server\/process\//],
-  // Every other command reads the table of settings, and most of them start no node.
+  // All other commands read the table of settings, and most of them do not start a node.
   [/^server\/(settings\/config\/|process\/cluster-launcher\.ts$)/, /^cluster\/(ring|transport)\/[^/]*$/],
   // The pulse thread loads only what a connection needs.
   [/^cluster\/transport\//, /^cluster\/rpc\/frame-writer\.ts$/],
   [/^cluster\/(transport\/|rpc\/frame-writer)/, /^storage\/values\/spare-buffers\.ts$/],
-  // Only who opens the disk loads the code for RocksDB and files.
+  // Load the code for RocksDB and files only where the disk is opened.
   [/^(server\/process|storage\/folder)\//, /^storage\/engine\//],
 ];
 
-/** undefined: outside of the program's three folders, or not in `ROOMS`. */
+/** Returns the entry of `ROOMS` that contains the path, or undefined if there is none. */
 export function roomOf(path: string): string | undefined {
   return ROOMS.find((room) => path.startsWith(room));
 }
 
 export const faceOf = (room: string): string => `${room}index.ts`;
 
-/** The face that the import has to go through; undefined: it may name the file itself. */
+/** Returns the `index.ts` that the import must go through, or undefined if it can name the file directly. */
 export function faceFor(path: string, { target, isLazy }: Import): string | undefined {
   const [own, room] = [roomOf(path), roomOf(target)];
   if (own === undefined || room === undefined || room === own || !room.endsWith('/') || isLazy)
@@ -68,7 +75,7 @@ export function importsBackUp(file: SourceFile): string[] {
     .map(({ target }) => `${path}: imports back up, ${target} comes after ${own} in ROOMS`);
 }
 
-/** What the faces show: by each face's path, the file behind each name. */
+/** Maps each name that a room's `index.ts` exports to the file that defines it. */
 export class Faces {
   private readonly shown = new Map<string, ReadonlyMap<string, string>>();
 
@@ -82,7 +89,10 @@ export class Faces {
     }
   }
 
-  /** The files and packages that a file knows, be it through a face. */
+  /**
+   * Returns the files and packages that a file imports, resolving imports of an `index.ts` to the defining
+   * files.
+   */
   knownTo(file: SourceFile): string[] {
     return importsIn(file).flatMap(({ target, names }) => {
       const face = this.shown.get(target);

@@ -3,7 +3,7 @@ import { BENCHMARKS } from '../../bench/programs.js';
 import { Faces, importsBackUp } from './rooms.js';
 import { importsOf, isProgram, type SourceFile } from './sources.js';
 
-/** Where the program begins, and what is run by hand: nobody imports these. */
+/** The entry points of programs and scripts. These files need not be imported by any other file. */
 const ENTRANCES = new Set([
   'server/main.ts',
   'server/cli/docs/main.ts',
@@ -32,16 +32,22 @@ const ENTRANCES = new Set([
   'storage/buffer-latin1.d.ts',
 ]);
 
-/** What starts the simulator's runs and prints what came of them: a program like any other, outside of the simulated world. */
+/**
+ * Matches the simulator's command-line programs, which start runs and print results. They run outside the
+ * simulated world.
+ */
 const SIMULATOR_PROGRAM = /^compat-tests\/sim\/(\w+-)?main\.ts$|^compat-tests\/sim\/cli\//;
 
-/** The protocol's rooms: they step on messages and time that are handed in. */
+/** The protocol's rooms. Their code is driven only by the messages and time that are passed in. */
 const PROTOCOL =
   'cluster/(change-feed|consensus|handover|healing|keyspace|membership|paxos|rebalance|replication|ring|rpc|versions)/';
 
-/** Walls beside the order of `ROOMS`: the packages that a room may use, and where it may know less than all before it. The first that fits holds. */
+/**
+ * Import restrictions in addition to the order of `ROOMS`: the packages and files that each room can import.
+ * The first matching entry applies.
+ */
 const MAY_IMPORT: readonly (readonly [room: RegExp, allowed: RegExp])[] = [
-  // Values know no disk.
+  // Code for values must not depend on the disk.
   [/^storage\/values\//, /^(storage\/values\/|murmurhash$|node:(zlib|buffer)$)/],
   [
     /^storage\//,
@@ -58,7 +64,7 @@ const MAY_IMPORT: readonly (readonly [room: RegExp, allowed: RegExp])[] = [
     /^(compat-tests\/sim\/|cluster\/|server\/|node:events$|redis-parser$)/,
   ],
   [/^compat-tests\/sim\/large-values\//, /^(compat-tests\/sim|cluster|server|storage)\//],
-  // Simulated clients give streams the server's own commands.
+  // Simulated clients use the server's own stream commands.
   [
     /^compat-tests\/sim\/clients\/stream-commands\.ts$/,
     /^(compat-tests\/sim\/|cluster\/|storage\/|server\/(commands\/streams\/streams|execution\/(table\/collection-view|call\/server-call)|connections\/resp\/reply)\.ts$)/,
@@ -70,28 +76,28 @@ const MAY_IMPORT: readonly (readonly [room: RegExp, allowed: RegExp])[] = [
     /^server\/commands\//,
     new RegExp(`^(server/|${PROTOCOL}|storage/values/|node:(crypto|buffer|module|zlib)$|@node-rs/xxhash$)`),
   ],
-  // It takes dumps apart.
+  // This command parses dumps, so it needs the RDB code.
   [
     /^server\/cli\/operator\/restore-commands\.ts$/,
     /^(server\/(cli\/operator|formats|transfer\/rdb)\/|node:buffer$)/,
   ],
-  // It checks a file, and stores it.
+  // The backup command verifies the RDB file and stores it.
   [
     /^server\/cli\/operator\/backup\.ts$/,
     /^(server\/(cli\/operator|formats|transfer\/rdb)\/|storage\/folder\/|node:)/,
   ],
-  // It knows the types by their names.
+  // The export needs the names of the value types.
   [
     /^server\/cli\/operator\/export-source\.ts$/,
     /^(server\/(cli\/operator|formats)\/|storage\/values\/version-type\.ts$|node:|ioredis$)/,
   ],
-  // A client of a running node, and nothing else.
+  // Operator commands are only clients of a running node.
   [
     /^server\/cli\/operator\//,
     /^(server\/(cli\/operator|formats)\/|node:|redis-parser$|ioredis$|commander$)/,
   ],
   [/^server\/cli\/plan\//, /^(server\/cli\/plan\/|server\/formats\/units\.ts$|commander$)/],
-  // Runs in browsers: what needs Node.js would not.
+  // The page runs in browsers, so it cannot import code that needs Node.js.
   [
     /^server\/page\//,
     /^(server\/page\/|server\/formats\/units\.ts$|server\/cli\/plan\/|cluster\/ring\/(ring[\w-]*|slot)\.ts$|preact$)/,
@@ -105,11 +111,15 @@ const MAY_IMPORT: readonly (readonly [room: RegExp, allowed: RegExp])[] = [
     /^bench\//,
     /^(bench\/|compat-tests\/(harness|programs|workload)\/|compat-tests\/sim\/linearizability\/|cluster\/ring\/|storage\/values\/collections\/element\.ts$|server\/(connections\/resp|formats|cli\/operator|execution\/hot-keys)\/|node:|redis-parser$|commander$|ioredis$|redis$)/,
   ],
-  // What a user would write, and the harness that gives it a cluster to break.
+  // Examples import only what a user's program would, plus the harness that gives them a cluster to test
+  // against.
   [/^examples\//, /^(examples\/|compat-tests\/harness\/|ringkv$|ioredis$|node:)/],
 ];
 
-/** What the protocol core must be handed instead of reaching for: the simulator stands on it. */
+/**
+ * Globals that protocol code must not use, each with its injected replacement. The simulator depends on this
+ * to be deterministic.
+ */
 const BANNED_IN_CLUSTER: readonly (readonly [what: RegExp, instead: string])[] = [
   [/\bDate\.now\b|\bnew Date\b|\bperformance\b/, 'Clock.now'],
   [/\bMath\.random\b/, 'Random'],
@@ -121,10 +131,10 @@ const BANNED_IN_CLUSTER: readonly (readonly [what: RegExp, instead: string])[] =
 ];
 
 const MAX_LINES = 450;
-/** Source files directly in one folder. Tests and their fixtures do not count. */
+/** The maximum number of source files directly in one folder. Tests and their fixtures do not count. */
 const MAX_LOOSE_FILES = 30;
 
-/** Every breach of the rules, as `path: what`. */
+/** Returns every violation of the rules, formatted as `path: problem`. */
 export function breaches(files: readonly SourceFile[]): string[] {
   const program = files.filter(isProgram);
   const faces = new Faces(program);
@@ -142,7 +152,7 @@ export function breaches(files: readonly SourceFile[]): string[] {
   ];
 }
 
-/** An import counts as one line, however many names it takes. Lines of comment do not count. */
+/** Counts a file's lines for the length limit. An import counts as one line, and comments do not count. */
 function linesOf(text: string): number {
   return text.replace(/^import [^;]*;|^ *(\/\/|\/\*\*| \*).*\n/gm, '').split('\n').length;
 }

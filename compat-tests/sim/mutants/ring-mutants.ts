@@ -14,7 +14,7 @@ import { type Mutant, mutantsOf, replace, replaceGetter } from './mutant.js';
 const CHANGES = ['node joins', 'node leaves', 'weight changed'];
 const IN_STEPS = ['crash in a step of the ring', 'cut in a step of the ring'];
 const EVERY_MS = 2500;
-/** Much is written while slots move. */
+/** A workload with many writes while slots move. */
 const BUSY = {
   nodes: 4,
   seconds: 40,
@@ -24,9 +24,9 @@ const BUSY = {
   mix: { get: 40, set: 40 },
 } as const;
 
-/** Whoever lacks a write shows it as soon as it is asked. */
+/** Reads ask a single replica, so a replica that lacks a write is exposed as soon as it is read. */
 const READS_OF_ONE = { settings: { readQuorum: 1, writeQuorum: ALL } } as const;
-/** Clients that only take steps, on few keys. */
+/** A workload of only linearizable operations, on a few keys. */
 const STEPS = {
   clients: 0,
   serial: {
@@ -50,7 +50,7 @@ const mutant = mutantsOf(
   EVERY_MS,
 );
 
-/** Mistakes in the rules by which slots move, and the ring is changed. */
+/** Deliberate bugs in the rules for moving slots and changing the ring. */
 export const ringMutants: readonly Mutant[] = [
   mutant(
     'gaining replicas answer walks',
@@ -221,14 +221,14 @@ export const ringMutants: readonly Mutant[] = [
   ),
 ];
 
-/** What a topology has of the two sides. */
+/** The private fields of `Topology` that hold the two sides of a ring change. */
 interface Sides {
   readonly ring: Topology['ring'];
   readonly current: Placement;
   readonly other: Placement | null;
 }
 
-/** What a task of `sealed` knows of the old replicas. */
+/** The private field of `Sealing` that tracks its progress with each old replica. */
 interface Sealed {
   readonly sources: ReadonlyMap<number, { readonly isTaken: boolean; readonly todo: ReadonlySet<number> }>;
 }

@@ -11,7 +11,7 @@ const played =
   (seed: number): readonly string[] =>
     playUsers(seed, faults).violations;
 
-/** Mistakes in keeping the users of a cluster. */
+/** Deliberate bugs in the replication of the cluster's ACL users. */
 export const userMutants: readonly Mutant[] = [
   inScene('users changed without reading', "a change of users builds on its node's own copy", played(), () =>
     replace<FactChange<unknown>, [VotedState, number, () => void], void>(
