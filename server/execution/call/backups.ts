@@ -1,34 +1,43 @@
 import type { ClientState } from '../../connections/client/index.js';
 import type { SettingValues } from '../../settings/config/index.js';
 
-/** The next bytes of a backup that a client pulls. */
+/** The next piece of a backup that a client reads with KV.BACKUP. */
 export interface BackupPiece {
-  /** None if they were slow to come. */
+  /** The piece's data. It is empty if none was ready in time. */
   readonly bytes: Buffer;
-  /** So far. */
+  /** The number of keys written so far. */
   readonly keys: number;
   readonly percent: number;
-  /** In the last piece only: what its reader should know. */
+  /** Remarks about the backup for the operator. They are null except in the last piece. */
   readonly notes: readonly string[] | null;
 }
 
-/** Backups as commands and INFO see them (`server/transfer/backup`). Promises reject with the reason in plain words. */
+/**
+ * The backup functions that commands and INFO use (`server/transfer/backup`). Their promises reject with a
+ * message for the user.
+ */
 export interface BackupCalls {
-  /** Into `dbfilename`. */
+  /** True while a backup is being written to `dbfilename`. */
   readonly isSaving: boolean;
-  /** Unix ms; at first, the start of the node. */
+  /** The time of the last successful save, in Unix ms. Before the first save it is the node's start time. */
   readonly lastSaveMs: number;
-  /** Writes `dbfilename`, after the save that is under way. */
+  /** Writes a backup to `dbfilename`, after waiting for any save in progress. */
   save(): Promise<void>;
-  /** Answers SYNC. It rejects only if nothing was sent; after that a failure ends the connection. */
+  /**
+   * Sends a backup in reply to SYNC. It rejects only if nothing was sent yet. A later failure closes the
+   * connection.
+   */
   send(client: ClientState): Promise<void>;
-  /** KV.BACKUP. A connection has one at a time. */
+  /** Begins a backup for KV.BACKUP. A connection can have only one at a time. */
   begin(client: ClientState, format: SettingValues['backupFormat'], acceptsMinority?: boolean): void;
   next(client: ClientState): Promise<BackupPiece>;
-  /** The client has stored all of it. False: it has not got the last piece, and the backup has failed. */
+  /**
+   * Records that the client has stored the whole backup. Returns false, and fails the backup, if the client
+   * has not read the last piece.
+   */
   end(client: ClientState): boolean;
-  /** The connection has ended. */
+  /** Abandons the backup of a client whose connection has closed. */
   forget(client: ClientState): void;
-  /** For INFO persistence. */
+  /** The fields for the persistence section of INFO. */
   figures(): Readonly<Record<string, string | number>>;
 }

@@ -3,16 +3,22 @@ import { INTERNAL_DB, metaKey } from '../../../storage/records/index.js';
 import { MAX_DATABASES } from '../../formats/index.js';
 
 export const IMPORT_ROW = metaKey('import');
-/** The question that carries an `ImportState` to a peer. */
+/** The number of the query that sends an `ImportState` to a peer. */
 export const TELL_IMPORT = 85;
 
-/** The database number of an importer's marks. No client can select it. */
+/**
+ * The database number for an importer's marks, which record its position in the source. No client can select
+ * it.
+ */
 export const MARKS_DB: number = MAX_DATABASES;
 
 export interface ImportState {
-  /** Names the importer that may write. Unix ms, above all runs that the node knew: of two states the later one counts. */
+  /**
+   * Identifies the importer that may write. It is a time in Unix ms, higher than any earlier run that the
+   * node knew. Of two states, the higher run wins.
+   */
   readonly run: number;
-  /** The address of the Redis that is followed. Empty: no import is under way. */
+  /** The address of the followed Redis, or empty if no import is in progress. */
   readonly source: string;
 }
 
@@ -23,16 +29,17 @@ export function isImportState(value: unknown): value is ImportState {
   return Number.isSafeInteger(run) && typeof source === 'string';
 }
 
-/** The stored databases of an importer's transaction. Its marks are keys of the internal one. */
+/** Extends a map of database numbers, so that `MARKS_DB` refers to the internal database. */
 export function withInternal(physical: readonly number[]): readonly number[] {
   return Object.assign([...physical], { [MARKS_DB]: INTERNAL_DB });
 }
 
 /**
- * Whether `ringkv import --follow` is under way, as a shared fact.
+ * The cluster-wide state of `ringkv import --follow`, kept as a shared fact.
  *
- * Meanwhile keys expire as on a replica of Redis. Clients do not see a key whose time is over, but no node sweeps it, and the importer's commands
- * still find it: its renewal may be on its way, and otherwise the source sends a DEL. Stored expiries are the true ones, so the end changes no key.
+ * During the import, keys expire as on a Redis replica. Clients do not see an expired key, but no node
+ * deletes it, and the importer's commands still find it: its renewal may be on the way, and otherwise the
+ * source sends a DEL. The stored expiries are the true ones, so ending the import changes no key.
  */
 export class FollowedImport {
   readonly fact: SharedFact<ImportState>;
@@ -63,13 +70,16 @@ export class FollowedImport {
     return this.state.source !== '';
   }
 
-  /** Begins a new run, or ends the import if `source` is empty. `done` gets an error line, or null when a majority has the change on disk. */
+  /**
+   * Begins a new run, or ends the import if `source` is empty. `done` gets an error line, or null when a
+   * majority has the change on disk.
+   */
   change(source: string, done: (failure: string | null, run: number) => void): void {
     const run = Math.max(this.nowMs(), this.state.run + 1);
     this.fact.change({ run, source }, (failure) => done(failure, run));
   }
 
-  /** Takes a peer's state. */
+  /** Merges the import state that a peer has sent, and replies whether it was stored. */
   answer(payload: string, reply: (answer: string) => void): void {
     const told = parse(payload);
     if (isImportState(told)) this.fact.take(told, (failure) => reply(failure === null ? '1' : '0'));

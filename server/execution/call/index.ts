@@ -1,4 +1,4 @@
-// What a call and the server offer to a command. Commands are written against this, and `exec/` provides it.
+// The interfaces that commands use to reach their call and the server. `exec/` implements them.
 
 export type { BackupCalls, BackupPiece } from './backups.js';
 export { awaitedBy, type BlockingSpec, type ParseAwaited } from './blocking-spec.js';

@@ -5,13 +5,14 @@ export interface ScanItem {
   readonly key: string;
 }
 
-/** The whole database as one node sees the cluster: what KEYS, SCAN, DBSIZE, RANDOMKEY and FLUSHALL stand on. */
+/** The keys of the whole cluster, for KEYS, SCAN, DBSIZE, RANDOMKEY and FLUSHALL. */
 export interface Keyspace {
-  /** Why no other node can join this one, and what to do; null: one can. */
+  /** Explains why no other node can join this one, and what to do about it. It is null if nodes can join. */
   readonly joinObjection: string | null;
   /**
-   * From `cursor` (0 = from the start) on, about `count` live keys; `next` 0 = the end. What was there all the time is
-   * returned, and no key twice; with a `type` only keys of it. A cursor is a non-negative safe integer. `error` is a whole Redis error line without the `-`.
+   * Finds about `count` live keys from `cursor` on, optionally only those of one `type`. Cursors are
+   * non-negative safe integers: 0 begins a scan, and a `next` of 0 ends it. A scan returns every key that
+   * existed throughout, and none twice. `error` is a Redis error line without the `-`.
    */
   scan(
     db: number,
@@ -20,22 +21,28 @@ export interface Keyspace {
     done: (error: string | null, next: number, items: ScanItem[]) => void,
     type?: VersionType,
   ): void;
-  /** Visits each live key once, in no order, if this node has them all in memory, and they are about `most` at most. Not `isAll`: what was visited does not count. */
+  /**
+   * Visits each live key once, in any order, if this node has all keys in memory and there are at most about
+   * `most`. If `isAll` is false, the caller must discard the keys visited.
+   */
   eachCached(db: number, most: number, visit: (key: string) => void, done: (isAll: boolean) => void): void;
   size(db: number, done: (error: string | null, keys: number) => void): void;
-  /** The live keys of one slot. */
+  /** Counts the live keys of one slot. */
   slotSize(db: number, slot: number, done: (error: string | null, keys: number) => void): void;
-  /** Up to `count` of them. */
+  /** Lists up to `count` live keys of one slot. */
   slotKeys(
     db: number,
     slot: number,
     count: number,
     done: (error: string | null, keys: readonly string[]) => void,
   ): void;
-  /** undefined when the database is empty. */
+  /** Picks a random key, or undefined if the database is empty. */
   randomKey(db: number, done: (error: string | null, key: string | undefined) => void): void;
-  /** `db` undefined = all databases. Convergent: keys written before are gone on every node, also on one that is away. */
+  /**
+   * Flushes one database, or all if `db` is undefined. Keys written earlier disappear on every node,
+   * including nodes that are down at the time.
+   */
   flush(db: number | undefined, done: (error: string | null) => void): void;
-  /** Refused with an error text where it cannot be done (a cluster of several nodes). */
+  /** Swaps two databases. This fails in a cluster of several nodes. */
   swap(a: number, b: number, done: (error: string | null) => void): void;
 }

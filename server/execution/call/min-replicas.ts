@@ -8,7 +8,10 @@ export function asksForReplicas({ settings: { values } }: ServerContext): boolea
   return values.minReplicasToWrite > 0 && values.minReplicasMaxLag > 0;
 }
 
-/** `min-replicas-to-write`: whether a key has too few live replicas beside the first, which stands for Redis's primary. */
+/**
+ * Whether one of the keys has fewer live replicas than `min-replicas-to-write`. The first replica is not
+ * counted, because it stands for Redis's primary.
+ */
 export function haveTooFewReplicas(keys: readonly KeyRef[], server: ServerContext): boolean {
   const topology = server.topology();
   if (topology === null) return false;

@@ -4,18 +4,23 @@ import type { PeerId } from '../../../cluster/rpc/index.js';
 import { metaKey } from '../../../storage/records/index.js';
 import type { Settings } from '../../settings/config/index.js';
 
-/** The question's number on the wire: frozen. It carries an `OriginFacts` as JSON, and so does its answer. */
+/**
+ * The number of the query that exchanges `OriginFacts` as JSON. It is part of the wire format, and must not
+ * change.
+ */
 export const ORIGIN = 90;
 export const ORIGIN_ROW = metaKey('origin');
 
 export const LOADING_FILES = 'LOADING RingKV is loading the files of a Redis';
 
-/** Each field only grows, so nodes can merge in any order. */
+/**
+ * What is known about a cluster's initial data. Each field only grows, so nodes can merge them in any order.
+ */
 export interface OriginFacts {
-  /** Ids of the founders that have files of a Redis to load, sorted. The first one loads. */
+  /** The sorted IDs of the founders that have Redis files to load. Only the first one loads its files. */
   readonly loaders: readonly string[];
   readonly isLoaded: boolean;
-  /** The data came from a Redis without cluster support. */
+  /** True if the data came from a Redis without cluster support. */
   readonly isStandalone: boolean;
 }
 
@@ -25,19 +30,19 @@ type Done = (failure: string | null) => void;
 
 export interface OriginWorld extends FactWorld {
   readonly settings: Settings;
-  /** Ids of the connected founders, this node too, that say they have files to load. */
+  /** Returns the IDs of the connected founders, including this node, that have files to load. */
   readonly loaders: () => readonly string[];
 }
 
 /**
- * Where a cluster's first data came from, as a shared fact.
+ * Records where a cluster's initial data came from, as a shared fact.
  *
- * Promise: from the founding until the files are loaded no member serves keys, also while the member that loads is down. So a load can begin anew
- * without deleting a client's write.
+ * No member serves keys between the founding and the end of the load, even while the loading member is down.
+ * So a load can start again without deleting a client's write.
  */
 export class Origin {
   readonly fact: SharedFact<OriginFacts>;
-  /** This node has files, and has yet to find out whether it loads them. */
+  /** True if this node has Redis files, and does not know yet whether it is the one to load them. */
   isUndecided = false;
   private wasStuck = false;
 
@@ -65,23 +70,30 @@ export class Origin {
     this.apply();
   }
 
-  /** Clients get `LOADING_FILES`. */
+  /** Whether the initial load is unfinished, so that clients get the error `LOADING_FILES`. */
   get isLoading(): boolean {
     const { loaders, isLoaded } = this.fact.value;
     if (isLoaded) return false;
-    // A node that is about to be ready holds commands, and runs them when it is.
+    // Before the cluster has formed, ask the founders too: commands that are accepted then would run as soon
+    // as it forms.
     return (
       loaders.length > 0 || this.isUndecided || (!this.world.node.ready && this.world.loaders().length > 0)
     );
   }
 
-  /** As a part of the node: before the first command is served. */
+  /**
+   * Records which founders have files to load. The node calls this when the cluster has formed, before it
+   * serves a command.
+   */
   formed(): void {
     const loaders = this.world.loaders();
     if (loaders.length > 0) this.fact.take({ ...NONE, loaders }, () => {});
   }
 
-  /** To be called now and then. Warns when the member that has to load is down or gone, or is this node and knows of no files. */
+  /**
+   * Warns if the load is stuck: the member that has to load is down or gone, or is this node and has no
+   * files. Call this periodically.
+   */
   look(log: Log): void {
     const { node } = this.world;
     const { loaders, isLoaded } = this.fact.value;
@@ -100,13 +112,13 @@ export class Origin {
     this.wasStuck = isStuck;
   }
 
-  /** `done` gets an error line, or null when a majority has the change on disk. */
+  /** Adds to the facts. `done` gets an error line, or null once a majority has the change on disk. */
   change(news: Partial<OriginFacts>, done: Done): void {
     if (this.world.node.ready) this.fact.change({ ...NONE, ...news }, done);
     else done('CLUSTERDOWN the cluster has not formed yet; nothing was changed');
   }
 
-  /** `isDone`: both have on their disks what the other knew. */
+  /** Exchanges the facts with a peer. `isDone` is true if both nodes have stored the merged facts. */
   compareWith(peer: PeerId, done: (isDone: boolean) => void): void {
     this.fact.spreader.tell(peer, done);
   }

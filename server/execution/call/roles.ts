@@ -2,9 +2,12 @@ import type { Availability } from '../../../cluster/node/index.js';
 import type { ClientState } from '../../connections/client/index.js';
 import { type Endpoint, endpoint } from './cluster-node.js';
 
-/** A connection counts as meant for a replica if it began within this time of its host's question, ms. */
+/**
+ * A connection is taken to want a replica if it opens within this many ms of its host asking a Sentinel port
+ * for replicas.
+ */
 const ASKED_WITHIN_MS = 2000;
-/** The most hosts that are remembered. The one that asked longest ago goes first. */
+/** The most hosts that are remembered. The one that asked longest ago is dropped first. */
 const MAX_HOSTS = 10_000;
 
 /** The primary that a node claims to follow. */
@@ -13,12 +16,13 @@ interface PrimaryLink extends Endpoint {
 }
 
 /**
- * The role that INFO, ROLE and HELLO report. Every node takes writes, so it is a primary, with two exceptions.
- * A node that is out of service is a replica without a link, which load balancers avoid. And a client that has just
- * asked a Sentinel port for replicas finds replicas, because its library may refuse anything else.
+ * Decides the role that INFO, ROLE and HELLO report. Every node accepts writes, so it reports itself as a
+ * primary, with two exceptions. A node that is out of service reports a replica with a broken link, which
+ * load balancers avoid. A client that has just asked a Sentinel port for replicas is told that this is a
+ * replica, because its library may reject anything else.
  */
 export class Roles {
-  /** The node that the Sentinel port names, unless it is this one. */
+  /** The node that the Sentinel port names as primary, or undefined if that is this node. */
   primary: Endpoint | undefined;
   /** When each host last asked for replicas, Unix ms. */
   private readonly askedMs = new Map<string, number>();
@@ -31,7 +35,10 @@ export class Roles {
     if (this.askedMs.size > MAX_HOSTS) this.askedMs.delete(this.askedMs.keys().next().value!);
   }
 
-  /** undefined: this node is a primary for the client. */
+  /**
+   * Returns the primary that this node claims to follow for this client, or undefined if it reports itself as
+   * primary.
+   */
   linkFor(client: ClientState): PrimaryLink | undefined {
     if (this.availability.isOutOfService(client)) return { host: '?', port: 0, isUp: false };
     const askedMs = this.askedMs.get(plainHost(endpoint(client.address).host)) ?? 0;
@@ -41,7 +48,7 @@ export class Roles {
   }
 }
 
-/** An IPv4 address without the prefix that a socket of IPv6 gives it. */
+/** Strips the `::ffff:` prefix that an IPv6 socket puts before an IPv4 address. */
 export function plainHost(host = ''): string {
   return host.replace(/^::ffff:/, '');
 }

@@ -34,47 +34,67 @@ import type { Roles } from './roles.js';
 import type { SharedEvents } from './shared-events.js';
 import type { SyncedCopies } from './synced-copies.js';
 
-/** A reply that comes later. It holds the command's place in the reply order; the connection's next commands wait. */
+/**
+ * A reply that a handler completes asynchronously. It keeps its place in the reply order, and the
+ * connection's next commands wait for it.
+ */
 export interface LateReply {
   readonly reply: ReplyWriter;
   /** Call once, after the reply is written. */
   done(): void;
 }
 
-/** A call as commands of the server itself see it (connection, server and keyspace-wide families). */
+/** A `Call` with access to the client and the server, for connection, server and keyspace commands. */
 export interface ServerCall extends Call {
-  /** `patch` for a key of the internal database, with a new expiry. */
+  /** Writes one piece of a long value to a key of the internal database, and renews that key's expiry. */
   stagePiece(name: string, piece: RangeWrite, expireAt: number): void;
-  /** It runs in the register of an unsharded cluster. */
+  /** True if the command runs as a step of an unsharded cluster's register. */
   readonly isInStep: boolean;
-  /** A transaction or a script runs it. */
+  /** True if the command runs inside a transaction or script. */
   readonly isInner: boolean;
-  /** It is a command of a followed Redis. */
+  /** True if the command was replicated from a Redis that `ringkv import --follow` follows. */
   readonly isFollower: boolean;
   readonly client: ClientState;
   readonly server: ServerContext;
   readonly row: CommandRow;
-  /** How many keys were fetched for it: none for a row that is `alone`, unless a transaction or a script runs it. */
+  /**
+   * The number of keys fetched for the command. It is 0 for a command marked `alone`, except inside a
+   * transaction or script.
+   */
   readonly keys: { readonly count: number };
-  /** The stored databases behind the numbers, as they were when the command began. */
+  /** Maps database numbers to stored databases, as of the start of the command. */
   readonly physical: readonly number[];
-  /** The whole record of a key, for commands that show versions. */
+  /** Returns the key's whole record with all siblings, for commands that show versions. */
   recordOf(key: string, db?: number): KeyRecord | null;
-  /** The elements of one of the key's versions. */
+  /**
+   * Wraps the elements of one of the key's versions, so that reading them counts against the memory limit.
+   */
   viewOf(key: string, elements: ElementMap): Elements;
-  /** The text of one of the key's versions; null of a tombstone. A long string counts against `max-command-memory`. */
+  /**
+   * Returns the string of one of the key's versions, or null for a tombstone. A long string counts against
+   * `max-command-memory`.
+   */
   wholeText(key: string, version: Version): string | null;
-  /** A new version takes the place of what `context` covers and of nothing else; null deletes that. */
+  /**
+   * Writes a version that replaces exactly the versions that `context` covers. A null payload deletes those
+   * versions.
+   */
   supersede(key: string, context: readonly number[], payload: string | null, expireAt: number): void;
-  /** What counts of a context that the client has given back; null: it is too far ahead of this node's clock. */
+  /**
+   * Returns the usable part of a causal context that a client has sent back. Returns null if the context is
+   * too far ahead of this node's clock.
+   */
   admitContext(key: string, context: readonly number[]): readonly number[] | null;
-  /** From now on the reply comes through the returned object; nothing may be written to `call.reply`. */
+  /** Defers the reply. The handler must then write it to the returned object, and not to `call.reply`. */
   later(): LateReply;
-  /** Runs it when the command, and the transaction or script that it is in, has taken place for certain. */
+  /**
+   * Calls `tell` once it is certain that the command, and any transaction or script around it, has taken
+   * effect.
+   */
   whenCertain(tell: () => void): void;
   /**
-   * For a row that `reaches`: makes these keys readable, as if it named them. False: they are in another slot of the cluster, and the command may not
-   * touch them.
+   * Makes keys readable that the command did not declare. Only commands marked `reaches` may call this.
+   * Returns false if a key is in a slot that the command may not use.
    */
   reach(keys: Iterable<string>): boolean;
 }
@@ -83,34 +103,34 @@ export type ServerCommandSpec = CommandSpec<ServerCall>;
 
 /** A connection to another member. */
 export interface LinkView {
-  /** Its number. */
+  /** The member's number. */
   readonly peer: number;
-  /** By this node. */
+  /** True if this node opened the connection. */
   readonly dialled: boolean;
-  /** Unix ms. */
+  /** When the connection was opened, in Unix ms. */
   readonly sinceMs: number;
-  /** Gathered, and not yet taken by the kernel. */
+  /** The bytes queued for sending that the kernel has not taken yet. */
   readonly queuedBytes: number;
 }
 
-/** What commands may know of the running server; built once in the composition root. */
+/** The parts of the running server that commands may use. It is built once at start-up. */
 export interface ServerContext {
   readonly settings: Settings;
   readonly table: CommandTable;
   /** Connected clients by id, in order of connecting. */
   readonly clients: ReadonlyMap<number, ClientState>;
   readonly users: Users;
-  /** ACL LOG. */
+  /** The entries of ACL LOG. */
   readonly denials: DenialLog;
   readonly stats: Stats;
   readonly keyspace: Keyspace;
   readonly policies: ConflictPolicies;
-  /** CLIENT TRACKING. */
+  /** The state of CLIENT TRACKING. */
   readonly tracking: Tracking;
   readonly subscribers: Subscribers;
   readonly keyEvents: CallWatcher;
   readonly blocking: BlockingCalls;
-  /** `maxmemory`. */
+  /** Enforces `maxmemory`. */
   readonly memory: Eviction;
   readonly hotKeys: HotKeys;
   readonly hotReads: HotReads;
@@ -122,123 +142,149 @@ export interface ServerContext {
   readonly sharedEvents: Pick<SharedEvents, 'share' | 'answer'>;
   readonly availability: Pick<Availability, 'serves' | 'isCutOff' | 'outageMs' | 'isOutOfService'>;
   readonly roles: Roles;
-  /** Why a node that wants to join has to wait for an operator; null: none has to. */
+  /** Returns why a joining node has to wait for an operator, or null if it need not. */
   shardingObjection(): string | null;
-  /** A line that a script has for the server's log. */
+  /** Writes a script's `redis.log` line to the server's log. */
   logOfScript(text: string, isWarning: boolean): void;
-  /** The stored database behind each number a client may SELECT; a new array after each SWAPDB. */
+  /**
+   * Maps each database number that a client may SELECT to its stored database. Each SWAPDB creates a new
+   * array.
+   */
   physicalDatabases(): readonly number[];
   readonly startedMs: number;
   /** 40 hex digits, new for each start (INFO run_id). */
   readonly runId: string;
-  /** INFO lines of parts that commands do not reach: storage, cluster, cache. Section name -> `field: value`. */
+  /**
+   * The INFO fields of parts that commands cannot reach (storage, cluster, cache), by section and field name.
+   */
   infoSections(): Readonly<Record<string, Readonly<Record<string, string | number>>>>;
-  /** Monotonic enough for latencies: ms with a fraction. */
+  /** A monotonic time in fractional ms, for measuring latencies. */
   preciseNow(): number;
-  /** A command's handler has thrown what it should not have; its client gets an error. */
+  /** Reports an unexpected exception from a command's handler. */
   failed(command: string, error: Error): void;
   nowMs(): number;
   setTimer(ms: number, run: () => void): void;
-  /** CLIENT PAUSE: until this Unix ms; `writesOnly` lets reads pass. */
+  /** Pauses clients until this time in Unix ms (CLIENT PAUSE). With `writesOnly`, reads continue. */
   pause(untilMs: number, writesOnly: boolean): void;
   unpause(): void;
-  /** DEBUG SLEEP: until this Unix ms, whatever becomes of pauses. */
+  /** Holds all commands until this time in Unix ms (DEBUG SLEEP), independently of CLIENT PAUSE. */
   sleep(untilMs: number): void;
-  /** Runs a command on behalf of a client, with levels of its own; `done` gets the reply, now or later. */
+  /**
+   * Runs a command for a client at the given consistency level. `done` gets the reply, possibly before this
+   * returns.
+   */
   execute(
     client: ClientState,
     argv: readonly string[],
     level: Level,
     done: (reply: ReplyBytes) => void,
   ): void;
-  /** Why this node serves nothing yet: an error line. */
+  /** Returns the error line that says why this node does not serve keys yet. */
   formingText(): string;
-  /** The ring and who of its members is up; null while the cluster is forming. */
+  /** Returns the ring and which members are up, or null while the cluster is forming. */
   topology(): Topology | null;
-  /** Changes of the ring; null while the cluster is forming. */
+  /** Returns the controls for changing the ring, or null while the cluster is forming. */
   ring(): RingControl | null;
-  /** How far the change of the ring is that is under way; null while the cluster is forming. */
+  /** Returns the progress of the current ring change, or null while the cluster is forming. */
   ringFigures(): RingFigures | null;
-  /** What the members of the ring carry; once the cluster has formed. */
+  /** Asks the members for their load. Call this only after the cluster has formed. */
   readonly loads: Loads['ask'];
-  /** What the members of the ring tell of themselves, by their numbers; once the cluster has formed. */
+  /**
+   * Collects each member's report about itself, by member number. Call this only after the cluster has
+   * formed.
+   */
   reports(done: (reports: readonly (NodeReport | undefined)[]) => void): void;
-  /** Anti-entropy; null while the cluster is forming. */
+  /** Returns the controls of anti-entropy repair, or null while the cluster is forming. */
   repair(): RepairControl | null;
-  /** Who has missed writes that are kept for it; null while the cluster is forming. */
+  /**
+   * Returns figures on the hints kept for members that missed writes, or null while the cluster is forming.
+   */
   hints(): readonly HandoffFigures[] | null;
   /** Whether the disk refuses writes, and how many damaged records are not replaced yet. */
   diskTroubles(): { readonly refuses: boolean; readonly damaged: number };
-  /** The members by their numbers, as this node sees them; empty while the cluster is forming. */
+  /** Returns this node's view of each member, by member number. It is empty while the cluster is forming. */
   memberViews(): readonly MemberView[];
   /** The connections to other members. */
   links(): readonly LinkView[];
   readonly writers: WriterTable;
-  /** Replicas that must have a write of this client before it is acknowledged. */
+  /** The number of replicas that must have a write of this client before it is acknowledged. */
   writeReplicas(client: ClientState): number;
   readonly syncedCopies: SyncedCopies;
-  /** The live keys of a slot on this node's disk. */
+  /** Counts the live keys of a slot on this node's disk. */
   keysHere(db: number, slot: number): number;
-  /** Drains and exits; the process ends soon after. */
+  /** Begins a graceful stop, after which the process exits. */
   shutdown(): void;
 }
 
 /** What a blocking command waits for, and what it does then. */
 export interface Awaited {
-  /** 0: it waits for ever. */
+  /** How long to wait, in ms. 0 means for ever. */
   readonly timeoutMs: number;
-  /** It takes from the first of them that holds something. */
+  /** The keys to wait for. The command takes from the first one that has elements. */
   readonly keys: readonly string[];
   readonly type: CollectionType;
-  /** What of a stream, as `available` takes it. */
+  /**
+   * For a stream: describes which of its entries the command waits for, in the form that `available` takes.
+   */
   readonly of?: (key: string) => string;
-  /** So many elements it takes at most; by default one. */
+  /** The most elements that the command takes. The default is one. */
   readonly most?: number;
-  /** Whether time alone has brought it something in this key; undefined: it never does. */
+  /**
+   * Whether the mere passing of time has given the command something to take from this key. It is undefined
+   * if that cannot happen.
+   */
   readonly isDue?: ((call: Call, key: string) => boolean) | undefined;
-  /** The client begins to wait for this key. */
+  /** Called when the client begins to wait for this key. */
   arrives?(call: Call, key: string): void;
-  /** A key that it touches as well. */
+  /** A further key that the command writes, such as the destination of `BLMOVE`. */
   readonly target?: string;
-  /** `key` holds something. Replies. */
+  /** Takes from `key`, which has elements, and writes the reply. */
   take(call: ServerCall, key: string): void;
-  /** The reply in a transaction, where nobody waits. */
+  /** Writes the reply for when there is nothing to take inside a transaction, where commands never block. */
   nothing(reply: ReplyWriter): void;
 }
 
 /** A command that reads several streams, which may be in several slots, and may wait for them. */
 export interface Reading extends Omit<Awaited, 'timeoutMs'> {
-  /** 0: it waits for ever; undefined: it does not wait. */
+  /** How long to wait, in ms. 0 means for ever, and undefined means that the command does not block. */
   readonly timeoutMs: number | undefined;
-  /** It has an answer whatever the streams hold. */
+  /** True if the command replies at once, whatever the streams hold. */
   readonly neverWaits?: boolean;
-  /** All keys at once. Replies. */
+  /** Reads all streams, and writes the reply. */
   readAll(call: ServerCall): void;
-  /** The arguments to wait with, which do not depend on when they are read; undefined: they are so already. */
+  /**
+   * Returns the arguments with relative IDs such as `$` replaced by fixed ones, so that they mean the same
+   * after waiting. It is undefined if there are none.
+   */
   readonly fix: ((call: Call) => readonly string[]) | undefined;
 }
 
-/** Carries out commands that wait until there is something to take. */
+/** Runs blocking commands such as `BLPOP`, which wait until a key has an element to take. */
 export interface BlockingCalls {
-  /** The part of the cluster that knows whose turn it is. */
+  /** The cluster's wait queues, which decide which blocked client is served next. */
   readonly blocking: Blocking;
   start(call: ServerCall, awaited: Awaited): void;
-  /** Reads streams, and waits if it has to. */
+  /** Runs `XREAD` or `XREADGROUP`. With `BLOCK`, it waits if the streams have no new entries. */
   read(call: ServerCall, reading: Reading): void;
 }
 
-/** Keyspace notifications: while they are on, commands with keys run through here. */
+/** Produces keyspace notifications. While `isOn`, commands with keys are run through `run`. */
 export interface CallWatcher {
   readonly isOn: boolean;
   run(call: ServerCall): void;
 }
 
-/** Runs the handler of the call's row. The server's table is made of `ServerCommandSpec`s. */
+/**
+ * Runs the command's handler. The cast is safe, because the server's table holds only `ServerCommandSpec`s.
+ */
 export function runCommand(call: ServerCall): void {
   (call.row.spec as ServerCommandSpec).run(call);
 }
 
-/** A node alone needs no register: nothing comes between a command's reads and its writes. */
+/**
+ * Whether the cluster has other members. A single node needs no register, because nothing can come between a
+ * command's reads and its writes.
+ */
 export function hasPeers(server: ServerContext): boolean {
   const topology = server.topology();
   return topology !== null && !topology.alone;

@@ -4,20 +4,24 @@ import { metaKey } from '../../../storage/records/index.js';
 import type { Settings } from '../../settings/config/index.js';
 
 export const EVENTS_ROW = metaKey('keyspace events');
-/** The number of the question that carries an `EventsSetting` to a peer. */
+/** The number of the query that sends an `EventsSetting` to a peer. */
 export const TELL_EVENTS = 86;
 
 const NAME = 'notify-keyspace-events';
 
 export interface EventsSetting {
-  /** Unix ms, and above that of every value which its node knew. */
+  /**
+   * When the value was set, in Unix ms. It is higher than that of any earlier value that the setting node
+   * knew.
+   */
   readonly setAt: number;
   readonly classes: string;
 }
 
 /**
- * The value that `CONFIG SET` last gave `notify-keyspace-events` on any member, as a shared fact. A node that starts
- * later adds the classes of its own config. A single node forgets the value when it stops, as Redis does.
+ * The value that `CONFIG SET` last gave `notify-keyspace-events` on any member, as a shared fact. A node that
+ * starts later adds the classes of its own config. A single node forgets the value when it stops, as Redis
+ * does.
  */
 export class SharedEvents {
   readonly fact: SharedFact<EventsSetting>;
@@ -48,14 +52,17 @@ export class SharedEvents {
     if (saved !== undefined) this.apply();
   }
 
-  /** To be called after a `CONFIG SET` of these settings. `done` is called when the live members know the value. */
+  /**
+   * Call this after a `CONFIG SET` of the settings in `names`. It shares `notify-keyspace-events` if that is
+   * among them, and calls `done` once the live members have the value.
+   */
   share(names: readonly string[], done: () => void): void {
     const { fact, world } = this;
     const isSingle = world.node.ready && world.node.topology.alone && fact.value.setAt === 0;
     if (isSingle || !names.some((name) => name.toLowerCase() === NAME)) return done();
     const setAt = Math.max(this.nowMs(), fact.value.setAt + 1);
     const value = { setAt, classes: this.settings.values.notifyKeyspaceEvents };
-    // The value counts here even without a majority. The other members get it when they are back.
+    // The value applies on this node even without a majority. The other members get it when they return.
     fact.take(value, () => (this.isShared ? fact.change(value, done) : done()));
   }
 

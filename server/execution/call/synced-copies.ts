@@ -4,14 +4,18 @@ import type { RecordStore } from '../../../storage/records/index.js';
 import type { ClientState } from '../../connections/client/index.js';
 import type { SettingValues } from '../../settings/config/index.js';
 
-/** The question between nodes, on the wire: frozen. Its answer is how long the node has run, ms, or nothing if the sync has failed. */
+/**
+ * The number of the query that asks a peer to sync its log. It must not change. The answer is the peer's
+ * uptime in ms, or empty if the sync failed.
+ */
 export const SYNC_LOG = 80;
 
 /**
- * WAITAOF: how many copies of a connection's writes would outlive a loss of power.
+ * Counts for WAITAOF how many copies of a connection's writes would survive a power loss.
  *
- * Promise: a count is never too high. Nobody notes which members have logged a write, only that W have. So all members are asked to sync, and each
- * that does not confirm counts as one of the W. So does one that has started since the write, because it may have lost power.
+ * The count is never too high. It is known that W members have logged a write, but not which. So all members
+ * are asked to sync, and each that does not confirm is assumed to be one of the W. So is a member that has
+ * restarted since the write, because it may have lost power.
  */
 export class SyncedCopies {
   private readonly startedAt: number;
@@ -25,21 +29,25 @@ export class SyncedCopies {
     this.startedAt = elapsed();
   }
 
-  /** A write of this client is acknowledged. `level`: SERIAL if it went through a register. */
+  /** Records an acknowledged write of this client. `level` is SERIAL if it went through a register. */
   wrote({ writes }: ClientState, level: Level, startedAt: number): void {
     if (writes.knows(level) || !this.node.ready) return;
     const { alone, epoch } = this.node.topology;
     writes.add(level, this.copiesAt(level), level === SERIAL && !alone, startedAt, epoch);
   }
 
-  /** Tells `progress` how many copies are known to be synced: at once, and after each member's answer. */
+  /**
+   * Asks all members to sync. Calls `progress` with the number of copies known to be synced, at once and
+   * after each answer.
+   */
   sync({ writes, writeLevel }: ClientState, progress: (copies: number, isFinal: boolean) => void): void {
     const { node } = this;
     const { peers, epoch } = node.topology;
     const { period, sinceMs } = writes;
     if (period === 0) return progress(this.copiesAt(writeLevel), true);
     writes.reported();
-    // A change of the ring keeps every acknowledged write, but maybe not each of its copies.
+    // After a ring change, count only one copy. The change keeps every acknowledged write, but perhaps not
+    // all its copies.
     const most = epoch === writes.epoch ? Number.POSITIVE_INFINITY : 1;
     const synced = Math.min(writes.synced, most);
     if (writes.logged === Number.POSITIVE_INFINITY) return progress(synced, true);
@@ -65,7 +73,7 @@ export class SyncedCopies {
     this.syncHere((isSynced) => reply(isSynced ? String(this.elapsed() - this.startedAt) : ''));
   }
 
-  /** This node's log, with all writes so far. */
+  /** Syncs this node's log, including all writes so far. */
   syncHere(done: (isSynced: boolean) => void): void {
     this.store.whenSettled((failure) => {
       if (failure !== null) done(false);
@@ -75,7 +83,8 @@ export class SyncedCopies {
 
   private copiesAt(level: Level): number {
     const { topology } = this.node;
-    // All slots have equally many replicas. While they move, the smaller side counts.
+    // All slots have the same number of replicas. During a ring change, use the smaller of the old and new
+    // numbers.
     const n = Math.min(topology.sources(0).length, topology.targets(0).length);
     return replicasNeeded(level, n, parseLevel(this.values.writeQuorum) ?? DEFAULT);
   }

@@ -8,28 +8,32 @@ import { ALL_RIGHTS, type Denial, type Rights, rightsFrom } from '../../settings
 import type { CommandTable } from '../table/index.js';
 import type { ScriptCaller } from './scripts/script-caller.js';
 
-/** What of a client's state goes along with its commands to another node. */
+/** The client state that is sent with a command when the command is forwarded to another node. */
 export interface RemoteSettings {
   readonly db: number;
   readonly resp: RespVersion;
   readonly readLevel: number;
   readonly writeLevel: number;
   readonly stage?: Stage | undefined;
-  /** CLIENT NO-TOUCH. */
+  /** True if the client has set CLIENT NO-TOUCH. */
   readonly noTouch?: boolean;
-  /** KV.FOLLOW JOIN. */
+  /** True if the client is the importer of a followed Redis, which has sent KV.FOLLOW JOIN. */
   readonly isFollower?: boolean;
-  /** See `pieces/long-set.ts`. */
+  /**
+   * True if the command is part of a long `SET` whose value is written in pieces. See `pieces/long-set.ts`.
+   */
   readonly isStaged?: boolean;
 }
 
 /**
- * Of one slot's part of a transaction over several. `trial`: it writes nothing. `tried`: all parts have passed their trial, so no size refuses it.
- * Of any request, `joint`: see `joint.ts`.
+ * How a forwarded request is to run. The first two apply to one slot's part of a cross-slot transaction.
+ * - `trial`: run it as a test, and write nothing.
+ * - `tried`: all parts have passed their trial, so size limits must not refuse it.
+ * - `joint`: read or write its keys at one moment (see `joint.ts`).
  */
 export type Stage = 'trial' | 'tried' | 'joint';
 
-/** One command of a client. `visit`: it is a blocking one, at the coordinator of one of its slots. */
+/** One forwarded client command. `visit` is set if it is an attempt of a blocking command. */
 export interface RemoteCommand {
   readonly kind: 'command';
   readonly argv: string[];
@@ -48,18 +52,21 @@ export type RemoteRequest = { readonly settings: RemoteSettings } & (
 );
 
 export const GARBLED = Failure.of('ERR a garbled answer from another node');
-/** A script has used up its turn, and goes on as a long script on its client's node. That node knows it by its text: frozen. */
+/**
+ * The error of a script that has exceeded its time on the main thread. The client's node then runs it again
+ * as a long script. That node recognizes the error by its text, so the text must never change.
+ */
 export const TURN_USED_UP = Failure.of(
   'ERR the script ran for longer than busy-reply-threshold allows; nothing of it was applied',
 );
 
 const COMMAND = 'c';
 const EXEC = 'x';
-/** An EXEC with its `ScriptCaller` as the last part. */
+/** Message type of an EXEC whose last part is its `ScriptCaller`. */
 const CALLED_EXEC = 's';
 const WATCH = 'w';
 const VISIT = 'b';
-/** In front of the settings. */
+/** Flag letters that precede the database number in the encoded settings. */
 const NO_TOUCH = 'n';
 const FOLLOWER = 'f';
 const STAGED = 's';
@@ -89,14 +96,17 @@ export function encodeExec(
   for (const { db, key, state } of watches) parts.push(String(db), key, state);
   for (const { db, argv } of queued) {
     parts.push(String(db), String(argv.length));
-    // One by one: hundreds of thousands of arguments to `push` would not fit on the stack.
+    // Push one at a time: spreading hundreds of thousands of arguments would overflow the stack.
     for (const argument of argv) parts.push(argument);
   }
   if (caller !== undefined) parts.push(encodeCaller(caller));
   return packStrings(parts);
 }
 
-/** undefined when it is garbled or names a command this node does not have. */
+/**
+ * Decodes a forwarded request. Returns undefined if it is malformed, or is a transaction with a command that
+ * this node does not know.
+ */
 export function decodeRequest(payload: string, table: CommandTable): RemoteRequest | undefined {
   const parts = unpackStrings(payload);
   const settings = parts === undefined ? undefined : parseHead(parts[1]);
@@ -139,17 +149,23 @@ function decodeRights(text: string): Rights | undefined {
   try {
     return text === '' ? ALL_RIGHTS : rightsFrom(text);
   } catch {
-    // Rules that this node cannot read: the request is not run.
+    // This node cannot parse the ACL rules, so it must not run the request.
     return undefined;
   }
 }
 
-/** What could not be done has its error in the place of each reply. */
+/**
+ * Returns the reply of the command at `index`. If the whole transaction failed, returns that error for every
+ * index.
+ */
 export function replyAt(outcome: NonNullable<ExecOutcome>, index: number): ReplyBytes {
   return outcome instanceof Failure ? `-${outcome.line}\r\n` : outcome[index];
 }
 
-/** Of an EXEC. That of a WATCH has a state for each key in the place of the replies. */
+/**
+ * Encodes the outcome of an EXEC for the client's node. A WATCH uses the same format, with one fingerprint
+ * per key instead of the replies.
+ */
 export function encodeOutcome(outcome: ExecOutcome, reports?: readonly ScriptReport[]): string {
   if (outcome === null) return packStrings(['aborted'])!;
   const parts = outcome instanceof Failure ? ['error', outcome.line] : repliesOf(outcome, reports);
@@ -184,7 +200,10 @@ function decodeDenial(text: string): Denial {
   return { reason: text.slice(0, end) as Denial['reason'], object: text.slice(end + 1) };
 }
 
-/** A reply to another node's command, as it travels. */
+/**
+ * Joins the reply to a forwarded command into one string. Returns an error reply if that would be too long
+ * for a string.
+ */
 export function encodeReply(reply: ReplyBytes): string {
   if (typeof reply === 'string') return reply;
   return lengthOf(reply) > constants.MAX_STRING_LENGTH ? TOO_LONG : reply.join('');
@@ -236,7 +255,9 @@ function head(settings: RemoteSettings): string {
   return stage === undefined ? levels : `${levels} ${stage}`;
 }
 
-/** Most commands come with the settings of the one before. */
+/**
+ * Caches the settings that were parsed last, because most commands have the same settings as the one before.
+ */
 let lastHead = '';
 let lastSettings: RemoteSettings | undefined;
 

@@ -20,22 +20,30 @@ import { readsApart } from './joint.js';
 import type { Routable } from './routable.js';
 import { NOT_BEGUN } from './staging.js';
 
-/** Who is told how a call goes on: a session, a fan-out, a transaction or another node's request. */
+/**
+ * Is notified of a call's progress. An owner is a session, a fan-out, a transaction or a forwarded request.
+ */
 export interface CallOwner {
-  /** The command has had its effect on records (or will not have any): what follows on the same keys may start. */
+  /**
+   * Called once the command has changed its records, or never will. Later commands on the same keys may then
+   * start.
+   */
   ran(call: CommandCall): void;
-  /** The reply is final, in `call.reply`. */
+  /** Called once the final reply is in `call.reply`. */
   finished(call: CommandCall): void;
 }
 
 export const NOBODY_ELSE: CallOwner = { ran: () => {}, finished: () => {} };
 
-/** An owner that wants nothing but the reply. */
+/** Returns an owner that passes the final reply to `done`, and does nothing else. */
 export function replyingTo(done: (reply: ReplyBytes) => void): CallOwner {
   return { ran: NOBODY_ELSE.ran, finished: (call) => done(call.reply.take()) };
 }
 
-/** A client's command on its route: the request that the coordinator gets, around the frame in which the handler runs. */
+/**
+ * A client's command while it is routed and run. It extends the handler's frame with the state that the
+ * router and the coordinator need.
+ */
 export class CommandCall extends CommandFrame implements Routable {
   serial = false;
   overwrites = false;
@@ -47,40 +55,61 @@ export class CommandCall extends CommandFrame implements Routable {
   moved: Route['moved'];
   step: Route['step'];
   onForward: Routable['onForward'];
-  /** It goes through a register, though its level does not ask for that. */
+  /** True if the call goes through a register although its consistency level does not require that. */
   isPromoted = false;
   isJoint = false;
-  /** Other commands of its connection may be under way beside it. */
+  /** True if other commands of the same connection may be in progress at the same time. */
   isPipelined = false;
-  /** A script in a sharded cluster that goes as a step of its slot, so that the next need not wait for its round. */
+  /**
+   * True for a script in a sharded cluster that runs as a step of its slot's register. The connection's next
+   * script then need not wait for this one's round.
+   */
   isSlotStep = false;
   owner!: CallOwner;
-  /** Its effect is past; only the reply may be outstanding. */
+  /** True once the command has taken effect. Its reply may still be pending. */
   hasRun = false;
   done = false;
-  /** Its session's: see `server/connections/net/pending-slots.ts`. */
+  /**
+   * How the call holds its slots against later commands of its session, or null if it holds none. See
+   * `server/connections/net/pending-slots.ts`.
+   */
   slotHold: 'read' | 'write' | 'exclusive' | 'step' | 'slot step' | null = null;
   countedKeys = 0;
-  /** Its weight in `server/connections/net/admission.ts`; 0: it is not counted there. */
+  /**
+   * The bytes that admission control counts for this call, or 0 if the call is not counted. See
+   * `server/connections/net/admission.ts`.
+   */
   admittedBytes = 0;
-  /** An earlier try of it, on another node, may have been applied. */
+  /** True if an earlier attempt on another node may have been applied. */
   doubtful = false;
-  /** A read of a hot key whose answer is kept for others: when it began by `Clock.elapsed` (0: not such a read), and the stamp it had. */
+  /**
+   * When this read of a hot key began, by `Clock.elapsed`, or 0 if its record is not to be cached. `hotStamp`
+   * is the slot's stamp in the hot-key cache at that time.
+   */
   hotSince = 0;
   hotStamp = 0;
-  /** Its keys' answers are kept no more when it is over. */
+  /** True if the call's keys must be dropped from the hot-key cache when it finishes. */
   endsHotReads = false;
-  /** The error line it gets instead of being run. */
+  /** The error line to reply with instead of running the command, or null if the command may run. */
   refusal: string | null = null;
-  /** False: it was refused, or is only queued for an EXEC. The statistics know nothing of it, as in Redis. */
+  /**
+   * False if the command was rejected, or only queued for EXEC. As in Redis, it is then not counted as a
+   * call.
+   */
   inStats = true;
-  /** When it was let in, by `preciseNow`: for the slow log, and for the node to notice that it was asleep. */
+  /**
+   * When the call started, by `preciseNow`. The slow log uses it, and so does the check whether the node was
+   * paused since.
+   */
   startedAt = 0;
-  /** Its session can send a reply in steps. */
+  /** True if the session can send a long reply in slices. */
   mayReplyInSteps = false;
-  /** The steps that write what follows `reply`, from the record of its one key. Its session runs them. */
+  /**
+   * For a reply that is sent in slices: the iterator that writes the rest of it, and the record that it
+   * reads. The session runs the iterator.
+   */
   restOfReply: { readonly steps: Iterator<void>; readonly record: KeyRecord | null } | null = null;
-  /** Takes it over if its run has ended with `STAGE_FIRST`. */
+  /** Takes over the call if its handler has thrown `STAGE_FIRST` to build a long collection on disk. */
   storeLong: ((call: CommandCall) => void) | undefined;
   private isLate = false;
 
@@ -119,7 +148,7 @@ export class CommandCall extends CommandFrame implements Routable {
     this.incoming = undefined;
   }
 
-  /** The database, protocol and levels that the client's commands have from here on. */
+  /** Copies the client's current database, protocol, flags and consistency levels into this call. */
   takeSettings(client: ClientState): void {
     this.db = client.db;
     this.physical = this.server.physicalDatabases();
@@ -132,14 +161,14 @@ export class CommandCall extends CommandFrame implements Routable {
       this.takeLevels({ readLevel: SERIAL, writeLevel: this.writeLevel });
   }
 
-  /** What goes along with it to another node. */
+  /** The client settings to send with the call if it is forwarded. */
   get settings(): RemoteSettings {
     const { db, readLevel, writeLevel, reply, noTouch, isFollower, isStaged } = this;
     const stage = this.isJoint ? 'joint' : undefined;
     return { db, resp: reply.resp, readLevel, writeLevel, stage, noTouch, isFollower, isStaged };
   }
 
-  /** In the place of its client's own. */
+  /** Applies the settings of a forwarded command, overriding those taken from `client`. */
   applySettings(settings: RemoteSettings): void {
     this.db = settings.db;
     this.reply.resp = settings.resp;
@@ -149,13 +178,19 @@ export class CommandCall extends CommandFrame implements Routable {
     if (settings.isStaged) this.makeStaged();
   }
 
-  /** Before its keys are taken. */
+  /**
+   * Marks the call as part of a long `SET`, which may use the internal database. Call this before the keys
+   * are added.
+   */
   makeStaged(): void {
     this.isStaged = true;
     this.physical = withInternal(this.physical);
   }
 
-  /** Takes the keys that its row names, and that of a staged value. */
+  /**
+   * Adds the keys that the arguments name. For a long `SET` it also adds the internal key with the staged
+   * value.
+   */
   takeOwnKeys(): void {
     const { row, argv } = this;
     if (row.oneKey) this.takeKey(argv[1]);
@@ -172,7 +207,10 @@ export class CommandCall extends CommandFrame implements Routable {
     this.isJoint = false;
   }
 
-  /** `isJoint`: see `Request`. */
+  /**
+   * Sends the call through a register. `isJoint` means that this is only to access its keys at one moment
+   * (see `joint.ts`).
+   */
   promote(isJoint = false): void {
     this.isJoint = isJoint;
     this.isPromoted = !this.serial;
@@ -190,7 +228,10 @@ export class CommandCall extends CommandFrame implements Routable {
     else super.replyFromText(bytes, steps);
   }
 
-  /** A register may run a command again, and keeps its answer. */
+  /**
+   * Whether the reply may be sent in slices. A linearizable command needs its whole reply at once, because
+   * the register may run it again and stores its reply.
+   */
   private get mayReplyLater(): boolean {
     return this.mayReplyInSteps && !this.isWrite && !this.serial && this.keys.count === 1;
   }
@@ -200,22 +241,25 @@ export class CommandCall extends CommandFrame implements Routable {
     return { reply: this.reply, done: () => this.finish(null) };
   }
 
-  // --- what the coordinator sees ---
+  // The coordinator and the forwarder call the methods below.
 
   run(operation: Operation | null): void {
     this.operation = operation;
     this.notices = null;
-    // What a try replied that was certainly not applied.
+    // Discard the reply of an earlier attempt that was certainly not applied.
     if (this.serial || this.isPromoted) this.reply.take();
     if (this.hotSince > 0)
       this.server.hotReads.keep(this.keys.at(0), this.record(0), this.hotStamp, this.hotSince);
     this.execute(operation);
     if (this.restOfReply !== null && this.reply.errorLine !== undefined) this.restOfReply = null;
-    // What goes through a register takes effect when the register says so.
+    // A linearizable command has not taken effect yet: it does so only when the register has decided.
     if (!this.serial && !this.mustStage) this.markRun();
   }
 
-  /** A piece of a long command has none: it would wait for writes that wait for the command's end. */
+  /**
+   * The queue that keeps the client's plain single-key writes in order, or undefined for other calls. A piece
+   * of a long command must not join it: the piece would wait for writes that wait for the long command.
+   */
   get order(): WriteOrder | undefined {
     const isPlain = this.isWrite && !this.serial && this.hold === undefined;
     return isPlain && this.keys.count === 1 ? this.client.order : undefined;
@@ -235,7 +279,10 @@ export class CommandCall extends CommandFrame implements Routable {
     return this.reply.short;
   }
 
-  /** A blocking command takes or gives up a place in a queue when it runs. */
+  /**
+   * Whether the call may be run on made-up records. A blocking command may not, because running it changes
+   * the wait queues.
+   */
   get mayRunDry(): boolean {
     return this.isWrite && this.row.fetchesKeys;
   }
@@ -247,11 +294,15 @@ export class CommandCall extends CommandFrame implements Routable {
     return encodeReply(reply);
   }
 
-  /** A linearizable write takes effect once, at one moment: twice may be seen, whatever it writes. */
+  /**
+   * Whether the call may be retried if its outcome is unknown. A linearizable write may not: clients could
+   * observe that it took effect twice.
+   */
   get repeatable(): Routable['repeatable'] {
     if (!this.isWrite) return 'reads';
     if (this.serial) return 'no';
-    // A piece may be written twice. A second try of the last step would not find the staged value.
+    // Writing a piece of a staged value twice is harmless. The final `SET` cannot be repeated, because it
+    // consumes the staged value.
     if (this.isStaged) return this.row.spec.valueAt === undefined ? 'yes' : 'no';
     return this.overwrites && this.row.answersAlike ? 'yes' : 'no';
   }
@@ -261,7 +312,7 @@ export class CommandCall extends CommandFrame implements Routable {
   }
 
   answered(answer: string): void {
-    // What a try on this node replied that its register handed on.
+    // Discard the reply of a local attempt that the register passed on to another node.
     this.reply.take();
     this.notices = null;
     const failure = this.doubtful ? Failure.inReply(answer) : undefined;
@@ -269,7 +320,6 @@ export class CommandCall extends CommandFrame implements Routable {
     this.finish(null);
   }
 
-  /** Ends the call with an error line. */
   fail(line: string): void {
     this.finish(Failure.parse(line));
   }
@@ -296,13 +346,16 @@ export class CommandCall extends CommandFrame implements Routable {
     if (notices !== null) for (const tell of notices) tell();
   }
 
-  /** Levels do not apply to a write without keys. */
+  /**
+   * Records the write and its level for the client. A write without keys has no consistency level, and counts
+   * as ONE.
+   */
   private noteWrite(): void {
     const level = !this.row.hasKeys ? ONE : this.serial ? SERIAL : this.writeLevel;
     this.server.syncedCopies.wrote(this.client, level, this.startedAt);
   }
 
-  /** Runs a command without keys; it finishes now, or later if its handler said so. */
+  /** Runs a command that has no keys. The call finishes at once, unless its handler has called `later`. */
   runWithoutKeys(): void {
     this.runHandler();
     if (!this.isLate) this.finish(null);
@@ -310,7 +363,8 @@ export class CommandCall extends CommandFrame implements Routable {
 
   protected override get mayGiveWay(): boolean {
     const isAlone = this.server.topology()?.alone === true && !this.serial && this.incoming === undefined;
-    // A piece of a long transaction cannot wait for the end of that.
+    // A piece of a long transaction must not start a `LongStore`, which would wait for that transaction to
+    // end.
     const isFree = this.staging !== NOT_BEGUN || (this.hold === undefined && this.storeLong !== undefined);
     return isAlone && isFree && !this.isInner && this.operation?.isDraft === true;
   }

@@ -10,29 +10,37 @@ import { LargeValues } from './large-values.js';
 import { STAGE_FIRST } from './staging.js';
 import { withPagesExplained } from './working-set.js';
 
-/** A reply with more elements or bytes is sent in steps, where it can be. */
+/** A reply with more elements or bytes than this is sent in slices, if the connection allows that. */
 export const LONG_REPLY = { elements: 10_000, bytes: 4 << 20 };
-/** A reply that is made whole is copied once more on its way. */
+/** A reply that is built in one piece is in memory twice, because sending copies it. */
 const REPLY_COPIES = 2;
 const NOTHING: readonly string[] = [];
 
 /**
- * The view that a handler has of its command: arguments, keys and reply. A frame knows no route and no level, so scripts and transactions run
- * one command after the other in the same frame.
+ * A handler's view of its command: the arguments, the keys and the reply. A frame has no routing state or
+ * consistency level, so scripts and transactions can reuse one frame for many commands.
  */
 export class CommandFrame extends LargeValues implements ServerCall {
   readonly reply = new ReplyWriter();
   argv: readonly string[] = [];
   client!: ClientState;
-  /** The keys it reads are to be remembered for its client: CLIENT TRACKING. */
+  /** True if CLIENT TRACKING must remember the keys that the command reads. */
   remembered = false;
-  /** Its keys do not count as used: CLIENT NO-TOUCH. */
+  /** True if the command must not update its keys' access statistics (CLIENT NO-TOUCH). */
   noTouch = false;
-  /** A notice may refer to the frame, so it must not serve another command. */
+  /**
+   * True if a pending notification may refer to this frame. The frame must then not be reused for another
+   * command.
+   */
   isCaptured = false;
-  /** It is a part of a long `SET`, and may use the internal database: see `pieces/long-set.ts`. */
+  /**
+   * True if the command is part of a long `SET`, and so may use the internal database. See
+   * `pieces/long-set.ts`.
+   */
   isStaged = false;
-  /** The last run has ended with `STAGE_FIRST`. */
+  /**
+   * True if the handler's last run threw `STAGE_FIRST`: its new collection has to be written to disk first.
+   */
   protected mustStage = false;
 
   load(argv: readonly string[], row: CommandRow, client: ClientState, now: number): void {
@@ -48,7 +56,7 @@ export class CommandFrame extends LargeValues implements ServerCall {
     this.keys.clear();
   }
 
-  /** Its command need not stay in memory until it is used again. */
+  /** Drops the references to the arguments and keys, so that an unused frame does not keep them in memory. */
   letGo(): void {
     this.argv = NOTHING;
     this.keys.letGo();
@@ -56,7 +64,6 @@ export class CommandFrame extends LargeValues implements ServerCall {
     this.operation = null;
   }
 
-  /** Runs the handler on the operation's records. */
   execute(operation: Operation | null): void {
     this.operation = operation;
     if (this.client.tracking === null) this.runHandler();
@@ -113,7 +120,8 @@ export class CommandFrame extends LargeValues implements ServerCall {
       if (lacking instanceof NotAtHand) throw lacking;
     } catch (thrown) {
       if (thrown instanceof NotAtHand) throw thrown;
-      // Commands read before they write: nothing has been done.
+      // The error can become a reply only if the command has left no partial write. Handlers read before they
+      // write, so that is the usual case.
       if (this.placesThere === null && this.operation?.wrote) throw thrown;
       this.reply.take();
       this.mustStage = thrown === STAGE_FIRST;
@@ -133,7 +141,10 @@ export class CommandFrame extends LargeValues implements ServerCall {
     else runCommand(this);
   }
 
-  /** The name of the staged key stands in the place of the value, and ends with the value's length. */
+  /**
+   * Runs a part of a long `SET`. In the final part, the value argument is the name of the internal key that
+   * holds the value. That name ends with the value's expected length.
+   */
   private handleStaged(): void {
     const { valueAt } = this.row.spec;
     if (valueAt === undefined) return runCommand(this);
@@ -150,7 +161,10 @@ export class CommandFrame extends LargeValues implements ServerCall {
     this.remove(name, MARKS_DB);
   }
 
-  /** With a large collection a write may fail after its first change: at a page that is unreadable, or for lack of memory. */
+  /**
+   * Whether the write must run as a draft, so that it can be undone. A write to a large value can fail after
+   * its first change, on an unreadable page or for lack of memory.
+   */
   private get needsDraft(): boolean {
     if (!this.isWrite || this.operation === null || this.operation.isDraft) return false;
     for (let i = 0; i < this.keys.count; i++) {
@@ -167,7 +181,10 @@ export class CommandFrame extends LargeValues implements ServerCall {
       server.memory.uses.touch(keys.at(i), this.record(i), this.isWrite, now);
   }
 
-  /** Most likely a text became longer than JavaScript allows. */
+  /**
+   * Logs an unexpected exception of a handler, and turns it into an error reply. The usual cause is a string
+   * longer than JavaScript allows.
+   */
   private failed(error: Error): CommandError {
     this.server.failed(this.row.spec.name, error);
     const reason = `ERR ${this.row.spec.name} failed: ${error.message}`;

@@ -8,7 +8,7 @@ import type { CommandCall } from './command-call.js';
 import type { CommandFrame } from './command-frame.js';
 import type { LargeSteps } from './large-steps.js';
 
-/** What a command under way asks of the `Executor` that has started it. */
+/** The part of the `Executor` that running commands use. */
 export interface ExecHost {
   readonly server: ServerContext;
   readonly node: Node;
@@ -16,10 +16,13 @@ export interface ExecHost {
   readonly work: LongWork;
   readonly writeWork: Pick<LongWork, 'soon'>;
   readonly largeSteps: LargeSteps;
-  /** Frames that steps have used, and may use again. */
+  /** A pool of unused frames, which transactions and scripts reuse. */
   readonly frames: CommandFrame[];
   newCall(): CommandCall;
-  /** A call that does a part of `whole`, for its client, in its database and at its levels. It is not started. */
+  /**
+   * Creates a call for a part of `whole`, with the same client, database and consistency levels. The caller
+   * starts it.
+   */
   partOf(
     whole: CommandCall,
     argv: readonly string[],

@@ -23,26 +23,35 @@ import { becomesStep, Forwarded, route } from './router.js';
 import { startScript } from './scripts/script-request.js';
 import { registerRefusal } from './step-memory.js';
 
-/** A command that can run in pieces does so beyond this many bytes: a message between nodes carries 512 MB. */
+/**
+ * A command larger than this is split into pieces if possible, because a message between nodes holds at most
+ * 512 MB.
+ */
 const MOST_MESSAGE_BYTES = 480 << 20;
-/** A key takes about this much in a proposal, beside its name and value. */
+/** Approximate overhead of one key in a proposal, in addition to its name and value. */
 const MESSAGE_KEY_BYTES = 200;
 
-/** Takes a checked command to where it has to run: here, on its keys' coordinator, or in parts on several. */
+/**
+ * Decides where a validated command runs: on this node, on its keys' coordinator, or in parts on several
+ * nodes.
+ */
 export class Executor implements ExecHost {
   readonly redirects: Redirects;
   readonly largeSteps: LargeSteps;
   readonly work: LongWork;
   readonly frames: CommandFrame[] = [];
-  /** The same for pieces that write. */
+  /** Schedules the pieces of long writes. Unlike `work`, it first waits until the disk has room. */
   readonly writeWork: Pick<LongWork, 'soon'>;
 
   constructor(
     readonly server: ServerContext,
     readonly node: Node,
-    /** Why this node is no member yet of the cluster it has met; null: it is one, or has met none. */
+    /**
+     * Returns why this node has not yet joined the cluster that it has found. Returns null if it has joined,
+     * or has found no cluster.
+     */
     private readonly joinWaitsFor: () => string | null,
-    /** Runs a piece when the disk has room for it. */
+    /** Delays a piece of a long write until the disk has room for it. */
     disk: { pace(piece: () => void): void } = { pace: (piece) => piece() },
     defer: Clock['defer'] = setImmediate,
   ) {
@@ -56,7 +65,10 @@ export class Executor implements ExecHost {
     return this.node.coordinator;
   }
 
-  /** While seeds are missing nothing is served: two halves that each thought they were the cluster would differ for ever. */
+  /**
+   * The error for commands that arrive before this node is in a cluster. It serves nothing while seeds are
+   * missing, because two halves that each formed a cluster would diverge for ever.
+   */
   get formingText(): string {
     const why = this.joinWaitsFor();
     return why === null
@@ -86,14 +98,20 @@ export class Executor implements ExecHost {
     return part;
   }
 
-  /** Why nothing with keys can be begun just now. */
+  /**
+   * Returns the error line if this node cannot start a command with keys at the moment, and otherwise null.
+   */
   objection({ startedAt, client }: CommandCall): string | null {
-    // A command that was held while the cluster formed came before this node knew of the files.
+    // Check for loading again: a command that waited while the cluster formed was validated before this node
+    // knew that files are being loaded.
     if (this.server.origin.isLoading && !client.isLoader) return LOADING_FILES;
     return this.node.ready ? this.node.refusal(startedAt) : this.formingText;
   }
 
-  /** One command outside the order of its session's others, at a level of its own. */
+  /**
+   * Runs one command for a client at the given consistency level, without ordering it among the session's
+   * other commands.
+   */
   execute(
     client: ClientState,
     argv: readonly string[],
@@ -110,9 +128,9 @@ export class Executor implements ExecHost {
     else this.start(call);
   }
 
-  /** Replicas that must have a write of this client before it is acknowledged. */
+  /** The number of replicas that must have a write of this client before it is acknowledged. */
   writeReplicas(client: ClientState): number {
-    // Replicas that are only becoming ones may lack the client's earlier writes.
+    // Do not count replicas that are still joining: they may lack the client's earlier writes.
     const n = this.node.topology.sources(0).length;
     return replicasNeeded(
       client.writeLevel,
@@ -121,21 +139,21 @@ export class Executor implements ExecHost {
     );
   }
 
-  /** The call's owner hears of its end, perhaps before this returns. */
+  /** Starts a call. Its owner is notified when it finishes, which may be before this method returns. */
   start(call: CommandCall): void {
     this.server.crossSlot.command(call);
     if (call.row.fetchesKeys) this.admit(call);
     else call.runWithoutKeys();
   }
 
-  /** Starts a call with keys, unless the node objects. */
+  /** Starts a call that has keys, or fails it if the node cannot serve keys at the moment. */
   admit(call: CommandCall): void {
     const refusal = this.objection(call);
     if (refusal === null) this.startAdmitted(call);
     else call.fail(refusal);
   }
 
-  /** A call with keys that has been let in, or a part of one. */
+  /** Routes a call with keys that has already been admitted, or a part of such a call. */
   startAdmitted(call: CommandCall): void {
     const { row } = call;
     if (isLongSet(call)) return new LongSet(this, call).start();
@@ -164,7 +182,10 @@ export class Executor implements ExecHost {
     else route(this, call, this.lanesOf(call));
   }
 
-  /** An MSET, DEL or the like that does not fit into one step runs in pieces, unless its level is SERIAL. */
+  /**
+   * Starts a command with many keys once its memory has been estimated. An MSET, DEL or the like that is too
+   * large for one step runs in pieces, unless its level is SERIAL.
+   */
   private startLarge(call: CommandCall): void {
     const { keys, owner } = call;
     const mayCut = (call.isPromoted || !call.serial) && canBeCut(call);
@@ -186,16 +207,20 @@ export class Executor implements ExecHost {
     this.largeSteps.add(call, [call], start, mayCut ? cut : undefined);
   }
 
-  /** Whether the call goes through the register of an unsharded cluster. Its keys need not be taken yet. */
+  /**
+   * Whether the call goes through the register of an unsharded cluster. This works before the call's keys are
+   * added.
+   */
   isStep(call: CommandCall): boolean {
     const { row, argv, db, client } = call;
     if (!row.fetchesKeys || !this.node.ready || !this.node.topology.hasSteps) return false;
     if (call.serial) return true;
     if (!call.isWrite && client.readonlyMode && call.readLevel === DEFAULT) return false;
-    // More keys than a step takes are cut into pieces, where the command can be.
+    // A command with too many keys for one step is split into pieces instead, if it can be.
     if (isLong(call) && registerRefusal(this.server, (argv.length - 1) / row.spec.keys.step, 0) !== null)
       return false;
-    // A read of one key at ALL asks every replica, in a pipeline too.
+    // Reads are steps if they are pipelined, are scripts or have several keys. But a single-key read at ALL
+    // must ask every replica, even in a pipeline.
     const isTogether =
       (call.isPipelined && !call.isWrite && this.coordinator.aboveMajority(call) === 0) ||
       row.reaches ||
@@ -203,7 +228,10 @@ export class Executor implements ExecHost {
     return becomesStep(this, call, isTogether);
   }
 
-  /** A long command names nothing but keys, each with as many values. */
+  /**
+   * Whether a command with very many keys can run as one joint request, which needs all keys in one slot. Its
+   * arguments are only keys, each with the same number of values.
+   */
   private isLongJoint(call: CommandCall): boolean {
     const { argv } = call;
     const width = call.row.spec.keys.step;
@@ -228,7 +256,10 @@ export class Executor implements ExecHost {
     for (let i = 0; i < keys.count; i++) counts.read(db, keys.at(i).key);
   }
 
-  /** Whether what is left of an earlier answer serves: a read of a hot key at ONE, of which other nodes are the replicas. */
+  /**
+   * Answers a read from the hot-key cache, and returns whether it did. The cache serves reads at ONE of keys
+   * that this node is not a replica of. A write invalidates its keys.
+   */
   private answersHot(call: CommandCall): boolean {
     const { hotKeys, hotReads } = this.server;
     if (call.isWrite) {
@@ -271,7 +302,10 @@ export class Executor implements ExecHost {
     return true;
   }
 
-  /** After READONLY a replica answers by itself, as a replica does in Redis; a level the client has chosen counts more. */
+  /**
+   * After READONLY, a replica answers reads from its own copy, as in Redis. A level that the client has
+   * chosen takes precedence.
+   */
   private readHere(call: CommandCall): void {
     if (call.isWrite || call.serial || call.readLevel !== DEFAULT) return;
     const { topology } = this.node;
@@ -279,9 +313,12 @@ export class Executor implements ExecHost {
     call.readLevel = ONE;
   }
 
-  /** A part of a collection that this node has no copy of: all of it would have to come here. Or its copy is still on the way. */
+  /**
+   * Whether a read has to be forwarded because this node has no current copy of the key. Reading a part of a
+   * collection here would otherwise transfer the whole collection.
+   */
   private isFarAway({ row, keys, serial }: CommandCall): boolean {
-    // Only replicas know how often a key is used.
+    // OBJECT FREQ needs a replica too, because only replicas count a key's accesses.
     const needsReplica =
       row.readsParts || (this.server.memory.uses.areCounted && row.spec.name === 'object|freq');
     if (!needsReplica || serial || !keys.inOneSlot) return false;

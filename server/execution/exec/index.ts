@@ -1,5 +1,5 @@
-// Takes a command to where it runs: here, on its coordinator, or in parts on several nodes. Carries out
-// transactions, scripts and commands that wait.
+// Routes a command to where it runs: this node, its keys' coordinator, or several nodes. Also runs
+// transactions, scripts and blocking commands.
 
 export { BlockingCommands } from './blocking/blocking-commands.js';
 export type { CallOwner, CommandCall } from './command-call.js';

@@ -5,12 +5,18 @@ import { SMALL_STEP_KEYS } from '../../settings/config/index.js';
 import type { Routable } from './routable.js';
 
 /**
- * Whether a sharded cluster takes a plain request of so many keys of one slot to the slot's register. Otherwise replicas apply a write record by
- * record, and a quorum read asks for each key by itself.
+ * Whether a plain request with `count` keys of one slot is *joint*: a sharded cluster sends it through the
+ * slot's register, so that its keys are read or written at one moment. Otherwise replicas apply a write
+ * record by record, and a quorum read asks for each key separately.
  *
- * A joint request runs as a plain one if no majority votes, if the slot's coordinator cannot lead a write (another leader would race with its
- * plain writes), if it has more than 20,000 keys or would propose more than 4 MB, or if a script that reads goes on to another slot. Only the
- * sender makes a write plain, because only the sender knows that no other try is under way.
+ * A joint request falls back to a plain one if:
+ * - no majority votes;
+ * - it is a write that the slot's coordinator cannot lead (another leader would race with the coordinator's
+ *   plain writes);
+ * - it has more than 20,000 keys, or would propose more than 4 MB;
+ * - it is a read-only script that reaches into another slot.
+ *
+ * Only the sending node makes a write fall back, because only it knows that no other attempt is in progress.
  */
 export function isJoint(node: Node, request: Request, slot: number, count: number): boolean {
   const { topology } = node;
@@ -20,14 +26,20 @@ export function isJoint(node: Node, request: Request, slot: number, count: numbe
   return node.coordinator.aboveMajority(request, slot) === 0;
 }
 
-/** Where the register cannot serve a joint read, each key gets a quorum read, which needs no leader and no votes. False: the failure stands. */
+/**
+ * Retries a failed joint read as one quorum read per key, which needs no leader and no votes. Returns false
+ * if the request is not retried, and so fails.
+ */
 export function readsApart(coordinator: Coordinator, request: Routable, failure: Failure): boolean {
   if (request.isWrite || !goesOnPlainly(request, failure)) return false;
   coordinator.begin(request);
   return true;
 }
 
-/** The same for a joint write that was not applied. True: it is a plain one, and is to be routed again. */
+/**
+ * Turns a joint write that was not applied into a plain write. Returns true if it did, and the caller must
+ * then route the write again.
+ */
 export function writesApart(request: Routable, failure: Failure): boolean {
   return request.isWrite && failure.isNotApplied && goesOnPlainly(request, failure);
 }

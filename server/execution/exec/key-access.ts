@@ -57,45 +57,60 @@ import {
 import type { Staging } from './staging.js';
 import { WorkingSet } from './working-set.js';
 
-/** A command by itself that changes no more elements needs little memory. */
+/**
+ * A standalone command that changes at most this many elements needs so little memory that it is not counted.
+ */
 export const FEW_EDITS = 64;
-/** A long string that is read whole is in memory so many times: as bytes, as text, and in what is made of it. */
+/**
+ * Reading a whole long string puts this many copies in memory: the bytes, the text, and the command's result.
+ */
 const WHOLE_COPIES = 3;
 
-/** The `Step` that a command is a part of, or the command itself. */
+/**
+ * The atomic unit that a command runs in: its transaction or script (a `Step`), or else the command itself.
+ */
 export interface Whole {
-  /** A trial has found room for it. Others may have taken that room since, but other parts of it may be applied already. */
+  /**
+   * True if a trial run has passed the size limits. They are not checked again, because other parts of the
+   * transaction may already be applied.
+   */
   readonly isTried?: boolean;
   readonly workingSet: WorkingSet;
   notices: (() => void)[] | null;
-  /** Set while it runs as a draft for a client with CLIENT TRACKING. */
+  /** Collects the keys read by a draft run. It is set only for a client with CLIENT TRACKING. */
   draftReads?: Pick<DraftReads, 'add'> | undefined;
-  /** Where the keys are among its own; null: it may not touch them. Throws `NotAtHand` where they have to be fetched first. */
+  /**
+   * Returns the indexes of these keys among the unit's keys, or null if the unit may not access them. Throws
+   * `NotAtHand` if they have to be fetched first.
+   */
   placesOf?(refs: readonly KeyRef[]): readonly number[] | null;
 }
 
-/** The keys of a command, and how its handler reads and changes their records. */
+/** Holds a command's keys, and gives its handler the methods to read and change their records. */
 export abstract class KeyAccess implements Whole {
   readonly keys = new RequestKeys();
   readonly workingSet: WorkingSet;
   isWrite = false;
   now = 0;
-  /** It is a command of a followed Redis. */
+  /** True if the command was replicated from a Redis that `ringkv import --follow` follows. */
   isFollower = false;
   db = 0;
   row!: CommandRow;
-  /** The stored databases behind the numbers, as they were when the command began. */
+  /** Maps database numbers to stored databases, as of the start of the command. */
   physical: readonly number[] = [];
-  /** While it runs: through it the command writes. */
+  /** The coordinator's operation, through which the running command reads and writes records. */
   protected operation: Operation | null = null;
-  /** The record of its one key, where it runs without an operation. */
+  /** The record of the command's only key, for a read that runs without an operation. */
   protected found: KeyRecord | null = null;
   protected whole: Whole = this;
-  /** Of a part of a step: the places of its keys there. */
+  /**
+   * For a command inside a transaction or script: the indexes of its keys in the shared operation. Otherwise
+   * null.
+   */
   protected placesThere: number[] | null = null;
-  /** What others are to be told of this run, once its outcome is certain. */
+  /** Callbacks that publish this run's notifications. They are called once its outcome is certain. */
   notices: (() => void)[] | null = null;
-  /** Where a long new collection may be written before the command ends. */
+  /** Lets the command write a long new collection to disk before the command ends. */
   staging: Staging | undefined;
 
   constructor(
@@ -113,12 +128,12 @@ export abstract class KeyAccess implements Whole {
     return this.coordinator.writers;
   }
 
-  /** Takes the keys the row names. */
+  /** Adds these keys to the command's keys. */
   takeKeys(refs: readonly KeyRef[]): void {
     for (const { db, key } of refs) this.keys.add(this.physical[db], slotOf(key), key);
   }
 
-  /** It is a part of a step, whose places of its keys are `places`. */
+  /** Makes this command part of a transaction or script. `places` are the indexes of its keys in `whole`. */
   join(whole: Whole, places: number[]): void {
     this.whole = whole;
     this.placesThere = places;
@@ -199,7 +214,7 @@ export abstract class KeyAccess implements Whole {
     else this.server.stats.misses++;
   }
 
-  /** The whole record of a key, for commands that show versions. */
+  /** Returns the key's whole record with all siblings, for commands that show versions. */
   recordOf(key: string, db = this.db): KeyRecord | null {
     return this.record(this.placeOf(key, db));
   }
@@ -227,7 +242,8 @@ export abstract class KeyAccess implements Whole {
     const index = this.placeOf(key);
     const edits = neededEdits(all, server.topology()?.missesReplica(this.keys.at(index).slot) === true);
     if (edits.length === 0 && kept === undefined) return;
-    // A full stream can still be read by groups, acknowledged and trimmed, as in a Redis that is out of memory.
+    // Only commands that add data are bounded: consumer groups can still read and acknowledge a full stream,
+    // and it can be trimmed, as in a Redis that is out of memory.
     const isBounded = type !== STREAM || this.row.spec.flags.includes('denyoom');
     const adds = isBounded && edits.some(({ to }) => to !== null);
     if (this.whole !== this || edits.length > FEW_EDITS) {
@@ -236,7 +252,8 @@ export abstract class KeyAccess implements Whole {
     }
     this.changeAt(index, (record, dot) => {
       const content = edited(record, now, dot, type, edits, this.writers, undefined, kept);
-      // A removal is never refused: it may be the second half of a move, and what two sides of a partition have made together may be too large.
+      // Never refuse a removal. It may be the second half of a move, and a collection merged after a
+      // partition may already exceed the bound.
       return adds ? this.allowed(key, content) : content;
     });
   }
@@ -267,12 +284,18 @@ export abstract class KeyAccess implements Whole {
     return isLongToStore(walked, bytes) ? this.stage(key, this.db, type, elements) : undefined;
   }
 
-  /** Nobody could send the write of a followed Redis in smaller steps. */
+  /**
+   * Checks `max-stored-elements`. Writes of a followed Redis are exempt, because they cannot be sent in
+   * smaller parts.
+   */
   private expectStored(key: string, count: number): void {
     if (!this.isFollower) this.whole.workingSet.expectStored(key, count);
   }
 
-  /** Whether it is by itself on a node alone, and has written nothing yet. */
+  /**
+   * Whether the command may stop and continue as a `LongStore`. That requires a standalone command on a
+   * single node that has written nothing yet.
+   */
   protected get mayGiveWay(): boolean {
     return false;
   }
@@ -319,20 +342,26 @@ export abstract class KeyAccess implements Whole {
   keepUntil(key: string, expireAt: number, db = this.db): void {
     const index = this.placeOf(key, db);
     const record = this.record(index);
-    // What a policy has made of several strings is a new value.
+    // If a conflict policy has merged several strings, write the merged result as a new value.
     if (this.policyOf(record, index, db) !== null)
       return this.writeAt(index, STRING, this.look(key, db)!.payload, expireAt);
     this.changeAt(index, (_, dot) => keptUntil(record!, this.expiredUpTo, dot, expireAt, this.writers));
   }
 
-  /** A new version takes the place of what `context` covers and of nothing else; null deletes that, and hides nothing that was written meanwhile. */
+  /**
+   * Writes a version that replaces exactly the versions that `context` covers. A null payload deletes those
+   * versions, and leaves concurrent writes visible.
+   */
   supersede(key: string, context: Context, payload: string | null, expireAt: number): void {
     const index = this.placeOf(key);
     if (payload === null) this.writeAt(index, TOMBSTONE, NEVER_WRITTEN, 0, context);
     else this.writeAt(index, STRING, payload, expireAt, context);
   }
 
-  /** What counts of a context that the client has given back; null: it is too far ahead of this node's clock. */
+  /**
+   * Returns the usable part of a causal context that a client has sent back. Returns null if the context is
+   * too far ahead of this node's clock.
+   */
   admitContext(key: string, context: Context): readonly number[] | null {
     return this.coordinator.admitContext(context, this.recordOf(key));
   }
@@ -364,7 +393,7 @@ export abstract class KeyAccess implements Whole {
     this.coordinator.change(this.operation!, this.placeThere(index), contentOf);
   }
 
-  /** Where its key is among those of the operation. */
+  /** Converts an index among the command's keys into the index among the operation's keys. */
   protected placeThere(index: number): number {
     return this.placesThere === null ? index : this.placesThere[index];
   }
@@ -380,7 +409,7 @@ export abstract class KeyAccess implements Whole {
     return record!.siblings.some((version) => isLive(version, this.expiredUpTo));
   }
 
-  /** Takes the one key of a command that has just one. */
+  /** Adds the key of a single-key command. */
   takeKey(key: string): void {
     this.keys.add(this.physical[this.db], slotOf(key), key);
   }
@@ -392,7 +421,10 @@ export abstract class KeyAccess implements Whole {
   }
 }
 
-/** Counting each element by itself would take longer than making it. */
+/**
+ * New elements are added to the working set in batches of this many bytes. Counting each one would cost more
+ * than creating it.
+ */
 const UNCOUNTED_BYTES = 16 * 1024;
 
 function isLongToStore(elements: number, bytes: number): boolean {
@@ -425,7 +457,10 @@ function* counted(
   workingSet.wrote(db, key, bytes);
 }
 
-/** Whether a command has keys, all in databases that there are: if not, its own handler knows what is wrong with the arguments. */
+/**
+ * Whether the command has keys, and all their databases exist. If not, the caller runs the handler without
+ * keys, so that it reports the bad argument.
+ */
 export function haveDatabases(refs: readonly KeyRef[], physical: readonly number[]): boolean {
   return refs.length > 0 && refs.every(({ db }) => physical[db] !== undefined);
 }

@@ -6,31 +6,31 @@ import { requestBytes, SMALL_STEP_KEYS, unmeasuredKeys } from '../../settings/co
 import type { ServerContext } from '../call/index.js';
 import { argumentBytes, loadedBytes, registerRefusal, valueMemory, valuesRefusal } from './step-memory.js';
 
-/** Records that are in memory together while a step is measured. */
+/** The most records that are loaded at once to measure a step. */
 const KEYS_AT_ONCE = 512;
-/** A step that needs less than this share of a request's memory runs beside the next one. */
+/** If a step needs less than this share of a request's memory limit, the next step need not wait for it. */
 const LIGHT_SHARE = 1 / 32;
 
 export type Commands = readonly { readonly argv: readonly string[] }[];
 
-/** A request with so many keys that their records may not fit into memory together. */
+/** A request with so many keys that their records might not fit into memory together. */
 interface LargeStep {
   readonly request: Request;
   readonly sentBytes: number;
-  /** The step fits, with arguments and stored values of `textBytes`. */
+  /** Starts the step once it is known to fit. `textBytes` is the size of its arguments and stored values. */
   start(textBytes: number): void;
   refuse(failure: Failure): void;
 }
 
 /**
- * Lets the large steps of this node's clients start, one at a time.
+ * Measures the large steps of this node's clients, and starts them one at a time.
  *
- * Every replica holds all records of a step in memory at once, and the request does not tell how long the stored
- * values are. So this node first measures its own copies, a few at a time, while it serves other clients. A step that
- * is refused here was never sent.
+ * Every replica holds all records of a step in memory at once, and the request does not show how long the
+ * stored values are. So this node first measures its own copies, a few at a time, while it serves other
+ * clients. A step that is refused here has not been sent to any other node.
  */
 export class LargeSteps {
-  /** The first one is being measured, or is under way. */
+  /** The waiting steps. The first one is being measured or is running. */
   private readonly queue: LargeStep[] = [];
 
   constructor(
@@ -39,7 +39,10 @@ export class LargeSteps {
     private readonly work: LongWork,
   ) {}
 
-  /** Whether the request has to be measured. `isFollowed`: later requests of its connection would overtake it meanwhile. */
+  /**
+   * Whether the request has to be measured before it starts. `isFollowed` means that later requests of its
+   * connection would overtake it during the measuring.
+   */
   takes(
     { keys, serial, hold, isFollower }: Request & { readonly isFollower?: boolean },
     isFollowed = false,
@@ -49,7 +52,10 @@ export class LargeSteps {
     return keys.count > unmeasuredKeys(this.server.settings.values);
   }
 
-  /** Once the step has started, the next one waits for `end`. */
+  /**
+   * Queues a request to be measured and started. After it has started, the next request waits until `end` is
+   * called.
+   */
   add(
     request: Request,
     commands: Commands,
@@ -61,7 +67,7 @@ export class LargeSteps {
     if (this.fits(step, sentBytes) && this.queue.push(step) === 1) this.measure(step, 0, sentBytes);
   }
 
-  /** Does nothing for a request that is no large step. */
+  /** Lets the next step start. Does nothing unless `request` is first in the queue. */
   end(request: Request): void {
     if (this.queue[0]?.request !== request) return;
     this.queue.shift();
@@ -69,7 +75,10 @@ export class LargeSteps {
     if (next !== undefined) this.work.soon(() => this.measure(next, 0, next.sentBytes));
   }
 
-  /** Refuses a step that does not fit. If it runs in pieces instead, it keeps its turn. */
+  /**
+   * Returns whether the step fits into memory, and refuses it if not. A refused step that runs in pieces
+   * instead keeps its place in the queue.
+   */
   private fits({ request, sentBytes, refuse }: LargeStep, textBytes: number): boolean {
     const refusal =
       (request.serial ? registerRefusal(this.server, request.keys.count, textBytes) : null) ??

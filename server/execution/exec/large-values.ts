@@ -20,7 +20,10 @@ import { MARKS_DB, type ServerContext } from '../call/index.js';
 import { KEEP_EXPIRY, textIn, type Value } from '../table/index.js';
 import { FEW_EDITS, KeyAccess } from './key-access.js';
 
-/** A long string as a command sees it. Reading all of it counts against `max-command-memory`. */
+/**
+ * A handler's view of a string that is stored in chunks. Reading the whole `payload` counts against
+ * `max-command-memory`.
+ */
 class LongValue implements Value {
   readonly type = STRING;
   private whole: string | undefined;
@@ -37,20 +40,23 @@ class LongValue implements Value {
   }
 }
 
-/** The bytes of the chunks in which these short patches begin. */
+/** The total bytes of these short patches and of the chunks in which they begin. */
 function bytesOfChunks(patches: readonly RangeWrite[]): number {
   const firsts = new Set(patches.map(([offset]) => Math.floor(offset / CHUNKS.bytes)));
   return patches.reduce((sum, [, bytes]) => sum + bytes.length, firsts.size * CHUNKS.bytes);
 }
 
-/** Whether all members can take long strings in chunks, and values that move between keys. */
+/**
+ * Whether all members of the cluster support strings stored in chunks, and moving a large value to another
+ * key.
+ */
 export function hasChunks(server: ServerContext): boolean {
   return (server.topology()?.clusterLevel ?? 0) >= ClusterLevel.Chunks;
 }
 
-/** The operations of a handler whose cost does not grow with a large value. */
+/** Adds the handler methods that change or move a large value without copying all of it. */
 export abstract class LargeValues extends KeyAccess {
-  /** The staged value of a long `SET`, which takes the place of the one in its arguments. */
+  /** The value of a long `SET`, read from its internal key. It replaces the value argument. */
   protected stagedValue: Value | undefined;
 
   override look(key: string, db = this.db): Value | undefined {
@@ -90,7 +96,8 @@ export abstract class LargeValues extends KeyAccess {
     if (!(value instanceof LargeVersion) || !this.mayInherit(value)) return this.put(key, value, expireAt);
     const index = this.placeOf(key);
     const dot = this.coordinator.nextDot(this.operation!, this.placeThere(index));
-    // The clock may have been set back.
+    // Copy instead of moving if an element is not older than the new version, as after the clock was set
+    // back.
     if (value.collection.elements.sum.newest >= dot.hlc) return this.put(key, value, expireAt);
     const contentOf = (record: KeyRecord | null): Content =>
       inherited(record, dot, value, expireAt, this.writers);
@@ -98,8 +105,9 @@ export abstract class LargeValues extends KeyAccess {
   }
 
   /**
-   * Outside the register of an unsharded cluster, other nodes may write the target meanwhile, and a move would drop
-   * their elements. Streams merge by rules of their own, which know no moves.
+   * Whether a large collection may be moved to another key without copying. That needs a single node, or the
+   * register of an unsharded cluster: otherwise other nodes may write the target meanwhile, and the move
+   * would drop their elements. Streams are excluded, because their merge rules do not support moves.
    */
   private mayInherit({ type }: LargeVersion): boolean {
     const topology = this.server.topology()!;

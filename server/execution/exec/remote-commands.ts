@@ -15,12 +15,15 @@ import { ExecRun } from './transactions/exec-run.js';
 import { Transaction } from './transactions/transaction.js';
 import { WatchRead } from './transactions/watch-read.js';
 
-/** Calls kept for reuse. */
+/** The most finished call objects that are kept for reuse. */
 const KEPT_CALLS = 64;
 
-/** Runs what other nodes forward to the coordinator of a key. */
+/** Runs the requests that other nodes forward to this node as the coordinator of their keys. */
 export class RemoteCommands implements CallOwner {
-  /** By peer: stands for its clients, whose own state came along with the command. So their writes run in the order in which they came. */
+  /**
+   * One stand-in client for each peer, so that the peer's writes run in the order of their arrival. The real
+   * client's settings come with each command.
+   */
   private readonly clients: ClientState[] = [];
   private readonly free: CommandCall[] = [];
 

@@ -1,4 +1,5 @@
-// Estimates the memory that a request needs for what its client has sent. The figures are measured peaks of the node that needs the most.
+// Estimates the memory that a request needs for its arguments. The figures are measured peaks on the node
+// that needs the most.
 
 import type { ClientState, RequestSize } from '../../connections/client/index.js';
 import { Refusal } from '../../connections/resp/index.js';
@@ -6,23 +7,38 @@ import { heapRoomBytes, memoryLimitOf, requestBytes } from '../../settings/confi
 import { hasPeers, type ServerContext } from '../call/index.js';
 import type { CommandRow } from '../table/index.js';
 
-/** Memory for each key, for each element or score, and for each byte: its copies in the record, the log, RocksDB and messages. */
+/**
+ * Bytes of memory per key, per element or score, and per byte sent. They cover the copies in the record, the
+ * log, RocksDB and messages.
+ */
 const ON_ONE_NODE = { key: 650, element: 300, byte: 6 };
 const IN_A_CLUSTER = { key: 1500, element: 500, byte: 7 };
 
-/** Memory for an argument that is only held or passed on, and for each byte of a command without keys. */
+/**
+ * Bytes of memory per argument that is only held or passed on. `KEYLESS_BYTE` is the memory per byte of a
+ * command without keys.
+ */
 const HELD_ARGUMENT = 100;
 const KEYLESS_BYTE = 3;
 
-/** The first bytes of a request cost so many more copies, which are garbage. With more bytes the collector runs. */
+/**
+ * The first `bytes` of a request cost `copies` extra copies, which are garbage. Beyond that size the garbage
+ * collector frees them.
+ */
 const GARBAGE = { bytes: 16 << 20, copies: 4 };
 
-/** A string that is stored in chunks is in memory twice for a moment, and may then take all of `memory-limit` above 256 MB. */
+/**
+ * Memory per byte of a string that is stored in chunks. Such a string is briefly in memory twice, and may use
+ * all of `memory-limit` above 256 MB.
+ */
 const CHUNKED_BYTE = 4 / 3;
-/** The place of that string among the arguments, outside of transactions. */
+/**
+ * For each command that can store its value in chunks, the index of the value argument. This does not apply
+ * inside transactions.
+ */
 const CHUNKED_AT = new Map(Object.entries({ set: 2, setnx: 2, setex: 3, psetex: 3 }));
 
-/** The price of a queued command covers its name, one key and one value. */
+/** The first arguments of a command (its name, one key and one value) are not charged separately. */
 const FREE_ARGUMENTS = 3;
 
 /** The size of a command, or of the commands of a transaction, and the memory that they need. */
@@ -30,11 +46,14 @@ export class RequestMemory implements RequestSize {
   private count = 0;
   private bytes = 0;
   private chunkedBytes = 0;
-  /** Memory for objects, which lie in the heap of Node.js, and for copies of bytes, which mostly do not. */
+  /**
+   * Bytes of memory for objects, which are in the Node.js heap. `copies` is for copies of the data, which
+   * mostly are not.
+   */
   private objects = 0;
   private copies = 0;
 
-  /** `isQueued`: the commands are those of a transaction. */
+  /** `isQueued` is true to measure a transaction, and false to measure a single command. */
   constructor(
     private readonly server: ServerContext,
     private readonly isQueued: boolean,
@@ -67,13 +86,16 @@ export class RequestMemory implements RequestSize {
     for (const { length } of argv) bytes += length;
     const at = this.chunkedAt(row);
     this.addSizes(row, argv.length, bytes, at === undefined ? 0 : (argv[at]?.length ?? 0));
-    // Only its arguments tell how many of them are keys.
+    // Charge for the keys of commands whose number of keys depends on their arguments.
     if (row.hasKeys && !row.oneKey && row.spec.keys.last >= 0)
       this.objects += row.keysOf(argv, 0).length * this.prices.key;
     return this;
   }
 
-  /** A SET is taken to be all value. */
+  /**
+   * Returns a copy of this estimate with one more command, of which only the size is known. All bytes of a
+   * SET count as its value.
+   */
   with(row: CommandRow | undefined, count: number, bytes: number): RequestMemory {
     const sum = Object.assign(new RequestMemory(this.server, this.isQueued), this);
     sum.addSizes(row, count, bytes, this.chunkedAt(row) === undefined ? 0 : bytes);
@@ -123,7 +145,7 @@ export class RequestMemory implements RequestSize {
   }
 }
 
-/** A command with subcommands may have keys in one of them. */
+/** Whether the command may have keys. For a command with subcommands, one of the subcommands may. */
 function carriesKeys({ hasKeys, subcommands, spec }: CommandRow): boolean {
   return hasKeys || subcommands.length > 0 || spec.name === 'kv.at';
 }
@@ -133,12 +155,15 @@ function isCutAsNeeded({ spec }: CommandRow): boolean {
   return spec.fanout !== undefined || ['mget', 'exists', 'touch'].includes(spec.name);
 }
 
-/** Nobody could send the commands of a loaded file or of a followed Redis in smaller parts. */
+/**
+ * Whether the client is exempt from size limits. Commands from a loaded file or a followed Redis cannot be
+ * sent in smaller parts.
+ */
 export function takesAnySize({ isLoader, followRun }: ClientState): boolean {
   return isLoader || followRun !== 0;
 }
 
-/** The part of a refusal that names the setting. */
+/** The part of an error message that says how much memory `memory-limit` leaves for one request. */
 export function limitText({ settings: { values } }: ServerContext): string {
   return `memory-limit ${memoryLimitOf(values)} leaves ${requestBytes(values)} for one request`;
 }

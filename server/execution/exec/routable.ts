@@ -1,20 +1,23 @@
 import type { Request } from '../../../cluster/replication/index.js';
 import type { ForwardedRequest } from '../../../cluster/rpc/index.js';
 
-/** A request that may have to run on another node. */
+/** A request that may have to be forwarded to another node. */
 export interface Routable extends Request {
   serial: boolean;
   isJoint?: boolean;
-  /** It names no key, and finds them anew on each node. Its next try may be in another slot, which has not its journal. */
+  /**
+   * True if the request declares no keys, and discovers them anew on each node. A retry may then land in
+   * another slot, whose reply log does not know the request.
+   */
   readonly isKeyless?: boolean;
-  /** See `ForwardedRequest`. */
+  /** Whether the request may be retried when its outcome is unknown. See `ForwardedRequest`. */
   readonly repeatable: ForwardedRequest['repeatable'];
-  /** An earlier try of it may have been applied. */
+  /** True if an earlier attempt of the request may have been applied. */
   doubtful: boolean;
   /** Called before the forwarder takes the request. */
   readonly onForward?: ((forwarded: ForwardedRequest) => void) | undefined;
-  /** As `RemoteCommands` reads it; undefined: it is too long. */
+  /** Encodes the request for `RemoteCommands` on another node. Returns undefined if it is too long. */
   encode(): string | undefined;
-  /** In the place of `run` and `finish`: it has run elsewhere. */
+  /** Receives the answer if the request ran on another node. It is called instead of `run` and `finish`. */
   answered(answer: string): void;
 }

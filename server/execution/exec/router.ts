@@ -8,8 +8,8 @@ import type { Commands } from './large-steps.js';
 import type { Routable } from './routable.js';
 
 /**
- * Takes a request to where it has to run: a plain read here, all else on the node that coordinates its keys. `lanes`: those of its connection, if
- * later requests may follow before this one is answered.
+ * Starts a request on the right node: a plain read on this node, anything else on its keys' coordinator. Pass
+ * the connection's `lanes` if later requests may be sent before this one is answered.
  */
 export function route(host: ExecHost, request: Routable, lanes?: Lanes): void {
   const { topology, forwarder, coordinator } = host.node;
@@ -21,15 +21,19 @@ export function route(host: ExecHost, request: Routable, lanes?: Lanes): void {
   else forwarder.start(new Forwarded(host, request, lanes !== undefined), lanes);
 }
 
-/** Like `route`, but a large step is measured first. Its request calls `largeSteps.end` when it is over. */
+/**
+ * Like `route`, but first measures the memory of a request with many keys. The request must call
+ * `largeSteps.end` when it finishes.
+ */
 export function routeAnySize(host: ExecHost, request: Routable, commands: Commands, lanes?: Lanes): void {
   if (!host.largeSteps.takes(request, lanes !== undefined)) route(host, request, lanes);
   else host.largeSteps.add(request, commands, () => route(host, request, lanes));
 }
 
 /**
- * Whether an unsharded cluster runs a request as a step of its register, though nothing in it is conditional. So it does with every write of a majority
- * or more. Such a read is a step if it has to be of one moment with something else: `isJoint`.
+ * Whether an unsharded cluster runs an unconditional request as a step of its register. Every write at a
+ * majority or more is a step. A read at such a level is a step only if `isJoint`: it must be consistent with
+ * other keys or commands.
  */
 export function becomesStep(
   host: ExecHost,
@@ -40,12 +44,12 @@ export function becomesStep(
   return host.coordinator.aboveMajority(request) >= 0;
 }
 
-/** Whether two slots may be written in one step. */
+/** Whether the two slots can be written in one atomic operation. */
 export function inOneGroup(topology: Topology, slot: number, other: number): boolean {
   return topology.alone || topology.groupOf(slot) === topology.groupOf(other);
 }
 
-/** A request on its way to its coordinator. */
+/** A request that the forwarder is taking to its coordinator. */
 export class Forwarded extends ForwardedRequest {
   constructor(
     private readonly host: ExecHost,

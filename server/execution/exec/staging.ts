@@ -2,29 +2,35 @@ import type { NewDot } from '../../../cluster/versions/index.js';
 import type { CollectionType, KeyRecord, Ranked } from '../../../storage/values/index.js';
 import type { NewElement, Staged } from '../table/index.js';
 
-/** Ends a run without a trace: the command's new collection is written to the disk first (`pieces/long-store.ts`). */
+/**
+ * Thrown to abort a handler without any effect, so that its new collection can be written to disk first. See
+ * `pieces/long-store.ts`.
+ */
 export const STAGE_FIRST = Symbol('stage first');
 
-/** A collection that a command is about to write. */
+/** Describes a long collection that a command is about to write. */
 export interface StagingOrder {
   readonly key: { readonly db: number; readonly slot: number; readonly key: string };
   readonly type: CollectionType;
-  /** See `Call.staged`. */
+  /** The new elements. An undefined item adds nothing, and only lets the writer yield. See `Call.staged`. */
   readonly elements: Iterable<NewElement | undefined>;
-  /** Of a sorted set: the same members by score. */
+  /** For a sorted set, the same members in the order of their scores. */
   readonly scores: Iterable<Ranked> | undefined;
-  /** Of all the command's keys. */
+  /** The current records of all the command's keys. */
   readonly records: readonly (KeyRecord | null)[];
-  /** For the key's next version. Only during the run. */
+  /** Returns the dot for the key's next version. It may be called only while the handler runs. */
   nextDot(): NewDot;
 }
 
 export interface Staging {
-  /** undefined: the command has to make the collection in memory. Throws `STAGE_FIRST`. */
+  /**
+   * Returns the collection if it is on disk already, or undefined if the command has to build it in memory.
+   * Otherwise throws `STAGE_FIRST`.
+   */
   take(order: StagingOrder): Staged | undefined;
 }
 
-/** For a command that has yet to hold its keys. */
+/** The staging of a command that has not locked its keys yet. It always throws `STAGE_FIRST`. */
 export const NOT_BEGUN: Staging = {
   take() {
     throw STAGE_FIRST;

@@ -1,4 +1,4 @@
-// Estimates the memory that a step needs for its keys. The leader needs the most, so the figures are the leader's.
+// Estimates the memory that a step needs for its keys. The figures are for the leader, which needs the most.
 
 import { ClusterLevel } from '../../../cluster/ring/index.js';
 import { type KeyRecord, LargeVersion, SingleRecord } from '../../../storage/values/index.js';
@@ -7,22 +7,34 @@ import { commandBytes, requestBytes, SMALL_STEP_KEYS } from '../../settings/conf
 import { hasPeers, type ServerContext } from '../call/index.js';
 import { limitText } from './request-memory.js';
 
-/** A key takes this much beside its texts: its command, cache entry, records, reply and part of the proposal. */
+/**
+ * Memory per key in addition to its name and value: its command, cache entry, records, reply and share of the
+ * proposal.
+ */
 const KEY_BYTES = 1500;
-/** A text is in the request or reply, in the message that carries it, and in the record. */
+/**
+ * Each name or value is in memory three times: in the request or reply, in the message that carries it, and
+ * in the record.
+ */
 const TEXT_COPIES = 3;
-/** A long value that travels between nodes is also joined with the others, and copied into a frame for each peer. */
+/**
+ * Copies of a value that is sent between nodes. It is also joined with the other values, and copied into a
+ * frame for each peer.
+ */
 const SENT_VALUE_COPIES = 6;
-/** An argument counts as this much longer, for the header of its string. */
+/** Memory overhead of one argument, for the header of its string. */
 const ARGUMENT_BYTES = 16;
-/** A large collection counts as a text of this length. `WorkingSet` counts its elements when they are used. */
+/**
+ * A large collection counts as a value of this many bytes. `WorkingSet` counts its elements when they are
+ * used.
+ */
 const LARGE_COLLECTION_BYTES = 1024;
 
 export function argumentBytes(argv: readonly string[]): number {
   return argv.reduce((sum, { length }) => sum + length + ARGUMENT_BYTES, 0);
 }
 
-/** The bytes that are in memory while the record is. */
+/** The bytes of values that a loaded record keeps in memory. */
 export function loadedBytes(record: KeyRecord | null | undefined): number {
   if (record instanceof SingleRecord) return record.payload.length;
   let bytes = 0;
@@ -31,7 +43,7 @@ export function loadedBytes(record: KeyRecord | null | undefined): number {
   return bytes;
 }
 
-/** Sums the values of a list of keys that grows while a request runs. */
+/** Keeps a running total of the value bytes of a list of keys that grows while a request runs. */
 export class LoadedValues {
   private bytes = 0;
   private counted = 0;
@@ -42,12 +54,15 @@ export class LoadedValues {
   }
 }
 
-/** The memory of stored values or replies of this length, with their copies. */
+/** The memory needed for stored values or replies of this length, including their copies. */
 export function valueMemory(server: ServerContext, valueBytes: number): number {
   return valueBytes * (hasPeers(server) ? SENT_VALUE_COPIES : TEXT_COPIES);
 }
 
-/** Why a request may not hold stored values or replies of this length at once; null: it may. */
+/**
+ * Returns a refusal if values or replies of this length exceed the memory limit of one request, and otherwise
+ * null.
+ */
 export function valuesRefusal(
   server: ServerContext,
   valueBytes: number,
@@ -59,17 +74,23 @@ export function valuesRefusal(
   );
 }
 
-/** The memory that counts against `max-command-memory`. `textBytes`: of the arguments and the stored values. */
+/**
+ * The memory of a step that counts against `max-command-memory`. `textBytes` is the size of its arguments and
+ * stored values.
+ */
 export function stepBytes(keys: number, textBytes: number): number {
   return keys <= SMALL_STEP_KEYS ? 0 : Math.ceil(keys * KEY_BYTES + textBytes * TEXT_COPIES);
 }
 
-/** Whether some member's version would take a node for dead while that node works on a large step. */
+/**
+ * Whether a member runs an older version, which would declare a node dead while that node works on a large
+ * step.
+ */
 export function hasOlderPeers(server: ServerContext): boolean {
   return hasPeers(server) && server.topology()!.clusterLevel < ClusterLevel.LargeSteps;
 }
 
-/** Why a step of this size may not run; null: it may. */
+/** Returns a refusal if a request of this size exceeds `max-command-memory`, and otherwise null. */
 export function sizeRefusal(server: ServerContext, keys: number, textBytes: number): Refusal | null {
   if (keys <= SMALL_STEP_KEYS) return null;
   const needed = stepBytes(keys, textBytes);
@@ -80,7 +101,10 @@ export function sizeRefusal(server: ServerContext, keys: number, textBytes: numb
   );
 }
 
-/** The same for a step that goes through a register. */
+/**
+ * Like `sizeRefusal`, for a request that goes through a register. It also refuses large steps while a member
+ * is too old for them.
+ */
 export function registerRefusal(server: ServerContext, keys: number, textBytes: number): Refusal | null {
   if (keys <= SMALL_STEP_KEYS || !hasOlderPeers(server)) return sizeRefusal(server, keys, textBytes);
   return new Refusal(

@@ -21,7 +21,7 @@ import { WorkingSet } from './working-set.js';
 
 export const NOT_LOCAL = 'ERR Script attempted to access a non local key in a cluster node';
 
-/** What a client asks of a step. It is the same for each run of that step. */
+/** The client's request for a transaction or script. It stays the same if the request runs again. */
 export interface StepInput {
   readonly client: ClientState;
   readonly settings: RemoteSettings;
@@ -33,14 +33,15 @@ export interface StepInput {
 const hasKeys = ({ row }: QueuedCommand): boolean => row.hasKeys;
 const keysOf = ({ row, argv, db }: QueuedCommand): KeyRef[] => row.keysOf(argv, db);
 
-/** A PUBLISH of a script, which comes behind so many notices. */
+/** A PUBLISH that a script has deferred. `behind` is the number of notifications to send before it. */
 interface Publish extends QueuedCommand {
   readonly behind: number;
 }
 
 /**
- * Several commands that run on one set of records: a transaction, a script or a SORT. An `ExecRun` has the coordinator's records, a `DryRun` has
- * copies. They differ in how they `reach` a key that nobody has declared.
+ * Several commands that run atomically on one set of records: a transaction, a script or a SORT. An `ExecRun`
+ * uses the coordinator's records, and a `DryRun` uses copies. They differ in how they `reach` an undeclared
+ * key.
  */
 export abstract class Step implements Request, Whole {
   readonly keys = new RequestKeys();
@@ -56,13 +57,13 @@ export abstract class Step implements Request, Whole {
   step: Route['step'];
   workingSet: WorkingSet;
   notices: (() => void)[] | null = null;
-  /** What scripts publish: when it is certain that they have run. */
+  /** The scripts' PUBLISH commands, deferred until it is certain that the scripts have taken effect. */
   readonly publishes: Publish[] = [];
-  /** One for each script that this run has begun. */
+  /** One trace for each script that this run has started. */
   readonly traces: ScriptTrace[] = [];
   readonly withKeys: readonly QueuedCommand[];
   protected operation: Operation | null = null;
-  /** The names and stored values of the first `measuredKeys` keys take `measuredBytes`. */
+  /** The number of keys measured so far. Their names and stored values take `measuredBytes`. */
   private measuredKeys = 0;
   private measuredBytes = 0;
 
@@ -79,10 +80,10 @@ export abstract class Step implements Request, Whole {
 
   abstract run(operation: Operation): void;
   abstract finish(failure: Failure | null): void;
-  /** Adds these keys to its own, or throws `NotAtHand`. */
+  /** Adds undeclared keys to this run. Throws `NotAtHand` if their records have to be fetched first. */
   protected abstract reach(refs: readonly KeyRef[]): void;
 
-  /** The keys that it watches, and those that its commands name. */
+  /** The watched keys, and the keys that the commands name in their arguments. */
   get declared(): KeyRef[] {
     const { withKeys, physical, input } = this;
     const named = withKeys.length === 1 ? keysOf(withKeys[0]) : withKeys.flatMap(keysOf);
@@ -97,7 +98,10 @@ export abstract class Step implements Request, Whole {
     );
   }
 
-  /** See `Operation`. */
+  /**
+   * Whether earlier steps of the slot have writes that are not chosen yet. A keyspace command such as KEYS
+   * would miss those writes.
+   */
   get isAhead(): boolean {
     return this.operation?.isAhead === true;
   }
@@ -106,12 +110,14 @@ export abstract class Step implements Request, Whole {
     return this.input.settings.stage === 'tried';
   }
 
-  /** Whether it has to run on the coordinator of its keys. */
+  /** Whether the request has to run on the coordinator of its keys. */
   get isCoordinated(): boolean {
     return !this.executor.node.topology.alone && (this.isWrite || (this.serial && !this.isJoint));
   }
 
-  /** Runs a command that has keys and is no script. Throws `NotAtHand` where a record is lacking. */
+  /**
+   * Runs a command that has keys and is not a script. Throws `NotAtHand` if one of its records is not loaded.
+   */
   runCommand(command: QueuedCommand, resp = this.input.settings.resp): ReplyBytes {
     const refs = command.row.keysOf(command.argv, command.db);
     if (!haveDatabases(refs, this.physical)) return this.startCall(command, resp).reply.take();
@@ -128,7 +134,7 @@ export abstract class Step implements Request, Whole {
     return this.endFrame(frame);
   }
 
-  /** Starts a command without keys, which may answer later. */
+  /** Starts a command without keys. Its reply may come later. */
   startCall(command: QueuedCommand, resp = this.input.settings.resp, owner = NOBODY_ELSE): CommandCall {
     const call = this.newCall(command, owner);
     call.reply.resp = resp;
@@ -153,7 +159,7 @@ export abstract class Step implements Request, Whole {
     return frame;
   }
 
-  /** Returns the frame's reply. */
+  /** Returns the frame's reply, and puts the frame back into the pool if it can be reused. */
   protected endFrame(frame: CommandFrame): ReplyBytes {
     if (!frame.isCaptured) {
       frame.letGo();
@@ -172,7 +178,7 @@ export abstract class Step implements Request, Whole {
     frame.remembered = row.isRead && (isOfScript ? reads === 'remembered' : reads !== 'ignored');
   }
 
-  /** Those of its scripts. */
+  /** The ACL rights with which this request's scripts run. */
   get rights(): Rights {
     return this.input.caller?.rights ?? ALL_RIGHTS;
   }
@@ -183,12 +189,14 @@ export abstract class Step implements Request, Whole {
     return trace;
   }
 
-  /** Of its scripts; undefined: nobody needs them. */
+  /** The reports of this run's scripts, or undefined if the client's node does not need them. */
   get reports(): readonly ScriptReport[] | undefined {
     return this.input.caller && this.traces.map(({ report }) => report);
   }
 
-  /** It is certain that this run has taken place. */
+  /**
+   * Adds the scripts' commands to the statistics. Call this once it is certain that the run has taken effect.
+   */
   countCalls(): void {
     const { readLevel, writeLevel } = this.input.settings;
     const serial = this.serial && this.isWrite;
@@ -196,7 +204,10 @@ export abstract class Step implements Request, Whole {
       this.executor.server.stats.ranScript(counts, { readLevel, writeLevel, serial });
   }
 
-  /** The keys of a database that it has made or deleted so far. `among`: of these alone. */
+  /**
+   * Returns the keys of `db` that this run has created or deleted so far. If `among` is not null, only those
+   * keys are checked.
+   */
   ownWrites(db: number, among: readonly string[] | null): OwnWrite[] {
     const { coordinator, server } = this.executor;
     const isThere = (record: KeyRecord | null): boolean =>
@@ -224,7 +235,10 @@ export abstract class Step implements Request, Whole {
     return refs.map((ref) => this.placeOf(ref));
   }
 
-  /** Throws a `Refusal` unless so many further keys fit into memory. Their values are assumed to be like the others. */
+  /**
+   * Throws a `Refusal` unless `more` further keys fit into memory. Their values are assumed to be as long as
+   * those already loaded.
+   */
   protected expectKeys(more: number): void {
     const { places } = this.operation!;
     const count = places.length + more;
@@ -251,7 +265,10 @@ export abstract class Step implements Request, Whole {
     return this.keys.count - 1;
   }
 
-  /** On a coordinator of a sharded cluster all its keys have to be in one slot. */
+  /**
+   * Whether the key is in a slot that this run may not use. On the coordinator in a sharded cluster, all keys
+   * must be in one slot.
+   */
   private isElsewhere({ key }: KeyRef): boolean {
     const isBound = this.keys.count > 0 && this.isCoordinated && !this.executor.node.topology.unsharded;
     return isBound && slotOf(key) !== this.keys.slot;

@@ -10,29 +10,34 @@ import { hasPeers, quoted, type ServerContext } from '../call/index.js';
 import { ahead, type Edit, type Meter, memoryOfAll } from '../table/index.js';
 import { hasOlderPeers, valuesRefusal } from './step-memory.js';
 
-/** `max-command-memory` is never less. */
+/** Up to this many bytes need no check, because `max-command-memory` cannot be set lower. */
 const ALWAYS_BYTES = 1 << 20;
-/** By default every cluster stores this many elements at once, whatever the versions of its nodes. */
+/** By default every cluster can store this many elements in one write, whatever the versions of its nodes. */
 const ALWAYS_STORED = 400_000;
-/** An element of a new collection takes this much more in a cluster, where it is encoded, sent and decoded. */
+/**
+ * Extra memory per element of a new collection in a cluster, where the element is encoded, sent and decoded.
+ */
 const PROPOSED_ELEMENT_BYTES = 300;
 
 /**
- * Counts the memory that a command, script or transaction needs for elements of collections: those that it has copied out of pages, and those that it
- * has written. The page cache can take neither back. At `max-command-memory` it throws a `Refusal`.
+ * Counts the memory that a command, script or transaction uses for the elements that it has read from pages
+ * or written. The page cache cannot evict either kind. Throws a `Refusal` at `max-command-memory`.
  */
 export class WorkingSet {
-  /** The memory of a large step's keys, which leaves less for elements (`step-memory.ts`). */
+  /** The memory of a large step's keys, which counts against the same limit. See `step-memory.ts`. */
   ofKeys = 0;
   private read = 0;
   private written = 0;
   private replyBytes = 0;
-  /** By database and key. */
+  /** The bytes written so far, by database and key. */
   private writtenByKey: Map<string, number>[] | undefined;
 
   constructor(
     private readonly server: ServerContext,
-    /** False: a trial has found room, and other parts of the transaction may be applied already. */
+    /**
+     * False turns the limits off, because a trial has passed and other parts of the transaction may already
+     * be applied.
+     */
     private readonly refuses = true,
   ) {}
 
@@ -44,12 +49,18 @@ export class WorkingSet {
     this.writtenByKey = undefined;
   }
 
-  /** A command of a script has ended: its reply is in Lua's memory, which has its own bound. */
+  /**
+   * Stops counting the elements read, after a script's command has ended. Its reply is then in Lua's memory,
+   * which has its own limit.
+   */
   releaseReads(): void {
     this.read = 0;
   }
 
-  /** A command of a transaction has a reply of this length. Replies count against `memory-limit`. */
+  /**
+   * Counts the reply of a command in a transaction. Throws a `Refusal` if the replies exceed what
+   * `memory-limit` allows.
+   */
   replied(bytes: number): void {
     this.replyBytes += bytes;
     if (this.replyBytes <= ALWAYS_BYTES || !this.refuses) return;
@@ -77,7 +88,7 @@ export class WorkingSet {
     );
   }
 
-  /** A new collection with at least so many elements is about to be written in one piece. */
+  /** Throws a `Refusal` if a new collection of `count` elements is too large to write at once. */
   expectStored(key: string, count: number): void {
     const { server } = this;
     const most = server.settings.values.maxStoredElements;
@@ -89,7 +100,10 @@ export class WorkingSet {
     this.expect(key, count * PROPOSED_ELEMENT_BYTES);
   }
 
-  /** Counts the new elements, and the pages that are copied for a change. However often a key changes, it counts with no more than it holds. */
+  /**
+   * Counts the new elements, and the pages that the edits copy. However often a key is edited, the copies
+   * count as no more than the whole collection.
+   */
   edit(db: number, key: string, large: LargeElements | undefined, edits: readonly Edit[]): void {
     const overhead = large === undefined && edits.length === 1 ? 0 : ELEMENT_OVERHEAD;
     let added = 0;
@@ -106,7 +120,9 @@ export class WorkingSet {
     this.wrote(db, key, Math.min(length, this.writtenByKey?.[db]?.get(key) ?? 0) + added);
   }
 
-  /** All that was written of the key takes so much. */
+  /**
+   * Sets the total memory of everything written to this key. Throws a `Refusal` if that exceeds the limit.
+   */
   wrote(db: number, key: string, bytes: number): void {
     this.writtenByKey ??= [];
     this.writtenByKey[db] ??= new Map();
@@ -123,7 +139,7 @@ function tooManyStored(key: string, count: number, most: string): Refusal {
   );
 }
 
-/** The memory of the saved leaves in which the edits lie. */
+/** The memory needed to load the saved leaf pages that these edits touch. */
 function pagesOf(large: LargeElements, edits: readonly Edit[]): number {
   if (large.home === undefined) return 0;
   const pages = new Set<number>();
@@ -138,7 +154,10 @@ function pagesOf(large: LargeElements, edits: readonly Edit[]): number {
   return bytes;
 }
 
-/** What a client is told where a page of a collection cannot be read. Any other error stays as it is. */
+/**
+ * Turns an error from reading a collection's pages into a refusal for the client. Returns any other error
+ * unchanged.
+ */
 export function withPagesExplained(error: unknown): unknown {
   if (error instanceof TooManyExpired) return new Refusal(`TRYAGAIN ${error.message}`);
   if (!(error instanceof UnreadablePage)) return error;

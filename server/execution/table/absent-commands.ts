@@ -1,6 +1,6 @@
 /**
- * What the newest Redis has, and RingKV has not, with the reason. A test holds the list complete; the page leaves out what there is by now. A name that ends
- * with `*` stands for all that begin so.
+ * The commands of the newest Redis that RingKV lacks, with the reasons. A test checks that the list is
+ * complete, and the reference page omits entries that RingKV has. A trailing `*` matches any ending.
  */
 export const ABSENT_COMMANDS: readonly (readonly [names: string, why: string])[] = [
   ['failover', 'a cluster replicates and fails over by itself'],
@@ -17,7 +17,7 @@ export const ABSENT_COMMANDS: readonly (readonly [names: string, why: string])[]
   ],
 ];
 
-/** Whether the list names the command, which is in lower case. */
+/** Whether `ABSENT_COMMANDS` lists this command. `name` must be in lower case. */
 export function isAbsent(name: string): boolean {
   return ABSENT_COMMANDS.some(([names]) =>
     names.split(' ').some((one) => (one.endsWith('*') ? name.startsWith(one.slice(0, -1)) : name === one)),

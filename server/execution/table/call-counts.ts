@@ -1,16 +1,22 @@
 import { type Level, SERIAL } from '../../../cluster/ring/index.js';
 
-/** The levels that are told apart: whatever number of replicas clients ask for, there are so few. From `SERIAL` up. */
+/**
+ * The consistency levels that are counted separately, in numeric order from `SERIAL`. Higher replica counts
+ * share `more`, which bounds the list.
+ */
 const COUNTED_LEVELS = ['serial', 'all', 'quorum', 'default', 'one', 'two', 'more'] as const;
 
-/** How often a command was called, by its level and by what came of it. */
+/** Counts the calls of one command, by consistency level and by success or failure. */
 export class CallCounts {
-  /** A field, since each scrape and each second's sample ask it of every command. */
+  /**
+   * The total number of calls. It is stored, because every metrics scrape and each second's sample read it
+   * for every command.
+   */
   all = 0;
-  /** Of each level those that went well, and then those that ended in an error. */
+  /** Two counters per level: the successful calls, and then the failed ones. */
   private readonly counts = new Float64Array(2 * COUNTED_LEVELS.length);
 
-  /** On the hot path. */
+  /** Counts calls. This is on the hot path. */
   add(level: Level, failed: boolean, count = 1): void {
     this.counts[2 * Math.min(level - SERIAL, COUNTED_LEVELS.length - 1) + (failed ? 1 : 0)] += count;
     this.all += count;
@@ -20,7 +26,7 @@ export class CallCounts {
     return this.counts.reduce((sum, count, i) => sum + (i % 2) * count, 0);
   }
 
-  /** Of the levels that were asked for. */
+  /** Yields the counts of each level that has been used. */
   *byLevel(): Generator<[level: string, ok: number, failed: number]> {
     for (const [i, level] of COUNTED_LEVELS.entries()) {
       const [ok, failed] = this.counts.subarray(2 * i);

@@ -50,7 +50,7 @@ export const CATEGORIES: readonly string[] = [
   '@scripting',
 ];
 
-/** ACL categories of a command: those its flags and group imply, and those its row adds. */
+/** Returns a command's ACL categories: those that its flags and group imply, and its `extraCategories`. */
 export function categoriesOf(spec: CommandSpec<never>): string[] {
   const found = new Set<string>(spec.extraCategories ?? []);
   for (const flag of spec.flags) for (const category of BY_FLAG[flag] ?? []) found.add(category);

@@ -1,7 +1,7 @@
 import type { Rename } from '../../settings/config/index.js';
 import { unknownCommand, unknownSubcommand } from './unknown-command.js';
 
-/** The commands by their own names: see `CommandTable`. */
+/** Looks up commands by their original names. See `CommandTable`. */
 interface Commands<Row> {
   readonly rows: readonly Row[];
   lookup(name: string): Row | undefined;
@@ -11,16 +11,16 @@ interface Commands<Row> {
 }
 
 /**
- * The names by which clients and scripts call commands after `rename-command`. They are translated where a command comes in. Everything behind
- * that, other nodes included, sees a command's own name.
+ * Applies `rename-command` to the names that clients and scripts use. A name is translated when the command
+ * arrives, so all later code, and other nodes, see the original name.
  */
 export class CommandNames<Row extends { readonly spec: { readonly name: string } }> {
-  /** The own name behind each name that has changed; null: it is gone. */
+  /** Maps each changed name to the original name of its command, or to null if the name no longer exists. */
   private readonly changed = new Map<string, string | null>();
-  /** The commands that still have a name. */
+  /** The commands that `rename-command` has not disabled. */
   readonly rows: readonly Row[];
 
-  /** `renames`: see `renamesOnWire`. They apply in their order, as in Redis. */
+  /** The `renames` apply in order, as in Redis. See `renamesOnWire` for their form. */
   constructor(
     private readonly table: Commands<Row>,
     readonly renames: readonly Rename[],
@@ -34,14 +34,20 @@ export class CommandNames<Row extends { readonly spec: { readonly name: string }
     this.rows = table.rows.filter(({ spec }) => kept.has(spec.name) || !this.changed.has(spec.name));
   }
 
-  /** null: no command is called so any more. Names that have not changed stay as they are spelled. */
+  /**
+   * Returns the original name of the command called `name`, or null if that name was renamed away. Other
+   * names are returned unchanged.
+   */
   ownName(name: string): string | null {
     if (this.changed.size === 0) return name;
     const own = this.changed.get(name.toLowerCase());
     return own === undefined ? name : own;
   }
 
-  /** As `CommandTable.resolve`. It puts own names into `argv`, also for the command inside of KV.AT. */
+  /**
+   * Like `CommandTable.resolve`, but also writes the original names into `argv`, including that of the
+   * command inside KV.AT.
+   */
   resolve(argv: string[]): Row | string {
     if (this.changed.size === 0) return this.table.resolve(argv);
     const [typed] = argv;
@@ -52,12 +58,12 @@ export class CommandNames<Row extends { readonly spec: { readonly name: string }
     return unknownCommand(argv.slice(2));
   }
 
-  /** As `CommandTable.find`. It puts the own name into `argv`. */
+  /** Like `CommandTable.find`, but also writes the original name into `argv`. */
   find(argv: string[]): Row | undefined {
     return this.changed.size === 0 || this.translate(argv, 0) ? this.table.find(argv) : undefined;
   }
 
-  /** As `CommandTable.named`. */
+  /** Like `CommandTable.named`, for a name as clients use it. */
   named(name: string): Row | undefined {
     const [parent, ...rest] = name.split('|');
     const own = this.ownName(parent);

@@ -1,6 +1,9 @@
 import { parseInt64 } from '../../formats/index.js';
 
-/** The keys behind the argument that says how many they are; none where that is wrong, which the command itself then says. */
+/**
+ * Returns the keys that follow the `numkeys` argument at index `at`. Returns none if that count is invalid,
+ * which the handler then reports.
+ */
 export function countedKeys(at: number, argv: readonly string[], step = 1): readonly string[] {
   const count = Number(parseInt64(argv[at]) ?? 0);
   const last = at + 1 + (count - 1) * step;

@@ -1,41 +1,58 @@
 import { ELEMENT_OVERHEAD, type LargeElements, textOf } from '../../../storage/values/index.js';
 
-/** Counts what a command keeps in memory of a large collection. Both throw a `Refusal` where so many more bytes do not fit. */
+/**
+ * Counts the memory that a command uses for a large collection's elements. Both methods throw a `Refusal` if
+ * `bytes` more do not fit.
+ */
 export interface Meter {
   take(bytes: number): void;
-  /** Counts nothing: it refuses before the work what would be refused at its end. */
+  /**
+   * Checks that `bytes` more would fit, without counting them. This refuses a command before it does the
+   * work.
+   */
   expect(bytes: number): void;
 }
 
 type Pair = readonly [name: string, value: string];
 
-/** The elements of a collection, in the order in which they came. `slice`, `names` and the iterator count as copies; `walk` does not. */
+/**
+ * A collection's elements, in insertion order. `slice`, `names` and the iterator count against the memory
+ * limit, and `walk` does not.
+ */
 export interface Elements extends Iterable<readonly [name: string, value: string]> {
   readonly size: number;
   has(name: string): boolean;
   get(name: string): string | undefined;
-  /** When the element expires, Unix ms; 0: never, or it is not there. */
+  /** Returns the element's expiry in Unix ms, or 0 if it has none or does not exist. */
   expiryOf(name: string): number;
   names(): Iterable<string>;
-  /** Those from one index up to another: of a large collection too this takes no longer than they are many. */
+  /**
+   * Returns the elements from index `start` up to `end`. For a large collection, the time depends on their
+   * number and not on its size.
+   */
   slice(start: number, end: number): readonly (readonly [name: string, value: string])[];
-  /** What a large collection is kept in; undefined: it is small. */
+  /** The paged storage of a large collection, or undefined for a small one. */
   readonly large: LargeElements | undefined;
-  /** undefined: it is small, or no command reads it. */
+  /** Counts the memory of copied elements. It is undefined for a small collection, or outside a command. */
   readonly meter?: Meter | undefined;
 }
 
-/** So many names are looked up one by one. */
+/** Up to this many elements are handled directly, without reading ahead or counting memory. */
 const FEW = 4;
-/** The pages of so many elements are read together, and used before the cache lets go of them. */
+/** The pages of this many elements are read together, so that they are used before the cache evicts them. */
 const AT_ONCE = 512;
 const BYTES_AT_ONCE = 1 << 20;
-/** A command that names more elements reads their pages itself. */
+/**
+ * The most named elements whose pages are loaded before a command runs. A command that names more reads the
+ * pages itself.
+ */
 const LOADED_BEFORE = 128;
-/** The average size of elements says enough about so many. */
+/** From this many elements on, their memory is estimated in advance from the average element size. */
 const MANY = 10_000;
 
-/** The same names, for a loop that looks each one up: their pages are read ahead, many at a time. */
+/**
+ * Yields the same names, and reads their pages ahead in batches. Use it for a loop that looks up each name.
+ */
 export function ahead({ large }: Pick<Elements, 'large'>, names: readonly string[]): Iterable<string> {
   return names.length <= FEW || large === undefined ? names : fetched(large, names);
 }
@@ -48,7 +65,10 @@ function* fetched(large: LargeElements, names: readonly string[]): Iterable<stri
   }
 }
 
-/** The elements that a command names, if it has few enough to have their pages loaded before it runs. */
+/**
+ * Returns the elements that a command names, so that their pages can be loaded before it runs. Returns
+ * undefined if it names none, or too many.
+ */
 export function namedElements(
   { elementAt, elementStep }: { readonly elementAt?: number; readonly elementStep?: number },
   argv: readonly string[],
@@ -62,7 +82,7 @@ export function namedElements(
   return names;
 }
 
-/** Those of these names that are there, each once. */
+/** Returns those of the names that exist in the collection, without duplicates. */
 export function among(elements: Elements, names: readonly string[]): string[] {
   const found: string[] = [];
   for (const name of ahead(elements, names.length > 1 ? [...new Set(names)] : names))
@@ -70,28 +90,28 @@ export function among(elements: Elements, names: readonly string[]): string[] {
   return found;
 }
 
-/** The bytes of so many elements of average size; 0 in a small collection. */
+/** Estimates the bytes of `count` elements from the average size. Returns 0 for a small collection. */
 export function bytesIn({ large }: Elements, count: number): number {
   return large === undefined ? 0 : (count * large.bytes) / large.size;
 }
 
-/** So many elements may be in memory without being counted. */
+/** The number of elements that a walk may hold in memory at once without counting them. */
 export function portionOf(elements: Elements): number {
   return Math.max(1, Math.min(AT_ONCE, Math.floor(BYTES_AT_ONCE / bytesIn(elements, 1))));
 }
 
-/** Refuses at once if copies of so many elements would not fit. */
+/** Throws a `Refusal` in advance if copies of `count` elements would not fit into memory. */
 export function expectCopies(elements: Elements, count: number): void {
   if (count >= Math.min(MANY, elements.size))
     elements.meter?.expect(bytesIn(elements, count) + count * ELEMENT_OVERHEAD);
 }
 
-/** Counts one element that the command keeps, with the length of its texts. */
+/** Counts one element that the command keeps in memory. `textBytes` is the length of its name and value. */
 export function countCopy({ meter }: Elements, textBytes: number): void {
   meter?.take(textBytes + ELEMENT_OVERHEAD);
 }
 
-/** The elements from one index up to another. Only a few of them are in memory at a time. */
+/** Iterates over the elements from index `start` up to `end`, keeping only a few in memory at a time. */
 export function walk(
   elements: Elements,
   start = 0,
@@ -106,7 +126,7 @@ export function walk(
   );
 }
 
-/** The same in any order of the elements, of which `slice` gives a part. */
+/** Like `walk`, for any order of the elements. `slice` returns a range in that order. */
 export function inPortions<T>(
   elements: Elements,
   start: number,
@@ -120,7 +140,7 @@ export function inPortions<T>(
   return portions(first, behind, most, isBackwards, slice);
 }
 
-/** They grow, since many walks end early. */
+/** Yields the range in portions that start small and grow, because many walks end early. */
 function* portions<T>(
   start: number,
   end: number,
@@ -139,7 +159,7 @@ function turned<T>(items: readonly T[], isBackwards: boolean): readonly T[] {
   return isBackwards ? items.toReversed() : items;
 }
 
-/** `count` elements of a walk as a list, which the meter counts. */
+/** Collects the `count` items of a walk into an array, and counts them against the memory limit. */
 export function copies<T extends readonly [string, unknown]>(
   elements: Elements,
   count: number,

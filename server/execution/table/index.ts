@@ -1,5 +1,5 @@
-// What the row of a command says, what a handler may do with its keys, and the table that finds a row by
-// name. It holds no command itself.
+// The command table: how a command is described, what its handler may do with keys, and lookup by name. The
+// commands themselves are elsewhere.
 
 export { ABSENT_COMMANDS, isAbsent } from './absent-commands.js';
 export { CATEGORIES, categoriesOf } from './categories.js';

@@ -2,26 +2,32 @@ import { countedKeys } from './counted-keys.js';
 import { storeKeyOf } from './sort-store-key.js';
 import type { CommandRow } from './table.js';
 
-/** A run of a command's keys and what it does to them (https://redis.io/docs/latest/develop/reference/key-specs/). */
+/**
+ * Describes a range of a command's keys, and what the command does to them
+ * (https://redis.io/docs/latest/develop/reference/key-specs/).
+ */
 export interface KeySpec {
   readonly flags: readonly string[];
-  /** The keys stand behind this word, which is looked for from `first` on; `last` then counts from the first key. */
+  /**
+   * The keyword that the keys follow. It is searched for from index `first`, and `last` then counts from the
+   * first key.
+   */
   readonly behind?: string;
-  /** Only the command itself knows where they are. */
+  /** Finds the keys if no position describes them. */
   readonly find?: (argv: readonly string[]) => readonly string[];
   readonly first: number;
-  /** Negative: from the end. */
+  /** The index of the last key. A negative index counts from the end. */
   readonly last: number;
   readonly step: number;
-  /** The first argument says how many keys follow it. */
+  /** Set if the argument at `first` gives the number of keys that follow it. */
   readonly counted?: true;
-  /** They are only the first half of what is there. */
+  /** Set if only the first half of the remaining arguments are keys, as in XREAD. */
   readonly isHalf?: true;
 }
 
 /**
- * What commands do to their keys, where it is not the usual of reads or writes. With two entries the first key is a run of its
- * own.
+ * The key-spec flags of commands that differ from the default for reads or writes. With two entries, the
+ * first is for the first key and the second for the rest.
  */
 const FLAGS: Readonly<Record<string, readonly string[]>> = {
   set: ['RW access update variable_flags'],
@@ -153,7 +159,7 @@ const FLAGS: Readonly<Record<string, readonly string[]>> = {
   'kv.del': ['RW delete'],
 };
 
-/** Keys among the options. */
+/** The key specs of commands that have keys among their options. */
 const BEHIND: Readonly<Record<string, readonly KeySpec[]>> = {
   sort: [unknown('RO access'), unknown('OW update', (argv) => storeKeyOf(argv) ?? [])],
   sort_ro: [unknown('RO access')],
@@ -214,7 +220,10 @@ function ownKeySpecs({ spec, isWrite }: CommandRow): KeySpec[] {
   ];
 }
 
-/** What this very command would do to the keys of a run: of some it depends on the arguments. */
+/**
+ * Returns a key spec's flags for these arguments. They differ from its fixed flags only with
+ * `variable_flags`.
+ */
 export function flagsIn(
   { flags }: KeySpec,
   { spec: { name } }: CommandRow,
@@ -227,13 +236,13 @@ export function flagsIn(
     if (words.slice(1).includes('get')) return ['RW', 'access', 'update'];
     return words.slice(1).some((word) => /^ifd?(eq|ne)$/.test(word)) ? ['RW', 'update'] : ['OW', 'update'];
   }
-  // BITFIELD reads if all of it is GET and OVERFLOW.
+  // BITFIELD is a read if it has only GET and OVERFLOW operations.
   let at = 0;
   while (words[at] === 'get' || words[at] === 'overflow') at += words[at] === 'get' ? 3 : 2;
   return at === words.length ? ['RO', 'access'] : ['RW', 'access', 'update'];
 }
 
-/** The keys at the run's positions. */
+/** Returns the keys in `argv` that the key spec describes. */
 export function keysAt(spec: KeySpec, argv: readonly string[]): readonly string[] {
   if (spec.find !== undefined) return spec.find(argv);
   const { behind, last, step, counted, isHalf } = spec;

@@ -1,22 +1,26 @@
 /**
- * Calls by how many microseconds they took, with HdrHistogram's layout (http://hdrhistogram.org): each value by itself up to 16, then 16 buckets
- * for each power of two. So a time is known within 3.2 %, and counting one costs as much as with a bucket per power.
+ * Counts calls by their duration in microseconds, with HdrHistogram's layout (http://hdrhistogram.org): one
+ * bucket per value up to 16, then 16 buckets per power of two. Durations are accurate to 3.2 %, and counting
+ * costs no more than with one bucket per power.
  */
 export type LatencyHistogram = Float64Array;
 
 const SUB_BITS = 4;
 const SUBS = 1 << SUB_BITS;
-/** 35 minutes: longer ones count as that. */
+/** The longest duration that is distinguished, about 35 minutes. Longer calls count as this. */
 const MOST_USEC = 2 ** 31 - 1;
 const BUCKETS = bucketOf(MOST_USEC) + 1;
-/** Redis's first boundary is 1,024 ns, and it names the highest time that its own buckets cannot tell from it. */
+/**
+ * The first boundary of Redis's histogram, in µs. It is 1,024 ns, rounded up to the end of Redis's own bucket
+ * for that value.
+ */
 const REDIS_FIRST_USEC = (1.024 * 129) / 128;
 
 export function latencyHistogram(): LatencyHistogram {
   return new Float64Array(BUCKETS);
 }
 
-/** On the hot path. `usec` is a whole number. */
+/** Returns the bucket for a whole number of microseconds. This is on the hot path. */
 export function bucketOf(usec: number): number {
   if (usec < SUBS) return usec;
   const most = Math.min(usec, MOST_USEC);
@@ -24,28 +28,31 @@ export function bucketOf(usec: number): number {
   return ((power - SUB_BITS + 1) << SUB_BITS) + ((most >>> (power - SUB_BITS)) & (SUBS - 1));
 }
 
-/** The middle of the times that count there, µs. */
+/** Returns the duration in the middle of a bucket, in µs. */
 export function usecOf(bucket: number): number {
   if (bucket < SUBS) return bucket;
   const width = 2 ** ((bucket >> SUB_BITS) - 1);
   return (SUBS + (bucket & (SUBS - 1))) * width + (width - 1) / 2;
 }
 
-/** The time that so many per cent of the calls took at most, µs; 0: there were none. */
+/** Returns the duration in µs within which `percent` of the calls finished, or 0 if there were no calls. */
 export function percentile(histogram: LatencyHistogram, percent: number): number {
   let calls = 0;
   for (let bucket = 0; bucket < histogram.length; bucket++) calls += histogram[bucket];
   if (calls === 0) return 0;
   let left = (calls * percent) / 100;
   let bucket = -1;
-  // What is left of a sum that should be whole.
+  // The tolerance of 1e-6 absorbs floating-point error in `left`.
   do left -= histogram[++bucket];
   while (left > 1e-6 || histogram[bucket] === 0);
-  // The clock knows nothing shorter.
+  // Report at least 1 µs, the resolution of the measurement.
   return Math.max(1, usecOf(bucket));
 }
 
-/** How many calls took at most so long, at the boundaries of LATENCY HISTOGRAM where the number goes up. */
+/**
+ * Returns the cumulative call counts at the boundaries of LATENCY HISTOGRAM, leaving out those where the
+ * count does not rise.
+ */
 export function redisBuckets(histogram: LatencyHistogram): [usec: number, calls: number][] {
   const buckets = new Map<number, number>();
   let calls = 0;

@@ -1,13 +1,16 @@
 import { type Level, SERIAL } from '../../../cluster/ring/index.js';
 import type { CommandRow } from './table.js';
 
-/** The levels a command is asked for at. */
+/** The consistency levels that a client has chosen for a command. */
 export interface Levels {
   readonly readLevel: Level;
   readonly writeLevel: Level;
 }
 
-/** The level that a call runs at: linearizable ones do whatever their clients ask for. */
+/**
+ * Returns the level that a call runs at. A linearizable command runs at SERIAL, whatever its client has
+ * chosen.
+ */
 export function levelOf(
   row: CommandRow,
   call: Levels & { readonly serial: boolean; readonly isPromoted?: boolean },
@@ -17,8 +20,8 @@ export function levelOf(
 }
 
 /**
- * Whether a command goes through the register of its slot: because its client asks for it, or because its meaning is "only if", and then
- * no level of its client's makes it less.
+ * Whether a command must be linearizable, and so goes through its slot's register. It must if the client's
+ * level is SERIAL, or, at any level, if the command is conditional.
  */
 export function isSerial(row: CommandRow, argv: readonly string[], levels: Levels): boolean {
   const level = row.isWrite ? levels.writeLevel : levels.readLevel;

@@ -1,4 +1,7 @@
-/** The key that SORT stores its result in, as COMMAND GETKEYS finds it; undefined: there is none. */
+/**
+ * Returns the destination key of SORT's STORE option, as COMMAND GETKEYS finds it, or undefined if there is
+ * none.
+ */
 export function storeKeyOf(argv: readonly string[]): string | undefined {
   let found: string | undefined;
   for (let i = 2; i < argv.length; i++) {

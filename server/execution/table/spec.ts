@@ -18,15 +18,15 @@ import type { Elements } from './elements.js';
 export { type Addition, type Edit, KEEP_EXPIRY, type NewElement };
 
 /**
- * A command is data: its row says everything that is not its effect, and COMMAND, arity errors, key extraction, routing,
- * ACL categories and the reference page are derived from the row (the habit of valkey's `src/commands/*.json`).
+ * A command is described by a row of data. COMMAND, arity errors, key extraction, routing, ACL categories and
+ * the reference page are all derived from that row, as from Valkey's `src/commands/*.json`.
  *
- * How a command with keys runs: its keys are found from the row, their records are fetched (for a read by a quorum read, for
- * a write from the replica that coordinates the key), and then `run` is called ONCE, SYNCHRONOUSLY, and writes exactly
- * one reply. So nothing interleaves with it, and it needs no lock. Its writes are replicated after it returns; the reply is
- * held back until enough replicas have them.
+ * To run a command, its keys are found from the row and their records are fetched: by a quorum read for a
+ * read, and from the key's coordinator for a write. Then `run` is called synchronously, and writes exactly
+ * one reply. Nothing interleaves with it, so it needs no lock. Its writes are replicated after it returns,
+ * and the reply is held back until enough replicas have them.
  *
- * All bytes (keys, values, arguments) are latin1 strings: one char per byte, every char <= 0xff.
+ * All keys, values and arguments are latin1 strings, with one character (at most 0xff) per byte.
  */
 export type CommandFlag =
   | 'write'
@@ -70,7 +70,10 @@ export type CommandGroup =
   | 'cluster'
   | 'ringkv';
 
-/** Redis key positions: `first` 0 means no keys; `last` may be negative (from the end); every `step`th argument. */
+/**
+ * Redis key positions: `first` 0 means no keys; `last` may be negative (from the end); every `step`th
+ * argument.
+ */
 export interface KeyPositions {
   readonly first: number;
   readonly last: number;
@@ -82,61 +85,79 @@ export interface KeyRef {
   readonly key: string;
 }
 
-/** What a client sees of a key: the visible version, alive at `call.expiredUpTo`. */
+/** A key's value as a client sees it: the visible version, which has not expired at `call.expiredUpTo`. */
 export interface Value {
   readonly type: VersionType;
-  /** Of a string its bytes; of a collection what only `put` understands. */
+  /** The bytes of a string. For a collection it is an internal encoding, which only `put` understands. */
   readonly payload: string;
-  /** Of a long string, whose `payload` takes long to build. See `textIn`. */
+  /** The chunks of a long string, whose `payload` is expensive to build. See `textIn`. */
   readonly chunks?: ChunkedString | undefined;
-  /** Absolute, Unix ms; 0 = never. */
+  /** The expiry in Unix ms, or 0 for none. */
   readonly expireAt: number;
 }
 
-/** One run of a command that touches keys (or none), as its handler sees it. */
+/** One run of a command, as its handler sees it. */
 export interface Call {
   /** argv[0] is the command name as the client typed it. A subcommand is argv[1]. */
   readonly argv: readonly string[];
-  /** Unix ms, fixed for the whole command (and for a whole transaction). */
+  /** The current time in Unix ms. It stays fixed for the whole command or transaction. */
   readonly now: number;
-  /** Keys and fields whose expiry is at most this are gone. It is `now`, but 0 for the commands of a followed Redis, which deletes them itself. */
+  /**
+   * Keys and fields that expire at or before this time count as gone. It equals `now`, but is 0 for commands
+   * from a followed Redis, which deletes expired keys itself.
+   */
   readonly expiredUpTo: number;
   readonly db: number;
   readonly reply: ReplyWriter;
   /**
-   * The live string, or undefined (absent, deleted or expired). The key must be one the row names. A key that holds something else ends the
-   * command with WRONGTYPE: so does `elements`.
+   * Returns the key's string, or undefined if the key is absent, deleted or expired. The key must be one of
+   * the command's keys. Like `elements`, this throws WRONGTYPE if the key holds another type.
    */
   read(key: string, db?: number): Value | undefined;
-  /** The live value of whatever type. */
+  /** Returns the key's value of any type, or undefined if the key does not exist. */
   look(key: string, db?: number): Value | undefined;
-  /** TOMBSTONE where there is nothing. Unlike `look` it is content with versions that nobody has merged. */
+  /**
+   * Returns the key's type, or TOMBSTONE if the key does not exist. Unlike `look`, it also works on unmerged
+   * siblings.
+   */
   typeOf(key: string): VersionType;
-  /** The live elements of a collection of this type, none when there is no key. */
+  /** Returns the live elements of a collection of this type. A missing key has no elements. */
   elements(key: string, type: CollectionType): Elements;
-  /** Replaces the key by a new version that supersedes what was read. `expireAt` absolute Unix ms, 0 = never, or KEEP_EXPIRY. */
+  /**
+   * Writes a string that supersedes the versions that were read. `expireAt` is a time in Unix ms, 0 for no
+   * expiry, or KEEP_EXPIRY.
+   */
   write(key: string, payload: string, expireAt: number, db?: number): void;
-  /** Changes bytes of a string, or begins one, and pads it with zeros up to `length`. The expiry stays. */
+  /**
+   * Overwrites byte ranges of a string, creating it if needed, and pads it with zeros up to `length`. The
+   * expiry is kept.
+   */
   patch(key: string, patches: readonly RangeWrite[], length: number): void;
-  /** Adds to the key's number, or to nothing; what others add without knowing of it counts as well. The expiry stays. */
+  /**
+   * Adds to the key's number, taking a missing key as 0. Concurrent increments on other nodes all count. The
+   * expiry is kept.
+   */
   increment(key: string, amount: Addition, db?: number): void;
   /**
-   * Changes elements of a collection of this type, or begins one; it is gone with its last element. The expiry stays. Elements that are added again
-   * are named too: see `neededEdits`. `kept`: all other elements of a large collection go first, at the cost of these alone.
+   * Changes elements of a collection, creating it if needed and deleting it with its last element. The expiry
+   * is kept. List elements that are added again too: see `neededEdits`. If `kept` is given, all other
+   * elements of a large collection are removed first, at a cost that depends only on `kept`.
    */
   edit(key: string, type: CollectionType, edits: readonly Edit[], kept?: readonly string[]): void;
   /**
-   * The rest of a reply that holds `count` of these elements. Each step writes some more of it. The steps of a long plain read run later, as its client
-   * takes the bytes, so they may use nothing of the call but `reply`.
+   * Writes the rest of a reply with `count` of these elements. Each iteration of `steps` writes one slice.
+   * For a long plain read the slices run later, as the client reads, so they may use nothing of the call
+   * except `reply`.
    */
   replyInSteps(elements: Elements, count: number, steps: Iterator<void>): void;
-  /** The same for a reply that is made from so many bytes of a string. */
+  /** Like `replyInSteps`, for a reply that is made from `bytes` bytes of a string. */
   replyFromText(bytes: number, steps: Iterator<void>): void;
-  /** Writes a collection of these elements in the place of whatever the key holds. */
+  /** Replaces the key's value with a collection of these elements. */
   replace(key: string, type: CollectionType, elements: Iterable<NewElement> | Staged, expireAt: number): void;
   /**
-   * These elements on the disk, for `replace`; undefined: they are few, or the command cannot give way to others here. The command may be run again
-   * for it. Each element that is looked at and left out is a gap.
+   * Writes these elements to disk in pieces, for `replace`. The handler may be aborted and run again for
+   * that. Returns undefined if the elements are few, or the command cannot yield to others here. `elements`
+   * yields undefined for each candidate that it skips.
    */
   staged(
     key: string,
@@ -144,115 +165,144 @@ export interface Call {
     elements: Iterable<NewElement | undefined>,
     forecast: Forecast,
   ): Staged | undefined;
-  /** Writes what another key holds. */
+  /** Writes a copy of a value that was read from another key. */
   put(key: string, value: Value, expireAt: number, db?: number): void;
-  /** The same as `put` for a value whose key the command removes. A large one keeps its pages. */
+  /**
+   * Like `put`, for a value whose old key the command removes. A large value then keeps its pages instead of
+   * being copied.
+   */
   move(key: string, value: Value): void;
-  /** Changes nothing but the expiry of a key that has a value. */
+  /** Changes only the expiry of an existing key. */
   keepUntil(key: string, expireAt: number, db?: number): void;
-  /** Gives a key that the command has written a past, for eviction. */
+  /** Sets the idle time and access frequency, which eviction uses, of a key that the command has written. */
   restoreUse(key: string, idleMs: number | undefined, frequency: number | undefined): void;
-  /** Whether `read` would find anything, for who does not need to know what. */
+  /** Whether the key exists, with a value of any type. */
   exists(key: string, db?: number): boolean;
-  /** Deletes; false when there was nothing alive. */
+  /** Deletes the key. Returns false if it did not exist. */
   remove(key: string, db?: number): boolean;
 }
 
-/** What is known of a new collection before its elements are found. */
+/** An estimate of a new collection, made before its elements are computed. */
 export interface Forecast {
-  /** Elements that are looked at, and about their bytes. */
+  /** The number of source elements that will be examined. `bytes` is their approximate size. */
   readonly walked: number;
   readonly bytes: number;
-  /** It has at least so many. */
+  /** The smallest number of elements that the new collection can have. */
   readonly least: number;
 }
 
-/** See `Call.staged`. */
+/** A new collection that is already on disk. See `Call.staged`. */
 export interface Staged {
   readonly dot: NewDot;
   readonly elements: LargeElements;
 }
 
-/** `run` for commands whose work is done by the time it returns. */
+/** A command's handler. It runs synchronously. */
 export type Handler<C extends Call = Call> = (call: C) => void;
 
 export interface CommandSpec<C extends Call = Call> {
-  /** Lower case; a subcommand is `parent|sub`. */
+  /** The command's name in lower case. A subcommand is named `parent|sub`. */
   readonly name: string;
-  /** Redis arity: counts the name (and subcommand name); negative = at least. */
+  /**
+   * The number of arguments including the command's name, as in Redis. A negative arity -n means at least n.
+   */
   readonly arity: number;
   readonly flags: readonly CommandFlag[];
   readonly keys: KeyPositions;
-  /** Where the positions are not enough (`COPY ... DB n`, options that name keys): every key the command may touch. */
+  /**
+   * Returns every key that the command may touch, if positions cannot describe them (`COPY ... DB n`, options
+   * that name keys).
+   */
   readonly keysOf?: (argv: readonly string[], db: number) => KeyRef[];
-  /** The argument that says how many keys follow it, where they are counted (`SINTERCARD 2 a b`). */
+  /** The index of the argument that gives the number of keys after it, as in `SINTERCARD 2 a b`. */
   readonly counted?: number;
-  /** How many arguments each of those keys takes, where it is not one: `MSETEX 2 a 1 b 2`. */
+  /** The number of arguments per counted key, if it is not one, as in `MSETEX 2 a 1 b 2`. */
   readonly countedStep?: number;
-  /** Names keys and fetches them itself, by itself: what came before it is done, and nothing begins before its end. */
+  /**
+   * Set if the handler fetches its keys itself. The command then runs alone: after the connection's earlier
+   * commands, and before its later ones.
+   */
   readonly alone?: true;
   /**
-   * A write of several independent keys that may live on different coordinators: it is cut per key and the replies are
-   * added up (`sum`: DEL) or must all be OK (`ok`: MSET). Without it, a multi-key write needs all keys in one slot as soon
-   * as there is more than one node.
+   * Marks a write of independent keys, which may be split among their coordinators. The replies are added up
+   * (`sum`, as for DEL) or must all be OK (`ok`, as for MSET). Without this, a sharded cluster needs all keys
+   * of a write in one slot.
    */
   readonly fanout?: 'sum' | 'ok';
   /**
-   * Whether the effect of this command does not depend on what its keys hold. So it may replace even what cannot be read; and doing it
-   * twice is as good as once: if it is answered the same as well (see `CommandRow.answersAlike`), it is tried again on another node
-   * when its coordinator was lost before it answered.
+   * Whether the command's effect is independent of the keys' current values. Such a command may replace an
+   * unreadable value, and is idempotent. If its reply is idempotent too (`CommandRow.answersAlike`), it is
+   * retried on another node when its coordinator is lost before answering.
    *
-   * Why that is right for a plain SET whose client has not been answered. The first try was lost; or the second coordinator finds
-   * it on the replicas it reads first, and its own version takes its place; or it turns up later, from a node that was away, as
-   * an older version beside the newer: a sibling with the same value, seen only by who asks for siblings. To its client the
-   * SET took effect somewhere between being sent and being answered, as every write does.
+   * For a plain SET, the first attempt then has one of three fates. It was lost. Or the second coordinator
+   * reads it from the replicas and supersedes it. Or it turns up later, from a node that was down, as an
+   * older sibling with the same value, which only sibling-aware reads see. In each case the SET took effect
+   * between its request and its reply.
    *
-   * What it costs: a client that has read the first try's value, and written a newer one before the second try, finds its own
-   * write overwritten by a SET it had already seen. Who sends a command again when its connection breaks, as most clients do,
-   * makes the same choice. Whose point is the order of writes is therefore not marked: what reads before it writes (INCR, APPEND,
-   * SETNX, GETSET, SET with a condition), and transactions.
+   * The cost: another client may read the first attempt's value and write a newer one, which the retry then
+   * overwrites. Clients that resend commands after a broken connection, as most do, accept the same risk. So
+   * commands that depend on the order of writes are not marked: those that read before they write (INCR,
+   * APPEND, SETNX, GETSET, conditional SET), and transactions.
    */
   readonly overwrites?: (argv: readonly string[]) => boolean;
-  /** Where its options EX, PX, EXAT and PXAT stand, of which the last counts. An import rewrites them. */
+  /**
+   * Returns the indexes of the command's EX, PX, EXAT and PXAT options, of which the last applies. An import
+   * rewrites them.
+   */
   readonly expiryPlaces?: (argv: readonly string[]) => readonly number[];
-  /** The argument that it writes as the value of its one key. A long one is staged first (`exec/pieces/long-set.ts`). */
+  /**
+   * The index of the argument that becomes the key's value. A long value is first written in pieces
+   * (`exec/pieces/long-set.ts`).
+   */
   readonly valueAt?: number;
-  /** The argument that mostly names an element that it touches; -1: the last. See `Request.elementNames`. */
+  /**
+   * The index of the argument that usually names an element, or -1 for the last argument. See
+   * `Request.elementNames`.
+   */
   readonly elementAt?: number;
-  /** Further elements lie so many arguments apart; negative: before the first. */
+  /**
+   * The distance between further arguments that name elements. It is negative if they come before the one at
+   * `elementAt`.
+   */
   readonly elementStep?: number;
   /**
-   * Goes through the register of its slot, and so is linearizable, at whatever level: what it does depends on what is there, and
-   * its client relies on nobody else having done the same (`SET lock id NX`). All its keys are in one slot.
+   * Marks a conditional command, such as `SET lock id NX`, whose client relies on being the only one to
+   * succeed. It goes through its slot's register, and so is linearizable at every level. All its keys are in
+   * one slot.
    */
   readonly serial?: true | ((argv: readonly string[]) => boolean);
-  /** Tells little of its key, which may be a collection of any size: a node without a copy has the key's coordinator answer. */
+  /**
+   * Set if the reply is short although the key may be a huge collection. A node without a copy then forwards
+   * the command instead of fetching the key.
+   */
   readonly tellsLittle?: true;
-  /** Finds out only while it runs which further keys it reads: see `ServerCall.reach`. */
+  /** Set if the command discovers further keys to read while it runs. See `ServerCall.reach`. */
   readonly reaches?: true;
-  /** With these arguments it writes nothing, and is the command of this name. */
+  /**
+   * If the command writes nothing with these arguments, returns the name of the read-only command to run
+   * instead.
+   */
   readonly readsAs?: (argv: readonly string[]) => string | undefined;
-  /** Runs a script, which calls commands by itself: whether these may write. */
+  /** Set if the command runs a script. It says whether the script may write. */
   readonly script?: 'writes' | 'reads';
   readonly since: string;
   readonly group: CommandGroup;
   /** One line in our own words, for COMMAND DOCS and the reference page. */
   readonly summary: string;
-  /** What the reference page says beside it: where it is not what users of Redis, or of the rest of RingKV, would expect. */
+  /** A remark for the reference page on behaviour that users of Redis or RingKV would not expect. */
   readonly note?: string;
-  /** How its time grows, in our own words too. Finding a key, or an element by its name, counts as O(1). */
+  /** The time complexity, in our own words. Finding a key, or an element by its name, counts as O(1). */
   readonly complexity?: string;
   /** Redis's ACL categories beyond what flags and group imply (with the leading `@`). */
   readonly extraCategories?: readonly string[];
-  /** Where Redis does not give a command the ACL category of its group. */
+  /** Set if Redis does not give the command the ACL category of its group. */
   readonly notInGroup?: true;
-  /** COMMAND DOCS `arguments`, as Redis documents them, where worth telling; syntax in one line for the reference page. */
+  /** The command's syntax in one line, for the reference page and the `arguments` of COMMAND DOCS. */
   readonly syntax: string;
   readonly run: Handler<C>;
   readonly subcommands?: readonly CommandSpec<C>[];
 }
 
-/** No keys. */
 export const NO_KEYS: KeyPositions = { first: 0, last: 0, step: 0 };
 /** One key, the first argument. */
 export const ONE_KEY: KeyPositions = { first: 1, last: 1, step: 1 };

@@ -7,60 +7,73 @@ import { latencyHistogram } from './latency-histogram.js';
 import type { CommandSpec, KeyRef } from './spec.js';
 import { unknownCommand, unknownSubcommand } from './unknown-command.js';
 
-/** The table runs no command, so it does not know what a handler needs of its call: `runCommand` does. */
+/**
+ * A command's spec with the handler's call type left open. The table never runs a handler: `runCommand` does.
+ */
 export type RowSpec = CommandSpec<never>;
 
 const COLLECTIONS: ReadonlySet<string> = new Set(['hash', 'list', 'set', 'sorted-set', 'geo', 'stream']);
-/** Commands with a limit that Redis does not have, beside scripts, SORT and the commands of collections. */
+/**
+ * Commands that have a limit which Redis does not have. Scripts, SORT and collection commands have such
+ * limits too.
+ */
 const WITH_LIMITS: ReadonlySet<string> = new Set(
   'copy move rename renamenx restore restore-asking migrate dump kv.siblings kv.follow|mark'.split(' '),
 );
-/** Commands that look at a key without counting as a use of it, as in Redis. */
+/** Commands that do not count as an access to their keys for eviction, as in Redis. */
 const WITHOUT_USE = /^(exists|type|p?ttl|p?expiretime|del|unlink|watch|(object|memory|debug)\|.*)$/;
-/** Commands without keys that look at nothing another command changes: they need not wait for the ones before them. */
+/** Keyless commands that depend on no other command, and so need not wait for earlier ones. */
 const INDEPENDENT = new Set(['ping', 'echo', 'time']);
-/** Spellings remembered by the hot path (`GET`, `get`, `Get`); further ones are looked up the slow way. */
+/**
+ * The most spellings of command names (`GET`, `get`, `Get`) that are cached. Others are converted to lower
+ * case on each lookup.
+ */
 const MAX_SPELLINGS = 4096;
 
-/** A command (or subcommand) with everything the hot path asks of its row worked out beforehand. */
+/** A command or subcommand in the table, with the properties that the hot path needs computed in advance. */
 export class CommandRow {
   readonly isWrite: boolean;
   readonly isScript: boolean;
-  /** May touch keys that nobody has named. */
+  /** True if the command may touch keys that its arguments do not declare. */
   readonly reaches: boolean;
   readonly hasKeys: boolean;
-  /** Reads keys: a client that tracks is told when they change. */
+  /** True if the command only reads keys. CLIENT TRACKING remembers those keys. */
   readonly isRead: boolean;
-  /** Its keys count as used, for eviction. */
+  /** True if the command counts as an access to its keys for eviction. */
   readonly usesKeys: boolean;
-  /** Its keys' records are there when it runs. */
+  /** True if the records of the command's keys are fetched before its handler runs. */
   readonly fetchesKeys: boolean;
-  /** Exactly one key, the first argument. */
+  /** True if the command has exactly one key, its first argument. */
   readonly oneKey: boolean;
-  /** FLUSHALL, FLUSHDB or SWAPDB. */
+  /** True for FLUSHALL, FLUSHDB and SWAPDB. */
   readonly isFlush: boolean;
-  /** May meet a `Refusal`. */
+  /** True if the command can hit a limit that Redis does not have, and throw a `Refusal`. */
   readonly mayBeRefused: boolean;
-  /** Reads a part of what may be a large collection. */
+  /** True if the command reads only a part of what may be a large collection. */
   readonly readsParts: boolean;
-  /** Runs when everything before it is done, and before anything after it starts. */
+  /**
+   * True if the command runs after all earlier commands of its connection have finished, and before later
+   * ones start.
+   */
   readonly alone: boolean;
-  /** Allowed before AUTH. */
+  /** True if the command is allowed before AUTH. */
   readonly noAuth: boolean;
-  /** Refused between MULTI and EXEC. */
+  /** True if the command is refused between MULTI and EXEC. */
   readonly noMulti: boolean;
-  /** Done twice it is answered as if done once. Not DEL, whose sum counts what it found: a second try would answer 0. */
+  /**
+   * True if repeating the command gives the same reply. That is false for DEL, whose retry would answer 0.
+   */
   readonly answersAlike: boolean;
-  /** As in its spec; here it is at one place for all rows. */
+  /** A copy of `spec.serial`. All rows have the same object shape, unlike the specs. */
   readonly serial: RowSpec['serial'];
   readonly subcommands: readonly CommandRow[];
-  /** Calls that were run, */
+  /** Counts the calls that were run. */
   readonly ran = new CallCounts();
-  /** and those that were refused before that. */
+  /** The number of calls that were rejected without running. */
   rejectedCalls = 0;
-  /** Microseconds spent, all calls together. */
+  /** The total time of all calls, in microseconds. */
   usec = 0;
-  /** Calls by how long they took. */
+  /** Counts the calls by their duration. */
   readonly histogram = latencyHistogram();
 
   constructor(
@@ -72,7 +85,7 @@ export class CommandRow {
     this.reaches = this.isScript || spec.reaches === true;
     this.isWrite = spec.flags.includes('write') || spec.script === 'writes';
     const { counted, keysOf } = spec;
-    // A shard channel has a slot, as a key has, and nothing to be fetched.
+    // A shard channel has a slot, as a key does, but no record to fetch.
     const isChannel = spec.group === 'pubsub';
     this.hasKeys = !isChannel && (first > 0 || keysOf !== undefined || counted !== undefined);
     this.isRead = this.hasKeys && spec.flags.includes('readonly');
@@ -124,9 +137,9 @@ export class CommandRow {
 /** All commands by name. Lookups ignore case. */
 export class CommandTable {
   readonly rows: readonly CommandRow[];
-  /** Stands for a command that is not known, so that every call has a row. */
+  /** The placeholder row for an unknown command, so that every call has a row. */
   readonly none: CommandRow;
-  /** What this node's clients call the commands. */
+  /** The commands by the names that this node's clients use, after `rename-command`. */
   readonly names: CommandNames<CommandRow>;
   private readonly byName = new Map<string, CommandRow>();
   private readonly spellings = new Map<string, CommandRow>();
@@ -146,7 +159,7 @@ export class CommandTable {
     return renames === this.names.renames ? this.names : new CommandNames(this, renames);
   }
 
-  /** Commands and subcommands. */
+  /** Yields all commands and their subcommands. */
   *everyRow(): Generator<CommandRow> {
     for (const row of this.rows) {
       yield row;
@@ -162,14 +175,14 @@ export class CommandTable {
     return row;
   }
 
-  /** By its name alone, a subcommand's as `parent|sub`. */
+  /** Finds a command by name, or a subcommand by `parent|sub`. */
   named(name: string): CommandRow | undefined {
     const [parent, sub] = name.toLowerCase().split('|');
     const row = this.byName.get(parent);
     return sub === undefined || row === undefined ? row : subcommandOf(row, sub);
   }
 
-  /** The row that `argv` calls, whether or not its arguments are right in number. */
+  /** Finds the command or subcommand that `argv` calls, without checking the number of arguments. */
   find(argv: readonly string[]): CommandRow | undefined {
     const row = this.lookup(argv[0]);
     return row === undefined || row.subcommands.length === 0 || argv.length < 2
@@ -177,7 +190,10 @@ export class CommandTable {
       : subcommandOf(row, argv[1]);
   }
 
-  /** The row that `argv` calls, a subcommand's where it names one, or an error line: unknown, or the wrong number of arguments. */
+  /**
+   * Finds the command or subcommand that `argv` calls. Returns an error line if it is unknown, or has the
+   * wrong number of arguments.
+   */
   resolve(argv: readonly string[]): CommandRow | string {
     const row = this.lookup(argv[0]);
     if (row === undefined) return unknownCommand(argv);

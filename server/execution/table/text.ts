@@ -1,20 +1,23 @@
 import type { Call, Value } from './spec.js';
 
-/** The bytes of a string. A long one reads only the chunks of each slice. Offsets are not negative. */
+/**
+ * Access to the bytes of a string. For a long string, `slice` reads only the chunks that it needs. Offsets
+ * must not be negative.
+ */
 export interface Text {
   readonly length: number;
   slice(start: number, end: number): string;
 }
 
-/** Tests make it smaller. */
+/** The size of the slices in which a long string is read. Tests lower it. */
 export const TEXT_STEP = { bytes: 256 * 1024 };
 
-/** A missing key counts as an empty string. */
+/** Returns a string value as `Text`. A missing key counts as an empty string. */
 export function textIn(value: Value | undefined): Text {
   return value?.chunks ?? value?.payload ?? '';
 }
 
-/** The byte at an offset; 0 behind the end. */
+/** Returns the byte at an offset, or 0 past the end. */
 export function byteIn(text: Text, offset: number): number {
   return text.slice(offset, offset + 1).charCodeAt(0) || 0;
 }
@@ -25,7 +28,7 @@ export function* slicesOf(text: Text, start: number, end: number): Generator<rea
     yield [text.slice(at, Math.min(end, at + TEXT_STEP.bytes)), at];
 }
 
-/** Replies with these bytes of a string. Those of a long one are read as the client takes them. */
+/** Replies with a range of a string. A long range is read slice by slice, as the client takes the bytes. */
 export function replyWithSlice(call: Call, text: Text, start: number, upTo: number): void {
   const { reply } = call;
   const end = Math.min(upTo, text.length);
@@ -38,10 +41,13 @@ export function replyWithSlice(call: Call, text: Text, start: number, upTo: numb
   call.replyFromText(end - start, steps());
 }
 
-/** Longer than any number or HyperLogLog. */
+/** This is longer than any valid number or HyperLogLog. */
 const SHORT_BYTES = 64 * 1024;
 
-/** The payload, for a command that takes only short strings. Of a long string it is enough to be rejected. */
+/**
+ * Returns the string for a command that accepts only short ones. Of a long string it returns a prefix, which
+ * is still long enough to be rejected.
+ */
 export function shortText(value: Value): string {
   return value.chunks?.slice(0, SHORT_BYTES) ?? value.payload;
 }

@@ -1,6 +1,9 @@
 import { beforeNul } from '../../connections/resp/index.js';
 
-/** Redis 7.0 `processCommand`: the name and the first arguments, each and all together cut at 128 bytes. */
+/**
+ * The error for an unknown command, as in Redis 7.0's `processCommand`. The name and the list of arguments
+ * are each cut at 128 bytes.
+ */
 export function unknownCommand(argv: readonly string[]): string {
   let shown = '';
   for (let i = 1; i < argv.length && shown.length < 128; i++)

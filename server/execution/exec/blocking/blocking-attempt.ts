@@ -16,15 +16,19 @@ import { type CallOwner, CommandCall } from '../command-call.js';
 import type { ExecHost } from '../exec-host.js';
 import { withPagesExplained } from '../working-set.js';
 
-/** The answer to a client that has to wait: no reply begins so. What follows is its ticket. */
+/**
+ * Prefix of the internal answer that tells a client's node to wait. The client's queue ticket follows it. No
+ * RESP reply begins with this character.
+ */
 export const WAITS = '@';
 
 /**
- * A blocking command on the coordinator of one of its slots: it takes what is there if it is the client's turn. Otherwise the client gets a place in
- * the queues of its keys, in the same step.
+ * One attempt of a blocking command, on the coordinator of one of its slots. It takes an element if one is
+ * available and the client is next in line. Otherwise it adds the client to the wait queues of its keys. Both
+ * happen atomically.
  */
 export class BlockingAttempt extends CommandCall {
-  /** Takes from this key. */
+  /** The key from which this attempt takes an element, or undefined if the client has to wait. */
   chosen: string | undefined;
   private readonly queues = this.server.blocking.blocking.queues;
 
@@ -33,14 +37,14 @@ export class BlockingAttempt extends CommandCall {
     { argv, row, client, settings }: Pick<CommandCall, 'argv' | 'row' | 'client' | 'settings'>,
     private readonly awaited: Awaited,
     private readonly visit: Visit,
-    /** The client's node. */
+    /** The node that the client is connected to. */
     private readonly peer: PeerId,
     owner: CallOwner,
   ) {
     super(server, coordinator);
     this.init(argv, row, client, owner, server.nowMs());
     this.applySettings(settings);
-    // Who only gets a place changes nothing.
+    // An attempt that only joins the wait queues is not a write.
     this.isWrite = visit.takes;
     this.serial &&= visit.takes;
     const keys = new Set([...this.keysHere, ...(awaited.target === undefined ? [] : [awaited.target])]);
@@ -59,7 +63,7 @@ export class BlockingAttempt extends CommandCall {
   }
 
   private takeOrWait(operation: Operation | null): void {
-    // Who arrives may change the key without taking anything: the first `XREADGROUP` of a consumer makes that one.
+    // Even an attempt that takes nothing may write: a consumer's first `XREADGROUP` creates the consumer.
     this.operation = operation;
     const { visit, awaited, queues, peer } = this;
     const waiter = { peer, id: visit.id };
@@ -101,7 +105,8 @@ export class BlockingAttempt extends CommandCall {
       return queues.mayTake(place, { peer, id: visit.id }, count);
     }
     if (found === type) return queues.mayTake(place, { peer, id: visit.id }, this.elements(key, type).size);
-    // Of the wrong type: an error for who has just come, and nothing to who waits already.
+    // If the key has the wrong type, run the command so that it fails. A client that already waits keeps
+    // waiting instead, unless it reads for a consumer group.
     return found !== TOMBSTONE && (visit.ticket === 0 || isForGroup(of));
   }
 
@@ -110,7 +115,7 @@ export class BlockingAttempt extends CommandCall {
     return awaited.isDue !== undefined && this.typeOf(key) === type && awaited.isDue(this, key);
   }
 
-  /** What it waits for in this slot. */
+  /** The keys in this attempt's slot that the client waits for. */
   private get keysHere(): string[] {
     const { awaited, visit } = this;
     return [...new Set(awaited.keys)].filter((key) => slotOf(key) === visit.slot);

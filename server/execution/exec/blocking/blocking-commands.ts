@@ -19,7 +19,7 @@ import { BlockingAttempt, WAITS } from './blocking-attempt.js';
 import { PopOutcome } from './pop-outcome.js';
 import { StreamRead } from './stream-read.js';
 
-/** Carries out commands that wait until there is something to take. */
+/** Runs blocking commands such as `BLPOP`, which wait until a key has an element to take. */
 export class BlockingCommands implements BlockingCalls {
   isStopping = false;
 
@@ -41,12 +41,15 @@ export class BlockingCommands implements BlockingCalls {
     client.go();
   }
 
-  /** Reads streams, and waits if it has to. */
+  /** Runs `XREAD` or `XREADGROUP`. With `BLOCK`, it waits if the streams have no new entries. */
   read(call: ServerCall, reading: Reading): void {
     new StreamRead(this, call as CommandCall, reading).start();
   }
 
-  /** Nobody waits on this node any more: who does loses the connection, as when Redis stops. Libraries then wait elsewhere. */
+  /**
+   * Closes the connections of all blocked clients, as Redis does when it stops. Client libraries then repeat
+   * the command on another node.
+   */
   stop(): void {
     this.isStopping = true;
     for (const { blocked } of this.executor.server.clients.values())
@@ -58,12 +61,12 @@ export class BlockingCommands implements BlockingCalls {
     const isFar =
       node.ready && target !== undefined && !inOneGroup(node.topology, slotOf(target), slotOf(keys[0]));
     if (isFar) return Errors.crossSlot;
-    // Its user may have been changed while XREAD was reading.
+    // Check the ACL again: the user's rights may have changed during the first read of an XREAD.
     return refuseByRights(call.server, call.client, call.row, call.argv) ?? this.executor.objection(call);
   }
 }
 
-/** A client's command on the client's node. */
+/** The state of one blocking command, on the node that its client is connected to. */
 class BlockedCommand implements BlockingCommand {
   readonly slots: readonly number[];
   readonly timeoutMs: number;
@@ -85,7 +88,7 @@ class BlockedCommand implements BlockingCommand {
   visit(visit: Visit, done: VisitDone): void {
     const { executor } = this.commands;
     const { forwarder, topology } = executor.node;
-    // Statistics and the slow log count the work, not the waiting.
+    // Restart the timer, so that statistics and the slow log count the work and not the waiting.
     this.call.startedAt = executor.server.preciseNow();
     const owner = replyingTo((reply) => this.visited(reply, outcome, done));
     const visited = new BlockingAttempt(executor, this.call, this.awaited, visit, SELF, owner);
@@ -93,14 +96,14 @@ class BlockedCommand implements BlockingCommand {
     if (becomesStep(executor, visited, false)) visited.promote();
     const moves = visit.takes && this.awaited.target !== undefined && visited.keys.inOneSlot;
     if (moves && isJoint(executor.node, visited, visit.slot, visited.keys.count)) visited.promote(true);
-    // A client that only asks for a place writes nothing, but the places are at the coordinator.
+    // Joining a wait queue is not a write, but must still be forwarded: the coordinator keeps the queues.
     if (visit.takes || topology.alone || forwarder.runsHere(visit.slot)) route(executor, visited);
     else forwarder.start(new Forwarded(executor, visited));
   }
 
   blocked(): void {
     const { call } = this;
-    // Its connection looks whether anybody still waits for the reply.
+    // Wake the connection, so that it checks whether the client has closed its side meanwhile.
     call.owner.ran(call);
     if (this.commands.isStopping) call.client.blocked?.end('stopping');
   }

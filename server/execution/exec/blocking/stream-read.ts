@@ -11,7 +11,10 @@ const HERE: Levels = { readLevel: DEFAULT, writeLevel: DEFAULT };
 const OK = '+OK\r\n';
 const NOTHING: ReadonlySet<ReplyBytes> = new Set(['*-1\r\n', '_\r\n']);
 
-/** XREAD or XREADGROUP on its client's node: it reads all streams as any command does, and only then waits if there was nothing. */
+/**
+ * Runs XREAD or XREADGROUP on the client's node. It first reads the streams as an ordinary command, and
+ * blocks only if that finds no entries.
+ */
 export class StreamRead {
   private readonly late: LateReply;
 
@@ -33,7 +36,8 @@ export class StreamRead {
       call.argv = fix(part);
       part.reply.ok();
     };
-    // Here, whatever the client's level: where a stream ends just now is no question for its register.
+    // Look up the streams' last IDs at the default level, whatever the client's level is. That read need not
+    // be linearizable.
     this.runAtOnce(new CommandRow({ ...spec, run }, undefined), HERE, (reply) => {
       if (reply === OK) this.readOrWait();
       else this.end(reply);
@@ -47,7 +51,8 @@ export class StreamRead {
     const { topology } = node;
     const awaited = awaitedBy(call.row.spec, call.argv)!;
     const isFar = awaited.keys.some((key) => !inOneGroup(topology, slotOf(key), slotOf(awaited.keys[0])));
-    // A write of several slots only one node can do at once; one that waits takes the first that has something.
+    // A write to keys in several groups cannot run atomically, so a blocking XREADGROUP on such keys skips
+    // the first read. It takes from the first stream that has entries.
     const readsFirst = awaited.keys.length > 1 && (!isFar || this.reading.neverWaits);
     if (call.row.isWrite && !readsFirst) return commands.start(call, awaited);
     const read = this.partOf(call.row, call, (reply) => {
@@ -70,7 +75,7 @@ export class StreamRead {
     const part = executor.partOf(this.call, this.call.argv, done, row);
     part.reply.resp = this.call.reply.resp;
     part.takeLevels(levels);
-    // The executor makes steps only of commands that never wait.
+    // Promote the read to a step here, because the executor does not do that for blocking commands.
     if (executor.node.ready && becomesStep(executor, part, false)) part.promote();
     return part;
   }

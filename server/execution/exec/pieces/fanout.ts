@@ -8,16 +8,19 @@ import { LongCommand } from './long-command.js';
 import { AT_ONCE } from './pieces.js';
 
 /**
- * A write of independent keys (DEL, MSET) in a cluster, long or short: each piece has a part for each node that coordinates some of its keys. As across
- * the slots of any cluster it is not atomic.
+ * Runs a write of independent keys (DEL, MSET) in a cluster. Each piece is split into one part for each node
+ * that coordinates some of its keys. Like any write across slots, it is not atomic.
  */
 export class Fanout extends LongCommand {
   private readonly width = this.whole.row.spec.keys.step;
-  /** Of the pieces under way, all but the last. */
+  /** The keys of the pieces in progress, except those of the command's last piece. */
   private readonly keys = new Set<string>();
   private hasSeveralPieces = false;
 
-  /** Most have one piece, which waits for no turn to begin or to end. */
+  /**
+   * Yields only between pieces. Most commands have a single piece, and so begin and end without waiting for a
+   * turn.
+   */
   protected override plan(next: () => void): void {
     if (this.parts > 0 && this.hasMore()) this.executor.work.soon(next);
     else next();
@@ -26,9 +29,11 @@ export class Fanout extends LongCommand {
   protected override begin(ran: () => void, ended: () => void): boolean {
     const { width, at, keys } = this;
     const { argv, server } = this.whole;
-    // More would wait for each other's replicas until it is too late for the last.
+    // Limit the piece by `max-pipeline`. More keys at once would queue at the replicas until the last ones
+    // time out.
     let end = this.endOfPiece(Math.max(1, Math.floor(server.settings.values.maxPipeline / AT_ONCE)) * width);
-    // A key that is named twice is written in that order.
+    // End the piece before a key that an earlier piece is still writing, so that a repeated key is written in
+    // order.
     if (keys.size > 0) for (let i = at; i < end; i += width) if (keys.has(argv[i])) end = i;
     if (end === at) return false;
     this.at = end;
@@ -51,7 +56,7 @@ export class Fanout extends LongCommand {
     return true;
   }
 
-  /** The arguments of the piece by the node that coordinates their keys. */
+  /** Splits the arguments from `start` to `end` into one command for each coordinating node. */
   private partsOf(start: number, end: number): Iterable<readonly string[]> {
     const { width } = this;
     const { argv } = this.whole;
@@ -66,7 +71,9 @@ export class Fanout extends LongCommand {
     return parts.values();
   }
 
-  /** `again` begins one for a part of its arguments. */
+  /**
+   * Starts one part. If the part has to be split into single keys, `again` is called to start each of them.
+   */
   private beginPart(
     argv: readonly string[],
     ended: () => void,
@@ -82,7 +89,8 @@ export class Fanout extends LongCommand {
       this.take(reply);
       ended();
     });
-    // A node alone may have met others in the middle of a long command, which must not wait for itself.
+    // Share the long command's locks. A single node may have gained peers in mid-command, and the part must
+    // not wait for its own command.
     part.hold = whole.hold;
     this.parts++;
     if (argv.length === 1 + width || executor.isStep(part)) return executor.startAdmitted(part);
@@ -96,14 +104,17 @@ export class Fanout extends LongCommand {
     else executor.node.forwarder.start(new ForwardedPart(executor, part, cut));
   }
 
-  /** A long command is not in vain because some replica was late: its keys are tried once more, each by itself. */
+  /**
+   * Whether a part that missed its quorum is retried once, key by key. One slow replica then does not fail a
+   * whole long command.
+   */
   private mayRepeat({ overwrites, row }: CommandCall, reply: ReplyBytes): boolean {
     const failure = this.hasSeveralPieces ? Failure.inReply(reply) : undefined;
     return failure?.lacksQuorum === true && ((overwrites && row.answersAlike) || failure.isNotApplied);
   }
 }
 
-/** A part on its way to the node that coordinates its keys. */
+/** A part of a fan-out that is forwarded to the node that coordinates its keys. */
 class ForwardedPart extends Forwarded {
   constructor(
     executor: ExecHost,
@@ -127,7 +138,10 @@ class ForwardedPart extends Forwarded {
   }
 }
 
-/** Whether a coordinator takes one write of keys that have different replicas. Not while slots move: these need more replicas than others have. */
+/**
+ * Whether a coordinator accepts one write for keys that have different replicas. It does not during a ring
+ * change, because moving slots need more replicas than other slots.
+ */
 function takesManyKeys({ ring }: Topology): boolean {
   return ring.phase === 'stable';
 }

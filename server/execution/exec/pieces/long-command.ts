@@ -7,31 +7,37 @@ import { LoadedValues, valuesRefusal } from '../step-memory.js';
 import { isLongSet } from './long-set.js';
 import { Pieces } from './pieces.js';
 
-/** A command with more arguments is run in pieces. */
+/** A command with more arguments than this runs in pieces. */
 const LONG_ARGUMENTS = 2048;
-/** Of one piece. */
+/** The most arguments in one piece. */
 const MOST_ARGUMENTS = 512;
 const ENOUGH_BYTES = 512 * 1024;
-/** Values and replies fill the pages of the heap only to two thirds. */
+/** Heap bytes needed per byte of values and replies, which fill heap pages only to two thirds. */
 const HEAP_PER_BYTE = 1.5;
 
-/** How the replies to the parts become one. */
+/** How the replies of the parts are combined into one reply. */
 type Join = 'sum' | 'ok' | 'list';
 
-/** The writes that can be cut say so themselves. */
+/** The reads that can be split, and how their replies are combined. Writes declare this in `spec.fanout`. */
 const READS: Readonly<Record<string, Join>> = { exists: 'sum', touch: 'sum', mget: 'list' };
 
-/** Whether it has very many keys, and can be cut between any two of them. Such a command runs alone on its connection. */
+/**
+ * Whether the command has very many keys and can be split between any two of them. Such a command runs alone
+ * on its connection.
+ */
 export function isLong({ row, argv, serial }: Pick<CommandCall, 'row' | 'argv' | 'serial'>): boolean {
   return argv.length > LONG_ARGUMENTS && !serial && canBeCut({ row, argv });
 }
 
-/** Whether its keys are independent of each other. */
+/** Whether the command can be split, because it treats each key independently. */
 export function canBeCut({ row, argv }: Pick<CommandCall, 'row' | 'argv'>): boolean {
   return joinOf(row.spec) !== undefined && (argv.length - 1) % row.spec.keys.step === 0;
 }
 
-/** Whether no other command of its connection may be under way. Later commands would overtake a `LargeStep`. */
+/**
+ * Whether the command must be the only one in progress on its connection. That includes a `LargeStep`, which
+ * later commands would overtake.
+ */
 export function runsAlone(call: CommandCall): boolean {
   const { row, argv, db, server } = call;
   if (row.alone || isLong(call) || isLongSet(call)) return true;
@@ -44,10 +50,13 @@ function joinOf({ name, fanout }: { readonly name: string; readonly fanout?: Joi
   return fanout ?? READS[name];
 }
 
-/** A command of independent keys (MGET, MSET, DEL), run as several shorter ones. The reply is their sum, their lists, OK, or the first error. */
+/**
+ * Runs a command with independent keys (MGET, MSET, DEL) as several shorter commands. The reply is the sum of
+ * their replies, their joined lists, OK, or the first error.
+ */
 export class LongCommand extends Pieces {
   protected override at = 1;
-  /** Commands that it has been cut into so far. */
+  /** The number of shorter commands started so far. */
   protected parts = 0;
   private sum = 0;
   private readonly lists: ReplyBytes[] = [];
@@ -69,7 +78,7 @@ export class LongCommand extends Pieces {
     this.at = this.endOfPiece();
     const index = this.parts++;
     const args = [whole.argv[0], ...whole.argv.slice(at, this.at)];
-    // Where others are asked one of them may be late: once.
+    // In a cluster, a piece that misses its quorum is retried once, since a replica may just be slow.
     const start = (isLastTry: boolean): void => {
       const part = executor.partOf(whole, args, (reply) => {
         if (!isLastTry && Failure.inReply(reply)?.lacksQuorum) return start(true);
@@ -86,12 +95,15 @@ export class LongCommand extends Pieces {
       executor.startAdmitted(part);
     };
     start(hold !== undefined);
-    // Reads that are no step together need not wait for each other.
+    // Without locks the pieces are not atomic together, so the next one can start at once.
     if (hold === undefined) ran();
     return true;
   }
 
-  /** Where the next piece ends: it has a bounded number of arguments and of bytes, and each key with its value. */
+  /**
+   * Returns the index of the argument after the next piece. A piece is bounded in arguments and bytes, and
+   * never separates a key from its value.
+   */
   protected endOfPiece(mostArguments = MOST_ARGUMENTS): number {
     const { argv, row, server } = this.whole;
     const ofKeys = (unmeasuredKeys(server.settings.values) >> 1) * row.spec.keys.step;
@@ -102,24 +114,26 @@ export class LongCommand extends Pieces {
     return end;
   }
 
-  /** `index`: which part has replied. Only lists have an order. */
+  /**
+   * Adds a part's reply to the combined reply. `index` is the part's position, which matters only for lists.
+   */
   protected take(reply: ReplyBytes, index = 0): void {
     const chunks = typeof reply === 'string' ? [reply] : reply;
     const [first] = chunks;
     if (first.startsWith('-')) this.failure ??= chunks.join('').slice(1, -2);
     else if (this.join === 'sum') this.sum += Number(first.slice(1, -2));
     else if (this.join === 'list') {
-      // All but how many there are.
+      // Strip the array header, and keep the elements.
       chunks[0] = first.slice(first.indexOf('\n') + 1);
       this.lists[index] = chunks;
       for (const { length } of chunks) this.listBytes += length;
     }
   }
 
-  /** A read ends as soon as its reply, and the records that it keeps locked, do not fit into memory. */
+  /** Fails a read as soon as its reply and the records that it has locked no longer fit into memory. */
   private checkMemory(): void {
     const { listBytes, hold } = this;
-    // A cluster locks no records, but the messages that have brought the values take as much.
+    // A cluster locks no records, but the messages that carried the values take as much memory as the reply.
     const heldBytes = hold === undefined ? listBytes : this.held.sumOf(hold.entries);
     const needed = Math.ceil((heldBytes + listBytes) * HEAP_PER_BYTE);
     this.refusal ??= valuesRefusal(this.whole.server, Math.max(heldBytes, listBytes), needed);
@@ -129,7 +143,7 @@ export class LongCommand extends Pieces {
   protected answer(): void {
     const { whole, join, failure } = this;
     if (this.refusal !== null) return whole.fail(this.refusal.message);
-    // What was not done to one key may have been done to another.
+    // With several parts, a failure of one part does not mean that the others were not applied.
     if (failure !== null && this.parts > 1) return whole.finish(Failure.parse(failure).doubtedInPart());
     if (failure !== null) return whole.fail(failure);
     if (join === 'ok') whole.reply.ok();

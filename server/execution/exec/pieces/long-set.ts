@@ -6,7 +6,10 @@ import type { CommandCall } from '../command-call.js';
 import type { ExecHost } from '../exec-host.js';
 import { hasChunks } from '../large-values.js';
 
-/** Tests make them smaller. A piece is a whole number of chunks. */
+/**
+ * A `SET` of more than `aboveBytes` is written in pieces of `pieceBytes`, which must be a whole number of
+ * chunks. Tests lower both.
+ */
 export const LONG_SET = { aboveBytes: 4 << 20, pieceBytes: 1 << 20 };
 
 /** Whether the command's value is written in pieces. Such a command runs alone on its connection. */
@@ -18,11 +21,12 @@ export function isLongSet({ row, argv, server, isStaged }: CommandCall): boolean
 }
 
 /**
- * A `SET` of a long value. Sent whole, the value would be in memory many times on every replica, and hold up all other
- * clients. So it is *staged*: ordinary writes add it piece by piece to a key of the internal database, in the slot of
- * the real key. Then the command runs with that key's name in the place of the value, and moves the chunks.
+ * Runs a `SET` of a long value. Sent whole, the value would be in memory many times on every replica, and
+ * would delay all other clients. So it is *staged*: ordinary writes add it piece by piece to a key of the
+ * internal database, in the slot of the real key. The command then runs with that key's name instead of the
+ * value, and moves the chunks.
  *
- * Only that last step touches the real key, so the command is atomic. A staged value that is left behind expires.
+ * Only that last command touches the real key, so the `SET` is atomic. An abandoned staged value expires.
  */
 export class LongSet {
   private readonly valueAt: number;

@@ -19,25 +19,28 @@ import { withPagesExplained } from '../working-set.js';
 import { Pieces } from './pieces.js';
 
 const NOT_APPLIED = 'the write was not applied';
-/** After so many in vain the command runs in one piece. */
+/** After this many failed attempts to build the collection on disk, the command builds it in memory. */
 const MOST_TRIES = 3;
 
-/** A new collection on its way to the disk. */
+/** The state of a new collection that is being written to disk. */
 interface Filling {
   readonly order: StagingOrder;
   readonly dot: NewDot;
   readonly body: StagedBody;
   readonly versions: Iterator<readonly [string, Version] | undefined>;
   readonly ranks: Iterator<Ranked> | undefined;
-  /** End the holds on the pages that it is made from. */
+  /** Functions that release the pages of the source collections. */
   readonly releases: readonly (() => void)[];
 }
 
 /**
- * A command of a node alone that makes a long collection out of others: `RENAME`, `COPY`, `SUNIONSTORE` and their like. With its keys held, a first run
- * only tells of the elements, which are then written piece by piece to a body that no record names. The second run gives that body to the key.
+ * On a single node, runs a command that builds a long collection from others, such as `RENAME`, `COPY` or
+ * `SUNIONSTORE`. The keys stay locked throughout. A first run of the handler only supplies the elements,
+ * which are written piece by piece to a body that no record refers to. A second run attaches that body to the
+ * key.
  *
- * So the command needs little memory and holds up only other long commands and those who want its keys. A crash leaves all of it or nothing.
+ * So the command needs little memory, and delays only other long commands and commands on its keys. After a
+ * crash it is applied completely or not at all.
  */
 export class LongStore extends Pieces implements Staging {
   private filling: Filling | undefined;
@@ -91,7 +94,10 @@ export class LongStore extends Pieces implements Staging {
     for (const release of this.filling?.releases ?? []) release();
   }
 
-  /** A run that ends with `STAGE_FIRST` has no reply. */
+  /**
+   * Runs the handler. An empty reply means that it threw `STAGE_FIRST`, and the collection is then written to
+   * disk.
+   */
   private run(ended: () => void): void {
     const { executor, whole, hold } = this;
     const part = executor.partOf(whole, whole.argv, (reply) => {
@@ -146,12 +152,16 @@ export class LongStore extends Pieces implements Staging {
     return some;
   }
 
-  /** No command has touched the keys. But one may have expired or been flushed, or this node may write under another name by now. */
+  /**
+   * Whether the body on disk is still valid. No command can have changed the locked keys, but a key may have
+   * expired or been flushed, or this node's writer ID may have changed.
+   */
   private isUnchanged({ order: first, dot }: Filling, { records, key, nextDot }: StagingOrder): boolean {
     const { store, writers } = this.executor.coordinator;
     const isSame = (record: KeyRecord | null, i: number): boolean => {
       const before = first.records[i];
-      // What had expired may have been swept, and a tombstone forgotten.
+      // Two records that are both invisible count as equal: an expired key may have been swept, or a
+      // tombstone collected.
       return (
         record === before ||
         [before, record].every((one) => visible(one, this.hold!.now, writers) === undefined)

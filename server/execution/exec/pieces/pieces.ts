@@ -1,23 +1,27 @@
 import type { Hold } from '../../../../cluster/replication/index.js';
 import type { ExecHost } from '../exec-host.js';
 
-/** Pieces of which the replicas have yet to confirm what they wrote, or the disk to bring what they read. */
+/** The most pieces of one request that may be waiting for replicas or the disk at once. */
 export const AT_ONCE = 4;
 
-/** Nobody is connected any more, and the disk is to come to rest. */
+/**
+ * The error that ends a long request when the node stops: its client is gone, and writes to the disk must
+ * end.
+ */
 const STOPPED = 'ERR the node has stopped; a part of it was not applied';
 
 /**
- * A request that is too long for one turn, run piece after piece until one fails. Others have their turn between any two. On a node alone it holds its
- * keys until its end, so it is one step to everybody else.
+ * Runs a request that is too long for one turn of the event loop piece by piece, and stops at the first
+ * failure. Other clients are served between the pieces. On a single node the request locks its keys until it
+ * ends, so it appears atomic.
  */
 export abstract class Pieces {
-  /** Where among its `length` arguments or commands the next piece begins. */
+  /** The index of the argument or command at which the next piece begins. */
   protected at = 0;
   protected failure: string | null = null;
   protected hold: Hold | undefined;
   private underWay = 0;
-  /** A piece is planned, or has yet to have its effect. */
+  /** True while a piece is scheduled, or has begun but not yet taken effect. */
   private isBusy = false;
 
   constructor(
@@ -27,8 +31,8 @@ export abstract class Pieces {
   ) {}
 
   /**
-   * Begins the piece at `at`; false: not while earlier ones are under way. `ran`: it has had its effect, so the next may begin. `ended`: it is
-   * over.
+   * Begins the piece at `at`. Returns false if the piece cannot begin while earlier ones are in progress. The
+   * piece calls `ran` once it has taken effect, so that the next may begin, and `ended` once it has finished.
    */
   protected abstract begin(ran: () => void, ended: () => void): boolean;
   protected abstract answer(): void;
@@ -58,7 +62,7 @@ export abstract class Pieces {
     this.plan(() => this.next());
   }
 
-  /** All pieces are over. */
+  /** Releases the locks and replies. Called when all pieces have finished. */
   protected end(): void {
     const { coordinator, work } = this.executor;
     if (this.hold !== undefined) coordinator.holds.release(this.hold, (run) => work.soon(run));
@@ -80,7 +84,7 @@ export abstract class Pieces {
     };
     this.underWay++;
     if (this.hasMore() && this.begin(ran, ended)) return;
-    // What is still under way comes back here when it ends.
+    // No piece was begun. Each piece that is still in progress calls this method again when it ends.
     this.isBusy = false;
     if (--this.underWay === 0) this.end();
   }

@@ -7,13 +7,19 @@ import type { Whole } from '../key-access.js';
 import { Step } from '../step.js';
 import { runScript } from './script-run.js';
 
-/** A guess finds so many times the keys that are known to be needed: one that is wrong costs little. */
+/**
+ * A guess collects at most this many times the number of keys known to be needed, so a wrong guess costs
+ * little.
+ */
 const GUESS_FACTOR = 8;
 
-/** Runs the commands of a real step on records of its own, which nobody else ever sees. It is never given to the coordinator. */
+/**
+ * Runs the commands of a transaction or script on private records, so that its writes are never visible. It
+ * is never handed to the coordinator.
+ */
 export abstract class DryRun extends Step {
   protected override readonly operation: Operation;
-  /** No client sees what it reads. */
+  /** Ignores the reads for CLIENT TRACKING, because no client sees the results of a dry run. */
   readonly draftReads: Whole['draftReads'] = { add: () => {} };
 
   constructor(real: Step, now = real.now, physical = real.physical, needs = real.needs) {
@@ -21,7 +27,7 @@ export abstract class DryRun extends Step {
     this.isWrite = real.isWrite;
     this.serial = real.serial && !real.isJoint;
     this.operation = new Operation(this, real.executor.coordinator);
-    // From here on its writes are drafts, for ever.
+    // Switch the operation to draft mode for good, so that no write is ever applied.
     this.operation.takeDrafts();
   }
 
@@ -35,8 +41,8 @@ export abstract class DryRun extends Step {
 }
 
 /**
- * Finds out which keys a script will lack next, by running it as if these did not exist. Otherwise a loop over a thousand keys that are not at hand
- * would run a thousand times.
+ * Predicts which undeclared keys a script will need next, by running it as if they did not exist. Otherwise a
+ * script that loops over a thousand unloaded keys would restart a thousand times.
  */
 export class KeyGuess extends DryRun {
   private readonly most = Math.min(
@@ -44,13 +50,15 @@ export class KeyGuess extends DryRun {
     this.needs.keys.length + SMALL_STEP_KEYS,
   );
 
-  /** Adds them to `needs`. `real`: the operation of the run that has lacked one. */
+  /**
+   * Adds the predicted keys to `needs`. `real` is the operation of the run that stopped for a missing key.
+   */
   guess(real: Operation): void {
     for (const [i, { db, key }] of real.places.entries()) this.add(db, key, real.record(i));
     try {
       runScript(this, this.takeFrame(this.input.queued[0]));
     } catch {
-      // However it ends on keys that are made up, the real run decides.
+      // Ignore errors: this run used made-up records, and only the real run counts.
     }
   }
 

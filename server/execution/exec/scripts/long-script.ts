@@ -21,17 +21,26 @@ import { OptimisticRun, RunAborted } from './optimistic-run.js';
 import { ENDED, finalReply, type Prepared, prepareScript } from './script-run.js';
 import type { ScriptTrace } from './script-trace.js';
 
-/** Tries that others may spoil once `busy-reply-threshold` has passed. */
+/**
+ * The most attempts that a long script gets after `busy-reply-threshold` has passed, if other clients keep
+ * changing its keys.
+ */
 const MOST_TRIES = 3;
 const SPOILED = 'TRYAGAIN the keys of a long script changed during every attempt to run it';
 const IN_PART = 'a part of the script may have been applied';
-/** A batch keeps the node's thread for so long at a time, ms. */
+/** A batch of a script's commands yields the main thread after this many ms. */
 const TURN_MS = 8;
 
-/** A command of a batch has failed, and the script has gone on without its error. */
+/**
+ * Thrown if a batched command fails. The script has already continued without seeing the error, so it must
+ * run again without batches.
+ */
 class BatchFailed extends Error {}
 
-/** Tells `done` how a run for a client of this node has ended, unless it has taken too long: then it goes on as a long script. */
+/**
+ * Passes the outcome of a run to `done`. If the run exceeded its time on the main thread, restarts it as a
+ * long script instead.
+ */
 export function endOrGoOn(
   run: ExecRun,
   outcome: ExecOutcome,
@@ -43,21 +52,22 @@ export function endOrGoOn(
 }
 
 /**
- * A script, or a transaction with scripts, that has turned out to take long. It runs optimistically on its client's node, with Lua in another thread. What it would
- * write is then applied as a transaction that watches every key it has touched.
+ * Runs a slow script, or a transaction with one, optimistically on the client's node, with Lua in a worker
+ * thread. The writes are collected, and then applied as a transaction that watches every key that the script
+ * touched.
  *
- * Promise: it takes effect in one step, on records that are as it has seen them, or not at all.
+ * The script takes effect atomically, on records that are unchanged since it read them, or not at all.
  */
 class LongScriptRun implements LongScript {
   readonly client: ClientState;
   argv: readonly string[];
   isFunction: boolean;
   private thread: ScriptThread | undefined;
-  /** The error line that it is to end with. */
+  /** The error line to end the script with once it has been killed, and null until then. */
   private end: string | null = null;
   private isApplying = false;
   private mayBatch = true;
-  /** Of the try that has taken effect. */
+  /** The script reports of the attempt that took effect. */
   private reports: readonly ScriptReport[] | undefined;
 
   constructor(
@@ -104,7 +114,10 @@ class LongScriptRun implements LongScript {
     return `ERR the script ended with ${thrown.message}; ${this.isApplying ? IN_PART : ENDED}`;
   }
 
-  /** The commands without keys run as in any transaction that has run elsewhere. */
+  /**
+   * Replies to the client. A transaction's commands without keys run at this point, as they do after a
+   * forwarded transaction.
+   */
   private answer(outcome: ExecOutcome): void {
     if (outcome === null || outcome instanceof Failure) return this.done(outcome);
     const { executor, input } = this.first;
@@ -183,7 +196,8 @@ class LongScriptRun implements LongScript {
     const { count } = run.keys;
     await run.prefetch(commands, calls.db);
     const serveAll = (): Promise<string> => this.serveAll(run, calls, commands);
-    // New keys cost far more here than in Redis. Memory bounds their number, so an endless loop still causes BUSY.
+    // Time spent on new keys does not count towards BUSY, because they cost far more here than in Redis.
+    // Memory bounds their number, so an endless loop still causes BUSY.
     return run.keys.count > count ? server.scripts.long.waitFor(serveAll) : serveAll();
   }
 
@@ -195,7 +209,7 @@ class LongScriptRun implements LongScript {
     const { server, work } = run.executor;
     let turnEnd = server.preciseNow() + TURN_MS;
     for (const argv of commands) {
-      // A script that is killed learns of it at its next look at the clock.
+      // Skip the rest of the batch if the script was killed. Lua notices the kill at its next time check.
       if (this.end !== null) break;
       if (isError(await serve(run, calls, { argv, resp: 2 }))) throw new BatchFailed();
       if (server.preciseNow() < turnEnd) continue;
@@ -205,10 +219,11 @@ class LongScriptRun implements LongScript {
     return '';
   }
 
-  /** Null: a key has changed. */
+  /** Applies the run's writes. Returns null if a key has changed since the run read it. */
   private async apply(run: OptimisticRun): Promise<ExecOutcome> {
     const { executor, input, publishes, reads } = run;
-    // It only reads, and its keys may be in any slots.
+    // A read-only script needs no transaction, and its keys may be in any slots. Just check that they are
+    // unchanged.
     if (!run.isWrite && !run.serial) return (await run.isCurrent()) ? [] : null;
     const exec = run.newCall({ argv: ['exec'], row: executor.server.table.none, db: 0 });
     exec.now = executor.server.nowMs();
@@ -240,10 +255,10 @@ async function serve(
   }
   calls.resp = asked.resp;
   const { length } = run.publishes;
-  // A copy for each try: a renamed command gets its own name in it.
+  // Copy the arguments for each attempt, because looking up a renamed command overwrites its name.
   const reply = await run.patiently(() => calls.command([...asked.argv]));
   if (run.publishes.length > length) run.keep(asked.argv);
-  // It never runs again with these answers.
+  // Drop the cached answers of keyless commands: a long script never replays this command.
   run.needs.answers.clear();
   return reply;
 }

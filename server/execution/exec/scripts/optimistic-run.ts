@@ -20,35 +20,38 @@ import { fingerprint, isChanged, type WatchDone, WatchRead } from '../transactio
 import { DryRun } from './dry-run.js';
 import { asText } from './script-run.js';
 
-/** A run may keep a third of `max-command-memory` in keys and writes, and always this many bytes. */
+/** A run may hold a third of `max-command-memory` in keys and writes, but at least this many bytes. */
 const LEAST_BYTES = 256 << 20;
-/** A key or a command counts so much beside its texts. */
+/** Memory overhead of one key or command, in addition to its strings. */
 const ENTRY_BYTES = 256;
-/** What an argument counts beside its text. */
+/** Memory overhead of one argument, in addition to its text. */
 const ARGUMENT_BYTES = 32;
-/** Keys of one read. */
+/** The most keys fetched by one read. */
 const KEYS_AT_ONCE = 1024;
 
-/** An error line that ends an `OptimisticRun`. */
+/** Ends an `OptimisticRun`. Its message is the error line for the client. */
 export class RunAborted extends Error {}
 
 /**
- * The read phase of optimistic concurrency control: a run that takes its time, reads each key when it first needs it, and notes what it has seen and
- * what it would write.
+ * The read phase of optimistic concurrency control. The run fetches each key when it first needs it, and
+ * records what it has read and what it would write.
  */
 export class OptimisticRun extends DryRun {
-  /** Every key that it has touched, as it found it. */
+  /** Every key that the run has touched, with its fingerprint when first read. */
   readonly reads: WatchedKey[] = [];
-  /** Commands that do to these keys what the run has done. */
+  /** The write commands that reproduce this run's changes. */
   private readonly effects: (QueuedCommand & { argv: string[] })[] = [];
   private readonly joined = new JoinedCommands();
   private wanted: readonly KeyRef[] = [];
-  /** When the first field expires that it has found, Unix ms: a watch does not notice that. */
+  /**
+   * The earliest expiry of a hash field that the run has read, in Unix ms. It is checked separately, because
+   * a watch does not notice expired fields.
+   */
   private fieldsLastUntil = Number.POSITIVE_INFINITY;
   private bytes = 0;
   private readonly releases: (() => void)[] = [];
   override readonly draftReads = { add: (place: number): void => this.remember(place) };
-  /** By place: the draft that a tracking client has read last. */
+  /** For each key index, the draft that a client with CLIENT TRACKING read last. */
   private readonly draftsRead = new Drafts();
 
   constructor(
@@ -63,7 +66,7 @@ export class OptimisticRun extends DryRun {
     return this.fieldsLastUntil <= this.executor.server.nowMs();
   }
 
-  /** Does something that may lack a key or an answer, again until it has them. */
+  /** Runs `work`. Whenever it throws `NotAtHand`, fetches the missing keys or answer and runs it again. */
   async patiently<Result>(work: () => Result): Promise<Result> {
     for (;;) {
       try {
@@ -87,10 +90,11 @@ export class OptimisticRun extends DryRun {
     }
   }
 
-  /** Fetches the keys of commands that are about to run, so that they need no read each. */
+  /** Fetches the keys of upcoming commands together, so that each command does not need its own read. */
   async prefetch(commands: readonly string[][], db: number): Promise<void> {
     const { server, node } = this.executor;
-    // In a sharded cluster each command must first show that its keys are in the script's slot.
+    // Do not prefetch in a sharded cluster, where each command's keys must first be checked against the
+    // script's slot.
     if ((hasPeers(server) && !node.topology.unsharded) || this.input.caller?.renames.length) return;
     const keys = new Set<string>();
     for (const argv of commands) {
@@ -117,12 +121,12 @@ export class OptimisticRun extends DryRun {
     }
   }
 
-  /** Until then the pages of the collections that it has read stay on the disk. */
+  /** Releases the pages of the collections that the run has read. Until this call, the disk keeps them. */
   release(): void {
     for (const release of this.releases.splice(0)) release();
   }
 
-  /** Whether its keys hold what they held when it read them. Then there was a moment at which all did. */
+  /** Whether all keys are unchanged since the run read them. If so, the run saw a consistent snapshot. */
   async isCurrent(): Promise<boolean> {
     const { server, coordinator } = this.executor;
     for (let at = 0; at < this.reads.length; at += KEYS_AT_ONCE) {
@@ -158,7 +162,7 @@ export class OptimisticRun extends DryRun {
     return all;
   }
 
-  /** Counts what stays in memory until the end. */
+  /** Counts memory that the run holds until it ends, and aborts the run if that exceeds the limit. */
   keep(texts: readonly string[], entryBytes = ENTRY_BYTES): void {
     this.bytes += texts.reduce((sum, { length }) => sum + length, entryBytes);
     if (this.bytes > LEAST_BYTES && this.bytes > commandBytes(this.executor.server.settings.values) / 3)
@@ -171,14 +175,20 @@ export class OptimisticRun extends DryRun {
     throw new NotAtHand();
   }
 
-  /** All in one read: a command begins again for each read. The first key of all comes alone, since it decides the slot. */
+  /**
+   * Requests all keys of the command in one read, because the command restarts after each read. The run's
+   * very first key is fetched alone, since it decides the slot.
+   */
   private wantKeysOf({ row, argv, db }: QueuedCommand): void {
     if (!row.hasKeys || this.keys.count === 0) return;
     const refs = row.keysOf(argv, db);
     if (refs.length > 1 && haveDatabases(refs, this.physical)) this.placesOf(refs);
   }
 
-  /** For CLIENT TRACKING. A write takes its key out of the table, so a key that is read after one is read again behind that effect. */
+  /**
+   * Records a read for CLIENT TRACKING. Applying a write removes its key from the tracking table, so a read
+   * that follows a write is replayed after it, as an `EXISTS`.
+   */
   private remember(place: number): void {
     const { db, key, slot, record } = this.operation.places[place];
     const draft = this.operation.record(place);
@@ -196,8 +206,9 @@ export class OptimisticRun extends DryRun {
   }
 
   /**
-   * The register compares with what a majority has. This node's own copy is nearly always the same, and saves a round
-   * trip for each key, so a run of many keys tries that first. A stale copy only makes the script run again.
+   * The consistency level for fetching keys. The final transaction compares them with a majority's copies.
+   * The local copy is nearly always the same and saves a round trip per key, so the first attempt of a run
+   * with many keys reads at ONE. A stale copy only makes the script run again.
    */
   private get levelOfReads(): Level {
     const { settings, watches } = this.input;

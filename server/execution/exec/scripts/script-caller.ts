@@ -6,19 +6,27 @@ import type { Rename } from '../../../settings/config/index.js';
 import { asksForReplicas, hasPeers, haveTooFewReplicas, type ServerContext } from '../../call/index.js';
 import type { KeyRef } from '../../table/index.js';
 
-/** What the scripts of a request have to know of their client, wherever they run. It is fixed when the request begins. */
+/**
+ * The facts about a client that its scripts need on whichever node they run. They are captured when the
+ * request begins.
+ */
 export interface ScriptCaller {
   readonly userName: string;
   readonly rights: Rights;
-  /** `rename-command` of the client's node. */
+  /** The `rename-command` settings of the client's node. */
   readonly renames: readonly Rename[];
-  /** It may write, and has begun above `maxmemory` with nothing to evict. */
+  /**
+   * True if a script of the request may write, and the request began above `maxmemory` with nothing to evict.
+   */
   readonly isOutOfMemory: boolean;
-  /** `min-replicas-to-write` refuses each of its writes. */
+  /** True if `min-replicas-to-write` refuses every write of the scripts. */
   readonly lacksReplicas: boolean;
-  /** Somebody runs MONITOR on the client's node. */
+  /** True if a client is running MONITOR on the caller's node. */
   readonly isMonitored: boolean;
-  /** CLIENT TRACKING: a node alone remembers the keys as they are read. In a cluster they come back in the report. */
+  /**
+   * How CLIENT TRACKING learns which keys a script has read. A single node remembers them at once. In a
+   * cluster they are reported back to the client's node.
+   */
   readonly reads: 'ignored' | 'remembered' | 'reported';
 }
 
@@ -28,7 +36,10 @@ interface CalledRequest {
   readonly caller?: ScriptCaller | undefined;
 }
 
-/** Undefined: the request has no script, or nothing limits it and nobody has to be told anything. `remembers`: CLIENT TRACKING applies to the request. */
+/**
+ * Captures the caller of a request. Returns undefined if the request has no script, or if its scripts need
+ * neither limits nor reports. `remembers` says whether CLIENT TRACKING applies.
+ */
 export function callerOf(
   server: ServerContext,
   client: ClientState,
@@ -39,7 +50,8 @@ export function callerOf(
   const { name, rights } = client.user;
   const { isOverBound } = server.memory;
   const { renames } = server.table.names;
-  // A transaction with other writes has passed the check as a whole.
+  // Check replicas here only if all writes are scripts. A transaction with other writes has passed that check
+  // as a whole.
   const lacksReplicas =
     asksForReplicas(server) &&
     queued.every(({ row }) => row.isScript || !row.isWrite) &&
@@ -53,7 +65,10 @@ export function callerOf(
   return { userName: name, rights, renames, isOutOfMemory, lacksReplicas, isMonitored, reads };
 }
 
-/** What goes to another node with the request; undefined: it would make no difference there. SORT's rights are checked on the client's node. */
+/**
+ * Returns the caller to send with a forwarded request, or undefined if the other node does not need it. SORT
+ * needs none, because the client's node checks its rights.
+ */
 export function travelling({ caller, queued }: CalledRequest): ScriptCaller | undefined {
   if (caller === undefined || !queued.some(({ row }) => row.isScript)) return undefined;
   const isLimited =
@@ -61,7 +76,10 @@ export function travelling({ caller, queued }: CalledRequest): ScriptCaller | un
   return isLimited || caller.isMonitored || caller.reads === 'reported' ? caller : undefined;
 }
 
-/** On the client's node, before the request starts. The result passes on the scripts' reports, and then calls `done`. */
+/**
+ * Wraps `done`, so that the scripts' reports first reach MONITOR, ACL LOG and CLIENT TRACKING. Call this on
+ * the client's node before the request starts.
+ */
 export function takingReports(
   server: ServerContext,
   { client, queued, caller }: CalledRequest,
@@ -81,7 +99,10 @@ export function takingReports(
   };
 }
 
-/** Where its scripts can read; null: anywhere. Only a request that writes in a sharded cluster is bound to the slot of its keys. */
+/**
+ * Returns the slots that the request's scripts can read, or null for any slot. Only a writing request in a
+ * sharded cluster is confined to the slot of its keys.
+ */
 function slotsOf(server: ServerContext, queued: readonly QueuedCommand[]): number[] | null {
   if (server.topology()!.unsharded || !queued.some(({ row }) => row.isWrite)) return null;
   const refs = keysOf(queued);

@@ -10,13 +10,19 @@ import { ExecRun } from '../transactions/exec-run.js';
 import { endOrGoOn } from './long-script.js';
 import { callerOf, takingReports } from './script-caller.js';
 
-/** Whether keys in any slot may be touched: then nothing of its connection overtakes it. In a sharded cluster they are where the declared ones are. */
+/**
+ * Whether a script or SORT may touch keys in any slot, so that no later command of its connection may
+ * overtake it. In a sharded cluster a script stays in the slot of its declared keys.
+ */
 export function mayTouchAnything({ argv, row, server }: CommandCall): boolean {
   if (!row.isScript || countedKeys(2, argv).length === 0) return true;
   return !hasPeers(server) || server.topology()!.unsharded;
 }
 
-/** The slot whose register could take the call as a step; undefined: none. Its keys need not be taken yet. */
+/**
+ * Returns the slot whose register could run this script as a step, or undefined if there is none. This works
+ * before the call's keys are added.
+ */
 export function slotForSteps({ argv, row, serial, server }: CommandCall): number | undefined {
   if (!serial || !row.isScript || !row.isWrite || !(Number(argv[2]) > 0) || argv.length < 4) return undefined;
   const slot = slotOf(argv[3]);
@@ -25,13 +31,14 @@ export function slotForSteps({ argv, row, serial, server }: CommandCall): number
 }
 
 /**
- * EVAL and its like, and SORT: a transaction of one command. Where the script may write, it goes through the register of its slot; where it only reads, it runs
- * here on what the levels say.
+ * Starts EVAL, FCALL or SORT as a transaction of one command. A script that may write goes through its slot's
+ * register. A read-only script runs on this node, at the client's read level.
  */
 export function startScript(executor: ExecHost, call: CommandCall, lanes?: Lanes): void {
   const { argv, row, db, client, settings, now } = call;
   const { server } = executor;
-  // For the order of a pipeline, which a register keeps by itself. The records are the transaction's.
+  // The call needs its keys only to order the pipeline, which the register already does for a step. The
+  // `ExecRun` fetches the records.
   if (call.slotHold !== 'step' || !row.isScript) call.takeKeys(row.keysOf(argv, db));
   if (call.remembered && !row.isScript)
     for (let i = 0; i < call.keys.count; i++)
@@ -46,7 +53,7 @@ export function startScript(executor: ExecHost, call: CommandCall, lanes?: Lanes
     call.finish(null);
   });
   const done: ExecDone = (outcome, reports) => {
-    // The steps behind a long script wait for its end.
+    // If the script continues as a long script, hold back the connection's later steps until it ends.
     const release =
       outcome === TURN_USED_UP ? lanes?.of(call.isSlotStep ? call.keys.slot : ONLY_GROUP).hold() : undefined;
     endOrGoOn(run, outcome, reports, (...last) => {

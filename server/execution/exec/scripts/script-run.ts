@@ -26,17 +26,26 @@ import type { ScriptTrace } from './script-trace.js';
 const NO_SCRIPT = 'NOSCRIPT No matching script. Please use EVAL.';
 const FLUSHES = 'ERR FLUSHALL, FLUSHDB and SWAPDB are not allowed from script';
 export const ENDED = 'nothing of it was applied';
-/** Errors of ours that a script may catch: a Redis Cluster gives the first too, Lua itself raises the second, and the third asks for a merge. */
+/**
+ * Matches the RingKV errors that a script may catch. Redis Cluster also gives the first, Lua itself raises
+ * the second, and the third asks the script to merge siblings.
+ */
 const CATCHABLE = new RegExp(
   `^-(${NOT_LOCAL}|ERR Error running script \\S+, not enough memory|SIBLINGS \\d+ concurrent versions)`,
 );
-/** How a look at the keyspace fails for our own reasons: nodes that do not answer, or a reply that is too long. */
+/**
+ * Matches the errors of keyspace commands such as KEYS that Redis would not give: nodes did not answer, or
+ * the reply is too long.
+ */
 const LOOK_REFUSED = /^-(?!ERR )|^-ERR so many keys/;
 const SHA_LENGTH = 40;
 const NOTICE = 2;
 const PUBLISHES: ReadonlySet<string> = new Set(['publish', 'spublish']);
 
-/** Runs the script of an EVAL or its like, and writes the one reply. What it throws says that nothing may be left of the run. */
+/**
+ * Runs the script of an EVAL or FCALL, and writes its reply. If this throws, the caller must discard all
+ * writes of the run.
+ */
 export function runScript(step: Step, call: CommandFrame): void {
   const trace = step.newTrace();
   const prepared = prepareScript(step, call, trace);
@@ -45,7 +54,10 @@ export function runScript(step: Step, call: CommandFrame): void {
   call.reply.raw(finalReply(call.reply.take(), trace));
 }
 
-/** A script's reply. Throws a `Refusal` if the script has ended with an error of ours. */
+/**
+ * Returns the reply of a finished script. Throws a `Refusal` if the script ended with one of RingKV's
+ * `CATCHABLE` errors.
+ */
 export function finalReply(reply: ReplyBytes, trace: ScriptTrace): ReplyBytes {
   if (!isError(reply)) return reply;
   if (CATCHABLE.test(asText(reply))) throw refusalOf(asText(reply));
@@ -63,7 +75,10 @@ export interface Prepared {
   readonly calls: ScriptCalls & { readonly db: number };
 }
 
-/** All that a run needs, or an error line. Throws `NotAtHand` for a script that other nodes may know. */
+/**
+ * Finds the script and checks its arguments and flags. Returns an error line if it cannot run. Throws
+ * `NotAtHand` if the script must first be fetched from other nodes.
+ */
 export function prepareScript(step: Step, call: CommandFrame, trace: ScriptTrace): Prepared | string {
   const { argv, server } = call;
   const isFunction = call.row.spec.name.startsWith('fcall');
@@ -82,7 +97,7 @@ export function prepareScript(step: Step, call: CommandFrame, trace: ScriptTrace
   if (isReader && flags !== null && !flags.has('no-writes'))
     return 'ERR Can not execute a script with write flag using *_ro command.';
   const isFull = step.input.caller?.isOutOfMemory === true;
-  // The client's node has refused it already, unless it did not know the script.
+  // The client's node has already made this check, unless it did not know the script's flags.
   if (isFull && needsMemory(flags)) return Errors.outOfMemory;
   const keys = countedKeys(2, argv);
   const calls = new ScriptRun(
@@ -95,7 +110,7 @@ export function prepareScript(step: Step, call: CommandFrame, trace: ScriptTrace
   return { program, input: { keys, args: argv.slice(3 + keys.length) }, calls };
 }
 
-/** What the client is told of a script that ended in its middle. */
+/** Returns the error line for a script that was aborted by an exception. */
 export function endOfScript(thrown: unknown): string {
   if (thrown instanceof Refusal) return thrown.message;
   if (thrown instanceof ScriptTimeout) return TURN_USED_UP.line;
@@ -116,14 +131,15 @@ function programOf({ needs, rights }: Step, { argv, row, server }: CommandFrame)
   if (needs.answers.has(question) || !hasPeers(server)) return NO_SCRIPT;
   throw new NotAtHand((done) =>
     scripts.fetch(name, () => {
-      // Not before: the register may run it again without having fetched anything.
+      // Mark the script as asked for only after the fetch: the register may rerun the request without having
+      // fetched anything.
       needs.answers.set(question, '');
       done();
     }),
   );
 }
 
-/** What `redis.call` and its like do in one run of a script. */
+/** Implements `redis.call` and the related functions for one run of a script. */
 class ScriptRun implements ScriptCalls {
   resp: 2 | 3 = 2;
   db: number;
@@ -134,7 +150,10 @@ class ScriptRun implements ScriptCalls {
     private readonly whole: CommandFrame,
     private readonly trace: ScriptTrace,
     private readonly isReader: boolean,
-    /** Until its first write: from there on it may not be stopped half-way. */
+    /**
+     * True while commands that need memory are refused with OOM. The script's first write clears it, so that
+     * the script is not stopped half-way.
+     */
     private lacksMemory: boolean,
   ) {
     this.db = whole.db;
@@ -152,7 +171,8 @@ class ScriptRun implements ScriptCalls {
       return error;
     }
     if (row!.isFlush) throw new Refusal(FLUSHES);
-    // SORT refuses its patterns itself, as a command that has run.
+    // The only denial left here is for a SORT pattern. As in Redis, it counts as an error of a command that
+    // has run.
     const reply = denial === null ? this.run(argv, row!) : `-${denialLine(denial, '')}\r\n`;
     if (row!.isWrite) this.lacksMemory = false;
     this.whole.server.stats.scriptCallsRun++;
@@ -185,7 +205,7 @@ class ScriptRun implements ScriptCalls {
   }
 
   log(level: number, text: string): void {
-    // As with Redis's default loglevel.
+    // Log only notices and warnings, as Redis does at its default loglevel.
     if (level >= NOTICE) this.whole.server.logOfScript(text, level > NOTICE);
   }
 
@@ -197,7 +217,8 @@ class ScriptRun implements ScriptCalls {
     if (row === undefined) return 'ERR Unknown Redis command called from script';
     if (!row.arityFits(argv.length)) return 'ERR Wrong number of args calling Redis command from script';
     const { flags } = row.spec;
-    // The flags are those of Redis 7.0. In later ones a blocking command takes what is there, as in a transaction.
+    // The flags are those of Redis 7.0. Later versions allow blocking commands in scripts, where they return
+    // at once, as in a transaction.
     if (flags.includes('noscript') && !flags.includes('blocking'))
       return 'ERR This Redis command is not allowed from script';
     if (denial !== null && denial.reason !== 'pattern') {
@@ -213,7 +234,10 @@ class ScriptRun implements ScriptCalls {
     return this.lacksMemory && flags.includes('denyoom') ? Errors.outOfMemory : null;
   }
 
-  /** Once, however often the script has to run: afterwards. How many will get it is known now. */
+  /**
+   * Defers a PUBLISH until the script has taken effect, so that it happens once even if the script restarts.
+   * Returns the current number of subscribers as the reply.
+   */
   private publish(argv: readonly string[], row: CommandRow): string {
     this.step.publishes.push({ argv, row, db: this.db, behind: this.step.notices?.length ?? 0 });
     const kind = row.spec.name === 'publish' ? Kind.Channel : Kind.ShardChannel;
@@ -239,14 +263,17 @@ class ScriptRun implements ScriptCalls {
     throw new NotAtHand((done) => needs.scans.read(db, argv, ask, done));
   }
 
-  /** Some ask other nodes, or the disk: the script begins again when the answer is there. */
+  /**
+   * Runs a command without keys. If it has to wait for other nodes or the disk, throws `NotAtHand`, and the
+   * script restarts once the answer is there.
+   */
   private runWithoutKeys(argv: readonly string[], row: CommandRow): string {
     const { answers } = this.step.needs;
     const question = `${this.db} ${this.resp} ${argv.join('\0')}`;
     const known = answers.get(question);
     if (known !== undefined) return known;
     if (this.step.isAhead && LOOKS_AT_ALL.has(row.spec.name)) throw new NotAtHand();
-    // SELECT is for the script alone.
+    // Restore the client's database afterwards, because a SELECT in a script applies only to that script.
     const { client } = this.whole;
     const { db } = client;
     client.db = this.db;

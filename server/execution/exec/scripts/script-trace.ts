@@ -6,13 +6,19 @@ import type { Denial } from '../../../settings/acl/index.js';
 import type { CommandRow } from '../../table/index.js';
 import type { ScriptCaller } from './script-caller.js';
 
-/** Bytes that MONITOR is shown of the calls of one script. Of further calls it gets the number. */
+/** MONITOR shows at most this many bytes of one script's calls. Further calls are only counted. */
 const MAX_SHOWN_BYTES = 4 << 20;
-/** Denials of one script that reach ACL LOG, and characters of each key or channel. */
+/**
+ * The most denials of one script that reach ACL LOG. `MAX_OBJECT_CHARS` limits the key or channel name in
+ * each.
+ */
 const MAX_DENIALS = 256;
 const MAX_OBJECT_CHARS = 4096;
 
-/** What one run of a script has called. The node that ran it keeps the counts, and the client's node gets the report. */
+/**
+ * Records the commands that one run of a script has called. The counts stay on the node that ran it, and the
+ * report goes to the client's node.
+ */
 export class ScriptTrace {
   readonly counts = new ScriptCounts();
   private readonly shown: string[] = [];
@@ -32,7 +38,7 @@ export class ScriptTrace {
     };
   }
 
-  /** `db`: the script's after the call. */
+  /** Records a command that the script has run. `db` is the script's database after that command. */
   ran(row: CommandRow, argv: readonly string[], db: number, reply: string): void {
     const { caller } = this;
     this.counts.ran(row, isError(reply) ? reply : undefined);

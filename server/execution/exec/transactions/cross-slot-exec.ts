@@ -4,34 +4,43 @@ import type { ExecDone, QueuedCommand } from '../../../connections/client/index.
 import { isError, type ReplyBytes, reasonOf } from '../../../connections/resp/index.js';
 import { replyAt } from '../call-codec.js';
 
-/** What runs the parts; `done` is called once. */
+/** Runs the parts of a cross-slot transaction. Each method calls its `done` exactly once. */
 export interface CrossSlotHost {
-  /** As one transaction in one slot. */
+  /** Runs commands of one slot as one transaction. */
   together(commands: readonly QueuedCommand[], done: ExecDone): void;
-  /** As if it had been sent outside of a transaction. */
+  /** Runs one command as if it had been sent outside a transaction. */
   alone(command: QueuedCommand, done: (reply: ReplyBytes) => void): void;
-  /** Commands under way at once, at most, unless there are more in one slot. More would wait for each other until it is too late for the last. */
+  /**
+   * The most commands in progress at once, unless a single slot has more. More would queue until the last
+   * ones time out.
+   */
   readonly width: number;
-  /** Goes on when others had their turn. */
+  /** Calls `run` after other clients have had a turn. */
   soon(run: () => void): void;
 }
 
 interface Part {
-  /** In the whole transaction. */
+  /** The indexes of this part's commands in the whole transaction. */
   readonly places: number[];
-  /** It has no keys, or several slots': it sees what came before it, and is seen by what comes after it. */
+  /**
+   * True for a command with no keys, or with keys in several slots. It runs after all earlier parts and
+   * before all later ones.
+   */
   readonly isAlone: boolean;
 }
 
-/** Parts begun in one go. */
+/** The most parts that are started before yielding to other clients. */
 const BEGUN_AT_ONCE = 64;
-/** Ranges of commands that an error lists. Of further ones it says that there are some. */
+/** The most ranges of command numbers that an error message lists. */
 const MAX_RANGES = 50;
 
-/** The commands of an EXEC, sorted by what runs together. */
+/** Splits the commands of an EXEC into parts, each of which runs as a unit. */
 export class Parts {
   readonly all: Part[] = [];
-  /** Whether each of the commands could be run by itself: a RENAME from slot to slot cannot, and then nothing is to be done. */
+  /**
+   * False if a write cannot be split by slot, such as a RENAME between slots. The whole transaction is then
+   * refused.
+   */
   canBeCut = true;
   private readonly bySlot = new Map<number, Part>();
 
@@ -39,7 +48,7 @@ export class Parts {
     for (const [place, command] of commands.entries()) this.add(command, place);
   }
 
-  /** In their order; `place` is the command's in the whole transaction. */
+  /** Adds the transaction's next command to a part. `place` is the command's index in the transaction. */
   add(command: QueuedCommand, place: number): void {
     const { row } = command;
     const slots = slotsOf(command);
@@ -58,14 +67,17 @@ export class Parts {
 }
 
 /**
- * An EXEC with keys of several slots, none of them watched. Many libraries send MULTI only to have a batch answered together, so it is cut as
- * MSET is: what lies in one slot is a transaction there, and the slots go side by side. Replies are in their order; what fails has an error in its place.
- * But libraries do not look for a `Refusal` there. So one ends a transaction that writes, and the error of the whole says what was applied.
+ * Runs an EXEC whose keys are in several slots and are not watched. Many libraries use MULTI only for
+ * batching, so it is split as MSET is: each slot's commands form one transaction, and the slots run
+ * concurrently. Replies keep their order, and a failed command gets an error as its reply.
+ *
+ * Libraries do not expect a `Refusal` among the replies. So a refusal fails a writing transaction as a whole,
+ * with an error that lists the commands that were applied.
  */
 export class CrossSlotExec {
   private readonly replies: ReplyBytes[] = [];
   private next = 0;
-  /** Commands. */
+  /** The number of commands in progress. */
   private underWay = 0;
   private isAlone = false;
   private starting = false;
@@ -79,7 +91,7 @@ export class CrossSlotExec {
   ) {}
 
   start(): void {
-    // A part may end before its start returns.
+    // Guard against re-entry: a part may finish synchronously, and call this method again.
     if (this.starting) return;
     this.starting = true;
     for (let begun = 0; this.next < this.parts.length && this.mayStart(this.parts[this.next]); begun++) {
@@ -109,7 +121,7 @@ export class CrossSlotExec {
       if (!this.queued[place].row.isWrite) return;
       const error = isError(reply) ? String(reply) : '';
       if (Failure.inReply(reply)?.isInDoubt) doubtful.push(place + 1);
-      // A script that ends with an error of Redis's keeps what it has written.
+      // A script that fails with an ordinary Redis error keeps its writes, so it counts as applied.
       else if (
         error === '' ||
         (this.queued[place].row.isScript && !/not applied|nothing (of it )?was/.test(error))
@@ -146,12 +158,12 @@ export class CrossSlotExec {
         if (!isLastTry && outcome instanceof Failure && mayRepeat(commands, outcome)) return run(true);
         end((i) => replyAt(outcome!, i));
       });
-    // One slot of very many may be late without all being in vain.
+    // In a very long transaction, retry a part once, so that one slow slot does not fail it.
     run(this.queued.length <= this.host.width);
   }
 }
 
-/** Rising numbers, as in `1-3, 7`. */
+/** Formats ascending numbers as ranges, such as `1-3, 7`. */
 function rangesOf(numbers: readonly number[]): string {
   const firsts = numbers.filter((number, i) => numbers[i - 1] !== number - 1);
   const lasts = numbers.filter((number, i) => numbers[i + 1] !== number + 1);
@@ -162,8 +174,8 @@ function rangesOf(numbers: readonly number[]): string {
 }
 
 /**
- * Tries the commands of each slot in which one may be refused, before any slot is written. `host` runs them as trials. `done` gets the first refusal.
- * Other failures are left to the real run.
+ * Before any slot is written, runs a trial in each slot where a command might be refused. `host` must run the
+ * commands as trials. `done` gets the first refusal, or null. Other failures are left to the real run.
  */
 export function trySlots(
   queued: readonly QueuedCommand[],
@@ -182,7 +194,10 @@ export function trySlots(
   new CrossSlotExec(commands, new Parts(commands).all, { ...host, together }, () => done(refusal)).start();
 }
 
-/** What a trial has to know of a command: itself if it has one slot; of a DEL or MSET over several, what it does to each key. */
+/**
+ * Returns the single-slot commands to try for a command: the command itself, or one command per key for a DEL
+ * or MSET across slots. Other commands are not tried.
+ */
 function inSingleSlots(command: QueuedCommand): readonly QueuedCommand[] {
   const { row, argv } = command;
   if (slotsOf(command).length === 1) return [command];
@@ -194,12 +209,12 @@ function inSingleSlots(command: QueuedCommand): readonly QueuedCommand[] {
   }));
 }
 
-/** Its replicas did not answer in time, and nothing was done, or nothing but reading. */
+/** Whether a failed part is safe to retry: it missed its quorum, and either was not applied or only reads. */
 function mayRepeat(commands: readonly QueuedCommand[], failure: Failure): boolean {
   return failure.lacksQuorum && (failure.isNotApplied || !commands.some(({ row }) => row.isWrite));
 }
 
-/** Each once. */
+/** The distinct slots of the command's keys. */
 function slotsOf({ row, argv, db }: QueuedCommand): readonly number[] {
   if (!row.hasKeys) return [];
   if (row.oneKey) return [slotOf(argv[1])];

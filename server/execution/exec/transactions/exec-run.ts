@@ -28,39 +28,52 @@ import { LoadedValues, stepBytes, valuesRefusal } from '../step-memory.js';
 import { WorkingSet } from '../working-set.js';
 import { Trial } from './trial.js';
 
-/** After so many runs that lacked something the next keys are guessed. Most scripts lack a key or two. */
+/**
+ * After a script has restarted this many times for missing data, its next keys are predicted. Most scripts
+ * miss only a key or two.
+ */
 const GUESS_AFTER = 4;
-/** Runs that lacked something may take so many turns together. */
+/**
+ * A script becomes a long script once its restarted runs together have taken this many times the limit for
+ * one run.
+ */
 const TURNS = 2;
-/** Those of a trial, and of a run whose commands have written and answered at once. */
+/** The outcome of a trial, or of a run that has put its replies directly into `replies`. */
 const NO_REPLIES: ReplyBytes[] = [];
-/** Short commands that can make a long string. */
+/** Commands that can create a long string from short arguments, by padding it. */
 const PADS: ReadonlySet<string> = new Set(['setbit', 'setrange', 'bitfield']);
 const OUT_OF_TIME = new NotAtHand();
 
 /**
- * EXEC: the queued commands in one step, on all of their records at once. Where a key is watched, or a command in it is linearizable by
- * itself, so is the whole. A `Refusal` of one command ends the whole, and leaves nothing of it.
+ * Runs the queued commands of an EXEC atomically, on all their records at once. The transaction is
+ * linearizable if a key is watched or one of its commands is linearizable. A `Refusal` of one command aborts
+ * the transaction, and nothing is applied.
  */
 export class ExecRun extends Step implements Routable {
   doubtful = false;
-  /** Told when it has run, or found that a watched key had changed. */
+  /**
+   * Called once the commands have run. `aborted` is true if they were skipped because a watched key had
+   * changed.
+   */
   hasRun: (aborted: boolean) => void = () => {};
-  /** Takes a run to where it has to be: one that follows on this, with keys that a script has turned out to need. */
+  /** Routes and starts the next attempt, after a script has turned out to need more keys. */
   begin: (run: ExecRun) => void = (run) => run.start();
-  /** It is only tried, as a piece of this trial: it writes nothing, and has no replies. */
+  /** The trial that this run is a piece of, or null. In a trial the run writes nothing and has no replies. */
   trial: Trial | null = null;
   draftReads: DraftReads | undefined;
   readonly isKeyless: boolean;
   private readonly mayReach: boolean;
-  /** Of the last run. Its replies are those of the commands with keys. A run that has lacked something has not taken place. */
+  /**
+   * The outcome of the last attempt. It has replies only for the commands with keys. `NotAtHand` means that
+   * the attempt lacked data and had no effect.
+   */
   private outcome: ExecOutcome | NotAtHand = NO_REPLIES;
   private readonly replies: ReplyBytes[] = [];
-  /** Of scripts that have run elsewhere. */
+  /** The reports of scripts that ran on another node. */
   private remoteReports: readonly ScriptReport[] | undefined;
-  /** Commands that have yet to answer, and one for the records. */
+  /** The number of keyless commands that have not replied yet, plus one for all commands with keys. */
   private unfinished = 1;
-  /** Of the keys that scripts reach. */
+  /** The total size of the values that scripts have loaded. */
   private reached: LoadedValues | undefined;
 
   constructor(
@@ -74,7 +87,7 @@ export class ExecRun extends Step implements Routable {
     super(executor, input, now, input.settings.isFollower ? withInternal(physical) : physical, needs);
     const { queued, watches, settings } = input;
     this.mayReach = queued.some(({ row }) => row.reaches);
-    // Scripts that only read are reads, which any node can run.
+    // A request that consists only of read-only scripts is a read, which any node can run.
     this.isWrite = !this.mayReach || queued.some(({ row }) => row.isWrite || !row.reaches);
     this.readLevel = settings.readLevel;
     this.writeLevel = settings.writeLevel;
@@ -95,7 +108,10 @@ export class ExecRun extends Step implements Routable {
     return this.trial !== null || this.input.settings.stage === 'trial';
   }
 
-  /** Not with functions: their libraries could remember what a guess has made up. */
+  /**
+   * Whether the request may be run on made-up records. FCALL may not, because a library could keep made-up
+   * data in its variables.
+   */
   get mayRunDry(): boolean {
     return !this.input.queued.some(({ row }) => row.spec.name.startsWith('fcall'));
   }
@@ -104,7 +120,7 @@ export class ExecRun extends Step implements Routable {
     return this.input.queued.some(({ row }) => row.isWrite) ? 'no' : 'reads';
   }
 
-  /** The commands without keys run on its client's node. */
+  /** Encodes only the commands with keys for forwarding. Those without keys run on the client's node. */
   encode(): string | undefined {
     const { settings, watches } = this.input;
     const caller = travelling(this.input);
@@ -126,7 +142,7 @@ export class ExecRun extends Step implements Routable {
     return this.outcome instanceof NotAtHand ? null : encodeOutcome(this.outcome, this.reports);
   }
 
-  /** See `joint.ts`. */
+  /** Sends this run through its slot's register, only to access its keys at one moment. See `joint.ts`. */
   makeJoint(): void {
     this.serial = true;
     this.isJoint = true;
@@ -142,21 +158,27 @@ export class ExecRun extends Step implements Routable {
     );
   }
 
-  /** Takes the run to the node where it belongs. */
+  /** Starts the run on this node, or forwards it to its coordinator. */
   route(lanes?: Lanes): void {
     routeAnySize(this.executor, this, this.withKeys, lanes);
   }
 
-  /** Runs everything here. A step needs its journal even if it has yet to find its keys. */
+  /**
+   * Starts the run on this node. A step goes to the coordinator even if it has no keys yet, because it needs
+   * the reply log.
+   */
   start(): void {
     if (this.keys.count > 0 || this.step !== undefined) return this.executor.coordinator.begin(this);
     this.run(new Operation(this, this.executor.coordinator));
     this.finish(null);
   }
 
-  /** The commands with keys have run elsewhere with these replies; the others run here, and all replies come together. */
+  /**
+   * Completes a transaction whose commands with keys ran elsewhere and gave the `remote` replies. Runs the
+   * keyless commands here, and merges the replies.
+   */
   startWith(remote: readonly ReplyBytes[], reports?: readonly ScriptReport[]): void {
-    // Of a try on this node that its register handed on.
+    // Discard the notifications of a local attempt that the register passed on to another node.
     this.dropEffects();
     this.outcome = remote;
     this.remoteReports = reports;
@@ -180,7 +202,10 @@ export class ExecRun extends Step implements Routable {
     this.traces.length = 0;
   }
 
-  /** CLIENT TRACKING tells the writes of scripts from a client's own. */
+  /**
+   * Runs the commands, and marks the writes of scripts as such, because CLIENT TRACKING treats them
+   * differently from a client's own writes.
+   */
   private runAttributed(): ExecOutcome | NotAtHand {
     const { client, queued } = this.input;
     const isScripted =
@@ -188,10 +213,13 @@ export class ExecRun extends Step implements Routable {
     return isScripted ? this.executor.server.tracking.scripted(() => this.runWhole()) : this.runWhole();
   }
 
-  /** No later command of its connection overtakes it while it gets what it has lacked. */
+  /**
+   * Keeps the run's place in the register's queue while its missing data is fetched, so that no later command
+   * of its connection overtakes it.
+   */
   private waitInPlace(operation: Operation, lacks: NotAtHand): void {
     if (!operation.mayWait || lacks === OUT_OF_TIME) return;
-    // A joint read may reach into other slots, and then goes on as a plain one.
+    // A joint read that has reached into another slot does not wait here. It falls back to a plain read.
     if (this.isJoint && this.needs.keys.some(({ key }) => slotOf(key) !== this.keys.slot)) return;
     for (const ref of this.needs.keys)
       if (!this.has(ref)) operation.addKey(this.physical[ref.db], slotOf(ref.key), ref.key);
@@ -220,7 +248,10 @@ export class ExecRun extends Step implements Routable {
     for (const tell of this.notices?.slice(told) ?? []) tell();
   }
 
-  /** Writes at once only where no command can be refused, or a trial has shown that none is. */
+  /**
+   * Runs all commands. They write directly only if none can be refused, or a trial has shown that none is.
+   * Otherwise they run as a draft.
+   */
   private runWhole(): ExecOutcome | NotAtHand {
     const { queued } = this.input;
     const { server } = this.executor;
@@ -229,28 +260,33 @@ export class ExecRun extends Step implements Routable {
     if (this.isTrial) return this.runTrial(this.trial ?? new Trial());
     const mayBeRefused =
       queued.some(({ row }) => row.mayBeRefused) || (this.hold === undefined && this.hasLargeValue);
-    // A draft runs as often as the register asks. So it leaves out what has no keys: that may not be done twice.
+    // A draft may run several times, so it leaves out the keyless commands, whose effects must not be
+    // repeated.
     if (this.mayReach || this.serial || (mayBeRefused && queued.every(({ row }) => row.hasKeys)))
       return this.runAsDraft(() => this.withKeys.map((command) => this.replyTo(command)));
-    // A piece of a long EXEC has been tried already.
+    // A piece of a long EXEC needs no trial here, because `LongExec` has run one.
     const outcome = mayBeRefused && this.hold === undefined ? this.runTrial(new Trial()) : NO_REPLIES;
     this.workingSet = new WorkingSet(server, false);
     if (outcome === NO_REPLIES) this.runAll();
     return outcome;
   }
 
-  /** A string command may be refused too, if its string is long or is made long. */
+  /**
+   * Whether a key holds a large value, or a command may create a long string. Then even string commands may
+   * be refused.
+   */
   private get hasLargeValue(): boolean {
     if (this.input.queued.some(({ row }) => PADS.has(row.spec.name))) return true;
     return this.operation!.places.some(({ record }) => largeSiblings(record) !== undefined);
   }
 
-  /** Of a command with keys. */
+  /** Runs a command that has keys, counts its reply against the memory limit, and returns the reply. */
   private replyTo(command: QueuedCommand): ReplyBytes {
     const reply = command.row.isScript ? this.runScript(command) : this.runCommand(command);
     if (typeof reply === 'string') this.workingSet.replied(reply.length);
     else for (const { length } of reply) this.workingSet.replied(length);
-    // The source has run it without an error. The importer's mark must not pass it.
+    // The followed Redis ran this command without an error. Refuse the whole batch, so that the importer's
+    // position does not advance past it.
     if (this.input.settings.isFollower && isError(reply))
       throw new Refusal(`${String(reply).slice(1, -2)} (in ${command.row.spec.name.toUpperCase()})`);
     return reply;
@@ -279,7 +315,10 @@ export class ExecRun extends Step implements Routable {
     return outcome;
   }
 
-  /** A register gets each key once, and nothing is left of a run that is refused or lacks something. */
+  /**
+   * Runs `work` with its writes held as drafts. The register then gets each key once, and a run that is
+   * refused or lacks data leaves no writes.
+   */
   private runAsDraft(work: () => ReplyBytes[]): ExecOutcome | NotAtHand {
     const { needs, executor } = this;
     const startMs = executor.server.preciseNow();
@@ -311,7 +350,7 @@ export class ExecRun extends Step implements Routable {
     this.draftReads = reads;
     const draft = (): ReplyBytes[] => {
       const replies = work();
-      // What a trial has read nobody gets to see.
+      // Do not track the reads of a trial, because the client never sees their results.
       if (replies !== NO_REPLIES) reads.beforeWrites();
       return replies;
     };
@@ -320,13 +359,20 @@ export class ExecRun extends Step implements Routable {
     return outcome;
   }
 
-  /** Not a piece of a long EXEC: that has begun to write, and holds its keys. Nor an importer's batch, whose mark no other thread knows. */
+  /**
+   * Whether a slow script may restart as a long script. A piece of a long EXEC may not, because that EXEC has
+   * begun to write and holds locks. Nor may an importer's batch, whose position mark is unknown to other
+   * threads.
+   */
   private get mayTakeLong(): boolean {
     const { queued, settings } = this.input;
     return this.hold === undefined && !settings.isFollower && queued.some(({ row }) => row.isScript);
   }
 
-  /** Not for functions: their libraries could remember what a guess has made up. */
+  /**
+   * Predicts the keys that a single EVAL will need. Functions are excluded, because a library could keep
+   * made-up data in its variables.
+   */
   private guessKeys(): void {
     const { queued } = this.input;
     if (queued.length === 1 && this.keys.count > 0 && queued[0].row.spec.name.startsWith('eval'))
@@ -345,7 +391,7 @@ export class ExecRun extends Step implements Routable {
     return this.endFrame(frame);
   }
 
-  /** It runs again, with what was lacking. */
+  /** Starts a new attempt, with the keys and answers that this attempt lacked. */
   private follow(): void {
     const next = new ExecRun(this.executor, this.input, this.now, this.done, this.physical, this.needs);
     next.serial = this.serial && (this.isWrite || !this.isJoint);
@@ -356,7 +402,10 @@ export class ExecRun extends Step implements Routable {
     this.begin(next);
   }
 
-  /** `withKeys`: the replies of the commands with keys, which have run. */
+  /**
+   * Runs the commands in order and collects their replies. If `withKeys` is given, the commands with keys
+   * have already run, and these are their replies.
+   */
   private runAll(withKeys?: readonly ReplyBytes[]): void {
     let taken = 0;
     for (const [i, command] of this.input.queued.entries()) {
@@ -377,7 +426,7 @@ export class ExecRun extends Step implements Routable {
     if (--this.unfinished === 0) this.done(this.replies, this.remoteReports ?? this.reports);
   }
 
-  /** Throws a `Refusal` once the values that a script has reached do not fit into memory. */
+  /** Throws a `Refusal` if the values that a script has loaded no longer fit into memory. */
   private expectValues({ places }: Operation): void {
     if (this.isFollower) return;
     this.reached ??= new LoadedValues();
@@ -389,7 +438,8 @@ export class ExecRun extends Step implements Routable {
     if (!this.mayReach) throw new Error('a transaction touches a key it has not fetched');
     const operation = this.operation!;
     this.expectValues(operation);
-    // The first keys of a very long list come by themselves: their values tell whether the others will fit.
+    // Fetch only the first keys of a very long list at first. The size of their values predicts whether the
+    // rest will fit.
     const isSample = refs.length > SMALL_STEP_KEYS && this.keys.count < SMALL_STEP_KEYS;
     if (this.serial || refs.length > SMALL_STEP_KEYS) this.expectKeys(refs.length);
     const next = isSample ? refs.slice(0, SMALL_STEP_KEYS) : refs;

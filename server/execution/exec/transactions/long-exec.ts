@@ -11,14 +11,17 @@ import { LoadedValues, valuesRefusal } from '../step-memory.js';
 import { ExecRun } from './exec-run.js';
 import { Trial } from './trial.js';
 
-/** Commands of one piece: fewer than keys, since each costs more. */
+/**
+ * The most commands in one piece. That is fewer than the keys in a piece of a long command, because a command
+ * costs more.
+ */
 const COMMANDS_AT_ONCE = 256;
-/** A piece also ends with the command that brings it to so many arguments. */
+/** A piece also ends once its commands have this many arguments in total. */
 const ARGUMENTS_AT_ONCE = 1024;
 
 /**
- * An EXEC of very many commands on a node alone. If a command may be refused, all pieces are tried first. The keys stay held from the trial on, so the
- * real run finds what the trial has found.
+ * Runs an EXEC with very many commands in pieces, on a single node. If a command might be refused, all pieces
+ * first run as a trial. The keys stay locked from the trial on, so the real run sees the same records.
  */
 export class LongExec extends Pieces {
   private trial: Trial | null;
@@ -34,7 +37,8 @@ export class LongExec extends Pieces {
   ) {
     super(executor, true, input.queued.length);
     const { queued } = input;
-    // The values of its keys stay in memory until its end, unless it replaces them.
+    // A transaction with many keys needs a trial too: their values stay in memory until it ends, unless it
+    // overwrites them.
     const mayHoldTooMuch =
       queued.length > unmeasuredKeys(executor.server.settings.values) &&
       queued.some(({ row, argv }) => row.hasKeys && row.spec.overwrites?.(argv) !== true);
@@ -47,12 +51,12 @@ export class LongExec extends Pieces {
     this.physical ??= executor.server.physicalDatabases();
     const queued = pieceAt(input.queued, at);
     this.at += queued.length;
-    // Whoever changes a watched key later on has to wait.
+    // Only the first piece checks the watched keys. They are locked from then on.
     const watches = at === 0 ? input.watches : [];
     let hasRun = false;
     const piece = { ...input, queued, watches };
     const done = takingReports(executor.server, piece, (outcome) => {
-      // Nothing follows on a trial that has failed, nor where the watched keys were not looked at.
+      // A failure ends the transaction if it happens in the trial, or before the watched keys were checked.
       if (outcome instanceof Failure && (trial !== null || (at === 0 && !hasRun)))
         this.failure ??= outcome.line;
       else if (outcome !== null && trial === null)
@@ -85,7 +89,10 @@ export class LongExec extends Pieces {
   }
 }
 
-/** A flush is a piece by itself: see `flushesBesideDrafts` in `transaction.ts`. */
+/**
+ * Returns the commands of the piece that begins at `at`. A flush gets its own piece: see
+ * `flushesBesideDrafts` in `transaction.ts`.
+ */
 function pieceAt(queued: readonly QueuedCommand[], at: number): readonly QueuedCommand[] {
   const most = Math.min(queued.length, at + COMMANDS_AT_ONCE);
   let end = at;

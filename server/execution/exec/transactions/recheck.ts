@@ -13,20 +13,26 @@ const REASONS = {
   channel: 'access one of the channels used as arguments',
 } as const;
 
-/** A transaction without the commands that its user may not run at the time of EXEC. */
+/** The result of checking a transaction's commands against the ACL again at EXEC. */
 export interface Rechecked {
   readonly allowed: readonly QueuedCommand[];
-  /** The replies of all commands, from those of the allowed ones. Logs the denials. */
+  /**
+   * Takes the replies of the allowed commands, and inserts an error for each denied command. Also logs the
+   * denials.
+   */
   withDenials(replies: readonly ReplyBytes[]): readonly ReplyBytes[];
 }
 
-/** The database that the next command finds. */
+/** Returns the database that is selected after this queued command. */
 export function databaseAfter({ row, argv, db }: QueuedCommand, { settings }: ServerContext): number {
   const chosen = row.spec.name === 'select' ? parseInt32(argv[1]) : undefined;
   return chosen !== undefined && chosen >= 0 && chosen < settings.values.databases ? chosen : db;
 }
 
-/** As in Redis, a command that is denied gets an error in its place, and the others run. Null: none is denied. */
+/**
+ * Checks the queued commands against the user's current rights. As in Redis, a denied command gets an error
+ * as its reply, and the others run. Returns null if none is denied.
+ */
 export function recheck(
   queued: readonly QueuedCommand[],
   client: ClientState,
@@ -37,7 +43,7 @@ export function recheck(
   const denials = queued.map(({ row, argv }) => rights.denial(row, argv));
   if (denials.every((denial) => denial === null)) return null;
   const allowed: QueuedCommand[] = [];
-  // A SELECT may be among the denied.
+  // Recompute each command's database, because a SELECT may have been denied.
   let { db } = client;
   for (const command of queued.filter((_, i) => denials[i] === null)) {
     allowed.push({ ...command, db });

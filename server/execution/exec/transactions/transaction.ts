@@ -23,47 +23,63 @@ import { LongExec } from './long-exec.js';
 import { databaseAfter, recheck } from './recheck.js';
 import { type WatchDone, WatchRead } from './watch-read.js';
 
-/** What an argument costs in memory beside its bytes, about. */
+/** Approximate memory overhead of one argument, in addition to its bytes. */
 const ARGUMENT_BYTES = 32;
 
-/** What MULTI does not queue, as in Redis's `processCommand`. */
+/** The commands that run at once inside MULTI instead of being queued, as in Redis's `processCommand`. */
 const RUN_INSIDE_MULTI = new Set(['exec', 'discard', 'multi', 'watch', 'quit', 'reset']);
 
-/** Of more commands than this some are looked at, and others have their turn. */
+/**
+ * A transaction with more commands than this is processed in pieces, so that other clients are served in
+ * between.
+ */
 const LONG_EXEC = 1024;
-/** The same for the arguments of a long script's writes, whose commands are joined. */
+/**
+ * On a single node, a long script's writes are applied in pieces if they have more arguments than this.
+ * Arguments are counted because its commands are merged.
+ */
 const LONG_EFFECTS = 20_000;
-/** Commands whose slots are found, and replies put together, in one go. */
+/**
+ * The number of commands that are sorted by slot before yielding. `REPLIES_AT_ONCE` is the same for joining
+ * replies.
+ */
 const SORTED_AT_ONCE = 4000;
 const REPLIES_AT_ONCE = 20_000;
 
 const UNGUARDED = 'EXECABORT Transaction discarded because a WATCH before it failed.';
 
-/** A flush runs on all nodes, the keys' commands on one: nothing could hold their order. */
+/**
+ * The error for a flush in a transaction with keys. A flush runs on all nodes and the other commands on one,
+ * so their order could not be kept.
+ */
 const FLUSH_WITH_KEYS =
   'ERR FLUSHALL and FLUSHDB are not allowed in a transaction with keys in a cluster of several nodes';
 
 /**
- * A connection's MULTI and WATCH (https://redis.io/docs/latest/develop/interact/transactions/). EXEC runs all queued commands in
- * one synchronous step on the node that coordinates their slot, so nothing comes between them; on a node alone and in an
- * unsharded cluster the keys may be in any slots. In a sharded one each slot's commands are such a step by themselves, unless a key is watched.
+ * A connection's MULTI and WATCH state (https://redis.io/docs/latest/develop/interact/transactions/). EXEC
+ * runs all queued commands atomically on the coordinator of their slot. On a single node or an unsharded
+ * cluster the keys may be in any slots. A sharded cluster runs each slot's commands as a separate
+ * transaction, unless a key is watched.
  */
 export class Transaction implements ClientTransaction {
   private queued: QueuedCommand[] | null = null;
   private queuedBytes = 0;
-  /** Of the queued commands; null outside of MULTI. */
+  /** The memory estimate of the queued commands, or null outside MULTI. */
   private queuedMemory: RequestMemory | null = null;
-  /** Why the transaction is too large. Its commands are not kept. */
+  /**
+   * The error for a transaction that has grown too large, or null. Once it is set, commands are dropped
+   * instead of queued.
+   */
   private refusal: string | null = null;
-  /** The database that the next queued command will find: a queued SELECT changes it. */
+  /** The database for the next queued command. A queued SELECT changes it. */
   private db = 0;
   private spoiled = false;
   private watches: WatchedKey[] = [];
-  /** The database and key of each watch. */
+  /** The watched keys, each as its database number, a space and its name. */
   private watchedNames: Set<string> | undefined;
-  /** Keys whose WATCH has failed since: an EXEC that relies on them must not run. */
+  /** The keys whose WATCH failed. While there are any, EXEC is refused. */
   private unguarded: KeyRef[] = [];
-  /** Keys whose tombstones stay for its sake, from before its WATCH reads them until its EXEC has run. */
+  /** The keys whose tombstones must not be collected, from before WATCH reads them until EXEC has run. */
   private readonly kept: string[][] = [];
 
   constructor(
@@ -96,7 +112,7 @@ export class Transaction implements ClientTransaction {
     return this.watches;
   }
 
-  /** Of all queued commands. */
+  /** The keys of all queued commands. */
   get keys(): KeyRef[] {
     return keysOf(this.commands);
   }
@@ -106,12 +122,12 @@ export class Transaction implements ClientTransaction {
     return this.queued !== null && !RUN_INSIDE_MULTI.has(row.spec.name);
   }
 
-  /** An error while queueing: EXEC will refuse. */
+  /** Marks the transaction as failed after an error while queueing, so that EXEC answers EXECABORT. */
   spoil(): void {
     if (this.queued !== null) this.spoiled = true;
   }
 
-  /** An EXEC that is not even run ends the transaction; the error it is answered with. */
+  /** Discards the transaction because its EXEC was rejected, and returns the error line for that EXEC. */
   abort(objection: string): string {
     this.discard();
     return `EXECABORT Transaction discarded because of: ${objection.replace(/^ERR /, '')}`;
@@ -123,7 +139,7 @@ export class Transaction implements ClientTransaction {
     if (!memory.fits && !takesAnySize(this.client)) return this.refuse(memory.refusal);
     for (const { length } of argv) this.queuedBytes += length + ARGUMENT_BYTES;
     const { clientQueryBufferLimit } = this.executor.server.settings.values;
-    // What is queued counts as unread, as in Redis.
+    // Queued commands count against `client-query-buffer-limit`, as in Redis.
     if (this.queuedBytes > clientQueryBufferLimit) {
       this.executor.server.stats.inputLimitCloses++;
       this.client.kill();
@@ -144,7 +160,7 @@ export class Transaction implements ClientTransaction {
     return reason;
   }
 
-  /** False inside a transaction already begun. */
+  /** Begins a transaction. Returns false if one is already open. */
   begin(): boolean {
     if (this.queued !== null) return false;
     this.queued = [];
@@ -177,7 +193,7 @@ export class Transaction implements ClientTransaction {
     for (const keys of kept) this.executor.node.watched.remove(keys);
   }
 
-  /** `call` is the WATCH and is answered now or later. A key watched before keeps its first state. */
+  /** Runs a WATCH, whose reply may come later. A key that is already watched keeps its first fingerprint. */
   watch(call: CommandCall): void {
     const keys = call.argv.slice(1);
     const late = call.later();
@@ -189,7 +205,8 @@ export class Transaction implements ClientTransaction {
       const isOfThis = ({ db, key }: KeyRef): boolean => db === call.db && named.has(key);
       this.unguarded = this.unguarded.filter((ref) => !isOfThis(ref));
       if (outcome instanceof Failure) {
-        // In Redis it cannot fail: who sends it in a pipeline does not look.
+        // Remember the failure, so that EXEC is refused. WATCH cannot fail in Redis, so pipelining clients do
+        // not check its reply.
         for (const key of keys) this.unguarded.push({ db: call.db, key });
         late.reply.error(outcome.line);
       } else {
@@ -207,8 +224,8 @@ export class Transaction implements ClientTransaction {
   }
 
   /**
-   * Whether a command reads a watched key, and nothing outside of its group: then it is asked of the slot's register, as WATCH and EXEC
-   * are. What it answers must not be older than what EXEC will find unchanged.
+   * Whether the command reads a watched key, and only keys of one group. Such a read goes through the
+   * register, as WATCH and EXEC do, so that it never returns a value older than the one that EXEC checks.
    */
   looksAtWatched(row: CommandRow, argv: readonly string[]): boolean {
     if (row.isWrite || !row.hasKeys) return false;
@@ -219,7 +236,7 @@ export class Transaction implements ClientTransaction {
     );
   }
 
-  /** Runs what was queued; `call` is the EXEC and is answered now or later. */
+  /** Runs the queued commands. `call` is the EXEC, whose reply may come later. */
   exec(call: CommandCall): void {
     const { queued: all, spoiled, watches, unguarded } = this;
     if (all === null) return call.reply.error('ERR EXEC without MULTI');
@@ -230,7 +247,8 @@ export class Transaction implements ClientTransaction {
     if (spoiled) return call.reply.error('EXECABORT Transaction discarded because of previous errors.');
     const rechecked = recheck(all, this.client, call.server);
     const queued = rechecked?.allowed ?? all;
-    // They are answered after the scripts have run, which may need them.
+    // Load the scripts of queued SCRIPT LOAD commands early. Keyless commands run last, but the transaction's
+    // EVALSHA may need these scripts.
     for (const { row, argv } of queued)
       if (row.spec.name === 'script|load') call.server.scripts.take(argv[2], this.client.user.rights);
     const late = call.later();
@@ -294,7 +312,7 @@ export class Transaction implements ClientTransaction {
     return { client, settings, queued, watches, caller };
   }
 
-  /** Of the keys it reads: see `Tracking.expect`. */
+  /** Tells CLIENT TRACKING which keys the commands are about to read. See `Tracking.expect`. */
   private expectChanges(queued: readonly QueuedCommand[]): void {
     const { client, executor } = this;
     if (!this.remembers(queued)) return;
@@ -303,7 +321,10 @@ export class Transaction implements ClientTransaction {
         for (const { key } of row.keysOf(argv, db)) executor.server.tracking.expect(client, key, slotOf(key));
   }
 
-  /** Here or on the coordinator of its slot. Of very many commands some at a time are looked at, so that others have their turn. */
+  /**
+   * Runs the commands as a transaction, here or on their coordinator. A very long transaction is processed in
+   * pieces, so that other clients are served in between.
+   */
   place(
     call: CommandCall,
     queued: readonly QueuedCommand[],
@@ -312,7 +333,7 @@ export class Transaction implements ClientTransaction {
   ): void {
     const { node, work } = this.executor;
     const atOnce = (): void => this.placeAtOnce(call, queued, watches, done);
-    // An importer's mark and commands reach the disk together.
+    // Never split an importer's batch: its commands and its position mark must reach the disk together.
     if (!node.ready || call.isFollower) return atOnce();
     const isOfLongScript =
       queued[0]?.isOfScript && queued.reduce((sum, { argv }) => sum + argv.length, 0) > LONG_EFFECTS;
@@ -341,7 +362,7 @@ export class Transaction implements ClientTransaction {
     queued: readonly QueuedCommand[],
     watches: readonly WatchedKey[],
     answer: ExecDone,
-    /** Of one slot's part of a transaction over several. */
+    /** Set if the commands are one slot's part of a cross-slot transaction. */
     part?: { readonly stage: Stage | undefined },
   ): void {
     const { executor } = this;
@@ -372,7 +393,8 @@ export class Transaction implements ClientTransaction {
     }
     this.expectChanges(queued);
     run.serial ||= becomesStep(executor, { ...input.settings, isWrite: run.repeatable === 'no' }, true);
-    // A transaction over several slots is not whole anyway, and would take a round in each.
+    // A part of a cross-slot transaction is not made joint. Such a transaction is not atomic anyway, and
+    // would need a round in each slot.
     if (run.mayBeJoint && part === undefined) run.makeJoint();
     run.begin = (next) => {
       if (!next.mayBeJoint) return next.start();
@@ -382,7 +404,10 @@ export class Transaction implements ClientTransaction {
     run.route();
   }
 
-  /** A script that has declared no key may yet reach one. The transaction then goes where it would have gone with that key. */
+  /**
+   * Starts a transaction that declares no keys on this node. If a script then uses a key, the transaction is
+   * routed as if it had declared that key.
+   */
   private startWithoutKeys(call: CommandCall, run: ExecRun): void {
     const { executor } = this;
     run.begin = (next) => {
@@ -396,7 +421,7 @@ export class Transaction implements ClientTransaction {
     run.start();
   }
 
-  /** Whether its slots may each have a transaction of their own. */
+  /** Whether the transaction may be split into one transaction per slot. */
   private mayBeCut(
     { readLevel, writeLevel, client, isFollower }: CommandCall,
     queued: readonly QueuedCommand[],
@@ -427,7 +452,8 @@ export class Transaction implements ClientTransaction {
     });
     const run = (stage?: Stage): void => new CrossSlotExec(queued, parts.all, hostFor(stage), done).start();
     if (!queued.some(({ row }) => row.isWrite)) return run();
-    // Without a trial no part may be refused for its size, or the other parts would be applied alone.
+    // Skip the trial if no command is of a kind that may be refused. Size limits stay off, because refusing
+    // one part would leave the others applied.
     if (!queued.some(({ row }) => row.mayBeRefused)) return run('tried');
     trySlots(queued, hostFor('trial'), (refusal) => (refusal === null ? run('tried') : done(refusal)));
   }
@@ -437,7 +463,10 @@ function isFlush({ row }: QueuedCommand): boolean {
   return row.isFlush;
 }
 
-/** A transaction with scripts runs as one draft, and its commands without keys run afterwards. A flush cannot wait for that. */
+/**
+ * Whether the transaction has both a flush and a script or SORT. Those run in one draft, with keyless
+ * commands afterwards, which would put the flush out of order.
+ */
 function flushesBesideDrafts(queued: readonly QueuedCommand[]): boolean {
   return queued.some(isFlush) && queued.some(({ row }) => row.reaches);
 }

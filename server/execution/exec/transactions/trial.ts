@@ -3,17 +3,20 @@ import type { KeyRecord } from '../../../../storage/values/index.js';
 import type { WorkingSet } from '../working-set.js';
 
 /**
- * The records of a transaction that is tried before it runs, to see whether RingKV would refuse one of its commands. Transactions that cannot be one
- * draft need that: those that run in pieces, and those with commands without keys, which act at once and see what came before them.
+ * Holds the records of a trial run, which shows whether RingKV would refuse a command of a transaction. A
+ * trial is needed if the transaction cannot run as one draft: it runs in pieces, or has keyless commands,
+ * which act at once and see earlier writes.
  */
 export class Trial {
-  /** Of all its pieces together. */
+  /** The memory used by all pieces of the trial together. */
   workingSet: WorkingSet | undefined;
-  /** By stored database and key. */
+  /** The records that the trial has written, by stored database and key. */
   private readonly records = new Map<number, Map<string, KeyRecord | null>>();
   private readonly flushed = new Set<number>();
 
-  /** Gives the operation, as drafts, what the trial has made of its keys from the place `from` on. */
+  /**
+   * Copies the trial's records into the operation as drafts, for the operation's keys from index `from` on.
+   */
   show(operation: Operation, from = 0): void {
     for (let i = from; i < operation.count; i++) {
       const { db, key } = operation.places[i];
@@ -22,7 +25,7 @@ export class Trial {
     }
   }
 
-  /** Takes the operation's drafts away from it. */
+  /** Moves the operation's drafts into the trial, so that they are never applied. */
   take(operation: Operation): void {
     operation.takeDrafts().forEach((record, index) => {
       const { db, key } = operation.places[index];
@@ -31,7 +34,7 @@ export class Trial {
     });
   }
 
-  /** These stored databases are empty for the rest of the trial. */
+  /** Simulates a flush: the rest of the trial sees these stored databases as emptied. */
   flush(operation: Operation, dbs: readonly number[]): void {
     this.take(operation);
     for (const db of dbs) {

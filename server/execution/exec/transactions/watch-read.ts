@@ -14,18 +14,21 @@ import { decodeAnswer, encodeWatch, GARBLED, type RemoteSettings } from '../call
 import type { ExecHost } from '../exec-host.js';
 import type { Routable } from '../routable.js';
 
-/** Names the versions of a key and whether a client sees it: equal as long as nobody has changed it and it has not expired. */
+/**
+ * Returns a string that identifies a key's versions and whether the key is visible. It stays the same until
+ * the key is written or expires.
+ */
 export function fingerprint(record: KeyRecord | null, now: number, writers: WriterTable): string {
   if (record === null) return '';
   const dots = written(record.siblings)
     .map((version) => `${writers.id(version.writer)}:${version.hlc}`)
     .join();
-  // A transaction has looked at a key that was not there: none of Redis's changes.
+  // The record was left by a transaction that only read a missing key. In Redis that is not a change.
   if (dots === '') return '';
   try {
     return (visible(record, now, writers) === undefined ? GONE : ALIVE) + dots;
   } catch (error) {
-    // The command that reads the page will tell of it.
+    // Treat the key as existing. The command that reads the unreadable page will report the error.
     if (error instanceof UnreadablePage) return ALIVE + dots;
     throw error;
   }
@@ -34,17 +37,21 @@ export function fingerprint(record: KeyRecord | null, now: number, writers: Writ
 const ALIVE = '+';
 const GONE = '-';
 
-/** Set and deleted again is a change. A deleted key that was flushed is none: nobody has touched it. */
+/**
+ * Whether a watched key has changed between two fingerprints. Setting and deleting it again is a change.
+ * Flushing a key that was already deleted is not.
+ */
 export function isChanged(then: string, now: string): boolean {
   return then !== now && !(now === '' && then.startsWith(GONE));
 }
 
-/** A failure, or what EXEC will compare with, one `fingerprint` per key. */
+/** Receives a failure, or one `fingerprint` per key for EXEC to compare with. */
 export type WatchDone = (outcome: Failure | readonly string[]) => void;
 
 /**
- * WATCH: what its keys hold. On a cluster it is asked of their slot's register, as EXEC will ask: so that nothing which was acknowledged
- * before is taken for a change, and what EXEC finds unchanged is what was there.
+ * Reads the fingerprints of the keys of a WATCH. In a cluster it reads through the slot's register, as EXEC
+ * does. So an earlier acknowledged write is never mistaken for a change, and an unchanged fingerprint means
+ * an unchanged key.
  */
 export class WatchRead implements Routable {
   readonly keys = new RequestKeys();
@@ -56,7 +63,7 @@ export class WatchRead implements Routable {
   readonly writeLevel: Level = DEFAULT;
   deadline = 0;
   moved: Route['moved'];
-  /** Where it has run on this node. */
+  /** The records that were read. They are set only if the read ran on this node. */
   records: readonly (KeyRecord | null)[] = [];
   private states: readonly string[] = [];
 
@@ -80,7 +87,7 @@ export class WatchRead implements Routable {
     );
   }
 
-  /** The keys of a WATCH are all in its client's database. */
+  /** Encodes only the keys' names, because all keys of a WATCH are in the client's current database. */
   encode(): string | undefined {
     const keys = this.refs.map(({ key }) => key);
     return encodeWatch(this.settings, keys);
