@@ -3,46 +3,61 @@ import type { Stats } from '../../monitoring/observe/index.js';
 import type { SettingValues } from '../../settings/config/index.js';
 import { ByteWindow } from './byte-window.js';
 
-/** A node lags once this many ticks in a row were late. A single late tick is only a pause. */
+/** The node counts as lagging once this many ticks in a row were late. A single late tick is only a pause. */
 const LATE_TICKS = 3;
-/** Commands that a lagging node starts between two ticks. */
+/** The most commands that a lagging node starts between two ticks. */
 const LAGGING_COMMANDS = 256;
-/** Commands that a held session may start before the next session has its turn. */
+/** The most commands that a waiting session may start before the next session has its turn. */
 const COMMANDS_PER_TURN = 16;
-/** A session may have this many bytes under way beside the large values of other sessions. */
+/**
+ * Each session may have this many bytes of commands in progress, even if other sessions have used up the
+ * node's byte limit.
+ */
 const SMALL_BYTES = 8 * 1024;
-/** The part of `max-requests` that a node's own clients keep, however many requests other nodes forward. */
+/**
+ * The share of `max-requests` that is reserved for this node's own clients, however many requests other nodes
+ * forward.
+ */
 const OWN_SHARE = 1 / 4;
-/** The commands under way exceed their bound by a long command once they weigh so many times the bound. */
+/**
+ * Commands in progress that weigh this many times `max-pending-write-bytes` are taken to include a long
+ * command.
+ */
 const OVERDRAWN = 2;
 
-/** A session, as admission sees it. */
+/** The part of a session that admission control uses. */
 export interface Applicant {
-  /** The weight of the session's commands under way. `Admission` keeps it up to date. */
+  /** The estimated memory of the session's commands in progress. `Admission` keeps it up to date. */
   admittedBytes: number;
-  /** Starts the commands that may start. */
+  /** Starts as many of the session's commands as may start. */
   pump(): void;
-  /** Has the session's replies written at the end of the turn. */
+  /** Schedules the session's replies to be written at the end of the turn. */
   wake(): void;
 }
 
 /**
- * Bounds the number and the bytes of the commands that a node's clients have under way. At a bound, sessions wait and
- * take turns. A waiting session's socket is not read, which slows its client down.
+ * Limits the number and the bytes of the commands that this node's clients have in progress. At a limit,
+ * sessions wait and take turns. A waiting session's socket is not read, which slows its client down.
  *
- * Only a client's own node holds a command back, and only before the command starts. An admitted command never needs
- * admission again, so nodes cannot wait for each other.
+ * Only the client's own node holds a command back, and only before the command starts. An admitted command
+ * never needs admission again, so nodes cannot deadlock on each other.
  */
 export class Admission {
   readonly window = new ByteWindow();
-  /** The weight of the long commands that have ended. The listener resets it when it has their garbage collected. */
+  /**
+   * The total bytes of the long commands that have ended. The listener resets it when it triggers a garbage
+   * collection.
+   */
   endedLongBytes = 0;
   private commands = 0;
-  /** Without each session's `SMALL_BYTES`, so that many small commands cannot keep a large one out. */
+  /**
+   * The bytes of all commands in progress. Each session's first `SMALL_BYTES` are left out, so that many
+   * small commands cannot keep a large one out.
+   */
   private bytes = 0;
-  /** In the order of their turns. */
+  /** The sessions that wait for admission, in the order of their turns. */
   private readonly held = new Set<Applicant>();
-  /** The sessions that run KEYS, and those that wait to. */
+  /** The sessions that are running KEYS. Those in `waitingToList` wait to run it. */
   private readonly listing = new Set<Applicant>();
   private readonly waitingToList = new Set<Applicant>();
   private current: Applicant | null = null;
@@ -53,7 +68,10 @@ export class Admission {
 
   constructor(
     private readonly limits: Pick<SettingValues, 'maxRequests' | 'maxLag' | 'maxPendingWriteBytes'>,
-    /** Requests in progress on this node, including those that other nodes have forwarded. */
+    /**
+     * Returns the number of requests in progress on this node, including those that other nodes have
+     * forwarded.
+     */
     private readonly requests: () => number,
     private readonly stats: Pick<Stats, 'held' | 'heldByLag'>,
     /** While unread replies fill their budget, only short commands start. */
@@ -68,7 +86,10 @@ export class Admission {
     return this.bytes >= OVERDRAWN * this.limits.maxPendingWriteBytes;
   }
 
-  /** Whether the session may start a command of this weight. If not, the session is pumped when its turn comes. */
+  /**
+   * Whether the session may start a command of this size. If not, the session is queued, and its `pump` is
+   * called when its turn comes.
+   */
   admits(session: Applicant, bytes: number): boolean {
     const hasTurn = this.held.size === 0 || (session === this.current && this.leftInTurn-- > 0);
     const mayStart = this.hasBytesLeft ? hasTurn : session.admittedBytes + bytes <= SMALL_BYTES;
@@ -83,7 +104,10 @@ export class Admission {
     return false;
   }
 
-  /** Whether the session may start KEYS, whose reply is gathered in memory. If not, the session is woken when it may. */
+  /**
+   * Whether the session may start KEYS, whose reply is gathered in memory. If not, the session is woken when
+   * it may.
+   */
   admitsListing(session: Applicant, most: number): boolean {
     const [first = session] = this.waitingToList;
     if (first !== session || this.listing.size >= most || this.readers.areFull) {
@@ -117,16 +141,19 @@ export class Admission {
     this.weigh(session, session.admittedBytes - bytes);
   }
 
-  /** The session's client is gone. */
+  /** Removes a closed session from the queues. */
   forget(session: Applicant): void {
     this.held.delete(session);
     this.waitingToList.delete(session);
   }
 
-  /** Gives the held sessions their turns while there is room. To be called in each turn of the event loop. */
+  /**
+   * Lets the waiting sessions start commands in turn while there is room. Call this in each turn of the event
+   * loop.
+   */
   letIn(): void {
     if (this.held.size === 0) return;
-    // A session that is held again joins the end of the set, where this loop finds it.
+    // A session that has to wait again is added to the end of the set, so this loop reaches it again.
     for (const session of this.held) {
       if (!this.hasBytesLeft || !this.hasCommandsLeft) break;
       this.held.delete(session);
@@ -138,7 +165,7 @@ export class Admission {
     this.current = null;
   }
 
-  /** To be called every `TICK_MS`. */
+  /** Detects lag and adjusts the byte window. Call this every `TICK_MS`. */
   tick(elapsedMs: number): void {
     const isLate = elapsedMs - this.lastTickMs - TICK_MS > this.limits.maxLag;
     this.lateTicks = isLate ? this.lateTicks + 1 : 0;
@@ -157,7 +184,10 @@ export class Admission {
     return this.lateTicks >= LATE_TICKS;
   }
 
-  /** The last command may exceed the bound, so a command of any size gets its turn. */
+  /**
+   * Whether the commands in progress are below the byte limit. The last command may exceed it, so a command
+   * of any size can start eventually.
+   */
   private get hasBytesLeft(): boolean {
     return (
       this.bytes < Math.min(this.limits.maxPendingWriteBytes, this.window.bytes) && !this.readers.areFull

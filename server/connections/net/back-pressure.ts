@@ -5,10 +5,16 @@ interface Writes {
   readonly node: { readonly ready: boolean; readonly topology: { readonly alone: boolean } };
 }
 
-/** However much others write, a piece of a long command goes on once the database has taken rows so often. */
+/**
+ * A waiting piece of a long write resumes after RocksDB has taken rows this many times, even if other writes
+ * keep it lagging.
+ */
 const MOST_HANDOVERS = 4;
 
-/** Holds new writes up while too many bytes wait for the disk, and lets them go on once it has taken them. A write that has yet to begin cannot time out. */
+/**
+ * Delays new writes while too many bytes wait for the disk, and resumes them once the disk has caught up. A
+ * write cannot time out before it has begun.
+ */
 export class BackPressure {
   private holding = false;
   private readonly pieces: (() => void)[] = [];
@@ -23,7 +29,10 @@ export class BackPressure {
     engine.onHandedOver = () => this.handedOver();
   }
 
-  /** Runs the next piece of a long write, sooner or later: it is the first to wait, so that other clients' writes need not. */
+  /**
+   * Runs the next piece of a long write, or delays it if RocksDB begins to lag. Long writes are delayed
+   * first, so that other clients' writes need not wait.
+   */
   pace(piece: () => void): void {
     if (this.engine.beginsToLag) this.pieces.push(piece);
     else piece();
@@ -36,14 +45,14 @@ export class BackPressure {
     for (const piece of this.pieces.splice(0)) piece();
   }
 
-  /** Whether a write must wait; `resumed` follows. */
+  /** Whether a new write must wait. If so, `resumed` is called when writes may continue. */
   holds(): boolean {
     if (!this.isFull) return false;
     this.holding = true;
     return true;
   }
 
-  /** A batch has left for the disk. */
+  /** Resumes the waiting writes if there is room again. Called when a batch has gone to the disk. */
   drained(): void {
     if (!this.holding || this.isFull) return;
     this.holding = false;
@@ -53,7 +62,8 @@ export class BackPressure {
   private get isFull(): boolean {
     const { store, node } = this.writes;
     if (store.gatheringBytes > this.settings.maxPendingWriteBytes) return true;
-    // RocksDB stops for seconds when it has much to merge. In a cluster the other replicas confirm writes meanwhile.
+    // RocksDB stalls for seconds when it has much to compact. Only a single node waits for that: in a cluster
+    // the other replicas confirm writes meanwhile.
     return this.engine.lags && node.ready && node.topology.alone;
   }
 }

@@ -1,15 +1,19 @@
-/** Commands that take longer than this have queued somewhere, ms. The window changes at most this often. */
+/**
+ * A command that takes longer than this many ms has waited in a queue. The window also changes at most this
+ * often.
+ */
 const TARGET_MS = 250;
 const MIN_BYTES = 1024 * 1024;
 const GROWTH = 1.25;
 
 /**
- * Limits the bytes under way while commands queue, as a congestion window does. Deep pipelines then wait in their
- * sockets, and not in front of other clients' commands.
+ * Limits the bytes of commands in progress when commands are slow, as a TCP congestion window does. Deep
+ * pipelines then wait in their sockets, and not in front of other clients' commands.
  */
 export class ByteWindow {
   bytes = Number.POSITIVE_INFINITY;
-  // Commands that have ended since the last change.
+  // The numbers of commands that have ended within `TARGET_MS` and later than that, since the last
+  // adjustment.
   private prompt = 0;
   private late = 0;
   private changedMs = 0;
@@ -21,7 +25,8 @@ export class ByteWindow {
 
   tick(elapsedMs: number, bytesUnderWay: number): void {
     if (elapsedMs - this.changedMs < TARGET_MS) return;
-    // A late command says nothing against a window that is hardly used.
+    // Shrink the window only if it is well used. With few bytes in progress, it is not the cause of late
+    // commands.
     if (this.late > this.prompt && bytesUnderWay >= MIN_BYTES)
       this.bytes = Math.max(MIN_BYTES, Math.min(this.bytes, bytesUnderWay) / 2);
     else if (this.prompt > this.late || bytesUnderWay === 0) this.bytes *= GROWTH;

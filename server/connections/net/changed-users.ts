@@ -9,15 +9,18 @@ export const PROTECTED =
   'DENIED The default user has no password, so only connections from this machine are accepted. Set requirepass, or protected-mode no';
 
 /**
- * Redis's protected mode. A node does not start like that, but ACL SETUSER, here or on another node, may open the default user later. `host`: the
- * client's.
+ * Whether protected mode rejects a client that connects from `host`, as in Redis. A node does not start in
+ * that state, but ACL SETUSER on any node may later remove the default user's password.
  */
 export function isKeptOut({ users, settings }: ServerContext, host: string | undefined): boolean {
   if (host === undefined || !users.default.isOpen || !settings.values.protectedMode) return false;
   return !isLoopback(host.replace(/^::ffff:/, ''));
 }
 
-/** Holds a connection to its user as that is from here on, whatever has changed it. */
+/**
+ * Applies a change of its ACL user to a connection. Closes the connection if the user was deleted, or may no
+ * longer use its subscriptions.
+ */
 export function follow(session: Session, changes: UserChanges, server: ServerContext): void {
   const { client } = session;
   const user = changes.get(client.user.name);
@@ -28,7 +31,8 @@ export function follow(session: Session, changes: UserChanges, server: ServerCon
     if (client.userChanges === 0) client.kill();
     return;
   }
-  // As in Redis: once nobody needs a password, a client that came without one need not connect again.
+  // As in Redis, once the default user needs no password, an unauthenticated client is logged in without
+  // reconnecting.
   if (user.name === 'default' && user.isOpen && !isKeptOut(server, hostOf(client)))
     client.authenticated = true;
   const { blockedCall } = session;
@@ -36,7 +40,10 @@ export function follow(session: Session, changes: UserChanges, server: ServerCon
   if (error) client.blocked?.end({ error });
 }
 
-/** The connections of these users have to log in again. Those that get data without asking are closed. */
+/**
+ * Makes the connections of these users authenticate again. Closes those that are subscribed, blocked,
+ * tracking or monitoring, since they get data without sending a command.
+ */
 export function logOut({ clients, stats }: ServerContext, names: ReadonlySet<string>): void {
   for (const client of clients.values()) {
     if (!names.has(client.user.name)) continue;

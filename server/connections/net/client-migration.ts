@@ -2,24 +2,29 @@ import { membersToBe, type Topology } from '../../../cluster/ring/index.js';
 import type { ClientState } from '../client/index.js';
 import { ReplyWriter } from '../resp/index.js';
 
-/** Where clients of this node find another one that lives and stays, by chance (0 to 1) so that they spread; null: there is none. */
+/**
+ * Returns the client address of another live node that stays in the cluster, or null if there is none. The
+ * random number `chance` (0 to 1) picks the node, so that clients spread out.
+ */
 export function otherNode({ peers, alive, members, ring }: Topology, chance: number): string | null {
-  // Several may be leaving at once.
+  // Consider only the nodes that stay, because other nodes may be leaving at the same time.
   const staying = new Set(membersToBe(ring).map(({ name }) => name));
   const others = peers.filter((peer) => alive[peer] === 1 && staying.has(members[peer].name));
   const chosen = others[Math.floor(chance * others.length)];
   return chosen === undefined ? null : members[chosen].clientAddress;
 }
 
-/** Of the messages of one process. */
+/** The sequence number of the last MOVING message that this process has sent. */
 let sequence = 0;
 
 /**
- * Tells a client that has asked for it (CLIENT MAINT_NOTIFICATIONS) to leave within the time: it connects elsewhere, waits for the replies to what it
- * has sent here, and closes. False: it stays, and has to be disconnected.
+ * Sends MOVING to a client that has enabled CLIENT MAINT_NOTIFICATIONS. Within `ms` the client connects
+ * elsewhere, awaits its pending replies, and closes. Returns false if the client cannot be told, and so has
+ * to be disconnected.
  *
- * `endpoint`: an address that clients of this network reach. A node cannot see whether a client has come through a load balancer or a mapped port.
- * One that has may not reach other nodes by their own addresses, and node-redis keeps what it is told in the place of its configured address.
+ * `endpoint` must return an address that clients can reach. A node cannot see whether a client came through a
+ * load balancer or a mapped port. Such a client may not reach other nodes directly, and node-redis replaces
+ * its configured address with the one that it is sent.
  */
 export function tellToMove(client: ClientState, endpoint: () => string | null, ms: number): boolean {
   const { movesTo, resp } = client;

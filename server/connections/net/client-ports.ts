@@ -12,7 +12,7 @@ interface PortsTls {
   readonly tlsPort: ListenerTls | undefined;
 }
 
-/** The places where clients connect: `port`, `tls-port` and `unixsocket`. */
+/** The sockets on which clients connect: `port`, `tls-port` and `unixsocket`. */
 export class ClientPorts {
   private readonly listeners: SocketListener[] = [];
 
@@ -20,11 +20,14 @@ export class ClientPorts {
     private readonly values: SettingValues,
     private readonly tls: PortsTls | undefined,
     private readonly options: Omit<SocketListenerOptions, 'tls'>,
-    /** `path` is given for the clients of the Unix socket. */
+    /** Called for each new connection. `path` is set only for clients of the Unix socket. */
     private readonly letIn: (socket: Socket, path?: string) => void,
   ) {}
 
-  /** Resolves with the number of `port`, or 0 if there is none. Rejects when an address cannot be had. */
+  /**
+   * Opens all client ports. Resolves with the number of `port`, or 0 if that port is off. Rejects if an
+   * address cannot be bound.
+   */
   async listen(): Promise<number> {
     const { values, tls } = this;
     const { host, tcpBacklog, tlsPort, unixsocket } = values;
@@ -38,7 +41,7 @@ export class ClientPorts {
     }
   }
 
-  /** The number of connections that are about to begin TLS. */
+  /** The number of new connections that have not begun TLS yet. */
   get arriving(): number {
     return this.listeners.reduce((sum, { arriving }) => sum + arriving, 0);
   }
@@ -71,7 +74,10 @@ export class ClientPorts {
   }
 }
 
-/** Removes the socket that a killed server has left. */
+/**
+ * Removes the socket file that a killed server has left behind. Throws if the path is in use or is not a
+ * socket.
+ */
 async function removeStale(path: string): Promise<void> {
   const found = lstatSync(path, { throwIfNoEntry: false });
   if (found === undefined) return;

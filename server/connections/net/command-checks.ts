@@ -6,15 +6,18 @@ import type { ClientState } from '../client/index.js';
 import { Errors } from '../resp/index.js';
 import { isOutOfMemory, lacksReplicas } from './write-checks.js';
 
-/** They answer with messages, which CLIENT REPLY does not turn off. */
+/**
+ * The commands that subscribe or unsubscribe. Their replies are Pub/Sub messages, which CLIENT REPLY does not
+ * turn off.
+ */
 export const SUBSCRIBING: ReadonlySet<string> = new Set([
   ...['subscribe', 'psubscribe', 'ssubscribe'],
   ...['unsubscribe', 'punsubscribe', 'sunsubscribe'],
 ]);
-/** What a connection that is subscribed may still do while it speaks RESP2. */
+/** The commands that a subscribed RESP2 connection may still send. */
 const ALLOWED_SUBSCRIBED = new Set([...SUBSCRIBING, 'ping', 'quit', 'reset']);
 
-/** The error line for a command that the client may not send in its present state; null: it may. */
+/** Returns the error line if the client may not run this command in its current state, and otherwise null. */
 export function objectionTo(
   row: CommandRow,
   argv: readonly string[],
@@ -26,10 +29,10 @@ export function objectionTo(
   if (row.noMulti && client.transaction.active) return Errors.notInMulti;
   const { user } = client;
   const denial = user.rights.isAll ? null : denialOf(user, row, argv, server.table);
-  // SORT's own error waits for EXEC.
+  // Inside MULTI, a denied SORT pattern is reported only at EXEC.
   if (denial !== null && (denial.reason !== 'pattern' || !client.transaction.active))
     return denialLine(denial, user.name);
-  // A command that is not queued is judged in its turn.
+  // Check memory here only for a command that is being queued. Other commands are checked when they start.
   if (client.transaction.takes(row) && isOutOfMemory({ row, argv }, client, server))
     return Errors.outOfMemory;
   if (client.subscribed && client.resp === 2 && !ALLOWED_SUBSCRIBED.has(row.spec.name))
@@ -40,7 +43,10 @@ export function objectionTo(
   return long.refuses(client) && !row.spec.flags.includes('allow_busy') ? long.busyLine : null;
 }
 
-/** A web page can make a browser send HTTP to any port: what it can smuggle into the body must not run. As Redis does. */
+/**
+ * Whether the command is really a line of an HTTP request. A web page can make a browser send HTTP to any
+ * port, so, as in Redis, commands hidden in the body must not run.
+ */
 export function isWebBrowser(command: string): boolean {
   return /^(post|host:)$/i.test(command);
 }

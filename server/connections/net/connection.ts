@@ -9,51 +9,60 @@ import { BEHIND_BYTES, type Reader, type SlowReaders } from './slow-readers.js';
 import { UnreadOutput } from './unread-output.js';
 import type { Uploader, Uploads } from './uploads.js';
 
-/** A session that is blocked stops being read from once so many unparsed bytes wait. */
+/** The socket of a blocked session is no longer read once this many unparsed bytes are buffered. */
 const PAUSE_BYTES = 64 * 1024;
 
-/** Node.js reads so much at once where it is there. */
+/** The most bytes that Node.js reads from a socket at once. */
 const WHOLE_CHUNK_BYTES = 64 * 1024;
-/** Some milliseconds' work. */
+/** A connection yields to others after this many full chunks, which are a few milliseconds of work. */
 const CHUNKS_IN_A_TURN = 4;
 
-/** A client that takes nothing of a long reply for so long is closed: it keeps the disk from freeing the pages of an old version. */
+/**
+ * A client that reads nothing of a long reply for this long is disconnected, because it keeps the disk from
+ * freeing the pages of an old version.
+ */
 const STALL_MS = 600_000;
 
-/** Who has not said the password gets no more than errors, and may leave so many bytes of them unread (as in Redis since 7.4.3). */
+/**
+ * The output limit for unauthenticated clients, which only get errors. Redis has had the same limit since
+ * 7.4.3.
+ */
 const OF_STRANGERS: OutputLimit = { hard: 1024, soft: 0, seconds: 0 };
 
 export interface ConnectionLimits {
-  /** What a client may leave unread before it is closed. */
+  /** Returns the limits on unread output, beyond which a client is disconnected. */
   readonly output: () => OutputLimits;
   readonly elapsedMs: () => number;
   readonly uploads: Uploads;
   readonly readers: SlowReaders;
 }
 
-/** Is told of a connection's traffic, and may end it. */
+/** Observes a connection's traffic, and may close the connection. */
 export interface ConnectionWatcher {
-  /** Bytes have come. */
+  /** Called when bytes have arrived from the client. */
   heard(): void;
-  /** Replies have been written. */
+  /** Called when replies have been written to the client. */
   answered(): void;
 }
 
-/** One client's socket: bytes in to the session, replies out, once per turn. */
+/**
+ * One client's socket. It passes incoming bytes to the session, and writes the replies once per turn of the
+ * event loop.
+ */
 export class Connection implements Uploader, Reader {
   private paused = false;
-  /** Its end is on its way. */
+  /** True once this node has begun to close the connection. */
   ended = false;
-  /** Only while the node stops. */
+  /** Observes the traffic while the node is stopping, and is null otherwise. */
   watcher: ConnectionWatcher | null = null;
   private wholeChunks = 0;
-  /** Whether more commands are taken from the socket. */
+  /** False once the connection accepts no further commands from the socket. */
   private takesMore = true;
   private readonly output = new UnreadOutput();
   private readonly outbox: Outbox;
-  /** The client sends no more; it may still read. */
+  /** True once the client has closed its sending side. It may still read replies. */
   private inputOver = false;
-  /** Goes on with a long reply that waits for the client. */
+  /** Resumes a long reply that is waiting for the client to read, or is null if none is waiting. */
   private goOn: (() => void) | null = null;
 
   constructor(
@@ -67,7 +76,7 @@ export class Connection implements Uploader, Reader {
     this.outbox = new Outbox(socket);
   }
 
-  /** A chunk from the socket. */
+  /** Handles a chunk of bytes from the socket. */
   take(chunk: Buffer): void {
     if (!this.takesMore) return;
     this.watcher?.heard();
@@ -105,7 +114,7 @@ export class Connection implements Uploader, Reader {
     this.destroy();
   }
 
-  /** The socket has written all that it was given. */
+  /** Called when the socket's write buffer has become empty. */
   drained(): void {
     this.noteUnread(true);
     if (!this.session.isAheadOfClient) this.session.wake();
@@ -124,7 +133,10 @@ export class Connection implements Uploader, Reader {
     if (this.goOn !== null && this.hasRoomForPart) this.goOn();
   }
 
-  /** There is more to read, and Node.js would read on and on: others have their turn first. */
+  /**
+   * Pauses the socket until the end of the turn, so that other clients are served. Node.js would otherwise
+   * keep reading from it.
+   */
   private giveWay(): void {
     if (this.paused) return;
     this.pause();
@@ -132,8 +144,8 @@ export class Connection implements Uploader, Reader {
   }
 
   /**
-   * What was answered without waiting for anything goes out at once, so that the client works while we go on; else all of it
-   * goes at the end of the turn.
+   * Writes the replies at once if no command is still in progress, so that the client can work in parallel.
+   * Otherwise they are all written at the end of the turn.
    */
   private answer(): void {
     const { session } = this;
@@ -144,20 +156,26 @@ export class Connection implements Uploader, Reader {
     }
   }
 
-  /** The client has closed its side (`printf 'PING\r\n' | nc`): it still gets what it asked for, as from Redis. */
+  /**
+   * Called when the client has closed its sending side (`printf 'PING\r\n' | nc`). As in Redis, it still gets
+   * its replies.
+   */
   inputEnded(): void {
     this.inputOver = true;
     this.client.hasLeft = true;
     this.session.wake();
   }
 
-  /** Ends it once all that it has taken is answered. */
+  /** Stops accepting commands, and closes the connection once the accepted ones are answered. */
   finish(): void {
     this.takesMore = false;
     this.session.wake();
   }
 
-  /** The end of a turn: writes what is due, goes on reading if it may, ends if it must. */
+  /**
+   * Runs at the end of a turn. Writes the pending replies, and then closes the connection or resumes reading,
+   * if either is due.
+   */
   endOfTurn(): void {
     const { session, inputOver } = this;
     const isHeld = session.full || session.isAheadOfClient;
@@ -165,7 +183,8 @@ export class Connection implements Uploader, Reader {
     const isLast = inputOver || !this.takesMore;
     const { hasReplies } = session;
     if (hasReplies) this.write(session.takeReplies());
-    // It may be idle between two parts of a long pipeline: all of that comes before the end.
+    // Start the buffered commands first. The session may only look idle between two parts of a long pipeline,
+    // and must finish it before closing.
     if (isHeld || isLast) {
       session.pump();
       if (session.hasReplies) session.wake();
@@ -174,7 +193,8 @@ export class Connection implements Uploader, Reader {
     this.limits.uploads.update(this, session.unstartedBytes);
     if (this.goOn !== null && this.hasRoomForPart) this.goOn();
     if ((this.client.closeAfterReply || (isLast && !session.isAheadOfClient)) && session.idle) this.end();
-    // Its client has given up, as far as Redis is concerned, and may have tried again since.
+    // Drop a paused or blocked command whose client has closed its side, as Redis does. The client may have
+    // retried it elsewhere.
     else if (inputOver && (session.heldByPause || this.client.blocked?.isBlocked)) this.end();
     else if (this.paused && !session.blocked && this.limits.uploads.mayRead(this)) {
       this.paused = false;
@@ -183,7 +203,10 @@ export class Connection implements Uploader, Reader {
     if (hasReplies && !this.ended) this.watcher?.answered();
   }
 
-  /** See `ClientState.transfer`. Its caller waits for each part, so the limit of unread output does not apply. */
+  /**
+   * Writes raw bytes for `ClientState.transfer`. The caller waits for each part, so the output limit does not
+   * apply.
+   */
   transfer(bytes: Buffer, done: (error?: Error | null) => void): void {
     if (this.session.hasReplies) this.write(this.session.takeReplies());
     this.outbox.flush();
@@ -192,7 +215,7 @@ export class Connection implements Uploader, Reader {
     this.socket.write(bytes, done);
   }
 
-  /** See `SendPart`. */
+  /** Writes one part of a long reply, and calls `next` when the client has room for more. */
   sendPart(bytes: ReplyBytes, next: () => void): void {
     const { session, socket } = this;
     if (session.hasReplies) this.write(session.takeReplies());
@@ -211,12 +234,13 @@ export class Connection implements Uploader, Reader {
 
   private get hasRoomForPart(): boolean {
     const limit = this.limits.output().normal.hard || Number.POSITIVE_INFINITY;
-    // A client that is not read from may be stuck in the writing of its pipeline, and reads only after that.
+    // Allow more unread output while the socket is paused: the client may be blocked writing its pipeline,
+    // and will read only afterwards.
     const mayBeStuck = this.paused && !this.session.isAheadOfClient;
     return this.unread < (mayBeStuck ? limit : Math.min(limit, BEHIND_BYTES));
   }
 
-  /** Closes once everything written has left. */
+  /** Closes the connection after all written replies have been sent. */
   end(): void {
     if (this.ended) return;
     this.ended = true;
@@ -233,14 +257,17 @@ export class Connection implements Uploader, Reader {
     this.socket.destroy();
   }
 
-  /** No command, reply or transaction is half-done, and nothing was left in the socket on purpose. */
+  /**
+   * Whether no command, reply, transaction or WATCH is in progress, and reading from the socket is not
+   * paused.
+   */
   get atRest(): boolean {
     const { session, client } = this;
     if (!session.idle || this.paused || this.decoder.buffered > 0 || this.unread > 0) return false;
     return client.queued < 0 && client.watching === 0;
   }
 
-  /** Bytes written and not yet taken by the kernel. */
+  /** The bytes of replies that the kernel has not taken yet. */
   get unread(): number {
     return this.socket.writableLength + this.outbox.bytes;
   }
@@ -269,7 +296,10 @@ export class Connection implements Uploader, Reader {
 
 const LINGER_MS = 5000;
 
-/** Closes once everything written has left: a client that never reads, never closes or never stops sending would keep a half-closed socket for ever. */
+/**
+ * Closes a socket after its output has been sent, and destroys it if it lingers. A client that never reads,
+ * closes or stops sending would otherwise keep it half-open for ever.
+ */
 export function endSoon(socket: Socket): void {
   const destroy = (): void => void socket.destroy();
   socket.end(() => setTimeout(destroy, LINGER_MS).unref());

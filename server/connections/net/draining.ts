@@ -2,43 +2,68 @@ import type { ClientState } from '../client/index.js';
 import type { Connection, ConnectionWatcher } from './connection.js';
 import { PausingHabit } from './pausing-habit.js';
 
-// The longer a stop lasts, the less evidence of a pause the node asks for. The stages, in ms since the stop began:
+// A stopping node tries to close each connection while its client pauses between commands. The longer the
+// stop lasts, the less evidence of a pause it requires. The first five constants are the stages, in ms since
+// the stop began.
 
-/** The node only watches until then. It is also the silence after which a client counts as idle. */
+/**
+ * Until this time the node only observes its clients. A client that is silent for this long also counts as
+ * idle.
+ */
 const IDLE_MS = 250;
-/** From then on a silence of the right length counts as a pause, even if no command predicts one. */
+/**
+ * From this time on, a silence of the client's typical length counts as a pause, even if no command predicted
+ * it.
+ */
 const GUESSING_MS = 600;
-/** From then on a client that has never paused is disconnected together with a reply. */
+/** From this time on, a client that has never paused is disconnected right after a reply. */
 const LAST_REPLY_MS = 1000;
-/** From then on so is a client that pauses, but after no particular command. */
+/**
+ * From this time on, a client whose pauses follow no particular command is also disconnected right after a
+ * reply.
+ */
 const LAST_PAUSE_MS = 1750;
-/** From then on a connection takes no more commands, and ends once it has answered those that it has. */
+/**
+ * From this time on, a connection accepts no more commands, and closes once it has answered the accepted
+ * ones.
+ */
 const LAST_COMMANDS_MS = 2000;
 
-/** A command predicts a pause once the client has paused after it this often, and has never gone on at once. */
+/**
+ * A command predicts a pause once the client has paused after it this many times, and has never continued at
+ * once.
+ */
 const ENOUGH_PAUSES = 8;
-/** A predicted pause shorter than this is used only at its start, because on a busy machine most of it is delay, ms. */
+/**
+ * If a predicted pause is shorter than this many ms, the connection is closed only at its start. On a busy
+ * machine most of such a pause is scheduling delay.
+ */
 const LONG_PAUSE_MS = 100;
-/** A client with slow commands is watched beyond the stages until it has sent this many, for half of `patienceMs` at most. */
+/**
+ * A client that sends commands slowly is observed until it has sent this many, even beyond the stages, but
+ * for at most half of `patienceMs`.
+ */
 const ENOUGH_COMMANDS = 16;
 
-/** How long clients may take to close their side, ms. Many do not close it before they use the connection again. */
+/**
+ * How long the node waits for clients to close their side, in ms. Many do not close it until they next use
+ * the connection.
+ */
 const LINGER_MS = 1000;
-/** The time between two looks at all connections, ms. */
+/** The interval between two checks of all connections, in ms. */
 const LOOK_MS = 2;
 
-/** A client's connection as draining sees it. */
+/** The part of a client's connection that `Draining` uses. */
 export type DrainedConnection = Pick<
   Connection,
   'ended' | 'atRest' | 'unread' | 'watcher' | 'end' | 'finish' | 'destroy'
 > & { readonly client: Pick<ClientState, 'lastCommand'> };
 
 export interface DrainingHost {
-  /** The open connections. */
   connections(): Iterable<DrainedConnection>;
   /** The number of connections that are still being accepted. */
   arriving(): number;
-  /** From a monotonic clock. */
+  /** The current time of a monotonic clock. */
   elapsedMs(): number;
   setTimer(ms: number, run: () => void): void;
   /** Calls `run` right after all data that has reached this machine has been read. */
@@ -46,20 +71,26 @@ export interface DrainingHost {
 }
 
 /**
- * Ends the connections of a stopping node. A command that crosses the end of its connection on the wire gets no
- * reply. So each connection ends early in a pause between two of its client's commands, right after the node has read
- * all input, or behind a reply if the client never pauses. That matters to node-redis and GLIDE, which fail such a command.
- * Clients that sent `CLIENT MAINT_NOTIFICATIONS` are told to leave first.
+ * Closes the connections of a stopping node. A command that is on the wire when its connection closes gets no
+ * reply, and node-redis and GLIDE fail such a command. So each connection is closed early in a pause between
+ * its client's commands, right after the node has read all input. If the client never pauses, it is closed
+ * right after a reply. Clients that sent `CLIENT MAINT_NOTIFICATIONS` are told to leave first.
  */
 export class Draining {
-  /** After this many ms only connections with slow commands take more commands. */
+  /**
+   * This many ms after the stop began, connections accept no more commands, except those of slow clients that
+   * are still being observed.
+   */
   readonly lastCommandsMs: number;
   private readonly beganAt: number;
   private readonly watches = new Map<DrainedConnection, Watch>();
   /** The last time at which a connection was open or had unread replies. */
   private lastOpenAt: number;
 
-  /** Connections left after `patienceMs` are cut. `isMoving`: the client was told to move, and closes by itself. */
+  /**
+   * Connections that remain after `patienceMs` are destroyed. `isMoving` says whether a client was told to
+   * move, and so will close by itself.
+   */
   constructor(
     private readonly host: DrainingHost,
     private readonly patienceMs: number,
@@ -108,12 +139,12 @@ export class Draining {
   }
 }
 
-/** Learns when the client of one connection pauses. */
+/** Observes one connection to learn when its client pauses, and closes it at such a moment. */
 class Watch implements ConnectionWatcher {
   private readonly habit = new PausingHabit();
   /** The time of the last input or reply. */
   private silentSince: number;
-  /** The command whose reply began the silence; null if something else began it. */
+  /** The command whose reply began the current silence, or null if something else began it. */
   private after: string | null = null;
 
   constructor(
@@ -125,7 +156,7 @@ class Watch implements ConnectionWatcher {
     connection.watcher = this;
   }
 
-  /** The client is active, but has sent too few commands to show when it pauses. */
+  /** Whether the client is active, but has sent too few commands to show when it pauses. */
   get isLearning(): boolean {
     return this.habit.count > 0 && this.habit.count < ENOUGH_COMMANDS;
   }
@@ -138,8 +169,8 @@ class Watch implements ConnectionWatcher {
   }
 
   /**
-   * Ends the connection right behind the last reply of a round. The end then shares that reply's delays, and the
-   * client has its whole pause to notice it.
+   * Closes the connection right after a reply that the client usually pauses after. The close then arrives
+   * with that reply, and the client has its whole pause to notice it.
    */
   answered(): void {
     const { connection, host } = this;
@@ -152,8 +183,8 @@ class Watch implements ConnectionWatcher {
     const isLate = now - this.beganAt >= LAST_REPLY_MS;
     const isOver = usualMs === 0 ? isLate : now - this.beganAt >= LAST_PAUSE_MS;
     const isHopeless = isOver && this.habit.count >= ENOUGH_COMMANDS;
-    // The next command is about to be sent. But many libraries (redis-py, go-redis) check a connection before they
-    // use it again.
+    // No pause can be predicted, so close although the next command is about to be sent. Many libraries
+    // (redis-py, go-redis) check a connection before they reuse it.
     if (isHopeless && lastOfRounds.size === 0) return connection.end();
     const pauses = lastOfRounds.get(this.after);
     if (pauses === undefined) return;
@@ -164,7 +195,7 @@ class Watch implements ConnectionWatcher {
     });
   }
 
-  /** Whether the client is idle, or early in a pause, judging by the length of its silence. */
+  /** Whether the client is idle or early in a pause, judging by how long it has been silent. */
   pauses(): boolean {
     if (!this.connection.atRest) return false;
     const now = this.host.elapsedMs();
@@ -177,7 +208,8 @@ class Watch implements ConnectionWatcher {
     if (lastOfRounds.size === 0) return true;
     const shortestMs = lastOfRounds.get(this.after)?.shortestMs;
     if (shortestMs === undefined) return false;
-    // A silence far below the usual pause is only the round trip to the client.
+    // If the shortest silence after this command is far below the usual pause, that silence was only the
+    // round trip to the client.
     if (shortestMs < usualMs / 3) return true;
     return shortestMs >= LONG_PAUSE_MS && silentMs <= shortestMs / 2;
   }

@@ -1,12 +1,15 @@
 import { readFileSync } from 'node:fs';
 
-/** Files that the database and the links to other nodes may need beside the clients. */
+/** File descriptors reserved for the database and for connections to other nodes. */
 const KEPT_FREE = 512;
 
-/** What this process may open; no limit where it cannot be told (no Linux). It is the same as long as it runs. */
+/**
+ * The process's limit on open files, read once at start. It is infinite where it cannot be read, as outside
+ * Linux.
+ */
 const OPEN_FILES = openFileLimit();
 
-/** How many of so many clients this process may open files for. */
+/** Returns `wanted`, reduced to the number of clients that the limit on open files allows. */
 export function clientsThatFit(wanted: number): number {
   return Math.min(wanted, Math.max(OPEN_FILES - KEPT_FREE, Math.floor(OPEN_FILES / 2)));
 }

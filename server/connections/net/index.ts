@@ -1,4 +1,5 @@
-// Clients' connections: bytes in, replies out in order, and what holds clients back or sends them elsewhere.
+// Client connections: reading commands, writing replies in order, back pressure, and sending clients to other
+// nodes.
 
 export { BackPressure } from './back-pressure.js';
 export { isKeptOut, logOut, PROTECTED } from './changed-users.js';

@@ -1,6 +1,6 @@
 import { Duplex } from 'node:stream';
 
-/** One end of a connection that never leaves the process; like a socket as far as a connection of clients looks. */
+/** One end of an in-process connection. It implements as much of a socket as a client connection needs. */
 class InnerSocket extends Duplex {
   other!: InnerSocket;
   readonly localAddress = undefined;
@@ -44,7 +44,10 @@ class InnerSocket extends Duplex {
   }
 }
 
-/** The end of a client in this process, and the one for the listener, to which the client seems to come from this address. */
+/**
+ * Creates an in-process socket pair: `near` for the client, and `far` for the listener. The listener sees the
+ * client as coming from this address and port.
+ */
 export function innerSockets(address?: string, port?: number): readonly [near: Duplex, far: Duplex] {
   const [near, far] = [new InnerSocket(), new InnerSocket(address, port)];
   [near.other, far.other] = [far, near];

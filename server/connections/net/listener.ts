@@ -21,20 +21,25 @@ export interface ListenerHost {
   readonly server: ServerContext;
   readonly executor: Executor;
   readonly turn: Turn;
-  /** Of the first client; those that follow have the next. */
+  /** The ID of the first client. Later clients get consecutive IDs. */
   readonly firstClientId: number;
-  /** Whether commands must wait just now: a paused server, storage that lags. */
+  /** Whether such a command must wait at the moment, for example during DEBUG SLEEP or while storage lags. */
   holdUp(isWrite: boolean): boolean;
   holdsKeys(): boolean;
-  /** Whether CLIENT PAUSE is why. */
+  /** Whether CLIENT PAUSE currently holds back such a command. */
   paused(isWrite: boolean): boolean;
   readonly collectGarbage?: (() => void) | undefined;
 }
 
-/** Unread replies may take this share of the memory of one request, and so may uploads that have stalled. */
+/**
+ * Unread replies may use this share of one request's memory limit. Stalled uploads may use the same share.
+ */
 const WAITING_SHARE = 1 / 4;
 
-/** Garbage is collected once long commands have used this share of it, unless the node has ample memory. */
+/**
+ * A garbage collection is forced once finished long commands have used this share of one request's memory
+ * limit, unless that limit is above `AMPLE_BYTES`.
+ */
 const GARBAGE_SHARE = 1 / 2;
 const AMPLE_BYTES = 1 << 30;
 
@@ -46,7 +51,10 @@ export class Listener implements SessionHost {
   private readonly uploads: Uploads;
   private readonly readers: SlowReaders;
   private readonly connections = new Map<Session, Connection>();
-  /** Sessions that may have commands to start, and those that may have replies to write, at the end of this turn. */
+  /**
+   * The sessions that may have commands to start at the end of this turn. Those in `toAnswer` may have
+   * replies to write.
+   */
   private toStart = new Set<Session>();
   private toAnswer = new Set<Session>();
   private nextId: number;
@@ -77,14 +85,15 @@ export class Listener implements SessionHost {
     });
   }
 
-  /** So many more clients are let in. */
+  /** The number of further clients that can be accepted. */
   get room(): number {
     return clientsThatFit(this.host.server.settings.values.maxclients) - this.clients.size;
   }
 
   /**
-   * No new clients; resolves when all commands under way are answered and all clients gone, or after `ms`. Clients that understand it are told
-   * to connect elsewhere, and go by themselves. `otherNode`: the address of one.
+   * Stops accepting clients, and resolves once all commands are answered and all clients are gone, or after
+   * `ms`. Clients that support it are told to connect elsewhere, and close by themselves. `otherNode` returns
+   * an address for them.
    */
   drain(ports: ClientPorts, ms: number, otherNode: () => string | null): Promise<void> {
     const { server } = this.host;
@@ -110,7 +119,7 @@ export class Listener implements SessionHost {
       );
       for (const connection of this.connections.values())
         if (tellToMove(connection.client, endpoint, draining.lastCommandsMs)) moving.add(connection);
-      // Who has just come is let in first.
+      // Wait one turn, so that connections that have just arrived are accepted before the ports close.
       setImmediate(() => {
         ports.stopListening();
         draining.look();
@@ -126,7 +135,7 @@ export class Listener implements SessionHost {
     return this.host.holdsKeys();
   }
 
-  /** Some client's command with keys is under way. */
+  /** Whether any client has a command with keys in progress. */
   get touchesKeys(): boolean {
     for (const session of this.connections.keys()) if (session.touchesKeys) return true;
     return false;
@@ -146,12 +155,12 @@ export class Listener implements SessionHost {
     this.host.turn.plan();
   }
 
-  /** What held commands up has gone. */
+  /** Makes all sessions try their waiting commands again, after a pause or back pressure has ended. */
   wakeAll(): void {
     for (const session of this.connections.keys()) this.wake(session);
   }
 
-  /** Closes clients that were silent for longer than `timeout`; to be called about once a second. */
+  /** Closes clients that have been idle for longer than `timeout`. Call this about once a second. */
   closeIdle(): void {
     const { server } = this.host;
     const { timeout } = server.settings.values;
@@ -165,7 +174,10 @@ export class Listener implements SessionHost {
     }
   }
 
-  /** Subscribed and blocked clients send no command that could be refused, so they would never look for another node. */
+  /**
+   * Disconnects subscribed and blocked clients when this node is cut off. They send no command that could be
+   * refused, so they would never ask a Sentinel for another node.
+   */
   private closeStranded(): void {
     const { server } = this.host;
     if (server.settings.values.sentinelPort < 0 || !server.availability.isCutOff) return;
@@ -183,12 +195,16 @@ export class Listener implements SessionHost {
     this.closeStranded();
     if (this.admission.isHolding) this.host.turn.plan();
     if (this.executor.node.calls.unread.ofClient(elapsedMs) === 0) return;
-    // The process was stopped. Unlike the time for which a command is held, that counts against the command.
+    // The process was suspended. Add that time to the age of the waiting commands. Ordinary waiting for
+    // admission does not count.
     for (const [session, connection] of this.connections)
       if (connection.waitsForNode && !session.isPaused) session.beginsLater();
   }
 
-  /** V8 would free the arguments of a long command only after the next long command has been read. */
+  /**
+   * Forces a garbage collection after long commands. V8 would otherwise free their arguments only after the
+   * next long command has been read.
+   */
   private collectAfterLongCommands(): void {
     const most = requestBytes(this.host.server.settings.values);
     if (most > AMPLE_BYTES || this.admission.endedLongBytes < most * GARBAGE_SHARE) return;
@@ -196,10 +212,13 @@ export class Listener implements SessionHost {
     this.host.collectGarbage?.();
   }
 
-  /** What waited for others may go on: before the disk's and the peers' batches leave, so that it goes with them. */
+  /**
+   * Starts the commands that were waiting. This runs before the turn's batches go to the disk and the peers,
+   * so that these commands join them.
+   */
   private startCommands(): void {
     this.admission.letIn();
-    // Who is woken from here on, by the stages behind, starts in the next turn.
+    // Sessions that a later stage of this turn wakes will start their commands in the next turn.
     if (this.toStart.size === 0) return;
     const sessions = this.toStart;
     this.toStart = new Set();
@@ -209,7 +228,7 @@ export class Listener implements SessionHost {
     }
   }
 
-  /** The last of a turn: every client gets what is due to it in one write. */
+  /** The last stage of a turn: sends each client its pending replies in one write. */
   private writeReplies(): void {
     if (this.toAnswer.size === 0) return;
     const sessions = this.toAnswer;
@@ -221,7 +240,10 @@ export class Listener implements SessionHost {
     }
   }
 
-  /** Gives a connection a session, wherever it comes from. undefined: it is turned away. `path`: of its Unix socket. */
+  /**
+   * Creates a session for a new connection of any kind. Returns undefined if the connection is rejected.
+   * `path` is set for the Unix socket.
+   */
   accept(socket: Socket, path?: string): ClientState | undefined {
     const { server } = this.host;
     const { values } = server.settings;
@@ -230,7 +252,8 @@ export class Listener implements SessionHost {
       server.stats.rejectedConnections++;
       socket.on('error', () => {});
       socket.write(`-${isProtected ? PROTECTED : 'ERR max number of clients reached'}\r\n`);
-      // What it sends is thrown away: as long as that waited unread, the client's own end would not be seen.
+      // Discard the rejected client's input. While input is left unread, the node would not notice that the
+      // client has closed.
       socket.resume();
       endSoon(socket);
       return undefined;
@@ -300,11 +323,11 @@ export class Listener implements SessionHost {
 }
 
 /**
- * Clients of a cluster's nodes have ids that no other node has: behind a load balancer CLIENT KILL ID, or CLIENT TRACKING with REDIRECT, may come
- * to another node than the connection that is meant, and must not find a stranger there.
+ * Returns the first client ID of a node, so that IDs differ between nodes. Behind a load balancer, CLIENT
+ * KILL ID or CLIENT TRACKING REDIRECT may reach the wrong node, and must not match an unrelated client there.
  */
 export function firstClientId(nodeId: string): number {
-  // 20 bits of the node's name, and room for 2^32 connections: a safe integer.
+  // 20 bits of the node ID and 32 bits for the connection still make a safe integer.
   return Number.parseInt(nodeId.slice(0, 5), 16) * 2 ** 32 + 1;
 }
 
@@ -314,10 +337,10 @@ function viaOf({ localPort }: Socket, path: string | undefined, tlsPort: number)
   return localPort === tlsPort ? 'tls-port' : 'port';
 }
 
-/** As CLIENT LIST writes it: an IPv6 address in brackets. */
+/** Formats an address as CLIENT LIST does, with an IPv6 host in brackets. */
 function shownAddress(host = '?', port = 0): string {
   return host.includes(':') ? `[${host}]:${port}` : `${host}:${port}`;
 }
 
-/** Redis's bound of arguments in one command: what they may take is bounded by `client-query-buffer-limit`. */
+/** Redis's limit on the number of arguments in one command. `client-query-buffer-limit` limits their size. */
 const MAX_MULTIBULK = 2 ** 31 - 1;

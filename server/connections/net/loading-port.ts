@@ -8,8 +8,8 @@ import { endSoon } from './connection.js';
 export const LOADING = 'LOADING RingKV is checking its whole database, because its last runs ended early';
 
 /**
- * Answers clients, as Redis does, while the node cannot serve yet for long: a probe that finds nobody at the port would have the node ended. Returns
- * what frees the port.
+ * Answers clients with LOADING during a long start, as Redis does. A health probe that found the port closed
+ * would get the node killed. Returns a function that frees the port.
  */
 export async function openLoadingPort(values: SettingValues): Promise<() => void> {
   const sockets = new Set<Socket>();

@@ -2,15 +2,16 @@ import type { CommandCall, Executor } from '../../execution/exec/index.js';
 import type { ClientState } from '../client/index.js';
 import type { ReplyBytes } from '../resp/index.js';
 
-/** Writes bytes behind the session's replies so far, and calls `next` when the client has room for more. */
+/** Writes bytes after the session's earlier replies, and calls `next` when the client has room for more. */
 export type SendPart = (bytes: ReplyBytes, next: () => void) => void;
 
 /**
- * Sends the replies of a session that are made in steps (`Call.replyInSteps`): one at a time, as fast as the client reads, and with other clients served
- * in between. Each is made of the version that its command has found. An error halfway cannot be told, so it closes the connection.
+ * Sends a session's long replies in slices (`Call.replyInSteps`): one reply at a time, as fast as the client
+ * reads, with other clients served in between. Each reply shows the version that its command read. An error
+ * half-way cannot be reported, so it closes the connection.
  */
 export class LongReplies {
-  /** Of the calls whose replies have yet to end: what lets go of their pages. */
+  /** For each call with an unfinished reply, the function that releases the pages of its value. */
   private readonly releases = new Map<CommandCall, () => void>();
   private sending: CommandCall | null = null;
 
@@ -21,17 +22,17 @@ export class LongReplies {
     private readonly sent: () => void,
   ) {}
 
-  /** The client has the beginning of a reply: nothing else may be written. */
+  /** Whether a long reply is partly sent. Nothing else may be written until it ends. */
   get isSending(): boolean {
     return this.sending !== null;
   }
 
-  /** The call has finished. */
+  /** Keeps the pages of a finished call's value on disk until its reply has been sent. */
   keep(call: CommandCall): void {
     this.releases.set(call, this.executor.coordinator.hold(call.restOfReply!.record));
   }
 
-  /** The replies before the call's are written. `sent` follows. */
+  /** Starts sending the call's reply, and calls `sent` at its end. All earlier replies must be complete. */
   start(call: CommandCall): void {
     if (this.sending !== null) return;
     this.sending = call;

@@ -1,13 +1,19 @@
-// What clients are told by a node that reaches too few others.
+// How a node that is cut off from too many other nodes answers its clients.
 import { votingTrouble } from '../../../cluster/ring/index.js';
 import type { ServerContext } from '../../execution/call/index.js';
 import type { ClientState } from '../client/index.js';
 import { type ReplyWriter, toWire } from '../resp/index.js';
 
-/** For this long after an outage has begun, other Sentinel ports may still name this node, ms. */
+/**
+ * For this many ms after an outage begins, the Sentinel ports of other nodes may still name this node as the
+ * primary.
+ */
 const FAILOVER_MS = 3000;
 
-/** A client of a Sentinel asks for another node only when its connection ends. */
+/**
+ * Whether to disconnect the client because this node is cut off. A client that uses Sentinel asks for another
+ * node only when its connection ends.
+ */
 export function hasToMove(client: ClientState, { settings, availability }: ServerContext): boolean {
   if (settings.values.sentinelPort < 0 || client.via === 'process' || client.via === 'unixsocket')
     return false;
@@ -15,8 +21,9 @@ export function hasToMove(client: ClientState, { settings, availability }: Serve
 }
 
 /**
- * Handles a reply that may be due to an outage. During a failover the connection ends without it, as that to a dead
- * Redis does: libraries recover from this, and not from an error. Later the error is sent, with its cause.
+ * Handles an error reply that may be due to an outage. During a failover the connection is closed without the
+ * reply, as if Redis had died, because libraries recover from that and not from an error. Later the error is
+ * sent, with its cause added.
  */
 export function explainOutage(reply: ReplyWriter, client: ClientState, server: ServerContext): void {
   const line = reply.errorLine;
@@ -29,6 +36,7 @@ export function explainOutage(reply: ReplyWriter, client: ClientState, server: S
   const trouble = topology !== null && line.startsWith('-NOQUORUM') ? votingTrouble(topology) : null;
   if (trouble === null) return;
   reply.take();
-  // Programs look at the start of the line for its kind, and at its end for the outcome.
+  // Insert the cause in the middle, because programs read the error code at the start of the line and the
+  // outcome at its end.
   reply.raw(line.replace(/(;[^;]*)?\r\n$/, (outcome) => ` (${toWire(trouble)})${outcome}`));
 }

@@ -1,19 +1,22 @@
 import type { Socket } from 'node:net';
 
-/** Node.js copies what it is given in one go, so a long value is cut. */
+/** A long reply is written in pieces of this size, because Node.js copies each write as a whole. */
 const PIECE_BYTES = 1024 * 1024;
 
-/** Hands a long reply to the socket in pieces, so that others are served between them and it is not in memory twice. */
+/**
+ * Writes a long reply to the socket in pieces, so that other clients are served in between and the reply is
+ * not in memory twice.
+ */
 export class Outbox {
-  /** What the socket has yet to be given. */
+  /** The number of bytes not yet handed to the socket. */
   bytes = 0;
   private readonly chunks: string[] = [];
-  /** The socket will tell when it has written a piece. */
+  /** True while a write callback is pending, which will hand over the next piece. */
   private isExpecting = false;
 
   constructor(private readonly socket: Socket) {}
 
-  /** Returns how many bytes they are. */
+  /** Queues the chunks for writing, and returns their total length. */
   write(chunks: readonly string[]): number {
     let added = 0;
     for (const chunk of chunks) {
@@ -26,7 +29,10 @@ export class Outbox {
     return added;
   }
 
-  /** Nothing can be written after the socket's end. */
+  /**
+   * Hands all remaining pieces to the socket. Call this before ending the socket, which accepts no writes
+   * afterwards.
+   */
   flush(): void {
     while (this.chunks.length > 0) this.handOver();
   }
@@ -48,7 +54,8 @@ export class Outbox {
 
   private readonly written = (error?: Error | null): void => {
     this.isExpecting = false;
-    // The kernel may have taken all of it at once, in this very turn.
+    // Wait for the next turn: the kernel may have taken the whole piece at once, and other clients must be
+    // served in between.
     if (error == null) setImmediate(() => this.handOver());
   };
 }

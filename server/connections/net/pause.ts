@@ -1,8 +1,14 @@
 import type { Clock } from '../../../cluster/environment.js';
 
-/** Commands (or writes only) wait until a moment: CLIENT PAUSE, and by itself DEBUG SLEEP. */
+/**
+ * Makes all commands, or only writes, wait until a given time. CLIENT PAUSE and DEBUG SLEEP each have their
+ * own instance.
+ */
 export class Pause {
-  /** By `Clock.elapsed`: a clock that is set back must not make it longer. 0: none. */
+  /**
+   * When the pause ends, or 0 if there is none. It uses `Clock.elapsed`, so that setting the clock back
+   * cannot lengthen the pause.
+   */
   private end = 0;
   private writesOnly = false;
 
@@ -12,8 +18,8 @@ export class Pause {
   ) {}
 
   /**
-   * `untilMs` is Unix ms. Of two pauses at once the later end and the stricter mode count, as in Redis: whoever has asked for one relies
-   * on it.
+   * Pauses until `untilMs`, in Unix ms. If pauses overlap, the later end and the stricter mode apply, as in
+   * Redis, because each caller relies on its pause.
    */
   until(untilMs: number, writesOnly: boolean): void {
     const now = this.clock.elapsed();
@@ -22,7 +28,7 @@ export class Pause {
     this.clock.setTimer(Math.max(0, this.end - now) + 1, this.resumed);
   }
 
-  /** Ends before its time. */
+  /** Ends the pause early. */
   lift(): void {
     this.end = 0;
     this.resumed();

@@ -1,20 +1,23 @@
-/** A shorter silence is no pause, ms. */
+/** A silence shorter than this many ms does not count as a pause. */
 const LEAST_PAUSE_MS = 2;
 
-/** The silences that have followed the replies to one command. */
+/** Statistics of a client's silences after the replies to one command name. */
 interface Silences {
   count: number;
   shortestMs: number;
 }
 
 /**
- * Learns when a client pauses. A busy machine or network lengthens every silence, even between two commands sent back
- * to back, so one long silence proves nothing. Two things count: the shortest silence after each command, and the
- * length of pause in which the client spends most of its time.
+ * Learns when a client pauses. A busy machine or network lengthens every silence, even between two commands
+ * sent back to back, so one long silence proves nothing. Two things count: the shortest silence after each
+ * command, and the length of pause in which the client spends most of its time.
  */
 export class PausingHabit {
   private readonly byCommand = new Map<string, Silences>();
-  /** Shortest first. A node watches a lively client for two seconds, so they are a thousand at most. */
+  /**
+   * The lengths of the pauses seen, shortest first. An active client is observed for two seconds, so there
+   * are at most a thousand.
+   */
   private readonly pausesMs: number[] = [];
   private totalMs = 0;
   /** The number of silences seen. */
@@ -33,7 +36,10 @@ export class PausingHabit {
     this.pausesMs.sort((a, b) => a - b);
   }
 
-  /** Half of the client's silent time lies in pauses of at least this length; 0 if it hardly pauses. */
+  /**
+   * The client's typical pause: half of its silent time is in pauses at least this long. Returns 0 if it
+   * hardly pauses.
+   */
   get usualMs(): number {
     let leftMs = this.totalMs / 2;
     for (let i = this.pausesMs.length - 1; i >= 0; i--) {
@@ -43,7 +49,10 @@ export class PausingHabit {
     return 0;
   }
 
-  /** The commands after which the client has always paused, and about as long as after any other. */
+  /**
+   * Returns the commands that end the client's bursts: it has always paused after them, and nearly as long as
+   * after any other command.
+   */
   lastOfRounds(): ReadonlyMap<string, Readonly<Silences>> {
     const repeated = [...this.byCommand].filter(([, { count }]) => count > 1);
     const bestMs = Math.max(0, ...repeated.map(([, { shortestMs }]) => shortestMs));

@@ -1,37 +1,62 @@
 import type { RequestKeys } from '../../../cluster/replication/index.js';
 
 /**
- * How a command holds a slot: `exclusive` is a write of several keys, whose parts may take their time one by one, and what goes through a
- * register, in whose queue it neither overtakes what is written past it nor is overtaken. A `step` of an unsharded cluster holds all slots, against
- * everything but other steps: the register keeps their order. A `slot step` does the same with one slot of a sharded cluster.
+ * How a pending command holds its slots against later commands of its session.
+ * - `read`, `write`: a plain read, or a plain write of one key. Each kind blocks only the other.
+ * - `exclusive`: a write of several keys, whose parts may run at different times, or a linearizable command,
+ *   which has its own queue. It blocks everything on its slots.
+ * - `step`: a step of an unsharded cluster. It blocks all slots, except for other steps, which the register
+ *   keeps in order.
+ * - `slot step`: the same for one slot of a sharded cluster.
  */
 export type Hold = 'read' | 'write' | 'exclusive' | 'step' | 'slot step';
 
-/** So many scripts that find nothing pending still go as steps: each may be the first of a burst. */
+/**
+ * After scripts have queued on a slot, this many scripts still run as steps without any contention, because
+ * each may begin a new burst.
+ */
 const LONE_SCRIPTS = 4;
 
-/** A command whose effect may be still to come. */
+/** A command that may not have taken effect yet. */
 export interface Pending {
   readonly keys: Pick<RequestKeys, 'count' | 'at'>;
-  /** `PendingSlots`'s own: how it holds the slots of its keys, null where it does not, and of how many keys these are counted. */
+  /**
+   * How the command holds its slots, or null if it holds none. `countedKeys` is how many of its keys are
+   * counted. Only `PendingSlots` sets both.
+   */
   slotHold: Hold | null;
   countedKeys: number;
 }
 
-/** The slots of a session's commands whose effect is still to come, and whether something else may overtake them. */
+/**
+ * Tracks the slots of a session's commands that have not taken effect yet, to decide whether the next command
+ * must wait.
+ */
 export class PendingSlots {
-  /** Commands, but for steps. */
+  /** The number of pending commands, not counting the steps of an unsharded cluster. */
   size = 0;
   steps = 0;
-  /** Most clients wait for each reply: the slots of a lone command are counted only when another one asks. */
+  /**
+   * The only pending command, whose slots are not counted until a second command arrives. Most clients wait
+   * for each reply, so that is rare.
+   */
   private uncounted: Pending | null = null;
-  /** Given up whenever nothing is pending: see `cluster/rpc/renew-map.ts`. */
+  /**
+   * The pending commands per slot. The map is dropped whenever nothing is pending: see
+   * `cluster/rpc/renew-map.ts`.
+   */
   private counts: Map<number, { reads: number; writes: number; steps: number }> | null = null;
-  /** The slot on which a script last found another command pending, and how many scripts have come there alone since. */
+  /**
+   * The slot on which a script last found another command pending. `loneScripts` counts the scripts that have
+   * arrived there since.
+   */
   private busySlot = -1;
   private loneScripts = 0;
 
-  /** Whether a script that comes now is better a `slot step`. A step costs a journal, so only where scripts have had to wait for each other. */
+  /**
+   * Whether a new script on this slot should run as a `slot step`. A step costs an entry in the reply log, so
+   * it is used only where scripts have recently had to wait.
+   */
   isBusy(slot: number): boolean {
     if (this.conflicts(slot, 'read') && this.conflicts(slot, 'write')) {
       this.busySlot = slot;
@@ -40,7 +65,10 @@ export class PendingSlots {
     return slot === this.busySlot && this.loneScripts++ < LONE_SCRIPTS;
   }
 
-  /** True when a command on `slot` has to wait. Two reads need not, nor two writes of one key each: they take the same way. */
+  /**
+   * Whether a new command on `slot` has to wait for a pending one. Reads do not wait for reads, nor
+   * single-key writes for each other, because those take the same route.
+   */
   conflicts(slot: number, hold: Hold): boolean {
     if (this.uncounted !== null) this.count(this.uncounted);
     this.uncounted = null;
@@ -59,7 +87,7 @@ export class PendingSlots {
     else this.count(command);
   }
 
-  /** False: it was not pending. */
+  /** Releases the command's slots. Returns false if the command was not pending. */
   remove(command: Pending): boolean {
     if (command.slotHold === null) return false;
     if (command === this.uncounted) this.uncounted = null;
@@ -70,7 +98,9 @@ export class PendingSlots {
     return true;
   }
 
-  /** Keys that it reaches later, while it runs, are not counted. */
+  /**
+   * Counts the slots of the command's current keys. Keys that it adds later, while it runs, are not counted.
+   */
   private count(command: Pending): void {
     command.countedKeys = command.keys.count;
     this.change(command, 1);

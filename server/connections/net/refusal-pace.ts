@@ -1,18 +1,19 @@
 import type { ServerContext } from '../../execution/call/index.js';
 import { type ReplyBytes, ReplyWriter } from '../resp/index.js';
 
-/** A client is sent refusals at most so often, ms. */
+/** The shortest interval between two batches of `NOQUORUM` replies to one client, in ms. */
 const PACE_MS = 100;
 
 /**
- * Holds back the `NOQUORUM` replies of a client that has just had one. A node that is cut off refuses at once, and a worker that asks again at once
- * would keep both busy.
+ * Delays the `NOQUORUM` replies of a client that has just had one. A node that is cut off refuses at once, so
+ * a client that retries at once would keep both busy.
  *
- * Promises: a client's first refusal is prompt; no refusal waits longer than `PACE_MS`, however many there are; no other reply waits at all.
+ * A client's first refusal is sent at once. No refusal waits longer than `PACE_MS`, however many there are.
+ * Other replies are never delayed.
  */
 export class RefusalPace {
   private readonly held = new ReplyWriter();
-  /** Refusals were sent less than `PACE_MS` ago. */
+  /** True if refusals were sent less than `PACE_MS` ago. */
   private isWaiting = false;
 
   constructor(
@@ -34,7 +35,7 @@ export class RefusalPace {
     else if (this.held.full) this.release();
   }
 
-  /** Before anything else is sent: replies keep their order. */
+  /** Sends the delayed refusals. Call this before sending anything else, so that replies keep their order. */
   release(): void {
     if (this.isHolding) this.send(this.held.take());
   }

@@ -3,7 +3,10 @@ import type { CallOwner, CommandCall, Executor } from '../../execution/exec/inde
 import type { ClientState } from '../client/index.js';
 import { isRefusal, type SkippedCommand } from '../resp/index.js';
 
-/** Answers with an error. It must be the call's turn: this spoils a transaction that an earlier WATCH still looks at. */
+/**
+ * Rejects a call with an error. Call this only after earlier commands have finished, because it marks the
+ * transaction as failed, and a pending WATCH still uses that transaction.
+ */
 export function reject(call: CommandCall, objection: string): void {
   const { client } = call;
   if (objection.startsWith('NOPERM')) refuseByRights(call.server, client, call.row, call.argv);
@@ -11,7 +14,8 @@ export function reject(call: CommandCall, objection: string): void {
   call.row.rejectedCalls++;
   call.inStats = false;
   const isExec = call.argv[0].toLowerCase() === 'exec' && !objection.startsWith('ERR unknown command');
-  // The row of a command that is too long is not known. Its error is to keep saying that nothing was applied.
+  // Treat a command that was too long to read as a write, so that its error still says that nothing was
+  // applied.
   call.isWrite ||= isRefusal(objection);
   call.fail(isExec ? client.transaction.abort(objection) : objection);
 }
@@ -25,7 +29,10 @@ export function enqueue(call: CommandCall): void {
   call.finish(null);
 }
 
-/** The error line for a command that was too long to be read. Its transaction is refused with it. */
+/**
+ * Returns the error line for a command that was too long to read, and refuses the client's open transaction
+ * with the same error.
+ */
 export function skippedLine(
   { name, count, bytes }: SkippedCommand,
   { transaction }: ClientState,
@@ -34,7 +41,10 @@ export function skippedLine(
   return transaction.refuse(transaction.memory.with(server.table.names.find([name]), count, bytes).refusal);
 }
 
-/** Makes an unused call the last reply to a client that has broken the protocol. An empty message sends no reply. */
+/**
+ * Uses a fresh call to send a protocol error, after which the connection closes. With an empty message it
+ * closes without a reply.
+ */
 export function endStream(call: CommandCall, client: ClientState, owner: CallOwner, message: string): void {
   const { server } = call;
   call.init(['?'], server.table.none, client, owner, server.nowMs());
@@ -45,7 +55,10 @@ export function endStream(call: CommandCall, client: ClientState, owner: CallOwn
   else call.fail(message);
 }
 
-/** Sends the client to another node. The call need not wait for its turn: inside a transaction nothing is under way. */
+/**
+ * Replies with a redirection to another node. The call need not wait for earlier commands, because none is in
+ * progress inside a transaction.
+ */
 export function redirect(call: CommandCall, line: string): void {
   const { transaction } = call.client;
   if (call.row.spec.name === 'exec') transaction.discard();

@@ -43,51 +43,62 @@ import { isOutOfMemory, mayReplicate } from './write-checks.js';
 export interface SessionHost {
   readonly executor: Executor;
   readonly admission: Admission;
-  /** True while no such command may start: CLIENT PAUSE, or storage and peers that lag behind. `resume` follows. */
+  /**
+   * Whether such a command must wait, for example during DEBUG SLEEP or while storage lags. The session is
+   * woken when that ends.
+   */
   holdUp(isWrite: boolean): boolean;
-  /** True while no command with keys may start: the cluster changes its mode. `resume` follows. */
+  /**
+   * Whether commands with keys must wait, because the cluster is changing its mode. The session is woken when
+   * that ends.
+   */
   holdsKeys(): boolean;
-  /** Whether CLIENT PAUSE is why. */
+  /** Whether CLIENT PAUSE currently holds back such a command. */
   paused(isWrite: boolean): boolean;
-  /** The session has replies to write, or commands to start, at the end of this turn. */
+  /** Schedules the session to start commands and write replies at the end of this turn. */
   wake(session: Session): void;
-  /** Commands of one connection under way at most. */
+  /** The most commands that one connection may have in progress. */
   maxPipeline(): number;
 }
 
-/** Calls kept for reuse, so that a command costs no new object on the way most take. */
+/**
+ * The most finished call objects that a session keeps for reuse, so that a typical command allocates none.
+ */
 const KEPT_CALLS = 32;
 
 /**
- * One client's commands in their order. Those of a pipeline are under way together as long as nobody can tell: replies keep
- * their order, and a command waits while an earlier one on its slot has not had its effect.
+ * Runs one client's commands in order. Pipelined commands run concurrently as long as the client cannot
+ * notice: replies keep their order, and a command waits until earlier commands on its slot have taken effect.
  */
 export class Session implements CallOwner, Applicant {
   admittedBytes = 0;
-  /** No command starts until the client has read more of its replies. */
+  /** True while no command may start, because the client has too many unread replies. */
   isAheadOfClient = false;
   private queue: CommandCall[] = [];
   private head = 0;
-  /** Read from the client, but an earlier command has to have its effect first. */
+  /** The command that has been read but may not start yet, or null. */
   private waiting: CommandCall | null = null;
-  /** The user that it was checked against. */
+  /** The ACL user that the waiting command was last checked against. */
   private checkedAs: User | null = null;
   private readonly weights = new Weights();
-  /** What the client had sent up to this many bytes may have lain unread for so long, ms. */
+  /**
+   * How long the client's first `unreadUpTo` bytes may have lain unread while the process was suspended, in
+   * ms.
+   */
   private unreadMs = 0;
   private unreadUpTo = 0;
   private readonly slots = new PendingSlots();
-  /** The ring's `membershipVersion` when the oldest of the commands under way began. */
+  /** The ring's `membershipVersion` when the oldest command in progress began. */
   private membershipVersion = 0;
-  /** Under way by itself: nothing may start before its end. */
+  /** The command that is running exclusively, or null. No other command may start until it ends. */
   private alone: CommandCall | null = null;
   private readonly free: CommandCall[] = [];
-  /** The first so many of them remember nothing of what they were about. */
+  /** The number of calls at the start of `free` that have already dropped their arguments. */
   private tidied = 0;
   private readonly out = new ReplyWriter();
   private refusals: RefusalPace | null = null;
   private long: LongReplies | null = null;
-  /** What waits for replies. */
+  /** Callbacks that each run once the reply of their `after` call is ready to be written. */
   private afterwards: { readonly after: CommandCall; readonly run: () => void }[] = [];
   private pumping = false;
   private closed = false;
@@ -98,34 +109,37 @@ export class Session implements CallOwner, Applicant {
     private readonly host: SessionHost,
   ) {}
 
-  /** Without it every reply is made whole. */
+  /** Enables sending long replies in slices through `send`. Without this call, every reply is built whole. */
   sendsPartsBy(send: SendPart): void {
     this.long = new LongReplies(this.host.executor, this.client, send, () => this.emitDone());
   }
 
-  /** Nothing under way and nothing to write. */
+  /** Whether no command is in progress and no reply waits to be written. */
   get idle(): boolean {
     return this.settled && this.out.empty && !this.refusals?.isHolding;
   }
 
-  /** Nothing under way: every reply there will be is there. */
+  /** Whether all commands read so far have finished. Their replies may still have to be written. */
   get settled(): boolean {
     return this.head === this.queue.length && this.waiting === null;
   }
 
-  /** A command with keys has begun, and neither ended nor blocks. */
+  /** Whether a command with keys is in progress and is not blocked waiting for an element. */
   get touchesKeys(): boolean {
     if (this.client.blocked?.isBlocked) return false;
     return this.queue.slice(this.head).some((call) => call !== this.waiting && !call.done && usesKeys(call));
   }
 
-  /** The command under way that may wait for an element. */
+  /** The client's blocking command in progress, or undefined if there is none. */
   get blockedCall(): CommandCall | undefined {
     if (this.client.blocked === null) return undefined;
     return this.queue.findLast((call) => call !== this.waiting && !call.done);
   }
 
-  /** The next command waits for something that may never end, such as a BLPOP or a client that reads no replies. */
+  /**
+   * Whether the next command waits for something that may never end, such as a BLPOP or a client that reads
+   * no replies.
+   */
   get isBehindOpenWait(): boolean {
     return this.alone?.admittedBytes === 0 || this.long?.isSending === true || this.isAheadOfClient;
   }
@@ -138,17 +152,17 @@ export class Session implements CallOwner, Applicant {
     return this.host.paused(true) && this.host.paused(mayReplicate(call, this.client, call.server));
   }
 
-  /** All that is left is a command that CLIENT PAUSE holds up. */
+  /** Whether the session's only remaining work is a command that CLIENT PAUSE holds back. */
   get heldByPause(): boolean {
     return this.underWay <= 1 && !this.hasReplies && this.isPaused;
   }
 
-  /** Has the end of this turn come by. */
+  /** Schedules this session to start commands and write replies at the end of the turn. */
   wake(): void {
     this.host.wake(this);
   }
 
-  /** A command cannot start yet: what else the client sends need not be read. */
+  /** Whether the next command cannot start yet, so that further input need not be read. */
   get blocked(): boolean {
     return this.waiting !== null || this.isBusy;
   }
@@ -157,7 +171,10 @@ export class Session implements CallOwner, Applicant {
     return this.full || this.isAheadOfClient || this.underWay >= this.host.maxPipeline();
   }
 
-  /** At the end of a chunk of which some has yet to begin: if it lay unread while the node stood still, that counts then. */
+  /**
+   * Records that input received so far will start later. If it lay unread while the process was suspended,
+   * that time is then added to the commands' age.
+   */
   beginsLater(): void {
     const { node, server } = this.host.executor;
     const unreadMs = node.calls.unread.ofClient(server.preciseNow());
@@ -166,18 +183,21 @@ export class Session implements CallOwner, Applicant {
     this.unreadUpTo = this.client.bytesIn;
   }
 
-  /** Bytes that were read of commands that have not started. */
+  /** The bytes received for commands that have not started yet. */
   get unstartedBytes(): number {
     const waitingBytes = this.waiting === null ? 0 : this.weights.heldBytes;
     return this.decoder.buffered + waitingBytes + this.client.transaction.bytes;
   }
 
-  /** Replies have to be written before more commands start: a pipeline's must not all be in memory at once. */
+  /**
+   * Whether the reply buffer is full. It must be written before more commands start, so that a pipeline's
+   * replies are not all in memory at once.
+   */
   get full(): boolean {
     return this.out.full;
   }
 
-  /** Replies that are final and in order, to be written now. */
+  /** Removes and returns the finished replies, in order, for writing to the socket. */
   takeReplies(): ReplyBytes {
     return this.out.take();
   }
@@ -187,8 +207,8 @@ export class Session implements CallOwner, Applicant {
   }
 
   /**
-   * Bytes that are no reply. They come behind the replies to all commands under way: one that takes back what a command reads must not
-   * be in front of what it has read.
+   * Sends a push message, after the replies of the commands in progress on `slots` (null for all). An
+   * invalidation must not arrive before the reply that it invalidates.
    */
   push(bytes: ReplyBytes, slots: ReadonlySet<number> | null): void {
     const add = (): void => {
@@ -201,31 +221,38 @@ export class Session implements CallOwner, Applicant {
 
   private add(bytes: ReplyBytes): void {
     if (this.closed) return;
-    // Otherwise somebody sees already to what is there.
+    // Wake only if the buffer was empty. Otherwise a write is already scheduled.
     if (this.out.empty) this.host.wake(this);
     this.out.raw(bytes);
   }
 
-  /** `slots`: only commands about these count; null: all. */
+  /** Calls `run` once the commands in progress on `slots` have been answered. Null means all commands. */
   whenAnswered(run: () => void, slots: ReadonlySet<number> | null): void {
     if (this.closed) return;
     const { queue, waiting } = this;
     let last = queue.length - (waiting === null ? 1 : 2);
-    // Behind others the client would hear of its own write long after the reply to it.
+    // Skip trailing commands on other slots, or the client would be notified of its own write long after the
+    // reply to it.
     if (slots !== null) while (last >= this.head && !isAbout(queue[last], slots)) last--;
     if (this.long?.isSending) last = Math.max(last, this.head);
     if (last < this.head) run();
     else this.afterwards.push({ after: queue[last], run });
   }
 
-  /** When nothing of this turn needs it any more: a client that says nothing for hours keeps no values in memory. */
+  /**
+   * Drops the arguments of finished calls, so that an idle client keeps no values in memory. Call this once
+   * the current turn no longer needs them.
+   */
   tidy(): void {
     const { free } = this;
     for (let i = Math.min(this.tidied, free.length); i < free.length; i++) free[i].letGo();
     this.tidied = free.length;
   }
 
-  /** The client is gone: commands under way end by themselves, their replies are dropped. */
+  /**
+   * Closes the session after its client has gone. Commands in progress still finish, and their replies are
+   * dropped.
+   */
   close(): void {
     this.closed = true;
     this.client.hasLeft = true;
@@ -238,8 +265,8 @@ export class Session implements CallOwner, Applicant {
   }
 
   /**
-   * Starts whatever can start. Called with each chunk, and at the end of a turn in which something was waited for; the caller sees
-   * to the replies that are there then.
+   * Starts every command that can start. It is called for each chunk of input, and at the end of a turn in
+   * which the session was woken. The caller writes the resulting replies.
    */
   pump(): void {
     if (this.pumping || this.closed) return;
@@ -258,7 +285,8 @@ export class Session implements CallOwner, Applicant {
     if (call.admittedBytes > 0) giveRoomBack(call, this, this.host.admission);
     if (isListing(call)) this.host.admission.listingEnded(this);
     this.weights.answered(call.reply.length);
-    // Not any call of such a row: one that is refused at once ends while another is under way.
+    // Compare the call itself, not its command: a second exclusive command can be rejected while the first is
+    // still running.
     const wasAlone = call === this.alone;
     if (wasAlone) this.alone = null;
     if (wasAlone || call.row.alone) endCaching(call);
@@ -285,7 +313,8 @@ export class Session implements CallOwner, Applicant {
       if (this.free.length < KEPT_CALLS) this.free.push(first);
     }
     if (this.head === queue.length) {
-      // Emptied one by one a short queue keeps its memory; set to nothing it would ask for it anew with each command.
+      // Empty a short queue with `pop`, which keeps its storage. Setting the length to 0 would reallocate it
+      // for each command.
       if (queue.length > KEPT_CALLS) queue.length = 0;
       while (queue.length > 0) queue.pop();
       this.head = 0;
@@ -303,7 +332,8 @@ export class Session implements CallOwner, Applicant {
   private startNext(): boolean {
     const { waiting, client } = this;
     if (waiting !== null && client.closeAfterReply) {
-      // The command before it may have ended without a reply. The client would take this command's reply for that one.
+      // Drop the waiting command. The previous one may have ended without a reply, and the client would
+      // mistake this command's reply for that one.
       this.waiting = null;
       this.queue.pop();
       return false;
@@ -316,9 +346,11 @@ export class Session implements CallOwner, Applicant {
       }
       if (!this.mayStart(waiting)) return false;
       this.waiting = null;
-      // What it waited for may have been another database or protocol: an EXEC with a SELECT.
+      // Take the client's settings again: an earlier command, such as an EXEC with a SELECT, may have changed
+      // the database or protocol.
       waiting.takeSettings(client);
-      // Its expiries count from here on, and a moment ago the node may have been asleep.
+      // Take the time again: expiries count from the command's real start, and the node may have been
+      // suspended while it waited.
       waiting.now = server.nowMs();
       waiting.startedAt = server.preciseNow();
       this.launch(waiting);
@@ -340,7 +372,10 @@ export class Session implements CallOwner, Applicant {
     return true;
   }
 
-  /** `refusal`: the error line of a command that was too long to be read. */
+  /**
+   * Checks a decoded command, and then starts it, queues it or makes it wait. `refusal` is the error line if
+   * the command was too long to read.
+   */
   private accept(argv: string[], refusal?: string): void {
     const { client, host } = this;
     const { server } = host.executor;
@@ -379,13 +414,13 @@ export class Session implements CallOwner, Applicant {
   }
 
   /**
-   * Somebody has come or gone since: the next command may take another way, to who does not know yet what those under way have written, and
-   * would come before them there.
+   * Whether the membership has changed since the commands in progress began. The next command could then go
+   * to another node, and overtake their writes.
    */
   private isOvertaken(): boolean {
     const { node } = this.host.executor;
     const now = node.ready ? node.topology.membershipVersion : 0;
-    // The queue's last is the call itself.
+    // The queue includes the new call, so a length of 1 means that no earlier command is in progress.
     if (this.underWay === 1) this.membershipVersion = now;
     return this.membershipVersion !== now;
   }
@@ -402,7 +437,7 @@ export class Session implements CallOwner, Applicant {
     if (this.isOvertaken() && row.hasKeys) return false;
     if (call.refusal !== null) return this.alone === null && this.underWay === 1;
     if (this.alone !== null || this.isHeldUp(call)) return false;
-    // The queue's last is the call itself. The commands before it may free memory.
+    // Wait until this is the only call in the queue. When memory is full, the earlier commands may free some.
     if (runsAlone(call) || isOutOfMemory(call, this.client, call.server)) return this.underWay === 1;
     if (this.underWay > 1 && mayBeDiverted(call, this.host.executor)) return false;
     call.isPipelined = this.underWay > 1 || this.decoder.buffered > 0;

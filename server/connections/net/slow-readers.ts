@@ -1,41 +1,48 @@
-/** A client with this many bytes of replies to read is behind. */
+/** A client counts as behind once it has this many bytes of unread replies. */
 export const BEHIND_BYTES = 1024 * 1024;
-/** A client that reads nothing for so many ticks may be writing its whole pipeline first, so its commands go on. */
+/**
+ * If a client reads nothing for this many ticks, its commands resume, because it may be writing its whole
+ * pipeline before it reads.
+ */
 const PATIENCE_TICKS = 20;
-/** A client that reads nothing for so many ticks is closed if other clients wait for the memory. */
+/**
+ * A client that reads nothing for this many ticks is disconnected if other clients are waiting for the
+ * memory.
+ */
 const LAST_TICKS = 400;
 
-/** A connection, as `SlowReaders` sees it. */
+/** The part of a connection that `SlowReaders` uses. */
 export interface Reader {
-  /** Has the connection ask `holds` again. */
+  /** Makes the connection call `holds` again, to see whether its commands may resume. */
   wake(): void;
   closeUnread(): void;
 }
 
 interface Backlog {
   bytes: number;
-  /** Since the client last read something. */
+  /** The ticks since the client last read something. */
   ticks: number;
 }
 
 /**
- * Bounds the memory of replies that clients have yet to read. A client's commands wait while it is behind and reading.
- * `client-output-buffer-limit` bounds the client that is furthest behind, and all others share a budget.
+ * Limits the memory of replies that clients have not read yet. A client's commands wait while it is behind
+ * but still reading. `client-output-buffer-limit` limits the client that is furthest behind, and all others
+ * share one budget.
  */
 export class SlowReaders {
   private readonly behind = new Map<Reader, Backlog>();
   private bytes = 0;
-  /** The largest backlog. Between two ticks it may be that of a moment ago. */
+  /** The bytes of the largest backlog. Between two ticks it may be slightly out of date. */
   private largest = 0;
 
   constructor(private readonly maxBytes: () => number) {}
 
-  /** The budget is used up, so commands that may have long replies wait. */
+  /** Whether the shared budget is used up, so that commands that may have long replies must wait. */
   get areFull(): boolean {
     return this.behind.size > 1 && this.bytes - this.largest >= this.maxBytes();
   }
 
-  /** The client has `bytes` to read. `hasRead`: it has just read some. */
+  /** Records that the client has `bytes` of unread replies. `hasRead` means that it has just read some. */
   note(reader: Reader, bytes: number, hasRead: boolean): void {
     if (bytes < BEHIND_BYTES) return this.end(reader);
     const backlog = this.behind.get(reader) ?? { bytes: 0, ticks: 0 };

@@ -1,49 +1,62 @@
-/** A connection that holds more than this of commands that have not started is an upload. */
+/**
+ * A connection counts as an upload while it buffers more than this many bytes of commands that have not
+ * started.
+ */
 const UPLOAD_BYTES = 256 * 1024;
-/** An upload that is being read loses its place unless it brings `UPLOAD_BYTES` within this many ticks. */
+/**
+ * An upload that is being read loses its place in the queue unless it receives `UPLOAD_BYTES` within this
+ * many ticks.
+ */
 const PATIENCE_TICKS = 10;
-/** An upload that holds too much to lose its place is closed after so many ticks, if others wait for it. */
+/**
+ * A stalled upload that is too large to set aside is disconnected after this many ticks, if other uploads
+ * wait for it.
+ */
 const LAST_TICKS = 400;
 
-/** A connection, as `Uploads` sees it. */
+/** The part of a connection that `Uploads` uses. */
 export interface Uploader {
-  /** The connection is not read until this node has worked off other commands. */
+  /** True while this node is not reading the connection because other commands must finish first. */
   readonly waitsForNode: boolean;
-  /** Has the connection ask `mayRead` again. */
+  /** Makes the connection call `mayRead` again, to see whether it may resume reading. */
   wake(): void;
   closeStalled(): void;
 }
 
 export interface UploadLimits {
-  /** For all uploads but the oldest. */
+  /** The byte budget that all uploads except the oldest share. */
   sharedBytes(): number;
-  /** A stalled upload may lose its place while all uploads together hold no more than this. */
+  /** A stalled upload is set aside only while all uploads together hold at most this many bytes. */
   stalledBytes(): number;
-  /** A long command has the memory that the oldest upload would take. */
+  /** Whether a running long command is using the memory that the oldest upload would get. */
   isTaken(): boolean;
 }
 
 interface Upload {
   bytes: number;
-  /** `bytes` when the upload last showed progress, and the ticks since. */
+  /** The value of `bytes` when the upload last made progress. `ticks` counts the ticks since then. */
   checkedBytes: number;
   ticks: number;
 }
 
 /**
- * Bounds the memory of long commands and transactions between their first byte and their start. The uploads share a budget. Only the oldest is read
- * beyond it, and only while no long command runs. A client that stalls loses its place, so that it cannot keep other clients waiting.
+ * Limits the memory of long commands and transactions that are still being received. These uploads share a
+ * budget. Only the oldest is read beyond it, and only while no long command runs. A client that stalls loses
+ * its place in the queue, so that it cannot keep other clients waiting.
  */
 export class Uploads {
-  /** Oldest first. */
+  /** The queue of uploads, oldest first. */
   private readonly open = new Map<Uploader, Upload>();
   private bytes = 0;
-  /** The bytes of the uploads that have lost their place. */
+  /** The bytes held by each stalled upload that has lost its place in the queue. */
   private readonly stalled = new Map<Uploader, number>();
 
   constructor(private readonly limits: UploadLimits) {}
 
-  /** The connection holds this many bytes of commands that have not started. */
+  /**
+   * Records that input has arrived, and that the connection buffers `bytes` of commands that have not
+   * started.
+   */
   note(uploader: Uploader, bytes: number): void {
     if (bytes <= UPLOAD_BYTES) return this.end(uploader);
     let upload = this.open.get(uploader);
@@ -56,7 +69,7 @@ export class Uploads {
     upload.bytes = bytes;
   }
 
-  /** Like `note` when no bytes have arrived: an upload that has lost its place does not get another. */
+  /** Like `note`, for when no input has arrived. A stalled upload does not rejoin the queue. */
   update(uploader: Uploader, bytes: number): void {
     if (this.has(uploader) || bytes <= UPLOAD_BYTES) this.note(uploader, bytes);
   }
@@ -82,7 +95,10 @@ export class Uploads {
     if (wasFull) for (const other of this.open.keys()) if (this.mayRead(other)) other.wake();
   }
 
-  /** Patience is counted in ticks, because a busy node reads nothing between two of them. */
+  /**
+   * Detects stalled uploads. Their time is counted in ticks and not in ms, because a busy node reads nothing
+   * between two ticks.
+   */
   tick(): void {
     for (const [uploader, upload] of this.open) {
       const isExcused = uploader.waitsForNode || !this.mayRead(uploader);
@@ -90,7 +106,8 @@ export class Uploads {
         upload.checkedBytes = upload.bytes;
         upload.ticks = 0;
       } else if (++upload.ticks >= PATIENCE_TICKS) this.stall(uploader, upload);
-      // A long command may have ended, or the budget may have been raised.
+      // Wake an upload that may read but has not: a long command may have ended, or the budget may have been
+      // raised.
       else if (upload.ticks === 1) uploader.wake();
     }
   }

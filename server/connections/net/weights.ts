@@ -2,31 +2,41 @@ import type { ServerContext } from '../../execution/call/index.js';
 import { type CommandCall, RequestMemory, takesAnySize } from '../../execution/exec/index.js';
 import { requestBytes, unmeasuredKeys } from '../../settings/config/index.js';
 
-/** Roughly what a running command allocates for itself, and for each argument, which may be a key or an element. */
+/**
+ * Approximate memory that a running command allocates. `ARGUMENT_BYTES` is added for each argument, which may
+ * be a key or an element.
+ */
 const COMMAND_BYTES = 2048;
 const ARGUMENT_BYTES = 256;
-/** What an argument takes beside its bytes while it waits. */
+/** Memory overhead of one argument while its command waits to start. */
 const STRING_BYTES = 32;
-/** A heavier command weighs with all the copies that are made of it. */
+/** A command above this size gets a full estimate, which includes all copies of its data. */
 const HEAVY_BYTES = 1024 * 1024;
-/** A session may read so many keys at once without a sign of how long their values are. */
+/** A session may read this many keys at once before its reads are charged for values of unknown length. */
 const TRUSTED_READS = 16;
-/** The reply to KEYS is taken to be this long where nothing limits it. */
+/** The assumed size of a KEYS reply if no output limit is set. */
 const UNLIMITED_LISTING_BYTES = 256 << 20;
 
 /** Estimates the memory of a session's commands, for `Admission`. */
 export class Weights {
-  /** The command that was read last, as it lies in memory until it starts. */
+  /** The memory of the most recently read command while it waits to start. */
   heldBytes = 0;
-  /** The same while it runs. An EXEC stands for its transaction. */
+  /**
+   * The memory of the most recently read command while it runs. For EXEC it includes the whole transaction.
+   */
   private runningBytes = 0;
   private readKeys = 0;
-  /** The next reply is taken to be as long as the last. */
+  /** The length of the last reply, which is the estimate for the next one. */
   private replyBytes = 0;
-  /** No command has ended since the session was last at rest. */
+  /**
+   * True if no command has finished since the session was last idle, so that `replyBytes` may be out of date.
+   */
   private isBlind = true;
 
-  /** Weighs a command that has been read. Returns an error line if it does not fit into `memory-limit`. */
+  /**
+   * Estimates the memory of a newly read command. Returns an error line if it does not fit into
+   * `memory-limit`, and otherwise null.
+   */
   take(call: CommandCall, underWay: number): string | null {
     const { row, argv, client, server } = call;
     if (underWay === 1) this.isBlind = true;
@@ -51,7 +61,7 @@ export class Weights {
     this.isBlind = false;
   }
 
-  /** Of the command that was read last, with its reply. */
+  /** Returns the estimated memory of the most recently read command, including its reply. */
   of({ row, server }: CommandCall, underWay: number): number {
     const isBlindRead = this.isBlind && underWay > TRUSTED_READS && row.isRead;
     const unknown =
@@ -65,7 +75,10 @@ function keysReadBy({ row, argv }: Pick<CommandCall, 'row' | 'argv'>): number {
   return row.spec.keys.last < 0 ? argv.length - 1 : 1;
 }
 
-/** With this weight, the reads that a node admits fit into its memory even if each key has a long record. More keys are measured. */
+/**
+ * The memory to charge for a read whose values are of unknown length, so that all admitted reads fit even if
+ * every value is long. Reads of very many keys are measured instead.
+ */
 function unknownReplyBytes({ settings: { values } }: ServerContext, keys: number): number {
   const most = unmeasuredKeys(values);
   return keys > most ? 0 : Math.floor((values.maxPendingWriteBytes * keys) / most);

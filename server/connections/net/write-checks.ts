@@ -1,5 +1,6 @@
-// Which commands `maxmemory`, `min-replicas-to-write` and CLIENT PAUSE WRITE apply to. The client's node alone decides
-// that, before anything has begun, so no command, transaction or script is refused half-way.
+// Decides which commands `maxmemory`, `min-replicas-to-write` and CLIENT PAUSE WRITE apply to. Only the
+// client's node checks this, before the command begins, so no command, transaction or script is refused
+// half-way.
 import { ClusterLevel } from '../../../cluster/ring/index.js';
 import {
   asksForReplicas,
@@ -16,10 +17,13 @@ interface Command {
   readonly argv: readonly string[];
 }
 
-/** Redis sends these to its replicas, though they are no writes. */
+/** Commands that are not writes, but that Redis sends to its replicas. CLIENT PAUSE WRITE holds them too. */
 const REPLICATED: ReadonlySet<string> = new Set(['publish', 'spublish', 'pfcount']);
 
-/** Any full member counts: a script, or a transaction over several slots, may write to each of them. */
+/**
+ * Whether `maxmemory` refuses the command. One full member is enough, because a script or a cross-slot
+ * transaction may write to any member.
+ */
 export function isOutOfMemory(command: Command, client: ClientState, server: ServerContext): boolean {
   if (!server.memory.isOverBound || client.isLoader) return false;
   return carriedBy(command, client, server).some((one) =>
@@ -27,7 +31,10 @@ export function isOutOfMemory(command: Command, client: ClientState, server: Ser
   );
 }
 
-/** A script without flags may begin, and each of its writes is refused (`ScriptCaller`). Older nodes cannot do that. */
+/**
+ * Whether `min-replicas-to-write` refuses the command. A script without flags may start, and its writes are
+ * refused one by one (`ScriptCaller`), unless a member is too old for that.
+ */
 export function lacksReplicas(command: Command, client: ClientState, server: ServerContext): boolean {
   if (!asksForReplicas(server)) return false;
   const hasOlderNodes = hasPeers(server) && server.topology()!.clusterLevel < ClusterLevel.Progress;
@@ -48,7 +55,7 @@ export function mayReplicate(command: Command, client: ClientState, server: Serv
   );
 }
 
-/** The command itself, or the commands inside EXEC or KV.AT. */
+/** Returns the commands inside an EXEC or KV.AT, or else the command itself. */
 function carriedBy(command: Command, client: ClientState, { table }: ServerContext): readonly Command[] {
   const { name } = command.row.spec;
   if (name === 'exec') return client.transaction.commands;
