@@ -5,14 +5,16 @@ import { isOf } from './ballot.js';
 import { otherReplicas } from './leader/round-time.js';
 import { travelMs } from './proposal.js';
 
-/** The first replica settles a proposal that has been pending for this long, ms. */
+/** How long a proposal stays pending before the first replica starts a round to decide it, in ms. */
 const SETTLE_AFTER_MS = 300;
 /** Each further replica in the line of succession waits this much longer, ms. */
 const SETTLE_STEP_MS = 250;
 
-/** Finds pending proposals whose leader is gone or stuck. This node has to lead a round to learn their outcome. */
+/**
+ * Finds pending proposals whose leader is gone or stuck. This node must lead a round to learn their outcome.
+ */
 export class AbandonedProposals {
-  /** By peer: since when it has been usable, by `Clock.elapsed`. */
+  /** For each peer, the time (`Clock.elapsed`) at which it last came up. */
   private readonly upSinceMs: number[] = [];
 
   constructor(
@@ -44,7 +46,10 @@ export class AbandonedProposals {
     return sinceMs <= progress.cutoff(patienceMs) && now - sinceMs > patienceMs + travelMs(proposal);
   }
 
-  /** Whether this node's last promise went to another replica, which has been usable ever since the proposal came. */
+  /**
+   * Whether this node's last promise went to another replica that has been up ever since the proposal
+   * arrived.
+   */
   private isLedElsewhere({ sinceMs, proposal: { slot } }: Pending): boolean {
     const topology = this.context.topology();
     const promised = this.acceptor.promised(slot);

@@ -1,16 +1,16 @@
 import type { FrameReader, FrameWriter } from '../rpc/index.js';
 
 /**
- * The number of a round of a register (Lamport's ballot): rounds first, then who proposes. The proposer is one process of one node, so
- * that no two ever use the same ballot, not even a node before and after its restart.
+ * A Paxos ballot. Ballots are ordered by round, then by proposer. The proposer is one process of one node, so
+ * no ballot is used twice, even after a restart.
  */
 export interface Ballot {
   readonly round: number;
-  /** 16 bytes of node id and its start number, latin1. */
+  /** The node id (16 bytes) followed by the node's start number (4 bytes), as a latin1 string. */
   readonly proposer: string;
 }
 
-/** Below every ballot that is used. */
+/** Sorts below every real ballot. */
 export const NO_BALLOT: Ballot = { round: 0, proposer: '' };
 
 export function proposerName(nodeId: string, startNumber: number): string {
@@ -20,19 +20,25 @@ export function proposerName(nodeId: string, startNumber: number): string {
   return bytes.latin1Slice();
 }
 
-/** Whether the ballot is of that node, whatever its start number. */
+/** Whether the ballot belongs to any process of the given node. */
 export function isOf({ proposer }: Ballot, nodeId: string): boolean {
   return proposer.startsWith(Buffer.from(nodeId, 'hex').latin1Slice());
 }
 
-/** Below 0: `a` is the lower one. */
+/**
+ * Returns a negative number if `a` is lower, 0 if the ballots are equal, and a positive number if `a` is
+ * higher.
+ */
 export function compareBallots(a: Ballot, b: Ballot): number {
   if (a.round !== b.round) return a.round - b.round;
   if (a.proposer === b.proposer) return 0;
   return a.proposer < b.proposer ? -1 : 1;
 }
 
-/** What whoever accepts `ballot` promises in the same breath: its proposer may go on without asking. */
+/**
+ * The ballot that an acceptor also promises when it accepts `ballot`. This lets the proposer skip the prepare
+ * phase of its next round.
+ */
 export function nextBallot({ round, proposer }: Ballot): Ballot {
   return { round: round + 1, proposer };
 }
@@ -42,7 +48,7 @@ export function writeBallot(out: FrameWriter, { round, proposer }: Ballot): void
   out.latin1(proposer);
 }
 
-/** undefined: it is garbled. */
+/** Returns undefined if the bytes are malformed. */
 export function readBallot(body: FrameReader): Ballot | undefined {
   const round = body.f64();
   const proposer = body.latin1();

@@ -15,18 +15,20 @@ export interface DisklessWorld extends Pick<NodeContext, 'store' | 'topology' | 
 }
 
 /**
- * Serves a reading step of an unsharded cluster while too few disks have room for the votes of a register.
+ * Serves a read-only step of an unsharded cluster without a Paxos round, while too few replicas have disk
+ * space to store a vote.
  *
- * Promise: the step sees its keys at one moment. It repeats quorum reads of all keys until two passes find the same
- * versions (the double collect of Afek et al. 1993). A quorum read waits for pending proposals, so it misses nothing
- * that was chosen. At `SERIAL` all replicas are asked, since any of them may hold a write that is still in doubt.
+ * Guarantee: the step sees all its keys as of one moment. It repeats quorum reads of all keys until two
+ * passes find the same versions (the double collect of Afek et al. 1993). A quorum read waits for pending
+ * proposals, so it misses nothing that was chosen. At `SERIAL` all replicas are asked, since any of them may
+ * hold a write that is still in doubt.
  */
 export class DisklessRead implements ReadOwner {
   private unanswered = 0;
-  /** So many of the operation's keys were read in an earlier pass. */
+  /** How many of the operation's keys were read in an earlier pass. */
   private known = 0;
   private hasChanged = false;
-  /** These end the holds on the pages of the records that were found. */
+  /** Callbacks that release the pages held for the records read so far. */
   private readonly releases: (() => void)[] = [];
 
   constructor(
@@ -34,7 +36,7 @@ export class DisklessRead implements ReadOwner {
     private readonly operation: Operation,
   ) {}
 
-  /** Reads all keys once more. */
+  /** Starts one pass of quorum reads over all keys. */
   readonly collect = (): void => {
     const { places, request, needed: aboveMajority } = this.operation;
     const topology = this.world.topology();

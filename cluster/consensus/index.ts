@@ -1,5 +1,5 @@
-// Linearizable operations: a Paxos register for each slot, and the ballots and rounds that the vote on the
-// ring uses too.
+// Linearizable operations, with one Paxos register for each group of slots. Ring changes use the same ballots
+// and Paxos core.
 
 export {
   LOST,

@@ -1,56 +1,74 @@
 import { packStrings, unpackStrings } from '../../storage/values/index.js';
 import type { StepId } from '../rpc/index.js';
 
-/** Every round rewrites the journal. So an answer of more bytes than this goes into a key of its own. */
+/**
+ * A reply longer than this many bytes is stored in a separate key, because every round rewrites the whole
+ * reply log.
+ */
 const LONG_ANSWER = 32 << 10;
-/** When the answers in a journal take this many bytes, all further ones but the short ones count as long. */
+/**
+ * Once the replies in a log total this many bytes, any further reply longer than `SHORT_ANSWER` is treated as
+ * long.
+ */
 const MAX_BYTES = 2 << 20;
 const SHORT_ANSWER = 256;
-/** A leader that has missed more of a sender's steps trims the journal before it notes another. */
+/**
+ * If a leader has missed more than this many of a sender's steps, it trims the reply log before it adds an
+ * entry.
+ */
 const MAX_GAP = 1024;
 
-/** Stands for an answer that no proposal could carry. No reply looks like this marker or the next. Both are frozen. */
+/**
+ * Stored in place of a reply that no proposal could carry. No real reply equals this marker or `IN_OWN_KEY`.
+ * Both are stored on disk and must not change.
+ */
 export const NOT_KEPT = '';
-/** Stands for an answer that is in a key of its own. */
+/** Stored in place of a reply that was moved to a separate key. */
 export const IN_OWN_KEY = '@';
 
 class Note {
-  /** It goes into the journal's key. The others are of steps that have changed nothing, and that may as well run again. */
+  /**
+   * Whether this reply is saved in the log's key. Unsaved replies belong to steps that changed nothing and
+   * can safely run again.
+   */
   isKept = false;
-  /** It has run in a `ReadBatch`, on chosen records alone. */
+  /** Whether the step ran in a `ReadBatch`, and so saw only chosen records. */
   isEarly = false;
 
   constructor(
-    /** undefined: the step changed nothing, and its answer was dropped. If it is sent again, it runs again. */
+    /**
+     * The step's reply. Undefined if the step changed nothing and its reply was dropped; a retry then runs it
+     * again.
+     */
     public answer: string | undefined,
     readonly after = 0,
-    /** The journal had room for the answer. */
+    /** Whether the reply log had room for the reply. */
     readonly fits = true,
   ) {}
 }
 
 /**
- * The answers to one sender's steps that it may still wait for (`rpc/steps.ts`). They are a key of the proposal that applies the steps, so every
- * later leader finds them.
+ * Holds the replies to those steps of one sender that the sender may still wait for (`rpc/steps.ts`). The log
+ * is stored in a key that is written by the same proposal as the steps, so every later leader finds it.
  *
- * Promises: no step is applied twice; a step that is sent again gets the answer of the try that counted.
+ * Guarantees: no step is applied twice, and a retried step gets the reply of the attempt that took effect.
  */
 export class Journal {
-  /** It differs from what its key holds. */
+  /** Whether the log in memory has changes that are not yet written to its key. */
   isChanged = false;
-  /** When a step last named it, by `Clock.elapsed`. */
+  /** The time (`Clock.elapsed`) at which a step last used this log. */
   usedMs = 0;
-  /** The numbers of forgotten steps whose answers are still in keys of their own. */
+  /** The numbers of trimmed steps whose long replies are still stored in separate keys. */
   readonly obsolete: number[] = [];
-  /** The numbers of kept steps whose long answers have yet to be moved out. */
+  /** The numbers of saved steps whose long replies have yet to be moved to separate keys. */
   private readonly long: number[] = [];
   private floor = 0;
   private bytes = 0;
-  /** By step number, from `first` on. */
+  /** The log's entries, indexed by step number minus `first`. */
   private notes: (Note | undefined)[] = [];
   private first: number;
 
-  /** `saved`: what its key holds. */
+  /** `saved` is the value stored in the log's key, or undefined for a new log. */
   constructor(saved: string | undefined) {
     const parts = (saved !== undefined && unpackStrings(saved)) || ['0'];
     this.floor = Number(parts[0]);
@@ -60,7 +78,7 @@ export class Journal {
       this.notes[number - this.first] = Object.assign(new Note(parts[2 * i + 2]), { isKept: true });
   }
 
-  /** The step is about to run. False: its sender has given it up, or has its answer. */
+  /** Call before a step runs. Returns false if the sender has given the step up or already has its reply. */
   admits({ number, floor }: StepId): boolean {
     this.floor = Math.max(this.floor, floor);
     if (this.floor > this.first + this.notes.length + MAX_GAP) this.trim();
@@ -75,24 +93,28 @@ export class Journal {
     return number < this.first ? undefined : this.notes[number - this.first];
   }
 
-  /** undefined: it is to run. */
+  /** Returns the logged reply of the step, or undefined if the step has to run. */
   answerOf(number: number): string | undefined {
     return this.noteOf(number)?.answer;
   }
 
-  /** Whether the step would run again. No write of its connection may run until the sender has the answer. */
+  /**
+   * Whether the step ran but its reply was dropped, so that a retry would run it again. No write of its
+   * connection may run until the sender has the reply.
+   */
   isDropped(number: number): boolean {
     return this.hasRun(number) && this.answerOf(number) === undefined;
   }
 
   /**
-   * A step has run. The answer of a step that changed nothing is kept too if an earlier try might still run, or if the
-   * leader keeps no journal in memory, as that of a slot.
+   * Records the reply of a step that has run. The reply of a step that changed nothing may be dropped, unless
+   * an earlier attempt might still run, or the leader keeps no reply log in memory (as in a sharded cluster).
    */
   note({ number, after, isRetry, isOfSlot }: StepId, answer: string, wrote: boolean, mayWrite = true): void {
     const fits = answer.length <= SHORT_ANSWER || this.bytes + answer.length <= MAX_BYTES;
     const isNeeded = wrote || isOfSlot || (isRetry && mayWrite);
-    // A read behind a dropped one runs again too: otherwise it would show an older state than that one.
+    // A read that follows a dropped reply is dropped too. Otherwise it would show an older state than the
+    // earlier read does when that runs again.
     const drops = !isNeeded && (!fits || (isRetry && answer.length > LONG_ANSWER) || this.isDropped(after));
     this.notes[number - this.first] = new Note(drops ? undefined : answer, after, fits);
     if (drops) return;
@@ -100,7 +122,10 @@ export class Journal {
     if (wrote || isRetry) this.keep(number);
   }
 
-  /** Also those before it on its connection: run again, they would see what it has written. */
+  /**
+   * Marks the reply of step `last` to be saved, along with those of the earlier steps of its connection. If
+   * those ran again, they would see the writes of `last`.
+   */
   keep(last: number): void {
     for (let number = last; ; ) {
       const note = this.noteOf(number);
@@ -116,7 +141,10 @@ export class Journal {
     return this.long.length > 0;
   }
 
-  /** Hands each long answer that must be kept to `put`, once. `put` returns false if it cannot give it a key. */
+  /**
+   * Passes each long reply that must be saved to `put`, once. `put` returns false if it cannot store the
+   * reply in a separate key.
+   */
   moveLongAnswers(put: (number: number, answer: string) => boolean): void {
     while (this.long.length > 0) {
       const number = this.long.pop()!;
@@ -129,7 +157,7 @@ export class Journal {
     }
   }
 
-  /** Forgets what its sender does not wait for any more. */
+  /** Removes the replies that the sender no longer waits for. */
   trim(): void {
     const { notes, first, floor } = this;
     this.bytes = 0;
@@ -141,7 +169,7 @@ export class Journal {
     this.first = floor;
   }
 
-  /** What its key is to hold. */
+  /** Serializes the log into the value to store in its key. */
   save(): string {
     this.isChanged = false;
     const parts = [String(this.floor)];

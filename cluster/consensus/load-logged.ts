@@ -1,6 +1,9 @@
 import { type RecordEntry, type RecordStore, whenLogged } from '../../storage/records/index.js';
 
-/** Fetches the records of these entries, and waits for the log to have them. `failure` is a reason without its outcome, or null. */
+/**
+ * Loads the records of the entries, then waits until they are in the commit log. `failure` is null on
+ * success, or else an error text that does not yet say whether anything was applied.
+ */
 export function loadLogged(
   store: RecordStore,
   entries: readonly RecordEntry[],

@@ -25,30 +25,45 @@ import type { Ballot } from './ballot.js';
 
 export type KeyName = Pick<ProposalKey, 'db' | 'key'>;
 
-/** One key's new record, as a round of its slot's register proposes it. */
+/** The new record that a proposal gives to one key. */
 export interface ProposalKey {
   readonly db: number;
   readonly key: string;
   readonly record: KeyRecord;
-  /** The dot that is new in it: whoever has seen this knows that the proposal was chosen. */
+  /**
+   * `writer` and `hlc` are the dot that the proposal adds to the record. A data row that has seen this dot
+   * proves that the proposal was chosen.
+   */
   readonly writer: number;
   readonly hlc: number;
-  /** Of a large collection: the record that it was made from. Who has that needs only what has changed. */
+  /**
+   * For a large collection, the record that the new one was derived from. A replica that has this base needs
+   * only the difference.
+   */
   readonly base?: KeyRecord | undefined;
-  /** The other key of this proposal whose record `base` is: its value moves to this one. */
+  /**
+   * Set if the value moves here from another key of the proposal, as in `RENAME`. `base` is then that key's
+   * record.
+   */
   readonly source?: KeyName | undefined;
-  /** Set by the leader that made it. It is the key's entry only while it is pinned. */
+  /**
+   * The key's cache entry, set only on the leader that made the proposal. It is valid only while it is
+   * pinned.
+   */
   readonly entry?: RecordEntry;
 }
 
-/** What one round proposes: whole records of keys of one slot, accepted all or none. */
+/**
+ * The value of one Paxos round: new records for some keys of one register. They are accepted together or not
+ * at all.
+ */
 export interface Proposal {
   readonly slot: number;
   readonly ballot: Ballot;
   readonly keys: readonly ProposalKey[];
 }
 
-/** The same content, whatever ballots it was proposed under. */
+/** Whether two proposals write the same versions, regardless of their ballots. */
 export function sameProposal(a: Proposal, b: Proposal): boolean {
   if (a.keys.length !== b.keys.length) return false;
   return a.keys.every(({ db, key, writer, hlc }, i) => {
@@ -57,20 +72,23 @@ export function sameProposal(a: Proposal, b: Proposal): boolean {
   });
 }
 
-/** The entries of these keys, in their order, pinned. */
+/** Pins the cache entries of the keys and returns them in the same order. */
 export function pinKeys(store: RecordStore, keys: readonly KeyName[]): RecordEntry[] {
   return keys.map(({ db, key }) => store.pin(db, slotOf(key), key));
 }
 
-/** What a slow wire carries, bytes per ms: 10 Mbit/s. */
+/** The assumed speed of a slow network link, in bytes per ms (10 Mbit/s). */
 const SLOW_WIRE = 1250;
 
-/** For so much longer, ms, may one replica wait for a large proposal that another has got. */
+/**
+ * How long the proposal takes to cross a slow link, in ms. One replica may receive it this much later than
+ * another.
+ */
 export function travelMs({ keys }: Proposal): number {
   return keys.reduce((bytes, key) => bytes + bytesToSend(key), 0) / SLOW_WIRE;
 }
 
-/** Of one that was made from another, about. */
+/** Estimates the bytes sent for this key: the whole record, or only its growth if it has a base. */
 export function bytesToSend({ record, base }: ProposalKey): number {
   const bytes = encodedBytes(record);
   return base === undefined ? bytes : Math.max(0, bytes - encodedBytes(base));
@@ -78,17 +96,22 @@ export function bytesToSend({ record, base }: ProposalKey): number {
 
 const COUNT_BYTES = 4;
 const KEY_HEAD_BYTES = 1 + 4 + WRITER_BYTES + 8 + 4;
-/** Added to the length of a change, which stands in the place of a record. */
+/** Flag in a key's length field: the bytes that follow are a change to a base record, not a whole record. */
 const IS_CHANGE = 0x80000000;
-/** Added as well if the change builds on another key, which then comes first: u8 db, u32 length, key. */
+/**
+ * Further flag in the length field: the change applies to another key's record. That key precedes the change
+ * as u8 db, u32 length, key.
+ */
 const HAS_SOURCE = 0x40000000;
 const LENGTH = HAS_SOURCE - 1;
 
 /**
- *     u32 keys, then of each: u8 db, u32 length, key, 18 bytes writer, f64 hlc, u32 length, record
+ * Encodes a proposal as a u32 count of keys, then for each key: u8 db, u32 length, key, 18 bytes writer, f64
+ * hlc, u32 length, record.
  *
- * Records carry checksums of their own; slot and ballot stand beside the proposal, in the row's key or in the message. `withChanges`: of a record that
- * has a base only the change to it (`replication/large/collection-change.ts`). Throws `UnreadablePage`.
+ * Records carry their own checksums. The slot and ballot are stored outside, in the row's key or in the
+ * message. With `withChanges`, a record that has a base is encoded as the change to that base
+ * (`replication/large/collection-change.ts`). Throws `UnreadablePage`.
  */
 export function encodeProposal({ keys }: Proposal, writers: WriterTable, withChanges = false): Buffer {
   const changes = keys.map(({ base, record, key }) =>
@@ -98,9 +121,9 @@ export function encodeProposal({ keys }: Proposal, writers: WriterTable, withCha
 }
 
 /**
- * The proposal for a reader that may lack what it was made from: a peer, or this node after a restart. Only huge records travel as changes, and these
- * build on what the data rows have now, which a peer can fetch. Where the key holds nothing to build on, the record goes whole if it can. Throws
- * `UnreadablePage`.
+ * Encodes the proposal for a reader that may lack its base records: a peer, or this node after a restart.
+ * Only huge records are encoded as changes, and these build on the current data rows, which a peer can fetch.
+ * If the key holds nothing to build on, the record is encoded whole where possible. Throws `UnreadablePage`.
  */
 export function rebased(proposal: Proposal, store: RecordStore): { proposal: Proposal; bytes: Buffer } {
   const { writers } = store;
@@ -119,7 +142,10 @@ export function rebased(proposal: Proposal, store: RecordStore): { proposal: Pro
   return { proposal: { ...proposal, keys }, bytes: encodeKeys(keys, changes, writers) };
 }
 
-/** A proposal as it travels. One that has changes stays so until their bases are there. */
+/**
+ * A proposal in its wire form. A proposal that contains changes stays encoded until their base records are
+ * available.
+ */
 export interface EncodedProposal {
   readonly ballot: Ballot;
   readonly bytes: Buffer;
@@ -164,7 +190,10 @@ function sourceBytes({ key }: KeyName): number {
   return 5 + key.length;
 }
 
-/** The key in front of a change at `at`, whose length and flags are `length`. */
+/**
+ * Reads the source key that precedes the change at offset `at`. `length` is the length field with its flags.
+ * Returns undefined if the change has no source.
+ */
 function sourceAt(bytes: Buffer, at: number, length: number): KeyName | undefined {
   if (length < IS_CHANGE + HAS_SOURCE + 5 || at + 5 > bytes.length) return undefined;
   const end = Math.min(bytes.length, at + 5 + bytes.readUInt32BE(at + 1));
@@ -173,7 +202,10 @@ function sourceAt(bytes: Buffer, at: number, length: number): KeyName | undefine
 
 const records = new Slices();
 
-/** Visits the whole records in an encoded proposal that begins at `start`, without decoding them. A buffer is valid during its visit. */
+/**
+ * Calls `visit` with the undecoded bytes of each record in the encoded proposal at offset `start`, or with
+ * undefined for a change. Each buffer is valid only during its call.
+ */
 export function eachEncoded(
   bytes: Buffer,
   start: number,
@@ -187,13 +219,16 @@ export function eachEncoded(
   }
 }
 
-/** Makes the record of a key from a change; undefined: what it builds on is not there. */
+/** Rebuilds a key's record from a change. Returns undefined if the base record is not available. */
 export type Rebuild = (
   key: Omit<ProposalKey, 'record'>,
   change: CollectionChange,
 ) => (Partial<ProposalKey> & Pick<ProposalKey, 'record'>) | undefined;
 
-/** The keys of which it holds only a change, and the sources of these: their records have to be there when it is decoded. */
+/**
+ * Lists the keys that the encoded proposal holds only as changes, and their source keys. Their records must
+ * be loaded before it is decoded.
+ */
 export function changedKeys(bytes: Buffer): KeyName[] {
   const found: KeyName[] = [];
   for (let at = COUNT_BYTES; at + KEY_HEAD_BYTES <= bytes.length; ) {
@@ -209,7 +244,10 @@ export function changedKeys(bytes: Buffer): KeyName[] {
   return found;
 }
 
-/** undefined: it is garbled, not of this slot, or has a change that `rebuild` cannot apply. */
+/**
+ * Returns undefined if the bytes are malformed, a key belongs to another slot, or `rebuild` cannot apply a
+ * change.
+ */
 export function decodeProposal(
   bytes: Buffer,
   slot: number,
@@ -246,7 +284,8 @@ export function decodeProposal(
       keys.push({ db, key, writer, hlc, ...found });
     } else {
       const record = decodeRecord(hash, writers, bytes, head, end);
-      // Nobody would ever know what came of a dot that its own record has not.
+      // The record must contain the proposal's dot. Otherwise no replica could ever tell whether the proposal
+      // was chosen.
       if (record === CORRUPT || seenOf(record, writer) !== hlc) return undefined;
       keys.push({ db, key, record, writer, hlc });
     }

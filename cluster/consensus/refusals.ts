@@ -1,4 +1,4 @@
-// Why a leader does not run an operation.
+// The errors with which a leader refuses an operation.
 import { Effect, Failure } from '../rpc/index.js';
 
 export const TOO_LARGE = Failure.of(

@@ -26,37 +26,51 @@ import {
 } from './proposal.js';
 
 /**
- * What an acceptor says to a question: its vote, the proposals it holds, and of each key asked for its record if it is not ours. `damaged` only to
- * somebody who asks for no vote: it cannot tell of the key's record, and nobody ever will (`damaged-key-recovery.ts`). `lacks` is the reader's
- * word for a brief yes that it cannot use: a proposal in it changes a record that the reader does not have.
+ * An acceptor's reply to a prepare request: its vote, its pending proposals, and its record of each requested
+ * key where that differs from the requester's.
+ *
+ * The vote `damaged` is sent only in reply to a recovery read (`damaged-key-recovery.ts`), and means that the
+ * acceptor's record is lost for good. `lacks` is never sent: the receiver uses it for a brief yes with a
+ * proposal that changes a record which the receiver does not have.
  */
 export interface AskAnswer {
   readonly vote: Vote['vote'] | 'damaged';
   readonly promised: Ballot;
   readonly proposals: readonly Proposal[];
   readonly records: readonly ToldRecord[];
-  /** By the places of their keys: collections of which a brief answer tells only the versions. In `records` they are null. */
+  /**
+   * The dots of collections whose contents a brief reply omits, by the index of their key. Their places in
+   * `records` hold null.
+   */
   readonly dots?: ReadonlyMap<number, RecordDots>;
-  /** Proposals beside `proposals`, whose changes build on what the reader does not have. */
+  /**
+   * Further pending proposals, still encoded because the receiver lacks the base records of their changes.
+   */
   readonly changes?: readonly EncodedProposal[];
 }
 
-/** undefined: the same as ours. CORRUPT: it is damaged there, so that replica has no say in what there is of the key. */
+/**
+ * A replica's record of a requested key. Undefined means that it equals the requester's. CORRUPT means that
+ * it is damaged, so the replica does not count for that key.
+ */
 export type ToldRecord = KeyRecord | null | undefined | typeof CORRUPT;
 
-/** Their places are on the wire: frozen. */
+/** A vote is sent as its index in these lists, so their order must not change. */
 const VOTES = ['yes', 'no', 'none', 'lacks'] as const;
 const ANSWERS: readonly AskAnswer['vote'][] = ['yes', 'no', 'none', 'damaged'];
-/** What is told of a record. */
+/** Wire tags for the form in which a reply reports a record. */
 const SAME = 0;
 const OTHER = 1;
 const DAMAGED = 2;
 const DOTS = 3;
 
-/** A brief answer carries a collection of up to so many bytes. Its dots would save little, and may cost two more round trips. */
+/**
+ * A brief reply includes collections of up to this many bytes whole. Sending only their dots would save
+ * little, and may cost two more round trips.
+ */
 const SHORT_COLLECTION = 512;
 
-/** A key asked for, and the digests of what the asker has of it. */
+/** A key in a prepare request, with the two digests of the requester's record. */
 export interface AskedKey {
   readonly db: number;
   readonly key: string;
@@ -64,35 +78,42 @@ export interface AskedKey {
   readonly b: number;
 }
 
-/** A question for promises. Its sender names the keys with their records, and the receiver reads their digests. */
+/**
+ * A Paxos prepare request. The sender supplies keys with their records; the receiver gets keys with digests.
+ */
 export interface Prepare<Key = KeyHeld> {
   readonly request: number;
   readonly slot: number;
   readonly ballot: Ballot;
   readonly keys: readonly Key[];
-  /** It asks for a brief answer. The asker knows that its own proposals from this round on were chosen. */
+  /**
+   * If set, requests a brief reply. The requester knows that its own proposals from this round on were
+   * chosen, so the reply omits them.
+   */
   readonly since?: number;
 }
 
 export type PrepareMessage = Prepare<AskedKey> & { readonly epoch: number };
 
 export interface AcceptMessage extends Omit<PrepareMessage, 'keys' | 'since'> {
-  /** undefined: it has changes, and what these build on has to be looked for (`proposal-bases.ts`). */
+  /**
+   * Undefined if the proposal contains changes whose base records must be found first (`proposal-bases.ts`).
+   */
   readonly proposal: Proposal | undefined;
-  /** It as it came, valid only during the call. */
+  /** The encoded proposal as received. The buffer is valid only while the message is being handled. */
   readonly bytes: Buffer;
 }
 
-/** A key, and what one holds of it: an entry, or what an entry held when a question began. */
+/** A key with the requester's record: a cache entry, or a copy of one taken when the request began. */
 type KeyHeld = Pick<RecordEntry, 'db' | 'key' | 'record'>;
-/** What is told of a key that was asked for: an entry, or what an entry held a moment ago. */
+/** The acceptor's record of a requested key: a cache entry, or a recent copy of one. */
 type KeyTold = Pick<RecordEntry, 'record' | 'hash'>;
 
 type Differing = Buffer | KeyRecord | undefined | typeof CORRUPT;
 
 /**
- * The messages of registers, written and read. `send...` is false when the peer cannot be reached or the message is too long; `read...` is
- * undefined when it is garbled.
+ * Encodes and decodes the Paxos messages of registers. A `send...` method returns false if the peer is
+ * unreachable or the message is too long. A `read...` method returns undefined if the message is malformed.
  */
 export class RegisterWire {
   constructor(
@@ -134,8 +155,9 @@ export class RegisterWire {
   }
 
   /**
-   * The proposals held, and, with a yes, the records of these entries that differ from what was asked with, or cannot be read.
-   * A brief one does not grow with collections: it has their dots, and of proposals what they change.
+   * Replies to a prepare request with the pending proposals and, for a yes, with the records that differ from
+   * the requester's or are damaged. A brief reply does not grow with the size of collections: it carries only
+   * their dots, and proposals as changes.
    */
   sendPromise(
     peer: number,
@@ -151,10 +173,11 @@ export class RegisterWire {
       ballot: proposal.ballot,
       bytes: isBrief ? encodeProposal(proposal, store.writers, true) : rebased(proposal, store).bytes,
     });
-    // Encoding has to be over before the frame's buffer is asked for.
+    // Finish encoding before the frame's buffer is requested.
     const encoded = proposals.flatMap((proposal) => ifReadable(() => encode(proposal)) ?? []);
     const records = entries.map((entry, i) => this.differing(entry, keys[i], isBrief));
-    // A recovery takes a record that is told as damaged for one that is lost for good.
+    // If a page cannot be read, abstain. Reporting the record as damaged would make a recovery treat it as
+    // lost for good.
     if (encoded.length < proposals.length || records.includes(null))
       return this.sendPromise(peer, request, { vote: 'none', promised }, [], [], []);
     const out = this.begin(peer, Message.Promise);
@@ -168,7 +191,10 @@ export class RegisterWire {
     out.end();
   }
 
-  /** What follows the number of the request, for a question about `entries` of the slot. `rebuild`: the answer may be brief. */
+  /**
+   * Decodes the reply to a prepare request for `entries`, starting after the request number. Pass `rebuild`
+   * if the reply may be brief.
+   */
   readPromise(
     body: FrameReader,
     slot: number,
@@ -220,14 +246,17 @@ export class RegisterWire {
     out.end();
   }
 
-  /** What follows the number of the request. */
+  /** Decodes a vote, starting after the request number. */
   readVote(body: FrameReader): Vote | undefined {
     const vote = VOTES[body.u8()];
     const promised = readBallot(body);
     return body.finished && vote !== undefined && promised !== undefined ? { vote, promised } : undefined;
   }
 
-  /** With an epoch the message is a `LeaderVote`, which names a round in the same way. */
+  /**
+   * Sends `Settled`, which says that the proposal was chosen. Given an epoch, sends `LeaderVote` instead,
+   * which identifies the round in the same way.
+   */
   sendSettled(peer: number, { slot, ballot }: Proposal, epoch?: number): void {
     const out = this.begin(peer, epoch === undefined ? Message.Settled : Message.LeaderVote);
     if (out === undefined) return;
@@ -237,7 +266,7 @@ export class RegisterWire {
     out.end();
   }
 
-  /** Also reads what follows the epoch of a `LeaderVote`. */
+  /** Decodes a `Settled` message, or the part of a `LeaderVote` after its epoch. */
   readSettled(body: FrameReader): { slot: number; ballot: Ballot } | undefined {
     const slot = body.u16();
     const ballot = readBallot(body);
@@ -251,7 +280,13 @@ export class RegisterWire {
     return out;
   }
 
-  /** The entry's record, encoded, if it is another than the one with these digests; empty when there is none. Not encoded: its dots suffice. null: a page cannot be read. */
+  /**
+   * Decides how to report a record to a requester whose record has the digests `a` and `b`. Returns:
+   * - undefined if the records are equal;
+   * - the encoded record if they differ, or an empty buffer if this node has none;
+   * - the record itself if only its dots are to be sent;
+   * - CORRUPT if the record is damaged, and null if one of its pages cannot be read.
+   */
   private differing({ record, hash }: KeyTold, { a, b }: AskedKey, isBrief: boolean): Differing | null {
     const { writers } = this.store;
     if (record === undefined) return CORRUPT;
@@ -322,7 +357,10 @@ export function writeProposals(out: FrameWriter, proposals: readonly EncodedProp
   }
 }
 
-/** Reads a list of proposals. Those that build on records which this node lacks go to `changes`; without that list they are garbled. */
+/**
+ * Decodes a list of proposals. Proposals whose base records this node lacks are added to `changes` undecoded;
+ * without that list they count as malformed.
+ */
 export function readProposals(
   body: FrameReader,
   slot: number,

@@ -36,35 +36,38 @@ const CROSS_SLOT = "CROSSSLOT Keys in request don't hash to the same slot";
 
 export interface RegistersOptions extends NodeContext, LeaderContext, EndWorld, DisklessWorld {
   readonly saved: SavedRegisters;
-  /** `flush` has to be called at the end of this turn. */
+  /** Requests a call of `flush` at the end of this event-loop turn. */
   readonly plan: () => void;
-  /** The entry's record, put in this turn, has to go to the key's other replicas. */
+  /** Sends the entry's record, which was stored in this turn, to the key's other replicas. */
   readonly spread: (entry: RecordEntry) => void;
   readonly pause: WritePause;
   readonly fetchFrom: FetchFrom;
   readonly mayVote: (slot: number) => boolean;
-  /** Something that was saved of that slot cannot be read. */
+  /** Reports that a saved promise or proposal of the slot cannot be read. */
   readonly doubt: (slot: number) => void;
 }
 
 /**
- * The registers of this node's slots: what is linearizable goes through them. It leads rounds for the operations that come here; others'
- * questions and proposals get this node's votes (`voter.ts`).
+ * Runs linearizable operations through the Paxos registers of this node's slots. It leads rounds for the
+ * operations that arrive here, and votes on other leaders' requests (`voter.ts`).
  */
 export class Registers implements SerialOperations {
   readonly messages: readonly number[];
   readonly counters = { operations: 0, asks: 0, proposals: 0, orphans: 0, settledLate: 0 };
-  /** Records that the only group's operations have run on, since the start. A pipeline is begun at once, and may run for seconds. */
+  /**
+   * Total number of keys that operations have run on since the process started. It shows progress within a
+   * pipeline, which is submitted at once but may run for seconds.
+   */
   keysRun = 0;
   readonly held: PendingProposals;
   readonly acceptor: Acceptor;
-  /** What others know of keys whose records here are damaged. */
+  /** Restores this node's damaged records from the other replicas. */
   readonly recoveries: DamagedKeyRecovery;
   private readonly leaders = new Map<number, Leader>();
   private planned: Leader[] = [];
-  /** Those that time may change something for. */
+  /** The leaders that have work in progress and so need ticks. */
   private readonly active = new Set<Leader>();
-  /** Who asked or proposed under a number. */
+  /** Maps the id of each outstanding prepare request or proposal to the leader that sent it. */
   private readonly askers = new Map<number, Leader>();
   private readonly abandoned: AbandonedProposals;
   private readonly unreadable: UnreadableProposals;
@@ -102,20 +105,23 @@ export class Registers implements SerialOperations {
     this.acceptor.restore(saved, options.doubt);
   }
 
-  /** What is waited for here: operations, and proposals that are not settled. */
+  /** The number of unfinished operations and pending proposals on this node. */
   get inFlight(): number {
     let count = this.held.size;
     for (const leader of this.leaders.values()) count += leader.waiting;
     return count;
   }
 
-  /** This node leads an unsharded cluster, and its rows have all that was chosen. */
+  /** Whether this node leads an unsharded cluster and its data rows contain every chosen write. */
   get isCaughtUp(): boolean {
     const leader = this.leaders.get(ONLY_GROUP);
     return leader instanceof GroupLeader && leader.isCaughtUp;
   }
 
-  /** Takes an operation whose keys are all in one group, of which this node is a replica. Others are refused. */
+  /**
+   * Queues an operation at its group's leader. The operation is refused unless all its keys are in one group
+   * of which this node is a replica.
+   */
   begin(operation: Operation): void {
     const { topology, clock } = this.options;
     this.counters.operations++;
@@ -142,7 +148,7 @@ export class Registers implements SerialOperations {
     return this.options.names.of(db, key);
   }
 
-  /** Called by an operation of ours that runs. */
+  /** Called by the running operation to write the record of its key at `index`. */
   write(index: number, record: KeyRecord): void {
     countWork();
     this.running!.write(index, record);
@@ -152,7 +158,7 @@ export class Registers implements SerialOperations {
     return this.running?.reach(db, slot, key) ?? false;
   }
 
-  /** The end of a turn: what waits goes on. */
+  /** Lets the scheduled leaders advance. Called at the end of an event-loop turn. */
   flush(): void {
     if (this.formedMs === undefined || this.planned.length === 0) return;
     const leaders = this.planned;
@@ -172,8 +178,9 @@ export class Registers implements SerialOperations {
   }
 
   /**
-   * Where the replicas are others now, a lease means nothing any more: their majority has to promise anew. So it is where this node has missed
-   * a step: replicas that are the same may have been others in between, and have forgotten votes that a round still counts.
+   * Ends the lease of each slot whose replicas have changed, because the new majority has promised nothing.
+   * If this node skipped a ring epoch, all leases end: a replica may have left and returned meanwhile, and
+   * forgotten votes that a round still counts.
    */
   ringChanged(topology: Topology, before: Topology): void {
     this.recoveries.calls.giveUp('connection-lost', () => true);
@@ -188,12 +195,14 @@ export class Registers implements SerialOperations {
   }
 
   /**
-   * In an unsharded cluster a walk over this node's rows waits for the steps that it has accepted: their clients may have their replies. It goes on without
-   * them after `request-timeout`.
+   * Calls `run` once the proposals that this node has accepted are decided, or after `request-timeout`. Key
+   * scans in an unsharded cluster wait for this, because clients may already have the replies to those
+   * writes.
    */
   whenCurrent(run: () => void): void {
     const leader = this.leaders.get(ONLY_GROUP);
-    // A script asks, behind steps of its own batch.
+    // The caller is a script in the running batch, whose earlier steps are not proposed yet. Try again after
+    // the batch.
     if (leader instanceof GroupLeader && leader.isRunning)
       return this.options.clock.defer(() => this.whenCurrent(run));
     const last = this.held.of(ONLY_GROUP).findLast(({ open }) => open);
@@ -201,14 +210,14 @@ export class Registers implements SerialOperations {
     else this.held.readers.add(last.entries.at(-1)!, run);
   }
 
-  /** Something of that slot is remembered here. */
+  /** Whether this node holds a promise or a proposal for the slot. */
   remembers(slot: number): boolean {
     return this.acceptor.remembers(slot);
   }
 
   /**
-   * Forgets a slot of which this node is no replica any more, in memory and on the disk. What it would still know when the slot came back to it
-   * would be of a time long past. False: not yet.
+   * Deletes the Paxos state of a slot that this node no longer replicates, in memory and on disk. That state
+   * would be stale if the slot came back. Returns false if the caller must try again later.
    */
   forget(slot: number): boolean {
     this.renameWriters(slot);
@@ -221,7 +230,10 @@ export class Registers implements SerialOperations {
     this.held.forget(slot);
   }
 
-  /** This node will not learn the outcome of the slot's open proposals, so its later versions must not claim their dots. */
+  /**
+   * This node will not learn the outcome of the slot's open proposals. It takes new writer names, so that its
+   * later versions do not claim their dots.
+   */
   private renameWriters(slot: number): void {
     for (const { proposal, open } of this.held.of(slot)) if (open) this.options.names.orphaned(proposal.keys);
   }
@@ -235,7 +247,7 @@ export class Registers implements SerialOperations {
     for (const leader of this.leaders.values()) leader.peerDown(peer);
   }
 
-  /** How long the peer has owed its vote for what was chosen without it, ms. */
+  /** How long the peer's vote has been outstanding on a proposal that was chosen without it, in ms. */
   waitsFor(peer: number): number {
     const now = this.options.clock.elapsed();
     let waitsMs = 0;
@@ -262,7 +274,7 @@ export class Registers implements SerialOperations {
     const request = body.u32();
     const question =
       this.recoveries.calls.get(peer, request) ?? this.askers.get(request)?.questionOf(request);
-    // Late: nobody is interested any more.
+    // The reply is late: its request has already ended.
     if (question === undefined) return body.ok;
     const answer = this.wire.readPromise(body, question.slot, question.entries, question.rebuild);
     if (answer === undefined) return false;
@@ -271,7 +283,10 @@ export class Registers implements SerialOperations {
     return true;
   }
 
-  /** Nothing that is too far ahead of this node's clock is taken in. */
+  /**
+   * Returns false if any record has a timestamp too far ahead of this node's clock. Such records must not be
+   * stored.
+   */
   private admits(proposals: readonly Proposal[], records: readonly ToldRecord[]): boolean {
     const { hlc, clock, log } = this.options;
     const now = clock.now();
@@ -309,7 +324,10 @@ export class Registers implements SerialOperations {
     return this.options.topology().unsharded;
   }
 
-  /** The mode is about to change: no proposal may be pending then. */
+  /**
+   * Whether the cluster is about to switch between sharded and unsharded. No proposal may be pending at the
+   * switch, so this node does not vote.
+   */
   private get isClosed(): boolean {
     const { regrouping, phase } = this.options.topology().ring;
     return regrouping === true && phase === 'sealed';
@@ -328,13 +346,16 @@ export class Registers implements SerialOperations {
     this.leaders.get(proposal.slot)?.resolved(proposal, chosen);
   }
 
-  /** A sloppy cluster goes on reading and writing where too few replicas are left to settle anything. */
+  /**
+   * Whether readers should stop waiting for the slot's proposals. A sloppy cluster keeps serving when too few
+   * replicas are up to decide them.
+   */
   private isHopeless(slot: number): boolean {
     const topology = this.options.topology();
     return topology.sloppy && topology.liveReplicas(slot) < topology.majorityOf(slot);
   }
 
-  /** Whoever led the round is gone, or slow: this node leads one itself, when it is its turn. */
+  /** Starts a round in each slot that has a pending proposal whose leader is gone or slow. */
   private settleOld(now: number): void {
     for (const slot of this.abandoned.slots(now)) {
       this.held.lookAgain(slot);
@@ -398,12 +419,13 @@ export class Registers implements SerialOperations {
 
   private spread(proposal: Proposal): void {
     const { store, spread } = this.options;
-    // What this node's disk has yet to take of it follows when it does.
+    // Records that this node's disk has not stored yet are sent once it has stored them.
     this.held.chosen(proposal, true);
     const entries = pinKeys(store, proposal.keys);
     loadAll(store, entries, () => {
       for (const entry of entries) {
-        // It is long on the disk, perhaps, and travels with what is put.
+        // The record may be on disk already. Put it again, because replication sends only what is put in this
+        // turn.
         if (entry.record != null) {
           store.put(entry, entry.record);
           spread(entry);
@@ -413,7 +435,10 @@ export class Registers implements SerialOperations {
     });
   }
 
-  /** A replica with a full queue is left out of a round, unless the majority needs it. Then the round waits for it. */
+  /**
+   * Whether to send to the peer. A replica with a full send queue is left out of a round, unless the majority
+   * needs it.
+   */
   private hasRoom(peer: number, slot: number): boolean {
     const { transport, topology } = this.options;
     if (!transport.isFull(peer)) return true;
@@ -431,8 +456,8 @@ export class Registers implements SerialOperations {
 
   private end(task: Task, failure: Failure | null): void {
     const { request, needed } = task.operation;
-    // A refusal would not tell the sender what came of an earlier try, but another leader may. None would take a step
-    // that is too large, or one whose level cannot be reached.
+    // A refusal would not tell the sender whether an earlier attempt was applied, so let it ask another
+    // leader. That is pointless if the step is too large, or if too few replicas are up for its level.
     const isOpen = failure !== null && failure !== TOO_LARGE && request.step?.id.isRetry;
     if (isOpen && needed <= this.options.topology().liveReplicas(ONLY_GROUP))
       this.world.move(task, failure, IN_DOUBT);

@@ -3,8 +3,9 @@ import { hlcIn } from '../versions/index.js';
 import type { ProposalKey } from './proposal.js';
 
 /**
- * Whether `context` knows of a serial version that `causalContext` does not. One that was flushed tells nothing: the others have forgotten it, and may well
- * have gone on without it, while it is still in the contexts of who was written to before they heard of the flush.
+ * Whether `context` contains a serial version (one written through Paxos) that `causalContext` has not seen.
+ * Flushed versions are ignored: most replicas have forgotten them, but they linger in records that were
+ * written before their replica heard of the flush.
  */
 export function knowsMoreSerial(
   context: readonly number[],
@@ -21,22 +22,23 @@ export function knowsMoreSerial(
   return false;
 }
 
-/** Single keys that have names of their own at most: beyond it all get a new common one. */
+/** The most keys that may have their own writer name. Beyond that, all keys switch to a new common name. */
 const MAX_OWN_NAMES = 10_000;
 
 /**
- * The names for this node's serial versions. A version claims to have seen all earlier ones of its writer, so all that were made of a key under
- * one name must have been chosen: when a proposal turns out to be an orphan, its names have been used for the last time for its keys. Others go
- * on under the common name: each that a key was ever written under stays in its context.
+ * Chooses the writer name for the versions that this node writes through Paxos. A version claims to have seen
+ * all earlier versions of its writer, so all versions of a key under one name must have been chosen. When a
+ * proposal turns out to be an orphan, its keys therefore get new names. Other keys keep the common name,
+ * because every name that a key was written under stays in its context.
  *
- * The common name is one of this start of the node: what was an orphan before it is not known any more.
+ * The common name is new at each start, because the node does not remember earlier orphans.
  */
 export class SerialNames {
   private readonly own = new Map<string, number>();
 
   constructor(
     private common: number,
-    /** A serial writer nobody has ever been. */
+    /** Returns a serial writer name that has never been used. */
     private readonly fresh: () => number,
   ) {}
 
@@ -45,7 +47,9 @@ export class SerialNames {
     return this.own.get(`${db} ${key}`) ?? this.common;
   }
 
-  /** These versions were not chosen, or are not known to have been kept. */
+  /**
+   * Gives new writer names to the keys of these versions, which were not chosen or may not have been stored.
+   */
   orphaned(versions: readonly Pick<ProposalKey, 'db' | 'key' | 'writer'>[]): void {
     for (const { db, key, writer } of versions) {
       if (this.of(db, key) !== writer) continue;
@@ -54,7 +58,7 @@ export class SerialNames {
     }
   }
 
-  /** None of the names so far is used again. */
+  /** Switches all keys to a new common writer name. */
   renew(): void {
     this.own.clear();
     this.common = this.fresh();

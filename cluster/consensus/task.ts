@@ -4,40 +4,45 @@ import { Effect, Failure, NOT_JOINT } from '../rpc/index.js';
 import { stateOf } from '../versions/index.js';
 import { NOT_KEPT } from './journal.js';
 
-/** An operation on its way through a register. */
+/** An operation that is queued or running at a register's leader. */
 export class Task {
-  /** It is known not to write. */
+  /** Whether the operation is known not to write. */
   readsOnly: boolean;
-  /** A majority has confirmed the lease since it came. */
+  /** Whether a majority has confirmed the leader's lease since the task arrived. */
   confirmed = false;
-  /** A round went without it, since no majority had confirmed what it has read: it is asked for next, whoever else writes. */
+  /**
+   * Set when a round left this task out because no majority had confirmed its reads. The next prepare request
+   * then asks for its keys, even if writes are waiting.
+   */
   passedOver = false;
-  /** All it was told is what its round decides. */
+  /**
+   * Whether the task's reply depends only on its round, and so can be sent as soon as the round is chosen.
+   */
   decided = false;
-  /** It waits in its place for something that its last run lacked. */
+  /** Whether the task keeps its place in the queue while something that its last run lacked is fetched. */
   isHeld?: boolean;
-  /** How long its sender was last waited for: see `SenderCheck`. */
+  /** How many ticks the leader last waited for this task's sender to respond (see `SenderCheck`). */
   patienceTicks?: number;
-  /** The answer that its journal has for it. */
+  /** The reply of an earlier attempt, found in the reply log. If set, the task does not run again. */
   replay?: string | undefined;
-  /** Its journal refers to an answer in another key, which its next batch needs. */
+  /** Whether the task's logged reply is stored in a separate key, which its next batch must fetch. */
   needsAnswer?: boolean;
 
   constructor(
     readonly operation: Operation,
-    /** Of its places, in their order, pinned. */
+    /** The pinned cache entries of the operation's keys, in the order of `operation.places`. */
     readonly entries: RecordEntry[],
-    /** When it came, by `Clock.elapsed`. */
+    /** The time (`Clock.elapsed`) at which the task arrived. */
     readonly sinceMs: number,
   ) {
     this.readsOnly = !operation.isWrite;
   }
 }
 
-/** Operations of one round at most. */
+/** The most operations in one round. */
 const MAX_BATCH = 1024;
 
-/** Keys of theirs that are enough. */
+/** A round takes no further operations once it has this many keys. */
 const MAX_KEYS = 10_000;
 
 const LOST = 'NOQUORUM it is not known in time whether the round of the register was completed';
@@ -52,24 +57,30 @@ export function notApplied(reason: string, { isWrite }: Operation): Failure {
   return Failure.of(reason, isWrite ? Effect.NotApplied : Effect.Untouched);
 }
 
-/** Pins the keys that its last run has found itself lacking. */
+/** Pins the keys that the operation added during its last run. */
 export function pinAdded({ operation, entries }: Task, store: RecordStore): void {
   for (const { db, slot, key } of operation.places.slice(entries.length))
     entries.push(store.pin(db, slot, key));
 }
 
-/** Its sender can send it again, and learns from its journal what came of it. */
+/** Whether the task is a step, which its sender can retry to learn the outcome from the reply log. */
 export function isStep({ operation }: Task): boolean {
   return operation.request.step !== undefined;
 }
 
-/** In a sharded cluster: a step that may have others before or behind it, or an earlier try. Lone first tries run like any other operation. */
+/**
+ * Whether a step in a sharded cluster needs ordering, because it is a retry or its connection may have other
+ * steps in flight. A lone first attempt runs like any other operation.
+ */
 export function isInOrder({ operation }: Task): boolean {
   const id = operation.request.step?.id;
   return id !== undefined && (id.isRetry || id.isLone !== true);
 }
 
-/** Whether it is a read that needs no journal: see `DisklessRead`. */
+/**
+ * Whether the operation is a read that is no retry and follows no other step. Such a read needs no reply log
+ * (see `DisklessRead`).
+ */
 export function isLoneRead(operation: Operation): boolean {
   const id = operation.request.step?.id;
   return isRead(operation) && (id === undefined || (id.after === 0 && !id.isRetry));
@@ -79,22 +90,25 @@ export function isRead({ isWrite, request }: Operation): boolean {
   return !isWrite || request.repeatable === 'reads';
 }
 
-/** A joint request that can go on as a plain one: no earlier try of it may have been applied. */
+/**
+ * Whether the task is a joint (multi-key) request that can fall back to a plain one, because no earlier
+ * attempt can have been applied.
+ */
 export function hasOtherWay({ operation: { request } }: Task): boolean {
   return request.isJoint === true && request.step?.id.isRetry !== true;
 }
 
-/** For one whose turn has not come. */
+/** The error for a task that timed out before it was proposed. */
 export function tooLate({ operation }: Task): Failure {
   return notApplied(LOST, operation);
 }
 
-/** For one of a round that was proposed. */
+/** The error for a task that was proposed, but whose outcome is unknown. */
 export function inDoubt({ operation }: Task): Failure {
   return Failure.of(LOST, operation.isWrite ? Effect.InDoubt : Effect.NothingRead);
 }
 
-/** Those of the list whose turn it is: no more than one question should ask for. */
+/** Returns as many tasks from the front of the list as fit into one round. */
 export function firstOf(tasks: readonly Task[]): Task[] {
   let keys = 0;
   let count = 0;
@@ -102,14 +116,17 @@ export function firstOf(tasks: readonly Task[]): Task[] {
   return tasks.slice(0, count);
 }
 
-/** Each once. */
+/** Returns the cache entries of all the tasks, without duplicates. */
 export function entriesOf(tasks: readonly Task[]): RecordEntry[] {
   const all = new Set<RecordEntry>();
   for (const { entries } of tasks) for (const entry of entries) all.add(entry);
   return [...all];
 }
 
-/** Those that need any of these entries that could not be read. If none does, proposals that come before them all do. */
+/**
+ * Returns the tasks that need an entry whose record could not be loaded. If there is no such task, an
+ * inherited proposal needs the entry and blocks them all, so all are returned.
+ */
 export function hindered(tasks: readonly Task[], entries: readonly RecordEntry[]): readonly Task[] {
   const some = needing(tasks, new Set(entries.filter(({ record }) => record === undefined)));
   return some.length > 0 ? some : tasks;
@@ -123,7 +140,7 @@ export function isLate({ operation }: Task, cutoff: number): boolean {
   return operation.deadline <= cutoff;
 }
 
-/** Moves the tasks that are meant out of the list. */
+/** Removes the matching tasks from the list and returns them. */
 export function takeFrom(tasks: Task[], isMeant: (task: Task) => boolean): Task[] {
   const taken = tasks.filter(isMeant);
   let kept = 0;
@@ -134,27 +151,32 @@ export function takeFrom(tasks: Task[], isMeant: (task: Task) => boolean): Task[
 
 export interface EndWorld {
   readonly store: RecordStore;
-  /** The operation was chosen, and ends when as many replicas as it needs have these entries' records. */
+  /** Ends a chosen operation once as many replicas as its level requires have the entries' records. */
   readonly confirm: (operation: Operation, entries: readonly RecordEntry[]) => void;
 }
 
-/** What was only read is told once it is in this node's own log; what a round has decided is in the logs of a majority. */
+/**
+ * Ends the task and replies to its client. A result decided by a round is already on a majority's disks. A
+ * result that was only read is sent once those records are in this node's commit log.
+ */
 export function endTask({ store, confirm }: EndWorld, task: Task, failure: Failure | null): void {
   const { operation, entries, decided, replay } = task;
   const needsMore = failure === null && replay === undefined && operation.wrote && operation.needed > 0;
   if (needsMore) confirm(operation, entries);
   for (const entry of entries) store.unpin(entry);
   if (needsMore) return;
-  // Only its sender may run it in another way: after this node's death it would send it again.
+  // Only the sender may fall back to a plain write. If this node did so and then died, the sender would send
+  // the step again.
   if (failure !== null && operation.isWrite && hasOtherWay(task) && failure.isNotApplied)
     return operation.move(failure, NOT_JOINT);
-  // The journal does not say how many replicas have what an earlier try wrote.
+  // The reply log does not record how many replicas have the earlier attempt's write, so a level above a
+  // majority cannot be confirmed.
   if (failure === null && replay !== undefined && operation.isWrite && operation.needed > 0)
     return operation.end(NOT_ON_ALL);
   if (failure === null && replay !== undefined)
     return replay === NOT_KEPT ? operation.end(Failure.of(REPLY_LOST)) : operation.replay(replay);
   if (failure !== null || decided || operation.wrote) return operation.end(failure);
-  // It was read under a lease, and forgotten since: a group commit has failed.
+  // A failed group commit has dropped a record that the task read under the lease.
   if (entries.some((entry) => stateOf(entry).lease === 0)) return operation.end(Failure.of(UNWRITTEN));
   if (entries.every(({ dirtySeq }) => dirtySeq <= store.committedSeq)) return operation.end(null);
   whenLogged(store, entries, (error) =>

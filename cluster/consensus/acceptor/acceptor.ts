@@ -13,12 +13,15 @@ import {
   type SavedRegisters,
 } from './register-rows.js';
 
-/** Proposals of one slot whose outcome is not known, at most: beyond it this node accepts no more of that slot. */
+/** The most pending proposals in one slot. At this limit the node accepts no new ones for the slot. */
 const MAX_PROPOSALS = 64;
 
 /**
- * `yes`: done, and on the disk. `no`: this node has promised `promised`, which is higher. `none`: it has no vote, or its disk failed: as if
- * it had not answered. `lacks`: it has not what the proposal builds on, and needs all of it.
+ * An acceptor's reply:
+ * - `yes`: promised or accepted, and synced to disk.
+ * - `no`: it has promised the higher ballot `promised`.
+ * - `none`: it may not vote, or its disk failed. This counts as no reply.
+ * - `lacks`: it does not have the proposal's base records, and needs the whole proposal.
  */
 export interface Vote {
   readonly vote: 'yes' | 'no' | 'none' | 'lacks';
@@ -27,32 +30,35 @@ export interface Vote {
 
 class Promised {
   ballot = NO_BALLOT;
-  /** What of it the disk has. */
+  /** The highest promised ballot that is synced to disk. */
   safe = NO_BALLOT;
-  /** What was accepted last, by this process. */
+  /** The last ballot that this process has accepted. */
   accepted = NO_BALLOT;
-  /** The disk has that, and its proposal. */
+  /** Whether the vote for `accepted` and its proposal are on disk. */
   kept = false;
-  /** Who waits for that to be on the disk; null: it is there, or could not be written. */
+  /**
+   * Callbacks that wait for the vote on `accepted` to reach the disk. Null once that write has succeeded or
+   * failed.
+   */
   waiting: ((vote: Vote) => void)[] | null = null;
 }
 
 /**
- * One node's votes: an acceptor (Lamport 1998) for the register of each slot it is a replica of.
+ * This node's Paxos acceptor (Lamport 1998) for every slot that it replicates.
  *
- * Promises: a yes is on the disk, synced, before it is said; nothing is accepted below a promise; who accepts a ballot has promised the next
- * one of the same proposer.
+ * Guarantees: a yes is synced to disk before it is sent. No ballot below a promise is accepted. Accepting a
+ * ballot also promises the same proposer's next ballot.
  */
 export class Acceptor {
   private readonly promises = new Map<number, Promised>();
-  /** Slots with proposals on the disk that are still being read. */
+  /** Slots whose saved proposals are still being loaded after a start. */
   private readonly restoring = new Set<number>();
   readonly bases: ProposalBases;
 
   constructor(
     private readonly store: RecordStore,
     readonly held: PendingProposals,
-    /** Whether this node knows all that it ever promised and accepted in a slot. */
+    /** Whether this node still has every promise and vote that it ever gave in the slot. */
     private readonly remembersAll: (slot: number) => boolean,
     fetchFrom: FetchFrom,
   ) {
@@ -63,7 +69,10 @@ export class Acceptor {
     return !this.restoring.has(slot) && this.remembersAll(slot);
   }
 
-  /** Takes over what the disk remembers. `doubt` is told of slots with proposals that cannot be read. */
+  /**
+   * Loads the promises and proposals saved on disk. Calls `doubt` for each slot with a proposal that cannot
+   * be read.
+   */
   restore({ promises, proposals }: SavedRegisters, doubt: (slot: number) => void = () => {}): void {
     for (const [slot, ballot] of promises) Object.assign(this.promiseOf(slot), { ballot, safe: ballot });
     const changes: SavedProposal[] = [];
@@ -77,13 +86,16 @@ export class Acceptor {
     if (changes.length > 0) this.restoreChanges(changes, doubt);
   }
 
-  /** What builds on records that have yet to be read. Meanwhile this node neither votes in these slots nor tells of these keys. */
+  /**
+   * Restores proposals that were saved as changes, whose base records must be loaded first. Meanwhile this
+   * node neither votes in their slots nor serves their keys.
+   */
   private restoreChanges(changes: SavedProposal[], doubt: (slot: number) => void): void {
     const { held, store, bases } = this;
     const entries = changes.flatMap(({ bytes }) => pinKeys(store, changedKeys(bytes)));
     for (const { slot } of changes) this.restoring.add(slot);
     held.holdBack(entries);
-    // One may build on another: in the order of their ballots.
+    // One proposal may build on another, so restore them in ballot order.
     changes.sort((a, b) => compareBallots(a.ballot, b.ballot));
     const next = (): void => {
       const saved = changes.shift();
@@ -116,7 +128,7 @@ export class Acceptor {
     this.persist(slot, promised, done);
   }
 
-  /** `encoded`: the proposal as it came, or goes to the others. */
+  /** Votes on a proposal. `encoded` is the proposal in its wire form. */
   accept(proposal: Proposal, encoded: Buffer, done: (vote: Vote) => void): void {
     const { slot, ballot } = proposal;
     if (!this.mayVote(slot)) return done(NO_VOTE);
@@ -135,13 +147,14 @@ export class Acceptor {
     const waiting = [done];
     promised.waiting = waiting;
     const isFirstVote = !this.held.mayHaveVoted(proposal);
-    // The row first: the proposal may be put away, and its row be deleted, before `hold` returns.
+    // Write the row first, because `hold` may decide the proposal and delete its row before it returns.
     const value = checked(row.bytes);
     this.store.putSynced(proposalRow(proposal), value);
     const held = this.held.hold(row.proposal, isSafe ? hasChanges : changedKeys(row.bytes).length > 0, value);
     this.persist(slot, promised, (kept) =>
       this.held.whenLooked(held, () => {
-        // Thrown away it is no vote: our records may know of what its proposer knows to be flushed.
+        // Do not vote yes on a proposal that was dropped as an orphan. The verdict may rest on versions that
+        // the proposer knows to be flushed.
         const vote = held.orphan ? NO_VOTE : kept;
         if (promised.waiting === waiting) {
           if (isFirstVote && kept === NO_VOTE) held.refused ??= 'vote';
@@ -160,15 +173,16 @@ export class Acceptor {
       this.acceptAgain(promised, done);
   }
 
-  /** A proposal that has come twice has one answer: when it is on the disk. */
+  /** Answers a repeated proposal with the same vote as the first time, once that vote is on disk. */
   private acceptAgain({ accepted, kept, waiting }: Promised, done: (vote: Vote) => void): void {
     if (waiting !== null) waiting.push(done);
     else done(kept ? { vote: 'yes', promised: nextBallot(accepted) } : NO_VOTE);
   }
 
   /**
-   * Nothing below this is promised or accepted any more, and the proposals are kept: another acceptor's memory in place of one that was lost.
-   * Returns the number of the group commit that carries it. May be repeated, if that fails. Throws `UnreadablePage`.
+   * Stores another acceptor's promise and proposals in place of state that this node has lost. Lower ballots
+   * are refused from then on. Returns the sequence number of the group commit that writes them; if that
+   * fails, the call can be repeated. Throws `UnreadablePage`.
    */
   adopt(slot: number, ballot: Ballot, proposals: readonly Proposal[]): number {
     const promised = this.promiseOf(slot);
@@ -181,12 +195,15 @@ export class Acceptor {
     return this.store.putSynced(promiseRow(slot), promiseValue(promised.ballot));
   }
 
-  /** Something of that slot is remembered. */
+  /** Whether this node holds a promise or a proposal for the slot. */
   remembers(slot: number): boolean {
     return this.promises.has(slot) || this.held.of(slot).length > 0;
   }
 
-  /** This node is no replica of the slot any more: its promise is void. False: not yet, its last vote is still on its way to the disk. */
+  /**
+   * Deletes the promise and proposals of a slot that this node no longer replicates. Returns false if writes
+   * for the slot are still in flight, and the caller must try again.
+   */
   forget(slot: number): boolean {
     if (this.promises.get(slot)?.waiting != null || !this.held.forget(slot)) return false;
     this.promises.delete(slot);

@@ -1,17 +1,22 @@
 import { PIECES } from '../../../storage/records/index.js';
 import { SLOTS } from '../../../storage/values/index.js';
 
-/** Messages of one leader that may wait. This node gives no vote to further ones, and catches up by other ways. */
+/**
+ * The most queued messages from one leader. Further ones get no vote, and this node catches up by other
+ * means.
+ */
 const MAX_WAITING = 192;
 
-/** Deals with a message, and calls `done` when the next one may follow; perhaps before it returns. */
+/** Handles a message and calls `done`, possibly synchronously, when the next message may be handled. */
 type Handle = (done: () => void) => void;
 
 /**
- * Keeps the messages of each leader in their order. A proposal of changes may have to wait for the records that it builds on. If the news that it
- * was chosen overtook it, it would stay undecided here, and the next proposal would find no base. Other leaders never wait for this one.
+ * Handles each leader's messages in order. A proposal that contains changes may have to wait for its base
+ * records. If the notice that it was chosen overtook it, it would stay undecided here, and the next proposal
+ * would find no base. Different leaders never wait for each other.
  *
- * Behind a message that has read many pages the next one waits for another turn: a replica that works off a backlog would otherwise fall silent.
+ * After a message that read many pages, the next one waits for another event-loop turn. Otherwise a replica
+ * that works off a backlog would stop responding.
  */
 export class LeaderMessages {
   private readonly waiting = new Map<number, Handle[]>();
@@ -21,12 +26,12 @@ export class LeaderMessages {
     private readonly defer: (run: () => void) => void,
   ) {}
 
-  /** Whether a message that comes now has to wait. */
+  /** Whether a new message from this leader has to wait for earlier ones. */
   isBusy(peer: number, slot: number): boolean {
     return this.waiting.has(peer * SLOTS + slot);
   }
 
-  /** False: too many wait already, and this one is dropped. */
+  /** Queues a message. Returns false, and drops the message, if the queue is full. */
   add(peer: number, slot: number, handle: Handle): boolean {
     const id = peer * SLOTS + slot;
     const waiting = this.waiting.get(id);

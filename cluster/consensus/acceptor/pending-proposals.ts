@@ -26,34 +26,35 @@ import { proposalRow } from './register-rows.js';
 import { WaitingReaders } from './waiting-readers.js';
 
 /**
- * The proposals this node has accepted and not yet put away. Whether one was chosen is told by what data rows hold, since only chosen versions
- * and plain writes get there:
+ * Holds the proposals that this node has accepted until their outcome is known and stored. Data rows contain
+ * only chosen versions and plain writes, so they reveal the outcome:
+ * - If a record of one of its keys has seen its dot, the proposal was chosen. All of it is merged into the
+ *   data rows.
+ * - If a record has a serial version that the proposal has not seen, and has not seen the proposal, the
+ *   proposal is an orphan. Had it been chosen, every later proposer would have built on it; and it had itself
+ *   seen all that was chosen before.
+ * - Otherwise the outcome is unknown, and a leader must propose it again (`leader.ts`).
  *
- * - one of its keys has a record that has seen its dot: it was chosen, and all of it goes into the data rows;
- * - one of its keys has a record with a serial version that the proposal has not seen and that has not seen the proposal: it is an orphan. Had it been
- *   chosen, whoever proposed later would have built upon it; and it had seen all that was chosen before;
- * - neither: nobody knows, and somebody has to propose it again (`leader.ts`).
- *
- * Promise: what was chosen is on this node's disk in a data row before its proposal's row is gone.
+ * Guarantee: a chosen proposal's records are in data rows on disk before the proposal's own row is deleted.
  */
 export class PendingProposals {
-  /** Proposals that were taken in since the start. */
+  /** The number of proposals added since the process started. */
   taken = 0;
   private readonly bySlot = new Map<number, readonly Pending[]>();
   readonly readers: WaitingReaders;
-  /** Entries with proposals that are still being read from the disk. */
+  /** Entries whose saved proposals are still being loaded from disk. */
   private readonly heldBack = new Set<RecordEntry>();
-  /** Rows that could not be deleted, and what was kept in them. */
+  /** Proposals whose rows could not be deleted from disk. `tidy` tries again. */
   private undeleted: { readonly proposal: Proposal; readonly held: Pending }[] = [];
 
   constructor(
     private readonly store: RecordStore,
     private readonly elapsedMs: () => number,
-    /** Is told that a proposal was chosen, or never will be. */
+    /** Called when a proposal turns out to be chosen, or to be an orphan. */
     private readonly resolved: (proposal: Proposal, chosen: boolean) => void,
-    /** The entry's record, just put, has to go to the key's other replicas. */
+    /** Sends the entry's record, which was just stored, to the key's other replicas. */
     private readonly replicate: (entry: RecordEntry) => void,
-    /** See `WaitingReaders`. */
+    /** Whether readers should stop waiting because the slot's proposals cannot be decided at present. */
     isHopeless: (slot: number) => boolean,
   ) {
     const known = (entry: RecordEntry): readonly Pending[] | undefined =>
@@ -61,19 +62,19 @@ export class PendingProposals {
     this.readers = new WaitingReaders(store, elapsedMs, known, isHopeless);
   }
 
-  /** All proposals of this slot, also those whose outcome is known and not yet safe on the disk. */
+  /** Returns the slot's proposals, including decided ones whose records are not yet safe on disk. */
   of(slot: number): readonly Pending[] {
     return this.bySlot.get(slot) ?? NONE;
   }
 
-  /** Proposals and readers waiting for them. */
+  /** The number of pending proposals plus the number of readers that wait for them. */
   get size(): number {
     let size = this.readers.size;
     for (const held of this.bySlot.values()) size += held.length;
     return size;
   }
 
-  /** Some proposal is neither in the records nor dropped. */
+  /** Whether any proposal is still neither merged into the records nor dropped. */
   get isAnyOpen(): boolean {
     for (const list of this.bySlot.values()) if (list.some(isOpen)) return true;
     return false;
@@ -83,7 +84,7 @@ export class PendingProposals {
     for (const list of this.bySlot.values()) for (const held of list) visit(held);
   }
 
-  /** Whether the proposal, accepted under this very ballot, is among them. */
+  /** Whether a proposal with this slot and exactly this ballot is held. */
   has(proposal: Proposal): boolean {
     return this.under(proposal) !== undefined;
   }
@@ -92,18 +93,21 @@ export class PendingProposals {
     return this.of(slot).find(({ proposal }) => compareBallots(proposal.ballot, ballot) === 0);
   }
 
-  /** Whether the content of the proposal is held, under whatever ballot, and its outcome not known. */
+  /** Whether an undecided proposal with the same content is held, under any ballot. */
   knows(proposal: Proposal): boolean {
     return this.openWith(proposal) !== undefined;
   }
 
-  /** Whether this node may have voted for the content of the proposal, under whatever ballot. */
+  /** Whether this node may have voted for a proposal with the same content, under any ballot. */
   mayHaveVoted(proposal: Proposal): boolean {
     const same = this.openWith(proposal);
     return same !== undefined && same.refused !== 'vote';
   }
 
-  /** Keeps what was accepted. Of the same content only the latest ballot counts: another replica's memory, or an old row, may tell of one before. */
+  /**
+   * Adds an accepted proposal. If the same content is held already, only the higher ballot is kept: another
+   * replica, or an old row on disk, may supply a lower one.
+   */
   hold(proposal: Proposal, isChange = false, row?: Buffer): Pending {
     const same = this.openWith(proposal);
     if (same === undefined) return this.holdNew(proposal, isChange, row);
@@ -116,9 +120,12 @@ export class PendingProposals {
     return same;
   }
 
-  /** Runs once its keys' records were read, if they can be, and it was judged by them; perhaps before it returns. */
+  /**
+   * Calls `run`, possibly synchronously, once the proposal's records have been loaded (where possible) and
+   * checked for its outcome.
+   */
   whenLooked({ open, entries }: Pending, run: () => void): void {
-    // What was put away is not pinned any more.
+    // The entries of a decided proposal may no longer be pinned, so do not load them.
     if (open) loadAll(this.store, entries, run);
     else run();
   }
@@ -153,7 +160,7 @@ export class PendingProposals {
     return large.map(({ record }) => this.store.bodies.hold(record));
   }
 
-  /** Nothing is told of these entries before `letGo`. */
+  /** Makes reads of these entries wait until `letGo` is called. */
   holdBack(entries: readonly RecordEntry[]): void {
     for (const entry of entries) {
       this.heldBack.add(entry);
@@ -167,8 +174,8 @@ export class PendingProposals {
   }
 
   /**
-   * This node is no replica of the slot any more: what becomes of its proposals is others' to find out. False: some are being put away, and will be
-   * gone soon.
+   * Discards the undecided proposals of a slot that this node no longer replicates; the other replicas will
+   * decide them. Returns false if some chosen proposals are still being written to disk.
    */
   forget(slot: number): boolean {
     for (const held of this.of(slot)) {
@@ -180,38 +187,48 @@ export class PendingProposals {
     return this.of(slot).length === 0;
   }
 
-  /** The proposal that was accepted here under this ballot was chosen, as its leader says. With `spreads` its records are to go to the other replicas. */
+  /**
+   * Marks the proposal accepted under this ballot as chosen. If `spreads` is set, this node also sends its
+   * records to the other replicas.
+   */
   chosen(round: Pick<Proposal, 'slot' | 'ballot'>, spreads: boolean): void {
     const held = this.under(round);
     if (held === undefined) return;
-    // Also where the data rows have it already: should the disk not take them, it is settled once more.
+    // Set this even if the proposal is merged already: if the disk refuses the data rows, it is merged again.
     held.spreads ||= spreads;
     if (!held.open) return;
     held.chosen = true;
     this.check(held);
   }
 
-  /** A record has changed: what its proposals wait for may be known. */
+  /** Called when the entry's record has changed, which may decide the key's pending proposals. */
   changed(entry: RecordEntry): void {
     for (const held of proposalsOf(entry)) {
       if (held.open && this.mayDecide(held, entry)) this.check(held);
-      // The disk is about to lose what its row builds on.
+      // The proposal's row holds a change whose base record is about to be overwritten on disk, so rewrite
+      // the row.
       if (held.open && held.isChange && !this.keepsBase(held, entry)) this.writeWhole(held);
     }
   }
 
-  /** A check looks at all keys of the proposal. One for each changed key would take quadratic time. */
+  /**
+   * Whether this entry's new record might decide the proposal. This avoids a full check for each changed key,
+   * which would take quadratic time.
+   */
   private mayDecide(held: Pending, entry: RecordEntry): boolean {
     if (held.lacking !== -1) return held.entries[held.lacking].record !== undefined;
     return held.chosen || this.judge([keyOf(held, entry)], [entry]) !== 'unknown';
   }
 
-  /** What the proposals that this node holds have made of the key. */
+  /** Returns the records that this node's pending proposals would give the key. */
   recordsOf(entry: RecordEntry): KeyRecord[] {
     return proposalsOf(entry).map((held) => keyOf(held, entry).record);
   }
 
-  /** Whether a chosen proposal is about to make this the entry's record. Its row stays on the disk until the data row has it. */
+  /**
+   * Whether a chosen proposal is about to make `record` the entry's record. The proposal's row stays on disk
+   * until the data row is written.
+   */
   isComing(entry: RecordEntry, record: KeyRecord): boolean {
     if (entry.record === undefined || !contextDominates(record.context, entry.record?.context ?? NO_CONTEXT))
       return false;
@@ -220,7 +237,9 @@ export class PendingProposals {
     );
   }
 
-  /** Whether its changes that build on the entry can still be read from the disk, now that the entry has another record. */
+  /**
+   * Whether the proposal's saved changes can still be rebuilt from disk after the entry's record has changed.
+   */
   private keepsBase(held: Pending, entry: RecordEntry): boolean {
     const own = keyOf(held, entry);
     const record = entry.record ?? null;
@@ -233,14 +252,18 @@ export class PendingProposals {
   private writeWhole(held: Pending): void {
     const { proposal } = held;
     const row = ifReadable(() => rebased(proposal, this.store));
-    // The next start would find a row that it cannot read, and recover its votes from the others.
+    // If a page is unreadable, keep the old row. The next start will fail to rebuild it, and will recover its
+    // votes from the other replicas.
     if (row === undefined) return;
     held.proposal = row.proposal;
     held.isChange = changedKeys(row.bytes).length > 0;
     this.store.putRow(proposalRow(proposal), checked(row.bytes));
   }
 
-  /** What its proposals wait for may be known. A full disk is offered their records again only if operations wait. */
+  /**
+   * Checks the slot's undecided proposals again. While the disk is full, refused records are written again
+   * only if operations wait for them.
+   */
   lookAgain(slot: number, isWaitedFor = false): void {
     for (const held of this.of(slot)) {
       const lacksRoom = !isWaitedFor && held.refused === 'data' && this.store.writeError !== null;
@@ -248,20 +271,26 @@ export class PendingProposals {
     }
   }
 
-  /** A proposal of very many keys is not checked at every tick. `changed` notices the records that decide it. */
+  /**
+   * Whether a proposal with very many keys was checked too recently to check it again. `changed` still
+   * notices any record that decides it.
+   */
   private isJustChecked({ entries: { length }, lacking, chosen, checkedMs }: Pending): boolean {
     return (
       length > FEW_KEYS && lacking === -1 && !chosen && this.elapsedMs() < checkedMs + length / KEYS_PER_MS
     );
   }
 
-  /** Once the disk writes again: what it did not delete must not be found at a start long after, when nothing tells what came of it. */
+  /**
+   * Retries failed deletions of proposal rows once the disk accepts writes. A leftover row could be found at
+   * a much later start, when no record shows its outcome any more.
+   */
   tidy(): void {
     const { undeleted } = this;
     if (undeleted.length === 0 || this.store.writeError !== null) return;
     this.undeleted = [];
     for (const { proposal, held } of undeleted) {
-      // The disk may have its proposal in this row alone.
+      // The proposal is still pending, and this row may be its only copy on disk, so keep the row.
       if (this.of(proposal.slot).includes(held)) this.undeleted.push({ proposal, held });
       else if (!this.has(proposal)) this.deleteRow(proposal, held);
     }
@@ -276,7 +305,7 @@ export class PendingProposals {
     if (!held.open) return;
     held.checkedMs = this.elapsedMs();
     held.lacking = entries.findLastIndex(({ record }) => record === undefined);
-    // One that is damaged, or about to be read again, is looked at when it is there.
+    // A record is damaged or not loaded. The proposal is checked again when that record arrives.
     if (held.lacking !== -1) return;
     const outcome = held.chosen ? 'chosen' : this.judge(proposal.keys, entries);
     if (outcome === 'chosen') this.settle(held);
@@ -296,13 +325,14 @@ export class PendingProposals {
       isVoid &&= store.admit(db, record) === null;
     }
     if (isOrphan) return 'orphan';
-    // All of it was flushed: nothing is left to be settled.
+    // If all its records were flushed, treat the proposal as chosen: merging it changes nothing.
     return isVoid ? 'chosen' : 'unknown';
   }
 
   private settle(held: Pending): void {
     held.open = false;
-    // As long as the proposal's own row is there nobody has to wait for the data rows; but others do for what spreads with them.
+    // The data rows need no prompt commit, because the proposal's row protects them. Records that go to other
+    // replicas are the exception.
     if (held.spreads) this.keep(held);
     else this.store.quietly(() => this.keep(held));
     this.release(held, true);
@@ -322,7 +352,10 @@ export class PendingProposals {
     });
   }
 
-  /** The proposal's row is deleted then, and not with the data rows: groups of rows may go before those of records. */
+  /**
+   * Calls `run` once the records are in the commit log. Only then may the proposal's row be deleted: in the
+   * same commit, the deletion could reach the disk before the records.
+   */
   private whenKept(entries: readonly RecordEntry[], run: Done): void {
     whenLogged(this.store, entries, run);
   }
@@ -356,13 +389,14 @@ export class PendingProposals {
     );
   }
 
-  /** The disk has not taken it: it still says what it said, and so do we. */
+  /** Makes the proposal pending again, because the disk refused its records and still holds the old state. */
   private reopen(held: Pending): void {
     held.open = true;
     held.lacking = 0;
     held.refused = 'data';
     for (const entry of held.entries) entry.unsettled = true;
-    // What is known to be chosen would be put again at once, and again while the disk is full: `lookAgain` does it.
+    // Checking a chosen proposal would retry the write at once, in a loop while the disk is full. `lookAgain`
+    // retries it later.
     if (!held.chosen) this.look(held);
   }
 
@@ -371,7 +405,10 @@ export class PendingProposals {
     this.resolved(proposal, chosen);
   }
 
-  /** One proposal of these entries is over. The readers of entries that have no other open proposal go on. */
+  /**
+   * Called when a proposal of these entries has ended. Wakes the readers of entries that have no other open
+   * proposal.
+   */
   private markSettled(entries: readonly RecordEntry[], settled: boolean): void {
     for (const entry of entries)
       if (!this.heldBack.has(entry) && !proposalsOf(entry).some(isOpen)) entry.unsettled = false;
@@ -379,14 +416,17 @@ export class PendingProposals {
   }
 }
 
-/** A longer row is not kept in memory beside its records. */
+/** The largest encoded proposal that is kept in memory beside its decoded records, in bytes. */
 const KEPT_ROW_BYTES = 4 << 20;
 const NO_CONTEXT: readonly number[] = [];
 
-/** Repeated checks of a larger proposal look at this many keys in a millisecond. */
+/** Limits repeated checks of a large proposal to this many keys per millisecond on average. */
 const KEYS_PER_MS = 50;
 
-/** Nearly always one proposal at most comes before, and `concat` is slow. */
+/**
+ * Concatenates two lists. The first nearly always has at most one item, and those cases avoid the slow
+ * `concat`.
+ */
 function plus(list: readonly Pending[], alone: readonly Pending[]): readonly Pending[] {
   return list.length === 0 ? alone : list.length === 1 ? [list[0], alone[0]] : list.concat(alone);
 }

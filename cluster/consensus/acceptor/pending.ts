@@ -2,46 +2,49 @@ import type { RecordEntry } from '../../../storage/records/index.js';
 import { stateOf } from '../../versions/index.js';
 import type { Proposal, ProposalKey } from '../proposal.js';
 
-/** Among more keys than this, a key is found through a Map. */
+/** A proposal with more keys than this looks them up in a Map instead of searching its list. */
 export const FEW_KEYS = 2048;
 
-/** A proposal this node has accepted, until its disk has forgotten it again. */
+/** A proposal that this node has accepted. It is kept until it is dropped, or its records are on disk. */
 export class Pending {
-  /** It has not been put away: who reads its keys waits. */
+  /** True until the proposal is merged into the records or dropped. Readers of its keys wait meanwhile. */
   open = true;
-  /** Its leader has said that it was chosen. */
+  /** Whether the leader has announced that the proposal was chosen. */
   chosen = false;
-  /** This node sees to it that the other replicas get its records. */
+  /** Whether this node must send the proposal's records to the other replicas. */
   spreads = false;
-  /** It was dropped as one that will never be chosen. */
+  /** Whether the proposal was dropped because it can never be chosen. */
   orphan = false;
-  /** The write that the disk has refused: that of this node's only vote for it, or that of its records. */
+  /** Which write the disk has refused, if any: this node's only vote for the proposal, or its data rows. */
   refused: 'vote' | 'data' | null = null;
-  /** The place of the record that the last check lacked; -1: it had all records, and they decided nothing. */
+  /** The index of a record that was not loaded at the last check, or -1 if all were loaded. */
   lacking = 0;
-  /** When it was last checked, by `Clock.elapsed`. */
+  /** The time (`Clock.elapsed`) at which the proposal's outcome was last checked. */
   checkedMs = 0;
-  /** The places of its entries, made on first use. */
+  /** Maps each entry to its index in `entries`. Built on first use. */
   places: Map<RecordEntry, number> | undefined;
-  /** Its keys that have a source, found on first use. */
+  /** The proposal's keys whose value moves in from another key. Computed on first use. */
   private moves: readonly ProposalKey[] | undefined;
 
   constructor(
-    /** The ballot is the latest it was accepted under. */
+    /** The proposal, with the highest ballot under which it was accepted. */
     public proposal: Proposal,
-    /** Its row on the disk holds only what it changes (`proposal-bases.ts`). */
+    /** Whether the proposal's row on disk holds changes instead of whole records (`proposal-bases.ts`). */
     public isChange: boolean,
-    /** The value of that row, unless it is long. The data rows take their bytes from it. */
+    /**
+     * The bytes of the proposal's row on disk, unless they are too long to keep. Data rows reuse them instead
+     * of encoding again.
+     */
     public row: Buffer | undefined,
-    /** Of its keys, in their order, pinned. */
+    /** The pinned cache entries of the proposal's keys, in the same order. */
     readonly entries: readonly RecordEntry[],
-    /** By `Clock.elapsed`. */
+    /** The time (`Clock.elapsed`) at which this node began to hold the proposal. */
     readonly sinceMs: number,
-    /** End the holds on the pages of its records. */
+    /** Callbacks that release the pages held for the proposal's records. */
     readonly releases: (() => void)[],
   ) {}
 
-  /** The key of the proposal that takes the entry's value. */
+  /** Returns the key to which the proposal moves this entry's value, if any. */
   movedFrom({ db, key }: RecordEntry): ProposalKey | undefined {
     this.moves ??= this.proposal.keys.filter(({ source }) => source !== undefined);
     return this.moves.find(({ source }) => source!.db === db && source!.key === key);

@@ -14,17 +14,22 @@ import {
 } from '../proposal.js';
 import type { PendingProposals } from './pending-proposals.js';
 
-/** Merges into the entry what the peer's data rows have of it; of a large collection only the parts that differ travel. */
+/**
+ * Fetches the peer's stored record of the key and merges it into the entry. For a large collection only the
+ * differing parts are transferred.
+ */
 export type FetchFrom = (peer: number, entry: RecordEntry, done: (isThere: boolean) => void) => void;
 
 /**
- * Of a large collection a proposal holds only what has changed, on the wire and in its row on the disk. What it builds on is in the data rows, or in
- * another proposal that this node holds. A replica that is behind first fetches the differences from the leader. Only a replica with a version
- * that the leader has not seen is sent the whole proposal, or of a huge collection a change against one version (`rebased`).
+ * Finds the base records that a proposal's changes apply to. A proposal holds only the changes to a large
+ * collection, both on the wire and on disk. The base is in the data rows, or in another pending proposal. A
+ * replica that is behind first fetches the differences from the leader. Only a replica with a version that
+ * the leader has not seen is sent the whole proposal, or for a huge collection a change against one version
+ * (`rebased`).
  *
- * Promise: a row that holds only changes can be read at the next start. Its base is on the disk before it, in a data row or in the row of a
- * chosen proposal, and it is written anew, whole or `rebased`, with whatever takes
- * the base's place before the proposal is settled (`PendingProposals.changed`).
+ * Guarantee: a row that holds only changes can be rebuilt at the next start. Its base reaches the disk first,
+ * in a data row or in the row of a chosen proposal. If the base is replaced while the proposal is pending,
+ * the row is rewritten in the same commit, whole or `rebased` (`PendingProposals.changed`).
  */
 export class ProposalBases {
   private readonly cold: ColdChanges;
@@ -38,8 +43,11 @@ export class ProposalBases {
   }
 
   /**
-   * The proposal, once what it builds on is there and safe; undefined: this node has something else, or the bytes are garbled.
-   * `behind`: entries that lack their base and are huge or have seen nothing that the proposal has not. They are pinned during the call.
+   * Decodes a proposal that contains changes, and passes it to `done` once its base records are loaded and
+   * safe on disk. Passes undefined if this node has different records, or the bytes are malformed.
+   *
+   * `behind` lists the entries whose base is missing and worth fetching: they are huge, or have seen nothing
+   * that the proposal has not. They are pinned during the call.
    */
   complete(
     bytes: Buffer,
@@ -63,7 +71,7 @@ export class ProposalBases {
           }),
         );
       let isWhole = true;
-      // It goes on behind a key that lacks its base, to find all of them.
+      // Decoding continues past a key whose base is missing, in order to find all such keys.
       const rebuild: Rebuild = (key, change) => {
         const found = this.rebuild(key, change);
         if (found !== undefined) return found;
@@ -86,7 +94,10 @@ export class ProposalBases {
     });
   }
 
-  /** The same for a proposal that a peer has told of. What it builds on is fetched from that peer, once. */
+  /**
+   * Like `complete`, for a proposal reported by a peer. Missing base records are fetched from that peer,
+   * once.
+   */
   obtain(peer: number, slot: number, told: EncodedProposal, done: (proposal?: Proposal) => void): void {
     const { ballot, bytes } = told;
     this.complete(bytes, slot, ballot, (proposal) => {
@@ -95,7 +106,10 @@ export class ProposalBases {
     });
   }
 
-  /** Fetches the peer's records of the keys that have changes. Their entries are pinned until `done` returns. */
+  /**
+   * Fetches the peer's records of the keys that the proposals hold as changes. Their entries are pinned until
+   * `done` returns.
+   */
   fetchBases(
     peer: number,
     told: readonly EncodedProposal[],
@@ -114,7 +128,10 @@ export class ProposalBases {
     });
   }
 
-  /** Whether a row of changes alone could be read again after a crash. */
+  /**
+   * Whether all base records of the proposal are on disk, so that a row with only its changes could be
+   * rebuilt after a crash.
+   */
   areSafe({ keys }: Proposal): boolean {
     return keys.every((one) => {
       const { base } = one;
@@ -124,13 +141,16 @@ export class ProposalBases {
       const isSame = entry.record !== undefined && sameRecord(entry.record, base);
       const isLogged = entry.dirtySeq <= this.store.committedSeq;
       this.store.unpin(entry);
-      // Until the log has the data row, the row of the proposal that was chosen before stays.
+      // The base is also safe in the row of the proposal that wrote it, which stays until the data row is in
+      // the commit log.
       if (isSame) return isLogged || this.held.recordsOf(entry).some((record) => sameRecord(record, base));
       return this.held.isComing(entry, base);
     });
   }
 
-  /** From what the cache has of the key. */
+  /**
+   * Rebuilds a record by applying the change to a cached or proposed record of the key, or of its source key.
+   */
   readonly rebuild: Rebuild = (told, change) => {
     const entry = this.store.peek(told.db, told.key);
     if (entry === undefined) return undefined;
@@ -144,7 +164,10 @@ export class ProposalBases {
   };
 }
 
-/** What a change makes of `own`, which is a data row's record, or of one of the `proposed` records. */
+/**
+ * Applies a change to the stored record `own`, or else to one of the `proposed` records. Returns undefined if
+ * none of them is its base.
+ */
 export function rebuilt(
   { writer, hlc }: Parameters<Rebuild>[0],
   change: CollectionChange,
@@ -152,7 +175,7 @@ export function rebuilt(
   proposed: readonly KeyRecord[],
   writers: WriterTable,
 ): ReturnType<Rebuild> {
-  // The data row has it already, or what came after it.
+  // The stored record may already contain this change, or a later one.
   const upTo = hlcIn(own?.context ?? [], writer);
   if (upTo >= hlc) return { record: own!, hlc: upTo, ...(isHuge(own) && { base: own! }) };
   return appliedTo([own, ...proposed], change, writers);

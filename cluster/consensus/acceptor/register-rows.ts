@@ -5,12 +5,14 @@ import type { Ballot } from '../ballot.js';
 import type { EncodedProposal, Proposal } from '../proposal.js';
 
 /**
- *     'p' slot:u16                        -> crc:u32 round:f64 proposer: what this node has promised
- *     'u' slot:u16 round:f64 proposer     -> crc:u32 proposal: what it has accepted and does not know the outcome of
+ * The rows in which an acceptor stores its promise ('p') and its pending proposals ('u'), as key -> value:
+ *
+ *     'p' slot:u16                        -> crc:u32 round:f64 proposer
+ *     'u' slot:u16 round:f64 proposer     -> crc:u32 proposal
  */
 /**
- * WHOLE while this node remembers all it ever promised and accepted (`vote-recovery.ts`); LOST when it is known not to. A disk without it is new, and
- * has never been voted with.
+ * The row that says whether this node still has all its promises and votes: WHOLE if it does, LOST if it is
+ * known not to (`vote-recovery.ts`). A new disk, which has never stored a vote, lacks this row.
  */
 export const MEMORY_ROW = metaKey('registers');
 export const WHOLE = Buffer.from('whole', 'latin1');
@@ -45,19 +47,21 @@ export function promiseValue({ round, proposer }: Ballot): Buffer {
 
 export type SavedProposal = EncodedProposal & { readonly slot: number };
 
-/** What the disk remembers of this node's part in registers. */
+/** The acceptor state that was read from disk at startup. */
 export interface SavedRegisters {
   readonly promises: ReadonlyMap<number, Ballot>;
   readonly proposals: readonly SavedProposal[];
-  /** Slots with a row that is damaged: nobody knows what was promised there. */
+  /** Slots with a damaged promise or proposal row. This node no longer knows how it voted in them. */
   readonly damaged: ReadonlySet<number>;
-  /** Otherwise it may not be all it once was. */
+  /** Whether the disk is marked as holding every promise and vote. If false, some may be lost. */
   readonly whole: boolean;
-  /** The disk has never been voted with. */
+  /** Whether the disk has never stored a promise or a vote. */
   readonly blank: boolean;
 }
 
-/** Reads all of it at the start: a row per slot at most, and few proposals. */
+/**
+ * Reads all acceptor state at startup. It is small: at most one promise for each slot, and a few proposals.
+ */
 export function readRegisters(
   engine: StorageEngine,
   done: (error: Error | null, saved: SavedRegisters | undefined) => void,

@@ -10,13 +10,16 @@ import type { AcceptMessage, PrepareMessage, RegisterWire } from '../register-wi
 import type { Acceptor, Vote } from './acceptor.js';
 import { LeaderMessages } from './leader-messages.js';
 
-/** A base that is missing is fetched from the leader so often: its disk may not have been handed the base at the first time. Then the leader sends all. */
+/**
+ * How many times a missing base record is fetched from the leader, whose disk may not have it yet at the
+ * first attempt. After that, the leader is asked for the whole proposal.
+ */
 const MAX_FETCHES = 2;
 
-/** Answers the leaders of other nodes with this node's votes and with what it holds. */
+/** Answers the prepare requests and proposals of leaders on other nodes. */
 export class Voter {
   readonly messages = [Message.Prepare, Message.Accept, Message.Settled, Message.LeaderVote];
-  /** Entries whose fetch has outlasted `LONG_COPY_MS`. */
+  /** Entries whose fetch from the leader has been running for longer than `LONG_COPY_MS`. */
   private readonly copying = new Set<RecordEntry>();
   private readonly inOrder: LeaderMessages;
 
@@ -24,7 +27,7 @@ export class Voter {
     private readonly world: Pick<NodeContext, 'store' | 'topology' | 'clock'>,
     private readonly wire: RegisterWire,
     private readonly acceptor: Acceptor,
-    /** Nothing in it is too far ahead of this node's clock. */
+    /** Returns false if the proposal has a timestamp too far ahead of this node's clock. */
     private readonly admits: (proposal: Proposal) => boolean,
   ) {
     this.inOrder = new LeaderMessages(world.store.bodies.cache.counters, (run) => world.clock.defer(run));
@@ -39,7 +42,7 @@ export class Voter {
   private onPrepare(peer: number, body: FrameReader): boolean {
     const asked = this.wire.readPrepare(body);
     if (asked === undefined || asked.slot >= SLOTS) return false;
-    // Who asks for no vote may be waited for by a proposal of its own.
+    // Answer recovery reads (round 0) at once: a queued proposal from this peer may be waiting for them.
     if (asked.ballot.round === 0) this.promise(peer, asked);
     else if (!this.inTurn(peer, asked.slot, () => this.promise(peer, asked)))
       this.wire.sendPromise(peer, asked.request, NO_VOTE, [], [], []);
@@ -58,12 +61,14 @@ export class Voter {
       if (vote.vote !== 'yes') return refuse(vote);
       const entries = pinKeys(store, keys);
       const loaded = (): void => {
-        // What is known to be chosen is in the records.
+        // Report only undecided proposals. Those known to be chosen are already in the records.
         const open = this.acceptor.held.of(slot).filter((held) => held.open && !isKnown(held.proposal));
         const proposals = open.map(({ proposal }) => proposal);
-        // As they are now: what is put meanwhile is not waited for, and a proposal that is put away meanwhile is among these.
+        // Copy the records before waiting for the log. Later writes are not waited for, and a proposal that
+        // is merged meanwhile is still listed in `proposals`.
         const told = entries.map(({ record, hash }) => ({ record, hash }));
-        // Who asks counts on a majority that holds what it is told: a crash must not take it back.
+        // The leader relies on a majority holding the reported records, so reply only when they would survive
+        // a crash.
         whenLogged(store, entries, (error) => {
           if (error !== null) refuse(NO_VOTE);
           else this.wire.sendPromise(peer, request, vote, proposals, keys, told, since !== undefined);
@@ -74,7 +79,10 @@ export class Voter {
     });
   }
 
-  /** What there is here of a key: its record as it is, and proposals that have to do with it, settled or not. Nobody is waited for. */
+  /**
+   * Answers a recovery read with this node's records of the keys and all proposals that touch them, decided
+   * or not. It does not wait for any outcome.
+   */
   private tell(peer: number, { request, slot, keys }: PrepareMessage): void {
     const { store } = this.world;
     const entries = pinKeys(store, keys);
@@ -89,7 +97,8 @@ export class Voter {
       this.wire.sendPromise(peer, request, { vote, promised: NO_BALLOT }, proposals, keys, sound);
       for (const entry of entries) store.unpin(entry);
     };
-    // One that is damaged may only have been misread: whoever asks would do without it for good.
+    // Load twice, since a record that looks damaged may only have been misread. The requester would give it
+    // up for good.
     loadAll(store, entries, () => loadAll(store, entries, loaded));
   }
 
@@ -106,7 +115,10 @@ export class Voter {
     return true;
   }
 
-  /** Makes the whole proposal of its changes, and votes on it. A replica that is behind first fetches what it has missed. */
+  /**
+   * Rebuilds a proposal from its changes and votes on it. If this replica is behind, it first fetches the
+   * base records from the leader.
+   */
   private complete(peer: number, proposed: AcceptMessage, fetches: number, done: () => void): void {
     const { request, epoch, slot, ballot, bytes } = proposed;
     const end = (proposal: Proposal | undefined): void => {
@@ -118,7 +130,7 @@ export class Voter {
       this.wire.sendVote(peer, request, NO_VOTE);
       done();
     };
-    // Without a vote it needs neither the base nor the whole proposal.
+    // A node that may not vote abstains at once, without fetching anything.
     if (!this.isAsked(slot, epoch) || !this.acceptor.mayVote(slot)) return abstain();
     this.acceptor.bases.complete(bytes, slot, ballot, (proposal, behind) => {
       if (behind.length === 0 || fetches === 0 || this.world.topology().alive[peer] !== 1)
@@ -129,7 +141,10 @@ export class Voter {
     });
   }
 
-  /** Calls `takesLong` instead of `fetched` if a copy takes a while: proposals of other keys must not wait behind it. */
+  /**
+   * Fetches base records from the leader, then calls `fetched`. If that takes long, calls `takesLong`
+   * instead, so that proposals for other keys do not wait behind it.
+   */
   private fetchBases(
     peer: number,
     entries: readonly RecordEntry[],
@@ -157,7 +172,7 @@ export class Voter {
       });
   }
 
-  /** Without a proposal: what it changes is not here. */
+  /** Votes on a proposal and sends the vote. `proposal` is undefined if this node lacks its base records. */
   private accept(
     peer: number,
     { request, epoch, slot, bytes }: AcceptMessage,
@@ -171,8 +186,9 @@ export class Voter {
   }
 
   /**
-   * The leader's vote and this node's are a majority. That counts only for a proposal which this node already holds,
-   * since a leader that loses its disk recovers its votes from what the others hold.
+   * Handles the leader's own vote, which together with this node's yes makes a majority. It counts only for a
+   * proposal that this node already holds, because a leader that loses its disk recovers its votes from what
+   * the others hold.
    */
   private onLeaderVote(body: FrameReader): boolean {
     const epoch = body.u32();
@@ -191,7 +207,10 @@ export class Voter {
     return true;
   }
 
-  /** Runs behind what the leader has sent before. False: never. */
+  /**
+   * Calls `run` after the leader's earlier messages have been handled. Returns false if the queue is full and
+   * `run` is dropped.
+   */
   private inTurn(peer: number, slot: number, run: () => void): boolean {
     if (!this.inOrder.isBusy(peer, slot)) {
       run();
@@ -203,7 +222,10 @@ export class Voter {
     });
   }
 
-  /** A slot's only replica agrees with nobody: what comes there runs as a plain operation. */
+  /**
+   * Whether this node is an acceptor for the slot and the sender's ring epoch is not outdated. A slot with a
+   * single replica needs no Paxos, and so has no acceptor.
+   */
   private isAsked(slot: number, epoch: number): boolean {
     const topology = this.world.topology();
     return topology.isReplica[slot] === 1 && topology.sizeOf(slot) > 1 && !topology.isPast(epoch);

@@ -11,10 +11,11 @@ interface Reader {
 }
 
 /**
- * The readers that wait for the outcome of pending proposals.
+ * Holds the reads that wait for the outcome of pending proposals.
  *
- * A full disk settles nothing, so a quorum read passes two kinds of proposal. It takes the records of a chosen one from
- * memory. It ignores one that this node could not vote for: if that is chosen, every quorum has a replica that voted.
+ * A node with a full disk cannot finish proposals, so a quorum read does not wait for two kinds. It takes the
+ * records of a chosen proposal from memory. It ignores a proposal that this node could not vote for: if that
+ * one is chosen, every quorum has a replica that did vote.
  */
 export class WaitingReaders {
   private readers: Reader[] = [];
@@ -22,9 +23,9 @@ export class WaitingReaders {
   constructor(
     private readonly store: RecordStore,
     private readonly elapsedMs: () => number,
-    /** The proposals of an entry; undefined: they are still being read from the disk. */
+    /** Returns the entry's pending proposals, or undefined while they are still being loaded from disk. */
     private readonly proposalsOf: (entry: RecordEntry) => readonly Pending[] | undefined,
-    /** No proposal of this slot can be settled at present, and readers are content with less. */
+    /** Whether readers should stop waiting because the slot's proposals cannot be decided at present. */
     private readonly isHopeless: (slot: number) => boolean,
   ) {}
 
@@ -32,14 +33,20 @@ export class WaitingReaders {
     return this.readers.length;
   }
 
-  /** Calls `run` once enough is known about the entry's proposals, or nobody can settle them; perhaps at once. */
+  /**
+   * Calls `run`, possibly synchronously, once enough is known about the entry's proposals, or once they
+   * cannot be decided.
+   */
   add(entry: RecordEntry, run: WhenCertain, certainty: Certainty = 'stored'): void {
     if (!entry.unsettled) return run(true);
     const reader = { entry, certainty, sinceMs: this.elapsedMs(), run };
     if (!this.serveUnsettled(reader)) this.readers.push(reader);
   }
 
-  /** Serves the readers that need not wait any longer, and fails those that have waited since `limitMs` or longer. */
+  /**
+   * Serves the readers that need not wait any longer, and fails those that have waited since `limitMs` or
+   * longer.
+   */
   expire(limitMs: number): void {
     if (this.readers.length === 0) return;
     const waiting = this.readers;
@@ -51,7 +58,7 @@ export class WaitingReaders {
     }
   }
 
-  /** Ends the wait for entries that have no open proposal left. */
+  /** Wakes the readers whose entries have no open proposal left. */
   release(isCertain: boolean): void {
     if (this.readers.length === 0) return;
     const due = this.readers.filter(({ entry }) => !entry.unsettled);
@@ -66,7 +73,10 @@ export class WaitingReaders {
     return true;
   }
 
-  /** The chosen versions that the disk has refused; undefined: the reader has to wait for some proposal. */
+  /**
+   * Returns the chosen versions that the disk has refused, merged into one record, or null if there are none.
+   * Returns undefined if the reader must still wait for a proposal.
+   */
   private unwritten(entry: RecordEntry, certainty: Certainty): KeyRecord | null | undefined {
     const proposals = this.proposalsOf(entry);
     if (proposals === undefined) return undefined;

@@ -21,51 +21,71 @@ import type { LeaderWorld } from './leader-world.js';
 import { familyOf, Moves } from './moves.js';
 
 export interface BatchWorld extends LeaderWorld {
-  /** Runs the operation; its writes go to the batch. */
+  /** Runs the operation, and collects its writes in the batch. */
   runs(batch: Batch, operation: Operation): void;
 }
 
-/** What a batch needs of its leader. */
+/** The leader's state that a batch uses. */
 export interface BatchState {
-  /** By their names. They are ahead of their keys by steps that have changed nothing. */
+  /**
+   * The reply logs in memory, by id. Unlike their stored keys, they also hold the replies of steps that
+   * changed nothing.
+   */
   readonly journals: Map<number, Journal>;
-  /** The keys of the journals that the batch's steps name, pinned and known. */
+  /** The pinned, up-to-date cache entries of the reply logs that the batch's steps use. */
   readonly journalEntries: JournalEntries;
-  /** Whether the entry holds what there is of its key, under the lease. */
+  /** Whether the entry is known to hold the key's latest record under the current lease. */
   knows(entry: RecordEntry): boolean;
-  /** The task has run, lacked something, and left no trace. It keeps its place. */
+  /**
+   * Reports that the task's run needed something that must be fetched first. The run had no effect, and the
+   * task keeps its place in the queue.
+   */
   lacks(task: Task): void;
 }
 
 export const GIVEN_UP = Failure.of('NOQUORUM the node that sent it waits no longer', Effect.InDoubt);
 export const TOO_FAR_AHEAD =
   "the key's newest version is further ahead of this node's clock than max-clock-drift";
-/** What one proposal carries, about, in bytes: operations behind it go in the next round. */
+/**
+ * The target size of a proposal, in bytes. Once it is reached, further operations wait for the next round.
+ */
 export const PROPOSAL_BYTES = 1 << 20;
-/** A key of a proposal beside its name and its payloads, about: dots, context, lengths. */
+/** The estimated overhead of one key in a proposal (dots, context and lengths), in bytes. */
 const PROPOSAL_KEY_BYTES = 100;
-/** Operations behind this time go in the next round, ms: a node that keeps its peers waiting for longer counts as slow. */
+/**
+ * How long a batch may run before further operations wait for the next round, in ms. A node that keeps its
+ * peers waiting longer counts as slow.
+ */
 export const BATCH_MS = 20;
-/** A frame between nodes is a little longer: a value of the largest size still fits. */
+/**
+ * The largest proposal, in bytes. It fits into a frame between nodes, and has room for a value of the largest
+ * size.
+ */
 export const MAX_PROPOSAL_BYTES = 516 * (1 << 20);
-/** A long answer leaves this much of a proposal for the journals and the head. */
+/** Bytes of a proposal that long replies must leave free for the reply logs and the chain key. */
 const JOURNALS_BYTES = 3 << 20;
-/** Numbers in the context of a record that is written once more: half of what the format has room for, and too many by far. */
+/**
+ * Keys whose context has this many numbers are refused. It is half of what the format allows, and far more
+ * than normal use produces.
+ */
 const MAX_CONTEXT = 1 << 16;
 
 /**
- * Operations that run one after the other on the records a leader holds, each on what those before it have made. Nothing they write is seen
- * by anybody else before the round that proposes it is over.
+ * The operations of one round. They run in sequence on the leader's records, and each sees the writes of the
+ * earlier ones. Those writes are invisible outside the batch until the round is chosen.
  */
 export abstract class Batch {
-  /** What the round has to propose. */
+  /** The records that the batch has written, which the round will propose. */
   written = new Map<RecordEntry, ProposalKey>();
-  /** Whose outcome is that of the round; with nothing written they can be told at once. */
+  /** Tasks that have run and wait for the round's outcome. If the batch wrote nothing, they need no round. */
   readonly waiting: Task[] = [];
-  /** They changed nothing and are to run again on what a majority has confirmed, or have not had their turn. */
+  /**
+   * Tasks that return to the queue. They have not had their turn, or changed nothing and must run again on
+   * records that a majority has confirmed.
+   */
   readonly again: Task[] = [];
   protected bytes = 0;
-  /** By `Clock.elapsed`. */
+  /** The time (`Clock.elapsed`) at which the batch began. */
   protected readonly begunMs: number;
   private isDry = false;
   private moves: Moves | undefined;
@@ -79,12 +99,12 @@ export abstract class Batch {
     this.begunMs = world.elapsedMs();
   }
 
-  /** It cannot be proposed: no message carries so much. */
+  /** Whether the proposal is too large for a message between nodes. */
   get isTooLarge(): boolean {
     return this.bytes > MAX_PROPOSAL_BYTES;
   }
 
-  /** Whether a message would still carry the proposal with these records in it. */
+  /** Whether the proposal would still fit into a message with these records added. */
   protected hasRoomFor(entries: Iterable<RecordEntry>): boolean {
     let { bytes } = this;
     for (const { key, record } of entries)
@@ -94,7 +114,7 @@ export abstract class Batch {
 
   abstract run(): void;
 
-  /** Proposes a string for a key that no operation names; null deletes the key. */
+  /** Adds a write of an internal string key to the proposal. A null payload deletes the key. */
   put(entry: RecordEntry, payload: string | null, expireAt = 0): void {
     const { names, now, store } = this.world;
     const { db, key, record: before = null } = entry;
@@ -105,14 +125,15 @@ export abstract class Batch {
     this.propose(entry, record, writer, hlc);
   }
 
-  /** Proposes the journals that have changed. */
+  /** Adds the reply logs that have changed to the proposal. */
   writeJournals(): void {
     for (const [name, journal] of this.state.journals) {
       const entry = this.state.journalEntries.get(name);
       if (entry === undefined || !journal.isChanged) continue;
       this.writeLongAnswers(journal, entry);
       for (const number of journal.obsolete.splice(0)) {
-        // An answer that has left the cache is not worth a read. It expires.
+        // Delete an obsolete reply only if it is cached. Otherwise it is not worth a disk read, and is left
+        // to expire.
         const answer = this.world.store.peek(entry.db, answerKey(entry, number));
         if (answer?.record != null) this.put(answer, null);
       }
@@ -120,12 +141,18 @@ export abstract class Batch {
     }
   }
 
-  /** A step is sent again for `MAX_WAIT_MS`, and its last try may wait as long again. */
+  /**
+   * When a reply log written in this batch expires, in Unix ms. A step may be retried for `MAX_WAIT_MS`, and
+   * its last attempt may wait as long again.
+   */
   private get journalExpiry(): number {
     return this.world.now() + 2 * (MAX_WAIT_MS + this.world.requestTimeout());
   }
 
-  /** Notes the answer of a step that has run. A long answer counts towards the size of the batch at once. */
+  /**
+   * Adds the reply of a step that has run to its reply log. A long reply counts towards the size of the batch
+   * at once.
+   */
   protected noteAnswer({ request, isWrite }: Operation, journal: Journal, wrote: boolean): void {
     const { id } = request.step!;
     const answer = request.wholeAnswer!();
@@ -134,7 +161,10 @@ export abstract class Batch {
     if (journal.hasLongAnswers) this.writeLongAnswers(journal, this.state.journalEntries.get(id.journal)!);
   }
 
-  /** No replica is asked for these keys: if a proposal with one of them had been chosen, the journal would say so. */
+  /**
+   * Moves long replies to separate keys. These keys need not be read from other replicas first: had a
+   * proposal with one of them been chosen, the reply log would show it.
+   */
   private writeLongAnswers(journal: Journal, journalEntry: RecordEntry): void {
     journal.moveLongAnswers((number, answer) => {
       const { store, topology } = this.world;
@@ -147,14 +177,20 @@ export abstract class Batch {
     });
   }
 
-  /** The answer that is in a key of its own; undefined: the leader has not fetched that key for this batch. */
+  /**
+   * Returns a step's reply from its separate key, or undefined if the leader has not fetched that key for
+   * this batch.
+   */
   protected longAnswerOf({ journal, number }: StepId): string | undefined {
     const { journalEntries } = this.state;
     const entry = journalEntries.get(answerKey(journalEntries.get(journal)!, number));
     return entry && (visible(this.view(entry), 0, this.world.store.writers)?.payload ?? NOT_KEPT);
   }
 
-  /** The operation that runs has made a new record, of one version of its own above all others. */
+  /**
+   * Adds a record that the running operation has written to the proposal. The record has one new version,
+   * which is newer than all others.
+   */
   write(index: number, record: KeyRecord): void {
     const { task } = this.running!;
     const { db, key } = task.entries[index];
@@ -164,7 +200,10 @@ export abstract class Batch {
     this.running!.wrote = true;
   }
 
-  /** The operation that runs turns out to need one more key. False: other replicas would have to be asked for it first. */
+  /**
+   * Adds a key that the running operation turns out to need. Returns false if the key cannot be used yet, for
+   * example because it must first be read from other replicas.
+   */
   reach(db: number, slot: number, key: string): boolean {
     const { operation, entries } = this.running!.task;
     if (slot !== entries[0].slot && !this.world.topology().unsharded) return false;
@@ -179,8 +218,9 @@ export abstract class Batch {
   }
 
   /**
-   * Finds out which keys these tasks will reach, until `untilMs`. They run behind the batch, leave no trace in it, and take a key that is not known for
-   * what this node has at hand. Otherwise scripts that each make a new key would take a round each.
+   * Runs the tasks on trial until `untilMs`, to learn which keys they will need. Their writes are discarded,
+   * and for unverified keys they see this node's local record. Without this, scripts that each touch a new
+   * key would take one round each.
    */
   protected dryRun(tasks: readonly Task[], untilMs: number): void {
     const { written, bytes } = this;
@@ -254,8 +294,8 @@ export abstract class Batch {
   }
 
   /**
-   * What an operation has read goes with what it has written, as if written anew: a version of nothing in its context. So nobody changes
-   * it later without having seen this proposal, and an orphan that rests on what is long gone is known for one.
+   * Adds a key that was only read to the proposal, with a new dot in its context but no new value. Any later
+   * write of the key then either has seen this proposal, or proves it to be an orphan whose reads are stale.
    */
   protected touch(entry: RecordEntry): void {
     const { names, hlc, now, store } = this.world;

@@ -1,15 +1,16 @@
 import { ONLY_GROUP } from '../../ring/index.js';
 import type { LeaderWorld } from './leader-world.js';
 
-/** A comparison begins so long after the one before at the earliest, ms. */
+/** The shortest time between the starts of two comparisons, in ms. */
 const AGAIN_MS = 1000;
 
 /**
- * A leader of the only group compares all its rows with those of a majority, once for each lease. These replicas have promised before, and have told
- * their pending proposals. So whatever was chosen is in the leader's rows afterwards, and no key has to be asked for.
+ * Brings the leader of an unsharded cluster up to date by comparing all its rows with a majority, once for
+ * each lease. Those replicas have already promised, and have reported their pending proposals. Afterwards the
+ * leader's rows contain every chosen write, so it need not ask for single keys.
  */
 export class CatchUp {
-  /** What was compared counts for this lease, as long as this node's disk has refused nothing since. */
+  /** The lease for which the comparisons are valid. A failed commit on this node also invalidates them. */
   private lease = 0;
   private failedCommits = 0;
   private readonly compared = new Set<number>();
@@ -22,7 +23,10 @@ export class CatchUp {
     return this.counts(lease) && this.compared.size + 1 >= this.world.topology().majorityOf(ONLY_GROUP);
   }
 
-  /** `promised`: the replicas that have answered under the lease's ballot, and have not been away since. */
+  /**
+   * Starts the next comparison if one is due. `promised` holds the replicas that have promised the lease's
+   * ballot and have stayed up since.
+   */
   goOn(lease: number, promised: ReadonlySet<number>): void {
     const { world } = this;
     if (this.isComparing || this.isDone(lease) || world.elapsedMs() < this.notBeforeMs) return;

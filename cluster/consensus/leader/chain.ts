@@ -3,18 +3,25 @@ import { visible } from '../../../storage/values/index.js';
 import type { Batch } from './batch.js';
 import { pinInternal } from './internal-keys.js';
 
-/** Numbers in a head's context, two for each name that it was written under. With more, the next head takes over. */
+/**
+ * When a chain key's context has this many numbers (two for each writer name), the next chain key takes over.
+ */
 const MAX_CONTEXT = 32;
 
 /**
- * Every proposal of the only group writes the *head*, an empty key. So any two proposals conflict, and a chosen one makes an orphan of every proposal
- * that it has not seen (`pending-proposals.ts`). What an operation has only read need not be written with it.
+ * Every proposal of an unsharded cluster writes the *chain key*, an empty internal key stored as `head N`. So
+ * any two proposals conflict, and a chosen one makes an orphan of every proposal that it has not seen
+ * (`pending-proposals.ts`). Keys that were only read then need not be rewritten.
  *
- * A key keeps every name that it was written under, and each start of a leader adds one. So heads take turns, and a *root* key names the present one.
+ * A key's context keeps every writer name, and each start of a leader adds one. So the chain key is replaced
+ * from time to time, and a *root* key holds the number of the current one.
  */
 export class Chain {
   private readonly root: RecordEntry;
-  /** Pinned, the root first. They are the right ones only if the root is known under the lease. */
+  /**
+   * The pinned entries of the root key, the current chain key and, if it is due, the next one. They are valid
+   * only if the root is up to date under the lease.
+   */
   readonly entries: RecordEntry[];
   private readonly generation: number;
 
@@ -26,7 +33,7 @@ export class Chain {
       this.entries.push(pinInternal(store, `head ${this.generation + 1}`));
   }
 
-  /** Makes the batch the next link. */
+  /** Adds the write of the chain key to the batch. */
   link(batch: Batch): void {
     const [root, head, next] = this.entries;
     batch.put(head, '');

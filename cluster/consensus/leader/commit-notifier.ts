@@ -4,34 +4,43 @@ import type { LeaderWorld } from './leader-world.js';
 import { otherReplicas } from './round-time.js';
 import type { Round } from './rounds.js';
 
-/** A replica that has not accepted a chosen proposal by then is sent its records, ms; a large proposal has longer. */
+/**
+ * How long a replica may take to accept a chosen proposal before it is sent the records instead, in ms. Large
+ * proposals get more time.
+ */
 const LATE_MS = 300;
-/** Chosen proposals of one slot that late replicas may still accept; of the oldest beyond that the records are sent. */
+/**
+ * The most chosen proposals of one slot that wait for late votes. Beyond that, the records of the oldest are
+ * sent out.
+ */
 const MAX_LATE = 16;
-/** The same while the cluster is busy. Sending the records would double the replicas' work. */
+/**
+ * Replaces `MAX_LATE` while the cluster is busy, when sending the records would double the replicas' work.
+ */
 const MAX_LATE_IF_BUSY = 1024;
 /** A replica that has missed a round counts as lagging for this long, ms. */
 const STRAGGLES_MS = 5000;
 
 interface Told {
   readonly proposal: Proposal;
-  /** Replicas that have not accepted it yet. */
+  /** The replicas that have not yet accepted the proposal. */
   readonly late: Set<number>;
   readonly sinceMs: number;
-  /** How long a late replica may be quiet before it is sent the records, ms. */
+  /** How long to wait for late replicas before sending them the records, in ms. */
   patienceMs?: number;
 }
 
 /**
- * Tells the other replicas of a slot what has been chosen there. Who has accepted a proposal has all of it and needs only to hear that it was
- * chosen; should it never hear of it, it finds out as after any lost round (`pending-proposals.ts`). Also those are told whose vote is still to come, before
- * the client is: it may look for its key there next.
+ * Tells a slot's other replicas which proposals were chosen. A replica that has accepted a proposal needs
+ * only this notice; if the notice is lost, it finds out the outcome as after any lost round
+ * (`pending-proposals.ts`). Replicas that have yet to vote are notified too, before the client gets its
+ * reply, because the client may read from them next.
  *
- * Where some replica is away, fails or is late, the records go to all of them as an ordinary write group, which keeps hints for those that do
- * not confirm it.
+ * If a replica is down, fails or is late, the records go to all replicas as an ordinary replicated write,
+ * with hints for those that do not confirm it.
  *
- * Nobody waits for the replicas' data rows, because the proposal's own row stays until they are written. They go with the next commit that
- * somebody waits for, or with the next tick, so a swap costs each node one commit.
+ * Nothing waits for the replicas' data rows, because the proposal's row stays until they are written. They go
+ * with the next urgent commit or the next tick, so a round costs each node one commit.
  */
 export class CommitNotifier {
   private readonly rounds = new Map<number, Told>();
@@ -51,11 +60,15 @@ export class CommitNotifier {
     return this.rounds.size > 2 || this.world.elapsedMs() - this.missedMs < STRAGGLES_MS;
   }
 
-  /** The round was chosen. False: its records have to go to the other replicas. */
+  /**
+   * Announces that the round was chosen. Returns false if a replica is down or has failed, so that the caller
+   * must replicate the records.
+   */
   chosen({ id, proposal, yes, failed }: Round): boolean {
     const { world, slot } = this;
     const told = otherReplicas(world.topology(), slot);
-    // Also where its records follow, which may take long: who has accepted it would lead meanwhile, to find out what came of it.
+    // Notify even if the records will follow, since they may take long. Meanwhile a replica that has accepted
+    // the proposal would start a round to learn its outcome.
     for (const replica of told) world.sendSettled(replica, proposal);
     if (told.length + 1 < world.topology().sizeOf(slot) || failed.size > 0) {
       world.over(id);
@@ -69,7 +82,7 @@ export class CommitNotifier {
     return true;
   }
 
-  /** A vote that came after the round had been chosen. */
+  /** Handles a vote that arrives after the round was chosen. */
   answered(peer: number, id: number, { vote }: Vote): void {
     const told = this.rounds.get(id);
     if (told === undefined || !told.late.has(peer)) return;
@@ -94,18 +107,24 @@ export class CommitNotifier {
     if (this.rounds.size > MAX_LATE_IF_BUSY || !this.isAwaited(oldest)) this.spread(id);
   }
 
-  /** Whether work explains the late votes. After a long task of this node they may lie unread in its sockets. */
+  /**
+   * Whether to keep waiting for late votes because the cluster is busy. After a long task on this node, they
+   * may lie unread in its sockets.
+   */
   private isAwaited({ sinceMs }: Told): boolean {
     return sinceMs > this.world.progress.cutoff(LATE_MS);
   }
 
-  /** How long the peer has owed its vote for what was chosen without it, ms. */
+  /** How long the peer's vote has been outstanding on a proposal that was chosen without it, in ms. */
   waitsFor(peer: number, now: number): number {
     for (const { late, sinceMs } of this.rounds.values()) if (late.has(peer)) return now - sinceMs;
     return 0;
   }
 
-  /** The slot has other replicas now: who of them has what is not known. */
+  /**
+   * Called when the slot's replicas have changed. Sends out the records of all rounds with missing votes,
+   * since it is unknown which replica has them.
+   */
   replicasChanged(): void {
     for (const id of this.rounds.keys()) this.spread(id);
   }

@@ -1,18 +1,24 @@
 import type { LeaderWorld } from './leader-world.js';
 
-/** The shortest pause, and the time without long work in the cluster that ends any pause, in ms. */
+/**
+ * The shortest pause after a defeat, in ms. Any pause also ends once the cluster has done no long work for
+ * this long.
+ */
 const PAUSE_MS = 400;
-/** The slot's coordinator pauses only from this defeat on. Its rival may be out of its reach, and coordinate too. */
+/**
+ * The slot's coordinator pauses only after this many defeats. It must pause eventually, because an
+ * unreachable rival may also consider itself the coordinator.
+ */
 const COORDINATOR_DEFEATS = 3;
 
 /**
- * Two leaders of a large proposal would undo each other's rounds for ever, because each try takes longer than any
- * `Backoff`. So while the cluster is busy and a proposal is pending, a beaten leader pauses, for longer after each
- * defeat.
+ * Two leaders of a large proposal would undo each other's rounds for ever, because each try takes longer than
+ * any `Backoff`. So while the cluster is busy and a proposal is pending, a beaten leader pauses, for longer
+ * after each defeat.
  */
 export class Duel {
   private defeats = 0;
-  // By `Clock.elapsed`.
+  // The time of the first defeat, and the end of the current pause (`Clock.elapsed`).
   private sinceMs = 0;
   private untilMs = 0;
 
@@ -37,7 +43,7 @@ export class Duel {
     this.untilMs = now + PAUSE_MS + 3 * (now - this.sinceMs);
   }
 
-  /** A proposal has been decided, or the rival may be gone. */
+  /** Ends the pause, because a proposal was decided or the rival may be gone. */
   end(): void {
     this.defeats = 0;
     this.untilMs = 0;

@@ -4,10 +4,14 @@ import { GroupBatch } from './group-batch.js';
 import { PreparePhase } from './prepare-phase.js';
 import type { Ask } from './rounds.js';
 
-// Reads of an unsharded cluster wait for no disk, as with Raft's ReadIndex (Ongaro 2014, section 6.4). They run on the chosen records, also while a
-// round is under way, and are answered once a majority has shown that this node still led after they ran.
+// Reads of an unsharded cluster wait for no disk, as with Raft's ReadIndex (Ongaro 2014, section 6.4). They
+// run on the chosen records, also while a round is under way, and are answered once a majority has shown that
+// this node still led after they ran.
 
-/** Runs the reads among its tasks that no pending write comes before, on their keys or on their connection. The others keep their places. */
+/**
+ * Runs the reads that have no pending write ahead of them, on their keys or on their connection. All other
+ * tasks keep their places in the queue.
+ */
 export class ReadBatch extends GroupBatch {
   protected override runTask(task: Task): void {
     if (!this.mayRunEarly(task)) return void this.again.push(task);
@@ -17,10 +21,13 @@ export class ReadBatch extends GroupBatch {
     if (note !== undefined) note.isEarly = true;
   }
 
-  /** The waiting writes must not run, not even dry. */
+  /** Does nothing: a read batch must not run the waiting writes, even on trial. */
   protected override dryRun(): void {}
 
-  /** A step that the reads have passed still needs the note of the step before it. */
+  /**
+   * Trims only if no task was skipped, because a skipped step still needs its predecessor's entry in the
+   * reply log.
+   */
   protected override trimJournals(): void {
     if (this.again.length === 0) super.trimJournals();
   }
@@ -37,8 +44,9 @@ export class ReadBatch extends GroupBatch {
 }
 
 /**
- * Asks for the promise of a ballot that was chosen already. A replica refuses that from memory, and names its present promise. If this is the leader's
- * own, the replica has promised no rival.
+ * Checks that this node still leads, without any disk write, by sending a prepare request for a ballot that
+ * was already chosen. Each replica refuses it from memory and names its current promise. If that promise is
+ * to this leader, the replica has promised no rival.
  */
 export class LeaseCheck extends PreparePhase {
   protected override take(ask: Ask, peer: number, answer: AskAnswer): void {

@@ -5,16 +5,19 @@ import { bytesToSend } from '../proposal.js';
 import { notApplied, pinAdded, type Task } from '../task.js';
 import { BATCH_MS, Batch, GIVEN_UP, MAX_PROPOSAL_BYTES, PROPOSAL_BYTES } from './batch.js';
 
-/** A round takes about a millisecond for this many bytes. A batch may run that much longer to save a round. */
+/**
+ * Roughly how many bytes a round transfers per millisecond. A batch may run longer by the time that a round
+ * for its bytes would take, if that saves a round.
+ */
 const ROUND_BYTES_PER_MS = 25_000;
 
 /**
- * A batch of the only group. All its operations, readers too, have the outcome of the batch.
+ * A batch in an unsharded cluster. All its operations, including reads, share the outcome of its round.
  *
- * Promise: a step runs only behind the one before it on its connection.
+ * Guarantee: a step runs only after the previous step of its connection.
  */
 export class GroupBatch extends Batch {
-  /** By journal: the numbers of steps that wait in their places. */
+  /** For each reply log, the numbers of the steps that this batch has put back into the queue to wait. */
   private held: Map<number, Set<number>> | undefined;
   private lacksKeys = false;
 
@@ -24,7 +27,8 @@ export class GroupBatch extends Batch {
     let next = 0;
     while (next < tasks.length && this.bytes < PROPOSAL_BYTES && world.elapsedMs() <= untilMs)
       this.runTask(tasks[next++]);
-    // Further changes of a long value would each send all of it again. In this batch they add next to nothing.
+    // Keep taking writes to a long value that the batch already proposes. Here they add almost nothing,
+    // whereas each later round would send the whole value again.
     const mostBytes = Math.min(this.bytes + PROPOSAL_BYTES, MAX_PROPOSAL_BYTES / 2);
     const lastMs = untilMs + this.bytes / ROUND_BYTES_PER_MS;
     while (
@@ -44,7 +48,7 @@ export class GroupBatch extends Batch {
       if (this.state.journalEntries.has(name)) journal.trim();
   }
 
-  /** Whether the task writes one key, whose long value the batch proposes already. */
+  /** Whether the task writes a single key whose long value the batch already proposes. */
   private rewrites({ operation, entries }: Task): boolean {
     const proposed = operation.isWrite && entries.length === 1 ? this.written.get(entries[0]) : undefined;
     return proposed !== undefined && bytesToSend(proposed) >= PROPOSAL_BYTES;
@@ -60,7 +64,8 @@ export class GroupBatch extends Batch {
     if (id !== undefined && this.isDecided(task, id, journal!)) return;
     const refusal = this.refusal(task) ?? this.unreachable(task);
     if (refusal !== null) return this.world.end(task, refusal);
-    // It may have waited, and must not find a key alive that an operation before it has found expired.
+    // Refresh the time. The operation may have waited, and must not find a key alive that an earlier
+    // operation found expired.
     operation.request.now = this.world.now();
     operation.obtain = null;
     const wrote = this.runOne(task);
@@ -74,7 +79,10 @@ export class GroupBatch extends Batch {
     if (journal !== undefined) this.noteAnswer(operation, journal, wrote);
   }
 
-  /** Whether the journal says what becomes of the step, so that it does not run. */
+  /**
+   * Consults the reply log. Returns true if the step must not run now, because it was given up, has already
+   * run, or is out of order.
+   */
   private isDecided(task: Task, id: StepId, journal: Journal): boolean {
     if (!journal.admits(id)) {
       this.world.end(task, GIVEN_UP);
@@ -100,7 +108,9 @@ export class GroupBatch extends Batch {
     return true;
   }
 
-  /** A level above a majority. */
+  /**
+   * Returns an error if the operation's level needs more than a majority, and too few replicas are up for it.
+   */
   private unreachable({ operation }: Task): Failure | null {
     if (operation.needed === 0) return null;
     const live = this.world.topology().liveReplicas(ONLY_GROUP);

@@ -18,33 +18,49 @@ import type { Question } from './prepare-phase.js';
 import type { Ask, Round } from './rounds.js';
 import { noteProgress } from './waiting.js';
 
-/** A journal is read from its key anew after so long without a step, ms. */
+/**
+ * A reply log that no step has used for this long is dropped from memory, in ms. It is reloaded from its key
+ * when needed.
+ */
 const FORGET_MS = 5000;
 
 /**
- * Leads the register of an unsharded cluster, which has all slots. Operations run in the order in which they came. Each proposal is a link of
- * one chain (`chain.ts`). A batch that writes nothing is answered once a majority has confirmed the lease.
+ * Leads the single register of an unsharded cluster. Operations run in order of arrival. Every proposal
+ * writes the chain key (`chain.ts`). A batch that writes nothing is answered once a majority has confirmed
+ * the lease.
  */
 export class GroupLeader extends Leader {
-  /** A batch runs: what it has written is not proposed yet. */
+  /** True while a batch is running, when its writes are not yet proposed. */
   isRunning = false;
   private readonly catchUp: CatchUp;
   private readonly lagging: LaggingKeys;
   private readonly journals = new Map<number, Journal>();
-  /** The replicas that have promised since this node leads. */
+  /** The replicas that have promised since this node became leader. */
   private readonly promised = new Set<number>();
-  /** The round of its first link. Once that is chosen, no proposal of an earlier leader can be chosen any more. */
+  /**
+   * The round in which this leader first proposed the chain key. Once that round is chosen, no earlier
+   * leader's proposal can be chosen.
+   */
   private linkRound = Number.POSITIVE_INFINITY;
   private readonly leaseCheck: LeaseCheck;
   private hasNewReads = false;
-  /** They have run, changed nothing, and wait for the lease to be confirmed. */
+  /** Tasks that have run without writing, and wait for a majority to confirm the lease. */
   private confirming: Task[] = [];
-  /** How many of them had run when the present check began, and when the present round did. */
+  /**
+   * How many of the `confirming` tasks had run when the current lease check began, and when the current round
+   * began.
+   */
   private beforeCheck = 0;
   private beforeRound = 0;
-  /** It has fetched something since the last batch. It does not wait for those that came meanwhile: under load there are always more. */
+  /**
+   * Whether keys were fetched since the last batch. If so, the next batch does not wait for the keys of newer
+   * tasks; under load there are always more.
+   */
   private hasFetched = false;
-  /** When this node last was the one that all members send their steps to. */
+  /**
+   * The last time (`Clock.elapsed`) at which this node was the coordinator that all members send their steps
+   * to.
+   */
   private ledMs = Number.NEGATIVE_INFINITY;
 
   constructor(world: LeaderHost) {
@@ -82,7 +98,7 @@ export class GroupLeader extends Leader {
     return id === this.leaseCheck.id ? this.leaseCheck : this.preparePhase;
   }
 
-  /** The disk is asked at once, beside the round that is under way. */
+  /** Queues the task and starts loading its records at once, in parallel with the current round. */
   override take(task: Task): void {
     super.take(task);
     this.hasNewReads ||= isRead(task.operation);
@@ -92,7 +108,8 @@ export class GroupLeader extends Leader {
   override advance(): void {
     const { world, lagging } = this;
     if (world.topology().firstLive[ONLY_GROUP] === world.topology().self) this.ledMs = world.elapsedMs();
-    // Steps follow the lead when it moves. Two leaders would keep undoing each other's long steps.
+    // Another node has become the coordinator, so return the steps to their senders. Two leaders would keep
+    // undoing each other's long steps.
     else this.giveBack((task) => isStep(task) && task.sinceMs < this.ledMs);
     if (lacksWriters(world.topology())) {
       this.doubts.returnSteps(world);
@@ -124,7 +141,10 @@ export class GroupLeader extends Leader {
     this.queue.putFirst(batch.again);
   }
 
-  /** One check is under way at a time, beside the rounds. It counts for the tasks that had run when it began. */
+  /**
+   * Answers the tasks after a lease check. One check runs at a time, in parallel with rounds, and covers the
+   * tasks that had run when it began.
+   */
   private confirm(tasks: readonly Task[]): void {
     this.confirming = this.confirming.concat(tasks);
     if (this.confirming.length === 0 || this.leaseCheck.id !== undefined) return;
@@ -140,7 +160,10 @@ export class GroupLeader extends Leader {
     this.confirm([]);
   }
 
-  /** They share the round's outcome. Otherwise one could run again after a later step of its connection was answered. */
+  /**
+   * Makes the unconfirmed reads that ran before the round share its outcome. Otherwise one could run again
+   * after a later step of its connection was answered.
+   */
   protected override roundEnds(round: Round): void {
     if (this.beforeRound > 0) round.tasks = this.takeConfirming(this.beforeRound).concat(round.tasks);
   }
@@ -157,7 +180,10 @@ export class GroupLeader extends Leader {
       this.world.move(task, tooLate(task), OUT_OF_TURN);
   }
 
-  /** A question does not wait for long copies, unless an inherited proposal needs them. It is put again without their keys. */
+  /**
+   * Aborts a prepare request that waits for long copies of collections, so that it is repeated without their
+   * keys. It keeps waiting if there are inherited proposals, which may need them.
+   */
   private parkLongCopies(): void {
     const copies = this.inherited.any ? [] : this.preparePhase.longCopies;
     for (const [entry, peer] of copies) this.lagging.copyFrom(peer, entry);
@@ -170,11 +196,14 @@ export class GroupLeader extends Leader {
     this.parkLongCopies();
     this.leaseCheck.tick(now);
     super.tick(now);
-    // An idle leader gets no further tick.
+    // Unpin the kept entries here, because an idle leader gets no further tick.
     if (super.idle) this.keep([]);
   }
 
-  /** It may come back with an empty disk. Then it promises again only when it has recovered its rows. */
+  /**
+   * Forgets the peer's promise, because the peer may return with an empty disk. It promises again only after
+   * it has recovered its rows.
+   */
   override peerDown(peer: number): void {
     this.promised.delete(peer);
     super.peerDown(peer);
@@ -197,7 +226,7 @@ export class GroupLeader extends Leader {
     const { world } = this;
     const first = this.queue.first();
     if (first.length === 0) return;
-    // A round that lacks its leader's vote ends in doubt.
+    // With a failing disk this node cannot vote, and the round would end in doubt. Let another replica lead.
     if (world.store.writeError !== null) return this.handOn(NO_VOTES);
     const chain = new Chain(world.store);
     const journalEntries = pinJournals(world.store, first);
@@ -212,7 +241,8 @@ export class GroupLeader extends Leader {
     const knows = lagging.arePossible
       ? (entry: RecordEntry) => this.knows(entry) && !lagging.delays(entry)
       : this.knows;
-    // Until its first link a leader may adopt what another has proposed.
+    // Until its first proposal is chosen, a leader may adopt another leader's proposal, which would make the
+    // cached reply logs stale.
     if (!this.isLinked) journals.clear();
     const batch = new GroupBatch(world, tasks, { journals, journalEntries, knows, lacks });
     this.run(batch, tasks);
@@ -224,7 +254,7 @@ export class GroupLeader extends Leader {
     batch.writeJournals();
     if (batch.isTooLarge) {
       this.journals.clear();
-      // A batch ends with the operation that fills it. Those before it run again.
+      // The last operation made the batch too large. Fail it, and run the others again.
       this.world.end(batch.waiting.pop()!, TOO_LARGE);
       this.queue.putFirst(batch.waiting);
       return this.world.plan(this);
@@ -240,7 +270,10 @@ export class GroupLeader extends Leader {
     this.propose([...batch.written.values()], batch.waiting);
   }
 
-  /** The first of the tasks that can run now. With none, what they lack is being fetched. */
+  /**
+   * Returns the tasks at the front of the queue whose records are up to date. If it returns none, it has
+   * started to fetch the missing records.
+   */
   private atHand(tasks: Task[], own: readonly RecordEntry[]): Task[] {
     const { knows } = this;
     const count = own.every(knows) ? tasks.findIndex(({ entries }) => !entries.every(knows)) : 0;

@@ -4,7 +4,10 @@ import { compareBallots } from '../ballot.js';
 import { type Proposal, type ProposalKey, sameProposal } from '../proposal.js';
 import { knowsMoreSerial } from '../serial-names.js';
 
-/** Proposals that acceptors have told of without knowing what came of them, for a new leader to find out. */
+/**
+ * Undecided proposals that acceptors have reported to a new leader. The leader must resolve them before it
+ * runs anything else.
+ */
 export class InheritedProposals {
   private proposals: Proposal[] = [];
 
@@ -18,13 +21,19 @@ export class InheritedProposals {
     else if (compareBallots(this.proposals[at].ballot, proposal.ballot) < 0) this.proposals[at] = proposal;
   }
 
-  /** Highest ballots first: what was chosen later knows what was chosen before it. */
+  /**
+   * Returns the proposals with the highest ballot first, because a later chosen proposal has seen all earlier
+   * chosen ones.
+   */
   inOrder(): readonly Proposal[] {
     this.proposals.sort((a, b) => compareBallots(b.ballot, a.ballot));
     return this.proposals;
   }
 
-  /** What is to be proposed again of the first proposal of which anything is; that one, and those before it, are done with. */
+  /**
+   * Removes proposals from the front up to the first that must be proposed again, and returns the keys to
+   * propose. Returns an empty list if there is no such proposal.
+   */
   takeNext(entries: readonly RecordEntry[], store: RecordStore): readonly ProposalKey[] {
     for (let at = 0; this.any; ) {
       const proposal = this.proposals.shift()!;
@@ -35,7 +44,10 @@ export class InheritedProposals {
     return [];
   }
 
-  /** Forgets those of which all is in these records, one for each of their keys in order: somebody has settled them. Returns whether there were any. */
+  /**
+   * Removes the proposals that the records already contain in full. `entries` has one entry for each key of
+   * each proposal, in order. Returns whether any was removed.
+   */
   dropCovered(entries: readonly RecordEntry[]): boolean {
     let at = 0;
     const open = this.proposals.filter(({ keys }) => {
@@ -54,8 +66,9 @@ export class InheritedProposals {
 }
 
 /**
- * What of a proposal has to be proposed again, by what a majority holds of its keys, which is in the entries: nothing if it is an orphan
- * (`pending-proposals.ts`), or all of it has been seen.
+ * Returns the keys of a proposal that must be proposed again, judging by `entries`, which hold a majority's
+ * merged records. Returns none if the proposal is an orphan (`pending-proposals.ts`), or if the records
+ * already contain it.
  */
 export function adoptable(
   { keys }: Proposal,
@@ -69,6 +82,7 @@ export function adoptable(
     keys.some(({ db, record }, i) =>
       knowsMoreSerial(contexts[i], record.context, store.writers, store.flushedUpTo(db)),
     );
-  // Otherwise it was chosen, or may have been; and if it was not, it is now, as nothing has come between.
+  // A proposal that is no orphan may have been chosen. If it was not, choosing it is still safe, since no
+  // other write has come between.
   return isOrphan ? [] : unseen.filter(({ db, record }) => store.admit(db, record) !== null);
 }

@@ -2,23 +2,32 @@ import { INTERNAL_DB, type RecordEntry, type RecordStore } from '../../../storag
 import { ONLY_GROUP, tagOf } from '../../ring/index.js';
 import type { Task } from '../task.js';
 
-/** Puts a key into the slot whose number the only group has. So these keys stay with its register, whatever the mode. */
+/**
+ * A hash tag for slot 0, whose number the register of an unsharded cluster has. Internal keys so stay with
+ * that register when the cluster is sharded.
+ */
 const TAG = '{06S}';
 
-/** The entry of a key that the register of an unsharded cluster keeps for itself, pinned. */
+/** Pins and returns the cache entry of an internal key of an unsharded cluster's register. */
 export function pinInternal(store: RecordStore, name: string): RecordEntry {
   return store.pin(INTERNAL_DB, ONLY_GROUP, TAG + name);
 }
 
-/** The entries of journals by their names, and those of long answers by their keys. */
+/** The cache entries of reply logs, by log id, and of long replies, by key. */
 export type JournalEntries = Map<number | string, RecordEntry>;
 
-/** The key of a step's long answer. It has the tag of the journal's key, and so lies in the same slot. */
+/**
+ * The key that stores a step's long reply. It has the hash tag of the reply log's key, and so lies in the
+ * same slot.
+ */
 export function answerKey(journal: RecordEntry, step: number): string {
   return `${journal.key} answer ${step}`;
 }
 
-/** Pins the journals that these tasks name, and the answers they need. `slot`: of the register in a sharded cluster. */
+/**
+ * Pins the reply logs that the tasks use, and the long replies that they need. `slot` is given only in a
+ * sharded cluster.
+ */
 export function pinJournals(store: RecordStore, tasks: readonly Task[], slot?: number): JournalEntries {
   const entries: JournalEntries = new Map();
   for (const { operation, needsAnswer } of tasks) {

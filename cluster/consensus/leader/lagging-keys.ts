@@ -6,9 +6,10 @@ import type { LeaderWorld } from './leader-world.js';
 import { otherReplicas } from './round-time.js';
 
 /**
- * Whether the leader votes on the proposal before it sends it, and sends its vote along. It does so for changes of huge
- * collections while one of three replicas lags. If the leader dies, the other replica then knows that the proposal was
- * chosen. Otherwise it would have to propose it again, and all clients would wait until the lagging one could vote.
+ * Whether the leader votes on the proposal before it sends it, and sends its vote along. It does so for
+ * changes of huge collections while one of three replicas lags. If the leader dies, the other replica then
+ * knows that the proposal was chosen. Otherwise it would have to propose it again, and all clients would wait
+ * until the lagging one could vote.
  */
 export function votesFirst({ topology }: LeaderWorld, { slot, keys }: Proposal): boolean {
   const { clusterLevel, ring } = topology();
@@ -20,27 +21,31 @@ export function votesFirst({ topology }: LeaderWorld, { slot, keys }: Proposal):
 /**
  * Keeps huge collections out of the rounds of an unsharded cluster while a needed voter copies them.
  *
- * A proposal carries only the change of such a collection, so a replica that is behind cannot vote on it. With all
- * replicas up, a majority has every collection. Otherwise the leader first has a majority catch up on the key.
+ * A proposal carries only the change of such a collection, so a replica that is behind cannot vote on it.
+ * With all replicas up, a majority has every collection. Otherwise the leader first has a majority catch up
+ * on the key.
  */
 export class LaggingKeys {
-  /** The entries that are being copied, pinned. */
+  /** The pinned entries whose collections are being copied between replicas. */
   private readonly copying = new Set<RecordEntry>();
-  /** The `leaseVersion` at which a majority was last asked to catch up on the entry. */
+  /** For each entry, the `leaseVersion` at which a majority was last asked to catch up on it. */
   private readonly checked = new WeakMap<RecordEntry, number>();
 
   constructor(
     private readonly world: LeaderWorld,
-    /** A copy has ended. */
+    /** Called whenever a copy ends. */
     private readonly ended: () => void,
   ) {}
 
-  /** False: no key can lag, which is the usual case. */
+  /** Whether any key can be lagging at present. Usually none can. */
   get arePossible(): boolean {
     return this.copying.size > 0 || this.isMajorityThin;
   }
 
-  /** Whether operations on the entry have to wait. Begins the check that they wait for, if it is due. */
+  /**
+   * Whether operations on the entry must wait for a copy. Starts bringing a majority up to date on the key,
+   * if that is due.
+   */
   readonly delays = (entry: RecordEntry): boolean => {
     if (this.copying.has(entry)) return true;
     if (!isHuge(entry.record) || this.checked.get(entry) === this.world.leaseVersion()) return false;
@@ -48,7 +53,7 @@ export class LaggingKeys {
     return this.copying.has(entry);
   };
 
-  /** This node is behind the peer on the entry. */
+  /** Starts copying the entry's collection from a peer that is ahead of this node. */
   copyFrom(peer: number, entry: RecordEntry): void {
     if (this.copying.has(entry)) return;
     this.begin(entry);
@@ -61,7 +66,10 @@ export class LaggingKeys {
     return topology.missesReplica(ONLY_GROUP) || topology.anyFilling || topology.unable.length > 1;
   }
 
-  /** If too few replicas manage to catch up, the operations go on and meet the cause in their round. */
+  /**
+   * Offers the collection to the other replicas until a majority has it. If too few manage to copy it, the
+   * waiting operations run anyway, and their round meets the same problem.
+   */
   private share(entry: RecordEntry): void {
     const topology = this.world.topology();
     const peers = otherReplicas(topology, ONLY_GROUP);

@@ -13,57 +13,71 @@ export interface LeaderContext extends Pick<NodeContext, 'store' | 'progress' | 
   readonly copies: Pick<UrgentCopies, 'pull' | 'offer'>;
   readonly hlc: HybridClock;
   readonly names: SerialNames;
-  /** In this node's ballots. */
+  /** The proposer name that this node puts into its ballots. */
   readonly proposer: string;
-  /** Rises when other nodes may have coordinated plain writes: see `Absences`. */
+  /** A counter that rises whenever other nodes may have coordinated plain writes (see `Absences`). */
   leaseVersion(): number;
-  /** ms */
+  /** The `request-timeout` setting, in ms. */
   requestTimeout(): number;
-  /** This node's disk keeps a round waiting, so another replica should lead. */
+  /** Reports that this node's disk is holding up a round, so that another replica should lead. */
   diskLags(): void;
-  /** See `Calls`. */
+  /** Pings the peer and reports whether it answered (see `Calls`). */
   ping(peer: number, done: (isAnswered: boolean) => void): void;
-  /** Makes the data rows of this node and the peer equal; `failure` is null when they are. */
+  /** Synchronizes the data rows of this node and the peer. `failure` is null on success. */
   repairWith(peer: number, done: (failure: string | null) => void): void;
 }
 
-/** What the leaders of one node share, and what they do to the world (`registers.ts`). */
+/** The state and the side effects that all leaders on a node share. `registers.ts` implements it. */
 export interface LeaderWorld extends LeaderContext {
   readonly acceptor: Acceptor;
-  /** Unix ms. */
+  /** The wall-clock time, in Unix ms. */
   now(): number;
   elapsedMs(): number;
-  /** When this node began to serve, by `elapsedMs`. */
+  /** The time (`elapsedMs`) at which this node began to serve. */
   formedMs(): number;
-  /** No more answers to that question or proposal are wanted. */
+  /** Stops routing replies for the prepare request or proposal with this id. */
   over(id: number): void;
   takeLease(): number;
-  /** Of large collections only what has changed. undefined: a page cannot be read. */
+  /**
+   * Encodes a proposal, with large collections as changes only. Returns undefined if a page cannot be read.
+   */
   encode(proposal: Proposal): Buffer | undefined;
-  // Each false: it cannot be sent.
+  // `sendPrepare` and `sendAccept` return false if the message cannot be sent.
   sendPrepare(peer: number, question: Prepare): boolean;
-  /** `bytes`: from `encode`; without them it goes whole, or `rebased`. */
+  /**
+   * Sends a proposal. `bytes` is the result of `encode`; without it, the proposal is sent in its `rebased`
+   * form, for a peer that lacks its base.
+   */
   sendAccept(peer: number, id: number, proposal: Proposal, bytes?: Buffer): boolean;
-  /** See `Message.LeaderVote`. */
+  /** Tells the peer that the leader has itself voted for the proposal (see `Message.LeaderVote`). */
   sendOwnVote(peer: number, proposal: Proposal): void;
   sendAgain(peers: readonly number[], id: number, proposal: Proposal): void;
   /** See `Transport`. */
   isHeldUp(peer: number): boolean;
-  /** The proposal that the peer has accepted under this ballot was chosen. */
+  /** Tells the peer that the proposal with this ballot was chosen. */
   sendSettled(peer: number, proposal: Proposal): void;
-  /** What there is of the proposal's keys by now goes to their other replicas, with hints for those that do not confirm it. */
+  /**
+   * Sends the current records of the proposal's keys to the other replicas, and stores hints for those that
+   * do not confirm them.
+   */
   spread(proposal: Proposal): void;
   end(task: Task, failure: Failure | null): void;
-  /** It has to be led elsewhere; nothing has been done of it, unless `bounce` says so. */
+  /**
+   * Gives the task back to be run by another leader. It has had no effect, unless `bounce` says that it is in
+   * doubt.
+   */
   move(task: Task, failure: Failure, bounce?: Bounce): void;
 }
 
-/** Who calls the leaders of a node. */
+/** The services that schedule a node's leaders and route replies to them. */
 export interface LeaderCalls<Leader> {
-  /** A number for a question or a proposal; its answers come to the leader until `over`. */
+  /**
+   * Allocates an id for a prepare request or a proposal. Replies with this id go to the leader until `over`
+   * is called.
+   */
   takeId(leader: Leader): number;
-  /** `advance` is to be called at the end of this turn. */
+  /** Schedules a call of the leader's `advance` at the end of this event-loop turn. */
   plan(leader: Leader): void;
-  /** Nothing may run for now; `advance` is called when it may. */
+  /** Whether writes are paused. If so, the leader's `advance` is called when the pause ends. */
   isPaused(leader: Leader): boolean;
 }

@@ -24,7 +24,8 @@ import { Doubts, expireTasks, leaveToOthers, noteProgress, PATIENCE_MS, VoteShor
 export type LeaderHost = BatchWorld & LeaderCalls<Leader>;
 
 /**
- * A leader waits for one thing at a time. Only `advance` leaves `ready`, and the event on the right returns there.
+ * A leader waits for one thing at a time. Only `advance` leaves the state `ready`. For each other state, the
+ * table shows what the leader waits for, and what makes it `ready` again.
  *
  *     loading         for records from its own disk         they have come
  *     preparing       for promises, and records of others   `askEnds`, `hesitate`, `lose`
@@ -34,29 +35,32 @@ export type LeaderHost = BatchWorld & LeaderCalls<Leader>;
 type State = 'ready' | 'loading' | 'preparing' | 'asking senders' | 'proposing';
 
 /**
- * Leads the register of one group on this node: a proposer of CASPaxos (Rystsov 2018) for all keys of the group at once.
+ * Leads the register of one group of slots, as a CASPaxos proposer (Rystsov 2018) for all its keys at once.
  *
- * Its lease is a ballot that a majority of the replicas has promised, this node among them. What a majority holds of a key under it, merged, is what
- * there is. Operations run here, one after the other, and what they write is one proposal to all replicas under that ballot. A replica that accepts it
- * has promised the next ballot, so the next round needs no asking.
+ * The leader's *lease* is a ballot that a majority has promised, including this node. Under the lease, the
+ * merge of a majority's records is a key's current state. Operations run here in sequence, and their writes
+ * go to all replicas as one proposal. A replica that accepts it also promises the next ballot, so the next
+ * round needs no prepare phase.
  */
 export abstract class Leader {
-  /** `advance` is due at the end of this turn. */
+  /** Whether a call of `advance` is scheduled for the end of this event-loop turn. */
   isPlanned = false;
   private state: State = 'ready';
-  /** This node holds the lease under this number; 0: it does not. */
+  /** The number that identifies the current lease, or 0 if this node holds none. */
   protected lease = 0;
-  /** The lease's ballot for what comes next. */
+  /** The ballot for the next prepare request or proposal. */
   protected ballot: Ballot = NO_BALLOT;
-  /** The ballot the lease was got with: its own rounds have ballots from here on. */
+  /**
+   * The ballot with which the lease was won. All rounds under this lease have this ballot or a higher one.
+   */
   protected first: Ballot = NO_BALLOT;
   protected membershipVersion = 0;
   protected readonly queue = new RetryQueue();
   protected readonly inherited = new InheritedProposals();
-  /** Pinned: of the inherited proposals' keys. */
+  /** Entries that stay pinned between calls of `advance`, such as the keys of inherited proposals. */
   private kept: readonly RecordEntry[] = [];
   protected readonly leaseReads: LeaseReads;
-  /** Proposals of this slot are to be settled, though nobody waits for it. */
+  /** Whether the leader should resolve the slot's pending proposals even though no operation is waiting. */
   wanted = false;
   private isRetired = false;
   readonly preparePhase: PreparePhase;
@@ -64,7 +68,10 @@ export abstract class Leader {
   protected readonly senders: SenderCheck;
   private readonly shortage = new VoteShortage();
   private round: Round | null = null;
-  /** For what is unsent: once, since more may come all the time. */
+  /**
+   * Whether the next batch has already waited for unsent plain writes. It waits only once; under load there
+   * are always more.
+   */
   private hasWaited = false;
   protected readonly doubts = new Doubts();
   private readonly backoff = new Backoff();
@@ -87,7 +94,7 @@ export abstract class Leader {
     });
   }
 
-  /** Nothing waits, and nothing is under way. */
+  /** Whether the leader has no queued operations and no work in progress. */
   get idle(): boolean {
     if (this.busy || this.commitNotifier.busy || this.wanted || this.inherited.any) return false;
     return this.queue.length === 0 && this.doubts.waiting === 0;
@@ -122,22 +129,24 @@ export abstract class Leader {
     this.queue.add(task);
   }
 
-  /** Goes on, if nothing is under way. */
+  /** Starts the leader's next piece of work, unless it is still waiting for the previous one. */
   advance(): void {
     if (!this.senders.busy) this.leave('asking senders');
     if (this.busy || (this.queue.length === 0 && !this.wanted && !this.inherited.any)) return;
     const topology = this.world.topology();
-    // Its vote, which it would count as one of a majority, is none any more.
+    // This node is no longer a replica, so it must not count its own vote.
     if (topology.isReplica[this.slot] === 0 || this.isRetired) return this.handOn(NOT_REPLICA);
     if (this.backoff.untilMs > this.world.elapsedMs() || this.duel.yields) return;
     const needed = topology.majorityOf(this.slot);
     const live = topology.liveReplicas(this.slot);
     if (live < needed) return this.handOn(`NOQUORUM ${live} of ${needed} needed home replicas are reachable`);
-    // Only right after a start is its own vote worth waiting for: a new disk may take hours to fill.
+    // If this node may not vote yet, wait for that only right after a start. A new disk may take hours to
+    // fill.
     const isNew = this.world.elapsedMs() - this.world.formedMs() < PATIENCE_MS;
     if (live > needed && !isNew && !this.world.acceptor.mayVote(this.slot)) return this.handOn(NOT_VOTING);
     if (this.world.leaseVersion() !== this.membershipVersion) {
-      // Others may have taken plain writes meanwhile: every key is asked for again.
+      // Other nodes may have coordinated plain writes. A new lease number makes the leader read every key
+      // from a majority again.
       this.membershipVersion = this.world.leaseVersion();
       if (this.lease !== 0) this.lease = this.world.takeLease();
     }
@@ -154,7 +163,8 @@ export abstract class Leader {
     if (this.isLoading(entries)) return;
     const { world, slot } = this;
     if (this.lease === 0) {
-      // Without its own vote it would only take the lease from others, again and again.
+      // With a failing disk this node cannot vote. Preparing would only take the lease from other leaders,
+      // again and again.
       if (world.store.writeError !== null) return this.handOn(NO_VOTES);
       const round = Math.max(this.ballot.round, world.acceptor.promised(slot).round) + this.backoff.lead;
       this.ballot = { round, proposer: world.proposer };
@@ -165,7 +175,10 @@ export abstract class Leader {
     this.preparePhase.start(this.ballot, entries, [...this.queue.waiting], isRead, this.first);
   }
 
-  /** Too few vote though enough are there: some may have started only now. Operations wait a while, but joint ones have another way. */
+  /**
+   * Backs off when enough replicas are up but too few vote, as happens right after they start. Operations
+   * fail only after a while, except joint requests, which can fall back to plain ones at once.
+   */
   private hesitate(reason: string): void {
     this.leave('preparing');
     const now = this.world.elapsedMs();
@@ -189,7 +202,7 @@ export abstract class Leader {
       for (const proposal of proposals) this.inherit(proposal);
     this.asked(ask);
     const untold = new Set(this.leaseReads.take(ask, this.lease));
-    // Proposals come before all else: where what became of one cannot be told, everybody waits.
+    // Inherited proposals come first. If damaged records hide the outcome of one, no operation can run.
     if (this.kept.some((entry) => untold.has(entry))) return this.hesitate(DAMAGED);
     if (untold.size > 0) this.failWaiting(DAMAGED, needing(this.queue.waiting, untold));
     const asked = new Set(ask.entries);
@@ -199,16 +212,16 @@ export abstract class Leader {
 
   private inherit(proposal: Proposal): void {
     const { ballot } = proposal;
-    // Rounds of this lease are known to have been chosen: the next one began only then.
+    // Skip this lease's own earlier rounds. Each was chosen, or the next would not have begun.
     if (ballot.proposer === this.world.proposer && compareBallots(ballot, this.first) >= 0) return;
     this.inherited.add(proposal);
   }
 
-  // --- what others have left behind ---
+  // --- proposals inherited from earlier leaders ---
 
   /**
-   * Proposals whose outcome their holders do not know, highest ballots first. One that our records, just asked for, do not decide may have been
-   * chosen: it is proposed again, before anything else.
+   * Resolves inherited proposals, highest ballot first. If a majority's records do not decide one, it may
+   * have been chosen, so it is proposed again before anything else.
    */
   private resolve(): void {
     const { store } = this.world;
@@ -222,12 +235,15 @@ export abstract class Leader {
     if (unknown.length > 0) return this.askFor(unknown);
     const adopted = this.inherited.takeNext(entries, store);
     this.keep([]);
-    // One at a time: who has seen a dot of a proposal takes all of it for chosen.
+    // Propose them one at a time: a replica that has seen one dot of a proposal treats all of it as chosen.
     if (adopted.length > 0) this.propose(adopted, []);
     else this.advance();
   }
 
-  /** While some records of inherited proposals are fetched or asked for, the others have to stay: a cache may be smaller than they are. */
+  /**
+   * Keeps these pinned entries, and unpins the previously kept ones. Otherwise a small cache could evict some
+   * records while the others are still being fetched.
+   */
   protected keep(entries: readonly RecordEntry[]): void {
     const before = this.kept;
     this.kept = entries;
@@ -236,14 +252,17 @@ export abstract class Leader {
 
   // --- running ---
 
-  /** Runs the operations whose turn it is, or fetches what they need. There is a lease, and nothing is under way. */
+  /**
+   * Runs the next queued operations, or fetches the records that they need. Called only when the leader holds
+   * a lease and is not busy.
+   */
   protected abstract runNext(): void;
 
-  /** Whether the entry holds what there is of its key, under the lease. */
+  /** Whether the entry is known to hold the key's latest record under the current lease. */
   protected readonly isKnown = (entry: RecordEntry): boolean =>
     stateOf(entry).lease === this.lease && entry.record !== undefined;
 
-  /** The task waits in its place until it has what its last run lacked. */
+  /** Holds the task in its place in the queue until the data that its last run lacked has been fetched. */
   protected readonly lacks = (task: Task): void => {
     task.isHeld = true;
     task.operation.obtain!(() => {
@@ -252,14 +271,17 @@ export abstract class Leader {
     });
   };
 
-  /** A majority has answered a question. */
+  /** Called when a majority has answered a prepare request. */
   protected asked(_ask: Ask): void {}
 
   protected leaseEnded(): void {}
 
   protected roundEnds(_round: Round): void {}
 
-  /** The last check before tasks run. Plain writes that they build on must have been sent, and their senders must still wait. */
+  /**
+   * The last check before tasks run. Returns true if they must first wait for earlier plain writes to be
+   * sent, or for their senders to confirm that they still want them.
+   */
   protected mustWait(tasks: readonly Task[]): boolean {
     const isAny = !this.hasWaited && tasks.some(({ entries }) => entries.some(isUnsent));
     this.hasWaited = isAny && this.isLoading(entriesOf(tasks), true);
@@ -267,7 +289,10 @@ export abstract class Leader {
     return this.hasWaited || this.busy;
   }
 
-  /** Proposals accepted here whose outcome this node does not know: they come first. */
+  /**
+   * Whether this node's own acceptor has open proposals in the slot, which must end before anything else
+   * runs. Starts to resolve them.
+   */
   private isUnsettled(): boolean {
     const { held } = this.world.acceptor;
     if (!held.of(this.slot).some(isOpen)) return false;
@@ -275,7 +300,7 @@ export abstract class Leader {
     const left = held.of(this.slot).filter(isOpen);
     for (const { proposal, chosen } of left) if (!chosen) this.inherit(proposal);
     if (this.inherited.any) this.resolve();
-    // What was chosen here and cannot be put away yet, since the disk is being read again, will be.
+    // A chosen proposal stays open while its records are being reloaded. It ends without the leader's help.
     return left.length > 0;
   }
 
@@ -286,7 +311,7 @@ export abstract class Leader {
     this.enter('proposing');
     this.round = round;
     this.wanted = false;
-    // By the time it is their turn, what was confirmed may be old.
+    // Waiting tasks need a new confirmation, because this one may be stale when their turn comes.
     for (const task of this.queue.waiting) task.confirmed = false;
     let refused: Vote | null = null;
     let isNow = true;
@@ -305,7 +330,10 @@ export abstract class Leader {
     this.roundMayEnd(round);
   }
 
-  /** Our own acceptor does not take it: nobody has been asked, so nobody will ever hold it. */
+  /**
+   * Handles a proposal that this node's own acceptor refused. It was never sent, so its tasks can safely run
+   * again.
+   */
   private refusedHere(round: Round, { vote, promised }: Vote): void {
     this.world.over(round.id);
     this.leave('proposing');
@@ -314,7 +342,7 @@ export abstract class Leader {
     this.hesitate(NOT_VOTING);
   }
 
-  /** An acceptor's answer to the proposal of that number. */
+  /** Handles an acceptor's vote on the proposal with this id. */
   roundAnswered(peer: number, id: number, vote: Vote): void {
     if (this.round?.id === id) this.voted(this.round, peer, vote);
     else this.commitNotifier.answered(peer, id, vote);
@@ -351,7 +379,10 @@ export abstract class Leader {
 
   // --- losing ---
 
-  /** Somebody else leads, or nobody can tell: what was proposed is in doubt. */
+  /**
+   * Gives up the lease, because another node leads or the round cannot finish. The outcome of the current
+   * round, if any, is then in doubt.
+   */
   protected lose(promised: Ballot): void {
     const { world, round } = this;
     this.leave('preparing');
@@ -371,20 +402,26 @@ export abstract class Leader {
     world.plan(this);
   }
 
-  /** The slot has other replicas. Where this node is none of them any more, what waits goes elsewhere at the end of the turn. */
+  /**
+   * Ends the lease because the slot's replicas have changed. If this node is no longer one of them, waiting
+   * tasks move elsewhere at the end of the turn.
+   */
   replicasChanged(): void {
     this.commitNotifier.replicasChanged();
     this.lose(NO_BALLOT);
   }
 
-  /** The cluster has another mode: this register is not led any more. */
+  /** Stops this leader for good, because the cluster has switched between sharded and unsharded. */
   retire(): void {
     this.replicasChanged();
     this.handOn(NOT_REPLICA);
     this.isRetired = true;
   }
 
-  /** This node cannot lead: what waits goes to another replica, which may, or is told the reason where it can go nowhere. */
+  /**
+   * Passes all waiting tasks on to another replica, because this node cannot lead. Tasks that can go nowhere
+   * else fail with `reason`.
+   */
   protected handOn(reason: string): void {
     this.wanted = false;
     this.doubts.returnSteps(this.world);
@@ -392,15 +429,15 @@ export abstract class Leader {
     for (const task of tasks) this.world.move(task, notApplied(reason, task.operation));
   }
 
-  /** What came of a proposal that this node holds. */
+  /** Called when a proposal that this node holds turns out to be chosen, or to be an orphan. */
   resolved(proposal: Proposal, chosen: boolean): void {
-    // Another leader has decided the round that is under way, and no vote has told so yet.
+    // Another leader has decided the current round, although no vote has revealed that leader yet.
     if (this.round !== null && sameProposal(this.round.proposal, proposal)) this.lose(NO_BALLOT);
     this.duel.end();
     const tasks = this.doubts.takeOut(() => true, proposal);
     if (tasks.length === 0) return;
     if (chosen) for (const task of tasks) this.world.end(task, null);
-    // Certainly not applied: they run again.
+    // The proposal is an orphan and was certainly not applied, so run its tasks again.
     else this.queue.putFirst(tasks);
     this.world.plan(this);
   }
@@ -412,7 +449,10 @@ export abstract class Leader {
     if (this.round?.time.peerDown(peer)) this.roundMayEnd(this.round);
   }
 
-  /** Some times a second: what nobody waits for any more ends, what was lost on its way is sent again. */
+  /**
+   * Called several times a second. Ends tasks that have timed out, and resends messages that may have been
+   * lost.
+   */
   tick(now: number): void {
     expireTasks(this.world, this.queue, this.round, this.doubts);
     this.senders.tick();
@@ -431,7 +471,10 @@ export abstract class Leader {
     for (const task of tasks) this.world.end(task, notApplied(reason, task.operation));
   }
 
-  /** Fetches those of our own records that are not in the cache, and goes on then. */
+  /**
+   * Starts loading the records that are not cached, and returns true if the leader must wait for that. With
+   * `andSending` it also waits for unsent plain writes.
+   */
   protected isLoading(entries: readonly RecordEntry[], andSending = false): boolean {
     const missing = entries.filter((one) => one.record === undefined || (andSending && isUnsent(one)));
     if (missing.length === 0) return false;

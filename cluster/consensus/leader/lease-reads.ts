@@ -5,17 +5,21 @@ import type { LeaderWorld } from './leader-world.js';
 import { type Ask, isAwaited, mergeAnswers, tellersOf } from './rounds.js';
 
 /**
- * What a leader has found of the keys of its slot under its lease, and what of it may be told: who reads next must find the same, if nobody
- * has written in between.
+ * Tracks which keys a leader has read from a majority under its lease, and which of them are safe to show to
+ * clients. A record is safe if the next read must find the same, unless a write comes between.
  *
- * Two things could be in the way. No majority may hold the record as it is. And a replica that did not answer may have accepted a write that
- * nobody else knows of, which whoever leads after its return has to complete (cassandra#12126). Against both helps to write once more what is
- * there: a proposal that has not seen it is an orphan then (`pending-proposals.ts`).
+ * Two things make a record unsafe. A majority may not hold it yet. Or a replica that did not answer may have
+ * accepted a write that no other knows of, which a later leader would have to complete (cassandra#12126).
+ * Writing the record again solves both: any proposal that has not seen that write becomes an orphan
+ * (`pending-proposals.ts`).
  */
 export class LeaseReads {
-  /** Replicas that have told all they hold of the slot since this node leads: what they accept from then on is its own, or ends its lead. */
+  /**
+   * The replicas that have reported their pending proposals since this node became leader. Anything that they
+   * accept later is from this leader, or ends its lease.
+   */
   private readonly told = new Set<number>();
-  /** By the hybrid clock: since when this node leads. */
+  /** The hybrid clock reading at which this node became leader. */
   private since = 0;
 
   constructor(
@@ -23,20 +27,20 @@ export class LeaseReads {
     private readonly world: LeaderWorld,
   ) {}
 
-  /** This node leads anew. */
+  /** Resets the state when this node wins a new lease. */
   begin(): void {
     this.told.clear();
     this.since = this.world.hlc.latest;
   }
 
-  /** Every replica has told: no key is in doubt because of one that is away. */
+  /** Whether every replica has reported its pending proposals, so that no absent replica can hide a write. */
   get isWhole(): boolean {
     return this.told.size >= this.world.topology().sizeOf(this.slot);
   }
 
   /**
-   * What a majority holds of a key, merged, is what there is of it. Returns the keys of which no majority could tell, since their records are
-   * damaged somewhere.
+   * Merges the records that a majority has reported into the cache entries. Returns the entries for which
+   * damaged records left no majority.
    */
   take(ask: Ask, lease: number): readonly RecordEntry[] {
     const { world, slot } = this;
@@ -48,7 +52,7 @@ export class LeaseReads {
     for (let i = 0; i < ask.entries.length; i++) {
       const entry = ask.entries[i];
       const isHeld = mergeAnswers(ask, i, world) >= topology.majorityOf(slot);
-      // Taken out of the cache by a group commit that failed: it is asked for again.
+      // A failed group commit has dropped this record from the cache. It will be requested again.
       if (entry.record === undefined) continue;
       const tellers = tellersOf(ask, i);
       if (tellers < topology.majorityOf(slot)) {
@@ -64,12 +68,14 @@ export class LeaseReads {
     return untold;
   }
 
-  /** By this node, since it leads. */
+  /** Whether this node has written the key through the register since it became leader. */
   private isWritten({ db, key, record }: RecordEntry): boolean {
     return record != null && hlcIn(record.context, this.world.names.of(db, key)) > this.since;
   }
 
-  /** A round proposes these: either it is chosen, or the lease is over. */
+  /**
+   * Marks the entries of a new proposal as safe to show. Either the proposal is chosen, or the lease ends.
+   */
   proposes(entries: Iterable<RecordEntry>): void {
     for (const entry of entries) {
       stateOf(entry).unstable = false;
@@ -77,7 +83,7 @@ export class LeaseReads {
     }
   }
 
-  /** Whether a task reads a key of which not all replicas have told under this lease. */
+  /** Whether any task reads a key that not all replicas have reported under this lease. */
   isAnyUnheard(tasks: readonly Task[], lease: number): boolean {
     if (lease !== 0 && this.isWhole) return false;
     const isUnheard = (entry: RecordEntry): boolean =>

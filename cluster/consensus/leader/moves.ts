@@ -1,21 +1,26 @@
 import { largeOf, largeSiblings, type RecordEntry } from '../../../storage/records/index.js';
 import type { KeyRecord } from '../../../storage/values/index.js';
 
-/** A key of a batch that gets the large value of another one. */
+/** A large value that moves from one key to another within a batch. */
 export interface Move {
   readonly source: RecordEntry;
   readonly target: RecordEntry;
-  /** See `LargeElements.family`. The target may have lost the value again. */
+  /**
+   * Identifies the moved elements (see `LargeElements.family`). A later write in the batch may have replaced
+   * them in the target.
+   */
   readonly family: object;
 }
 
 /**
- * Finds the large values that change their keys within a batch, as by `RENAME`. The target is then proposed as a change
- * of the source's record, so no element travels. A script may edit or rename a value several times, and may write the
- * two keys in either order.
+ * Finds the large values that change their keys within a batch, as by `RENAME`. The target is then proposed
+ * as a change of the source's record, so no element travels. A script may edit or rename a value several
+ * times, and may write the two keys in either order.
  */
 export class Moves {
-  /** By the family of the elements: the key whose chosen record has them, and the key that was last given them. */
+  /**
+   * For each family of elements: the key whose chosen record has them, and the key that was last given them.
+   */
   private readonly sources = new Map<object, RecordEntry>();
   private readonly targets = new Map<object, RecordEntry>();
 

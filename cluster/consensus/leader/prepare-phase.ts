@@ -9,54 +9,74 @@ import type { LeaderWorld } from './leader-world.js';
 import { otherReplicas } from './round-time.js';
 import { Ask, awaited, isAwaited, tellersOf } from './rounds.js';
 
-/** A patient question waits so long for those that no majority needs, ms. */
+/** How long a patient prepare request waits for further replicas beyond the majority, in ms. */
 const PATIENT_MS = 50;
-/** Where a record is damaged another replica is waited for so long, ms, before its key is given up. */
+/**
+ * If a replica's record is damaged, how long to wait for another replica before giving up on that key, in ms.
+ */
 const SOUND_MS = 1000;
-/** The time that a replica may need for each key of a question, ms. */
+/** The time that a replica may need for each key of a prepare request, in ms. */
 const KEY_MS = 0.05;
-/** What a replica has more of is fetched so often in one question. Then the replica is asked for whole records; huge ones are fetched again. */
+/**
+ * How many times one prepare request fetches newer records from a replica. After that, the replica is asked
+ * to send whole records; huge ones are still fetched.
+ */
 const MAX_FETCHES = 2;
 
-/** What a leader hears of its questions; not called from inside `start` but for `lost` and `hopeless`. */
+/**
+ * Callbacks from the prepare phase to its leader. Of those that report an outcome, only `lost` and `hopeless`
+ * can be called from inside `start`.
+ */
 export interface PrepareEvents {
-  /** A question begins: its number. */
+  /** Allocates the id of a new prepare request. */
   takeId(): number;
-  /** A majority has promised, this node among them. The entries stay pinned until it returns. */
+  /**
+   * Called when a majority that includes this node has promised. The entries stay pinned until the call
+   * returns.
+   */
   ended(ask: Ask): void;
-  /** An acceptor has promised more. */
+  /**
+   * Called when an acceptor has promised a higher ballot, or with `NO_BALLOT` when the request has timed out.
+   */
   lost(promised: Ballot): void;
-  /** There will be no majority: so many have answered. */
+  /** Called when a majority has become impossible. `answers` replicas have promised, of `needed`. */
   hopeless(answers: number, needed: number): void;
 }
 
-/** What an answer is read for, and who is told of it. */
+/**
+ * An outstanding prepare request: the data needed to decode its replies, and the callback that receives them.
+ */
 export interface Question {
   readonly slot: number;
-  /** The keys that were asked for. */
+  /** The cache entries of the requested keys. */
   readonly entries: readonly RecordEntry[];
-  /** Its answers may be brief: this makes the records of their proposals. */
+  /** Rebuilds records from the changes in a reply's proposals. Set only if replies may be brief. */
   readonly rebuild?: Rebuild;
   answered(peer: number, id: number, answer: AskAnswer): void;
 }
 
 /**
- * A leader's question to the replicas of its slot, one at a time: do you promise this ballot, and what do you hold of these keys?
+ * Runs a leader's prepare requests, one at a time. Each asks the replicas to promise a ballot and to report
+ * their records of some keys.
  *
- * Of a collection a replica tells only its dots. Its answer counts if this node's record has all of them. Otherwise the differences are fetched,
- * and the replica is asked again: what was fetched may be newer than its promise. Of a pending proposal it tells only the changes, and it
- * leaves out what this leader has proposed under its lease.
+ * For a collection, a replica reports only the dots. Its reply counts if this node's record contains them
+ * all. Otherwise the leader fetches the differences and asks again, because what it fetched may be newer than
+ * the promise. A replica reports pending proposals as changes, and omits those that this leader made under
+ * its lease.
  */
 export class PreparePhase implements Question {
   readonly rebuild: Rebuild = (key, change) => this.world.acceptor.bases.rebuild(key, change);
   private ask: Ask | null = null;
-  /** Of the present question: the first round of the lease, who is being fetched from, and how often each was. */
+  /**
+   * State of the current request: the lease's first round, the peers being fetched from, and the number of
+   * fetches from each.
+   */
   private since = 0;
   private readonly fetching = new Set<number>();
   private readonly fetches = new Map<number, number>();
-  /** The entries that are being fetched, and from whom. */
+  /** Maps each entry that is being fetched to the peer that it comes from. */
   private readonly behind = new Map<RecordEntry, number>();
-  /** Pinned: the entries that told changes build on. */
+  /** The pinned entries whose records are the bases of changes that replicas have reported. */
   private readonly bases: RecordEntry[] = [];
 
   constructor(
@@ -65,22 +85,28 @@ export class PreparePhase implements Question {
     private readonly events: PrepareEvents,
   ) {}
 
-  /** The number of the present question; undefined: there is none. */
+  /** The id of the current prepare request, or undefined if there is none. */
   get id(): number | undefined {
     return this.ask?.id;
   }
 
-  /** The keys of the present question, so that its answers can be read. */
+  /** The entries of the current request's keys, which are needed to decode its replies. */
   get entries(): readonly RecordEntry[] {
     return this.ask?.entries ?? [];
   }
 
-  /** The entries whose copies have kept the question waiting for a while, and the peers that they come from. */
+  /**
+   * The entries whose fetches have delayed the request for `LONG_COPY_MS` or more, each with the peer that it
+   * comes from.
+   */
   get longCopies(): [entry: RecordEntry, peer: number][] {
     return this.ask !== null && this.ask.time.lasted >= LONG_COPY_MS ? [...this.behind] : [];
   }
 
-  /** `tasks`: who waits now. `patient`: see `Ask`. `first`: the ballot with which the lease was got, or is asked for. */
+  /**
+   * Sends a prepare request for `entries`. `tasks` are the operations waiting at this moment. If `patient`,
+   * it briefly waits for more than a majority. `first` is the lease's first ballot.
+   */
   start(
     ballot: Ballot,
     entries: readonly RecordEntry[],
@@ -90,7 +116,7 @@ export class PreparePhase implements Question {
   ): void {
     const { world, slot } = this;
     const ask = new Ask(world, slot, this.events.takeId(), ballot, entries, tasks, patient);
-    // They must stay what the cache knows by these keys while they are asked for.
+    // Pin the entries, so that the cache does not replace them during the request.
     for (const entry of entries) entry.pins++;
     this.ask = ask;
     this.since = first.round;
@@ -115,7 +141,9 @@ export class PreparePhase implements Question {
     if (this.ask?.time.peerDown(peer)) this.mayEnd(this.ask);
   }
 
-  /** Some times a second: what was not answered for a while is asked again, or done without. */
+  /**
+   * Called several times a second. Resends the request to silent replicas, or gives it up after a timeout.
+   */
   tick(now: number): void {
     const { ask } = this;
     if (ask === null) return;
@@ -138,7 +166,8 @@ export class PreparePhase implements Question {
   private send(ask: Ask, peer: number): void {
     if (this.fetching.has(peer)) return;
     const { id: request, ballot, entries, own } = ask;
-    // When it is sent again our records may be others: "the same as yours" is to mean one thing.
+    // Always send the records as they were when the request began, so that the reply "same as yours" is
+    // unambiguous after a resend.
     const keys = entries.map(({ db, key }, i) => ({ db, key, record: own[i] }));
     const since = this.wasAskedWhole(peer) ? undefined : this.since;
     if (!this.world.sendPrepare(peer, { request, slot: this.slot, ballot, keys, since }))
@@ -164,7 +193,8 @@ export class PreparePhase implements Question {
     const behind: RecordEntry[] = [];
     for (const [index, told] of dots) {
       const entry = ask.entries[index];
-      // Ours stands for theirs. It is merged again at the end, since a group commit may fail meanwhile.
+      // This node's record contains the peer's, so use it in its place. It is merged again at the end, since
+      // a group commit may fail meanwhile.
       if (hasAllOf(entry.record ?? NO_DOTS, told)) records[index] = entry.record;
       else behind.push(entry);
     }
@@ -188,7 +218,10 @@ export class PreparePhase implements Question {
     }
   }
 
-  /** The replica was asked for whole records. It tells of huge ones as briefly as before. */
+  /**
+   * Whether the replica has been asked for whole records instead of a brief reply. It still reports huge
+   * records briefly.
+   */
   private wasAskedWhole(peer: number): boolean {
     return (this.fetches.get(peer) ?? 0) > MAX_FETCHES;
   }
@@ -213,7 +246,7 @@ export class PreparePhase implements Question {
   }
 
   private askWhole(ask: Ask, peer: number): void {
-    // Late copies of the brief answer must not bring the whole one again.
+    // Ask only once, so that late duplicates of the brief reply do not each trigger a whole one.
     if (this.wasAskedWhole(peer)) return;
     this.fetches.set(peer, MAX_FETCHES + 1);
     this.send(ask, peer);

@@ -1,19 +1,22 @@
 import { firstOf, isLate, type Task, takeFrom } from '../task.js';
 
-/** Of those that a round has beaten, so many are told with it. */
+/** How many of the conditional writes that lost to a round's write are answered with each round. */
 export const TOLD_AT_ONCE = 4;
 
 /**
- * The operations that wait for their turn at a register, in order.
+ * The ordered queue of operations that wait for a register.
  *
- * Where many fight for one key each round has one winner, and the others, were they told at once, would all be back for the next one, to lose
- * again. So the beaten wait here and run once more, a few with each round, and are told what there is by then. Nobody waits longer than from
- * one tick to the next.
+ * When many clients compete for one key, each round has one winner. If all losers were answered at once, they
+ * would all retry, and lose the next round too. So these *beaten* tasks wait here, and a few run again with
+ * each round, on the latest value. No beaten task is held back beyond the next tick.
  */
 export class RetryQueue {
   private tasks: Task[] = [];
   private beaten: Task[] = [];
-  /** These wait for a copy of a key or for their sender, or behind a step of their connection that does. */
+  /**
+   * Tasks set aside to wait for the copy of a key, for their sender, or for an earlier parked step of their
+   * connection.
+   */
   private parked: Task[] = [];
   /** The ids of the parked steps. */
   private readonly parkedSteps = new Set<string>();
@@ -26,20 +29,20 @@ export class RetryQueue {
     this.tasks.push(task);
   }
 
-  /** They go before all others. */
+  /** Puts the tasks at the front of the queue. */
   putFirst(tasks: readonly Task[]): void {
     if (tasks.length > 0) this.tasks.unshift(...tasks);
   }
 
   putAside(beaten: readonly Task[]): void {
     for (const task of beaten) {
-      // What a majority has confirmed for it until now may be old by then.
+      // A majority's confirmation may be stale by the time the task runs again.
       task.confirmed = false;
       this.beaten.push(task);
     }
   }
 
-  /** A round is over, or nobody else waits: some of the beaten have their turn. */
+  /** Moves some beaten tasks to the front of the queue. Called after a round, or when the queue is empty. */
   recall(count = TOLD_AT_ONCE): void {
     if (this.beaten.length > 0) this.putFirst(this.beaten.splice(0, count));
   }
@@ -64,36 +67,36 @@ export class RetryQueue {
     this.parkedSteps.clear();
   }
 
-  /** Whose turn it is; they stay. */
+  /** Returns the tasks for the next round, without removing them. */
   first(): Task[] {
     if (this.tasks.length === 0) this.recall();
     return firstOf(this.tasks);
   }
 
-  /** The first `count` have their turn now. */
+  /** Removes the first `count` tasks, which are about to run. */
   leave(count: number): void {
     this.tasks = this.tasks.slice(count);
   }
 
-  /** Everybody but the beaten and the parked. */
+  /** The queued tasks, excluding beaten and parked ones. */
   get waiting(): readonly Task[] {
     return this.tasks;
   }
 
-  /** Takes out who waits no longer. */
+  /** Removes and returns the tasks whose deadline has passed. Also returns all beaten tasks to the queue. */
   takeLate(now: number): Task[] {
     this.recall(this.beaten.length);
     return [this.parked, this.tasks].flatMap((tasks) => takeFrom(tasks, (task) => isLate(task, now)));
   }
 
-  /** All of them, the beaten and the parked as well. */
+  /** Moves the beaten and parked tasks back into the queue, and returns the whole queue. */
   everybody(): readonly Task[] {
     this.unpark();
     this.recall(this.beaten.length);
     return this.tasks;
   }
 
-  /** Returns those of the tasks that were waiting. */
+  /** Removes the given tasks from the queue, and returns those that were in it. */
   takeOut(tasks: readonly Task[]): Task[] {
     const gone = new Set(tasks);
     const before = this.tasks;

@@ -3,7 +3,7 @@ import type { Topology } from '../../ring/index.js';
 import { Resending } from '../paxos.js';
 import type { LeaderWorld } from './leader-world.js';
 
-/** The other replicas of the slot that can be asked. */
+/** Returns the slot's other replicas that are up. */
 export function otherReplicas(topology: Topology, slot: number): number[] {
   const { alive, self } = topology;
   const others: number[] = [];
@@ -13,11 +13,14 @@ export function otherReplicas(topology: Topology, slot: number): number[] {
 }
 
 /**
- * A vote counts for this long after its voter was last known to remember it, ms. A replica that has lost its votes
- * waits a little longer before it recovers them (`vote-recovery.ts`).
+ * A vote counts for this long after its voter was last known to remember it, ms. A replica that has lost its
+ * votes waits a little longer before it recovers them (`vote-recovery.ts`).
  */
 export const ROUND_LIFE_MS = 10_000;
-/** A leader's disk is sick if its vote is still missing this long after a majority of others have voted, ms. */
+/**
+ * A leader's disk counts as too slow if its own vote is still missing this long after a majority of others
+ * have voted, in ms.
+ */
 const OWN_VOTE_MS = 700;
 
 type World = Pick<
@@ -26,17 +29,24 @@ type World = Pick<
 >;
 
 /**
- * Follows the votes on a prepare or a proposal: whether they suffice or are too old, when to send it again, and when
- * to give it up.
+ * Follows the votes on a prepare or a proposal: whether they suffice or are too old, when to send it again,
+ * and when to give it up.
  *
- * A large proposal may take longer than `ROUND_LIFE_MS`, and would take as long again if it began anew. So the leader
- * renews old votes with a ping: a voter that answers, and was never lost in between, is the process that voted.
+ * A large proposal may take longer than `ROUND_LIFE_MS`, and would take as long again if it began anew. So
+ * the leader renews old votes with a ping: a voter that answers, and was never lost in between, is the
+ * process that voted.
  */
 export class RoundTime {
   private readonly startedMs: number;
-  /** By voter: when the last ping that it answered was sent; -1 while a ping is under way. */
+  /**
+   * For each voter, the time at which the last ping that it answered was sent, or -1 while a ping is in
+   * flight.
+   */
   private renewedMs: number[] | undefined;
-  /** Ticks since the other replicas have made a majority by themselves. Long tasks of this node add none. */
+  /**
+   * Ticks since the other replicas reached a majority without this node. No ticks occur while this node runs
+   * a long task.
+   */
   private ticksBehind = 0;
   private hasLostVoter = false;
   private readonly sending: Resending;
@@ -51,18 +61,18 @@ export class RoundTime {
     this.sending = new Resending(this.startedMs);
   }
 
-  /** ms */
+  /** The time since the prepare request or proposal began, in ms. */
   get lasted(): number {
     return this.world.elapsedMs() - this.startedMs;
   }
 
-  /** A majority has voted, this node among them. */
+  /** Whether a majority that includes this node has voted yes. */
   get hasMajority(): boolean {
     const topology = this.world.topology();
     return this.voted.size >= topology.majorityOf(this.slot) && this.voted.has(topology.self);
   }
 
-  /** The replicas that have failed leave no majority with this node in it. */
+  /** Whether so many replicas have failed that no majority including this node is possible. */
   get isHopeless(): boolean {
     const { failed, slot } = this;
     const topology = this.world.topology();
@@ -72,14 +82,17 @@ export class RoundTime {
     return possible < topology.majorityOf(slot);
   }
 
-  /** Whether the round has to be given up. */
+  /** Whether the round has timed out and must be given up. */
   get isOver(): boolean {
     const { progress, requestTimeout } = this.world;
     if (this.hasLostVoter && this.lasted > ROUND_LIFE_MS) return true;
     return this.startedMs + Math.min(requestTimeout(), ROUND_LIFE_MS) < progress.cutoff();
   }
 
-  /** To be called once in a tick. Whether this node's disk is far slower at the same work than those of its peers. */
+  /**
+   * Whether this node's disk is far slower at storing its vote than the peers' disks were. Call once per
+   * tick.
+   */
   isOwnDiskLate(): boolean {
     const { voted, world } = this;
     if (voted.has(world.topology().self) || voted.size < world.topology().majorityOf(this.slot)) return false;
@@ -87,19 +100,25 @@ export class RoundTime {
     return behindMs >= OWN_VOTE_MS && behindMs >= 4 * (this.lasted - behindMs);
   }
 
-  /** A vote has arrived. The loss of a voter that already counts as down would not be reported. */
+  /**
+   * Call when a vote arrives. A voter that already counts as down is marked as lost here, because no
+   * `peerDown` will follow.
+   */
   heard(peer: number): void {
     if (this.world.topology().alive[peer] === 0) this.hasLostVoter = true;
   }
 
-  /** Returns whether the peer's vote was still missing. */
+  /** Notes that the peer is down. Returns true if it had not voted yet. */
   peerDown(peer: number): boolean {
     if (this.voted.has(peer)) this.hasLostVoter = true;
     else this.failed.add(peer);
     return !this.voted.has(peer);
   }
 
-  /** Whether all votes count. If not, old ones are renewed where they can be, and `renewed` is called for each. */
+  /**
+   * Whether all votes are recent enough to count. If not, pings the voters of old votes where possible, and
+   * calls `renewed` after each answer.
+   */
   areVotesFresh(renewed: () => void): boolean {
     if (this.lasted <= ROUND_LIFE_MS) return true;
     if (this.hasLostVoter) return false;
@@ -121,8 +140,8 @@ export class RoundTime {
   }
 
   /**
-   * The replicas to send it to again. A copy would only add to the work of a replica that is still receiving or
-   * handling it, which may take `workMs` without a sign of progress.
+   * Returns the replicas to which the message should be resent. A replica that may still be receiving or
+   * handling it is skipped; that can take `workMs` without any sign of progress.
    */
   again(now: number, workMs = 0): readonly number[] {
     const { world, voted, failed } = this;

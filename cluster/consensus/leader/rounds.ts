@@ -11,12 +11,15 @@ import { isStep, type Task, takeFrom } from '../task.js';
 import type { LeaderWorld } from './leader-world.js';
 import { otherReplicas, RoundTime } from './round-time.js';
 
-/** After so many tries in one round a replica that lacks a huge collection has no vote. */
+/**
+ * How many times a round resends a proposal to a replica that lacks the base of a huge collection. After
+ * that, the replica counts as failed.
+ */
 const MAX_RESENDS = 2;
 
-/** A question to all replicas. */
+/** One prepare request to all replicas, with the replies received so far. */
 export class Ask {
-  /** Our own records when it was asked. */
+  /** This node's records of the requested keys at the time of the request. */
   readonly own: readonly (KeyRecord | null)[];
   readonly answers = new Map<number, AskAnswer>();
   readonly failed = new Set<number>();
@@ -28,9 +31,11 @@ export class Ask {
     readonly id: number,
     readonly ballot: Ballot,
     readonly entries: readonly RecordEntry[],
-    /** The tasks that waited when it was asked. */
+    /** The tasks that were waiting when the request was sent. */
     readonly tasks: readonly Task[],
-    /** Not only a majority is to answer, but for a while all who can. */
+    /**
+     * Whether to wait briefly for all live replicas, instead of ending as soon as a majority has answered.
+     */
     readonly patient: boolean,
   ) {
     this.own = entries.map(({ record }) => record ?? null);
@@ -38,14 +43,17 @@ export class Ask {
   }
 }
 
-/** How many of those that have answered can tell of the entry of that number: at the others its record is damaged. */
+/** Counts the replies that have an undamaged record for the entry at `index`. */
 export function tellersOf({ answers }: Ask, index: number): number {
   let tellers = 0;
   for (const { records } of answers.values()) if (records[index] !== CORRUPT) tellers++;
   return tellers;
 }
 
-/** Merges what the others have of the entry of that number into ours. Returns how many of all, this node among them, have what came of it. */
+/**
+ * Merges the other replicas' records of the entry at `index` into this node's record. Returns how many
+ * replicas hold the merged record, including this node.
+ */
 export function mergeAnswers(ask: Ask, index: number, { store, topology }: LeaderWorld): number {
   const { answers, own } = ask;
   const entry = ask.entries[index];
@@ -53,10 +61,11 @@ export function mergeAnswers(ask: Ask, index: number, { store, topology }: Leade
   const outlined: RecordDots[] = [];
   for (const [peer, { records, dots }] of answers) {
     if (peer === topology().self) continue;
-    // undefined: it has what we had when we asked, and may have lost since, if a group commit failed.
+    // Undefined means that the peer has the record this node had when it asked. A failed group commit may
+    // have dropped that record here since.
     const record = records[index] === undefined ? own[index] : records[index];
     if (record === CORRUPT) continue;
-    // With dots the record is one of ours that has all of them: see `PreparePhase`.
+    // If the peer sent only dots, `record` is a local record that contains them all (see `PreparePhase`).
     const told = dots?.get(index);
     if (told === undefined) others.push(record);
     else outlined.push(told);
@@ -70,14 +79,17 @@ export function mergeAnswers(ask: Ask, index: number, { store, topology }: Leade
   return others.filter((record) => sameRecord(record, merged)).length + holders.length + 1;
 }
 
-/** A proposal to all replicas. */
+/** One proposal to all replicas, with the votes received so far. */
 export class Round {
   readonly yes = new Set<number>();
   readonly failed = new Set<number>();
   readonly time: RoundTime;
-  /** A large proposal is sent again no sooner than this, ms: most wires are ten times as fast as the slowest. */
+  /**
+   * The earliest time after which the proposal is resent, in ms: its transfer time on a link ten times as
+   * fast as the slowest.
+   */
   private workMs: number | undefined;
-  /** How often each replica has said that it lacks what the proposal builds on. */
+  /** How many times each replica has replied that it lacks the proposal's base records. */
   private lacking: Map<number, number> | undefined;
 
   constructor(
@@ -89,7 +101,10 @@ export class Round {
     this.time = new RoundTime(world, proposal.slot, this.yes, this.failed);
   }
 
-  /** Sends the encoded proposal to the other replicas. `withOwnVote`: see `votesFirst`. */
+  /**
+   * Sends the encoded proposal to the other replicas. With `withOwnVote`, the leader's vote follows it (see
+   * `votesFirst`).
+   */
   send(bytes: Buffer, withOwnVote: boolean): void {
     const { world, id, proposal } = this;
     for (const peer of otherReplicas(world.topology(), proposal.slot)) {
@@ -104,7 +119,10 @@ export class Round {
     this.world.sendAgain(this.time.again(now, this.workMs), this.id, this.proposal);
   }
 
-  /** Counts a vote. False: the replica is asked again instead. */
+  /**
+   * Counts a vote. Returns false if the replica lacked the base records and was sent the proposal again
+   * instead.
+   */
   count(peer: number, vote: 'yes' | 'none' | 'lacks'): boolean {
     const { world, id, proposal } = this;
     this.time.heard(peer);
@@ -114,13 +132,16 @@ export class Round {
       this.yes.add(peer);
     } else {
       this.failed.add(peer);
-      // Nobody knows whether our own disk has the proposal.
+      // This node's disk may not have the proposal, so its keys need new writer names.
       if (peer === world.topology().self) world.names.orphaned(proposal.keys);
     }
     return true;
   }
 
-  /** Notes that the replica lacks the base. Returns whether it is sent the proposal in another form: of a huge collection that is a change too. */
+  /**
+   * Notes that the replica lacks the base records, and returns whether to resend the proposal `rebased`.
+   * Resends of huge collections are limited, because they are changes again.
+   */
   private mayResend(peer: number): boolean {
     this.lacking ??= new Map();
     const times = (this.lacking.get(peer) ?? 0) + 1;
@@ -129,19 +150,23 @@ export class Round {
   }
 }
 
-/** Replicas that can be asked and may still answer. */
+/** Returns the live replicas that have neither answered nor failed. */
 export function awaited(topology: Topology, slot: number, { answers, failed }: Ask): readonly number[] {
   return otherReplicas(topology, slot).filter((peer) => !answers.has(peer) && !failed.has(peer));
 }
 
-/** Whether one of them is worth waiting for where a majority has answered: who is slow is not. */
+/**
+ * Whether a replica that is not marked as slow has yet to answer. Only such a replica is worth waiting for
+ * once a majority has answered.
+ */
 export function isAwaited(topology: Topology, slot: number, ask: Ask): boolean {
   return awaited(topology, slot, ask).some((peer) => topology.slow[peer] === 0);
 }
 
 /**
- * Tells the operations of a hopeless round at once that they are in doubt, unless the leader can still find out the outcome: a replica that is there
- * may have refused only because it is a phase of the ring ahead. Steps are left to their senders.
+ * Fails the operations of a round that cannot win as "may have been applied", unless the leader can still
+ * learn the outcome. It can if a majority is up, since a replica may have refused only because it is one ring
+ * phase ahead. Steps are not failed, because their senders retry them.
  */
 export function endIfUnknowable(round: Round, world: Pick<LeaderWorld, 'topology' | 'end'>): void {
   const topology = world.topology();
@@ -155,7 +180,10 @@ export function endIfUnknowable(round: Round, world: Pick<LeaderWorld, 'topology
   for (const task of takeFrom(round.tasks, (one) => !isStep(one))) world.end(task, failure);
 }
 
-/** A large collection of which the other replicas have yet to be sent the latest plain changes. */
+/**
+ * Whether the entry is a large collection whose latest plain writes have not yet been sent to the other
+ * replicas.
+ */
 export function isUnsent(entry: RecordEntry): boolean {
   return stateOf(entry).replicate !== null && isLarge(entry.record ?? null);
 }

@@ -3,20 +3,27 @@ import { type Task, tooLate } from '../task.js';
 import type { LeaderWorld } from './leader-world.js';
 import type { RetryQueue } from './retry-queue.js';
 
-/** All operations wait for the senders' answers for so many ticks. This doubles whenever a healthy sender is too late. */
+/**
+ * How many ticks the leader holds all operations while it waits for senders to answer. The wait doubles each
+ * time a healthy sender is too late.
+ */
 const PATIENCE_TICKS = 6;
 
 /**
- * Before a leader runs a forwarded operation that has waited long, it asks whether the sender still waits for it.
+ * Before a leader runs a forwarded operation that has waited long, it asks whether the sender still waits for
+ * it.
  *
- * Promise: a read that begins `request-timeout` after a client was told "may have been applied" shows the final
- * outcome. An answer counts if it is recent, or if the leader has run nothing since the question. Then such a read
- * runs behind the operation, or under another leader, which ends this one's lease.
+ * Promise: a read that begins `request-timeout` after a client was told "may have been applied" shows the
+ * final outcome. An answer counts if it is recent, or if the leader has run nothing since the question. Then
+ * such a read runs behind the operation, or under another leader, which ends this one's lease.
  */
 export class SenderCheck {
   /** The senders that have yet to answer. */
   private readonly unanswered = new Set<number>();
-  /** The operations that were confirmed while nothing ran. */
+  /**
+   * The operations whose senders have confirmed that they still wait, with nothing run since. Null if no
+   * check is in progress.
+   */
   private awaited: Set<Task> | null = null;
   private ticksLeft = 0;
 
@@ -30,7 +37,7 @@ export class SenderCheck {
     return this.ticksLeft > 0 && this.unanswered.size > 0;
   }
 
-  /** Old operations are about to run, and no read may pass them. */
+  /** Whether a check is in progress. Old operations are then about to run, and no read may overtake them. */
   get isAsking(): boolean {
     return this.awaited !== null;
   }
@@ -39,17 +46,23 @@ export class SenderCheck {
     if (this.ticksLeft > 0) this.ticksLeft--;
   }
 
-  /** The answers so far prove nothing: operations have run, or the lease has ended. */
+  /** Discards the senders' confirmations, which are void once operations have run or the lease has ended. */
   reset(): void {
     this.awaited = null;
   }
 
-  /** The operations of senders that are late with their answers wait aside, and return to the front of the queue. */
+  /**
+   * Parks the operations of senders that have not answered yet. They return to the front of the queue with
+   * the answer.
+   */
   parkUnanswered(): void {
     if (this.unanswered.size > 0) this.queue.park((task) => this.unanswered.has(senderOf(task)));
   }
 
-  /** To be called right before the tasks run. True: they must not run yet, and `done` or a tick follows. */
+  /**
+   * Call right before the tasks run. Returns true if their senders must be asked first; the leader then
+   * continues on `done` or on a tick.
+   */
   delays(tasks: readonly Task[]): boolean {
     const now = this.world.elapsedMs();
     const isOld = (task: Task): boolean =>

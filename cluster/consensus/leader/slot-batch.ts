@@ -3,14 +3,26 @@ import { notApplied, pinAdded, type Task } from '../task.js';
 import { BATCH_MS, Batch, GIVEN_UP, PROPOSAL_BYTES } from './batch.js';
 import { TOLD_AT_ONCE } from './retry-queue.js';
 
-/** A joint write that would add more to a proposal goes on as a plain write, whose records travel in pieces. In bytes. */
+/**
+ * The most bytes that a joint (multi-key) write may add to a proposal. A larger one falls back to a plain
+ * write, whose records travel in pieces.
+ */
 const MAX_JOINT_BYTES = 4 << 20;
 
-/** A batch of one slot. Its operations are in no order among each other, and what they have read is proposed with what they have written. */
+/**
+ * A batch for one slot of a sharded cluster. Its operations may run in any order. The keys that they read are
+ * proposed along with the keys that they write.
+ */
 export class SlotBatch extends Batch {
-  /** Others have changed first what they wanted to change. They are told later. */
+  /**
+   * Conditional writes that changed nothing because another task in the batch wrote their key first. They are
+   * answered in later rounds.
+   */
   readonly beaten: Task[] = [];
-  /** They have run, lacked something, and left no trace. They are among `again`. */
+  /**
+   * Tasks whose run needed something that must be fetched first, and so had no effect. They are also in
+   * `again`.
+   */
   private readonly lacking: Task[] = [];
 
   run(): void {
@@ -28,7 +40,7 @@ export class SlotBatch extends Batch {
     this.findKeys();
     const later = new Set(idle.filter((task) => this.isBeaten(task)).slice(TOLD_AT_ONCE));
     this.beaten.push(...later);
-    // What is only read may have to go with the round as well.
+    // Tasks that only read may add keys to the proposal too, so give them a size limit of their own.
     const most = this.bytes + PROPOSAL_BYTES;
     for (const task of idle) {
       if (later.has(task)) continue;
@@ -39,7 +51,10 @@ export class SlotBatch extends Batch {
     for (const task of this.lacking) this.state.lacks(task);
   }
 
-  /** The first try of a step has come late: its sender has sent it again, or waits no longer. */
+  /**
+   * Whether this is a step's first attempt arriving too late: its sender has already retried it or given it
+   * up.
+   */
   private isOutdated({ operation }: Task): boolean {
     const id = operation.request.step?.id;
     if (id === undefined) return false;
@@ -47,7 +62,7 @@ export class SlotBatch extends Batch {
     return !journal.admits(id) || journal.hasRun(id.number);
   }
 
-  /** Runs the task. False: it has written nothing. */
+  /** Runs the task, and returns whether it wrote anything. */
   private writes(task: Task): boolean {
     const { operation, entries } = task;
     const { request } = operation;
@@ -72,7 +87,7 @@ export class SlotBatch extends Batch {
     return true;
   }
 
-  /** The keys that scripts lack are asked for in one question, not in one each. */
+  /** Finds all keys that the scripts lack, so that one prepare request can fetch them together. */
   private findKeys(): void {
     const { lacking, world } = this;
     const isAnyKey = lacking.some(({ operation, entries }) => operation.count > entries.length);
@@ -87,7 +102,10 @@ export class SlotBatch extends Batch {
     for (const [i, { operation }] of lacking.entries()) operation.obtain = obtains[i];
   }
 
-  /** Somebody else has written what it wanted to write. Where nobody has, all are told together: there is no next round to lose. */
+  /**
+   * Whether the task is a write that lost to another write in this batch. If none of its keys was written,
+   * there is no contention, and it is answered without delay.
+   */
   private isBeaten({ operation, entries }: Task): boolean {
     return operation.isWrite && entries.some((entry) => this.written.has(entry));
   }
@@ -95,7 +113,7 @@ export class SlotBatch extends Batch {
   private place(task: Task): void {
     const { confirmed, entries } = task;
     const isJoint = task.operation.request.isJoint === true;
-    // What it has seen is proposed here, or is what the proposed takes the place of.
+    // The round proposes every key that the task has read, so the round's outcome also confirms those reads.
     if (entries.every((entry) => this.written.has(entry))) {
       task.decided = true;
       this.waiting.push(task);
@@ -108,9 +126,10 @@ export class SlotBatch extends Batch {
       task.passedOver = true;
       this.again.push(task);
     } else {
-      // Whoever reads next must not miss what is told.
+      // Write unstable records again, so that no later read can miss what this task returns.
       const unstable = entries.filter((entry) => stateOf(entry).unstable && !this.written.has(entry));
-      // As with a quorum read, that holds only of records, and not in a sloppy cluster.
+      // A joint request promises only what a quorum read does. So it rewrites only existing records, and none
+      // in a sloppy cluster.
       const anew = new Set(
         isJoint
           ? unstable.filter(({ record }) => !this.world.topology().sloppy && record !== null)

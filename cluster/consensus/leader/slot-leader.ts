@@ -7,17 +7,20 @@ import { SlotBatch } from './slot-batch.js';
 import { SlotStepBatch } from './slot-step-batch.js';
 
 /**
- * Leads the register of one slot of a sharded cluster. Under its lease each key is asked for once. Reads, and writes that changed nothing, are told after
- * a majority has confirmed the lease. Steps that are in an order have batches of their own, which take turns with the others.
+ * Leads the register of one slot of a sharded cluster. It reads each key from a majority once per lease.
+ * Reads, and writes that changed nothing, are answered after a majority has confirmed the lease. Steps that
+ * need ordering run in separate batches, which alternate with the other batches.
  */
 export class SlotLeader extends Leader {
   private isTurnOfSteps = false;
-  /** Steps that look at the keyspace. They do so after the round, to find what the steps before them have written. */
+  /**
+   * Steps that scan the keyspace. They do so after the round, so that they see the writes of earlier steps.
+   */
   private lookers: Task[] = [];
 
   override tick(now: number): void {
     super.tick(now);
-    // An idle leader gets no further tick.
+    // Unpin the kept entries here, because an idle leader gets no further tick.
     if (this.idle) {
       this.keep([]);
       this.lookers = [];
@@ -73,12 +76,12 @@ export class SlotLeader extends Leader {
 
   private runOthers(tasks: readonly Task[]): void {
     const { world, isKnown: knows, lacks } = this;
-    // A round that lacks its leader's vote ends in doubt.
+    // With a failing disk this node cannot vote, and the round would end in doubt. Let another replica lead.
     if (world.store.writeError !== null && tasks.some((task) => !task.readsOnly))
       return this.handOn(NO_VOTES);
     const journalEntries = this.keepJournals(tasks);
     const unknown = new Set([...entriesOf(tasks), ...journalEntries.values()].filter((one) => !knows(one)));
-    // What only reads is told on the word of a majority given after it had come.
+    // A read is answered only after a majority has confirmed the lease since the read arrived.
     const open = tasks.filter((task) => task.readsOnly && !task.confirmed);
     const stale = open.length === tasks.length || open.some((task) => task.passedOver);
     if (stale) for (const entry of entriesOf(open)) unknown.add(entry);

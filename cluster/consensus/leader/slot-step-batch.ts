@@ -1,10 +1,12 @@
 import { GroupBatch } from './group-batch.js';
 
 /**
- * The steps of one slot of a sharded cluster, in their order. A slot has no head key, so what they have read is proposed with what they have written,
- * as in a `SlotBatch`. Their journals stand in for the head where it matters: a step that runs again makes an orphan of its earlier try.
+ * Runs the steps of one slot of a sharded cluster in order. A slot has no chain key, so the keys that they
+ * read are proposed along with their writes, as in a `SlotBatch`. Both attempts of a retried step write the
+ * same reply log, so the retry makes an orphan of the earlier attempt.
  *
- * The leader keeps no journal in memory. So every step is noted in the journal's key, and every batch is a round.
+ * The leader keeps no reply log in memory. So every step is saved in the log's key, and every batch needs a
+ * round.
  */
 export class SlotStepBatch extends GroupBatch {
   override run(): void {

@@ -1,4 +1,4 @@
-// How long operations wait at a leader, and what they are told when they have waited too long.
+// Timeouts of operations that wait at a leader.
 import { IN_DOUBT, OUT_OF_TURN } from '../../rpc/index.js';
 import { type Proposal, sameProposal } from '../proposal.js';
 import { hasOtherWay, inDoubt, isLate, isStep, type Task, takeFrom, tooLate } from '../task.js';
@@ -6,17 +6,23 @@ import type { LeaderWorld } from './leader-world.js';
 import type { RetryQueue } from './retry-queue.js';
 import type { Round } from './rounds.js';
 
-/** Operations wait this long for replicas that are up and do not vote yet, ms. */
+/** How long operations wait for replicas that are up but do not vote yet, in ms. */
 export const PATIENCE_MS = 1500;
 /** An operation that has waited this long is part of a backlog, ms. */
 const BACKLOG_MS = 200;
 
-/** A majority has answered. That is progress on a backlog if the task that it served has waited. */
+/**
+ * Call when a majority has answered. Reports progress on a backlog if the task that was served had waited
+ * long.
+ */
 export function noteProgress(world: LeaderWorld, served: Task | undefined): void {
   if (served !== undefined && world.elapsedMs() - served.sinceMs >= BACKLOG_MS) world.progress.made();
 }
 
-/** Ends the tasks whose deadline has expired. A proposed step goes back to its sender, who can ask for its outcome. */
+/**
+ * Ends the tasks whose deadline has passed. A step that was already proposed goes back to its sender, which
+ * can retry it to learn the outcome.
+ */
 export function expireTasks(
   world: LeaderWorld,
   queue: RetryQueue,
@@ -25,7 +31,8 @@ export function expireTasks(
 ): void {
   const cutoff = world.progress.cutoff();
   for (const task of queue.takeLate(cutoff)) {
-    // If only a stop of this process has ended the wait, the sender may have time left.
+    // If the deadline passed only because this process was paused, the sender may have time left. Return the
+    // step instead of failing it.
     const isSendersToEnd =
       task.operation.request.incoming !== undefined && world.progress.quietMs < world.requestTimeout();
     if (isStep(task) && isSendersToEnd) world.move(task, tooLate(task), OUT_OF_TURN);
@@ -35,7 +42,10 @@ export function expireTasks(
   endInDoubt(world, [...takeFrom(round?.tasks ?? [], isOver), ...doubts.takeOut(isOver)]);
 }
 
-/** Ends tasks that were proposed. Steps go back to their senders, which can ask another leader for the outcome. */
+/**
+ * Ends tasks that were proposed. Steps go back to their senders, which can ask another leader for the
+ * outcome.
+ */
 function endInDoubt(world: LeaderWorld, tasks: readonly Task[]): void {
   for (const task of tasks) {
     if (isStep(task)) world.move(task, inDoubt(task), IN_DOUBT);
@@ -43,13 +53,18 @@ function endInDoubt(world: LeaderWorld, tasks: readonly Task[]): void {
   }
 }
 
-/** The round waits only for this node's disk. Its steps learn their outcome sooner from another leader. */
+/**
+ * Called when a round waits only for this node's slow disk. Returns its steps to their senders, which learn
+ * the outcome sooner from another leader.
+ */
 export function leaveToOthers(world: LeaderWorld, round: Round): void {
   world.diskLags();
   endInDoubt(world, takeFrom(round.tasks, isStep));
 }
 
-/** Operations of rounds that were neither won nor certainly lost. */
+/**
+ * Holds the tasks of rounds whose outcome is unknown, until their proposal is chosen or becomes an orphan.
+ */
 export class Doubts {
   private rounds: { readonly proposal: Proposal; readonly tasks: Task[] }[] = [];
 
@@ -65,7 +80,10 @@ export class Doubts {
     endInDoubt(world, this.takeOut(isStep));
   }
 
-  /** Takes out the tasks that are meant; with `of`, only those that wait for this proposal. */
+  /**
+   * Removes and returns the matching tasks. If `of` is given, only tasks that wait for that proposal are
+   * considered.
+   */
   takeOut(isMeant: (task: Task) => boolean, of?: Proposal): Task[] {
     if (this.rounds.length === 0) return [];
     const rounds = this.rounds.filter(({ proposal }) => of === undefined || sameProposal(proposal, of));
@@ -75,12 +93,15 @@ export class Doubts {
   }
 }
 
-/** A period in which enough replicas are up, but too few of them vote. */
+/** Tracks a period in which enough replicas are up, but too few of them vote. */
 export class VoteShortage {
   private sinceMs = 0;
   private seenMs = Number.NEGATIVE_INFINITY;
 
-  /** Notes that it goes on. Returns the tasks that have waited through enough of it, or can do without the register. */
+  /**
+   * Notes that the shortage continues. Returns the tasks that should stop waiting: they have waited for
+   * `PATIENCE_MS` of it, or can do without the register.
+   */
   impatient(tasks: readonly Task[], now: number): Task[] {
     if (now - this.seenMs >= PATIENCE_MS) this.sinceMs = now;
     this.seenMs = now;

@@ -13,7 +13,7 @@ import { otherReplicas } from '../leader/round-time.js';
 import { changedKeys, decodeProposal, pinKeys, type Rebuild } from '../proposal.js';
 import type { AskAnswer } from '../register-wire.js';
 
-/** What is asked of all other replicas of a key. */
+/** The state of one damaged key's recovery, which needs a reply from every other replica. */
 interface Recovery {
   readonly entry: RecordEntry;
   readonly needed: number;
@@ -27,16 +27,17 @@ interface Asked extends PeerCall, Question {
 }
 
 /**
- * Finds out again what this replica knew of a key before its record was damaged (`damaged-records.ts`): all other replicas are asked for what they
- * hold, whatever has yet to come of it.
+ * Recovers a key whose record on this node is damaged (`damaged-records.ts`), by asking all other replicas
+ * for their records and their pending proposals of the key.
  *
- * That is their records, and the proposals of the key that they have accepted: of one that was chosen with this replica's vote the damaged record may
- * have been the only trace here, while the others still wait to hear what came of it. So these are kept here too, as if they had been accepted,
- * before the record is replaced. Nobody is waited for who waits himself: where it takes all replicas to settle a round, they wait for this one.
+ * The proposals matter because the damaged record may have been this node's only trace of one that was chosen
+ * with its vote, while the others still wait for the outcome. So this node stores them as if it had accepted
+ * them, before it replaces the record. The replicas answer without waiting for any outcome, because deciding
+ * a round may need this node.
  */
 export class DamagedKeyRecovery {
   readonly calls: PeerCalls<Asked>;
-  /** See `Copies`. */
+  /** Copies a huge record from a peer (see `Copies`). The default always fails. */
   copy: (order: CopyOrder) => void = ({ done }) => done(undefined, 0);
 
   constructor(
@@ -59,7 +60,7 @@ export class DamagedKeyRecovery {
         deadline,
         slot,
         entries: [entry],
-        // Changes are rebuilt once all records are there.
+        // Leave changes encoded. They are rebuilt once all records have arrived.
         rebuild: () => undefined,
         answered: this.answered,
         recovery,
@@ -81,11 +82,14 @@ export class DamagedKeyRecovery {
     recovery.done(undefined);
   }
 
-  /** Merges the records of the answers from `at` on into `all`. A huge one is copied, as the peer has it by then. */
+  /**
+   * Merges the records of the replies from index `at` on into `all`. A huge record is not in the reply, so
+   * the peer's current one is copied.
+   */
   private gather(recovery: Recovery, at: number, all: KeyRecord | null): void {
     const { entry, answers, done } = recovery;
     const { store } = this.world;
-    // Until the record is put.
+    // Hold the pages of the merged record until it is stored.
     const release = store.bodies.hold(all);
     const end: Recovery['done'] = (found) => {
       done(found);
@@ -100,7 +104,8 @@ export class DamagedKeyRecovery {
     const take = (record: KeyRecord | null | undefined): void => {
       const merged =
         all === null || record == null ? (all ?? record ?? null) : merge(all, record, store.writers);
-      // The peer lends what it has handed to its disk, which may be less than it has told of.
+      // A copy contains only what the peer has written to disk, which may be less than it reported. If so,
+      // the recovery fails.
       if (record === undefined || !hasAllOf(merged ?? NO_DOTS, told ?? NO_DOTS)) return end(undefined);
       this.gather(recovery, at + 1, merged);
       release();
@@ -110,7 +115,10 @@ export class DamagedKeyRecovery {
     else take(records[0] === CORRUPT ? null : (records[0] ?? null));
   }
 
-  /** Changes of the damaged key build on `all`, and those of other keys on this node's own records. */
+  /**
+   * Stores the proposals that the other replicas have reported. Changes to the damaged key are applied to
+   * `all`, and changes to other keys to this node's own records.
+   */
   private keepProposals(
     { entry, answers }: Recovery,
     all: KeyRecord | null,

@@ -4,7 +4,7 @@ import { ifReadable } from '../../replication/index.js';
 import type { Acceptor } from '../acceptor/acceptor.js';
 import { sendAsk, type Told } from './vote-recovery-wire.js';
 
-/** An unanswered question is asked again after so long, ms. */
+/** How long to wait for a reply before repeating the request, in ms. */
 const ASK_AGAIN_MS = 1000;
 
 export interface TakeOverWorld extends NodeContext {
@@ -12,45 +12,47 @@ export interface TakeOverWorld extends NodeContext {
 }
 
 /**
- * Takes over what one other replica remembers of the registers of common slots: its promises, and the proposals it holds. Part by part; what the
- * disk does not take is asked for again.
+ * Copies one peer's promises and pending proposals for the slots that it shares with this node. They arrive
+ * in parts, and a part that the disk refuses is requested again.
  */
 export class TakeOver {
   private from = 0;
-  /** Of the present question; 0: it is yet to be asked. */
+  /** The id of the current request, or 0 if the next one has yet to be sent. */
   private request = 0;
   private askedMs = Number.NEGATIVE_INFINITY;
-  /** What the proposals of an answer build on is being fetched. */
+  /** Whether the base records for a reply's proposals are being fetched. */
   private isFetching = false;
-  /** The peer has all its memory, by its last word. */
+  /** Whether the peer said in its last reply that it still has all its own promises and votes. */
   isWhole = false;
 
   constructor(
     private readonly world: TakeOverWorld,
     readonly peer: number,
-    /** The slots that are of interest. */
+    /** Selects the slots to copy. */
     private readonly wants: (slot: number) => boolean = () => true,
   ) {}
 
-  /** Everything is on this node's disk, synced. */
+  /** Whether the state of all slots has been copied and synced to this node's disk. */
   get complete(): boolean {
     return this.from === SLOTS;
   }
 
   tick(now: number): void {
     if (this.complete || this.isFetching || now - this.askedMs < ASK_AGAIN_MS) return;
-    // It may be the answer that takes so long.
+    // Do not repeat the request while the connection is congested: the reply may still be on its way.
     if (this.request === 0 || !this.world.transport.isHeldUp(this.peer)) this.ask(now);
   }
 
-  /** Whether this is the answer that is waited for. */
+  /** Whether this is the reply to the current request. If so, also updates `isWhole`. */
   hears({ request, next, whole }: Told): boolean {
     if (request !== this.request || next <= this.from) return false;
     this.isWhole = whole;
     return true;
   }
 
-  /** What was asked before is void: the connection is another, or it was too early. */
+  /**
+   * Abandons the current request, so that the next tick sends a new one. A reply to the old one is ignored.
+   */
   askAnew(): void {
     this.request = 0;
     this.askedMs = Number.NEGATIVE_INFINITY;
@@ -73,7 +75,7 @@ export class TakeOver {
       const { slot, promised, one } = change;
       acceptor().bases.obtain(this.peer, slot, one, (proposal) => {
         const seq = proposal && ifReadable(() => acceptor().adopt(slot, promised, [proposal]));
-        // The peer is asked again, and may have put the proposal away by then.
+        // On failure, the next tick asks the peer again. By then the peer may have decided the proposal.
         if (seq === undefined) this.isFetching = false;
         else store.whenOver(seq, next);
       });
@@ -94,7 +96,7 @@ export class TakeOver {
     else this.world.store.whenOver(seq, taken);
   }
 
-  /** What is asked again keeps its number: the answer to the first time may be on its way. */
+  /** Sends the request. A repeated request keeps its id, because the reply to the first may be on its way. */
   ask(now: number): void {
     const { transport, requests } = this.world;
     if (this.request === 0) this.request = requests.next();

@@ -7,7 +7,10 @@ import type { Pending } from '../acceptor/pending.js';
 import { LOST, MEMORY_ROW, proposalRow } from '../acceptor/register-rows.js';
 import { type Proposal, type ProposalKey, rebased } from '../proposal.js';
 
-/** A proposal is checked when it has been pending for this long, ms. A damaged one is checked again at this interval, a sound one ever more rarely. */
+/**
+ * A proposal is checked for damaged pages once it has been pending for this long, in ms. A damaged one is
+ * checked again at this interval, an intact one at growing intervals.
+ */
 const CHECK_MS = 500;
 /** A proposal that stays unreadable for this long is given up, ms. */
 const PATIENCE_MS = 5000;
@@ -23,13 +26,14 @@ export interface UnreadableProposalsWorld extends Pick<NodeContext, 'store' | 't
 }
 
 /**
- * A pending proposal shares pages with the collection that it changes. If one of them is damaged, the proposal can be
- * neither told to a leader nor proposed again, and the repair of the key does not reach it.
+ * Repairs pending proposals that have a damaged page. A proposal shares pages with the collection that it
+ * changes. If one is damaged, the proposal can be neither reported to a leader nor proposed again, and
+ * repairing the key does not fix it.
  *
- * Such a proposal is built anew from its row on the disk and the repaired record, as at a start. If that keeps failing,
- * this node gives up the slot's proposals and recovers its votes (`vote-recovery.ts`).
+ * Such a proposal is rebuilt from its row on disk and the repaired record, as at startup. If that keeps
+ * failing, this node drops the slot's proposals and recovers its votes (`vote-recovery.ts`).
  *
- * Promise: the disk says that votes are lost before any proposal is given up.
+ * Guarantee: the disk records that votes are lost before any proposal is dropped.
  */
 export class UnreadableProposals {
   private readonly checked = new WeakMap<Pending, Checked>();
@@ -62,7 +66,7 @@ export class UnreadableProposals {
     else if (held.entries.every(({ record }) => record !== undefined)) this.rebuild(held);
   }
 
-  /** Reads the pages that it takes to send the proposal. */
+  /** Reads the pages needed to send the proposal, and returns whether any is damaged. */
   private hasDamagedPage(proposal: Proposal): boolean {
     const keys = proposal.keys.filter(hasPages);
     try {
@@ -104,7 +108,10 @@ function hasPages({ record }: ProposalKey): boolean {
   return largeSiblings(record)?.some(({ collection }) => collection.elements.home !== undefined) === true;
 }
 
-/** Throws `UnreadablePage`. `encodeChange` would hide that, and its caller would then encode the whole collection. */
+/**
+ * Reads the pages in which a huge record differs from its base, and throws `UnreadablePage` if that fails.
+ * `encodeChange` would hide the error, and its caller would then encode the whole collection.
+ */
 function readChange({ base, record }: ProposalKey): void {
   const before = largeOf(base ?? null)?.collection.elements;
   const after = largeOf(record)?.collection.elements;

@@ -4,7 +4,7 @@ import { type Ballot, readBallot, writeBallot } from '../ballot.js';
 import type { EncodedProposal, Proposal } from '../proposal.js';
 import { readProposals, writeProposals } from '../register-wire.js';
 
-/** What a node remembers of one slot, as it is told: proposals are encoded. */
+/** A node's promise and pending proposals for one slot, encoded for sending. */
 export interface Remembered {
   readonly slot: number;
   readonly promised: Ballot;
@@ -15,23 +15,29 @@ interface ToldSlot {
   readonly slot: number;
   readonly promised: Ballot;
   readonly proposals: readonly Proposal[];
-  /** Further proposals, of huge collections: they build on the teller's data rows. */
+  /**
+   * Further proposals, still encoded: they are changes to huge collections, and build on the sender's data
+   * rows.
+   */
   readonly changes: readonly EncodedProposal[];
 }
 
-/** One part of what a peer remembers. */
+/** One reply in a vote recovery: a peer's promises and proposals for a range of slots. */
 export interface Told<Slot = ToldSlot> {
   readonly request: number;
-  /** There is nothing that the asker could have forgotten of what it did together with the teller. */
+  /** True if the sender knows of no vote that the requester could have forgotten, as in a new cluster. */
   readonly fresh: boolean;
-  /** The teller itself has all its memory. */
+  /** Whether the sender still has all its own promises and votes. */
   readonly whole: boolean;
-  /** The next slot to ask for; SLOTS: this was everything. */
+  /** The next slot to request, or `SLOTS` if this was the last part. */
   readonly next: number;
   readonly slots: readonly Slot[];
 }
 
-/** False: it cannot be sent now. */
+/**
+ * Requests the peer's promises and proposals from slot `from` on. Returns false if the request cannot be
+ * sent.
+ */
 export function sendAsk(transport: Transport, peer: number, request: number, from: number): boolean {
   const out = transport.writer(peer);
   if (out === undefined) return false;

@@ -9,64 +9,78 @@ import { rebased } from '../proposal.js';
 import { TakeOver, type TakeOverWorld } from './take-over.js';
 import { type Remembered, readAsk, readTold, sendTold } from './vote-recovery-wire.js';
 
-/** Rounds that may count on votes of an earlier process are over after so long, ms. */
+/** How long to wait until no round can still count a vote of this node's earlier process, in ms. */
 const WAIT_MS = roundsOverMs(ROUND_LIFE_MS);
-/** Data rows that could not be compared, or not all of them, are compared again after so long, ms. */
+/** How long to wait before repeating a comparison of data rows that failed, in ms. */
 const COMPARE_AGAIN_MS = 1000;
-/** Slots that one answer tells of, at most; and about so many bytes of proposals. */
+/** The most slots in one reply, and the approximate limit on its bytes of proposals. */
 const SLOTS_PER_ANSWER = 512;
 const BYTES_PER_ANSWER = 1 << 20;
 
 export interface VoteRecoveryOptions extends TakeOverWorld {
-  /** 32 hex digits. */
+  /** This node's id, as 32 hex digits. */
   readonly nodeId: string;
   readonly saved: SavedRegisters;
-  /** Makes the data rows of this node and the peer equal; `failure` is null when they are. */
+  /** Synchronizes the data rows of this node and the peer. `failure` is null on success. */
   readonly repairWith: (peer: number, done: (failure: string | null) => void) => void;
 }
 
-/** What a member has told a node that is without its memory. */
+/** The progress of recovering this node's lost votes from one peer. */
 class Teller extends TakeOver {
-  /** There is nothing that this node could have forgotten of what it did together with the member. */
+  /** True if the peer knows of no vote that this node could have forgotten, as in a new cluster. */
   fresh = false;
   comparing = false;
-  /** Since it told everything, the data rows were compared as well. */
+  /**
+   * Whether the data rows were compared with the peer's after all its promises and proposals had been copied.
+   */
   compared = false;
   compareAtMs = 0;
 }
 
-/** Somebody else's: see `VoteRecovery.takeOver`. */
+/**
+ * A copy of a peer's Paxos state that was requested through `VoteRecovery.takeOver`, not for this node's own
+ * recovery.
+ */
 interface Wanted {
   readonly takeOver: TakeOver;
   readonly done: (isWhole: boolean) => void;
 }
 
 /**
- * Whether this node remembers all it ever promised and accepted. One with an empty disk, or with one set back to a backup, does not: it
- * would let things be undone that were chosen with its vote. So it does not vote in a slot before it has taken over what enough of the
- * other replicas remember: their promises, the proposals they hold, and what their data rows have.
+ * Keeps a node that has lost its Paxos state from voting until it has recovered that state. A node with an
+ * empty or restored disk could otherwise let a write be undone that was chosen with its vote. Before it votes
+ * in a slot, it copies the promises, pending proposals and data rows of enough other replicas.
  *
- * How many are enough: whatever was chosen, or promised to a majority, with this node's lost vote is known to all but one of a majority of
- * the others; so it is met by N - majority + 1 of them, if they have their memory, or by all others, if not.
+ * Whatever a majority chose or promised with this node's lost vote is known to the rest of that majority. So
+ * N - majority + 1 other replicas are enough if they have their own state. Otherwise all others are needed.
  *
- * Rounds that were under way when the memory was lost may still count on its votes; it waits until they are over.
+ * Rounds that were in progress when the state was lost may still count the old votes, so the node first waits
+ * until they are over.
  *
- * A node that joins has never voted, so there is nothing it could have forgotten. What others have chosen in the slots that come to it, it
- * takes over before they are its own (`rebalance/sealing.ts`).
+ * A joining node has never voted, and so has forgotten nothing. It copies the state of its new slots before
+ * it owns them (`rebalance/sealing.ts`).
  */
 export class VoteRecovery {
   readonly messages = [Message.RegistersAsk, Message.RegistersTold];
   private whole: boolean;
-  /** Slots with a damaged row. */
+  /** Slots in which a saved promise or proposal is damaged. */
   private readonly unsure: Set<number>;
-  /** Slots that are whole again; made when something was learnt. */
+  /**
+   * Holds 1 for each slot whose votes have been recovered. Allocated after the first successful comparison.
+   */
   private regained: Uint8Array | undefined;
   private readonly tellers = new Map<number, Teller>();
   private wanted: Wanted[] = [];
-  /** Members that were seen to be without memory, over the connection there is, when this node got its own. */
+  /**
+   * Peers that had no Paxos state when this node's became complete. A peer is removed when its connection
+   * closes.
+   */
   private knownEmpty = new Set<number>();
   private isSaving = false;
-  /** Set when enough is known and has yet to be on the disk: members that are without memory themselves. */
+  /**
+   * Set once recovery has finished but that is not yet saved on disk. Lists the peers that may have no Paxos
+   * state themselves.
+   */
   private ready: readonly number[] | undefined;
   private sharing: readonly number[] | undefined;
   private startedMs: number | undefined;
@@ -82,7 +96,10 @@ export class VoteRecovery {
     return this.regained?.[slot] === 1;
   }
 
-  /** Something of that slot cannot be read. The recovery begins anew, because rounds may count on this node's votes until now. */
+  /**
+   * Stops voting in a slot whose saved state is unreadable. Recovery restarts from the beginning, because
+   * current rounds may count this node's votes.
+   */
   doubt(slot: number): void {
     this.unsure.add(slot);
     if (this.regained !== undefined) this.regained[slot] = 0;
@@ -92,14 +109,14 @@ export class VoteRecovery {
     this.mayTakeOver = false;
   }
 
-  /** Everything is remembered, as far as this node knows. */
+  /** Whether this node has all its promises and votes in every slot, as far as it knows. */
   get complete(): boolean {
     return this.whole && this.unsure.size === 0;
   }
 
   /**
-   * Takes over what the peer remembers of these slots. Once the disk has it, unless the ring changes before, `done` says whether the peer
-   * has all its memory.
+   * Copies the peer's promises and proposals for the selected slots. Once they are on disk, `done` is told
+   * whether the peer's own state was complete. A ring change cancels the copy without calling `done`.
    */
   takeOver(peer: number, wants: (slot: number) => boolean, done: (isWhole: boolean) => void): void {
     this.wanted.push({ takeOver: new TakeOver(this.options, peer, wants), done });
@@ -109,7 +126,7 @@ export class VoteRecovery {
     this.startedMs ??= elapsedMs;
     if (!this.mayTakeOver && elapsedMs - this.startedMs > WAIT_MS) {
       this.mayTakeOver = true;
-      // What was asked before may be answered only now, with what was known before those rounds were over.
+      // Discard earlier requests: their replies may show the state from before the old rounds ended.
       for (const teller of this.tellers.values()) teller.askAnew();
     }
     const { alive, isReplica } = this.options.topology();
@@ -117,7 +134,8 @@ export class VoteRecovery {
     this.endWanted();
     if (this.complete || this.isSaving) return;
     const peers = this.peers();
-    // Who is replica of nothing may only not have heard yet of the ring in which it is.
+    // A node without peers has nothing to recover, but only if it replicates some slot. Otherwise it may just
+    // not have heard of the current ring yet.
     if (this.isNew() || (peers.length === 0 && isReplica.includes(1))) this.ready = [];
     if (this.ready !== undefined) return this.becomeWhole(this.ready);
     for (const peer of peers) {
@@ -128,7 +146,10 @@ export class VoteRecovery {
     }
   }
 
-  /** Others may be replicas of this node's slots now: what they remember is asked for anew. What was regained stays. */
+  /**
+   * Restarts the requests to peers, because the replicas of this node's slots may have changed. Slots that
+   * are already recovered stay so.
+   */
   ringChanged(): void {
     this.sharing = undefined;
     this.ready = undefined;
@@ -156,7 +177,7 @@ export class VoteRecovery {
     const ask = readAsk(body);
     if (ask === undefined) return false;
     const remembered = ifReadable(() => this.remembered(peer, ask.from));
-    // The peer asks again.
+    // A page is unreadable, so send no reply. The peer will ask again.
     if (remembered === undefined) return true;
     sendTold(this.options.transport, peer, {
       request: ask.request,
@@ -167,7 +188,10 @@ export class VoteRecovery {
     return true;
   }
 
-  /** What this node remembers of slots that are the peer's as well. */
+  /**
+   * Collects this node's promises and proposals for slots that the peer also replicates, starting at slot
+   * `from`.
+   */
   private remembered(peer: number, from: number): { next: number; slots: readonly Remembered[] } {
     const { store, topology } = this.options;
     const acceptor = this.options.acceptor();
@@ -200,7 +224,7 @@ export class VoteRecovery {
     if (told.fresh) teller.fresh = true;
     if (this.mayTakeOver) teller.take(told);
     const peers = this.peers();
-    // Nobody has ever voted for anything together with this node: the cluster is new.
+    // No peer knows of a vote that this node could have forgotten, so the cluster is new.
     if (!this.whole && !this.isSaving && peers.every((other) => this.tellers.get(other)?.fresh === true))
       this.becomeWhole(peers);
     return true;
@@ -225,7 +249,7 @@ export class VoteRecovery {
     });
   }
 
-  /** Works out in which slots enough is known by now. */
+  /** Marks the slots for which enough replicas have been copied as recovered. */
   private regain(): void {
     const topology = this.options.topology();
     const { self, isReplica } = topology;
@@ -250,14 +274,17 @@ export class VoteRecovery {
     if (isAll) this.becomeWhole([]);
   }
 
-  /** It has never given a vote. */
+  /** Whether this node is joining with a blank disk, and so has never voted. */
   private isNew(): boolean {
     const { nodeId, saved, topology } = this.options;
     const { ring, members, self } = topology();
     return !saved.whole && saved.blank && this.unsure.size === 0 && joinsAs(ring, members[self].name, nodeId);
   }
 
-  /** `empty`: members that are without memory themselves. */
+  /**
+   * Records on disk that this node's Paxos state is complete. `empty` lists the peers that may have no state
+   * themselves.
+   */
   private becomeWhole(empty: readonly number[]): void {
     const { store, log } = this.options;
     this.ready = empty;
@@ -285,7 +312,7 @@ export class VoteRecovery {
     return teller;
   }
 
-  /** The other members that are replicas of slots together with this node. */
+  /** Returns the other members that share at least one slot with this node. */
   private peers(): readonly number[] {
     if (this.sharing !== undefined) return this.sharing;
     const topology = this.options.topology();
