@@ -3,12 +3,15 @@ import type { HybridClock } from './hlc.js';
 import { highestOf, hlcIn } from './version.js';
 
 /**
- * What counts of a context that a client has given back, where the key's record is `record`. Null: it knows of a version further ahead of
- * this node's clock than may be, and a newer one would take the clock along.
+ * Returns the trustworthy part of a causal context that a client has sent for the key with `record`. Returns
+ * null if the context is too far ahead of this node's clock, since a newer version would drag the clock
+ * along.
  *
- * A cluster believes it: only its members can make one. But a serial version up to `forgottenUpTo` that the record does not know of may have been
- * deleted and forgotten by all; brought back by a context it would pass for one that was made since (`consensus/acceptor/pending-proposals.ts`). A node alone has
- * all there is in its own record, and takes nothing from a context that the record does not know of.
+ * A cluster trusts the context, because only its members can issue one. The exception is a serial version up
+ * to `forgottenUpTo` that the record has not seen. It may have been deleted and forgotten everywhere, and if
+ * a context brought it back, it would look like a new write (`consensus/acceptor/pending-proposals.ts`). A
+ * single node has the key's whole history in its record, and so ignores anything that the record has not
+ * seen.
  */
 export function admitContext(
   causalContext: readonly number[],
@@ -27,7 +30,10 @@ export function admitContext(
   return cut(causalContext, own, (writer, upTo) => upTo <= forgottenUpTo && isSerial(writers, writer));
 }
 
-/** Of what `isDoubtful` no more than `own` knows of. */
+/**
+ * Copies `causalContext`, lowering each entry that `isDoubtful` selects to what `own` has seen of that
+ * writer.
+ */
 function cut(
   causalContext: readonly number[],
   own: readonly number[],

@@ -31,22 +31,34 @@ import { type Addition, type Content, incremented, rewritten, unchanged } from '
 import { ListPositions, type Place } from './list-positions.js';
 import { KEEP_EXPIRY, type NewDot, newStamps } from './new-stamps.js';
 
-/** What happens to one element. With a name alone it stays as it is, and is there again for whoever removes it meanwhile: see `neededEdits`. */
+/**
+ * An edit of one named element. With only a name, the element is rewritten unchanged, so that it survives a
+ * concurrent removal (see `neededEdits`).
+ */
 interface Change {
   readonly name: string;
-  /** A new payload, a number added to what it holds, or null: it is removed. Without it the element keeps what it holds. */
+  /**
+   * The new payload, a number to add, or null to remove the element. If absent, the element keeps its
+   * payload.
+   */
   readonly to?: string | { readonly add: Addition } | null;
-  /** When it expires, Unix ms; 0 = never; or KEEP_EXPIRY. Without it a new payload never does, and the rest expires when it did. */
+  /**
+   * The element's expiry in Unix ms, 0 for none, or `KEEP_EXPIRY`. If absent, a new payload clears the
+   * expiry, and other edits keep it.
+   */
   readonly expireAt?: number;
 }
 
-/** A new element of a list. */
+/** An edit that inserts a new element into a list. */
 interface Insertion {
   readonly at: Place;
   readonly to: string;
 }
 
-/** What was kept together with others in one element gets one of its own, and is as old as that. */
+/**
+ * An edit that splits a new element off the element `partOf`, which stored several items together. The new
+ * element keeps that element's dot.
+ */
 interface Part {
   readonly name: string;
   readonly to: string;
@@ -56,8 +68,8 @@ interface Part {
 export type Edit = Change | Insertion | Part;
 
 /**
- * Without the elements that are there already and are only added again. That has to be written where a replica is away, and may be removing what it
- * knows. Elsewhere nobody else changes the key, and the command changes nothing, as in Redis.
+ * Drops edits that only re-add an existing element, so that the command changes nothing, as in Redis. They
+ * are kept while a replica is away, because that replica may be removing the element concurrently.
  */
 export function neededEdits(edits: readonly Edit[], isReplicaAway: boolean): readonly Edit[] {
   return isReplicaAway || edits.every(changes) ? edits : edits.filter(changes);
@@ -70,9 +82,10 @@ function changes(edit: Edit): boolean {
 const EMPTY: Collection = { context: [], elements: new Map() };
 
 /**
- * What takes the place of `record` when the version `dot`, above all the record has seen, changes some elements of its collection, or begins
- * one of that type. The expiry stays, unless `newExpiry` is given. Without an element there is no collection: what is left says what its writer had seen.
- * `kept`: all other elements of a large collection are removed first.
+ * Returns the content of a new version `dot` that applies `edits` to the record's collection, or starts a
+ * collection of `type`. The dot must be newer than all that the record has seen. The expiry is kept unless
+ * `newExpiry` is given. If no element is left, the result is a tombstone that records what its writer had
+ * seen. If `kept` is given, all other elements of a large collection are removed first.
  */
 export function edited(
   record: KeyRecord | null,
@@ -91,7 +104,8 @@ export function edited(
   const isCut = kept !== undefined && before.elements instanceof LargeElements;
   const left = isCut ? before.elements.only(kept) : before.elements;
   const elements = changed(left, (draft) => {
-    // Who removes one of several versions has not seen that they are one by now.
+    // Give elements that were merged from several versions a new dot. A concurrent removal of just one of
+    // those versions then does not remove the merged element.
     for (const name of shown?.resolved ?? [])
       if (!isCut || left.has(name)) draft.set(name, { ...draft.get(name)!, writer, hlc });
     for (const edit of edits) {
@@ -116,7 +130,7 @@ function keepsExpiry({ expireAt }: Partial<Change>): boolean {
   return expireAt === KEEP_EXPIRY;
 }
 
-/** Says which elements its writer had seen. */
+/** Makes a tombstone whose payload records which elements its writer had seen. */
 function tombstone(context: Context, writers: WriterTable): Content {
   return { type: TOMBSTONE, payload: encodeCollection({ ...EMPTY, context }, writers), expireAt: 0 };
 }
@@ -125,7 +139,10 @@ function textElement({ expireAt }: Partial<Change>, payload: string, { writer, h
   return { writer, hlc, type: STRING, expireAt: expireAt ?? 0, payload };
 }
 
-/** Of what is added to, or keeps what it holds or its expiry. */
+/**
+ * Makes the new version of an element for an edit that builds on the old one: an increment, or a change that
+ * keeps the payload or the expiry.
+ */
 function elementOf(
   { to, expireAt }: Partial<Change>,
   before: Version | undefined,
@@ -149,7 +166,10 @@ function elementOf(
   return withStamps(element, newStamps(record, now, dot, element, 'expiry', writers));
 }
 
-/** A tombstone that hides the elements of `shown`, which its writer has seen, and no others. */
+/**
+ * Makes a tombstone that removes the elements of `shown`, which its writer has seen, but no concurrently
+ * added ones.
+ */
 export function removed(
   record: KeyRecord | null,
   shown: Collection,
@@ -161,7 +181,10 @@ export function removed(
 
 export type NewElement = readonly [name: string, payload: string, expireAt?: number];
 
-/** A new collection of these elements in the place of all that `record` holds. */
+/**
+ * Returns the content of a version that replaces everything in `record` with a new collection of these
+ * elements.
+ */
 export function begun(
   record: KeyRecord | null,
   dot: NewDot,
@@ -180,7 +203,10 @@ export function begun(
   );
 }
 
-/** The elements of a new collection with their dots; those of a list get new positions. A gap stays a gap. */
+/**
+ * Yields the elements of a new collection with their names and dots. List elements get new positions as
+ * names. An undefined item is passed through.
+ */
 export function* versionsOf<Gap extends undefined>(
   dot: NewDot,
   type: CollectionType,
@@ -198,7 +224,7 @@ export function* versionsOf<Gap extends undefined>(
   }
 }
 
-/** The same as `begun` for elements that have the dot already. */
+/** Like `begun`, for elements that already carry the new dot. */
 export function begunWith(
   record: KeyRecord | null,
   dot: NewDot,
@@ -215,7 +241,10 @@ export function begunWith(
   return collectionVersion({ writer, hlc, stamps }, type, expireAt, collection, writers);
 }
 
-/** The same as `begun` for the large collection of another key, whose elements stay as they are (`inherited.ts`). */
+/**
+ * Like `begun`, for a large collection that moves here from another key. Its elements keep their old dots
+ * (`inherited.ts`).
+ */
 export function inherited(
   record: KeyRecord | null,
   dot: NewDot,
@@ -239,8 +268,8 @@ export function inherited(
 }
 
 /**
- * All that the writer of the version `dot` has seen. The record forgets writers of whom it has no version left, though elements of theirs may
- * be: those stay known.
+ * Returns the context of the collection in the new version `dot`. It includes writers that the record's
+ * context has forgotten but that still have elements in the collection.
  */
 function contextOf(record: KeyRecord | null, before: Collection, dot: Dot, writers: WriterTable): Context {
   if (record !== null && contextDominates(record.context, before.context))

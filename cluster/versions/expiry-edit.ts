@@ -23,7 +23,10 @@ import { type NewDot, newStamps } from './new-stamps.js';
 import { chunked } from './string-edit.js';
 import { succeeded } from './version.js';
 
-/** What takes the place of `record`, of which something shows, when the version `dot` changes nothing but the expiry. */
+/**
+ * Returns the content of a new version `dot` that changes only the key's expiry. The record must have a
+ * visible value.
+ */
 export function keptUntil(
   record: KeyRecord,
   now: number,
@@ -41,7 +44,10 @@ export function keptUntil(
   return { type, payload, expireAt, stamps };
 }
 
-/** A version whose own time has come at `now`, and that lives on by the expiry of a sibling; undefined: there is none. */
+/**
+ * Finds a version whose own expiry has passed at `now`, but which stays alive because a sibling extended the
+ * expiry. Returns undefined if there is none.
+ */
 export function outliving(record: KeyRecord, now: number, writers: WriterTable): Version | undefined {
   const { siblings } = record;
   if (siblings.length < 2 || siblings.every(({ stamps }) => stamps === undefined)) return undefined;
@@ -53,8 +59,9 @@ export function outliving(record: KeyRecord, now: number, writers: WriterTable):
 }
 
 /**
- * The record in which the version `dot` takes the place of one that is `outliving`, and shows the same. A replica that had not heard of the later
- * expiry may have swept that version; only a new dot brings it back there. Undefined: there is nothing to do, or only a client may do it.
+ * Rewrites an `outliving` version under the new `dot`, without changing what clients see. A replica that
+ * missed the later expiry may have swept that version, and only a new dot restores it there. Returns
+ * undefined if there is no such version, or if siblings of other types make this a client's decision.
  */
 export function renewed(
   record: KeyRecord,
@@ -69,13 +76,13 @@ export function renewed(
     if (!siblings.every(({ type }) => type === old.type || type === TOMBSTONE)) return undefined;
     return succeeded(record, dot, edited(record, now, dot, old.type, [], writers), writers);
   }
-  // Strings stay side by side, for the key's policy and for KV.SIBLINGS.
+  // Keep the other string siblings, because the conflict policy and `KV.SIBLINGS` need them.
   const lasting = withLatestExpiry(old, siblings, writers)!;
   const next = withDot(lasting, record, now, dot, writers);
   return makeRecord(advanced(record.context, dot, writers), [next, ...siblings.filter((one) => one !== old)]);
 }
 
-/** One of the record's strings under a new dot. A long one keeps its chunks. */
+/** Copies one of the record's string versions under a new dot. A long string keeps its chunks. */
 function withDot(
   version: Version,
   { context }: KeyRecord,

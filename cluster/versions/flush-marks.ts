@@ -20,8 +20,9 @@ import {
 } from '../../storage/values/index.js';
 
 /**
- * FLUSHALL without a tombstone per key: for each database a reading of the hybrid clock; every version up to it is void. Marks
- * only rise, so taking the higher of two is the whole merge, and a node that was away learns of a flush by them.
+ * Implements `FLUSHALL` without a tombstone for each key. Each database has a *flush mark*, a hybrid clock
+ * reading, and all versions up to it count as deleted. Marks only rise, so merging takes the higher one, and
+ * a node that was away learns of a flush from its peers' marks.
  */
 export class FlushMarks {
   private readonly marks: number[];
@@ -30,7 +31,9 @@ export class FlushMarks {
     this.marks = Array.from({ length: databases }, (_, db) => saved?.[db] ?? 0);
   }
 
-  /** The databases whose mark has risen. */
+  /**
+   * Raises each database's mark to the given one if that is higher. Returns the databases whose mark rose.
+   */
   raise(marks: readonly number[]): number[] {
     const raised: number[] = [];
     for (let db = 0; db < this.marks.length; db++) {
@@ -45,7 +48,10 @@ export class FlushMarks {
     return this.marks;
   }
 
-  /** Without the versions, and the elements of collections, that were flushed; null when none is left. */
+  /**
+   * Returns the record without its flushed versions and flushed collection elements, or null if no version is
+   * left.
+   */
   admit(db: number, record: KeyRecord): KeyRecord | null {
     const mark = this.marks[db] ?? 0;
     if (mark === 0 || (record instanceof SingleRecord && isNewer(record, mark))) return record;
@@ -67,7 +73,7 @@ function newerPart(version: Version, mark: number): readonly Version[] {
   if (isNewer(version, mark)) return [version];
   const { writer, hlc, type, expireAt } = version;
   if (hlc <= mark || !isCollection(type)) return [];
-  // What is left of a large collection shows when it is loaded.
+  // This is only the head record of a large collection. Its elements are filtered when they are loaded.
   if (isHead(version)) return [version];
   const writers = version instanceof LargeVersion ? version.writers : new WriterTable();
   const { context, elements } = collectionOf(version, writers);
@@ -75,7 +81,8 @@ function newerPart(version: Version, mark: number): readonly Version[] {
   if (left.size > 0 && version instanceof LargeVersion)
     return [collectionVersion(version, type, expireAt, { context, elements: left }, writers)];
   const payload = encodeCollection({ context, elements: left }, writers, type);
-  // That it has seen newer elements, and no longer has them, is as new as itself.
+  // If no element is left, keep a tombstone: the version may have removed elements that are newer than the
+  // mark, and must still hide them.
   return [
     left.size === 0
       ? { writer, hlc, type: TOMBSTONE, expireAt: 0, payload }

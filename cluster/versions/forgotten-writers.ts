@@ -18,9 +18,12 @@ import {
 const NOTHING: Context = [];
 
 /**
- * Once all replicas hold the same, a record forgets the writers of whom it has no version left (`tombstone-collector.ts`), though elements of theirs
- * may be in its collection. The version that removes the last of these has to say so by the record's context: a replica that is away still holds them, and
- * would hand them back as soon as nothing tells of their writer. What it has to say; `next` takes the place of all that `record` holds.
+ * Returns the context entries to add to the record when `next` replaces all its versions.
+ *
+ * Once all replicas agree, a record's context forgets writers that have no version left
+ * (`tombstone-collector.ts`), although its collection may still have their elements. A version that removes
+ * such a writer's last element must put the writer back into the context. Otherwise a replica that was away
+ * would bring the elements back.
  */
 export function removedOfForgotten(
   record: KeyRecord,
@@ -44,7 +47,10 @@ export function removedOfForgotten(
   return removed;
 }
 
-/** The writers whose dots the elements have. The dot of a move stands for inherited elements. */
+/**
+ * Returns the writers of the collection's elements, plus the writer of its last move between keys, whose dot
+ * stands for the inherited elements.
+ */
 export function writersOf({ elements, context }: Collection, writers: WriterTable): Set<number> {
   const all = new Set(
     elements instanceof LargeElements

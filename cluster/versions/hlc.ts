@@ -3,19 +3,19 @@ import { hlcFromMs, hlcToMs } from '../../storage/values/index.js';
 export { hlcFromMs, hlcToMs };
 
 /**
- * A hybrid logical clock (Kulkarni et al., "Logical Physical Clocks", 2014) in one safe integer: milliseconds since 2020 times
- * 4096 plus a counter; safe until 2089.
+ * A hybrid logical clock (Kulkarni et al., "Logical Physical Clocks", 2014). A reading is one safe integer:
+ * the milliseconds since 2020 times 4096, plus a counter. That lasts until 2089.
  *
- * A dot (writer, reading) is never issued twice: within a process readings only rise, or go on under another name; a clean stop
- * leaves the last one on disk for the next start; and after any other stop the node writes under a new incarnation, so even a
- * clock set back behind synced and forgotten writes alike cannot name one of them again.
+ * A dot (writer and reading) is never issued twice. Within a process, readings only rise, unless the writer
+ * name changes too. A clean stop saves the last reading for the next start. After any other stop the node
+ * writes under a new incarnation, so even a clock that was set back cannot repeat a dot.
  */
 export class HybridClock {
-  /** `last`: the last reading of a clean stop, 0 on a new disk. */
+  /** `last` is the reading saved at the last clean stop, or 0 on a new disk. */
   constructor(
     private last: number,
     private readonly maxDriftMs: () => number,
-    /** What `restart` went back from: what was made until then has dots up to there. */
+    /** The highest reading from before `restart` set the clock back. Existing dots may be as high as this. */
     private left = 0,
   ) {}
 
@@ -27,17 +27,17 @@ export class HybridClock {
     return this.last;
   }
 
-  /** No dot that this node has made or taken note of is above it. */
+  /** An upper bound on the readings of all dots that this node has issued or observed. */
   get highest(): number {
     return Math.max(this.last, this.left);
   }
 
-  /** All readings from now on are above `reading`, one that this node's own disk remembers. */
+  /** Makes all later readings higher than `reading`, which comes from this node's own disk. */
   startAbove(reading: number): void {
     if (reading > this.last) this.last = reading;
   }
 
-  /** A new reading, above every earlier one and above `floor`. */
+  /** Returns a new reading that is higher than every earlier one and than `floor`. */
   next(nowMs: number, floor: number): number {
     const physical = hlcFromMs(nowMs);
     let reading = this.last + 1;
@@ -48,8 +48,8 @@ export class HybridClock {
   }
 
   /**
-   * Takes note of another node's reading. False, and nothing is taken, when it is further ahead of this node's clock than
-   * the allowed drift: one broken clock must not drag the others along.
+   * Advances the clock to another node's reading. Returns false and ignores the reading if it is ahead by
+   * more than the allowed drift, so that one broken clock cannot drag the others along.
    */
   observe(reading: number, nowMs: number): boolean {
     if (reading <= this.last) return true;
@@ -58,25 +58,28 @@ export class HybridClock {
     return true;
   }
 
-  /** The same for all readings of a record's context, which is of pairs `writer, reading`; false at the first that is too far ahead. */
+  /**
+   * Calls `observe` for each reading in a context (a flat list of writer and reading pairs). Returns false at
+   * the first that is too far ahead.
+   */
   observeAll(context: readonly number[], nowMs: number): boolean {
     for (let i = 1; i < context.length; i += 2) if (!this.observe(context[i], nowMs)) return false;
     return true;
   }
 
-  /** Whether the reading is further ahead of a clock that shows `nowMs` than the allowed drift. */
+  /** Whether the reading is ahead of the time `nowMs` by more than the allowed drift. */
   isTooFarAhead(reading: number, nowMs: number): boolean {
     return reading > this.furthest(nowMs);
   }
 
-  /** The last reading that is taken from others while a clock shows `nowMs`. */
+  /** The highest reading that is accepted from other nodes at the time `nowMs`. */
   furthest(nowMs: number): number {
     return hlcFromMs(nowMs + this.maxDriftMs());
   }
 
   /**
-   * It goes on from the physical clock, or from `floor`, behind what it has shown: so only for who makes no dot under a name of before any more
-   * (`own-clock.ts`).
+   * Sets the clock back to the physical time, or to `floor` if that is higher. Readings may then repeat, so
+   * the caller must switch to new writer names (`own-clock.ts`).
    */
   restart(nowMs: number, floor: number): void {
     this.left = this.highest;

@@ -22,7 +22,7 @@ import {
 import { type NewDot, newStamps } from './new-stamps.js';
 import { highestHlc } from './version.js';
 
-/** What a new version is to hold. */
+/** The content of a new version: everything except its dot. */
 export interface Content {
   readonly type: VersionType;
   readonly payload: string;
@@ -31,14 +31,16 @@ export interface Content {
 }
 
 /**
- * An integer to add; or the sum that a command has made of floating-point numbers, as text. What counts then is the exact difference between the
- * two texts, so a node by itself shows the very digits that Redis does.
+ * The amount of an increment: an integer, or for floating-point commands the resulting sum as text. In that
+ * case the amount is the exact difference between the old and the new text, so that a single node shows the
+ * same digits as Redis.
  */
 export type Addition = Int | { readonly sum: string };
 
 /**
- * What takes the place of `record` when the version `dot`, above all the record has seen, adds something. What the record shows at `now` is a
- * number, for an `Int` an integer, or nothing. The expiry stays.
+ * Returns the content of a new version `dot` that adds to the record's number and keeps its expiry. The dot
+ * must be newer than all that the record has seen. At `now` the key must be missing or hold a number (an
+ * integer, if an `Int` is added).
  */
 export function incremented(
   record: KeyRecord | null,
@@ -49,7 +51,8 @@ export function incremented(
 ): Content {
   if (typeof addition !== 'object')
     return added(record, now, dot, startOf(record, now, dot, writers)!, addition, writers);
-  // Nodes that know no stamps know no fractions either.
+  // Nodes that do not support stamps do not support fractional counters either, so the sum is then written as
+  // a string.
   const sum = dot.mayStamp === true ? plainDecimal(addition.sum) : undefined;
   const start = sum === undefined ? undefined : startOf(record, now, dot, writers);
   if (sum === undefined || start === undefined)
@@ -70,7 +73,10 @@ function added(
   return { type: COUNTER, payload, expireAt, stamps };
 }
 
-/** What takes the place of `record` when the version `dot` writes a string and keeps the expiry that shows, which is `expireAt`. */
+/**
+ * Returns the content of a new version `dot` that writes a string and keeps the key's current expiry,
+ * `expireAt`.
+ */
 export function rewritten(
   record: KeyRecord | null,
   now: number,
@@ -84,8 +90,8 @@ export function rewritten(
 }
 
 /**
- * What the version `dot` is to hold that changes nothing but the expiry; something shows. A number stays what it is to those
- * who count on from it without knowing of the new expiry.
+ * Returns the type and payload for a version that changes only the expiry of an existing value. A number is
+ * stored as a counter with the same base, so that concurrent increments still count.
  */
 export function unchanged(
   record: KeyRecord,
@@ -104,7 +110,10 @@ interface Start {
   readonly expireAt: number;
 }
 
-/** undefined: the key holds a text that cannot be counted from. */
+/**
+ * Returns the counter that an increment starts from, or undefined if the key holds a text that cannot serve
+ * as one.
+ */
 function startOf(
   record: KeyRecord | null,
   now: number,

@@ -1,5 +1,5 @@
-// Which write knows of which: clocks, the names of writers, and how versions, counters and collections are
-// made and merged.
+// Causality between writes: clocks, writer names, and the creation and merging of versions, counters and
+// collections.
 
 export { admitContext } from './admit-context.js';
 export {

@@ -1,6 +1,9 @@
 import type { Dot, WriterTable } from '../../storage/values/index.js';
 
-/** Where an element goes into a list: to an end, or between two neighbours, of which the second may be missing. */
+/**
+ * Where to insert a list element: at either end, or between two neighbours. `before` is undefined if `after`
+ * is the last element.
+ */
 export type Place = 'first' | 'last' | { readonly after: string; readonly before: string | undefined };
 
 const HLC_BYTES = 7;
@@ -10,10 +13,13 @@ const BEFORE = 0;
 const BEHIND = 1;
 
 /**
- * Names for a list's elements whose order, by their bytes, is that of the list: frozen, as they are on disk. What is pushed to the end is
- * named by its time, and what is pushed to the front by its time backwards, so everybody's elements keep their order. What is inserted behind an
- * element has that one's name before its own, or as much of it as the element that follows does not begin with: so it lies before that one, and
- * names do not grow when each is inserted behind the one before. No two writers ever make the same name.
+ * Generates names for list elements whose byte order is the order of the list. The format is stored on disk
+ * and must not change.
+ *
+ * An element pushed to the tail is named by its time, and one pushed to the front by its inverted time, so
+ * each writer's elements keep their order. An inserted element's name begins with its predecessor's name, or
+ * with just enough of it to sort before its successor. So names do not grow when each element is inserted
+ * after the previous one. No two writers generate the same name.
  */
 export class ListPositions {
   private made = 0;

@@ -14,19 +14,26 @@ import {
   type WriterTable,
 } from '../../storage/values/index.js';
 
-/** The dot of a version that is being made. */
+/** The dot (writer and clock reading) of a version that is being created. */
 export interface NewDot extends Dot {
-  /** Other nodes write the key too, and all of them know stamps. */
+  /**
+   * Whether the version may store stamps. True if other nodes can write the key too, and all of them support
+   * stamps.
+   */
   readonly mayStamp?: boolean;
 }
 
-/** What a write changes; it keeps the rest. `all` begins a new life of the key. */
+/** Which part of a key a write changes; it keeps the rest. `all` creates the key anew, as `SET` does. */
 export type Changes = 'value' | 'expiry' | 'all';
 
-/** In the place of an expiry: it stays as it is. */
+/** Passed in place of an expiry time to keep the current expiry. */
 export const KEEP_EXPIRY = -1;
 
-/** The stamps that the version `dot` has to store when it takes the place of `record`; undefined: none, `stampsOf` says the same without them. */
+/**
+ * Computes the stamps (when the key was created, its value written and its expiry set) for the version `dot`
+ * that replaces `record`. Returns undefined if none are stored, because they are not allowed or `stampsOf`
+ * derives the same.
+ */
 export function newStamps(
   record: KeyRecord | null,
   now: number,
@@ -38,7 +45,8 @@ export function newStamps(
   if (dot.mayStamp !== true) return undefined;
   const { writer, hlc } = dot;
   const { type, payload, expireAt } = content;
-  // By its stamps a stream tells that all nodes merge it alike: see `StreamMerge.keepDeliveries`.
+  // A stream always stores its stamps, because they signal that all nodes merge it in the same way (see
+  // `StreamMerge.keepDeliveries`).
   const mayOmit = type !== STREAM;
   const siblings = record?.siblings ?? [];
   if (mayOmit && changes === 'value' && type >= COUNTER && siblings.every((one) => hasNoHistory(one, type)))
@@ -59,7 +67,10 @@ export function newStamps(
   return mayOmit && areSame(stamps, stampsOf(plain)) ? undefined : stamps;
 }
 
-/** What most counters and collections are: they never had an expiry, and nothing was there before them. */
+/**
+ * Whether the version has the type `next`, has never had an expiry, and replaced no earlier value. This holds
+ * for most counters and collections.
+ */
 function hasNoHistory({ type, expireAt, stamps }: Version, next: Version['type']): boolean {
   return type === next && expireAt === 0 && stamps === undefined;
 }

@@ -3,10 +3,16 @@ import type { ClockGuard } from '../membership/index.js';
 import type { Topology } from '../ring/index.js';
 import type { HybridClock } from './hlc.js';
 
-/** A node alone has nobody to ask: it waits so long after its clock was set, ms, whether it is set right again. */
+/**
+ * How long a single node distrusts its clock after a jump, in ms. It has no peer to compare with, so it waits
+ * in case the clock is corrected.
+ */
 const ALONE_WAITS_MS = 10_000;
 
-/** So long most members have to be away before fewer will do, ms: some may have the same wrong time. */
+/**
+ * How long most members must be absent before the remaining ones suffice to confirm the time, in ms. A few
+ * members may share the same wrong time.
+ */
 const FORSAKEN_WAITS_MS = 3_600_000;
 
 export interface OwnClockOptions {
@@ -14,22 +20,26 @@ export interface OwnClockOptions {
   readonly hlc: HybridClock;
   readonly guard: ClockGuard;
   readonly maxDriftMs: () => number;
-  /** undefined: the cluster has yet to form. */
+  /** Returns undefined until the cluster has formed. */
   readonly topology: () => Topology | undefined;
-  /** The hybrid clock must not go back behind it: what is made there is void. */
+  /**
+   * Returns the highest flush mark. The hybrid clock must not go back below it, or new writes would count as
+   * flushed.
+   */
   readonly latestFlush: () => number;
-  /** All that this node makes from now on is made under names that nobody has ever had. */
+  /** Switches this node to writer names that have never been used. */
   readonly rename: () => void;
 }
 
 /**
- * Whether this node's clock may be trusted with what cannot be taken back, and the end of what it did while it was wrong.
+ * Decides whether this node's wall clock can be trusted for irreversible actions, and resets the hybrid clock
+ * after the wall clock was ahead.
  *
- * The others put out whose clock is wrong, but only once they notice. So ours is trusted when most members were found to have the same time since it
- * was last set. It then stays so, whoever dies.
+ * Peers exclude a node with a wrong clock, but only once they notice. So the clock is trusted only if most
+ * members have agreed with it since its last jump. It then stays trusted, even if those members die.
  */
 export class OwnClock {
-  /** What the clock shows beyond the one that nobody can set, as of when it was last set. */
+  /** The wall clock minus the monotonic clock, in ms, as of the wall clock's last jump. */
   private offset: number;
   private setAt = Number.NEGATIVE_INFINITY;
   private readonly startedAt: number;
@@ -58,12 +68,13 @@ export class OwnClock {
   }
 
   /**
-   * It was set ahead, and nobody has said yet that this is right. What is voted for now may be refused by all others until their clocks are there too,
-   * and nothing else could be chosen in its slot meanwhile.
+   * Whether the clock has jumped ahead and has not been confirmed since. The node must not vote then: the
+   * others might refuse the proposal until their clocks catch up, and nothing else could be chosen in its
+   * slot meanwhile.
    */
   get mayBeAhead(): boolean {
     const { hlc, clock } = this.options;
-    // Set right by now, the hybrid clock has yet to follow: see `tick`.
+    // The wall clock may be corrected already while the hybrid clock is still ahead (see `tick`).
     return (!this.isRight && this.wasSetAhead) || hlc.isTooFarAhead(hlc.latest, clock.now());
   }
 
@@ -76,14 +87,15 @@ export class OwnClock {
     const agreeing = peers.filter((peer) => guard.agrees(members[peer].name));
     if (2 * (1 + agreeing.length) > 1 + peers.length) return true;
     if (elapsed - Math.max(this.setAt, this.startedAt) < FORSAKEN_WAITS_MS) return false;
-    // Most are away for good, perhaps: then those count that are there.
+    // Most members may be gone for good, so a majority of those present is enough.
     const present = peers.filter((peer) => alive[peer] === 1 || guard.disagrees(members[peer].name));
     return 2 * (1 + agreeing.length) > 1 + present.length;
   }
 
   /**
-   * What was made while the clock was ahead has taken the hybrid clock along, and others refuse all that comes after it until they are there too.
-   * Where one node alone holds a key nobody refuses it, and each write of such a key would take the clock along again.
+   * Sets the hybrid clock back once a wall clock that was ahead has been corrected. Otherwise peers would
+   * refuse this node's writes until their clocks caught up. This is skipped with one replica per key: no peer
+   * refuses writes then, and each write of an affected key would push the clock ahead again.
    */
   tick(nowMs: number): void {
     const { hlc, topology, latestFlush, rename } = this.options;

@@ -2,25 +2,28 @@ import type { KeyRecord } from '../../storage/values/index.js';
 import { hlcIn } from './version.js';
 
 /**
- * The names under which this node makes versions (numbers of the writer table).
+ * The writer names under which this node creates versions, as indexes into the writer table.
  *
- * A version claims to have seen all earlier ones of its writer. A replica may say so: it keeps what it made. A fallback hands
- * its copy over and forgets it; were it to stand in once more under the same name, its next version would cover the first unseen
- * (riak_kv#679 in another dress). So a fallback has a name of its own, and takes a new one when it has forgotten anything it
- * made under the old.
+ * A version claims to have seen all earlier versions of its writer. That is true on a replica, which keeps
+ * what it wrote. A fallback hands its copy over and forgets it. If it stood in again under the same name, its
+ * next version would replace the first without having seen it (compare riak_kv#679). So a fallback uses a
+ * separate name, and takes a new one whenever it forgets a version written under the old one.
  */
 export class OwnWriters {
   private fallback: number | undefined;
-  /** Versions were made under the present name, by this process or an earlier one. */
+  /** Whether this process or an earlier one may have written versions under the current replica name. */
   private isReplicaUsed = true;
 
   constructor(
     private replica: number,
-    /** A writer nobody has ever been. */
+    /** Returns a writer name that has never been used. */
     private readonly fresh: () => number,
   ) {}
 
-  /** The name for a new version of a key. */
+  /**
+   * Returns the writer name for a new version, depending on whether this node is a replica of the key or a
+   * fallback.
+   */
   name(isReplica: boolean): number {
     if (isReplica) {
       this.isReplicaUsed = true;
@@ -31,8 +34,9 @@ export class OwnWriters {
   }
 
   /**
-   * The disk has lost nobody knows what, or the hybrid clock goes back: versions made from now on claim to have seen none of those made
-   * before. False: none were made since it was last said, and the names stay as they are.
+   * Switches to new writer names, so that new versions do not claim to have seen earlier ones. Call it when
+   * the disk has lost unknown data, or the hybrid clock goes back. Returns false, and keeps the names, if
+   * they are still unused.
    */
   lostSome(): boolean {
     if (!this.isReplicaUsed && this.fallback === undefined) return false;
@@ -42,19 +46,25 @@ export class OwnWriters {
     return true;
   }
 
-  /** Whether the record knows of a version that this node has made under a name it still uses. */
+  /** Whether the record has seen a version that this node wrote under one of its current names. */
   madeAnyOf(record: KeyRecord): boolean {
     if (hlcIn(record.context, this.replica) > 0) return true;
     return this.fallback !== undefined && hlcIn(record.context, this.fallback) > 0;
   }
 
-  /** Whether `record` knows of all versions that this node has made under names it still uses and of which `other` knows. */
+  /**
+   * Whether `record` has seen at least as much as `other` of the versions written under this node's current
+   * names.
+   */
   knowsAsMuch(record: KeyRecord, other: KeyRecord): boolean {
     const names = this.fallback === undefined ? [this.replica] : [this.replica, this.fallback];
     return names.every((name) => hlcIn(record.context, name) >= hlcIn(other.context, name));
   }
 
-  /** The record is not on this node any more, which is no replica of its key; null: it was damaged, nobody knows what it was. */
+  /**
+   * Call when this node drops a record that it held as a fallback. Retires the fallback name if the record
+   * used it. Pass null for a damaged record, whose writers are unknown.
+   */
   forgot(record: KeyRecord | null): void {
     if (this.fallback === undefined) return;
     if (record === null || hlcIn(record.context, this.fallback) > 0) this.fallback = undefined;

@@ -9,7 +9,9 @@ import {
 } from '../../storage/values/index.js';
 import type { FrameReader, FrameWriter } from '../rpc/index.js';
 
-/** A record without what its versions hold: enough to tell which of two records has seen more. */
+/**
+ * A record's context and dots, without its values. This is enough to tell which of two records has seen more.
+ */
 export interface RecordDots {
   readonly context: Context;
   readonly siblings: readonly Dot[];
@@ -17,10 +19,10 @@ export interface RecordDots {
 
 export const NO_DOTS: RecordDots = { context: [], siblings: [] };
 
-/** Merging `other` into `record` changes nothing. */
+/** Whether `record` already contains `other`, so that merging `other` into it would change nothing. */
 export function hasAllOf(record: RecordDots, other: RecordDots): boolean {
   if (!contextDominates(record.context, other.context)) return false;
-  // One of which the other has seen that it is gone.
+  // The merge would still remove any version that `other` has seen but no longer holds.
   return record.siblings.every((version) => !covers(other.context, version) || holds(other, version));
 }
 
@@ -28,7 +30,10 @@ function holds({ siblings }: RecordDots, { writer, hlc }: Dot): boolean {
   return siblings.some((version) => version.hlc === hlc && version.writer === writer);
 }
 
-/** `u16 writers, per writer: 18 bytes id, f64 hlc; per version: u16 writer's place above, f64 hlc` */
+/**
+ * Encodes a record's dots: a u16 count of writers; for each writer its 18-byte id and an f64 hlc; then for
+ * each version the u16 index of its writer and an f64 hlc.
+ */
 export function writeDots(out: FrameWriter, record: KeyRecord | null, writers: WriterTable): void {
   const { context, siblings } = record ?? NO_DOTS;
   const contextWriters = context.filter((_, i) => i % 2 === 0);
@@ -43,7 +48,10 @@ export function writeDots(out: FrameWriter, record: KeyRecord | null, writers: W
   }
 }
 
-/** The rest of a message, unless it is known how many `versions` there are; undefined: it is garbled. */
+/**
+ * Decodes the output of `writeDots`. Reads `versions` versions if given, or else up to the end of the
+ * message. Returns undefined if the bytes are malformed.
+ */
 export function readDots(body: FrameReader, writers: WriterTable, versions?: number): RecordDots | undefined {
   const context: number[] = [];
   for (let left = body.u16(); left > 0 && body.ok; left--) {

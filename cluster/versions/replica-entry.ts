@@ -5,20 +5,29 @@ const GATED = FREE_FLAG;
 const HEARD = FREE_FLAG << 1;
 const UNSTABLE = FREE_FLAG << 2;
 
-/** A cache entry with the coordinator's and the register's state of its key. The store knows nothing of that state. */
+/**
+ * A cache entry with the coordinator's and the register's state of its key. The store knows nothing of that
+ * state.
+ */
 export class ReplicaEntry extends RecordEntry {
-  /** The `membershipVersion` in which this copy was known to be the newest. */
+  /** The `membershipVersion` at which this node last verified that its copy of the key is the newest. */
   verifiedEpoch = 0;
-  /** The lease of this node under which a majority was asked for the key. */
+  /** The number of the leader's lease under which this key was last read from a majority, or 0. */
   lease = 0;
-  /** The `WriteGroup` that takes the record to the other replicas with the next group commit. */
+  /** The `WriteGroup` that will send the record to the other replicas with the next group commit, if any. */
   replicate: object | null = null;
-  /** Versions that this node has sent to others and could not write: see `Unwritten`. The entry stays pinned meanwhile. */
+  /**
+   * Versions that this node has sent to other replicas but could not write to its own disk (see `Unwritten`).
+   * The entry stays pinned meanwhile.
+   */
   unwritten: KeyRecord | null = null;
-  /** The proposals for the key that this node holds: see `PendingProposals`. */
+  /** This node's pending proposals that touch the key (see `PendingProposals`). */
   proposals: readonly object[] | null = null;
 
-  /** Operations wait for this copy to be read and verified, and later ones queue behind them. */
+  /**
+   * Whether operations are waiting for this copy to be loaded and verified. Later operations queue behind
+   * them.
+   */
   get gated(): boolean {
     return (this.flags & GATED) !== 0;
   }
@@ -27,7 +36,10 @@ export class ReplicaEntry extends RecordEntry {
     this.flags = is ? this.flags | GATED : this.flags & ~GATED;
   }
 
-  /** Under `lease`, all replicas that could report the key have done so, or this node has written it. */
+  /**
+   * Whether, under `lease`, every replica that could report the key has done so, or this node has written the
+   * key.
+   */
   get heard(): boolean {
     return (this.flags & HEARD) !== 0;
   }
@@ -36,7 +48,7 @@ export class ReplicaEntry extends RecordEntry {
     this.flags = is ? this.flags | HEARD : this.flags & ~HEARD;
   }
 
-  /** The record may be shown only after a round has written it once more. */
+  /** Whether a Paxos round must write the record again before a client may see it. */
   get unstable(): boolean {
     return (this.flags & UNSTABLE) !== 0;
   }
@@ -49,7 +61,10 @@ export class ReplicaEntry extends RecordEntry {
     return this.replicate !== null;
   }
 
-  /** Other replicas may have what this node has dropped, so the key has to be asked for again. */
+  /**
+   * Clears the verification when the cached record is dropped. Other replicas may still have that record, so
+   * they must be asked for the key again.
+   */
   override reset(): void {
     this.verifiedEpoch = 0;
     this.lease = 0;
@@ -57,7 +72,10 @@ export class ReplicaEntry extends RecordEntry {
   }
 }
 
-/** All entries of a node's store are of this class (`node/local-store.ts`). */
+/**
+ * Casts an entry to `ReplicaEntry`. This is safe because a node's store creates only such entries
+ * (`node/local-store.ts`).
+ */
 export function stateOf(entry: RecordEntry): ReplicaEntry {
   return entry as ReplicaEntry;
 }

@@ -2,19 +2,21 @@ import type { RecordObserver } from '../../storage/records/index.js';
 import { type KeyRecord, SingleRecord } from '../../storage/values/index.js';
 import type { Clock, Log } from '../environment.js';
 
-/** One line so often, however many keys there are. */
+/** The shortest time between two warnings, however many keys are affected, in ms. */
 const LOG_EVERY_MS = 10_000;
 
 /**
- * Tells of keys that come to hold more concurrent versions than `max-siblings`, on their way to the summaries.
+ * Counts and logs keys that come to hold more siblings than `max-siblings`, and passes every change on to the
+ * next observer.
  *
- * Why that is bounded although nothing is thrown away. A node adds a version beside others only for who writes with a context that has
- * not seen them (KV.PUT), and refuses that at the bound; every other write takes the place of all it finds. So what nodes that are cut
- * off from each other can bring together is at most the bound from each of them, and a key with more shows either that or
- * clients that never give a context. To drop one would lose an acknowledged write.
+ * No sibling is dropped, since that would lose an acknowledged write, yet their number is bounded. Only
+ * `KV.PUT` with a context that has not seen the existing versions adds a sibling, and it is refused at the
+ * limit. Every other write replaces all versions that it finds. So after a partition a key has at most the
+ * limit from each side.
  *
- * The context of a record grows otherwise: by a writer for each process of a node that ended uncleanly, or was a fallback, and wrote the key. What
- * it says of writers of whom nothing is left goes when the tombstone collector has made sure that it is of no use any more (`tombstone-collector.ts`).
+ * A record's context grows separately, by one writer for each process that wrote the key and then stopped
+ * uncleanly or was a fallback. The tombstone collector removes writers that have no version left
+ * (`tombstone-collector.ts`).
  */
 export class SiblingWatch implements RecordObserver {
   readonly counters = { exceeded: 0 };

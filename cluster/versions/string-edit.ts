@@ -9,7 +9,9 @@ import {
 import type { Content } from './increment.js';
 import { type Changes, type NewDot, newStamps } from './new-stamps.js';
 
-/** What takes the place of `record` when the version `dot` holds these chunks. */
+/**
+ * Returns the content of a new version `dot` that replaces `record` with a long string made of these chunks.
+ */
 export function chunked(
   record: KeyRecord | null,
   now: number,
@@ -20,7 +22,8 @@ export function chunked(
   writers: WriterTable,
 ): Content {
   const { writer, hlc } = dot;
-  // A string without stamps counts as written by SET.
+  // A write that replaces everything needs no stamps, because a string without them counts as written by
+  // `SET`.
   const stamps =
     changes === 'all'
       ? undefined

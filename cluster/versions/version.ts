@@ -25,14 +25,17 @@ import { removedOfForgotten } from './forgotten-writers.js';
 export { contextDominates, covers, highestOf, hlcIn } from '../../storage/values/index.js';
 
 /**
- * How records come together. The one merge of RingKV: idempotent, commutative, associative (property-tested). A version
- * survives unless the other side has seen it and no longer holds it. (Dotted version vector sets: Almeida, Baquero,
- * Gonçalves, Preguiça, Fonte 2014; riak_kv's `dvvset`.)
+ * Creates and merges records. This is RingKV's only merge, and property tests show it to be idempotent,
+ * commutative and associative. A version survives unless the other record has seen it and no longer holds it.
+ * (Dotted version vector sets: Almeida, Baquero, Gonçalves, Preguiça, Fonte 2014; riak_kv's `dvvset`.)
  *
- * Invariant of every record: its context covers the dots of its own siblings.
+ * Invariant: a record's context covers the dots of its own siblings.
  */
 
-/** The highest HLC a record knows of; 0 for none. A new version is written above it. */
+/**
+ * Returns the highest clock reading that the record has seen, or 0 for no record. A new version must have a
+ * higher one.
+ */
 export function highestHlc(record: KeyRecord | null): number {
   if (record === null) return 0;
   return record instanceof SingleRecord ? record.hlc : highestOf(record.context);
@@ -52,15 +55,18 @@ export function merge(a: KeyRecord, b: KeyRecord, writers: WriterTable): KeyReco
 }
 
 /**
- * What nearly every merge is: `newer` has seen all that `older` has, and each of its versions is one that `older` has not. Then
- * it is the merge.
+ * Whether `newer` has seen everything in `older`, and `older` has seen none of the versions in `newer`. The
+ * merge is then simply `newer`, which is the usual case.
  */
 function isAllNewTo(newer: KeyRecord, older: KeyRecord): boolean {
   for (const version of newer.siblings) if (covers(older.context, version)) return false;
   return contextDominates(newer.context, older.context);
 }
 
-/** A record in which one new version has taken the place of everything `record` holds. `hlc` is above all it has seen. */
+/**
+ * Returns a record in which one new version replaces all versions of `record`. `hlc` must be higher than any
+ * reading that the record has seen.
+ */
 export function supersede(
   record: KeyRecord | null,
   writer: number,
@@ -79,7 +85,7 @@ export function supersede(
   return new SingleRecord(writer, hlc, type, expireAt, payload, stamps, context);
 }
 
-/** The same with what the version `dot` holds. */
+/** Like `supersede`, with the new version given as a dot and its content. */
 export function succeeded(
   record: KeyRecord | null,
   { writer, hlc }: Dot,
@@ -91,7 +97,9 @@ export function succeeded(
   return supersede(record, writer, hlc, type, payload, expireAt, writers, stamps);
 }
 
-/** The same with a version that is made already, above all the record has seen. */
+/**
+ * Like `supersede`, for a version that is already built. It must be newer than all that the record has seen.
+ */
 export function supersedeWith(record: KeyRecord | null, version: Version, writers: WriterTable): KeyRecord {
   let causalContext = record?.context ?? [];
   if (record !== null)
@@ -100,9 +108,10 @@ export function supersedeWith(record: KeyRecord | null, version: Version, writer
 }
 
 /**
- * A record in which one new version has taken the place of what `causalContext` covers, and of nothing else: the rest stays beside it
- * (dvvset's `update`). `hlc` is above all that the record and `causalContext` know of. A delete leaves a tombstone only where nothing else is
- * left; otherwise its dot names no version, and whoever has seen it knows what is gone.
+ * Returns a record in which a new version replaces only the versions that `causalContext` covers; the others
+ * stay as siblings (dvvset's `update`). `hlc` must be higher than any reading in the record or in
+ * `causalContext`. A delete leaves a tombstone only if no sibling remains. Otherwise it just advances the
+ * context, which tells other replicas what was removed.
  */
 export function supersedeCovered(
   record: KeyRecord | null,
@@ -121,7 +130,9 @@ export function supersedeCovered(
   return makeRecord(context, [version, ...rest.siblings]);
 }
 
-/** The record without what `causalContext` covers, perhaps without any version. */
+/**
+ * Returns the record without the versions that `causalContext` covers. The result may have no version at all.
+ */
 function discardCovered(
   record: KeyRecord | null,
   causalContext: readonly number[],
@@ -132,12 +143,18 @@ function discardCovered(
   return makeRecord(joinContexts(record.context, causalContext, writers), rest);
 }
 
-/** The same record, known to have been there after all it holds: `hlc` is above all it has seen, and names no version. */
+/**
+ * Returns the record with a new dot in its context but no new version, to note that it was read. `hlc` must
+ * be higher than any reading that the record has seen.
+ */
 export function witnessed(record: KeyRecord, writer: number, hlc: number, writers: WriterTable): KeyRecord {
   return makeRecord(advanced(record.context, { writer, hlc }, writers), record.siblings);
 }
 
-/** Same dots, same contexts: the same record, since a dot names one version for ever. */
+/**
+ * Whether two records are equal. Comparing dots and contexts is enough, because a dot always identifies the
+ * same version.
+ */
 export function sameRecord(a: KeyRecord | null, b: KeyRecord | null): boolean {
   if (a === b) return true;
   if (a === null || b === null) return false;
@@ -149,9 +166,10 @@ export function sameRecord(a: KeyRecord | null, b: KeyRecord | null): boolean {
 }
 
 /**
- * Two 32-bit hashes over the dots of a record and of its context, equal on all nodes, independent of order; 0,0 for no record.
- * Values are not hashed: a dot names its value. A record is asked at least when it comes and when it is replaced, so a `NewRecord` remembers them:
- * as signed numbers, which cost no memory of their own.
+ * The first of two 32-bit hashes over a record's dots and context. They are equal on all nodes, independent
+ * of order, and 0 for no record. Values are not hashed, since a dot identifies its value. The hashes are
+ * needed when a record is stored and again when it is replaced, so a `NewRecord` caches them, as signed
+ * integers, which need no allocation.
  */
 export function digestA(record: KeyRecord | null, writers: WriterTable): number {
   if (record === null) return 0;
