@@ -6,28 +6,40 @@ import { Readiness, type ReadinessParts } from './readiness.js';
 import { FOLLOWS, Succession, type SuccessionNode } from './succession.js';
 import { type Effect, NO_EFFECT, sumOf, type Traffic } from './traffic.js';
 
-/** Requests are counted for so long at a time, ms. */
+/** The length of one period of counting requests, in ms. */
 const PERIOD_MS = 1000;
-/** So many periods in a row have to speak for a handover: a burst is not worth one. */
+/** How many periods in a row must favour a handover. A short burst is not worth one. */
 const PERIODS = 3;
-/** Of the requests that would move, a node is preferred to save this share a detour, */
+/**
+ * A node becomes preferred if that saves a forward for at least this share of the requests whose coordinator
+ * would change.
+ */
 const TAKE_SHARE = 0.3;
-/** and stays it while that saves more than this share. Between the two nothing changes, so steady traffic moves no slot to and fro. */
+/**
+ * A node stays preferred while that saves forwards for more than this share of requests. The gap to
+ * `TAKE_SHARE` keeps slots from moving back and forth.
+ */
 const KEEP_SHARE = 0.1;
-/** After a handover every key is verified once more, so the next waits for so long, ms. */
+/** The pause after a handover, in ms. Handovers are costly, because every key must be verified again. */
 const REST_MS = 10_000;
-/** After a no the others are asked again in so long, ms, and later by so much for each of them. */
+/**
+ * The pause before peers are asked again after a handover proved not worthwhile, in ms: a fixed part, and a
+ * part for each peer.
+ */
 const AGAIN_MS = 3000;
 const AGAIN_BY_PEER_MS = 20;
-/** A handover that fails has held writes for nothing: the pause doubles each time, up to so long, ms. */
+/**
+ * The longest pause after failed handovers, in ms. The pause doubles with each failure, since each one holds
+ * up writes in vain.
+ */
 const LONGEST_PAUSE_MS = 300_000;
 
 const EFFECT = 'effect';
 
 export interface FollowSettings {
-  /** Requests a second that have to be concerned; 0: no node is preferred. */
+  /** How many requests per second a handover must affect. 0 turns handovers off. */
   readonly handoverMinWrites: () => number;
-  /** ms */
+  /** The `request-timeout` setting, in ms. */
   readonly requestTimeout: () => number;
 }
 
@@ -35,17 +47,21 @@ interface FollowParts extends ReadinessParts {
   readonly node: HandoverNode & SuccessionNode & { readonly traffic: Traffic };
 }
 
-/** Decides when this node asks to coordinate the slots that it is a replica of, and when it gives them back. */
+/**
+ * Decides when this node asks to coordinate the slots that it is a replica of, and when it gives them back.
+ */
 export class FollowTraffic implements NodePart {
   readonly handover: Handover;
   readonly succession: Succession;
-  /** Clients find the leader through the Sentinel port. A handover would make them all reconnect. */
+  /**
+   * Whether clients find the leader through the Sentinel port. A handover would then make them all reconnect.
+   */
   doClientsFollow = false;
   private readonly node: HandoverNode;
   private readonly traffic: Traffic;
   private readonly readiness: Readiness;
   private periodSinceMs = 0;
-  /** Periods in a row that spoke for a handover. */
+  /** How many periods in a row have favoured a handover. */
   private streak = 0;
   private isAsking = false;
   private notBeforeMs = 0;
@@ -100,7 +116,10 @@ export class FollowTraffic implements NodePart {
     });
   }
 
-  /** What the change would do to the clients of all members that are well; nothing, if one of them does not say. */
+  /**
+   * Asks all healthy members how the handover would affect their clients' requests, and sums the answers.
+   * Reports no effect if any member fails to answer.
+   */
   private askForEffect(
     { peers, alive, slow }: Topology,
     own: Effect,

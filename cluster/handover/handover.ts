@@ -2,18 +2,29 @@ import type { TimerHandle } from '../environment.js';
 import type { NodeContext } from '../node-part.js';
 import type { Calls, Forwarder, PeerId } from '../rpc/index.js';
 
-/** Its questions, frozen among those of `keyspace-questions.ts`. */
+/**
+ * The query type of handover messages. It shares its numbering with `keyspace-questions.ts`, and must not
+ * change.
+ */
 export const HANDOVER_QUERY = 11;
 
-/** So long each of the first two steps may take, ms; */
+/** The usual timeout for each of a handover's first two phases (hold and confirm), in ms. */
 const STEP_MS = 100;
-/** or so many round trips, since a write that is under way takes up to three; */
+/**
+ * On slow links a phase may take this many round trips instead, since a write in flight needs up to three.
+ */
 const STEP_ROUND_TRIPS = 5;
-/** but no more than this share of `request-timeout`, within which held writes have yet to run. */
+/**
+ * A phase never takes more than this share of `request-timeout`, because held writes must still run within
+ * that timeout.
+ */
 const STEP_SHARE = 0.2;
-/** A node holds its clients' writes for the time of so many steps at most: whoever has asked for it may be gone. */
+/**
+ * A node holds its clients' writes for at most this many phase timeouts, in case the node that asked for the
+ * hold has died.
+ */
 const HOLD_STEPS = 3;
-/** So often a node looks whether its writes have ended, ms. */
+/** How often a node that holds writes checks whether those in flight have ended, in ms. */
 const LOOK_MS = 1;
 
 const TAKEN = 'most writes come in at this node: it coordinates all slots that it is a replica of';
@@ -26,45 +37,53 @@ export interface HandoverNode {
   readonly calls: Pick<Calls, 'query'>;
   readonly forwarder: Pick<Forwarder, 'pause' | 'resume' | 'underWay'>;
   readonly coordinator: { readonly writing: number };
-  /** Tells all others whether this node is preferred, ahead of whatever it sends them next. */
+  /**
+   * Tells all peers whether this node is preferred. The notice arrives before any later message from this
+   * node.
+   */
   announcePreferred(is: boolean): void;
 }
 
 /**
- * Makes this node the preferred coordinator of the slots that it is a replica of, or ends that. README.md has the reasoning.
+ * Makes this node the preferred coordinator of all slots that it replicates, or gives them back. README.md
+ * has the reasoning.
  *
- * Promises: a node goes by its own preference only while all others do, so no two are sure of their copies of one key; and unless a
- * node stands still in the middle, no write is under way anywhere while the coordinators change.
+ * Guarantees: a node acts on its own preference only while all others do, so no two nodes trust their copies
+ * of the same key. No write is in flight while the coordinators change, unless a node stalls during the
+ * handover.
  */
 export class Handover {
   readonly counters = { done: 0, abandoned: 0 };
-  /** What the others have been told. */
+  /** Whether this node has told its peers that it is preferred. */
   isAnnounced = false;
-  /** A handover has put this node first in the line of succession, and it still is. */
+  /** Whether a handover has put this node first in the line of succession, and it is still first. */
   private hasWonLead = false;
   private isUnderWay = false;
   private stepMs = STEP_MS;
-  /** For whom this node holds its clients' writes, and what ends that. */
+  /**
+   * The members for whose handovers this node holds its clients' writes, each with the timer that ends the
+   * hold.
+   */
   private readonly holds = new Map<PeerId, TimerHandle>();
 
   constructor(
     private readonly context: NodeContext,
     private readonly node: HandoverNode,
-    /** ms */
+    /** The `request-timeout` setting, in ms. */
     private readonly requestTimeout: () => number,
   ) {}
 
-  /** This node coordinates because most writes came in here. */
+  /** Whether this node coordinates because it receives most of the writes. */
   get isPreferred(): boolean {
     return this.isAnnounced || this.hasWonLead;
   }
 
-  /** This node's, or another's. */
+  /** Whether a handover is in progress, started by this node or by another. */
   get isBusy(): boolean {
     return this.isUnderWay || this.holds.size > 0;
   }
 
-  /** All members are up and well, and no slot moves. */
+  /** Whether this node may become preferred: all members are up and healthy, and no slot is moving. */
   get mayTake(): boolean {
     const { ring, peers, alive, anySlow, anyFilling } = this.context.topology();
     if (ring.phase !== 'stable' || anySlow || anyFilling || this.context.store.writeError !== null)
@@ -73,8 +92,9 @@ export class Handover {
   }
 
   /**
-   * A node whose disk takes nothing would fail the writes of all its slots. And one that the others do without would, when it is back, take
-   * all of them once more, with no handover.
+   * Gives up the preference if this node's disk fails, since all writes to its slots would fail. Also gives
+   * it up if the node is slow or cut off, since on its return it would take all slots back without a
+   * handover.
    */
   tick(): void {
     const { slow, self, alive, peers, unsharded, line } = this.context.topology();
@@ -86,7 +106,10 @@ export class Handover {
     if (isDoneWithout || this.context.store.writeError !== null) this.resign();
   }
 
-  /** The line keeps the lead here. The preference ends, because it would block the next handover. */
+  /**
+   * Drops the preference once the line of succession keeps this node the leader. The preference would block
+   * the next handover.
+   */
   private leadByLine(): void {
     const topology = this.context.topology();
     topology.setPreferred(topology.self, false);
@@ -94,7 +117,10 @@ export class Handover {
     this.hasWonLead = true;
   }
 
-  /** `done` says whether it is so. `roundTripMs`: to the farthest member. */
+  /**
+   * Starts a handover that makes this node preferred, or ends its preference. `done` is told whether it
+   * succeeded. `roundTripMs` is the round trip to the farthest member.
+   */
   begin(isPreferred: boolean, done: (isDone: boolean) => void, roundTripMs = 0): void {
     if (this.isUnderWay || (isPreferred && !this.mayTake)) return done(false);
     this.stepMs = Math.min(
@@ -126,14 +152,14 @@ export class Handover {
     });
   }
 
-  /** At once. This node first, then the others. */
+  /** Ends this node's preference at once, without holding writes: first locally, then on the peers. */
   resign(): void {
     const topology = this.context.topology();
     if (topology.setPreferred(topology.self, false)) this.context.log.info({ preferred: false }, GIVEN_BACK);
     this.announce(false);
   }
 
-  /** A step of the member's handover, which may be this node's own. */
+  /** Handles one phase (hold, confirm or resume) of a member's handover. The member may be this node. */
   answer(member: PeerId, step: string, reply: (answer: string) => void): void {
     const topology = this.context.topology();
     if (step.startsWith('hold ')) return this.hold(member, reply, Number(step.slice(5)));
@@ -169,14 +195,18 @@ export class Handover {
     if (this.holds.size === 0) this.node.forwarder.resume();
   }
 
-  /** All live members, this node last. `done` comes once: whether all that are well have said yes in time. */
+  /**
+   * Sends a handover phase to all live members, and to this node last. Calls `done` once, with whether all
+   * healthy members agreed in time.
+   */
   private askAll(step: string, done: (allAgree: boolean) => void): void {
     const { clock, topology } = this.context;
     const { peers, alive, slow, self } = topology();
     const asked = peers.filter((peer) => alive[peer] === 1);
     const deadline = clock.elapsed() + this.stepMs;
     const awaited = new Set(asked.filter((peer) => slow[peer] === 0));
-    // Those of the peers, this node's own, and one for the end of the asking: the next step must not overtake this one.
+    // Count the peers' answers, this node's own, and one more for the end of this function, so that the next
+    // phase cannot start before all requests are sent.
     let missing = awaited.size + 2;
     let allAgree = true;
     const timer = clock.setTimer(this.stepMs, () => {

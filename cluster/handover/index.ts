@@ -1,4 +1,4 @@
-// Lets the node at which most writes come in coordinate the slots that it is a replica of.
+// Lets the node that receives most writes coordinate all slots that it replicates.
 
 export { FollowTraffic } from './follow-traffic.js';
 export { HANDOVER_QUERY, type Handover } from './handover.js';

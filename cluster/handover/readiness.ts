@@ -7,11 +7,14 @@ export interface ReadinessParts {
 }
 
 /**
- * Finds out whether this node has caught up with the leader of an unsharded cluster. The node compares its rows with
- * the leader's, which also fetches the writes and collections that hints have not brought yet.
+ * Finds out whether this node has caught up with the leader of an unsharded cluster. The node compares its
+ * rows with the leader's, which also fetches the writes and collections that hints have not brought yet.
  */
 export class Readiness {
-  /** The `membershipVersion` at the start of the last successful comparison. The node may have missed writes since. */
+  /**
+   * The `membershipVersion` at the start of the last successful comparison. The node may have missed writes
+   * since.
+   */
   private comparedAt = 0;
   private isComparing = false;
 

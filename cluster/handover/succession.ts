@@ -4,12 +4,14 @@ import { ClusterLevel, NO_LINE, ONLY_GROUP, type Topology } from '../ring/index.
 import type { Calls, PeerId } from '../rpc/index.js';
 import { HANDOVER_QUERY, NO, YES } from './handover.js';
 
-/** The question whether the receiver takes the sender for the leader. */
+/** The query that asks a peer whether it regards the sender as the leader. */
 export const FOLLOWS = 'follows';
 
-/** A leader without a majority of followers asks again after this time, ms. */
+/**
+ * How long a leader waits before it asks again for a majority's consent to a new line of succession, in ms.
+ */
 const AGAIN_MS = 200;
-/** The first line waits this long for members that start at the same time, ms. */
+/** How long the first line of succession waits for members that are still starting, in ms. */
 const START_MS = 1000;
 
 export interface SuccessionNode {
@@ -22,8 +24,9 @@ function hasLine({ unsharded, clusterLevel }: Topology): boolean {
 }
 
 /**
- * Keeps the line of succession current while this node leads an unsharded cluster. The leader puts itself first, and
- * returning members last. It needs the consent of a majority, so a node that is cut off cannot change the line.
+ * Keeps the line of succession current while this node leads an unsharded cluster. The leader puts itself
+ * first, and returning members last. It needs the consent of a majority, so a node that is cut off cannot
+ * change the line.
  */
 export class Succession {
   private formedMs: number | undefined;
@@ -53,7 +56,10 @@ export class Succession {
     });
   }
 
-  /** Gives the lead to the next healthy member, and goes to the end of the line. False if there is no such member. */
+  /**
+   * Gives the lead to the next healthy member, and moves this node to the end of the line. Returns false if
+   * this node does not lead, or there is no such member.
+   */
   stepDown(): boolean {
     const topology = this.context.topology();
     if (!hasLine(topology) || !topology.coordinates(ONLY_GROUP)) return false;
@@ -65,12 +71,18 @@ export class Succession {
     return true;
   }
 
-  /** The time makes the term higher than those of older lines, even if only an absent member remembers them. */
+  /**
+   * Returns the term for a new line of succession. It is at least the current time, so it also exceeds older
+   * terms that only an absent member remembers.
+   */
   private nextTerm(): number {
     return Math.max(this.node.members.line.current.term + 1, Math.floor(this.context.clock.now()));
   }
 
-  /** The line that this node should announce; null if the line is right, or another node leads. */
+  /**
+   * Returns the line of succession that this node should announce, or null if the current one is right or
+   * another node leads.
+   */
   private dueLine(): PeerId[] | null {
     const topology = this.context.topology();
     if (!hasLine(topology) || !topology.coordinates(ONLY_GROUP)) return null;
@@ -84,7 +96,7 @@ export class Succession {
     return due.join() === line.join() ? null : due;
   }
 
-  /** Calls `run` once if a majority of the replicas takes this node for the leader. */
+  /** Calls `run` once if a majority of the replicas regards this node as the leader. */
   private whenFollowed(run: () => void): void {
     const topology = this.context.topology();
     let missing = topology.majorityOf(ONLY_GROUP);

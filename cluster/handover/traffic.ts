@@ -1,11 +1,14 @@
 import { SLOTS } from '../../storage/values/index.js';
 import type { Topology } from '../ring/index.js';
 
-/** What a change of coordinators would do to requests, each a second. */
+/** How a change of coordinators would affect requests. Both figures are per second. */
 export interface Effect {
-  /** Requests that would have another coordinator. */
+  /** Requests per second that would get a different coordinator. */
   readonly moved: number;
-  /** Detours that these would save; below 0: they would take more. A detour within a rack counts half. */
+  /**
+   * Forwards per second that the change would save; negative if it would add some. A forward within a rack
+   * counts half.
+   */
   readonly saved: number;
 }
 
@@ -15,11 +18,11 @@ export function sumOf(a: Effect, b: Effect): Effect {
   return { moved: a.moved + b.moved, saved: a.saved + b.saved };
 }
 
-/** The requests of this node's own clients that need a coordinator, by slot. */
+/** Counts, for each slot, the requests from this node's own clients that need a coordinator. */
 export class Traffic {
   private counting = new Uint32Array(SLOTS);
   private anyCounting = false;
-  /** Of the last period that is over. */
+  /** The request counts of the last completed period, by slot. */
   private counted = new Uint32Array(SLOTS);
   private countedMs = 0;
 
@@ -28,7 +31,7 @@ export class Traffic {
     this.anyCounting = true;
   }
 
-  /** Ends a period that has lasted so long. */
+  /** Ends the current counting period, which has lasted `ms`. */
   endPeriod(ms: number): void {
     this.countedMs = this.anyCounting ? ms : 0;
     if (!this.anyCounting) return;
@@ -36,7 +39,10 @@ export class Traffic {
     this.anyCounting = false;
   }
 
-  /** By the last period: what it would do to these requests if the member were preferred, or were not. */
+  /**
+   * Estimates from the last period how this node's requests would be affected if the member became preferred,
+   * or stopped being so.
+   */
   effectOf(topology: Topology, member: number, isPreferred: boolean): Effect {
     if (this.countedMs === 0) return NO_EFFECT;
     const { counted } = this;
