@@ -2,95 +2,110 @@ import type { Clock, TimerHandle } from '../environment.js';
 import { NOBODY, type Topology } from '../ring/index.js';
 import type { PeerId } from '../rpc/index.js';
 
-/** What a client's node asks the coordinator of a slot for. */
+/** A request from a blocked client's node to a slot's coordinator, to pop an element or to join the queue. */
 export interface Visit {
   readonly slot: number;
-  /** The client's number on its node. */
+  /** The client's id on its own node. */
   readonly id: number;
-  /** Its place among those who wait; 0: it has none yet. */
+  /** The client's position in the wait queue, or 0 if it has none yet. */
   readonly ticket: number;
-  /** Takes an element if it is the client's turn. Otherwise it only gets its place. */
+  /** If true, pop an element if it is the client's turn. If false, only put the client into the queue. */
   readonly takes: boolean;
 }
 
 /**
- * `ticket` is the client's place in the queue if there was nothing to take, and otherwise 0. `failure` is a whole error
- * line, or `OUTCOME_LOST`. `isRerouted`: the visit may have run on another node than the slot's coordinator.
+ * Receives the result of a visit. `ticket` is the client's position in the queue if nothing was popped, and
+ * otherwise 0. `failure` is a whole error line, `OUTCOME_LOST` or null. `isRerouted` means that the visit may
+ * have run on a node other than the slot's coordinator.
  */
 export type VisitDone = (ticket: number, failure: string | null, isRerouted?: boolean) => void;
 
-/** The failure of a linearizable visit that may have taken an element, and whose reply cannot be recovered. */
+/**
+ * The failure of a linearizable visit that may have taken an element, and whose reply cannot be recovered.
+ */
 export const OUTCOME_LOST = 'lost';
 
-/** How a blocking command ends. After `stopping` (its node stops) and `lost` the connection closes without a reply. */
+/**
+ * How a blocking command ends. After `stopping` (its node stops) and `lost` the connection closes without a
+ * reply.
+ */
 export type Ending = 'served' | 'timeout' | 'gone' | 'stopping' | 'lost' | { readonly error: string };
 
-/** A command that waits for an element, as the server or the simulator carries it out. */
+/** A blocking command such as `BLPOP`. The server and the simulator each implement it. */
 export interface BlockingCommand {
-  /** Of its keys, each once, in the order in which they are tried. */
+  /** The slots of the command's keys, without duplicates, in the order in which they are tried. */
   readonly slots: readonly number[];
-  /** 0: it waits for ever. */
+  /** The command's timeout in ms, or 0 to wait for ever. */
   readonly timeoutMs: number;
-  /** Time alone may bring it something: it asks for its places every second. */
+  /**
+   * Whether elements can become available merely because time passes. If so, the client checks with its
+   * coordinators every second.
+   */
   readonly isRestless?: boolean;
   visit(visit: Visit, done: VisitDone): void;
-  /** There is nothing to be had at once. */
+  /** Called when no element is available at once, and the client begins to wait. */
   blocked(): void;
-  /** Comes once. */
+  /** Called exactly once, when the command ends. */
   ended(how: Ending): void;
 }
 
 export interface BlockedClientHost {
   readonly clock: Clock;
   topology(): Topology;
-  /** Tells the coordinator that the client waits no more. */
+  /** Tells the coordinator that the client is no longer waiting. */
   leave(coordinator: PeerId, id: number): void;
-  /** True: no visit may begin while the cluster changes its mode, and `resume` follows. */
+  /**
+   * Returns true while the cluster switches between sharded and unsharded, when no visit may begin. `resume`
+   * is called afterwards.
+   */
   delays(resume: () => void): boolean;
-  /** Calls `again` in a moment. */
+  /** Schedules another attempt to queue the client, after a visit has failed. */
   later(client: BlockedClient): void;
   ended(client: BlockedClient): void;
 }
 
-/** For plain pops, which no journal records. */
+/** The error for a plain pop whose outcome is unknown. No reply log records such pops. */
 const UNBLOCKED_IN_DOUBT =
   'UNBLOCKED the coordinator was lost while it served this client; an element may have been taken';
 
-/** Failures of the cluster, which may pass; all others are the command's own. */
+/** Matches transient errors of the cluster. Any other error comes from the command itself. */
 const PASSING = /^(NOQUORUM|OVERLOADED|CLUSTERDOWN|MISCONF)/;
 const MAY_HAVE_TAKEN = /may have been applied/;
-/** The longest timer there is, ms. */
+/** The longest delay that a timer supports, in ms. */
 const LONGEST_TIMER_MS = 2 ** 31 - 1;
 
-/** The client's place at the coordinator of one slot. */
+/** The client's state in the wait queue of one slot's coordinator. */
 interface Stand {
   readonly slot: number;
-  /** What has yet to be asked for there. */
+  /**
+   * What the next visit must ask for: an element, or only a place in the queue. Null if no visit is needed.
+   */
   wants: 'element' | 'place' | null;
   ticket: number;
-  /** Who has given it the place; NOBODY: it has none. */
+  /** The coordinator that has queued the client, or `NOBODY` if the client is not queued. */
   coordinator: PeerId;
-  /** The coordinator that a visit is under way to. */
+  /** The coordinator to which a visit is in flight, if any. */
   visited?: PeerId | undefined;
 }
 
 /**
- * A client that waits for an element, on the node it is connected to.
+ * A client that waits for an element, as seen by the node that it is connected to.
  *
- * Promises: it gets one element at most, and nothing is taken for it once it is gone; one visit is under way at a time. It ends when it is served,
- * when its time is up or when it is unblocked, whatever becomes of the coordinators.
+ * Guarantees: it is served at most once, and nothing is popped for it after it is gone. Only one visit is in
+ * flight at a time. It ends when it is served, times out or is unblocked, whatever happens to the
+ * coordinators.
  */
 export class BlockedClient {
   private readonly stands: readonly Stand[];
-  /** By `Clock.elapsed`; 0: never. */
+  /** The time (`Clock.elapsed`) at which the client times out, or 0 for never. */
   private readonly deadline: number;
   private timer: TimerHandle | null = null;
   private isGoing = false;
   private isVisiting = false;
-  /** Nothing was there at once. */
+  /** Whether the client has begun to wait because no element was available at once. */
   isBlocked = false;
   private isOver = false;
-  /** How it ends, unless the visit under way serves it. */
+  /** The requested way to end the command. A visit in flight that pops an element overrides it. */
   private ending: Ending | null = null;
 
   constructor(
@@ -103,9 +118,9 @@ export class BlockedClient {
     this.deadline = timeoutMs === 0 ? 0 : host.clock.elapsed() + timeoutMs;
   }
 
-  /** Asks for what it has yet to ask for, one thing after the other. */
+  /** Makes the outstanding visits to coordinators, one at a time. */
   go(): void {
-    // A visit may end before it returns.
+    // Guard against re-entry: a visit may complete synchronously and call `go` again.
     if (this.isGoing) return;
     this.isGoing = true;
     while (!this.isVisiting && !this.isOver) {
@@ -122,7 +137,7 @@ export class BlockedClient {
     if (!this.isVisiting && !this.isOver && !this.isBlocked) this.block();
   }
 
-  /** It is its turn in that slot. */
+  /** Called when the slot's coordinator says that it is this client's turn to pop. */
   called(slot: number): void {
     const stand = this.stands.find((one) => one.slot === slot);
     if (stand === undefined) return;
@@ -130,7 +145,10 @@ export class BlockedClient {
     this.go();
   }
 
-  /** Whether it has to ask for a place again: another node coordinates one of its slots, or `forgetful` did and knows nothing any more. */
+  /**
+   * Whether the client needs another visit. It must queue again wherever the coordinator has changed, or is
+   * `forgetful`, a node that has lost its queues.
+   */
   missesPlace(forgetful: PeerId = NOBODY): boolean {
     const { firstLive } = this.host.topology();
     for (const stand of this.stands) {
@@ -140,21 +158,24 @@ export class BlockedClient {
     return this.stands.some(({ wants }) => wants !== null);
   }
 
-  /** In case a call was lost between two nodes. */
+  /** Queues the client again at remote coordinators, in case a wake-up message was lost. */
   askAgain(): void {
     const { self } = this.host.topology();
     for (const stand of this.stands) if (stand.coordinator !== self) stand.wants ??= 'place';
     this.go();
   }
 
-  /** Asks for its places again, also at its own node. */
+  /**
+   * Queues a blocked client again at all its coordinators, including this node, so that they check its keys
+   * again.
+   */
   lookAgain(): void {
     if (!this.isBlocked) return;
     for (const stand of this.stands) stand.wants ??= 'place';
     this.go();
   }
 
-  /** Ends it, unless it is being served just now. */
+  /** Ends the command. If a pop is in flight and gets an element, the client is served instead. */
   end(how: Ending): void {
     this.ending ??= how;
     this.go();
@@ -175,7 +196,8 @@ export class BlockedClient {
       if (place > 0) {
         stand.ticket = place;
         stand.coordinator = coordinator;
-        // A reply from a journal, or from a stand-in leader, has put the client into none of the coordinator's queues.
+        // A reply from a reply log, or from a stand-in leader, has not put the client into the coordinator's
+        // queue. So queue it again.
         if (isRerouted) stand.wants ??= 'place';
       } else if (failure === null) this.finish('served', isRerouted ? NOBODY : coordinator);
       else if (failure === OUTCOME_LOST) this.finish('lost', NOBODY);
@@ -188,7 +210,7 @@ export class BlockedClient {
     const mayPass = PASSING.test(failure);
     if (mayPass && takes && MAY_HAVE_TAKEN.test(failure))
       return this.finish({ error: UNBLOCKED_IN_DOUBT }, NOBODY);
-    // As any other command, until it has begun to wait.
+    // Until the client has begun to wait, even a transient error ends the command, as it would any other.
     if (!mayPass || (!this.isBlocked && stand.ticket === 0)) return this.finish({ error: failure }, NOBODY);
     stand.coordinator = NOBODY;
     this.host.later(this);
@@ -210,7 +232,10 @@ export class BlockedClient {
     });
   }
 
-  /** `servedBy`: it knows already that the client waits no more. */
+  /**
+   * Ends the command and removes the client from all queues. The coordinator `servedBy` has already removed
+   * it, and is not told.
+   */
   private finish(how: Ending, servedBy: PeerId): void {
     if (this.timer !== null) this.host.clock.clearTimer(this.timer);
     this.isOver = true;

@@ -4,14 +4,14 @@ import { NOBODY, type Topology } from '../ring/index.js';
 import { type PeerId, RequestNumbers } from '../rpc/index.js';
 import { BlockedClient, type BlockedClientHost, type BlockingCommand } from './blocked-client.js';
 
-/** Each client asks for its places again about so often, should a call have been lost, ms. */
+/** Roughly how often each client queues again in case a wake-up message was lost, in ms. */
 const POLL_MS = 300_000;
-/** After a failover so many ask for new places in one tick: others have their turn. */
+/** The most clients that queue again in one tick after a failover, so that other work is not starved. */
 const MOVED_IN_A_TICK = 500;
-/** Who could not be given a place tries again so soon, ms. */
+/** How soon a client that could not be queued tries again, in ms. */
 const RETRY_MS = 1000;
 
-/** The clients of this node that wait, wherever their keys are. */
+/** All blocked clients that are connected to this node, whichever nodes coordinate their keys. */
 export class BlockedClients {
   private readonly clients = new Map<number, BlockedClient>();
   private readonly placeless = new Set<BlockedClient>();
@@ -20,7 +20,10 @@ export class BlockedClients {
   private readonly host: BlockedClientHost;
   private polled = this.clients.values();
   private pollsDue = 0;
-  /** They name clients, which wait as long as they like; each visit to a coordinator is a call of its own. */
+  /**
+   * Allocates client ids. They are separate from request numbers, because a client may wait indefinitely and
+   * makes a new request for each visit.
+   */
   private readonly ids = new RequestNumbers(1);
   private topologyThen: Topology | null = null;
   private membershipVersion = 0;
@@ -51,7 +54,7 @@ export class BlockedClients {
     return this.clients.size;
   }
 
-  /** Its `go` has to be called. */
+  /** Registers a blocking command. The caller must start it by calling `go` on the result. */
   add(command: BlockingCommand): BlockedClient {
     const client = new BlockedClient(this.host, this.ids.next(), command);
     this.clients.set(client.id, client);
@@ -59,14 +62,17 @@ export class BlockedClients {
     return client;
   }
 
-  /** A coordinator says that it is a client's turn. */
+  /** Handles a coordinator's message that it is a client's turn to pop. */
   called(coordinator: PeerId, id: number, slot: number): void {
     const client = this.clients.get(id);
     if (client === undefined) this.leave(coordinator, id);
     else client.called(slot);
   }
 
-  /** A coordinator knows nothing of its waiting clients any more. */
+  /**
+   * Schedules clients to queue again if this coordinator has dropped them, or if their coordinator has
+   * changed.
+   */
   forgottenBy(coordinator: PeerId): void {
     for (const client of this.clients.values())
       if (client.missesPlace(coordinator)) this.placeless.add(client);

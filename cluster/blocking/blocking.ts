@@ -19,13 +19,16 @@ import type { Turn } from '../turn.js';
 import { BlockedClients } from './blocked-clients.js';
 import { type Stock, WaitQueues } from './wait-queues.js';
 
-/** Instead of a client's number: all of them. */
+/** The client id that stands for all clients of a node in a `WaiterCalled` message. */
 const ALL = 0;
 
 const NOTHING: ElementMap = new Map();
 const UNREAD: Stock = { type: null, count: 0 };
 
-/** Where a page cannot be read, or is freed by now, a client is called: its own command finds out what there is. */
+/**
+ * Returns a function that counts a stream's entries available to a waiting reader. If a page is unreadable or
+ * freed, it reports 1, so that a client is woken and its own command finds out.
+ */
 function availableIn(elements: ElementMap): (of: string) => number {
   const parts = { row: rowOf(elements), textOf: (name: string) => elements.get(name)?.payload };
   return (of) => ifReadable(() => available(parts, of)) ?? 1;
@@ -38,7 +41,7 @@ function stockOf(record: KeyRecord | null, now: number, writers: WriterTable): S
   return { type, count: elements.size, available: availableIn(type === STREAM ? elements : NOTHING) };
 }
 
-/** The parts of a node that it stands on. */
+/** The parts of the node that `Blocking` depends on. */
 export interface BlockingHost {
   readonly node: { readonly topology: Topology; addPart(part: NodePart): void };
   readonly store: RecordStore;
@@ -46,15 +49,18 @@ export interface BlockingHost {
   readonly regrouping: { delays(resume: () => void): boolean };
 }
 
-/** Clients that wait for an element: those of this node, and those of all nodes whose keys it coordinates. */
+/**
+ * Implements blocking commands on a node. It tracks this node's own blocked clients, and the wait queues of
+ * the keys that this node coordinates.
+ */
 export class Blocking implements NodePart {
   readonly messages = [Message.WaiterCalled, Message.WaiterGone];
   readonly clients: BlockedClients;
   readonly queues: WaitQueues;
-  /** Nodes whose clients have lost their places here, and do not know it. */
+  /** Nodes whose clients were dropped from this node's queues, and that have yet to be told so. */
   private readonly untold = new Set<PeerId>();
 
-  /** Becomes a part of the node. */
+  /** Also registers this object as a part of the node. */
   constructor(
     private readonly host: BlockingHost,
     private readonly transport: Transport,
@@ -70,11 +76,11 @@ export class Blocking implements NodePart {
       (resume) => regrouping.delays(resume),
     );
     this.queues = new WaitQueues({
-      // A record that cannot be read changes again when it is mended.
+      // Treat an unreadable record as empty. Its repair is reported as another change.
       stockOf: (record) => ifReadable(() => stockOf(record, clock.now(), store.writers)) ?? UNREAD,
       call: ({ peer, id }, slot) => this.call(peer, id, slot),
       now: () => clock.now(),
-      // Whoever is called begins in this turn.
+      // Flush with the turn's commands, so that a woken client's pop starts in the same turn.
       plan: turn.addOnDemand('commands', () => this.queues.flush()),
       watch: (isNeeded) =>
         changes.watch(isNeeded ? (entry, record) => this.queues.changed(entry, record) : null),
@@ -83,7 +89,10 @@ export class Blocking implements NodePart {
     node.addPart(this);
   }
 
-  /** The numbers of databases mean others than before, on a node alone: its clients wait for other keys. */
+  /**
+   * Queues all clients again after `SWAPDB` on a single node, because their database numbers refer to other
+   * keys.
+   */
   swapped(): void {
     this.queues.forget(SELF);
     this.clients.forgottenBy(SELF);
@@ -99,12 +108,15 @@ export class Blocking implements NodePart {
     return true;
   }
 
-  /** Its clients' turns would pass unused. */
+  /** Drops the peer's clients from the queues, since they could not use their turns. */
   peerDown(peer: PeerId): void {
     if (this.queues.forget(peer)) this.untold.add(peer);
   }
 
-  /** It knows of that, unlike a peer that was only not heard for a while. */
+  /**
+   * Drops the queue state shared with the peer. The peer notices a closed connection by itself, so unlike in
+   * `peerDown` it need not be told.
+   */
   linkDown(peer: PeerId): void {
     this.queues.forget(peer);
     this.untold.delete(peer);
@@ -126,7 +138,7 @@ export class Blocking implements NodePart {
 
   private leave(coordinator: PeerId, id: number): void {
     if (coordinator === SELF) this.queues.leave({ peer: SELF, id });
-    // Should it not arrive, the client is called once more, and its node says it again.
+    // If this message is lost, the coordinator wakes the client later, and this node then sends it again.
     else this.send(coordinator, Message.WaiterGone, id, 0);
   }
 

@@ -1,4 +1,4 @@
-// Whose turn it is among the clients, on all nodes, that wait for an element.
+// Blocking commands: queues the clients of all nodes that wait for an element, and wakes them in order.
 
 export type { BlockedClient, BlockingCommand, Ending, Visit, VisitDone } from './blocked-client.js';
 export { OUTCOME_LOST } from './blocked-client.js';

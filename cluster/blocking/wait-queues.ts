@@ -9,37 +9,40 @@ import { TICK_MS } from '../node-part.js';
 import type { PeerId } from '../rpc/index.js';
 
 /**
- * An element is reserved for a called client for about a second. Ticks measure it, because a busy node has none, and
- * reads no pops either.
+ * How long an element stays reserved for a woken client: about a second. It is measured in ticks, because a
+ * busy node neither ticks nor reads the client's pop.
  */
 const RESERVED_TICKS = 1000 / TICK_MS;
-/** So many clients are on their way to one key's elements at most; the next are called as these are served. */
+/** The most clients of one key that are woken at a time. More are woken as these are served. */
 const CALLED_AT_ONCE = 256;
 
-/** What clients wait for: an element in a collection of this type. */
+/** A key that a client waits for, with the type of collection from which it wants an element. */
 export interface AwaitedKey {
   readonly db: number;
   readonly slot: number;
   readonly key: string;
   readonly type: CollectionType;
-  /** What of a stream, as `available` takes it; else ''. */
+  /** For a stream, what the client waits for, in the form that `available` takes. Otherwise empty. */
   readonly of?: string;
-  /** So many elements the client takes at most; by default one. */
+  /** The most elements that the client pops. The default is one. */
   readonly most?: number;
 }
 
-/** A waiting client: the node it is connected to, and its number there. */
+/** Identifies a waiting client by the node that it is connected to, and its id there. */
 export interface Waiter {
   readonly peer: PeerId;
   readonly id: number;
 }
 
-/** What a client finds of a key. */
+/** A summary of what a key offers to waiting clients. */
 export interface Stock {
-  /** null: no collection. */
+  /** The type of the key's collection, or null if the key holds none. */
   readonly type: CollectionType | null;
   readonly count: number;
-  /** How many clients that wait for this in a stream would find it, or have to hear that it is gone. */
+  /**
+   * For a stream, how many clients that wait for `of` should be woken, because they would find entries or
+   * learn that it is gone.
+   */
   readonly available?: (of: string) => number;
 }
 
@@ -47,11 +50,11 @@ export interface WaitQueuesHost {
   stockOf(record: KeyRecord | null): Stock;
   /** Tells the client's node that it is the client's turn in that slot. */
   call(waiter: Waiter, slot: number): void;
-  /** Unix ms. */
+  /** The wall-clock time, in Unix ms. */
   now(): number;
-  /** `flush` has to be called at the end of this turn. */
+  /** Requests a call of `flush` at the end of this event-loop turn. */
   plan(): void;
-  /** Whether `changed` has to be called. */
+  /** Turns the reporting of changed keys to `changed` on or off. */
   watch(isNeeded: boolean): void;
 }
 
@@ -61,33 +64,36 @@ interface Place extends Waiter {
   readonly of: string;
   readonly most: number;
   ticket: number;
-  /** The tick of the call that reserves elements for it; 0: none are reserved. */
+  /** The tick at which the client was woken and elements were reserved for it, or 0 if none are reserved. */
   calledAt: number;
-  /** Its pop is valid however late it comes. Otherwise slow rounds would let clients take turns without an end. */
+  /**
+   * Whether the client was ever woken. If so, its pop is allowed however late it comes; otherwise slow rounds
+   * could make clients lose their turns for ever.
+   */
   wasCalled: boolean;
 }
 
-/** Stands for all elements: more than a collection has, and sums of it are exact. */
+/** A count that means "all elements". It exceeds any collection's size, yet sums of it stay exact. */
 const ALL = 2 ** 32;
 
 const NOTHING: Stock = { type: null, count: 0 };
 
-/** Who waits for one key, in the order of their tickets. */
+/** The clients that wait for one key, in the order of their tickets. */
 class Queue {
   places = new Map<number, Place>();
-  /** Elements that those who were called may take. */
+  /** The number of elements reserved for clients that have been woken. */
   called = 0;
-  /** Elements that those may take who wait for the same. */
+  /** For each value of `AwaitedKey.of`, the total number of elements that its waiting clients may pop. */
   readonly waiting = new Map<string, number>();
-  /** What the key holds since the last look; null: the same as then. */
+  /** The key's new record if it has changed since `stock` was computed, or else null. */
   news: { readonly record: KeyRecord | null } | null = null;
   stock: Stock = NOTHING;
-  /** It may have been flushed since the last look. */
+  /** Whether the key may have been flushed since the queue was last checked. */
   isInDoubt = false;
   private lastTicket = 0;
   private isSorted = true;
 
-  /** Whether anybody waits for something in a stream. */
+  /** Whether any client waits for entries of a stream. */
   get hasReaders(): boolean {
     return this.waiting.size > (this.waiting.has('') ? 1 : 0);
   }
@@ -100,7 +106,7 @@ class Queue {
   add(place: Place): void {
     this.places.set(nameOf(place), place);
     this.waiting.set(place.of, (this.waiting.get(place.of) ?? 0) + place.most);
-    // Who waited at another coordinator before has an old ticket.
+    // A client that moved here from another coordinator keeps its old ticket, so the queue needs sorting.
     if (place.ticket < this.lastTicket) this.isSorted = false;
     else this.lastTicket = place.ticket;
   }
@@ -123,29 +129,33 @@ class Queue {
 }
 
 /**
- * The clients of all nodes that wait for keys which this node coordinates.
+ * The queues of clients, from all nodes, that wait for keys which this node coordinates.
  *
- * Promise: who came first is called first, and no client takes what is due to one before it. Nothing is taken for anybody here: the client's node sends an
- * ordinary pop when its client is called, so a client that is gone takes nothing.
+ * Guarantee: clients are woken in order of arrival, and none takes an element that is due to an earlier one.
+ * This class pops nothing: a woken client's node sends an ordinary pop, so no element is lost to a client
+ * that is gone.
  */
 export class WaitQueues {
   private readonly queues = new Map<string, Queue>();
-  /** By client: it may wait for several keys. */
+  /** Each client's places in the queues, one for each key that it waits for. */
   private readonly placesOf = new Map<number, Set<Place>>();
   private readonly changedQueues = new Set<Queue>();
-  /** In the order in which they were called. */
+  /** Recent wake-ups, oldest first, for expiring their reservations. */
   private calls: { readonly place: Place; readonly at: number }[] = [];
   private lastTicket = 0;
   private ticks = 1;
 
   constructor(private readonly host: WaitQueuesHost) {}
 
-  /** Waiting clients. */
+  /** The number of waiting clients. */
   get size(): number {
     return this.placesOf.size;
   }
 
-  /** Whether a client may take its share of the key's `count` elements: those who wait already come first. */
+  /**
+   * Whether the client may pop from a key that has `count` elements. Clients that are already waiting come
+   * first.
+   */
   mayTake(key: AwaitedKey, waiter: Waiter, count: number): boolean {
     const queue = this.queues.get(queueName(key));
     const place = queue?.places.get(nameOf(waiter));
@@ -155,7 +165,10 @@ export class WaitQueues {
     return isEnough(count, due, mostOf(key));
   }
 
-  /** From now on the client waits for the key, which holds `record`. `ticket`: what it got when it began to wait, or 0. Returns its ticket. */
+  /**
+   * Adds the client to the queue of the key, whose current record is `record`. `ticket` is the client's
+   * earlier ticket, or 0 for a new one. Returns the client's ticket.
+   */
   join(key: AwaitedKey, record: KeyRecord | null, waiter: Waiter, ticket: number): number {
     countWork();
     const name = queueName(key);
@@ -189,13 +202,13 @@ export class WaitQueues {
     return place.ticket;
   }
 
-  /** The client waits no more. */
+  /** Removes the client from all queues. */
   leave(waiter: Waiter): void {
     for (const place of this.placesOf.get(nameOf(waiter)) ?? []) this.dismiss(place);
     this.placesOf.delete(nameOf(waiter));
   }
 
-  /** The key holds something else than before. */
+  /** Called when a key's record has changed. Schedules a check of the key's queue. */
   changed(key: Pick<AwaitedKey, 'db' | 'key'>, record: KeyRecord | null): void {
     const queue = this.queues.get(queueName(key));
     if (queue === undefined) return;
@@ -203,13 +216,16 @@ export class WaitQueues {
     this.plan(queue);
   }
 
-  /** It is the client's turn, whatever the key holds. */
+  /** Wakes the client regardless of what the key holds. */
   callNow(key: AwaitedKey, waiter: Waiter): void {
     const place = this.queues.get(queueName(key))?.places.get(nameOf(waiter));
     if (place?.calledAt === 0) this.callPlace(place);
   }
 
-  /** Keys may be gone without a change of their own. Who waits for a group has to hear of its end. */
+  /**
+   * Called after `FLUSHALL` or `FLUSHDB`, which remove keys without reporting each. Clients that wait on a
+   * consumer group must learn that it is gone.
+   */
   flushed(): void {
     for (const queue of this.queues.values()) {
       queue.isInDoubt = queue.hasReaders;
@@ -217,7 +233,10 @@ export class WaitQueues {
     }
   }
 
-  /** Its connection has ended, or nothing is heard of it: its clients' turns would pass unused. False: it had none. */
+  /**
+   * Removes all clients of a peer that is disconnected or silent, since they could not use their turns.
+   * Returns whether there were any.
+   */
   forget(peer: PeerId): boolean {
     const before = this.size;
     for (const [name, places] of this.placesOf) {
@@ -229,7 +248,7 @@ export class WaitQueues {
     return this.size < before;
   }
 
-  /** The end of a turn: calls whoever's turn it is. */
+  /** Wakes the clients whose turn has come in any changed queue. Called at the end of an event-loop turn. */
   flush(): void {
     if (this.changedQueues.size === 0) return;
     const queues = [...this.changedQueues];
@@ -237,7 +256,7 @@ export class WaitQueues {
     for (const queue of queues) this.callNext(queue);
   }
 
-  /** Sends called clients that are late to the end of their queues. */
+  /** Moves woken clients that have not popped in time to the end of their queues. */
   tick(): void {
     this.ticks++;
     let late = 0;
@@ -275,7 +294,10 @@ export class WaitQueues {
     }
   }
 
-  /** An entry of a stream is for every client that reads it, and for one of each group. */
+  /**
+   * Wakes the readers of a stream. An entry goes to every plain reader, but to only one client of each
+   * consumer group.
+   */
   private callReaders(queue: Queue, available: (of: string) => number): void {
     const shares = new Map<string, { readonly count: number; due: number }>();
     for (const place of queue.inOrder()) {
@@ -297,7 +319,7 @@ export class WaitQueues {
     this.host.call(place, queue.slot);
   }
 
-  /** It waits for this key no more; its turn is the next one's. */
+  /** Removes a client from one key's queue, and lets the next client have its turn. */
   private dismiss(place: Place): void {
     const { queue } = place;
     queue.delete(place);
@@ -317,14 +339,20 @@ export class WaitQueues {
   }
 }
 
-/** After a failover tickets of several coordinators stand in one queue: they go by the clock. */
+/**
+ * Tickets are clock readings with this many per millisecond, so that tickets from different coordinators sort
+ * correctly after a failover.
+ */
 const TICKETS_A_MS = 1000;
 
 function mostOf({ most = 1 }: AwaitedKey): number {
   return Math.min(most, ALL);
 }
 
-/** Whether a client may take up to `most` of `count` elements, of which `due` are for those before it, who may come later than it does. */
+/**
+ * Whether a client may pop up to `most` of `count` elements when `due` of them are reserved for clients ahead
+ * of it, whose pops may arrive later.
+ */
 function isEnough(count: number, due: number, most: number): boolean {
   return due === 0 ? count > 0 : count >= due + most;
 }
