@@ -1,8 +1,9 @@
 export type QuorumState = 'pending' | 'won' | 'lost';
 
 /**
- * Counts the answers of one request's replicas: won as soon as enough have said yes, lost as soon as enough cannot any more
- * (riak_kv_put_core; raft `quorum/majority.go`). Each replica counts once, whatever it sends twice.
+ * Counts the replicas' answers to one request. The quorum is won as soon as enough replicas have confirmed,
+ * and lost as soon as too few are left to do so (riak_kv_put_core; raft `quorum/majority.go`). A repeated
+ * answer is ignored.
  */
 export class AckCount {
   yes = 0;
@@ -13,7 +14,7 @@ export class AckCount {
     this.waiting = replicas;
   }
 
-  /** False when this replica had answered before. */
+  /** Records a replica's answer. Returns false if this replica has already answered. */
   answer(replica: number, ok: boolean): boolean {
     if (this.answered.has(replica)) return false;
     this.answered.add(replica);

@@ -3,8 +3,9 @@ import type { KeyRecord } from '../../storage/values/index.js';
 import { merge, sameRecord } from '../versions/index.js';
 
 /**
- * Merges a record that came from another replica into a pinned entry of ours, whose own record is known (`RecordStore.loadWhole`). True when it
- * changed anything. `encoded`: the record as it came; nearly always it is all new and can be stored so.
+ * Merges a record from another replica into a local entry, which must be pinned and loaded
+ * (`RecordStore.loadWhole`). Returns true if the entry changed. `encoded` is the record as it was received.
+ * The merge nearly always yields that same record, so these bytes can be stored without encoding it again.
  */
 export function applyRecord(
   store: RecordStore,

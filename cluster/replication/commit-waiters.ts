@@ -7,11 +7,14 @@ const NOT_IN_THE_LOG = Failure.of(
 );
 
 /**
- * Reads that saw what is on its way to the log. They are answered when it is there: the reader would have seen a value that a crash can take
- * back.
+ * Holds back the replies of reads that saw a write which is not in the local log yet. Otherwise a client
+ * could see a value that a crash then undoes.
  */
 export class CommitWaiters {
-  /** `from` and `seq`: the first and the last group commit that carry what was seen. */
+  /**
+   * `from` and `seq` are the numbers of the first and the last group commit that contain writes which the
+   * read saw.
+   */
   private waiting: { readonly from: number; readonly seq: number; readonly operation: Operation }[] = [];
 
   get size(): number {
@@ -22,7 +25,7 @@ export class CommitWaiters {
     this.waiting.push({ from, seq, operation });
   }
 
-  /** A group commit is in the log, or has failed. */
+  /** Called when group commit `seq` has been logged or has failed. Ends the reads that waited for it. */
   commitEnds(seq: number, error: Error | null): void {
     const { waiting } = this;
     this.waiting = [];
@@ -34,7 +37,7 @@ export class CommitWaiters {
     }
   }
 
-  /** How many were late, and have been told so. */
+  /** Fails the reads whose deadline is at or before `cutoff`, and returns their number. */
   expire(cutoff: number): number {
     const isLate = ({ operation }: { readonly operation: Operation }): boolean =>
       operation.deadline <= cutoff;

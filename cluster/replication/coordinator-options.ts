@@ -9,8 +9,8 @@ export type CoordinatorContext = Pick<
 export interface CoordinatorOptions {
   readonly readQuorum: () => Level;
   readonly writeQuorum: () => Level;
-  /** How long a request waits for replicas, ms. */
+  /** How long a request waits for replicas, in ms. */
   readonly requestTimeout: () => number;
-  /** Tombstones up to this reading of the hybrid clock may have been forgotten. */
+  /** Returns the hybrid clock time up to which tombstones may have been purged. */
   readonly forgottenUpTo: () => number;
 }

@@ -27,11 +27,14 @@ const PAUSED = 'NOQUORUM the database was being flushed for too long; the write 
 const TAKEN_BACK = 'MISCONF Errors writing to disk: what was found could not be written; nothing was read';
 
 /**
- * Sees one operation through: fetch its records, run it, make its writes durable on enough replicas.
+ * Carries out operations: fetches their records, runs them, and makes their writes durable on enough
+ * replicas.
  *
- * Promises: an operation runs exactly once, on records that were all there, with nothing in between; writes with the same `order` and
- * slot run in the order they came; `finish(null)` comes only when as many replicas as the operation asked for have its writes in
- * their logs; a failure says truthfully whether the write may have happened.
+ * Promises:
+ * - An operation runs exactly once and without interruption, after all its records have been fetched.
+ * - Writes with the same `order` and slot run in the order in which they arrived.
+ * - `finish(null)` is called only when the requested number of replicas have logged the writes.
+ * - A failure says truthfully whether the write may have been applied.
  */
 export class Coordinator extends Versioning {
   readonly counters = {
@@ -44,11 +47,11 @@ export class Coordinator extends Versioning {
     writes: 0,
     timeouts: 0,
   };
-  /** Operations begun and not ended, */
+  /** The number of operations that have begun and not yet ended. */
   underWay = 0;
-  /** those of them that write or go through a register, */
+  /** The number of unfinished operations that write or go through a register. */
   writing = 0;
-  /** and records that operations were begun with, since the start. */
+  /** The total number of keys in all requests since the process started. */
   begun = 0;
   readonly groups: WriteGroups;
   readonly reads: QuorumReads;
@@ -70,9 +73,12 @@ export class Coordinator extends Versioning {
     own: OwnWriters,
     hints: Hints,
     options: CoordinatorOptions,
-    /** `reads.look` has to be called in `LOOK_MS`. */
+    /** Sets a timer that calls `reads.look` after `LOOK_MS`. */
     planLook: () => void,
-    /** See `FreshnessGates`. */
+    /**
+     * Checks whether this process has just been paused. If so, its keys must be verified again (see
+     * `FreshnessGates`).
+     */
     noticeAbsence: () => void,
   ) {
     super(context, hlc, own, options);
@@ -110,14 +116,17 @@ export class Coordinator extends Versioning {
     );
   }
 
-  /** Everything something is still expected for: requests, and what goes on behind their answers. */
+  /**
+   * The number of things still awaited from a disk or a peer, including those whose client already has its
+   * reply.
+   */
   get inFlight(): number {
     return this.reads.underWay + this.freshnessGates.size + this.groups.underWay + this.commitWaiters.size;
   }
 
   /**
-   * Starts a read on any node, a write on the node that coordinates its keys. `finish` of the request may be called before
-   * this returns: a read of cached keys that this node answers alone takes no detour.
+   * Starts a request. A read may start on any node, a write only on the coordinator of its keys. The
+   * request's `finish` may be called before this method returns, for example for a local read of cached keys.
    */
   begin(request: Request): void {
     const path = this.coldPages.pathOf(request);
@@ -133,7 +142,8 @@ export class Coordinator extends Versioning {
     this.underWay++;
     if (request.isWrite || request.serial) this.writing++;
     if (request.step !== undefined || (request.serial && !isSingle(request, topology))) {
-      // A step takes its place at once. Mostly its pages come while the round before it is under way.
+      // Queue the step at once, to keep its order. Its pages usually load while the previous round is
+      // running.
       if (path !== undefined) this.coldPages.load(path, () => {});
       return this.agree(operation, topology);
     }
@@ -155,7 +165,10 @@ export class Coordinator extends Versioning {
     this.registers!.begin(operation);
   }
 
-  /** A register has chosen what the operation wrote, and its level asks for more than a majority: the records follow as a plain write's do. */
+  /**
+   * Replicates the records that a register has chosen, as for a plain write. This is needed when the
+   * operation's level asks for more replicas than a majority.
+   */
   confirm(operation: Operation, entries: readonly RecordEntry[]): void {
     for (const entry of entries) {
       if (entry.record == null) continue;
@@ -166,7 +179,10 @@ export class Coordinator extends Versioning {
     else operation.group.add(operation);
   }
 
-  /** A read of one key that this node answers alone, from a cached record that is in the log. False: it is another, and nothing was done. */
+  /**
+   * Fast path for a read of one key that needs only this node, and whose record is cached and logged. Returns
+   * false, having done nothing, for any other request.
+   */
   private readsAtOnce(request: Request, topology: Topology): boolean {
     const { keys } = request;
     if (request.readAtOnce === undefined || keys.count !== 1 || request.serial) return false;
@@ -180,13 +196,16 @@ export class Coordinator extends Versioning {
     return true;
   }
 
-  /** An operation has ended. */
+  /** Updates the counts of unfinished operations when one ends. */
   ended({ isWrite, serial }: Request): void {
     this.underWay--;
     if (isWrite || serial) this.writing--;
   }
 
-  /** It has waited for a long command, and goes on as if it had come only now: in Redis it would not even have been read. */
+  /**
+   * Resumes an operation that waited for a long command, with a fresh time and deadline. Redis would not even
+   * have read the command until now.
+   */
   private beginLate(operation: Operation): void {
     operation.request.now = this.clock.now();
     operation.deadline = this.elapsedMs() + this.options.requestTimeout();
@@ -203,7 +222,9 @@ export class Coordinator extends Versioning {
     });
   }
 
-  /** One of the fetches an operation waited for is there. */
+  /**
+   * Called each time something that the operation waits for is ready. After the last one, the operation runs.
+   */
   fetched(operation: Operation): void {
     if (--operation.pending > 0) return;
     if (operation.isConfirming)
@@ -239,7 +260,8 @@ export class Coordinator extends Versioning {
     if (hasDiskTrouble && request.overwrites) hideDamaged(operation);
     if (operation.wrote) {
       this.counters.writes++;
-      // A single node waits only for its disk. The time that a long command has run says nothing of that.
+      // A single node waits only for its disk. Restart the timeout, so that a long command's run time does
+      // not count.
       if (operation.deadline !== 0 && this.topology().n === 1 && request.incoming === undefined)
         operation.deadline = 0;
       operation.group!.add(operation);
@@ -248,7 +270,10 @@ export class Coordinator extends Versioning {
     this.release(operation);
   }
 
-  /** A write that has written nothing after all is told as a read is: where `sloppy` is no, once every later quorum finds what it saw. */
+  /**
+   * Treats a write that changed nothing as a read. With `sloppy no`, its reply must wait until every later
+   * quorum would find the records that it saw.
+   */
   private confirmSeen(operation: Operation): void {
     const topology = this.topology();
     operation.isConfirming = true;
@@ -264,20 +289,24 @@ export class Coordinator extends Versioning {
     this.fetched(operation);
   }
 
-  /** Its slot had one replica when it began, and by now has several, who have to agree. */
+  /**
+   * Sends a linearizable operation to the register, because its slot has grown from one replica to several
+   * since the operation began.
+   */
   private agreeAfterAll(operation: Operation): void {
     this.release(operation);
     for (let i = 0; i < operation.count; i++) operation.places[i].entry = undefined;
     this.agree(operation, this.topology());
   }
 
-  /** A new record of its `index`th key, all of it. */
+  /** Replaces the whole record of the operation's `index`th key. */
   replace(operation: Operation, index: number, next: KeyRecord): void {
     if (operation.draft(index, next)) return;
     operation.wrote = true;
     const { entry } = operation.places[index];
     if (entry === undefined) return this.registers!.write(index, next);
-    // First: it may be that what is there has yet to leave with a group of before.
+    // Call `put` before `carry`: the entry's previous record may still have to be sent with an earlier
+    // shipment.
     this.store.put(entry, next);
     this.groups.carry(operation, entry);
   }
@@ -289,20 +318,20 @@ export class Coordinator extends Versioning {
 
   // --- replicas' answers, time, members ---
 
-  /** A replica's word on a group of writes, or on a record that a read has put back. */
+  /** Handles a replica's acknowledgement of a shipment, or of a record that a read has written back. */
   acknowledged(peer: number, id: number, ok: boolean, told?: number): void {
     if (!this.groups.acknowledged(peer, id, ok, told))
       this.reads.answered(peer, id, (read) => read.confirmed(peer, ok));
     this.flow.look();
   }
 
-  /** A member is gone: nothing is expected of it any more. */
+  /** Stops waiting for answers from a member that is down. */
   peerDown(peer: number): void {
     this.reads.peerDown(peer);
     this.groups.peerDown(peer);
   }
 
-  /** To be called some times a second. */
+  /** Expires overdue operations and resumes waiting writes. Call this several times a second. */
   tick(): void {
     const now = this.elapsedMs();
     const cutoff = this.progress.cutoff();
@@ -314,7 +343,7 @@ export class Coordinator extends Versioning {
     this.flow.waiters.wake();
   }
 
-  /** A group commit is in the log, or has failed. */
+  /** Called when group commit `seq` has been logged (`error` is null) or has failed. */
   commitEnds(seq: number, error: Error | null): void {
     this.groups.commitEnds(seq, error);
     this.commitWaiters.commitEnds(seq, error);
@@ -330,11 +359,15 @@ export class Coordinator extends Versioning {
     }
   }
 
-  /** At once from the cache. Where the disk has to be asked and lets the read wait, another replica answers in its place. */
+  /**
+   * Reads a key from the local cache. On a cache miss it starts a read of one replica, so that another
+   * replica can answer if the local disk is slow.
+   */
   private fetchLocal(operation: Operation, index: number, topology: Topology): void {
     const place = operation.places[index];
     const entry = this.store.pin(place.db, place.slot, place.key);
-    // Unsettled with one replica: there were several until now, and what these have chosen counts.
+    // A slot with one replica is unsettled only if it recently had several. The read must see what they
+    // chose.
     if (topology.sizeOf(place.slot) === 1 ? entry.unsettled : entry.record === undefined) {
       this.fetchQuorum(operation, index, 1, topology);
       this.store.unpin(entry);
@@ -366,14 +399,17 @@ export class Coordinator extends Versioning {
       const entry = this.store.pin(place.db, slot, place.key);
       place.entry = entry;
       if (!stateOf(entry).gated && this.mayWrite(entry, slot, topology)) continue;
-      // Before the gate opens: it may pass at once.
+      // Count the wait first, because the gate may let the operation through before `wait` returns.
       operation.pending++;
       this.freshnessGates.wait(entry, operation, topology);
     }
     if (this.store.writeError !== null && operation.failure === null) this.checkDisk(operation, topology);
   }
 
-  /** By how many replicas a request at these levels asks for more than a majority of a group. */
+  /**
+   * Returns the number of replicas that the request's level needs, minus the majority of the group. The
+   * result is zero or negative if a majority is enough.
+   */
   aboveMajority(
     { isWrite, readLevel, writeLevel }: Pick<Request, 'isWrite' | 'readLevel' | 'writeLevel'>,
     group: number = ONLY_GROUP,
@@ -385,7 +421,10 @@ export class Coordinator extends Versioning {
     return needed - topology.majorityOf(group);
   }
 
-  /** How many replicas must have what the operation writes, as the ring is now: as many as the slot that needs the most. */
+  /**
+   * Returns how many replicas must confirm the operation's writes under the current ring: the maximum over
+   * its slots.
+   */
   private neededBy({ places, count, request: { writeLevel } }: Operation): number {
     const topology = this.topology();
     const byDefault = this.options.writeQuorum();
@@ -395,7 +434,10 @@ export class Coordinator extends Versioning {
     return needed;
   }
 
-  /** After a failed write, of the operations that need this disk one at a time is let through to see whether it has recovered. */
+  /**
+   * After a disk write has failed, refuses operations that need the local disk. One at a time is let through,
+   * to test whether the disk has recovered.
+   */
   private checkDisk(operation: Operation, topology: Topology): void {
     if (this.store.idle || othersSuffice(operation, topology)) return;
     operation.failure = `MISCONF Errors writing to disk: ${this.store.writeError!.message}; the write was not applied`;
@@ -413,7 +455,8 @@ export class Coordinator extends Versioning {
     let from = Number.MAX_SAFE_INTEGER;
     for (let i = 0; i < operation.count; i++) {
       const { dirtySeq, entry } = operation.places[i];
-      // Found in our own copy, which has been read again since; an entry shows what there is now.
+      // The read saw a local write whose commit may have failed. A pinned entry would show the reloaded
+      // record, but the result of a quorum read does not.
       if (entry === undefined && dirtySeq > operation.begunSeq && dirtySeq <= failedSeq)
         return operation.fail(TAKEN_BACK);
       if (dirtySeq <= committedSeq) continue;
@@ -426,7 +469,7 @@ export class Coordinator extends Versioning {
     this.commitWaiters.add(from, seq, operation);
   }
 
-  /** Its time counts from its first wait for a disk or a peer. */
+  /** Starts the operation's timeout when it first has to wait for a disk or a peer. */
   private setDeadline(operation: Operation): void {
     if (operation.deadline === 0) operation.deadline = this.elapsedMs() + this.options.requestTimeout();
   }
@@ -435,13 +478,13 @@ export class Coordinator extends Versioning {
     for (const { entry } of operation.places) if (entry !== undefined) this.store.unpin(entry);
   }
 
-  /** Whole ms by `Clock.elapsed`: numbers that cost no memory where they are kept. */
+  /** `Clock.elapsed` in whole ms. V8 stores small integers without allocating memory. */
   private elapsedMs(): number {
     return Math.floor(this.clock.elapsed());
   }
 }
 
-/** With one replica there is nobody to agree with. */
+/** Whether the request's slot has only one replica, so that a linearizable operation needs no consensus. */
 function isSingle({ keys }: Request, topology: Topology): boolean {
   if (topology.hasSteps) return false;
   return keys.count === 0 ? topology.n === 1 : topology.sizeOf(keys.slot) === 1;

@@ -4,23 +4,23 @@ import type { PeerRoom } from './peer-room.js';
 import type { WriteGroup } from './write-group.js';
 
 interface Sender {
-  /** Sends the group to the peer, with the records that these loaded entries hold. */
+  /** Sends the shipment to the peer, with the current records of these loaded entries. */
   send(group: WriteGroup, peer: number, entries: readonly RecordEntry[]): void;
-  /** The peer counts as having refused the group, and gets hints. */
+  /** Counts the peer as having refused the shipment, and stores hints for the peer. */
   giveUp(group: WriteGroup, peer: number): void;
 }
 
 /**
- * Groups of writes for which a live peer had no room. While a client waits for such a group, the peer stays one of its
- * possible confirmations, and is sent the group when it has room.
+ * Shipments that could not be sent to a live peer because the peer had no room. As long as a client waits for
+ * such a shipment, the peer may still confirm it, and is sent it once there is room.
  *
- * Like a hint, the group then carries the keys' current records, which have seen its writes. So no old version is kept
- * in memory, or arrives after its delete was forgotten.
+ * Like a hint, the late shipment carries the keys' current records, which include or replace its writes. So
+ * no old version stays in memory, or arrives after the tombstone that deleted it was purged.
  */
 export class DeferredGroups {
-  /** Oldest first. */
+  /** The deferred shipments, oldest first. */
   private readonly groups = new Set<WriteGroup>();
-  /** Peers for which a group's records are being read from the disk. */
+  /** Peers for which the records of a deferred shipment are being read from the disk. */
   private readonly loading = new Set<number>();
 
   constructor(
@@ -33,7 +33,7 @@ export class DeferredGroups {
     this.groups.add(group);
   }
 
-  /** Sends the groups that have room. */
+  /** Sends each deferred shipment to those of its peers that have room again. */
   look(): void {
     if (this.groups.size === 0) return;
     for (const group of this.groups) {
@@ -67,7 +67,10 @@ export class DeferredGroups {
     for (const entry of entries) this.context.store.unpin(entry);
   }
 
-  /** A write can leave this node's copy: by a failed commit, by damage, or when the record is handed to another node. */
+  /**
+   * Whether the local records certainly still include the shipment's writes. A failed commit, disk damage or
+   * handing the record to another node can remove a write.
+   */
   private haveSeenWrites(group: WriteGroup, entries: readonly RecordEntry[]): boolean {
     const { store, topology } = this.context;
     if (!group.set.includesSelf || topology().isPast(group.epoch)) return false;
@@ -75,7 +78,7 @@ export class DeferredGroups {
   }
 }
 
-/** Rises whenever the store may have lost a write. */
+/** Returns a counter that rises whenever the store may have lost a write. */
 export function lossesOf({ counters }: CoordinatorContext['store']): number {
   return counters.failedCommits + counters.corrupt;
 }

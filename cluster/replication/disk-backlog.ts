@@ -2,12 +2,18 @@ import type { NodeContext } from '../node-part.js';
 import { ClusterLevel } from '../ring/index.js';
 import { Message } from '../rpc/index.js';
 
-/** Writes of other nodes may exceed `max-pending-write-bytes` by this much, which is one full queue between nodes. */
+/**
+ * Writes from other nodes may exceed `max-pending-write-bytes` by this much, which is one full queue between
+ * nodes.
+ */
 const OTHERS_BYTES = 64 * 1024 * 1024;
 
-/** Bounds the writes of other nodes that wait for this node's disk, and tells their coordinators when to go on. */
+/**
+ * Limits how many bytes of writes from other nodes wait for the local disk. Tells their coordinators when to
+ * pause and when to resume.
+ */
 export class DiskBacklog {
-  /** Bytes of records that wait for their old version to be read. */
+  /** Bytes of received records that cannot be merged until the local record has been read from the disk. */
   loadingBytes = 0;
   /** Coordinators that were told to wait. */
   private readonly waiting = new Set<number>();
@@ -21,7 +27,10 @@ export class DiskBacklog {
     return this.context.store.gatheringBytes + this.loadingBytes > this.maxPendingBytes() + OTHERS_BYTES;
   }
 
-  /** Asks the coordinator to send the group later. False: it may be too old to understand that. */
+  /**
+   * Asks the coordinator to send the shipment again later. Returns false if the message cannot be sent, or
+   * the cluster level does not allow it.
+   */
   defer(peer: number, groupId: number): boolean {
     if (this.context.topology().clusterLevel < ClusterLevel.DeferredWrites) return false;
     const out = this.context.transport.writer(peer, true);
@@ -33,7 +42,7 @@ export class DiskBacklog {
     return out.end();
   }
 
-  /** To be called some times a second. */
+  /** Tells the waiting coordinators to resume once there is room. Call this several times a second. */
   tick(): void {
     if (this.waiting.size === 0 || this.isFull) return;
     for (const peer of this.waiting) {

@@ -13,18 +13,19 @@ const GAVE_UP =
   "NOQUORUM the key's newest version could not be determined in time; the write was not applied";
 const TOO_LATE = 'NOQUORUM its coordinator could not begin the write in time; it was not applied';
 
-/** Operations let in before others may have their turn. */
+/** The most operations that one gate releases in a turn of the event loop. */
 const LET_IN_AT_ONCE = 256;
 
-/** Operations that wait for one key's copy to be read and verified before they may write it, first come first served. */
+/** The queue of operations that wait until the local record of one key has been loaded and verified. */
 interface FreshnessGate {
   readonly entry: RecordEntry;
   operations: Operation[];
 }
 
 /**
- * Keeps writes waiting until this node's copy of their key is known to be the newest: a quorum read at least as wide as it takes
- * to meet every acknowledged write. One read serves all that wait for the key.
+ * Keeps writes waiting until the local record of their key is known to be the newest. It is verified by a
+ * read of enough replicas to overlap with every acknowledged write. One such read serves all writes that wait
+ * for the key.
  */
 export class FreshnessGates {
   private open = new Map<RecordEntry, FreshnessGate>();
@@ -36,20 +37,25 @@ export class FreshnessGates {
     /** Gives a deadline to an operation that has none. */
     private readonly setDeadline: (operation: Operation) => void,
     private readonly topology: () => Topology,
-    /** One of the fetches an operation waited for has ended. */
+    /** Tells the coordinator that one of the things that the operation waits for is ready. */
     private readonly fetched: (operation: Operation) => void,
     private readonly counters: { verified: number; timeouts: number },
-    /** This node may have been stopped until a moment ago, and what it is told now be old: then the epoch of trust goes up. */
+    /**
+     * Checks whether this process has just been paused, so that the answers it now handles may be stale. If
+     * so, `membershipVersion` rises and keys must be verified again.
+     */
     private readonly noticeAbsence: () => void,
     private readonly clock: Pick<Clock, 'defer'>,
   ) {}
 
-  /** Keys with a gate. */
+  /** The number of keys for which writes are waiting. */
   get size(): number {
     return this.open.size;
   }
 
-  /** The operation goes on when the entry may be written; perhaps before this returns. */
+  /**
+   * Queues the operation until the entry may be written. The operation may resume before this method returns.
+   */
   wait(entry: RecordEntry, operation: Operation, topology: Topology): void {
     this.setDeadline(operation);
     const gate = this.open.get(entry);
@@ -58,15 +64,17 @@ export class FreshnessGates {
   }
 
   /**
-   * Just before a write runs: what was verified of its keys may be outdated, for it has waited since for one key longer than for another, or
-   * for the last answers. True: it waits once more, and goes on by itself.
+   * Checks the keys again just before a write runs. Their verification may have become outdated while the
+   * write waited for other keys or for the last answers. Returns true if the write must wait again; it is
+   * then resumed later.
    */
   holdsBack(operation: Operation): boolean {
     const topology = this.topology();
     operation.pending = 1;
     for (let i = 0; i < operation.count; i++) {
       const entry = operation.places[i].entry!;
-      // Without a record it is refused, or replaces what is lost.
+      // An unreadable record needs no verification: the write is either refused or overwrites the lost
+      // record.
       if (entry.record === undefined || topology.sizeOf(entry.slot) === 1) continue;
       const isVerified = stateOf(entry).verifiedEpoch === topology.membershipVersion;
       if (isVerified && !entry.unsettled) continue;
@@ -77,7 +85,10 @@ export class FreshnessGates {
     return --operation.pending > 0 || this.asksSender(operation);
   }
 
-  /** Another node sent it, and may have given it up while it waited here. */
+  /**
+   * Asks the node that forwarded the write whether it still waits for it, if that is in doubt. Returns true
+   * if the write now waits for that answer.
+   */
   private asksSender(operation: Operation): boolean {
     const { incoming } = operation.request;
     if (incoming === undefined || !incoming.isDoubtful) return false;
@@ -91,8 +102,9 @@ export class FreshnessGates {
   }
 
   /**
-   * A round of the key's register has begun since its copy was verified: what that chooses comes first. The operation goes on while the round
-   * is settled, before the next one can begin: a key that is swapped all the time would let it wait for ever.
+   * Waits for a round of the key's register that began after the key was verified, because its result must
+   * come before this write. The write resumes as soon as that round settles, before the next can begin.
+   * Otherwise constant compare-and-set traffic on the key would starve it.
    */
   private waitForRound(entry: RecordEntry, operation: Operation): void {
     this.setDeadline(operation);
@@ -103,7 +115,7 @@ export class FreshnessGates {
     });
   }
 
-  /** Operations that nobody waits for any more give up; those behind them go on waiting. */
+  /** Fails the operations whose deadline is at or before `cutoff`. The others keep waiting. */
   expire(cutoff: number): void {
     this.open = renewed(this.open);
     for (const gate of this.open.values()) {
@@ -133,9 +145,11 @@ export class FreshnessGates {
   private verify(gate: FreshnessGate, writeNeeds: number, topology: Topology): void {
     const { entry } = gate;
     this.counters.verified++;
-    // Enough replicas that one of them has every acknowledged write, as far as they are alive.
+    // Read enough replicas that at least one has each acknowledged write. If fewer are alive, read all of
+    // those.
     const overlap = Math.max(topology.majorityOf(entry.slot), topology.meeting(entry.slot, writeNeeds));
-    // A fallback may know nothing of the key: whoever asks it asks one more. And this node's own copy, if it has no part in the slot any more.
+    // A fallback may know nothing of the key, so each fallback adds one to the answers needed. So does this
+    // node, if it no longer holds the slot.
     const { reachable, fallbacks } = topology.setOf(entry.slot);
     const own = topology.holds(entry.slot) ? 0 : 1;
     const needed = Math.min(reachable, overlap + fallbacks.length) + own;
@@ -144,11 +158,12 @@ export class FreshnessGates {
       readDone: (read, record, failed) => {
         this.noticeAbsence();
         const failure = notApplied(read.loadFailure ?? entry.loadFailure) ?? failed;
-        // Whom it asked has died meanwhile, and others are there now.
+        // If the read failed and the live members have changed meanwhile, try again with the current ones.
         const now = this.topology();
         if (failed !== null && now.membershipVersion !== epoch && gate.operations.length > 0)
           return this.verify(gate, writeNeeds, now);
-        // What could not be read, or is being read again, may hold more than the others do.
+        // Do not mark an unreadable or reloading local record as verified: it may hold versions that the
+        // others lack.
         if (failure === null && entry.record !== undefined) {
           if (record !== null) applyRecord(this.store, entry, record);
           stateOf(entry).verifiedEpoch = epoch;
@@ -170,15 +185,17 @@ export class FreshnessGates {
   }
 
   /**
-   * Thousands may have gathered on a busy node. In one turn they would take so long that this node counts as one that was stopped: its copies would be
-   * verified again, and as many gather meanwhile.
+   * Releases the waiting operations, a limited number per turn. A busy node may have thousands. Running all
+   * in one turn would look like a pause of the process, so the keys would be verified again while just as
+   * many new ones queue up.
    */
   private letIn(gate: FreshnessGate): void {
     const cutoff = this.progress.cutoff();
     for (let left = LET_IN_AT_ONCE; left > 0 && gate.operations.length > 0; left--) {
       const topology = this.topology();
       const [{ request, needed }] = gate.operations;
-      // What is linearizable goes to the key's register now that there are several replicas.
+      // Linearizable operations need no new verification: with several replicas they go to the key's
+      // register.
       if (!request.serial && !isFresh(gate.entry, topology)) return this.verify(gate, needed, topology);
       this.goOn(gate.operations.shift()!, cutoff);
     }
@@ -198,7 +215,9 @@ export class FreshnessGates {
   }
 }
 
-/** Whether a write may run on the entry, or be refused for what it lacks. */
+/**
+ * Whether the entry needs no further verification: it is verified, has no other replica, or is unreadable.
+ */
 function isFresh(entry: RecordEntry, topology: Topology): boolean {
   const { record, slot, verifiedEpoch } = stateOf(entry);
   return record === undefined || topology.sizeOf(slot) === 1 || verifiedEpoch === topology.membershipVersion;

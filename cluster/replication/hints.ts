@@ -1,25 +1,39 @@
 import type { RecordEntry } from '../../storage/records/index.js';
 
-/** What a member says of a record that was handed over to it. The numbers are on the wire: frozen. */
+/**
+ * A member's answer to a record that was delivered as a hint. The numbers are sent on the wire and must not
+ * change.
+ */
 export const HintAnswer = {
   No: 0,
-  /** It is in its log. */
+  /** The member has logged the record. */
   Yes: 1,
-  /** Its own copy is damaged, and has to be made good before anything is put there: later. */
+  /**
+   * The member's own record of the key is damaged and must be repaired first. The sender tries again later.
+   */
   Damaged: 2,
 } as const;
 export type HintAnswer = (typeof HintAnswer)[keyof typeof HintAnswer];
 
-/** Where what a replica missed is written down: `storage/indexes/hint-store.ts`, by members' indexes. */
+/**
+ * Records which keys a replica has missed (see `storage/indexes/hint-store.ts`). Replicas are given as member
+ * numbers.
+ */
 export interface Hints {
   /**
-   * The member `replica` lacks the entry's newest record: says so on disk, with the group commit that gathers now. False: too many
-   * hints are kept already, or it has been away too long.
+   * Stores a hint that `replica` lacks the entry's newest record, with the next group commit. Returns false
+   * if there are too many hints already, or the replica has been away too long.
    */
   keep(replica: number, entry: RecordEntry): boolean;
-  /** The same for a record that is about to be written here, which is no replica of it: it was admitted, and is not left behind unnoted. */
+  /**
+   * Like `keep`, but never refuses. A record that is written on a node which is not its replica must have a
+   * hint, or it would stay there forever.
+   */
   insist(replica: number, entry: RecordEntry): void;
-  /** Whether anybody is known to lack it; if so, the disk knows it too, at the latest by the group commit that gathers now. */
+  /**
+   * Returns true if the entry has a hint for some replica. That hint is then on the disk by the next group
+   * commit.
+   */
   secure(entry: RecordEntry): boolean;
   /** No more hints can be kept. */
   readonly full: boolean;

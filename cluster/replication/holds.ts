@@ -1,49 +1,53 @@
 import type { RecordEntry, RecordStore } from '../../storage/records/index.js';
 import type { Operation } from './operation.js';
 
-/** Keys let go of in one piece. */
+/** The most keys that are unpinned in one turn when a long command ends. */
 const LET_GO_AT_ONCE = 2000;
 
-/** The keys that a long command has dealt with so far, pinned. */
+/** The keys that a long command has touched so far. They stay pinned and locked until the command ends. */
 export class Hold {
   readonly entries: RecordEntry[] = [];
   readonly held = new Set<RecordEntry | undefined>();
-  /** Who is about one of them. */
+  /** Operations that wait because they need one of the locked keys. */
   readonly waiting: Operation[] = [];
 
   constructor(
-    /** When the command began, Unix ms: every expiry in it is judged by that. */
+    /** When the command began, in Unix ms. All its expiry checks use this time. */
     readonly now: number,
     readonly isWrite: boolean,
   ) {}
 }
 
 /**
- * Long commands of a node alone, which run in pieces. Each keeps the keys of its pieces until its end (two-phase locking), and one runs at a time, so that
- * none waits for the keys of another.
+ * Locks for long commands on a single node, which run in pieces. A long command locks the keys of its pieces
+ * until it ends (two-phase locking). Only one runs at a time, so they cannot deadlock.
  *
- * Promise: for every other command on these keys the long one is a single step. FLUSHALL and walks over all keys may come between.
+ * Promise: other commands on these keys see the long command as atomic. FLUSHALL and scans of the keyspace
+ * may run between its pieces.
  */
 export class Holds {
-  /** Of the long command that runs. */
+  /** The locks of the running long command, or null if none is running. */
   current: Hold | null = null;
   private readonly queue: { readonly isWrite: boolean; readonly begin: (hold: Hold) => void }[] = [];
 
   constructor(
     private readonly store: RecordStore,
-    /** The operation has waited, and goes on. */
+    /** Resumes an operation that has waited for a long command. */
     private readonly goOn: (operation: Operation) => void,
-    /** Unix ms. */
+    /** Returns the current time in Unix ms. */
     private readonly now: () => number,
   ) {}
 
-  /** `begin` runs once the long commands before it are over. */
+  /** Queues a long command. `begin` is called once the earlier long commands have ended. */
   take(isWrite: boolean, begin: (hold: Hold) => void): void {
     this.queue.push({ isWrite, begin });
     if (this.current === null) this.next();
   }
 
-  /** The long command is over. `soon` runs what is left to do when others had their turn. */
+  /**
+   * Releases the locks of a long command that has ended. `soon` schedules the remaining cleanup for a later
+   * turn.
+   */
   release(hold: Hold, soon: (run: () => void) => void): void {
     this.current = null;
     for (const operation of hold.waiting) this.goOn(operation);
@@ -51,7 +55,10 @@ export class Holds {
     if (this.current === null) this.next();
   }
 
-  /** An operation is about to run while there is a long command. True: it waits for its end, and goes on by itself. */
+  /**
+   * Called before an operation runs during a long command. Returns true if the operation needs a locked key;
+   * it is then resumed when the long command ends. A piece of the long command itself locks its keys here.
+   */
   delays(operation: Operation): boolean {
     const hold = this.current!;
     const { places, count } = operation;

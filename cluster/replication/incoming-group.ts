@@ -1,48 +1,61 @@
 import { HintAnswer } from './hints.js';
 
-/** What a call of this node's client is answered once its write is safe here. */
+/**
+ * The reply to a command that this node forwarded. The client gets it once this node has logged the write.
+ */
 interface DueAnswer {
   readonly call: number;
   readonly text: string;
 }
 
-/** A group of writes on its way in from one coordinator, or a hint, which is a group of one. */
+/**
+ * A replica's state for a shipment that it is receiving from a coordinator. A hint is a shipment of one
+ * record.
+ */
 export class IncomingGroup {
   received = 0;
-  /** Said by WriteEnd; -1 before it. */
+  /** The number of records that the `WriteEnd` message announced, or -1 until that message arrives. */
   expected = -1;
-  /** Records that wait for their old version to be read. */
+  /** The number of received records that wait for the local record to be loaded. */
   loading = 0;
-  /** The group commit of ours that carries the last of them. */
+  /** The number of the last local group commit that contains any of the shipment's records. */
   seq = 0;
   ok = true;
   isTurnedAway = false;
-  /** A copy of ours is damaged, and the others have yet to make it good. */
+  /**
+   * True if a record could not be applied because the local record of its key is damaged and not yet
+   * repaired.
+   */
   isDamaged = false;
   answers: DueAnswer[] | null = null;
 
   constructor(
     readonly isHint: boolean,
-    /** The state of the ring that it was begun under. */
+    /** The ring epoch in which the coordinator began the shipment. */
     readonly epoch: number,
-    /** By `Clock.elapsed`. */
+    /** When the shipment's first message arrived, by `Clock.elapsed`. */
     readonly startedMs: number,
   ) {}
 
-  /** Who sent a group of writes asks no more than whether it is a yes. */
+  /** The answer to send back. Only hints are answered with `Damaged`; a coordinator just needs yes or no. */
   get answer(): HintAnswer {
     if (this.ok) return HintAnswer.Yes;
     return this.isHint && this.isDamaged ? HintAnswer.Damaged : HintAnswer.No;
   }
 
-  /** The record was counted, and the group will not be confirmed. */
+  /**
+   * Counts a received record without applying it, so the shipment will not be confirmed. Always returns true.
+   */
   refuse(): boolean {
     this.received++;
     this.ok = false;
     return true;
   }
 
-  /** What of it was applied may be lost. */
+  /**
+   * Called after a failed commit. The shipment fails if any of its records was applied, since that may be
+   * lost.
+   */
   mistrust(): void {
     if (this.seq > 0) this.ok = false;
   }

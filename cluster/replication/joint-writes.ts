@@ -2,12 +2,15 @@ import type { Failure } from '../rpc/index.js';
 import type { Carrier, Operation } from './operation.js';
 
 interface JointWrite {
-  /** That have yet to confirm their part. */
+  /** The shipments that have yet to confirm their share of the operation's writes. */
   readonly groups: Set<Carrier>;
   failure: Failure | null;
 }
 
-/** Operations whose keys have different replicas: each is in several groups, and ends with the last of them. */
+/**
+ * Tracks operations whose keys have different replicas. Such an operation is in several shipments, and ends
+ * when the last of them has an outcome.
+ */
 export class JointWrites {
   private readonly open = new Map<Operation, JointWrite>();
 
@@ -15,7 +18,11 @@ export class JointWrites {
     return this.open.size > 0 && this.open.has(operation);
   }
 
-  /** The operation, which has a group, is to be in this one too. False: it is, or comes to be when it has run. */
+  /**
+   * Notes that the operation, which already has a shipment, also belongs to this one. Returns true if the
+   * caller must add the operation to it, and false if that is done already or will be done after the
+   * operation has run.
+   */
   join(operation: Operation, group: Carrier): boolean {
     let joint = this.open.get(operation);
     if (joint === undefined) {
@@ -28,12 +35,15 @@ export class JointWrites {
     return true;
   }
 
-  /** The group has handed its part on. */
+  /** Removes a shipment that has passed the operation's writes on to other shipments. */
   leave(operation: Operation, group: Carrier): void {
     this.open.get(operation)!.groups.delete(group);
   }
 
-  /** The group's word on an operation. */
+  /**
+   * Reports one shipment's outcome for the operation. The operation ends once all its shipments have
+   * reported.
+   */
   end(operation: Operation, group: Carrier, failure: Failure | null): void {
     const joint = this.open.size > 0 ? this.open.get(operation) : undefined;
     if (joint === undefined) return operation.end(failure);

@@ -7,64 +7,103 @@ import type { KeyRead, ReadOwner } from './reads/key-read.js';
 import type { RequestKeys, StoredKey } from './request-keys.js';
 import type { Place, WriteOrder } from './write-order.js';
 
-/** How a request has come to this node's coordinator. Of one that comes straight from a client nothing need be said. */
+/**
+ * Describes how a request reached this node's coordinator. A request that comes straight from a client needs
+ * none of these fields.
+ */
 export interface Route {
-  /** By `Clock.elapsed`. The request must not start once `Progress.cutoff` has reached it. None or 0: not set yet. */
+  /**
+   * The request must not start once `Progress.cutoff` has reached this time (by `Clock.elapsed`). Undefined
+   * or 0 means that no deadline is set yet.
+   */
   deadline?: number;
-  /** The long command that it is a piece of: a `Hold`. */
+  /** If the request is a piece of a long command, that command's `Hold`. */
   hold?: object | undefined;
-  /** The call of another node that it is. */
+  /** If another node forwarded the request, that node's call. */
   incoming?: IncomingCall | undefined;
-  /** Takes it to where its slot is led by now, when nothing has been done of it here, or its journal can tell. */
+  /**
+   * Sends the request on to its slot's current leader. It is called only if nothing was applied here, or if
+   * the reply log can detect a repeat.
+   */
   moved?: ((bounce?: Bounce) => void) | undefined;
   step?: Step | undefined;
 }
 
 /**
- * What a coordinator is asked for. It goes down with its keys; `run` is called with their records at hand, once and synchronously; and the answer
- * comes up with `finish`, when the outcome is certain (for a write: enough replicas have it). What the coordinator finds and waits for meanwhile
- * is in an `Operation` of its own, which it hands to `run`.
+ * A request to the coordinator. The coordinator fetches the records of `keys`, and calls `run` once,
+ * synchronously. It calls `finish` when the outcome is certain, which for a write means that enough replicas
+ * have logged it. The coordinator keeps its own state for the request in an `Operation`, which it passes to
+ * `run`.
  */
 export interface Request extends Route {
   readonly keys: RequestKeys;
   readonly isWrite: boolean;
   /**
-   * Goes through the register of its slot, in which all its keys are: linearizable. It is `run` again after a try that was certainly not
-   * applied.
+   * True if the request is linearizable. All its keys are then in one group, and it goes through that group's
+   * register. `run` may be called again after an attempt that was certainly not applied.
    */
   readonly serial: boolean;
-  /** It is `serial` only to read or write its keys at one moment. Otherwise it promises no more than its level does. */
+  /**
+   * True if the request is `serial` only so that it reads or writes its keys atomically. Otherwise it
+   * promises no more than its level does.
+   */
   readonly isJoint?: boolean;
-  /** See `ForwardedRequest`. A transaction of reads counts as `isWrite`, and has `reads` here. */
+  /**
+   * Whether the request may safely run twice (see `ForwardedRequest`). A read-only transaction has `reads`
+   * here, although its `isWrite` is true.
+   */
   readonly repeatable?: 'yes' | 'reads' | 'no';
-  /** A write whose effect does not depend on what its keys hold: see `overwrite.ts`. */
+  /** True for a write whose effect does not depend on the old values of its keys (see `overwrite.ts`). */
   readonly overwrites?: boolean;
-  /** A write of the sweeper, which never waits for a sweep: see `large/sweep-waits.ts`. */
+  /**
+   * True for a write by the sweeper of expired hash fields, which must not wait for a sweep (see
+   * `large/sweep-waits.ts`).
+   */
   readonly isSweep?: boolean;
-  /** It may be run on made-up records, to find out which keys it and those behind it reach. */
+  /**
+   * True if the request may be run on placeholder records, to discover which keys it and the requests behind
+   * it will need.
+   */
   readonly mayRunDry?: boolean;
-  /** Elements of its one key that it is likely to touch: see `large/cold-pages.ts`. */
+  /**
+   * The collection elements that a single-key request is likely to touch. Their pages are prefetched
+   * (`large/cold-pages.ts`).
+   */
   readonly elementNames?: readonly string[] | undefined;
-  /** Of a plain write of one key: its sender's, who may send more before this one has run. */
+  /**
+   * For a plain write of one key, the queue that keeps it in order with the other writes of the same sender.
+   */
   readonly order?: WriteOrder | undefined;
   readonly readLevel: Level;
   readonly writeLevel: Level;
-  /** Unix ms: the moment every expiry in it is judged by. It is set anew when the request has waited for a long command. */
+  /**
+   * The time that all expiry checks of the request use, in Unix ms. It is updated if the request has had to
+   * wait, for example for a long command.
+   */
   now: number;
 
-  /** Does the command's work on the records. Never throws for what a client sent. */
+  /** Executes the command on the fetched records. Bad client input never makes it throw. */
   run(operation: Operation): void;
-  /** What a write that has run answers if all goes well; null: that is not known before `finish`. */
+  /**
+   * After a write has run, returns the reply that it will get on success. Returns null if that is not known
+   * before `finish`.
+   */
   answer?(): string | null;
-  /** Of a step that has run: what its sender is told if all goes well. Null: it has yet to be done in another way, before the steps behind it. */
+  /**
+   * After a step has run, returns the reply that its sender will get on success. Returns null if the step
+   * still has to be carried out in another way, before the steps behind it.
+   */
   wholeAnswer?(): string | null;
-  /** A failure is the outcome, whatever `run` replied. */
+  /** Ends the request. A failure overrides any reply that `run` has produced. */
   finish(failure: Failure | null): void;
-  /** In the place of `run` and `finish`, for a read of one key with nothing to wait for. It saves the operation. */
+  /**
+   * Called instead of `run` and `finish` for a single-key read that need not wait. This saves allocating an
+   * `Operation`.
+   */
   readAtOnce?(record: KeyRecord | null): void;
 }
 
-/** `next` asks once more for what `before` has asked for: for the same client, and in what is left of its time. */
+/** Prepares `next` as a follow-up of `before`: it serves the same client and inherits the deadline. */
 export function askAgain(next: Route, before: Route, operation: Operation | null): void {
   next.hold = before.hold;
   next.moved = before.moved;
@@ -72,13 +111,13 @@ export function askAgain(next: Route, before: Route, operation: Operation | null
   next.deadline = operation?.deadline ?? before.deadline ?? 0;
 }
 
-/** One key of an operation, with what the coordinator has found of it. */
+/** One key of an operation, with the record that the coordinator has fetched for it. */
 export class KeyPlace implements StoredKey {
-  /** This replica's entry, pinned: for writes, and for reads this node answers alone. */
+  /** The pinned local entry. It is set for writes, and for reads that this node answers alone. */
   entry: RecordEntry | undefined = undefined;
-  /** What a quorum read found, where there is no entry. */
+  /** The record that a quorum read returned. It is used when `entry` is undefined. */
   found: KeyRecord | null = null;
-  /** The group commit that carries this replica's part of it. */
+  /** The local group commit that must be logged before `found` may be shown to the client. */
   foundSeq = 0;
 
   constructor(
@@ -91,7 +130,10 @@ export class KeyPlace implements StoredKey {
     return this.entry === undefined ? this.found : (this.entry.record ?? null);
   }
 
-  /** The group commit that carries what of the record came from this replica; 0 when nothing did. */
+  /**
+   * The local group commit that must be logged before the record may be shown to the client, or 0 if there is
+   * none.
+   */
   get dirtySeq(): number {
     return this.entry === undefined ? this.foundSeq : this.entry.dirtySeq;
   }
@@ -102,7 +144,7 @@ function placeOf({ db, slot, key }: StoredKey): KeyPlace {
 }
 
 function placesOf(keys: RequestKeys): KeyPlace[] {
-  // A list that is pushed to takes room for 17.
+  // Use an array literal for one key: V8 reserves 17 elements for an array on its first `push`.
   if (keys.count === 1) return [placeOf(keys.at(0))];
   const places: KeyPlace[] = [];
   for (let i = 0; i < keys.count; i++) places.push(placeOf(keys.at(i)));
@@ -110,21 +152,27 @@ function placesOf(keys: RequestKeys): KeyPlace[] {
 }
 
 /**
- * Called by an operation that runs, and turns out to need one more key: in a cluster one of its slot. False: the key's record is not at hand, or may not
- * be changed now.
+ * Adds a key that a running operation turns out to need. In a cluster the key must be in the operation's
+ * slot. Returns false if the key's record is not loaded, or may not be changed at the moment.
  */
 export type ReachKey = (operation: Operation, db: number, slot: number, key: string) => boolean;
 
-/** Ends a run in its middle, without a trace: something is not at hand. It runs again when `obtain` is done: by default it lacks only keys. */
+/**
+ * Thrown to abort a run without any effect, because it needs data that is not loaded. The operation runs
+ * again once `obtain` calls `done`. The default `obtain` suits a run that lacks only keys.
+ */
 export class NotAtHand {
   constructor(readonly obtain: (done: () => void) => void = (done) => done()) {}
 }
 
-/** The overlay of a tentative run: its new records, by the places of their keys. A draft of null hides its key. */
+/**
+ * The uncommitted records of a tentative run, by the index of their key. A null draft makes its key look
+ * absent.
+ */
 export class Drafts {
-  /** How often a draft was set. */
+  /** The number of calls of `set` so far. */
   writes = 0;
-  /** Most runs write one key or none, and need no map. */
+  /** The first draft is stored in fields, because most runs write at most one key and so need no map. */
   private firstPlace = -1;
   private first: KeyRecord | null = null;
   private others: Map<number, KeyRecord | null> | undefined;
@@ -142,21 +190,27 @@ export class Drafts {
     }
   }
 
-  /** In the order of the keys' first writes. `self` is the visitor's `this`, which saves a closure. */
+  /**
+   * Visits the drafts in the order in which their keys were first written. `self` is the visitor's `this`,
+   * which saves a closure.
+   */
   forEach(visit: (record: KeyRecord | null, place: number) => void, self?: object): void {
     if (this.writes > 0) visit.call(self, this.first, this.firstPlace);
     this.others?.forEach(visit, self);
   }
 }
 
-/** Takes writes to their replicas, and ends the operations that have made them: a `WriteGroup`. */
+/**
+ * The interface of a `WriteGroup` that operations see. It sends their writes to the replicas, and ends them
+ * once the outcome is known.
+ */
 export interface Carrier {
-  /** The state of the ring that it goes by. */
+  /** The ring epoch by which its replicas were chosen. */
   readonly epoch: number;
   add(operation: Operation): void;
 }
 
-/** Who sees operations through. */
+/** The coordinator's methods that an operation calls. */
 interface Owner {
   readonly reach: ReachKey;
   fetched(operation: Operation): void;
@@ -164,39 +218,50 @@ interface Owner {
   replace(operation: Operation, index: number, next: KeyRecord): void;
 }
 
-/** A request on its way through the coordinator, whose state of it this is. */
+/** The coordinator's state for one request that is under way. */
 export class Operation implements LoadWaiter, ReadOwner {
-  /** One for each of the request's keys. */
+  /** The request's keys with their records, in the request's order. */
   readonly places: KeyPlace[];
   readonly isWrite: boolean;
-  /** By `Clock.elapsed`; 0: it has not had to wait yet. */
+  /** When the operation times out, by `Clock.elapsed`. It is 0 until the operation first has to wait. */
   deadline: number;
-  /** Fetches still to come, and what went wrong with one of them. */
+  /**
+   * The number of fetches that the operation still waits for. `failure` is the error of the first one that
+   * failed.
+   */
   pending = 1;
   failure: string | null = null;
-  /** Replicas that must have the write. */
+  /** The number of replicas that must confirm the write. */
   needed = 0;
   wrote = false;
-  /** New records of its keys, by their places, that it has yet to write; null: it writes at once. */
+  /** The buffered writes of a tentative run, or null if writes take effect at once. */
   private drafts: Drafts | null = null;
-  /** It has run, and what it saw is being confirmed. */
+  /** True while a write that changed nothing waits until enough replicas have the records that it read. */
   isConfirming = false;
-  /** Its register lets it wait in its place for what a run lacks, */
+  /** True if the operation may keep its position in the register's queue while missing data is loaded. */
   mayWait = false;
-  /** which this gets. The keys that it lacks it has added. */
+  /**
+   * Loads the data that the last run lacked. That run has already added any missing keys to the operation.
+   */
   obtain: NotAtHand['obtain'] | null = null;
-  /** It runs behind steps of its slot whose writes are not chosen yet: a look at the keyspace would miss them. */
+  /**
+   * True if earlier steps of the same slot have writes that are not chosen yet. A scan of the keyspace would
+   * miss those.
+   */
   isAhead = false;
-  /** What carries its writes to their replicas. */
+  /** The shipment that takes the operation's writes to the replicas, or null if it has written nothing. */
   group: Carrier | null = null;
-  /** The request's, until it runs; and its place there, if it has had to wait. */
+  /**
+   * The request's write order, until the operation runs. `place` is its position there, if it has had to
+   * wait.
+   */
   order: WriteOrder | undefined;
   place: Place | null = null;
 
   constructor(
     readonly request: Request,
     private readonly owner: Owner,
-    /** The group commits that were over when it began. */
+    /** The store's `committedSeq` when the operation began. */
     readonly begunSeq = 0,
   ) {
     this.places = placesOf(request.keys);
@@ -209,7 +274,10 @@ export class Operation implements LoadWaiter, ReadOwner {
     return this.places.length;
   }
 
-  /** Of some key the record is damaged, is being read again, or could not be written. Hardly ever. */
+  /**
+   * Whether the record of any key is damaged, is being reloaded, or could not be written to the disk. This is
+   * rare.
+   */
   get hasDiskTrouble(): boolean {
     for (const { entry } of this.places)
       if (
@@ -220,7 +288,7 @@ export class Operation implements LoadWaiter, ReadOwner {
     return false;
   }
 
-  /** One more key, for its request too. */
+  /** Adds a key to the operation and to its request. */
   addKey(db: number, slot: number, key: string): KeyPlace {
     const place = new KeyPlace(db, slot, key);
     this.request.keys.add(db, slot, key);
@@ -233,7 +301,10 @@ export class Operation implements LoadWaiter, ReadOwner {
     return draft === undefined ? this.places[index].record : draft;
   }
 
-  /** Of a key with one replica: nobody else has what is damaged. */
+  /**
+   * Called when a key with a single replica has been loaded. If its record is damaged, no other node has it,
+   * so it is lost.
+   */
   loaded(entry: RecordEntry): void {
     this.failure ??= entry.corrupt ? LOST_TEXT : entry.loadFailure;
     this.owner.fetched(this);
@@ -248,8 +319,8 @@ export class Operation implements LoadWaiter, ReadOwner {
   }
 
   /**
-   * Runs what finds out only meanwhile which records it needs, as a script does. What it writes is a draft until it has come to its end, so that
-   * nothing is left of a run that was lacking something, or that throws.
+   * Runs work that discovers its keys as it goes, such as a script. Its writes are buffered as drafts until
+   * it ends, so a run that lacks data or throws has no effect.
    */
   runAsDraft<Result>(work: () => Result): Result | NotAtHand {
     this.drafts = new Drafts();
@@ -264,30 +335,36 @@ export class Operation implements LoadWaiter, ReadOwner {
     }
   }
 
-  /** Whether what it writes is a draft. */
+  /** Whether the operation's writes are currently buffered as drafts. */
   get isDraft(): boolean {
     return this.drafts !== null;
   }
 
-  /** How often the run has written a draft. */
+  /** The number of writes that the current tentative run has made. */
   get draftWrites(): number {
     return this.drafts?.writes ?? 0;
   }
 
-  /** The drafts so far. They will not be written. */
+  /** Removes and returns the drafts so far, so that they are not written. */
   takeDrafts(): Drafts {
     const { drafts } = this;
     this.drafts = new Drafts();
     return drafts!;
   }
 
-  /** Whether the record is kept as a draft. A draft of null hides the key, and has to be taken before the run ends. */
+  /**
+   * Buffers the record during a tentative run, and returns false outside of one. A null draft makes the key
+   * look absent, and must be removed with `takeDrafts` before the run ends.
+   */
   draft(index: number, next: KeyRecord | null): boolean {
     this.drafts?.set(index, next);
     return this.drafts !== null;
   }
 
-  /** The place of one more key, in the slot of the others. Throws `NotAtHand` where its record has to be fetched first. */
+  /**
+   * Adds a key in the same slot as the others, and returns its index. Throws `NotAtHand` if its record must
+   * be fetched first.
+   */
   reach(db: number, slot: number, key: string): number {
     if (this.count === 0 || !this.owner.reach(this, db, slot, key)) throw new NotAtHand();
     return this.count - 1;
@@ -303,7 +380,7 @@ export class Operation implements LoadWaiter, ReadOwner {
     this.owner.replace(this, index, record!);
   }
 
-  /** The coordinator's word on how it ended. */
+  /** Ends the operation and reports the outcome to its request. Null means success. */
   end(failure: Failure | null): void {
     const { step } = this.request;
     this.owner.ended(this.request);
@@ -311,18 +388,21 @@ export class Operation implements LoadWaiter, ReadOwner {
     step?.finished();
   }
 
-  /** Ends with an error line, as the store and quorum reads give it. */
+  /** Ends the operation with a complete error line, as the store and quorum reads produce them. */
   fail(line: string): void {
     this.end(Failure.parse(line));
   }
 
-  /** It is a step, and an earlier try of it was applied. */
+  /** Ends a step with its stored reply, because an earlier attempt was already applied. */
   replay(answer: string): void {
     this.owner.ended(this.request);
     this.request.step!.replay(answer);
   }
 
-  /** This node does not lead its slot any more, and has done nothing of it. `failure` is what it is told if nobody takes it elsewhere. */
+  /**
+   * Sends the request on to the new leader, because this node no longer leads its slot and has applied none
+   * of it. If the request cannot be sent on, it ends with `failure`.
+   */
   move(failure: Failure, bounce?: Bounce): void {
     const { moved } = this.request;
     if (moved === undefined) return this.end(failure);

@@ -3,14 +3,18 @@ import { UNKNOWN } from '../../storage/values/index.js';
 import type { Operation } from './operation.js';
 
 /**
- * A damaged record that nobody else has either, as on a node alone, is lost. What replaces the record whatever it was (SET, DEL) may do so;
- * what would have to know it is refused. While the one runs, it sees a key that exists and of which nothing is known.
+ * Whether the operation may replace a lost record, which is a damaged record that no other node has. Commands
+ * that ignore the old value (SET, DEL) may; all others are refused. While such a command runs, it sees a key
+ * that exists with an unknown value.
  */
 export function mayOverwrite(operation: Operation, entry: RecordEntry): boolean {
   return operation.request.overwrites === true && entry.lost;
 }
 
-/** A record that was there when its fetch ended may have been put out again since, by a group commit that failed. */
+/**
+ * Returns an error line if a failed group commit has evicted one of the operation's records since it was
+ * fetched, or else null.
+ */
 export function lostWhileWaiting(operation: Operation): string | null {
   for (let i = 0; i < operation.count; i++) {
     const { entry } = operation.places[i];
@@ -20,7 +24,10 @@ export function lostWhileWaiting(operation: Operation): string | null {
   return null;
 }
 
-/** Before the operation runs; nobody else sees it, since nothing runs in between. */
+/**
+ * Makes lost records look like keys with an unknown value, just before the operation runs. No other command
+ * sees this, because the run is synchronous.
+ */
 export function showDamaged(operation: Operation): void {
   for (let i = 0; i < operation.count; i++) {
     const entry = operation.places[i].entry!;
@@ -28,7 +35,7 @@ export function showDamaged(operation: Operation): void {
   }
 }
 
-/** After it ran. */
+/** Undoes `showDamaged` after the run, for the keys that were not overwritten. */
 export function hideDamaged(operation: Operation): void {
   for (let i = 0; i < operation.count; i++) {
     const entry = operation.places[i].entry!;

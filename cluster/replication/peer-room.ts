@@ -1,14 +1,20 @@
 import type { CoordinatorContext } from './coordinator-options.js';
 
-/** Unanswered groups of writes that one peer may have. */
+/** The most unacknowledged shipments that one peer may have. */
 const MAX_OPEN_GROUPS = 2048;
-/** A peer whose disk was behind is tried again after this time, even if it has not said that it has caught up, ms. */
+/**
+ * A peer whose disk was behind is tried again after this many ms, even if it has not reported that it has
+ * caught up.
+ */
 const TRY_AGAIN_MS = 1000;
 
-/** Knows which peers can take more writes: their queue, their unanswered groups and their disk must all have room. */
+/**
+ * Tracks which peers can take more writes. A peer has room if its send queue is not full, it has few enough
+ * unacknowledged shipments, and its disk is not behind.
+ */
 export class PeerRoom {
   private readonly open: number[] = [];
-  /** By `Clock.elapsed`. */
+  /** For each peer whose disk is behind, when to try it again (by `Clock.elapsed`). */
   private readonly behindUntil = new Map<number, number>();
 
   constructor(private readonly context: Pick<CoordinatorContext, 'transport' | 'clock'>) {}

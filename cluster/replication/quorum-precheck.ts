@@ -11,9 +11,9 @@ const SET_BACK =
   "NOQUORUM this node's clock was set back, and has not been checked against other nodes yet; the write was not applied";
 const NOBODY_CROWDED: readonly number[] = [];
 
-/** Whether writes can reach the replicas they need: said before anything is done of them. */
+/** Checks, before a write runs, whether it can reach as many replicas as it needs. */
 export class QuorumPrecheck {
-  /** Peers that are up and take nothing more, as far as it was known at the last look. */
+  /** The live peers that had no room for more writes at the last check. */
   private crowded = NOBODY_CROWDED;
 
   constructor(
@@ -22,7 +22,7 @@ export class QuorumPrecheck {
     private readonly hints: Hints,
   ) {}
 
-  /** Notes which peers have no room. True: one that had none has room again, or is gone. */
+  /** Updates the list of peers that have no room. Returns true if one of them has room again or is down. */
   look(): boolean {
     const { peers, alive } = this.topology();
     const before = this.crowded;
@@ -42,7 +42,9 @@ export class QuorumPrecheck {
     return false;
   }
 
-  /** Why the operation's writes cannot reach as many replicas as they need: a whole error line, or null. */
+  /**
+   * Returns an error line if the operation's writes cannot reach as many replicas as they need, or else null.
+   */
   refusal(operation: Operation): string | null {
     const topology = this.topology();
     if (!operation.isWrite || topology.n === 1) return null;
@@ -56,7 +58,7 @@ export class QuorumPrecheck {
     return null;
   }
 
-  /** How many of the set take nothing more just now, though they are up. */
+  /** Counts the live members of the replica set that have no room for more writes. */
   private crowdedOf({ peers, fallbacks }: ReplicaSet): number {
     const takesPart = (member: number): boolean =>
       peers.includes(member) || fallbacks.some((fallback) => fallback.member === member);
@@ -71,8 +73,9 @@ export function othersSuffice({ places, count, needed }: Operation, topology: To
 }
 
 /**
- * Why no version may take the place of what the keys hold: a newer reading would take this node's clock, and those it talks to,
- * along with one that is too far ahead. A node alone has nobody to mislead.
+ * Returns an error line if a write would need a timestamp that is too far in the future, or else null. Such a
+ * timestamp would drag the hybrid clocks of this node and its peers ahead. A single node has no peers to
+ * mislead, and is not checked.
  */
 export function clockRefusal(
   { request, places, count, isWrite }: Operation,
@@ -85,7 +88,7 @@ export function clockRefusal(
   if (hlc.isTooFarAhead(latest, request.now) && hlc.isTooFarAhead(latest, clock.now())) return SET_BACK;
   for (let i = 0; i < count; i++) {
     const highest = highestHlc(places[i].entry?.record ?? null);
-    // Nearly all are behind our clock already, and then it does not matter how late it is.
+    // Nearly all versions are behind the hybrid clock. For those the wall clock need not be read.
     if (highest > hlc.latest && !hlc.observe(highest, clock.now())) return TOO_FAR_AHEAD;
   }
   return null;

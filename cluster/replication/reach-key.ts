@@ -5,7 +5,7 @@ import type { Holds } from './holds.js';
 import type { ReachKey } from './operation.js';
 import type { SerialOperations } from './serial-operations.js';
 
-/** How the coordinator finds one more key for an operation that runs. */
+/** Creates the coordinator's function that adds one more key to a running operation. */
 export function reachKey(
   store: RecordStore,
   topology: () => Topology,

@@ -12,31 +12,40 @@ import { MissingBases } from './large/missing-bases.js';
 import { RecentBases } from './large/recent-bases.js';
 import { ReplicaReads } from './reads/replica-reads.js';
 
-/** In the place of a member: the record is for this node itself. */
+/** Used instead of a member number when a record is for this node itself, so that no hint is stored. */
 const NO_HINT = -1;
-/** The epoch of what is taken whatever the ring is: hints. */
+/** An epoch that is never outdated. Hints use it, because they are accepted under any ring. */
 const NEVER_PAST = Number.POSITIVE_INFINITY;
-/** Groups that one peer may have open. It waits for half as many at most, so beyond this the oldest is dropped. */
+/**
+ * The most unfinished shipments per peer. A peer waits for at most half as many, so beyond this the oldest is
+ * dropped.
+ */
 const MAX_OPEN_GROUPS = 4096;
-/** Answers that an acknowledgement can count: it has a byte, of which 0 and 1 say whether the group is safe. */
+/**
+ * The most client replies that one acknowledgement can report. It has one byte, whose values 0 and 1 mean
+ * refused and confirmed.
+ */
 const MOST_TOLD = 254;
-/** Hints have numbers of their own: they are told from groups of writes by this much. */
+/** This offset is added to the ids of hints, so that they cannot collide with the ids of shipments. */
 const FIRST_HINT = 2 ** 32;
 
 /**
- * The replica's side: takes records from coordinators, merges them into its own and acknowledges a group once all of it is in
- * the log.
+ * Receives records from coordinators, merges them into the local ones, and acknowledges each shipment once
+ * all of it is logged.
  *
- * Promise: an acknowledgement means that every record of the group, or something that has seen it, survives this process.
+ * Promise: an acknowledgement means that every record of the shipment, or a version that supersedes it,
+ * survives a crash of this process.
  */
 export class Replica {
   readonly counters = { applied: 0, readsServed: 0, driftRefused: 0 };
-  /** Records of coordinators' writes, without hints and repairs. */
+  /** The number of records received in shipments. Hints and repairs are not counted. */
   written = 0;
   readonly reads: ReplicaReads;
   readonly bases: MissingBases;
   readonly recent: RecentBases;
-  /** A call of a client of ours has its answer. */
+  /**
+   * Delivers the reply to a command that this node forwarded to `peer`, once this node has logged its write.
+   */
   answered: (peer: number, call: number, answer: string) => void = () => {};
   private readonly incoming = new Map<number, Map<number, IncomingGroup>>();
   private acksDue: { peer: number; groupId: number; group: IncomingGroup }[] = [];
@@ -47,7 +56,7 @@ export class Replica {
     private readonly context: NodeContext,
     private readonly hlc: HybridClock,
     private readonly hints: Hints,
-    /** Bytes of writes that may wait for this node's disk; see `maxPendingWriteBytes` in `settings.ts`. */
+    /** Returns how many bytes of writes may wait for the local disk (`max-pending-write-bytes`). */
     maxPendingBytes: () => number,
   ) {
     const { store, transport, topology, clock } = context;
@@ -61,7 +70,7 @@ export class Replica {
     this.reads = new ReplicaReads(store, transport, topology, this.counters, clock);
   }
 
-  /** False: the message is garbled or out of bounds. */
+  /** Handles one record of a shipment. Returns false if the message is malformed or names an invalid slot. */
   onWrite(peer: number, body: FrameReader): boolean {
     const groupId = body.u32();
     const epoch = body.u32();
@@ -70,19 +79,25 @@ export class Replica {
     return this.takeRecord(body, peer, groupId, group, null);
   }
 
-  /** A record for a replica that is down: we stand in for the member of that name. */
+  /**
+   * Handles a record that this node stores as the fallback for a replica that is down. The message names that
+   * replica.
+   */
   onWriteHinted(peer: number, body: FrameReader): boolean {
     const groupId = body.u32();
     const epoch = body.u32();
     const replica = this.context.topology().numberOf(body.latin1());
     const group = this.groupOf(peer, groupId, epoch);
     if (!body.ok) return false;
-    // Who is not known here has joined only now.
+    // The replica's name is unknown here if that node has only just joined.
     if (this.context.topology().isPast(epoch) || replica === undefined) return group.refuse();
     return this.takeRecord(body, peer, groupId, group, replica);
   }
 
-  /** What we missed while we were away, from a node that kept a hint; it keeps it until it hears that the record is safe here. */
+  /**
+   * Handles a hint: a record that this node missed while it was away. The sender keeps the hint until this
+   * node has logged the record.
+   */
   onHint(peer: number, body: FrameReader): boolean {
     const id = FIRST_HINT + body.u32();
     const group = this.groupOf(peer, id);
@@ -92,7 +107,7 @@ export class Replica {
     return true;
   }
 
-  /** What has changed in a large collection. */
+  /** Handles a change of a large collection, sent as a record of a shipment. */
   onWriteChange(peer: number, body: FrameReader): boolean {
     const groupId = body.u32();
     const epoch = body.u32();
@@ -109,7 +124,10 @@ export class Replica {
     return true;
   }
 
-  /** What we missed of a large collection: only which versions there are. It is asked for in parts, if we have not got it yet. */
+  /**
+   * Handles a hint for a large collection, which only names its versions. If this node lacks them, it copies
+   * the elements from the sender.
+   */
   onHintOffer(peer: number, body: FrameReader): boolean {
     const id = FIRST_HINT + body.u32();
     const db = body.u8();
@@ -144,7 +162,10 @@ export class Replica {
     else this.store.loadWhole(entry, { loaded });
   }
 
-  /** The record is whole only now that it was asked for, or never. */
+  /**
+   * Applies a change to the loaded entry. If its base is missing, fetches the sender's record and tries once
+   * more, with `isLast` set.
+   */
   private takeChange(
     peer: number,
     groupId: number,
@@ -186,7 +207,10 @@ export class Replica {
     return true;
   }
 
-  /** How a call of our client ends if we can confirm the group, whose coordinator needs nobody else. */
+  /**
+   * Handles the reply to a command that this node forwarded. The coordinator needs only this node's
+   * confirmation, so the client gets the reply once the shipment is logged here.
+   */
   onWriteAnswer(peer: number, body: FrameReader): boolean {
     const groupId = body.u32();
     const answer = { call: body.u32(), text: body.latin1() };
@@ -194,14 +218,15 @@ export class Replica {
     const group =
       this.incoming.get(peer)?.get(groupId) ??
       this.acksDue.find((due) => due.groupId === groupId && due.peer === peer)?.group;
-    // Confirmed already: the coordinator answers when it hears of it.
+    // The shipment is already acknowledged. The coordinator will send the reply when the acknowledgement
+    // arrives.
     if (group === undefined) return true;
     group.answers ??= [];
     group.answers.push(answer);
     return true;
   }
 
-  /** The group is not taken: this node has yet to learn which slots are its own. */
+  /** Refuses a shipment, because this node does not know yet which slots it holds. */
   declineGroup(peer: number, body: FrameReader): boolean {
     const groupId = body.u32();
     body.u32();
@@ -210,12 +235,15 @@ export class Replica {
     return true;
   }
 
-  /** A newer record for us, from a read that saw we lacked it. */
+  /** Handles a read repair: a record that a read on another node found to be missing here. */
   onRepair(body: FrameReader): boolean {
     return this.takeRecord(body, -1, 0, undefined, null);
   }
 
-  /** Gives up on groups begun at `limitMs` or before: their end was lost, and whoever sent them has stopped waiting. */
+  /**
+   * Drops the unfinished shipments that began at or before `limitMs`. Their last message was lost, and their
+   * sender has stopped waiting.
+   */
   expire(limitMs: number): void {
     this.backlog.tick();
     this.bases.expire(limitMs);
@@ -229,14 +257,14 @@ export class Replica {
     }
   }
 
-  /** Groups on their way in, for INFO. */
+  /** The number of incoming shipments that are not acknowledged yet. */
   get openGroups(): number {
     let count = this.acksDue.length;
     for (const open of this.incoming.values()) count += open.size;
     return count;
   }
 
-  /** What the peer had begun is void: its coordinator counts us as not having answered. */
+  /** Drops the unfinished work of a peer that is down. That peer counts this node as not having answered. */
   peerDown(peer: number): void {
     this.incoming.delete(peer);
     this.bases.peerDown(peer);
@@ -255,13 +283,19 @@ export class Replica {
     }
   }
 
-  /** Any group of which something was applied may have lost it, also one whose end, or whose last record, is still to come. */
+  /**
+   * Called after a failed commit. Fails every shipment with an applied record, including incomplete ones,
+   * since that record may be lost.
+   */
   private doubt(): void {
     for (const open of this.incoming.values()) for (const group of open.values()) group.mistrust();
     for (const { group } of this.acksDue) group.mistrust();
   }
 
-  /** A disk that is behind takes no new group: it is sent again, or hints bring it. A begun group is taken whole. */
+  /**
+   * Whether to refuse a record because the local disk is behind. The first record decides for its whole
+   * shipment. A refused shipment is sent again later, or arrives as hints.
+   */
   private turnsAway(group: IncomingGroup | undefined): boolean {
     if (group === undefined) return this.backlog.isFull;
     if (group.received === 1) group.isTurnedAway = this.backlog.isFull;
@@ -288,7 +322,8 @@ export class Replica {
       return true;
     }
     const topology = this.context.topology();
-    // A late repair for somebody who no longer stands in, or a hint for a replica of before: nobody would ever take it from here.
+    // Refuse repairs and hints for a slot of which this node is no longer a replica. Nothing would ever move
+    // the record on from here.
     if (topology.isReplica[slot] === 0 && (group === undefined || group.isHint)) {
       if (group !== undefined) group.ok = false;
       return true;
@@ -305,13 +340,14 @@ export class Replica {
     const waiter: LoadWaiter = {
       loaded: () => {
         this.backlog.loadingBytes -= length;
-        // One that could not be read may hold more.
+        // Do not overwrite a local record that could not be read: it may hold newer versions.
         const isRead = entry.record !== undefined;
         const isDamaged = !isRead && entry.corrupt;
         if (isRead) this.takeIn(entry, record, group, replica);
         else this.store.unpin(entry);
         if (group === undefined) return;
-        // While it was read the ring may have gone on: who makes sure of the slot has not seen what comes only now.
+        // The ring may have advanced during the load. The slot's new owners may then have done their final
+        // check without this record, so do not confirm it.
         if (!isRead || this.context.topology().isPast(group.epoch)) group.ok = false;
         if (isDamaged) group.isDamaged = true;
         group.loading--;
@@ -322,7 +358,10 @@ export class Replica {
     return true;
   }
 
-  /** In one turn, so that record and hint are in the log together or not at all. */
+  /**
+   * Applies the record and stores its hint, if it needs one. Both happen in one turn, so they are logged
+   * together or not at all.
+   */
   private takeIn(
     entry: RecordEntry,
     incoming: KeyRecord,
@@ -343,12 +382,16 @@ export class Replica {
   ): void {
     if (applyRecord(this.store, entry, incoming, encoded)) this.counters.applied++;
     if (group?.isHint === false) this.written++;
-    // Unchanged is not yet durable: the version may have come moments ago and still be on its way to the log.
+    // Wait for the log even if nothing changed: the same version may have arrived a moment ago and not be
+    // logged yet.
     if (group !== undefined && entry.dirtySeq > group.seq) group.seq = entry.dirtySeq;
     this.store.unpin(entry);
   }
 
-  /** The hint is in the log before the group is acknowledged. */
+  /**
+   * Stores a hint, and makes the acknowledgement wait until it is logged. If hints are refused, fails the
+   * shipment and returns false.
+   */
   private keepHint(replica: number, entry: RecordEntry, group: IncomingGroup): boolean {
     const kept = this.hints.keep(replica, entry);
     if (kept) group.seq = Math.max(group.seq, this.store.currentSeq);
@@ -369,7 +412,7 @@ export class Replica {
   private settle(peer: number, groupId: number, group: IncomingGroup): void {
     if (group.expected < 0 || group.loading > 0) return;
     const open = this.incoming.get(peer);
-    // The connection the group came over may have ended meanwhile.
+    // The connection over which the shipment came may have closed meanwhile.
     if (open?.get(groupId) !== group) return;
     open.delete(groupId);
     if (group.isTurnedAway && !group.isHint && this.backlog.defer(peer, groupId)) return;
@@ -379,7 +422,10 @@ export class Replica {
     this.store.hurry();
   }
 
-  /** Tells the coordinator, and of the calls whose answers came with the group, as many as the acknowledgement has room for. */
+  /**
+   * Acknowledges the shipment. First delivers the client replies that came with it, as many as the
+   * acknowledgement can report.
+   */
   private confirm(peer: number, groupId: number, group: IncomingGroup): void {
     const answers = group.ok ? (group.answers ?? []).slice(0, MOST_TOLD) : [];
     for (const { call, text } of answers) this.answered(peer, call, text);

@@ -1,33 +1,33 @@
-/** A key, in the database in which it is stored. */
+/** A key with its slot and the number of the database that stores it. */
 export interface StoredKey {
   readonly db: number;
   readonly slot: number;
   readonly key: string;
 }
 
-/** More keys than this are found through a Map instead of by looking at each. */
+/** Up to this many keys are searched linearly. More are indexed in a Map. */
 const FEW_KEYS = 24;
-/** Kept for the next command when a request is used again: most commands have few keys. */
+/** How many key objects are kept for reuse by the next command. Most commands have few keys. */
 const KEPT_KEYS = 8;
 
 /** The keys that a request may touch, in their order. */
 export class RequestKeys {
   count = 0;
-  /** What stands behind the first `count` is left from a command before. */
+  /** Only the first `count` items are valid. The rest are left from an earlier command, for reuse. */
   private list: { db: number; slot: number; key: string }[] = [];
-  /** Of more than a few keys: their places, by database. */
+  /** Maps database and key to the key's index. It is null while there are only a few keys. */
   private placeOfKey: Map<string, number>[] | null = null;
 
   at(index: number): StoredKey {
     return this.list[index];
   }
 
-  /** Of the first key. */
+  /** The slot of the first key. */
   get slot(): number {
     return this.list[0].slot;
   }
 
-  /** Whether all lie in one slot; true for one key. */
+  /** Whether all keys are in the same slot. */
   get inOneSlot(): boolean {
     for (let i = 1; i < this.count; i++) if (this.list[i].slot !== this.list[0].slot) return false;
     return true;
@@ -35,7 +35,7 @@ export class RequestKeys {
 
   add(db: number, slot: number, key: string): void {
     const index = this.count++;
-    // A list that is pushed to takes room for 17.
+    // Use an array literal for the first key: V8 reserves 17 elements for an array on its first `push`.
     if (this.list.length === 0) this.list = [{ db, slot, key }];
     else if (index === this.list.length) this.list.push({ db, slot, key });
     else {
@@ -51,21 +51,21 @@ export class RequestKeys {
     }
   }
 
-  /** The key's place; -1: it is none of them. */
+  /** Returns the key's index, or -1 if the request does not have this key. */
   indexOf(db: number, key: string): number {
     if (this.placeOfKey !== null) return this.placeOfKey[db]?.get(key) ?? -1;
     for (let i = 0; i < this.count; i++) if (this.list[i].key === key && this.list[i].db === db) return i;
     return -1;
   }
 
-  /** Ready for the next command. */
+  /** Empties the list, so that it can be reused for the next command. */
   clear(): void {
     if (this.list.length > KEPT_KEYS) this.list.length = KEPT_KEYS;
     this.count = 0;
     this.placeOfKey = null;
   }
 
-  /** The same, and no key stays in memory until then. */
+  /** Like `clear`, but also drops the references to the key strings, so that their memory can be freed. */
   letGo(): void {
     this.clear();
     for (const kept of this.list) kept.key = '';

@@ -2,12 +2,12 @@ import type { Clock } from '../environment.js';
 import type { Operation } from './operation.js';
 
 const NO_ROOM = 'NOQUORUM the needed replicas have stopped taking writes; the write was not applied';
-/** Writes that go on in one turn of the event loop. */
+/** The most waiting writes that are resumed in one turn of the event loop. */
 const AT_ONCE = 256;
 
 /**
- * Writes that have not run yet, because a disk or a peer that they need has no room. The admission on their clients'
- * nodes bounds how many there are.
+ * Writes that have not run yet, because a disk or a peer that they need has no room. Admission control on
+ * their clients' nodes bounds their number.
  */
 export class RoomWaiters {
   private readonly waiting = new Set<Operation>();
@@ -19,7 +19,7 @@ export class RoomWaiters {
     private readonly goOn: (operation: Operation) => void,
   ) {}
 
-  /** True: the write waits, and `goOn` follows. */
+  /** Returns true if the write must wait for room. It is then resumed later through `goOn`. */
   delays(operation: Operation): boolean {
     if (!this.lacksRoom(operation)) return false;
     operation.pending = 1;
@@ -27,7 +27,7 @@ export class RoomWaiters {
     return true;
   }
 
-  /** There may be room again. */
+  /** Schedules a check of the waiting writes, because there may be room again. */
   wake(): void {
     if (this.waiting.size === 0 || this.isPlanned) return;
     this.isPlanned = true;

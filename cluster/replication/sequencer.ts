@@ -4,32 +4,41 @@ import type { Operation } from './operation.js';
 
 const TOO_LATE = 'NOQUORUM earlier writes to its slot took too long; the write was not applied';
 
-/** Has a coordinator's operations keep their `WriteOrder`. A write that runs as soon as it is begun, as most do, never gets a place there. */
+/**
+ * Makes a coordinator's writes run in their `WriteOrder`. Most writes run as soon as they begin, and never
+ * enter that queue.
+ */
 export class Sequencer {
   constructor(
     private readonly clock: Clock,
     private readonly progress: Progress,
-    /** One of the things that an operation waited for is there. */
+    /** Tells the coordinator that one of the things that the operation waits for is ready. */
     private readonly fetched: (operation: Operation) => void,
   ) {}
 
-  /** Before anything is fetched. */
+  /**
+   * Called before the operation's records are fetched. Queues it if its sender has earlier writes to the slot
+   * waiting.
+   */
   begins(operation: Operation): void {
     if (operation.order?.has(operation.places[0].slot)) this.waits(operation);
   }
 
-  /** After it was begun. */
+  /** Queues an operation that could not run at once, so that later writes to its slot wait for it. */
   waits(operation: Operation): void {
     if (operation.order !== undefined) operation.place ??= operation.order.enter(operation.places[0].slot);
   }
 
-  /** Just before it runs. True: an earlier write has yet to, and it goes on by itself. */
+  /**
+   * Called just before the operation runs. Returns true if an earlier write must run first; the operation is
+   * then resumed later.
+   */
   holdsBack(operation: Operation): boolean {
     const { place, request } = operation;
     if (place === null || place.ahead === null) return false;
     operation.pending = 1;
     place.goOn = () => {
-      // It may have waited for a long command, and goes on as if it had come only now.
+      // Update the request's time, because the write may have waited behind a long command.
       request.now = this.clock.now();
       if (request.incoming !== undefined && operation.deadline <= this.progress.cutoff())
         operation.failure ??= TOO_LATE;
@@ -38,7 +47,7 @@ export class Sequencer {
     return true;
   }
 
-  /** It runs now, or never will. */
+  /** Removes the operation from the queue, because it is about to run or has failed. */
   ends(operation: Operation): void {
     if (operation.place !== null) operation.order!.leave(operation.place, this.clock);
     operation.order = undefined;

@@ -1,13 +1,16 @@
 import type { KeyRecord } from '../../storage/values/index.js';
 import type { Operation } from './operation.js';
 
-/** Where operations go that are linearizable: `consensus/`. */
+/** The interface through which the coordinator passes linearizable operations to `consensus/`. */
 export interface SerialOperations {
   begin(operation: Operation): void;
-  /** The name of the versions that operations make there of this key. */
+  /** Returns the writer id for the versions of this key that linearizable operations create. */
   writerOf(db: number, key: string): number;
-  /** The operation that runs there has made a new record of its `index`th key. */
+  /** Stores the new record that the running linearizable operation has made for its `index`th key. */
   write(index: number, record: KeyRecord): void;
-  /** See `ReachKey`. */
+  /**
+   * Adds a key to the running linearizable operation. Returns false if its record is not available (see
+   * `ReachKey`).
+   */
   reach(operation: Operation, db: number, slot: number, key: string): boolean;
 }

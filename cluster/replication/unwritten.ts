@@ -3,29 +3,31 @@ import { merge, type OwnWriters, stateOf } from '../versions/index.js';
 import { applyRecord } from './apply.js';
 import type { Operation } from './operation.js';
 
-/** So much is kept at most, bytes as the record cache counts them. */
+/** The most bytes of unwritten records that are kept, as the record cache counts them. */
 const MAX_KEPT_BYTES = 4 * 1024 * 1024;
 
-/** By entry: what ends the hold on the pages of its unwritten record. */
+/** For each entry, the function that releases the pages of its unwritten record. */
 const releases = new WeakMap<RecordEntry, () => void>();
 
 /**
- * What this node has made and could not write, while other replicas may have taken it. A version claims to have seen all
- * earlier ones of its writer: so the next of the same key must know these, or an acknowledged one would be covered unseen.
+ * Remembers versions that this node created but failed to write to its disk, although other replicas may have
+ * stored them. A version supersedes all earlier ones by the same writer. So the key's next write must build
+ * on these versions, or it could erase an acknowledged write without having seen it.
  *
- * A disk that stays full would make this grow: then the node goes by another name, under which it claims nothing of what it forgets.
+ * If the disk stays full, the limit is reached. The node then forgets them and takes a new writer id, whose
+ * versions do not supersede them.
  */
 export class Unwritten {
-  /** With their bytes. Some may have been recalled since. */
+  /** The entries with unwritten versions, and their sizes. Some may have been written again since. */
   private readonly kept = new Map<RecordEntry, number>();
   private bytes = 0;
 
   constructor(
     private readonly store: RecordStore,
     private readonly own: OwnWriters,
-    /** There is no other node. */
+    /** Returns true if the cluster has no other node. */
     private readonly isAlone: () => boolean,
-    /** Versions made from now on are to claim to have seen none of those made before. */
+    /** Switches to a new writer id, so that new versions do not supersede the forgotten ones. */
     private readonly lostSome: () => void,
   ) {
     store.attach({ unwritten: (entry) => this.keep(entry) });
@@ -43,7 +45,8 @@ export class Unwritten {
     releases.set(entry, release);
     this.kept.set(entry, entry.bytes);
     this.bytes += entry.bytes;
-    // Versions of others may be all that the disk has not taken.
+    // Reload the stored record. If it has all of this node's versions, only other writers' were lost, and
+    // nothing need be kept.
     store.load(entry, { loaded: () => this.compare(entry) });
     if (this.bytes > MAX_KEPT_BYTES) this.makeRoom();
   }
@@ -59,7 +62,7 @@ export class Unwritten {
       if (stateOf(entry).unwritten === null) this.kept.delete(entry);
       else this.bytes += bytes;
     }
-    // So that it is not looked through again at once.
+    // Require half of the limit to be free, so that this scan does not run again at once.
     if (this.bytes < MAX_KEPT_BYTES / 2) return;
     this.lostSome();
     for (const entry of this.kept.keys()) if (stateOf(entry).unwritten !== null) this.release(entry);
@@ -73,19 +76,25 @@ export class Unwritten {
 }
 
 /**
- * Only this process knows of it. A node with such entries does not stop cleanly: its next process would claim, under the same name, to
- * have seen what it has forgotten.
+ * Whether the entry has versions that this node failed to write. A node with such entries must not record a
+ * clean stop: after a restart it would reuse its writer id, and supersede versions that it has forgotten.
  */
 export function isUnwritten(entry: RecordEntry): boolean {
   return stateOf(entry).unwritten !== null;
 }
 
-/** Before an operation makes new versions: they take the place of those that others alone may have, knowing them. */
+/**
+ * Merges unwritten versions back into the operation's entries before it runs, so that its writes build on
+ * them.
+ */
 export function recallUnwritten(store: RecordStore, operation: Operation): void {
   for (let i = 0; i < operation.count; i++) recall(store, operation.places[i].entry!);
 }
 
-/** Puts into the entry what could not be written, if there is anything: it is written with the next group commit. False: there is nothing. */
+/**
+ * Merges the entry's unwritten versions back into it, for the next group commit. Returns false if there are
+ * none.
+ */
 export function recall(store: RecordStore, entry: RecordEntry): boolean {
   const { unwritten } = stateOf(entry);
   if (unwritten === null) return false;

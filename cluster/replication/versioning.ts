@@ -25,9 +25,12 @@ import type { CoordinatorContext, CoordinatorOptions } from './coordinator-optio
 import type { Operation } from './operation.js';
 import type { SerialOperations } from './serial-operations.js';
 
-/** Makes the new versions that running operations write: their dots, and what they take the place of. */
+/**
+ * Creates the versions that running operations write. It assigns their dots, and decides which versions they
+ * replace.
+ */
 export abstract class Versioning {
-  /** Runs what is linearizable. */
+  /** Runs linearizable operations. It is set while the node is assembled. */
   registers: SerialOperations | null = null;
   readonly store: RecordStore;
   protected readonly topology: () => Topology;
@@ -51,8 +54,9 @@ export abstract class Versioning {
   abstract replace(operation: Operation, index: number, next: KeyRecord): void;
 
   /**
-   * Called by an operation that runs: a new version of its `index`th key takes the place of what it read, or, with a context that
-   * `admitContext` has let in, of what that covers.
+   * Writes a new version of the running operation's `index`th key. It replaces the versions that the
+   * operation read. If `context` is given (from `admitContext`), it replaces only the versions which that
+   * context covers.
    */
   write(
     operation: Operation,
@@ -73,12 +77,18 @@ export abstract class Versioning {
     this.replace(operation, index, next);
   }
 
-  /** The same where the version adds `amount` to what is seen of the key, a number or nothing. The expiry stays. */
+  /**
+   * Writes a version that adds `amount` to the key's number, or to zero if the key is missing. The expiry is
+   * kept.
+   */
   increment(operation: Operation, index: number, amount: Addition, now = operation.request.now): void {
     this.change(operation, index, (record, dot) => incremented(record, now, dot, amount, this.writers));
   }
 
-  /** The same where what the version holds depends on its dot. */
+  /**
+   * Writes a version whose content depends on its own dot. `contentOf` computes it from the old record and
+   * that dot.
+   */
   change(
     operation: Operation,
     index: number,
@@ -89,14 +99,14 @@ export abstract class Versioning {
     this.replace(operation, index, succeeded(record, dot, contentOf(record, dot), this.writers));
   }
 
-  /** For a new version of its `index`th key. */
+  /** Returns the dot (writer and timestamp) for a new version of the operation's `index`th key. */
   nextDot(operation: Operation, index: number): NewDot {
     const writer = this.writerOf(operation, index);
     const hlc = this.hlc.next(this.clock.now(), highestHlc(operation.record(index)));
     return { writer, hlc, mayStamp: writesStamps(this.topology()) };
   }
 
-  /** No other call returns this name, on any node. */
+  /** Returns a name that is unique across all calls and all nodes. */
   uniqueName(): string {
     return `${writerName(this.writers.id(this.own.name(true)))} ${this.hlc.next(this.clock.now(), 0)}`;
   }
@@ -107,7 +117,10 @@ export abstract class Versioning {
     return this.own.name(this.topology().isReplica[slot] === 1);
   }
 
-  /** What counts of a context that a client has given back, for a key that holds `record`; null: it is too far ahead. */
+  /**
+   * Validates a causal context that a client sent for a key holding `record`, and returns the usable entries.
+   * Returns null if its timestamps are too far in the future.
+   */
   admitContext(context: readonly number[], record: KeyRecord | null): readonly number[] | null {
     const now = this.clock.now();
     const forgottenUpTo = this.options.forgottenUpTo();

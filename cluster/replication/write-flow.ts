@@ -15,11 +15,17 @@ interface Parts {
   readonly reads: QuorumReads;
 }
 
-/** Flow control for a coordinator's plain writes: they wait while a replica that their quorum needs has no room. */
+/**
+ * Flow control for a coordinator's plain writes: they wait while a replica that their quorum needs has no
+ * room.
+ */
 export class WriteFlow implements NodePart {
   readonly messages = [Message.WriteLater, Message.WriteRoom];
   readonly waiters: RoomWaiters;
-  /** Whether this node's disk has no room for the writes of other nodes. Its own clients wait in their sessions. */
+  /**
+   * Returns true if the local disk has no room for writes from other nodes. This node's own clients wait in
+   * their sessions instead.
+   */
   isDiskBehind: () => boolean = () => false;
 
   constructor(
@@ -33,7 +39,10 @@ export class WriteFlow implements NodePart {
     this.waiters = new RoomWaiters(context.clock, lacksRoom, goOn);
   }
 
-  /** Peers may have more or less room than before. Writes that have run get it first. */
+  /**
+   * Checks again which peers have room. Deferred shipments are sent first, and then waiting writes are
+   * resumed.
+   */
   look(): void {
     this.parts.groups.sendDeferred();
     if (this.parts.precheck.look()) this.waiters.wake();

@@ -10,34 +10,37 @@ import type { Carrier, Operation } from './operation.js';
 const NOBODY: readonly number[] = [];
 
 /**
- * The writes of one turn that go to the same replicas: they travel together, are committed together on each replica, and so
- * share their acknowledgements. One count for all; each operation asks it with the number of replicas it needs.
+ * A shipment: the writes of one turn that go to the same replicas. They are sent together, and each replica
+ * commits and acknowledges them together. Each operation compares the shared count of acknowledgements with
+ * its own quorum.
  */
 export class WriteGroup implements Carrier {
   readonly acks: AckCount;
-  /** The keys written. */
+  /** The entries of the keys that were written. */
   readonly entries: RecordEntry[] = [];
   private operations: Operation[] = [];
   private readonly answeredAhead: IncomingCall[] = [];
   isSent = false;
-  /** When it was sent, by `Clock.elapsed`. */
+  /** When the shipment was sent, by `Clock.elapsed`. */
   sentMs = 0;
-  /** Who could not be sent every record. */
+  /** Peers to which some record could not be sent, so that they cannot confirm the shipment. */
   readonly cutOff = new Set<number>();
-  /** Live peers that had no room for the group: see `DeferredGroups`. */
+  /** Live peers that had no room for the shipment, and may be sent it later (see `DeferredGroups`). */
   deferred = NOBODY;
-  /** Records sent to each peer; they apply the group only when they have got all. */
+  /**
+   * The number of records sent to each peer. A peer confirms the shipment only if it has received them all.
+   */
   records = 0;
 
   constructor(
     readonly id: number,
     readonly set: ReplicaSet,
-    /** The state of the ring that it goes by. */
+    /** The ring epoch by which the replicas were chosen. */
     readonly epoch: number,
-    /** One of those it was made for. */
+    /** One of the slots whose writes the shipment carries. */
     readonly slot: number,
     private readonly joint: JointWrites,
-    /** `lossesOf` the store before the group's first write. */
+    /** The value of `lossesOf(store)` before the shipment's first write. */
     readonly losses: number,
   ) {
     this.acks = new AckCount(set.reachable);
@@ -47,7 +50,7 @@ export class WriteGroup implements Carrier {
     return this.operations.length;
   }
 
-  /** This node's own commit counts: it is a replica, or stands in for one. */
+  /** Whether the local commit counts towards the quorum, because this node is a replica or a fallback. */
   get countsSelf(): boolean {
     return this.set.includesSelf || this.set.fallbackFor !== -1;
   }
@@ -56,7 +59,7 @@ export class WriteGroup implements Carrier {
     this.deferred = [...this.deferred, peer];
   }
 
-  /** False: the peer was not deferred. */
+  /** Removes the peer from the deferred ones. Returns false if it was not among them. */
   endDeferral(peer: number): boolean {
     if (!this.deferred.includes(peer)) return false;
     this.deferred = this.deferred.filter((other) => other !== peer);
@@ -68,8 +71,8 @@ export class WriteGroup implements Carrier {
   }
 
   /**
-   * Hands all of it on, before it is sent: each write to the group that `groupOf` names for its slot. `neededBy` says how many replicas an
-   * operation needs by now.
+   * Empties this unsent shipment, and moves each write to the shipment that `groupOf` returns for its slot.
+   * `neededBy` recomputes each operation's quorum.
    */
   handOn(groupOf: (slot: number) => WriteGroup, neededBy: (operation: Operation) => number): void {
     for (const entry of this.entries) {
@@ -80,13 +83,13 @@ export class WriteGroup implements Carrier {
     const others = new Set(this.entries.map(({ slot }) => groupOf(slot)));
     for (const operation of this.operations) {
       operation.needed = neededBy(operation);
-      // Slots that had the same replicas may have different ones by now.
+      // Slots that had the same replicas may have different ones after a ring change.
       if (this.joint.has(operation) || (others.size > 1 && !operation.request.keys.inOneSlot)) {
         for (const group of others) if (this.joint.join(operation, group)) group.add(operation);
         this.joint.leave(operation, this);
         continue;
       }
-      // Not by its first key where there is one group: it may have written only others.
+      // If there is only one target, use it. The operation's first key may not be among those that it wrote.
       operation.group = others.size === 1 ? [...others][0] : groupOf(operation.places[0].slot);
       operation.group.add(operation);
     }
@@ -95,8 +98,9 @@ export class WriteGroup implements Carrier {
   }
 
   /**
-   * This node's log has the group. An operation that needs one replica more, and was forwarded by one that has yet to confirm, is answered there: its
-   * client hears of it two messages sooner. `send` is false where that cannot be.
+   * Called once the shipment is in the local log. If an operation lacks one confirmation, and was forwarded
+   * by a replica that has yet to confirm, its reply is sent to that replica now. The client then gets it two
+   * messages sooner. `send` returns false if the reply cannot be sent.
    */
   answerAhead(send: (call: IncomingCall, answer: string) => boolean): void {
     const { peers } = this.set;
@@ -110,19 +114,25 @@ export class WriteGroup implements Carrier {
     }
   }
 
-  /** The replica has confirmed the group, and told so many of the answers that it was sent. */
+  /** Notes that the replica has delivered the first `count` of the replies that `answerAhead` sent it. */
   told(replica: number, count: number): void {
     const calls = this.answeredAhead.filter(({ from }) => from === replica);
     for (const call of calls.slice(0, count)) call.isAnswered = true;
   }
 
-  /** The replica that lacks the group when this node has not confirmed it. */
+  /**
+   * Returns the replica that needs a hint if `node` does not confirm: the one that `node` is a fallback for,
+   * or else `node` itself.
+   */
   replicaBehind(node: number): number {
     for (const { member, replica } of this.set.fallbacks) if (member === node) return replica;
     return node;
   }
 
-  /** A replica's answer; settles every operation whose outcome it decides. False when it had answered before. */
+  /**
+   * Counts a replica's answer, and ends each operation whose outcome it decides. Returns false if the replica
+   * has already answered.
+   */
   answer(replica: number, ok: boolean, localError: Error | null = null): boolean {
     if (!this.acks.answer(replica, ok)) return false;
     const settled = this.operations;
@@ -140,8 +150,8 @@ export class WriteGroup implements Carrier {
   }
 
   /**
-   * Ends the operations whose deadline is at `cutoff` or before, with an unknown outcome, and returns their number. An
-   * operation without a deadline gets `newDeadline`.
+   * Ends the operations whose deadline is at `cutoff` or before, with an unknown outcome, and returns their
+   * number. An operation without a deadline gets `newDeadline`.
    */
   giveUp(cutoff: number, newDeadline: number): number {
     let late = 0;
@@ -158,7 +168,7 @@ export class WriteGroup implements Carrier {
     return late;
   }
 
-  /** No more waiting: what is not won is lost. */
+  /** Fails all operations that are still waiting for their quorum. */
   expire(): void {
     const left = this.operations;
     this.operations = [];
@@ -169,7 +179,7 @@ export class WriteGroup implements Carrier {
 
 function lostWrite(acks: AckCount, needed: number, localError: Error | null): Failure {
   if (localError !== null && acks.replicas === 1) {
-    // A log that took part of it may still turn out to hold all of it.
+    // The outcome is in doubt, because the log may hold the whole write although it reported an error.
     return Failure.of(`MISCONF Errors writing to disk: ${localError.message}`, Effect.InDoubt);
   }
   return Failure.of(

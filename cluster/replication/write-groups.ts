@@ -13,19 +13,29 @@ import type { Operation } from './operation.js';
 import type { PeerRoom } from './peer-room.js';
 import { WriteGroup } from './write-group.js';
 
-/** A group commit that takes longer holds no writes back from the peers, ms: shorter ones pay for themselves by larger batches. */
+/**
+ * If a group commit takes longer than this many ms, later writes are sent to the peers without waiting for
+ * it. Shorter waits pay off through larger batches.
+ */
 const SLOW_COMMIT_MS = 40;
-/** A group with more bytes is not sent ahead: its records would have to be encoded in one turn. */
+/**
+ * A shipment with more bytes is not sent ahead of its commit, because its records would have to be encoded in
+ * one turn.
+ */
 const MAX_AHEAD_BYTES = 4 * 1024 * 1024;
-/** Nor is one with a longer collection: ahead it would travel whole, and with the commit only its change does. */
+/**
+ * A shipment with a longer collection is not sent ahead of its commit. The whole collection would be sent,
+ * instead of only its change.
+ */
 const MAX_AHEAD_COLLECTION_BYTES = 64 * 1024;
 
 /**
- * The writes on their way to their replicas: gathered during a turn, sent while this node's own group commit is handed to the
- * disk, and counted as the answers come. While a slow disk holds the next group commit up, they are sent ahead of it.
+ * Manages all shipments. Writes are gathered during a turn, and sent to the replicas while the local group
+ * commit goes to the disk. Then the acknowledgements are counted. If a slow disk delays the next group
+ * commit, its writes are sent ahead of it.
  *
- * Promise: what a replica has not confirmed by the time the group is over is written down as a hint, here or by the node
- * that stood in for it, unless there is no more room for hints.
+ * Promise: if a replica has not confirmed a shipment when that ends, this node or the replica's fallback
+ * stores hints for it, unless there is no room for more hints.
  */
 export class WriteGroups {
   private gathering = new Map<object, WriteGroup>();
@@ -33,9 +43,9 @@ export class WriteGroups {
   private readonly deferred: DeferredGroups;
   private readonly joint = new JointWrites();
   private groupsOfSeq = new Map<number, WriteGroup[]>();
-  /** Sent, while the group commit they belong to has not begun. */
+  /** Shipments that were sent before their local group commit began. */
   private ahead: WriteGroup[] = [];
-  /** When the group commit under way began; -1: none is. */
+  /** When the running group commit began, or -1 if none is running. */
   private commitBeganMs = -1;
   private readonly sender: RecordSender;
 
@@ -44,7 +54,7 @@ export class WriteGroups {
     private readonly hints: Hints,
     private readonly room: PeerRoom,
     private readonly elapsedMs: () => number,
-    /** How many replicas must have what the operation writes, as the ring is now. */
+    /** Returns how many replicas must confirm the operation's writes under the current ring. */
     private readonly neededBy: (operation: Operation) => number,
   ) {
     this.sender = new RecordSender(context.store.writers);
@@ -58,7 +68,9 @@ export class WriteGroups {
     return this.sent.size;
   }
 
-  /** A record that was put in this turn goes to the other replicas; nobody waits for it. */
+  /**
+   * Replicates a record that was stored in this turn, without any operation waiting for the confirmations.
+   */
   spread(entry: RecordEntry): void {
     if (stateOf(entry).replicate !== null) return;
     const group = this.groupFor(entry.slot);
@@ -66,7 +78,7 @@ export class WriteGroups {
     group.entries.push(entry);
   }
 
-  /** The operation that runs has put a new record into the entry. */
+  /** Adds an entry that the running operation has just written to that operation's shipment. */
   carry(operation: Operation, entry: RecordEntry): void {
     const gathered = stateOf(entry).replicate as WriteGroup | null;
     const topology = this.context.topology();
@@ -80,15 +92,20 @@ export class WriteGroups {
       group.entries.push(entry);
       return;
     }
-    // The ring has changed while this turn gathered: what had the same replicas may have others by now.
+    // The entry is already in another shipment. If the ring has changed since, redistribute that shipment by
+    // the new replicas.
     const before = stateOf(entry).replicate as WriteGroup;
     if (before.epoch !== group.epoch) this.handOn(before, (slot) => this.groupFor(slot));
-    // Somebody came or went: what has to be confirmed together goes together.
+    // A member came or went during this turn. Merge the two shipments, so that their writes are confirmed
+    // together.
     const other = stateOf(entry).replicate as WriteGroup;
     if (other !== group) this.handOn(other, () => group);
   }
 
-  /** Its replicas are not those of the keys before: the operation is in several groups. */
+  /**
+   * Adds an entry whose replicas differ from those of the operation's earlier keys. The operation then waits
+   * for several shipments.
+   */
   private carryApart(operation: Operation, entry: RecordEntry, gathered: WriteGroup | null): void {
     if (gathered === null) this.spread(entry);
     else if (gathered.epoch !== operation.group!.epoch) this.handOn(gathered, (slot) => this.groupFor(slot));
@@ -101,7 +118,10 @@ export class WriteGroups {
     group.handOn(groupOf, this.neededBy);
   }
 
-  /** The store begins to write a group commit: every record of it goes to the peers in the same breath. */
+  /**
+   * Called when the store begins a group commit. The gathered shipments are assigned to it, and are sent as
+   * its records are encoded.
+   */
   commitBegins(seq: number): void {
     this.commitBeganMs = this.elapsedMs();
     if (this.gathering.size === 0 && this.ahead.length === 0) return;
@@ -111,8 +131,9 @@ export class WriteGroups {
   }
 
   /**
-   * To be called some times a second: if this node's disk is slow, what waits for it goes to the peers already, who may confirm it without
-   * us. Our own commit carries it, and counts, as ever.
+   * If the local disk is slow, sends the gathered shipments before their group commit, so that the peers can
+   * form a quorum without this node. The local commit follows and counts as usual. Call this several times a
+   * second.
    */
   sendAhead(): void {
     if (this.commitBeganMs === -1 || this.elapsedMs() - this.commitBeganMs < SLOW_COMMIT_MS) return;
@@ -121,7 +142,7 @@ export class WriteGroups {
       this.gathering.delete(set);
       this.ahead.push(group);
       for (const entry of group.entries) {
-        // What is written from here on is another group's.
+        // Later writes of this key go into a new shipment.
         stateOf(entry).replicate = null;
         const bytes = this.sender.whole(entry.record!, entry.hash);
         if (bytes !== undefined) this.sendRecord(group, entry, bytes);
@@ -131,7 +152,10 @@ export class WriteGroups {
     }
   }
 
-  /** One record of the group commit, encoded. */
+  /**
+   * Called for each record of the group commit, with its encoding. Sends it to the peers, and stores hints
+   * for missing replicas.
+   */
   commitRecord(entry: RecordEntry, bytes: Buffer, base: KeyRecord | null): void {
     const topology = this.context.topology();
     const group = stateOf(entry).replicate as WriteGroup | null;
@@ -142,12 +166,15 @@ export class WriteGroups {
       for (const replica of group.set.missing) this.hints.keep(replica, entry);
       if (group.set.fallbackFor !== -1) this.hints.insist(group.set.fallbackFor, entry);
     }
-    // A record on a node that is no replica of it is always on its way to one; unless it is copied ahead, to stay.
+    // A record on a node that is not its replica must have a hint, unless the slot is moving to this node.
     if (!topology.ownsRows(entry.slot) && !this.hints.secure(entry))
       this.hints.insist(topology.replicas(entry.slot)[0], entry);
   }
 
-  /** All records of the group commit are in the peers' frames. */
+  /**
+   * Called when all records of the group commit have been queued for the peers. Sends the end marker of each
+   * shipment.
+   */
   commitSent(seq: number): void {
     const groups = this.groupsOfSeq.get(seq);
     if (groups === undefined) return;
@@ -173,7 +200,10 @@ export class WriteGroups {
     this.groupsOfSeq.delete(seq);
   }
 
-  /** False: it is no group of ours that is still under way. `told`: of the answers that the peer was sent, so many. */
+  /**
+   * Handles a peer's acknowledgement. Returns false if no such shipment is under way. `told` is the number of
+   * client replies that the peer has delivered itself.
+   */
   acknowledged(peer: number, groupId: number, ok: boolean, told = 0): boolean {
     const group = this.sent.get(groupId);
     if (group === undefined) return false;
@@ -182,7 +212,10 @@ export class WriteGroups {
     return true;
   }
 
-  /** The peer's disk had no room for the group. False: no such group is under way. */
+  /**
+   * Defers a shipment that the peer refused because its disk is behind. Returns false if no such shipment is
+   * under way.
+   */
   turnedAway(peer: number, groupId: number): boolean {
     const group = this.sent.get(groupId);
     if (group === undefined) return false;
@@ -194,12 +227,14 @@ export class WriteGroups {
     return true;
   }
 
-  /** Peers may have room again. */
+  /** Sends deferred shipments to the peers that have room again. */
   sendDeferred(): void {
     this.deferred.look();
   }
 
-  /** How long the oldest group has waited for the peer's answer, ms; 0: none does. */
+  /**
+   * Returns how long the oldest shipment has waited for the peer's answer, in ms, or 0 if none is waiting.
+   */
   waitsFor(peer: number): number {
     if (this.room.openGroups(peer) === 0) return 0;
     for (const group of this.sent.values())
@@ -207,22 +242,27 @@ export class WriteGroups {
     return 0;
   }
 
-  /** A member is gone: nothing is expected of it any more. */
+  /** Counts a member that is down as having refused all shipments that it has not answered. */
   peerDown(peer: number): void {
     for (const group of [...this.sent.values()]) if (takesPart(group, peer)) this.answer(group, peer, false);
   }
 
-  /** Gives up on what has waited for `timeoutMs`. Returns how many operations did. To be called some times a second. */
+  /**
+   * Ends the shipments and operations that have timed out, and returns the number of those operations. Call
+   * this several times a second.
+   */
   expire(now: number, cutoff: number, timeoutMs: number): number {
     this.gathering = renewed(this.gathering);
     this.sent = renewed(this.sent);
     this.groupsOfSeq = renewed(this.groupsOfSeq);
     let late = 0;
-    // Their group commit waits for one that does not end. They have run, and will be sent.
+    // These writes wait behind a group commit that is stuck. They have run and will still be sent, so they
+    // time out in doubt.
     for (const group of this.gathering.values()) late += group.giveUp(cutoff, now + timeoutMs);
     for (const group of this.sent.values()) {
       late += group.giveUp(cutoff, now + timeoutMs);
-      // Progress prolongs only the wait of clients. Otherwise a lagging replica would let groups pile up.
+      // Progress in the cluster extends the timeout only while a client waits. Otherwise shipments would pile
+      // up behind a lagging replica.
       if (group.sentMs + timeoutMs > (group.waiting > 0 ? cutoff : now)) continue;
       this.sent.delete(group.id);
       late += group.waiting;
@@ -262,10 +302,10 @@ export class WriteGroups {
       if (place.member !== self) this.send(place.member, place, group, entry, bytes);
   }
 
-  /** A large collection: what has changed in each of its sides. */
+  /** Sends a write of a large collection, as one change per sibling. */
   private sendLarge(group: WriteGroup, entry: RecordEntry, base: KeyRecord | null): void {
     const { peers, fallbacks } = group.set;
-    // A node alone has nobody to tell what has changed.
+    // Do not compute the changes if there is no peer to send them to.
     if (peers.length + fallbacks.length === 0) return;
     const { self } = this.context.topology();
     this.sender.written(entry.record!, base, entry.hash, ({ form, bytes }) => {
@@ -277,7 +317,10 @@ export class WriteGroups {
     });
   }
 
-  /** A peer that has room for a group's first record is sent all of the group. */
+  /**
+   * Counts a record of the shipment. Room is checked only for the first record, so a peer is sent all records
+   * or none.
+   */
   private countRecord(group: WriteGroup): void {
     if (group.records++ > 0) return;
     const { self } = this.context.topology();
@@ -359,7 +402,10 @@ export class WriteGroups {
     this.answer(group, peer, false);
   }
 
-  /** Who has fallen silent since the group was begun may still be connected, but nobody says any more that it is lost. */
+  /**
+   * Whether the peer counts as alive. A peer that was declared down may still be connected, but no further
+   * `peerDown` would end the wait for it.
+   */
   private isOpen(peer: number): boolean {
     return this.context.topology().alive[peer] === 1;
   }
@@ -382,7 +428,7 @@ export class WriteGroups {
   }
 
   private dropIfOver(group: WriteGroup): void {
-    // Hints serve a peer that no client waits for.
+    // If no client waits any more, the deferred peers get hints instead of the shipment.
     if (group.waiting === 0) for (const peer of group.deferred) this.answer(group, peer, false);
     if (!group.acks.complete) return;
     this.sent.delete(group.id);
@@ -398,7 +444,10 @@ function takesPart(group: WriteGroup, peer: number): boolean {
   return group.set.peers.includes(peer) || group.set.fallbacks.some(({ member }) => member === peer);
 }
 
-/** Where a replica is down, its hint is written with the records: what a crash leaves must not lack it. */
+/**
+ * Whether the shipment may be sent before its local commit. It must be small, and need no local hint: a hint
+ * must be logged with its records, so that a crash cannot lose it.
+ */
 function maySendAhead({ set, entries }: WriteGroup): boolean {
   if (set.missing.length > 0 || set.fallbackFor !== -1) return false;
   let bytes = 0;

@@ -1,26 +1,30 @@
 import type { Clock } from '../environment.js';
 
-/** Writes that go on before others may have their turn. */
+/** The most waiting writes that are resumed in one turn of the event loop. */
 const AT_ONCE = 256;
 
-/** A write's place among those of its sender and slot that have yet to run. */
+/** A write's position in the queue of its sender's waiting writes to one slot. */
 export class Place {
   ahead: Place | null = null;
   behind: Place | null = null;
-  /** Set while it waits for nothing but the writes ahead of it. */
+  /** Resumes the write. It is set only while the write waits for nothing but the writes ahead of it. */
   goOn: (() => void) | null = null;
 
   constructor(readonly slot: number) {}
 }
 
 /**
- * The writes of one sender, a connection or a peer, that a coordinator has begun and not yet run. Each waits for things of its own (the disk, other
- * replicas, a round of the register, its sender's word), side by side with the others, and these waits end in any order.
+ * The writes of one sender (a connection or a peer) that a coordinator has begun but not yet run. They wait
+ * concurrently, for the disk, other replicas, a round of the register or a confirmation by their sender, and
+ * these waits can end in any order.
  *
- * Promise, which `Sequencer` keeps: writes of one slot run in the order in which they were begun.
+ * Promise, which `Sequencer` keeps: writes to one slot run in the order in which they began.
  */
 export class WriteOrder {
-  /** By slot. Given up whenever it is empty: see `cluster/rpc/renew-map.ts`. */
+  /**
+   * The last waiting write of each slot. The map is discarded whenever it becomes empty (see
+   * `cluster/rpc/renew-map.ts`).
+   */
   private last: Map<number, Place> | null = null;
 
   /** Whether a write of the slot has yet to run. */
@@ -37,7 +41,7 @@ export class WriteOrder {
     return place;
   }
 
-  /** The write has run, or never will. */
+  /** Removes a write that has run or failed from the queue, and wakes the next one. */
   leave({ slot, ahead, behind }: Place, clock: Pick<Clock, 'defer'>): void {
     if (ahead !== null) ahead.behind = behind;
     if (behind !== null) behind.ahead = ahead;
@@ -48,7 +52,10 @@ export class WriteOrder {
   }
 }
 
-/** Also those behind a write that has to wait once more: they most likely have to wait for the same, and do so side by side. */
+/**
+ * Resumes the writes from `first` on. It continues past a write that must wait again, because those behind it
+ * probably need the same thing and can wait concurrently.
+ */
 function wake(first: Place): void {
   let place: Place | null = first;
   for (let left = AT_ONCE; left > 0 && place?.goOn; left--) {

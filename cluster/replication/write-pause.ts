@@ -1,17 +1,17 @@
 import type { Clock, TimerHandle } from '../environment.js';
 import type { Progress } from '../rpc/index.js';
 
-/** Asks the node that wanted a pause whether it still needs it. No answer counts as no. */
+/** Asks the node that requested a pause whether it still needs it. No answer counts as no. */
 export type AskOwner = (done: (isNeeded: boolean) => void) => void;
 
 /**
- * Writes wait here while a FLUSHALL is on its way to this node. Otherwise a command such as EXPIRE or COPY, or a script, would write anew what is
- * flushed elsewhere already, and so bring it back.
+ * Holds back writes while a FLUSHALL is spreading through the cluster. Otherwise EXPIRE, COPY or a script
+ * could rewrite a value that other nodes have already flushed, and so bring it back.
  */
 export class WritePause {
-  /** Some FLUSHALL is on its way. */
+  /** True while writes are paused for at least one FLUSHALL. */
   isOn = false;
-  /** What ends it, by the name of the FLUSHALL. */
+  /** The timer that ends each pause, by the name of its FLUSHALL. */
   private readonly timers = new Map<string, TimerHandle>();
   private readonly waiting = new Map<object, () => void>();
 
@@ -21,8 +21,8 @@ export class WritePause {
   ) {}
 
   /**
-   * Pauses until `end`, or for `ms`, because the pause's owner may be gone. While members are busy, the pause is
-   * renewed as long as `askOwner` confirms it.
+   * Pauses writes until `end` is called, or for at most `ms` in case the requesting node has died. While
+   * members are busy, the pause is renewed as long as `askOwner` confirms it.
    */
   begin(name: string, ms: number, askOwner?: AskOwner): void {
     const timer = this.clock.setTimer(ms, () => {
@@ -34,7 +34,7 @@ export class WritePause {
     this.isOn = true;
   }
 
-  /** False: it is over, so there may have been writes since. */
+  /** Whether the named pause still holds. If it does not, writes may have run since it began. */
   has(name: string): boolean {
     return this.timers.has(name);
   }
@@ -49,7 +49,10 @@ export class WritePause {
     for (const run of runs) run();
   }
 
-  /** True: `who` waits, and `run` is called when there is no pause any more. */
+  /**
+   * Returns true if writes are paused. `run` is then called when the last pause ends; `who` identifies the
+   * waiter.
+   */
   delays(who: object, run: () => void): boolean {
     if (this.isOn) this.waiting.set(who, run);
     return this.isOn;

@@ -11,12 +11,15 @@ import {
 import type { Clock } from '../../environment.js';
 import type { Request } from '../operation.js';
 
-/** One read takes the pages of about so many elements. Further requests wait for the next one, so that other clients are served in between. */
+/**
+ * One disk read loads the pages for about this many elements. Further requests wait for the next read, so
+ * that other clients are served in between.
+ */
 const MOST_AT_ONCE = 128;
 
 type Stub = Node<Place, Element>;
 
-/** The ways to elements of one collection, on which some page is not in memory. */
+/** Elements of one collection, at least one of which needs a page that is not in memory. */
 export interface ColdPath {
   readonly tree: ElementTree;
   readonly places: readonly Place[];
@@ -24,13 +27,17 @@ export interface ColdPath {
 
 interface Waiting extends ColdPath {
   readonly done: () => void;
-  /** One for each level. A page that fails, or is evicted again, is left to the request itself. */
+  /**
+   * The remaining disk reads, one per tree level. If a page fails to load or is evicted again, the request
+   * reads it itself.
+   */
   readsLeft: number;
 }
 
 /**
- * Loads the pages of the elements that requests name before these run: many in one read, and without blocking. A page fault takes several times as long.
- * Nothing depends on it: a request runs on whatever its key holds by then.
+ * Prefetches the pages of the elements that requests name, many in one asynchronous read. Loading them on
+ * demand takes several times as long. This is only an optimisation: a request runs on whatever its key holds
+ * by then.
  */
 export class ColdPages {
   private readonly waiting: Waiting[] = [];
@@ -41,7 +48,7 @@ export class ColdPages {
     private readonly clock: Pick<Clock, 'defer'>,
   ) {}
 
-  /** undefined: there is nothing to load. */
+  /** Returns the elements to prefetch for the request, or undefined if there is nothing to load. */
   pathOf(request: Request): ColdPath | undefined {
     const { keys } = request;
     if (keys.count !== 1) return undefined;
@@ -51,7 +58,7 @@ export class ColdPages {
     return coldPath(this.store.peek(db, key)?.record ?? null, names);
   }
 
-  /** `done` comes in a later turn. */
+  /** Loads the pages, and calls `done` in a later turn of the event loop. */
   load({ tree, places }: ColdPath, done: () => void): void {
     this.waiting.push({ tree, places, done, readsLeft: tree.root.height + 1 });
     if (this.isBusy) return;
@@ -69,7 +76,7 @@ export class ColdPages {
       const again: Waiting[] = [];
       for (const one of some) (--one.readsLeft > 0 && isCold(one) ? again : ready).push(one);
       this.waiting.unshift(...again);
-      // The disk works while these run.
+      // Start the next disk read first, so that it overlaps with running the requests that are ready.
       this.isBusy = this.waiting.length > 0;
       if (this.isBusy) this.readSome();
       for (const { done } of ready) done();
@@ -78,15 +85,18 @@ export class ColdPages {
 }
 
 /**
- * Reads the pages for the changes of a proposal together, before these are applied one by one. It blocks, so that the next proposal, which builds on
- * this one, does not overtake it.
+ * Prefetches the pages for all changes of a proposal, before these are applied one by one. The read is
+ * synchronous, so that the next proposal, which builds on this one, cannot overtake it.
  */
 export class ColdChanges {
   private readsBefore = 0;
 
   constructor(private readonly store: RecordStore) {}
 
-  /** `each` tells the changes. It is called only if pages were read since the last call, so a node with all pages cached decodes nothing twice. */
+  /**
+   * `each` passes the proposal's changes to `visit`. It is called only if pages were read from the disk since
+   * the last call, so a node with all pages cached does not decode the changes twice.
+   */
   load(
     each: (
       visit: (key: { readonly db: number; readonly key: string }, differences: readonly Difference[]) => void,
@@ -123,7 +133,7 @@ function isCold({ tree, places }: ColdPath): boolean {
   return places.some((place) => tree.firstStubFor(place) !== undefined);
 }
 
-/** The first stub on each way, once. */
+/** Returns the first unloaded tree node (stub) on the path to each element, without duplicates. */
 function stubsOn(paths: readonly ColdPath[]): Stub[] {
   const stubs: Stub[] = [];
   const byPage = new Map<number, Stub>();
@@ -131,7 +141,8 @@ function stubsOn(paths: readonly ColdPath[]): Stub[] {
     for (const place of places) {
       const stub = tree.firstStubFor(place);
       if (stub === undefined) continue;
-      // A packed branch makes a new stub for each search, and finds the leaf by its page afterwards.
+      // Compare by page: a packed branch creates a new stub for each search, and later finds the loaded leaf
+      // by its page.
       const known = byPage.get(stub.page);
       if (known !== undefined && isShared(known, stub)) continue;
       byPage.set(stub.page, stub);

@@ -34,20 +34,21 @@ import { areNear, isHuge } from './huge.js';
 import { ifReadable } from './readable.js';
 
 /**
- * What a large collection has become, told to a replica that has what it was: so the bytes on the wire do not grow with the collection. It can
- * only be applied to the very record that it builds on, which the digests name.
+ * The difference between two versions of a large collection, sent to a replica that has the older one. Its
+ * size does not depend on the size of the collection. It applies only to its base, the record with the
+ * digests `baseA` and `baseB`.
  */
 export interface CollectionChange {
   readonly baseA: number;
   readonly baseB: number;
-  /** Of the new record. */
+  /** The causal context of the record after the change. */
   readonly context: Context;
   readonly writer: number;
   readonly hlc: number;
   readonly type: PagedType;
   readonly expireAt: number;
   readonly stamps?: Stamps | undefined;
-  /** Of the new collection. */
+  /** The causal context of the collection's elements after the change. */
   readonly collectionContext: Context;
   readonly differences: readonly Difference[];
 }
@@ -57,18 +58,24 @@ interface Digests {
   readonly b: number;
 }
 
-/** In the place of the digests of a base. */
+/** The digests of a change that has no base record, such as an offer. */
 export const NO_BASE: Digests = { a: 0, b: 0 };
 
 const CONTEXT_ENTRY_BYTES = WRITER_BYTES + 8;
 const HEAD_BYTES = 4 + 8 + 1 + 2 + 8 + 8 + 2 + 2;
 
 /**
- * The change from one record to the next; undefined: the whole record has to be sent, or is no more than that.
+ * Encodes the change from `base` to `next`. Returns undefined if no change is possible, or if the whole
+ * record would be no larger.
  *
- *     u32 crc32(rest), seeded with the key's hash | u32 a, u32 b: digest of the record before | u8 type, f64 hlc, f64 expireAt, u16 writer's place below
- *     u16 writers, per writer 18 bytes id, f64 hlc: context of the record | the same of the collection
- *     the version's stamps, if its type says so (`stamps.ts`) | the elements that differ (`element-row.ts`)
+ * Layout:
+ * - u32 crc32 of the rest, seeded with the key's hash
+ * - u32 a, u32 b: the digests of the base
+ * - u8 type, f64 hlc, f64 expireAt, u16 index of the writer in the record's context
+ * - the record's context: u16 count, then an 18-byte id and an f64 hlc per writer
+ * - the collection's context, in the same form
+ * - the version's stamps, if the type has that flag (`stamps.ts`)
+ * - the elements that differ (`element-row.ts`)
  */
 export function encodeChange(
   base: KeyRecord | null,
@@ -90,8 +97,9 @@ export function encodeChange(
 }
 
 /**
- * The same for a replica that has a certain version of `base`, whatever else its record holds. A record that only has a longer context than `base`
- * needs all of that. Older builds take such a change for one whose base they lack.
+ * Encodes a change that builds on one version of `base`, so a replica can apply it whatever other siblings it
+ * has. If `next` only has a longer context, the change builds on all of `base`. Older builds treat such a
+ * change as one whose base they lack.
  */
 export function encodeOnVersion(
   base: KeyRecord,
@@ -105,7 +113,7 @@ export function encodeOnVersion(
   return encode({ a: digestA(base, writers), b: digestB(base, writers) }, next, [], [], keyHash, writers);
 }
 
-/** Whether `encodeOnVersion` has a change for them. */
+/** Whether `encodeOnVersion` finds a base for a change from `base` to `next`. */
 export function canBuildOn(base: KeyRecord, next: KeyRecord): boolean {
   return versionToBuildOn(base, next) !== undefined || haveSameVersions(base, next);
 }
@@ -125,12 +133,18 @@ function alone(version: Version): KeyRecord {
   return makeRecord([version.writer, version.hlc], [version]);
 }
 
-/** The entry's record as it was handed to the replicas last: the next change builds on that, and not on what gathers now. */
+/**
+ * Returns the entry's record as it was last sent to the replicas. The next change builds on that record, not
+ * on writes that still wait for the next group commit.
+ */
 export function lastSent({ body, record }: RecordEntry): KeyRecord | null {
   return body?.record ?? record ?? null;
 }
 
-/** The change of a side of a record (`sides.ts`), from the side of the record before that is nearest to it. */
+/**
+ * Encodes the change for one sibling of a split record (`sides.ts`). Its base is the earlier sibling by the
+ * same writer, or else the first one.
+ */
 export function encodeSide(
   before: readonly KeyRecord[],
   side: KeyRecord,
@@ -142,7 +156,10 @@ export function encodeSide(
   return encodeChange(base ?? null, side, keyHash, writers);
 }
 
-/** The same, where it is known in what the record with these digests differs. `next` is large. */
+/**
+ * Encodes a change whose differences are already known. `builtOn` has the digests of the base, and `next`
+ * must hold a large collection.
+ */
 export function encodeDifferences(
   builtOn: Digests,
   next: KeyRecord,
@@ -154,8 +171,8 @@ export function encodeDifferences(
 }
 
 /**
- * Only which versions a record has that holds a large collection: whoever lacks them asks for the elements. It may be as it lies on the disk, without
- * these.
+ * Encodes an offer, which only names the versions of a record with a large collection. A replica that lacks
+ * them asks for the elements. `record` may be a head record, without its elements.
  */
 export function encodeOffer(record: KeyRecord, keyHash: number, writers: WriterTable): Buffer {
   return encode(NO_BASE, record, [], [], keyHash, writers);
@@ -193,7 +210,7 @@ function writeContext(context: Context, writers: WriterTable, out: Buffer, start
   return at;
 }
 
-/** undefined: it is garbled. */
+/** Decodes a change. Returns undefined if the bytes are malformed. */
 export function decodeChange(
   bytes: Buffer,
   keyHash: number,
@@ -235,12 +252,15 @@ export function isOffer({ baseA, baseB }: CollectionChange): boolean {
   return baseA === NO_BASE.a && baseB === NO_BASE.b;
 }
 
-/** Whether a replica's record has seen all that the change would make of it. */
+/** Whether the record already includes or supersedes the change. */
 export function coversChange(record: KeyRecord | null, { context }: CollectionChange): boolean {
   return record !== null && contextDominates(record.context, context);
 }
 
-/** The record as the change leaves it; undefined: it builds on another one, or a page cannot be read. */
+/**
+ * Returns the record with the change applied. Returns undefined if the record is not the change's base, or a
+ * page cannot be read.
+ */
 export function withChange(
   record: KeyRecord | null,
   change: CollectionChange,
@@ -263,7 +283,10 @@ export function withChange(
   });
 }
 
-/** The elements of a version that a change of this type builds on. Each replica may hold that version in another form. */
+/**
+ * Returns a version's elements as a tree to which a change of this type can be applied, or undefined if the
+ * types do not fit. One replica may store the version as a tree while another stores it inline.
+ */
 function treeOf(version: Version, type: PagedType, writers: WriterTable): LargeElements | undefined {
   const fits = type === STRING ? version.type === STRING : isCollection(version.type);
   if (!fits || liesByName(version.type) !== liesByName(type)) return undefined;

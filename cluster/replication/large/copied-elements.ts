@@ -12,13 +12,14 @@ import { bytesOnWire } from './ranges.js';
 import { ifReadable } from './readable.js';
 import { nextPiece, stepwiseDifferences } from './stepwise-differences.js';
 
-/** `isDone` false: a page could not be read or written. */
+/** A completion callback. `isDone` is false if a page could not be read or written. */
 type Done = (isDone: boolean) => void;
 
 /**
- * The elements of a copy so far: this node's own, with the differences that have come. While the changed nodes fit into `PIECES.unsavedBytes` they stay
- * in memory, and later go into the body that the key has. Beyond that they are staged, a piece with each group commit: in a fork of
- * that body, or else with all other elements in a new one.
+ * The elements that a copy has produced so far: the local elements, with the received differences applied.
+ * While the changed tree nodes fit into `PIECES.unsavedBytes`, they stay in memory and are later written into
+ * the key's body. Beyond that they are staged on the disk, one piece per group commit: in a fork of that
+ * body, or else in a new body together with all other elements.
  */
 export class CopiedElements {
   private staged: StagedBody | undefined = undefined;
@@ -26,7 +27,7 @@ export class CopiedElements {
   private isEnded = false;
   private readonly isNew: boolean;
   private readonly unsavedBefore: number;
-  /** Of the differences so far. */
+  /** The total size of the differences that were applied in memory. */
   private bytes = 0;
 
   constructor(
@@ -57,14 +58,17 @@ export class CopiedElements {
     return this.staged?.fork?.state === 'lost';
   }
 
-  /** Whether `stage` has to come before more differences. */
+  /** Whether a size limit is reached, so that `stage` must be called before more differences are applied. */
   get isFull(): boolean {
     if (this.staged !== undefined) return (this.staged.fork?.freed.length ?? 0) > PIECES.forkedRows;
     if (this.isNew) return this.bytes > PIECES.newBytes;
     return this.unsavedBytes - this.unsavedBefore > PIECES.unsavedBytes;
   }
 
-  /** `mayFork`: whether the copy is going to replace the record that it builds on. */
+  /**
+   * Writes the elements so far into a staged body. `mayFork` returns true if the copy will replace the record
+   * that it builds on, which allows forking that record's body.
+   */
   stage(mayFork: () => boolean, done: Done): void {
     const { store, key, type, elements } = this;
     this.isStaging = true;
@@ -85,7 +89,7 @@ export class CopiedElements {
     });
   }
 
-  /** One call at a time. `done` may come before it returns. */
+  /** Applies differences. Calls must not overlap. `done` may be called before this method returns. */
   change(differences: readonly Difference[], done: Done): void {
     if (this.isStaged) return this.write(differences, done);
     const next = ifReadable(() => this.inMemory.withDifferences(differences));
@@ -94,7 +98,7 @@ export class CopiedElements {
     done(next !== undefined);
   }
 
-  /** What is staged is dropped, unless a record takes it over. No `done` comes after this. */
+  /** Drops the staged body, unless a record takes it over. No `done` callback is called after this. */
   end(): void {
     this.isEnded = true;
     this.staged?.end();
@@ -105,7 +109,10 @@ export class CopiedElements {
     return unsavedBytesIn(tree.root, areByName ? IN_NAME_ORDER : IN_HASH_ORDER);
   }
 
-  /** Each member of a sorted set rewrites a page of its tree by score, so fewer of them go together. */
+  /**
+   * Writes differences into the staged body. Each member of a sorted set rewrites a page of the score tree,
+   * so these are written in smaller batches.
+   */
   private write(differences: readonly Difference[], done: Done, at = 0): void {
     if (at >= differences.length) return done(true);
     this.onPiece();

@@ -21,78 +21,97 @@ import { largestOf } from './huge.js';
 import { OpenRanges, type Range } from './ranges.js';
 import { ifReadable } from './readable.js';
 
-/** Gets the size of each piece, and calls `next` when the following one may be requested. */
+/**
+ * Throttles a copy. It is called with the size of each piece, and calls `next` when the next piece may be
+ * requested.
+ */
 export type Pace = (bytes: number, next: () => void) => void;
 
 export const AT_ONCE: Pace = (_, next) => next();
 
-/** A copy whose peer has begun to answer is given up after so long a silence, ms. */
+/** Once the peer has begun to answer, a copy fails if a request stays unanswered for this long, in ms. */
 const SILENCE_MS = 30_000;
-/** While this node stages its own elements it asks nothing so often, so that the peer keeps its record, ms. */
+/**
+ * While this node stages elements, it sends an empty request at this interval so that the peer keeps its
+ * snapshot, in ms.
+ */
 const ALIVE_MS = 10_000;
-/** Requests do not wait for a copy that has taken so long, ms: other replicas serve them. */
+/** Requests do not wait for a copy that has run for this long, in ms. Other replicas serve them instead. */
 export const LONG_COPY_MS = 500;
-/** A staged copy fetches what has changed meanwhile at most so often: clients may write faster than it catches up. */
+/**
+ * The most catch-up passes of a staged copy. Without a limit it might never end, since clients can write
+ * faster than it copies.
+ */
 const MOST_PASSES = 16;
 
 export interface CopyOrder {
   readonly peer: number;
   readonly key: DataKey;
-  /** What this node has, and need not be sent. */
+  /** The local record. Elements that it already has are not transferred. */
   readonly base: KeyRecord | null;
   readonly pace?: Pace;
   /**
-   * With the peer's record; undefined: it did not come. Never before `start` returns. The record has to be put, or held, at once. `bytes` were
-   * exchanged.
+   * Called with the peer's record, or with undefined if the copy failed, but never before `start` returns.
+   * The callback must store the record or hold its pages at once. `bytes` counts the traffic in both
+   * directions.
    */
   done(record: KeyRecord | null | undefined, bytes: number): void;
-  /** The copy has ended without `done`, and must be ordered anew. Either `present` has changed, or another copy of the key was being staged. */
+  /**
+   * Called instead of `done` if the caller must start the copy again. `wasOutdated` is true if the local
+   * record has changed, and false if this copy waited for another copy of the same key.
+   */
   again?(wasOutdated: boolean): void;
-  /** With `again`: the record that the copy will be merged into. Without it the copy uses no fork, and is never outdated. */
+  /**
+   * Returns the current local record, into which the copy will be merged. It requires `again`. If it is
+   * omitted, the copy uses no fork and never becomes outdated.
+   */
   present?(): KeyRecord | null | undefined;
 }
 
 export interface Copy {
-  /** The peer has chosen the record: what it writes from here on may not be in it. */
+  /** True once the peer has taken its snapshot of the record. The copy may miss the peer's later writes. */
   readonly isBegun: boolean;
 }
 
 interface Running extends Copy {
   readonly order: CopyOrder;
   readonly number: number;
-  /** Ends the hold on the pages of the base. */
+  /** Releases the hold that keeps the pages of the base record readable. */
   readonly release: () => void;
   isBegun: boolean;
   own: LargeElements;
   ranges: OpenRanges;
   copied: CopiedElements | undefined;
-  /** Of the peer's record, once it has answered. */
+  /** The causal context of the peer's record. It is empty until the peer has answered. */
   told: Context;
-  /** Both by `Clock.elapsed`. */
+  /** When the copy started (`sinceMs`) and when it last sent a request (`askedMs`), by `Clock.elapsed`. */
   readonly sinceMs: number;
   askedMs: number;
-  /** See `CopyTold`; undefined: no answer has come. */
+  /** The peer's id for its snapshot of the record (see `CopyTold`), or undefined until the first answer. */
   loan: number | undefined;
-  /** Questions that were asked, */
+  /** The number of requests sent so far. */
   asked: number;
-  /** those without an answer, */
+  /** The number of requests that have no answer yet. */
   open: number;
-  /** and how many of them only keep the peer waiting. */
+  /** The number of unanswered requests that are only keep-alives. */
   idle: number;
-  /** How often it has asked for what is newer, and the differences since. */
+  /**
+   * The number of catch-up passes so far. `differences` counts the differences received in the current pass.
+   */
   passes: number;
   differences: number;
   bytes: number;
-  /** Copies of the same key that wait for this one. */
+  /** Other copies of the same key, which wait until this one ends. */
   readonly parked: CopyOrder[];
 }
 
 /**
- * Copies a peer's record, whatever the size of its collection. The peer keeps the record as it was (`copy-source.ts`). This node finds the differences
- * to what it has (`ranges.ts`), in questions and answers of bounded size, and gathers them (`copied-elements.ts`). With nothing to build on, all
- * elements are differences.
+ * Copies a record from a peer, however large its collection is. The peer keeps a snapshot of the record
+ * (`copy-source.ts`). This node finds the differences from its own record with messages of bounded size
+ * (`ranges.ts`), and collects them (`copied-elements.ts`). If it has no record, all elements are differences.
  *
- * A copy that had to be staged may have taken minutes. It then fetches what has changed meanwhile, again and again, until that is little.
+ * A copy that had to be staged may have taken minutes. It then makes catch-up passes, which fetch what has
+ * changed meanwhile, until few changes are left.
  */
 export class Copies {
   private readonly running = new Map<number, Running>();
@@ -101,7 +120,10 @@ export class Copies {
     private readonly context: Pick<NodeContext, 'store' | 'transport' | 'clock' | 'requests' | 'progress'>,
   ) {}
 
-  /** Whether a copy of many differences has taken a while: this node lacks much of a collection, or of the one with this key. */
+  /**
+   * Whether a large copy has been running for a while, which means that this node lacks much of a collection.
+   * With `key`, only copies of that key count.
+   */
   isBehind(key?: string): boolean {
     if (this.running.size === 0) return false;
     const limitMs = this.context.clock.elapsed() - LONG_COPY_MS;
@@ -142,7 +164,7 @@ export class Copies {
     return copy;
   }
 
-  /** False: the message is garbled. */
+  /** Handles a peer's answer to a copy request. Returns false if the message is malformed. */
   onTold(peer: number, body: FrameReader): boolean {
     const { left } = body;
     const told = readCopyTold(body);
@@ -166,7 +188,10 @@ export class Copies {
     return true;
   }
 
-  /** Gives up on copies that were asked for at `limitMs` or before and have not begun, and on those whose peer has fallen silent. */
+  /**
+   * Fails the copies that were requested at or before `limitMs` and have no answer yet, and those whose peer
+   * has stopped answering.
+   */
   expire(limitMs: number): void {
     const silentMs = Math.min(limitMs, this.context.clock.elapsed() - SILENCE_MS);
     for (const copy of [...this.running.values()])
@@ -205,12 +230,18 @@ export class Copies {
     });
   }
 
-  /** Whether the peer's record has seen all of this node's, which is still the base, and is of the same type. */
+  /**
+   * Whether the copy will simply replace the local record. That holds if the local record is still the base,
+   * and the peer's record supersedes it and has the same type.
+   */
   private isReplacing({ order: { base, present } }: Running, { context, type }: CollectionChange): boolean {
     return present?.() === base && largestOf(base)?.type === type && contextDominates(context, base!.context);
   }
 
-  /** A staged copy has lost the record that it has forked from, or is of a collection that has been deleted. */
+  /**
+   * Whether a staged copy must restart, because the record that it forked from has changed or the collection
+   * was deleted.
+   */
   private isOutdated({ order: { base, present }, copied, told }: Running): boolean {
     if (present === undefined || !copied?.isStaged) return false;
     const record = present();
@@ -251,14 +282,18 @@ export class Copies {
     }
     const record = ifReadable(() => this.recordOf(copy, change, versions));
     if (!copied.isForked || !keepsOwn(record, copy.order.base!)) return this.end(copy, record);
-    // Siblings in one body would have all their differences in the key's row.
+    // Stage again without a fork. If two siblings shared one body, all their differences would be stored in
+    // the key's row.
     copied.stage(
       () => false,
       (isDone) => (isDone ? this.passEnds(copy, change, versions) : this.end(copy, undefined)),
     );
   }
 
-  /** undefined: a version is garbled. */
+  /**
+   * Builds the peer's record from the versions that it sent. Returns null if the peer has no record, and
+   * undefined if a version is malformed.
+   */
   private recordOf(
     { order, copied }: Running,
     head: CollectionChange | undefined,
@@ -291,7 +326,10 @@ export class Copies {
     return copy.ranges;
   }
 
-  /** Two peers would send the same elements. Afterwards the second one sends only what differs. */
+  /**
+   * Makes the order wait if another copy of its key is being staged, and returns true in that case. Both
+   * peers would send the same elements; afterwards the second sends only what differs.
+   */
   private parks(order: CopyOrder): boolean {
     if (order.again === undefined) return false;
     for (const { order: other, copied, parked } of this.running.values())
@@ -325,7 +363,10 @@ export class Copies {
     for (const order of copy.parked) order.again!(false);
   }
 
-  /** Returns false if it has ended before. The pages of its base stay until the reclaimer's next turn. */
+  /**
+   * Frees the copy's resources, or returns false if it was already closed. The pages of its base stay
+   * readable until the reclaimer next runs.
+   */
   private close(copy: Running): boolean {
     if (!this.running.delete(copy.number)) return false;
     this.ask(copy, Step.End);
@@ -335,7 +376,7 @@ export class Copies {
   }
 }
 
-/** Whether a version of this node's record is also one of the peer's. */
+/** Whether the peer's record still contains one of the local record's versions. */
 function keepsOwn(told: KeyRecord | null | undefined, { siblings }: KeyRecord): boolean {
   const isOwn = ({ writer, hlc }: Version): boolean =>
     siblings.some((own) => own.writer === writer && own.hlc === hlc);

@@ -24,9 +24,12 @@ import { judge, Verdict } from './ranges.js';
 import { ifReadable } from './readable.js';
 import { nextPiece, type Steps, stepwiseDifferences } from './stepwise-differences.js';
 
-/** Copies that all peers together may have under way. A further one fails, and its peer asks again later. */
+/**
+ * The most copies that this node serves at once, for all peers. A further copy fails, and its peer retries
+ * later.
+ */
 const MOST_AT_ONCE = 4096;
-/** A copy is dropped when its peer has not asked for so long, ms. */
+/** A copy is dropped when its peer has sent no request for this long, in ms. */
 const GIVEN_UP_MS = 30_000;
 const NOTHING = Buffer.alloc(0);
 const EMPTY = { isFailed: false, verdicts: [], next: undefined, change: NOTHING, versions: undefined };
@@ -34,21 +37,30 @@ const FAILED = { ...EMPTY, isFailed: true };
 
 type Answer = Omit<CopyTold, 'number' | 'turn' | 'loan'>;
 
-/** A record as it was when a peer began to copy it, or asked for what is newer. */
+/**
+ * The snapshot of a record that a peer is copying. It is taken when the copy begins, and renewed for each
+ * catch-up pass.
+ */
 interface Lent {
   readonly peer: number;
   readonly loan: number;
-  /** The question that comes next. */
+  /** The sequence number that the peer's next request must have. */
   turn: number;
   readonly hash: number;
-  /** Its entry stays pinned, so that later versions share pages with it. */
+  /**
+   * Returns the key's current record. The entry stays pinned, so that later versions share pages with the
+   * snapshot.
+   */
   readonly present: () => KeyRecord | null;
   readonly unpin: () => void;
   record: KeyRecord;
-  /** End the holds on the pages of the record, and of the one before while `changes` reads it. */
+  /**
+   * Functions that release the pages of the snapshot, and of the previous snapshot while `changes` reads from
+   * it.
+   */
   readonly releases: (() => void)[];
   changes: Steps | undefined;
-  /** By `Clock.elapsed`. */
+  /** When the peer's last request arrived, by `Clock.elapsed`. */
   askedMs: number;
 }
 
@@ -56,7 +68,7 @@ interface Lent {
 export class CopySource implements NodePart {
   readonly messages = [Message.CopyAsk];
   private readonly lent = new Map<string, Lent>();
-  /** Copies whose records are being loaded, with their peers. */
+  /** Maps each copy whose record is still being loaded to the peer that asked for it. */
   private readonly loading = new Map<string, number>();
   private loans = 0;
 
@@ -94,7 +106,7 @@ export class CopySource implements NodePart {
       const record = isRefused ? null : lastSent(entry);
       if (record === null || largestOf(record) === undefined) {
         const versions = record?.siblings.map((one) => this.whole(record, one, hash)) ?? [];
-        // A record may have a context and no version.
+        // A record may have a context but no version. The context must still be sent.
         if (record?.siblings.length === 0) versions.push(this.whole(record, undefined, hash));
         this.send(peer, ask, isRefused ? FAILED : { ...EMPTY, versions });
         return unpin();
@@ -131,7 +143,10 @@ export class CopySource implements NodePart {
     return { ...this.carrying(lent, differences, isEnd), verdicts, next };
   }
 
-  /** Where the key holds another collection by now, the peer gets no changes, and keeps what it has. */
+  /**
+   * Moves the snapshot to the key's current record, for a catch-up pass. If the key now holds an unrelated
+   * collection, the snapshot stays and the peer gets no changes.
+   */
   private renew(lent: Lent): void {
     const present = lent.present();
     const [before, later] = [largestOf(lent.record)!, largestOf(present)];

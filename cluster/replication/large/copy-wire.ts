@@ -3,58 +3,76 @@ import { fnv1a, SLOTS } from '../../../storage/values/index.js';
 import { type FrameReader, type FrameWriter, Message } from '../../rpc/index.js';
 import type { Range } from './ranges.js';
 
-/** What a `CopyAsk` wants. The numbers are on the wire: frozen. */
+/** The kinds of `CopyAsk` request. The numbers are sent on the wire and must not change. */
 export const Step = {
-  /** Keep your record as it is now, and judge these ranges. */
+  /** Asks the peer to take a snapshot of its record, and to compare the first ranges. */
   Begin: 0,
   Ranges: 1,
-  /** Go on to your present record, and send what has changed. */
+  /** Asks the peer to renew its snapshot, and to send what has changed since the previous one. */
   Newer: 2,
-  /** More of these changes. */
+  /** Asks for the next piece of the changes that a `Newer` request began. */
   More: 3,
   End: 4,
 } as const;
 
-/** How a version of the record is told in a `CopyTold`. The numbers are on the wire: frozen. */
+/**
+ * How a `CopyTold` encodes a version: as the copied collection itself, as a change against it, or as a whole
+ * record. The numbers are sent on the wire and must not change.
+ */
 export const Form = { Copied: 0, Change: 1, Whole: 2 } as const;
 
-/** number:u32 turn:u32 step:u8 db:u8 slot:u16 key isLast:u8 ranges:u16, then of each flags:u8 from? to? a:u32 b:u32 */
+/**
+ * A request from the node that copies a record. Layout: number:u32 turn:u32 kind:u8 db:u8 slot:u16 key
+ * isLast:u8 ranges:u16, then for each range flags:u8 from? to? a:u32 b:u32
+ */
 export interface CopyAsk {
-  /** The asker's number for the copy. */
+  /** The id that the requesting node gave this copy. */
   readonly number: number;
-  /** The questions before this one. Each builds on their answers, so none may be taken twice or be missing. */
+  /**
+   * The request's sequence number within the copy. Each request builds on the earlier answers, so none may be
+   * repeated or skipped.
+   */
   readonly turn: number;
   readonly step: number;
   readonly key: DataKey;
-  /** The asker has no other open range. */
+  /** True if the requesting node has no ranges left to compare besides those in this request. */
   readonly isLast: boolean;
   readonly ranges: readonly Range[];
 }
 
-/** A version, encoded as a record or a change that has the whole record's context. */
+/**
+ * One version of the copied record, encoded as a record or as a change. Either form carries the whole
+ * record's context.
+ */
 export interface ToldVersion {
   readonly form: number;
   readonly bytes: Buffer;
 }
 
-/** number:u32 turn:u32 loan:u32 isFailed:u8 verdicts:u16, then each:u8; hasNext:u8 next? length:u32 change isEnd:u8 versions:u16, then of each form:u8 length:u32 bytes */
+/**
+ * The answer to a `CopyAsk`. Layout: number:u32 turn:u32 loan:u32 isFailed:u8 verdicts:u16, then u8 each;
+ * hasNext:u8 next? length:u32 change isEnd:u8 versions:u16, then for each form:u8 length:u32 bytes
+ */
 export interface CopyTold {
   readonly number: number;
   readonly turn: number;
-  /** The source's number for the record that it keeps. All answers of a copy have the same. */
+  /** The source node's id for its snapshot of the record. It is the same in all answers of one copy. */
   readonly loan: number;
   readonly isFailed: boolean;
-  /** See `Judged`. */
+  /** One `Verdict` for each range that was compared. See `Judged`, also for `next`. */
   readonly verdicts: readonly number[];
   readonly next: string | undefined;
-  /** The head of the largest collection, and some elements. Empty: the record has no large collection. */
+  /**
+   * An encoded change with the metadata and some elements of the record's largest collection. It is empty if
+   * the record has no large collection.
+   */
   readonly change: Buffer;
-  /** With the last of the elements: all versions of the record. */
+  /** All versions of the record. Only the answer with the last elements has them. */
   readonly versions: readonly ToldVersion[] | undefined;
 }
 
 const HAS_FROM = 1;
-/** It begins where the range before it ends. */
+/** Flag for a range that begins where the previous range ends, so that its start is not sent. */
 const FOLLOWS = 2;
 const HAS_TO = 4;
 const IS_FINE = 8;
@@ -81,7 +99,7 @@ export function writeCopyAsk(out: FrameWriter, { number, turn, step, key, isLast
   out.end();
 }
 
-/** undefined: it is garbled. */
+/** Decodes a copy request. Returns undefined if the message is malformed. */
 export function readCopyAsk(body: FrameReader): CopyAsk | undefined {
   const [number, turn] = [body.u32(), body.u32()];
   const [step, db, slot, key] = [body.u8(), body.u8(), body.u16(), body.latin1()];
@@ -121,7 +139,10 @@ export function writeCopyTold(out: FrameWriter, told: CopyTold): void {
   out.end();
 }
 
-/** undefined: it is garbled. Its `change` is valid only as long as the message. */
+/**
+ * Decodes an answer, or returns undefined if it is malformed. Its `change` points into the message's buffer
+ * and must not be kept.
+ */
 export function readCopyTold(body: FrameReader): CopyTold | undefined {
   const [number, turn, loan] = [body.u32(), body.u32(), body.u32()];
   const isFailed = body.u8() === 1;

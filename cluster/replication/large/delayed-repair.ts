@@ -4,9 +4,11 @@ import { Message } from '../../rpc/index.js';
 import type { KeyRead } from '../reads/key-read.js';
 import type { RecordSender } from './record-sender.js';
 
-/** A change of a large collection may be on its way for so long, ms. */
+/** How long a repair waits for a change that may still be in transit, in ms. */
 const LATE_MS = 1000;
-/** Collections remembered at once. What others lack is left to the next read, to hints and to anti-entropy. */
+/**
+ * The most repairs that wait at once. Further ones are left to the next read, to hints and to anti-entropy.
+ */
 const MOST = 1000;
 
 interface Offer {
@@ -17,11 +19,12 @@ interface Offer {
 }
 
 /**
- * The repair of large collections by reads. A replica that lacks what a read tells mostly gets it in a moment, from who wrote it. So it is told a
- * little later which versions there were, and fetches from this node what it still lacks.
+ * Read repair for large collections. A replica that lags behind a read usually gets the missing change from
+ * the writer a moment later. So it is sent an offer of the versions only after a delay, and copies from this
+ * node whatever it still lacks.
  */
 export class DelayedRepair {
-  /** In the order in which they are due. */
+  /** The waiting offers, in the order in which they are due. */
   private readonly offers = new Map<string, Offer>();
 
   constructor(
@@ -29,7 +32,7 @@ export class DelayedRepair {
     private readonly sender: RecordSender,
   ) {}
 
-  /** The replica has not got all of what `read` has found, and this node has. */
+  /** Schedules an offer to a replica that lacks some of `record`, which a read found and this node has. */
   add({ db, slot, key }: KeyRead, peer: number, record: KeyRecord, nowMs: number): void {
     const name = `${peer} ${db} ${key}`;
     if (this.offers.has(name) || this.offers.size >= MOST) return;
@@ -50,7 +53,7 @@ export class DelayedRepair {
     if (out === undefined) return;
     out.begin();
     out.u8(Message.HintOffer);
-    // Nobody waits for the answer.
+    // The message needs a request id, but the answer is ignored.
     out.u32(this.context.requests.next());
     out.u8(db);
     out.u16(slot);

@@ -3,47 +3,65 @@ import type { KeyRecord } from '../../../storage/values/index.js';
 import type { NodeContext } from '../../node-part.js';
 import { AT_ONCE, Copies, type Copy, type Pace } from './copies.js';
 
-/** Called once the peer's record is merged into ours, with the bytes exchanged. `isThere` is false if it never came. */
+/**
+ * Called when a fetch ends. `isThere` is true if the peer's record arrived and was merged into the local one.
+ * `bytes` counts the traffic.
+ */
 export type Resume = (isThere: boolean, bytes: number) => void;
 
-/** Who waits for a fetch. */
+/** A caller that waits for a record to be fetched from a peer. */
 export interface Waiter {
   readonly resume: Resume;
-  /** That of a repair. A repair waits however long it takes; all others are sent away from a fetch that has outlasted their requests. */
+  /**
+   * The throttle of a repair. Only repairs have one, and they wait without a time limit. All other waiters
+   * fail when the fetch outlasts the request timeout.
+   */
   readonly pace?: Pace | undefined;
-  /** It has a change, which builds on the peer's record also if that was chosen before. Others need a record from after they came. */
+  /**
+   * True if the waiter has a change to apply, for which a snapshot taken before the change arrived is good
+   * enough. Other waiters need a snapshot taken after they arrived.
+   */
   readonly follows?: boolean;
 }
 
 interface Missing {
   readonly peer: number;
-  /** Pinned. */
+  /** The key's local entry, which stays pinned during the fetch. */
   readonly entry: RecordEntry;
-  /** By `Clock.elapsed`. */
+  /** When the fetch began, by `Clock.elapsed`. */
   readonly sinceMs: number;
   waiting: Waiter[];
-  /** They came after `copy` had begun, and get a fetch of their own. */
+  /** Waiters that arrived after the peer took its snapshot. They get a new fetch when this one ends. */
   later: Waiter[];
-  /** The repairs among both that did not begin it. A copy may have lost a message long before they came, so its failure is not theirs. */
+  /**
+   * Repairs that joined the running fetch. They are retried if it fails, because it may have lost a message
+   * long before they joined.
+   */
   readonly joined: Waiter[];
   copy: Copy | undefined;
   pace: Pace;
   /** Bytes sent and received. */
   bytes: number;
-  /** How often a change of the entry's record has made the copy begin anew. */
+  /** How often the copy has restarted because the local record changed. */
   restarts: number;
 }
 
-/** After this many restarts, a copy writes the whole collection into a new body. That takes longer, but no write can disturb it. */
+/**
+ * After this many restarts, a copy writes the whole collection into a new body. That takes longer, but no
+ * write can disturb it.
+ */
 const MOST_RESTARTS = 2;
-/** More changes than this do not wait for a copy that has taken `CHANGES_WAIT_MS`. Hints bring them. */
+/**
+ * If more changes than this wait for a copy that has run for `CHANGES_WAIT_MS`, they are refused. Hints
+ * deliver them later.
+ */
 const MANY_CHANGES = 64;
 const CHANGES_WAIT_MS = 4000;
 
 /**
- * Fetches large collections when a change arrives that builds on a record which this node lacks. The sender is asked
- * once for all changes that arrive before its answer. Messages between two nodes keep their order, so the answer
- * includes them all. `copies.ts` transfers the record.
+ * Fetches large collections when a change arrives that builds on a record which this node lacks. The sender
+ * is asked once for all changes that arrive before its answer. Messages between two nodes keep their order,
+ * so the answer includes them all. `copies.ts` transfers the record.
  */
 export class MissingBases {
   private readonly missing = new Map<string, Missing>();
@@ -52,14 +70,14 @@ export class MissingBases {
 
   constructor(
     private readonly context: NodeContext,
-    /** Puts what the peer has sent into the entry. */
+    /** Merges the record that the peer has sent into the local entry. */
     private readonly merge: (entry: RecordEntry, record: KeyRecord) => void,
   ) {
     this.store = context.store;
     this.copies = new Copies(context);
   }
 
-  /** `resume` is called once the peer's record was merged into ours, which has been read. */
+  /** Fetches the peer's record and merges it into `entry`, which must be loaded. Then calls `resume`. */
   ask(peer: number, entry: RecordEntry, resume: Resume, pace?: Pace): void {
     this.wait(peer, entry, { resume, pace });
   }
@@ -68,7 +86,8 @@ export class MissingBases {
     const name = nameOf(peer, db, key);
     const known = this.missing.get(name);
     if (known !== undefined) {
-      // While a replica is away, quorums need this one, and so clients wait for its copy.
+      // While another replica is down, quorums need this node and clients wait for the copy. So stop
+      // throttling it.
       const isNeeded = waiter.pace === undefined && this.context.topology().missesReplica(slot);
       if (isNeeded || waiter.pace === AT_ONCE) known.pace = AT_ONCE;
       if (waiter.pace !== undefined) known.joined.push(waiter);
@@ -104,7 +123,7 @@ export class MissingBases {
     };
     const again = (wasOutdated: boolean): void => {
       if (wasOutdated) missing.restarts++;
-      // Without its record all would be copied.
+      // Load the local record first. Without it as a base, every element would be transferred.
       if (entry.record === undefined && this.missing.get(name) === missing)
         this.store.load(entry, { loaded });
       else loaded();
@@ -138,7 +157,10 @@ export class MissingBases {
     this.copies.peerDown(peer);
   }
 
-  /** Gives up on what was asked for at `limitMs` or before. */
+  /**
+   * Fails the fetches that were requested at or before `limitMs` and have no answer. Slow fetches go on, but
+   * only repairs keep waiting for them.
+   */
   expire(limitMs: number): void {
     this.copies.expire(limitMs);
     for (const one of [...this.missing.values()]) {
@@ -147,7 +169,10 @@ export class MissingBases {
     }
   }
 
-  /** Writes that other replicas confirm do not slow their clients down, so their changes would pile up during a long copy. */
+  /**
+   * Whether too many changes wait for a long copy. They can pile up because the other replicas confirm the
+   * writes, so nothing slows the clients down.
+   */
   private isCrowded({ waiting, sinceMs, entry }: Missing): boolean {
     const { clock, topology } = this.context;
     return (
@@ -157,7 +182,10 @@ export class MissingBases {
     );
   }
 
-  /** The fetch goes on. So little waits for it, however long it takes. */
+  /**
+   * Fails the waiters for which `isPatient` is false, while the fetch continues. This bounds what waits for a
+   * long fetch.
+   */
   private sendAway(missing: Missing, isPatient: (waiter: Waiter) => boolean): void {
     const all = [...missing.waiting, ...missing.later];
     missing.waiting = missing.waiting.filter(isPatient);
@@ -173,7 +201,7 @@ export class MissingBases {
     }
   }
 
-  /** `again`: those who get a fetch of their own. */
+  /** Resumes the waiters of a finished fetch. Those listed in `again` wait for a new fetch instead. */
   private end(missing: Missing, isThere: boolean, again: readonly Waiter[]): void {
     const { peer, waiting, later, entry, bytes } = missing;
     const retried = new Set(again);

@@ -8,46 +8,58 @@ import {
   type WriterTable,
 } from '../../../storage/values/index.js';
 
-/** The elements from one name up to another, and two sums over those that the asker has there. Without a name the range is open at that end. */
+/**
+ * An interval of a collection, from the name `from` up to but excluding `to`. An undefined name leaves that
+ * end open. `a` and `b` are checksums of the requesting node's elements in the interval.
+ */
 export interface Range {
   readonly from: string | undefined;
   readonly to: string | undefined;
   readonly a: number;
   readonly b: number;
-  /** The asker has so few there that it wants the peer's elements if they differ. */
+  /**
+   * True if the requesting node has few elements in the range. If the range differs, the peer then sends its
+   * elements.
+   */
   readonly isFine: boolean;
 }
 
-/** What a peer says of a range. The numbers are on the wire: frozen. */
+/**
+ * The peer's result of comparing a range: it is equal, it differs, or it differs and its elements are in the
+ * answer. The numbers are sent on the wire and must not change.
+ */
 export const Verdict = { Same: 0, Differs: 1, Sent: 2 } as const;
 
-/** The answer to some ranges. It may end before the last of them. */
+/** The peer's answer to a list of ranges. If the answer is full, it covers only the first of them. */
 export interface Judged {
   readonly verdicts: readonly number[];
-  /** Those of all ranges that are `Sent`, in order. */
+  /** The peer's elements in all ranges with the verdict `Sent`, in order. */
   readonly elements: readonly Element[];
-  /** The last range was sent only up to this name. */
+  /** If the last range was sent only in part, the name of its first unsent element. */
   readonly next: string | undefined;
 }
 
-/** A range by the indexes of the asker's elements. */
+/** A range, given by indexes into the requesting node's own elements. */
 interface Span {
   readonly start: number;
   readonly end: number;
-  /** Where the peer has sent a part of it: the name with which the rest begins. */
+  /** If the peer has sent only the start of the range, the name at which the rest begins. */
   readonly from?: string;
 }
 
 /** The size of an element in a message, without its name and value. */
 const ELEMENT_BYTES = 50;
-/** Elements that are read together, at most. */
+/** The most elements that are read from the tree in one call. */
 const MOST_AT_ONCE = 1024;
 
 export function bytesOnWire({ name, element }: Difference): number {
   return ELEMENT_BYTES + name.length + (element?.payload.length ?? 0);
 }
 
-/** The elements from one index towards another that take about `room` bytes, and one at least. */
+/**
+ * Returns elements from index `start`, up to `end` or until they take about `room` bytes. Returns at least
+ * one if there is any.
+ */
 function pieceOf(elements: LargeElements, start: number, end: number, room: number): Element[] {
   const usual = ELEMENT_BYTES + elements.bytes / elements.size;
   const piece: Element[] = [];
@@ -62,7 +74,10 @@ function pieceOf(elements: LargeElements, start: number, end: number, room: numb
   return piece;
 }
 
-/** Compares the ranges with these elements, until about a piece has to be sent. */
+/**
+ * Compares the requested ranges with the local elements. Stops once the answer holds about one piece of
+ * elements.
+ */
 export function judge(elements: LargeElements, ranges: readonly Range[], writers: WriterTable): Judged {
   elements.fetch(ranges.flatMap(({ from, to }) => [from ?? [], to ?? []].flat()));
   const indexOf = (name: string): number => elements.tree.countBefore(elements.placeOf(name));
@@ -89,11 +104,12 @@ export function judge(elements: LargeElements, ranges: readonly Range[], writers
 }
 
 /**
- * The asker's side of finding what a peer's collection differs in: ranges that differ are split until they are fine, and then sent (range-based set
- * reconciliation: Meyer 2023). Each question and answer is bounded, and their number grows with the difference.
+ * Finds the differences from a peer's collection, on the requesting node. Ranges that differ are split until
+ * they are small, and then the peer sends their elements (range-based set reconciliation: Meyer 2023). Each
+ * message has a bounded size, and the number of messages grows with the difference.
  */
 export class OpenRanges {
-  /** The first in the collection's order is the last. */
+  /** The ranges still to compare, as a stack: the last item comes first in the collection. */
   private readonly open: Span[];
   private asked: Span[] = [];
 
@@ -104,12 +120,12 @@ export class OpenRanges {
     this.open = this.split({ start: 0, end: own.size }).reverse();
   }
 
-  /** No range is left beside those of the last question. */
+  /** Whether the latest request contained all ranges that were left. */
   get areAllAsked(): boolean {
     return this.open.length === 0;
   }
 
-  /** The next question. */
+  /** Returns the ranges for the next request. */
   next(): Range[] {
     const { own } = this;
     this.asked = this.open.splice(-PIECES.ranges).reverse();
@@ -121,7 +137,7 @@ export class OpenRanges {
     });
   }
 
-  /** Takes the answer, and returns the differences that it shows. */
+  /** Processes the peer's answer to the latest request, and returns the differences that it reveals. */
   take({ verdicts, elements, next }: Judged): Difference[] {
     const { own } = this;
     const again: Span[] = [];

@@ -1,8 +1,8 @@
 import { UnreadablePage } from '../../../storage/values/index.js';
 
 /**
- * The result of `work`, which changes nothing; undefined if it has touched a page that cannot be read. The store has noted real damage by then, and
- * the record will be mended.
+ * Runs `work`, which must not change anything, and returns its result. Returns undefined if `work` hits an
+ * unreadable page. If the page is damaged, the store has noted that, and the record will be repaired.
  */
 export function ifReadable<Result>(work: () => Result): Result | undefined {
   try {

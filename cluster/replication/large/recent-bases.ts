@@ -3,9 +3,12 @@ import type { KeyRecord, WriterTable } from '../../../storage/values/index.js';
 import { type CollectionChange, withChange } from './collection-change.js';
 import { sidesOf } from './sides.js';
 
-/** Records are kept for so many ticks at least, and for twice as many at most: longer than a change is on its way. */
+/** A record is kept for one to two times this many ticks, which is longer than a change is in transit. */
 const KEPT_TICKS = 20;
-/** Or until so many more have come. A change that builds on an older one costs a round trip (`MissingBases`). */
+/**
+ * Records are dropped sooner if this many newer ones arrive. A change whose base was dropped costs a round
+ * trip (`MissingBases`).
+ */
 const KEPT_RECORDS = 256;
 
 interface Recent {
@@ -14,8 +17,9 @@ interface Recent {
 }
 
 /**
- * What large collections were a moment ago, which shares nearly all its memory with what they are. While a key changes its coordinator, two nodes write
- * it, and the changes of each build on a version that the other has replaced.
+ * Keeps recent versions of large collections as possible bases for incoming changes. They share nearly all
+ * their memory with the current versions. While a key's coordinator changes, two nodes write the key, and
+ * each node's changes build on a version that the other has replaced.
  */
 export class RecentBases {
   private young: Recent[] = [];
@@ -29,7 +33,10 @@ export class RecentBases {
     if (this.young.push({ entry, record }) >= KEPT_RECORDS) this.age();
   }
 
-  /** The record that the change's sender has; undefined: what it builds on is not here. */
+  /**
+   * Applies the change to the current record or a recent one, and returns the result. Returns undefined if
+   * none of them is its base.
+   */
   changed(entry: RecordEntry, change: CollectionChange): KeyRecord | undefined {
     const next = withChange(entry.record ?? null, change, this.writers) ?? this.ofEarlier(entry, change);
     if (next !== undefined) this.keep(entry, next);

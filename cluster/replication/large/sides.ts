@@ -15,12 +15,13 @@ import { merge, sameRecord } from '../../versions/index.js';
 const NONE: readonly KeyRecord[] = [];
 
 /**
- * A record that holds large collections, as a record for each of them: mostly one, and more where several coordinators have written the key. Each
- * differs little from what a replica has. If the record also has other versions (a DEL, a string, a small collection), these make one more side, the
- * last, which travels whole: `isLarge` is false of it.
+ * Splits a record into one record per large sibling, so that each can be sent as a small change. There is
+ * usually one, and more if several coordinators have written the key. Any other versions (a tombstone, a
+ * string, a small collection) form one more record, which comes last and is sent whole.
  *
- * Merged, in any order, the sides are the record again, and each may arrive alone. None: the record has no large collection, or one writer has two
- * versions in it, which no two contexts can tell apart. It then travels whole.
+ * The records may arrive separately, and merging them in any order restores the original. Returns an empty
+ * list if the record has no large collection, or has two versions by one writer, which separate contexts
+ * cannot express. Such a record is sent whole.
  */
 export function sidesOf(record: KeyRecord | null): readonly KeyRecord[] {
   const large = largeSiblings(record);
@@ -30,12 +31,13 @@ export function sidesOf(record: KeyRecord | null): readonly KeyRecord[] {
   const { writers } = large[0];
   const small = siblings.filter((version) => !(version instanceof LargeVersion));
   const groups = small.length === 0 ? large.map((one) => [one]) : [...large.map((one) => [one]), small];
-  // A side claims no more than its writer had seen: a replica that gets it alone must keep what only another side has replaced.
+  // Each sibling's context covers only what its writer had seen. A replica that receives this sibling alone
+  // must keep the versions that only another sibling has replaced.
   const claims = groups.map((_, i) => (i < large.length ? seenBy(large[i], context) : []));
   for (let i = 0; i < context.length; i += 2) {
     const [writer, hlc] = [context[i], context[i + 1]];
     if (claims.some((claim) => hlcIn(claim, writer) === hlc)) continue;
-    // Index -1 is the last side.
+    // If no sibling is by this writer, `owner` is -1, which selects the last record.
     const owner = groups.findIndex((group) => group.some((version) => version.writer === writer));
     claims.splice(owner, 1, joinContexts(claims.at(owner)!, [writer, hlc], writers));
   }
@@ -44,7 +46,7 @@ export function sidesOf(record: KeyRecord | null): readonly KeyRecord[] {
   return sameRecord(whole, record) ? sides : NONE;
 }
 
-/** The part of a record's context that the version's writer had seen. */
+/** Returns the record's context, limited to the writes that the version's writer had seen. */
 function seenBy({ collection }: LargeVersion, context: Context): Context {
   const seen: number[] = [];
   for (let i = 0; i < context.length; i += 2) {
@@ -54,13 +56,18 @@ function seenBy({ collection }: LargeVersion, context: Context): Context {
   return seen;
 }
 
-/** Whether the record, as it was read from the disk, may have several sides: it has to be loaded to tell them. */
+/**
+ * Whether a record as stored on the disk may split into several siblings. It must then be loaded to find out.
+ */
 export function mayHaveSides(record: KeyRecord): boolean {
   if (record instanceof SingleRecord || record.siblings.length < 2) return false;
   return record.siblings.some((version) => isHead(version) || isLongCollection(version));
 }
 
-/** Nodes that lack some of it ask for the parts: it need not be sent whole. */
+/**
+ * Whether the record is a large collection that is replicated by changes, offers and copies instead of being
+ * sent whole.
+ */
 export function comesInParts(record: KeyRecord | null): boolean {
   return sidesOf(record).length > 0;
 }

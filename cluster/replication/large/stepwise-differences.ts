@@ -17,14 +17,14 @@ export type Steps = Iterator<Difference | undefined, void>;
 type Part = Node<Place, Element> | Element;
 
 /**
- * The differences of two versions of a collection, in order, for a caller that pauses in between. It yields undefined for each node that it opens, and
- * opens none that both share.
+ * Yields the differences between two versions of a collection, in order. It also yields undefined for each
+ * tree node that it opens, so that the caller can pause. Nodes that both versions share are skipped.
  */
 export function* stepwiseDifferences(
   before: LargeElements,
   later: LargeElements,
 ): Generator<Difference | undefined, void> {
-  // The next part is the last.
+  // Two stacks of unvisited tree nodes and elements, each with the next one on top.
   const old: Part[] = before.size === 0 ? [] : [before.tree.root];
   const young: Part[] = later.size === 0 ? [] : [later.tree.root];
   while (old.length + young.length > 0) {
@@ -48,7 +48,10 @@ export function* stepwiseDifferences(
   }
 }
 
-/** As many of the next differences as make a piece, or are found in a bounded number of pages. */
+/**
+ * Takes the next differences from the iterator, until they fill a piece or a bounded number of pages has been
+ * opened.
+ */
 export function nextPiece(steps: Steps | undefined): { differences: Difference[]; isLast: boolean } {
   const differences: Difference[] = [];
   for (let room = PIECES.bytes, pages = 2 * PIECES.ranges; room > 0 && pages > 0; ) {

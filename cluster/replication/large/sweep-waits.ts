@@ -4,42 +4,51 @@ import type { NodeContext } from '../../node-part.js';
 import type { Operation, Request } from '../operation.js';
 import { ifReadable } from './readable.js';
 
-/** Waiting operations look at their keys again at this interval, ms. */
+/** Waiting operations check their keys again at this interval, in ms. */
 const RETRY_MS = 100;
-/** If a hash loses no field for this long, its sweeper is stuck, ms. The operation then runs, and gets `TRYAGAIN`. */
+/**
+ * If a hash keeps its size for this long, its sweeper counts as stuck, in ms. The operation then runs, and
+ * gets `TRYAGAIN`.
+ */
 const PATIENCE_MS = 5000;
 
-/** Times are by `Clock.elapsed`. */
+/** The observed progress of removing one hash's expired fields. Times are by `Clock.elapsed`. */
 interface Sweep {
-  /** The fields of the hash when an operation last looked at it, at `seenMs`. */
+  /** The number of fields in the hash when an operation last checked it, at `seenMs`. */
   readonly size: number;
   seenMs: number;
   /** When the hash was first seen with this size. */
   readonly sinceMs: number;
 }
 
-/** The coordinator, as the operations that it has held back need it. */
+/** The coordinator's methods that are needed to resume a waiting operation. */
 interface Resumer {
   begin(request: Request): void;
   fetched(operation: Operation): void;
   ended(request: Request): void;
 }
 
-/** Whether the record is a hash with so many expired fields that a command cannot leave them out in memory. */
+/** Whether the record is a hash with too many expired fields for a command to filter out in memory. */
 export function awaitsSweep(record: KeyRecord | null, now: number): boolean {
   const version = largeOf(record);
   return version?.type === HASH && ifReadable(() => needsSweep(version.collection.elements, now)) === true;
 }
 
-/** Holds back the operations on such hashes until the sweeper has removed enough fields (`healing/field-sweeper.ts`). */
+/**
+ * Holds back operations on hashes with very many expired fields, until the sweeper has removed enough of
+ * those (`healing/field-sweeper.ts`).
+ */
 export class SweepWaits {
-  /** By database and key. */
+  /** The hashes that operations wait for, by database and key. */
   private readonly sweeps = new Map<string, Sweep>();
   private waiting: (() => void)[] = [];
 
   constructor(private readonly context: Pick<NodeContext, 'store' | 'clock' | 'progress'>) {}
 
-  /** Before a plain operation runs. True: it waits, and goes on by itself. A write keeps its place in its order. */
+  /**
+   * Called before a plain operation runs. Returns true if it must wait for the sweeper; it is then resumed
+   * later. A waiting write keeps its position in its `WriteOrder`.
+   */
   delays(operation: Operation, coordinator: Resumer): boolean {
     if (!this.mustWait(operation)) return false;
     operation.pending = 1;
@@ -47,7 +56,10 @@ export class SweepWaits {
     return true;
   }
 
-  /** Before an operation runs in a register. True: it must not run, and its batch keeps it in its place. */
+  /**
+   * Called before an operation runs in a register. Returns true if it must wait for the sweeper; it then
+   * keeps its position in its batch.
+   */
   delaysStep(operation: Operation): boolean {
     if (!this.mustWait(operation)) return false;
     operation.obtain = (done) => this.later(done);
@@ -55,7 +67,7 @@ export class SweepWaits {
   }
 
   private mustWait({ request, places }: Operation): boolean {
-    // A long command keeps the sweeper away from its keys.
+    // A long command must not wait for the sweeper, because its locks keep the sweeper from its keys.
     if (request.isSweep || request.hold !== undefined) return false;
     for (const { db, key, record } of places)
       if (awaitsSweep(record, request.now) && this.advances(db, key, largeOf(record)!.collection.elements))
@@ -93,7 +105,7 @@ export class SweepWaits {
     const { request, places } = operation;
     request.now = clock.now();
     if (operation.isWrite) return coordinator.fetched(operation);
-    // The records that a quorum read has found do not change, so the read begins anew.
+    // A read's fetched records would not show the sweeper's progress, so the read starts again.
     for (const { entry } of places) if (entry !== undefined) store.unpin(entry);
     coordinator.ended(request);
     coordinator.begin(request);

@@ -4,7 +4,10 @@ import type { Calls } from '../../rpc/index.js';
 import { AT_ONCE } from './copies.js';
 import type { MissingBases } from './missing-bases.js';
 
-/** "Copy this key from me, and answer when you have it." The number is frozen among those of `keyspace-questions.ts`. */
+/**
+ * The query that asks a peer to copy a key from this node, and to answer when it is done. The number is sent
+ * on the wire, and must differ from those in `keyspace-questions.ts`.
+ */
 export const CATCH_UP_QUERY = 15;
 
 const COPIED = '1';
@@ -22,7 +25,7 @@ export class UrgentCopies {
     this.bases.ask(peer, entry, done, AT_ONCE);
   }
 
-  /** Has the peer merge this node's record into its own. */
+  /** Asks the peer to copy this node's record and merge it into its own. */
   offer(peer: number, { db, key }: RecordEntry, done: (isCopied: boolean) => void): void {
     this.calls.query(peer, CATCH_UP_QUERY, String.fromCharCode(db) + key, (answer) =>
       done(answer === COPIED),

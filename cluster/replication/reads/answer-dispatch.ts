@@ -4,7 +4,7 @@ import { type FrameReader, Message, type PeerId } from '../../rpc/index.js';
 import { type HybridClock, readDots } from '../../versions/index.js';
 import type { QuorumReads } from './quorum-reads.js';
 
-/** Takes the answers of replicas to the reads that asked. */
+/** Decodes the replicas' answers, and passes each to the read that asked for it. */
 export class AnswerDispatch {
   constructor(
     private readonly reads: QuorumReads,
@@ -14,7 +14,7 @@ export class AnswerDispatch {
     private readonly log: Log,
   ) {}
 
-  /** False: the message is garbled. */
+  /** Handles one answer. Returns false if the message is malformed. */
   take(type: number, peer: PeerId, body: FrameReader): boolean {
     const id = body.u32();
     if (type === Message.ReadDigest) return this.digest(id, peer, body);
@@ -47,7 +47,8 @@ export class AnswerDispatch {
       garbled = record === CORRUPT;
       if (record === CORRUPT) return read.lost(peer);
       if (this.hlc.observeAll(record.context, this.clock.now())) return read.full(peer, record);
-      // What we would write over it would have to be ahead as well, and our clock with it.
+      // Ignore the record. Overwriting it would need an even later timestamp, and would drag this node's
+      // clock ahead.
       this.log.warn({ peer }, 'a record was read from a clock too far ahead of ours: it counts as no answer');
       read.lost(peer);
     });

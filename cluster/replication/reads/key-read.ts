@@ -7,92 +7,115 @@ import { join, ONLY_EMPTY, ReadAnswer, TOO_FAR, UNCONFIRMED, Want } from './read
 import type { ReadEffects } from './read-effects.js';
 import { WriteBack } from './write-back.js';
 
-/** Who asked for the read, told once. `failure` is a whole error line. */
+/**
+ * The caller of a quorum read. `readDone` is called once; `failure` is a complete error line, or null on
+ * success.
+ */
 export interface ReadOwner {
   readDone(read: KeyRead, record: KeyRecord | null, failure: string | null): void;
 }
 
 /**
- * One key read from R replicas (Dynamo 4.5): the full record from one, digests from the others; where a digest differs the
- * full record is fetched as well, all are merged, and whoever lacked something is repaired without delaying the reply.
+ * Reads one key from R replicas (Dynamo 4.5). One replica sends the full record, and the others send digests.
+ * If a digest differs, that replica's record is fetched too. The records are merged, and stale replicas are
+ * repaired without delaying the reply.
  *
- * Where a later read must never see less (`mustHold`), a difference does delay the reply: until so many replicas have what is
- * told that every later quorum meets one of them (`write-back.ts`).
+ * If a later read must never see an older value (`mustHold`), a difference does delay the reply, until so
+ * many replicas have the result that every later quorum includes one of them (`write-back.ts`).
  *
- * A replica that is late gets a stand-by: one more replica is asked, and whoever completes the quorum first counts. What
- * comes after the reply still repairs.
+ * If a replica is slow, one more is asked, and the first answers to complete the quorum count. Answers that
+ * arrive after the reply are still used for repair.
  *
- * Of a large collection replicas tell which versions they have instead. While it is written to, one replica or the other nearly always lacks the
- * latest change, which is on its way: that is waited for, and the collection is sent only to who does not get it.
+ * For a large collection, replicas send a list of their versions instead of a digest. While it is being
+ * written, some replica nearly always lacks the latest change, which is still in transit. The read waits for
+ * that change, and sends the collection only to a replica that does not receive it.
  */
 export class KeyRead implements LoadWaiter {
-  /** By `Clock.elapsed`, as all times here. */
+  /** When the read's first attempt began. All times in this class are by `Clock.elapsed`. */
   startedMs: number;
-  /** The topology's epoch of trust when it began; -1: the owner itself sees to another try. */
+  /**
+   * The topology's `membershipVersion` when the read began. -1 means that the read never restarts itself,
+   * because its owner retries.
+   */
   epoch = -1;
-  /** How many replicas another try needs. */
+  /** The consistency level to use if the read has to restart. */
   level: Level = DEFAULT;
-  /** It waits for the outcome of every pending proposal: see `Certainty`. */
+  /** True if the read waits for the outcome of every pending proposal (see `Certainty`). */
   isFinal = false;
-  /** Chosen versions that this node's disk has refused. They are part of its answer. */
+  /**
+   * Versions that the register has chosen but the local disk failed to write. They are merged into this
+   * node's answer.
+   */
   unwritten: KeyRecord | null = null;
-  /** When it last went on: what it asks is timed from here. */
+  /** The time of the read's latest event. Its next request to a replica is timed from here. */
   elapsedMs: number;
-  /** The number by which its owner knows the fetch of its own copy. */
+  /** The request id under which `QuorumReads` tracks the loading of the local record. */
   ownRequest = 0;
-  /** Why this node's own copy could not be read: a whole error line. It may have held more, and must not be written over. */
+  /**
+   * The error line if the local record could not be read. That record may hold newer versions, so it must not
+   * be overwritten.
+   */
   loadFailure: string | null = null;
-  /** The group commit that carries what this node's own copy said. */
+  /** The local group commit that must be logged before the read's result may be shown to the client. */
   ownSeq = 0;
-  /** `RecordStore.failedSeq` when this node's own copy answered. */
+  /** The value of `RecordStore.failedSeq` when the local record was taken as an answer. */
   private failedSeq = 0;
   private readonly answers: ReadAnswer[] = [];
   private spare: readonly number[] = [];
   private nextSpare = 0;
-  /** So many of the first spares are replicas. */
+  /** The number of replicas at the start of `spare`. The remaining candidates are fallbacks. */
   private backups = 0;
-  /** One spare was asked besides those the quorum needs. */
+  /** True once an extra replica has been asked because another was slow. */
   private doubled = false;
   private finished = false;
-  /** What the owner was told; kept as long as late answers may have to be held against it. */
+  /** The read's result, kept so that late answers can be compared with it for repair. */
   private told: KeyRecord | null = null;
-  /** What the owner will be told once enough replicas have it. */
+  /** The result that the owner gets once enough replicas have it. */
   reply: KeyRecord | null = null;
-  /** Sees to that; undefined: enough have it. */
+  /**
+   * Writes the result back to stale replicas before the reply. It is undefined if enough replicas have the
+   * result.
+   */
   private writeBack: WriteBack | undefined;
-  /** The owner was told. */
+  /** True once the owner has been given a result or a failure, or the read has been restarted. */
   private concluded = false;
   private damagedCopies = 0;
   private over = false;
 
   constructor(
     readonly owner: ReadOwner,
-    /** The owner's: which of its keys this is. */
+    /** The index of this key among the owner's keys. */
     readonly index: number,
     readonly db: number,
     readonly slot: number,
     readonly key: string,
-    /** This node's own entry, pinned, when it is a replica. */
+    /** The pinned local entry, or undefined if this node's record is not one of the answers. */
     readonly entry: RecordEntry | undefined,
     private readonly self: number,
-    /** Replicas it was to have an answer from. */
+    /** The number of replicas that must answer. */
     private needed: number,
-    /** Replicas of the key, dead or alive. */
+    /** The number of the key's replicas, including those that are down. */
     private readonly replicas: number,
-    /** This node's own copy has to be among the answers, however long it takes. */
+    /** True if the local record must be among the answers, however long it takes to load. */
     readonly ownIsNeeded: boolean,
-    /** Replicas that must have what is told before it is told; 0: whoever lacks it gets it without delaying the reply. */
+    /**
+     * The number of replicas that must have the result before the reply. If it is 0, repairs do not delay the
+     * reply.
+     */
     private mustHold: number,
     private readonly effects: ReadEffects<KeyRead>,
     elapsedMs: number,
-    /** The state of the ring that it was begun under. */
+    /** The ring epoch in which the read began. */
     readonly ringEpoch: number,
   ) {
     this.startedMs = elapsedMs;
     this.elapsedMs = elapsedMs;
   }
 
-  /** `candidates`: others to ask, best first, of which the first `backups` are replicas. */
+  /**
+   * Sends the first requests. `candidates` are the other nodes to ask, best first. The first `backups` of
+   * them are replicas, and the rest are fallbacks.
+   */
   start(candidates: readonly number[], backups: number): void {
     this.spare = candidates;
     this.backups = backups;
@@ -106,7 +129,7 @@ export class KeyRead implements LoadWaiter {
       if (!this.askNext(entry === undefined && this.answers.length === 0)) break;
     }
     if (this.answers.length < this.needed) this.fail();
-    // Not before the others are asked: it may be there before this returns.
+    // Load the local record only after asking the others, because the load may complete synchronously.
     else if (entry !== undefined && !this.answers[0].answered) this.effects.loadOwn(this, entry);
     else this.check();
   }
@@ -130,7 +153,7 @@ export class KeyRead implements LoadWaiter {
     this.proceed(answer);
   }
 
-  /** Which versions the replica has. */
+  /** Handles a replica's list of the versions that it has. */
   dots(replica: number, dots: RecordDots): void {
     if (this.writeBack?.isWaitingFor(replica)) return this.writeBack.heard(replica, dots);
     const answer = this.find(replica);
@@ -147,7 +170,7 @@ export class KeyRead implements LoadWaiter {
     this.proceed(answer);
   }
 
-  /** What the replica has of a large collection is in our own copy by now. */
+  /** Called when the replica's large collection has been merged into the local record. */
   completed(replica: number): void {
     const answer = this.find(replica);
     if (answer === undefined || answer.answered || answer.full) return;
@@ -156,7 +179,7 @@ export class KeyRead implements LoadWaiter {
     this.proceed(answer);
   }
 
-  /** The replica will not answer: another one is asked, if the quorum needs it. */
+  /** Called when the replica will not answer. Another one is asked if the quorum needs it. */
   lost(replica: number): void {
     if (this.writeBack?.isWaitingFor(replica)) return this.confirmed(replica, false);
     const at = this.answers.findIndex((answer) => answer.replica === replica && !answer.answered);
@@ -171,7 +194,10 @@ export class KeyRead implements LoadWaiter {
     this.check();
   }
 
-  /** The replica's copy is damaged: it counts as if there were one replica less. A fallback never counted as one. */
+  /**
+   * Called when the replica's record is damaged. The read goes on as if the key had one replica fewer. A
+   * damaged fallback does not change that count.
+   */
   damaged(replica: number): void {
     if (this.spare.indexOf(replica) < this.backups) this.countDamaged();
     this.lost(replica);
@@ -185,18 +211,21 @@ export class KeyRead implements LoadWaiter {
     return late !== undefined && !late.answered;
   }
 
-  /** Asks the next replica for what the late one was asked. False: it cannot be asked. */
+  /**
+   * Sends the next replica the same request as the slow replica `late`. Returns false if no replica can be
+   * asked.
+   */
   double(late: number): boolean {
     this.doubled = true;
     return this.askNext(this.find(late)!.full);
   }
 
-  /** The owner has yet to be told. */
+  /** Whether the owner is still waiting for the result. */
   get isAwaited(): boolean {
     return !this.concluded;
   }
 
-  /** No more waiting. */
+  /** Ends the read after a timeout. It fails unless the owner already has the result. */
   expire(): void {
     if (this.concluded) this.close();
     else if (this.finished) this.failUnconfirmed();
@@ -223,13 +252,14 @@ export class KeyRead implements LoadWaiter {
       if (!first.answered && this.ownIsNeeded) return;
       const isReopened = this.entry!.unsettled && this.failedSeq !== this.effects.failedSeq;
       if (first.answered && (this.entry!.record === undefined || isReopened)) {
-        // Taken out of the cache again by a group commit that failed.
+        // A failed group commit has evicted the local record, so load it again.
         first.answered = false;
         this.effects.loadOwn(this, this.entry!);
         return;
       }
     }
-    // The one that was to send the record is late, the others have outrun it.
+    // Only digests have arrived, because the replica that was to send the record is slow. Ask a faster one
+    // for it.
     if (!full) return this.askFull(this.answers.find((answer) => answer.answered)!);
     const merged = this.merged();
     if (this.askDiffering(merged)) return;
@@ -237,7 +267,7 @@ export class KeyRead implements LoadWaiter {
     else if (answered === this.answers.length && !this.askNext(true)) this.fail(ONLY_EMPTY);
   }
 
-  /** What all records that are there make together. */
+  /** Merges all full records that have been received so far. */
   private merged(): KeyRecord | null {
     let merged: KeyRecord | null = null;
     for (const answer of this.answers)
@@ -245,7 +275,10 @@ export class KeyRead implements LoadWaiter {
     return merged;
   }
 
-  /** Fetches the record of whoever said that it has another one. False: nobody did. */
+  /**
+   * Asks for more from each replica whose answer shows versions that `merged` lacks. Returns false if there
+   * is none.
+   */
   private askDiffering(merged: KeyRecord | null): boolean {
     let differs = false;
     for (const answer of this.answers) {
@@ -262,7 +295,8 @@ export class KeyRead implements LoadWaiter {
     answer.want = Want.Dots;
     answer.answered = false;
     answer.asked++;
-    // What it has, and we have not, is on its way to us.
+    // The replica has versions that this node lacks. They are probably in transit, so wait a moment before
+    // asking again.
     if (answer.dots !== undefined) this.effects.askSoon(this, answer.replica);
     else if (!this.effects.ask(this, answer.replica, Want.Dots)) this.lost(answer.replica);
   }
@@ -270,7 +304,8 @@ export class KeyRead implements LoadWaiter {
   private finish(merged: KeyRecord | null): void {
     this.finished = true;
     const own = this.find(this.self);
-    // Before a repair of ours: what came from others is not our log's to confirm.
+    // Note this before repairing the local record: the reply need not wait for the local log to take other
+    // replicas' versions.
     if (own?.answered === true) this.ownSeq = this.entry?.dirtySeq ?? 0;
     this.told = merged;
     this.reply = merged;
@@ -278,10 +313,13 @@ export class KeyRead implements LoadWaiter {
     if (this.writeBack === undefined) this.conclude();
   }
 
-  /** Gives the merged record to those that lack it. */
+  /**
+   * Repairs the replicas that lack the merged record. Starts a write-back if the reply must wait for some of
+   * them.
+   */
   private spread(merged: KeyRecord): void {
     const stale: number[] = [];
-    /** Who lacks a change that is on its way. */
+    /** Replicas that lack a change of a large collection, which is probably in transit to them. */
     const late: number[] = [];
     let holders = 0;
     for (const answer of this.answers) {
@@ -292,7 +330,7 @@ export class KeyRead implements LoadWaiter {
     // Enough other replicas have logged it, so the reply does not depend on this node's disk.
     if (holders > Math.max(1, this.mustHold)) this.ownSeq = 0;
     let missing = Math.max(0, this.mustHold - holders);
-    // This node's own copy is as good as repaired; the reply waits for its log.
+    // Count the local record as repaired. The reply then waits until the repair is in the local log.
     const ownCounts = missing > 0 && stale.includes(this.self);
     if (ownCounts) missing--;
     for (const replica of stale)
@@ -310,7 +348,7 @@ export class KeyRead implements LoadWaiter {
     this.writeBack.start(others, late);
   }
 
-  /** A replica has, or has not, what will be told in its log. */
+  /** Handles a replica's answer to a write-back. `ok` is true if the replica has logged the result. */
   confirmed(replica: number, ok: boolean): void {
     if (!this.concluded) this.writeBack?.confirmed(replica, ok);
   }
@@ -331,7 +369,10 @@ export class KeyRead implements LoadWaiter {
     this.owner.readDone(this, null, UNCONFIRMED);
   }
 
-  /** An answer behind the reply: who lacks something is repaired, it or those who were quicker. */
+  /**
+   * Handles an answer that arrives after the result was decided. Repairs the late replica, or the faster ones
+   * if it has newer versions.
+   */
   private takeLate(answer: ReadAnswer): void {
     const { told, effects } = this;
     const { writers } = effects;
@@ -354,7 +395,10 @@ export class KeyRead implements LoadWaiter {
     this.closeIfComplete();
   }
 
-  /** There is nobody left to ask. */
+  /**
+   * Called when no replica is left to ask. Restarts the read if the live members have changed, and otherwise
+   * fails it.
+   */
   private giveUp(): void {
     return this.effects.mayBegin(this) ? this.again() : this.fail();
   }
@@ -391,13 +435,13 @@ export class KeyRead implements LoadWaiter {
     this.effects.done(this);
   }
 
-  /** Our own copy cannot be read and so is no answer: another replica is asked in its place. */
+  /** Asks another replica in place of this node, whose own record cannot be read. */
   private goWithoutOwn(entry: RecordEntry): void {
     this.answers.shift();
     if (this.finished) return this.closeIfComplete();
     if (entry.loadError === null) this.countDamaged();
     this.loadFailure = entry.loadFailure;
-    // One of them has to send the record itself.
+    // The local record was to be the full one, so one of the other replicas must now send more than a digest.
     const { answers } = this;
     if (answers.length >= this.needed && !answers.some(({ full }) => full)) this.askFull(answers[0]);
     while (!this.finished && this.answers.length < this.needed) {
@@ -406,7 +450,10 @@ export class KeyRead implements LoadWaiter {
     this.check();
   }
 
-  /** More than all the others have, nobody will ever have again. */
+  /**
+   * Lowers the quorum for a damaged replica. Versions that only this replica had are lost, so the remaining
+   * replicas are enough.
+   */
   private countDamaged(): void {
     const left = this.replicas - ++this.damagedCopies;
     this.needed = Math.max(1, Math.min(this.needed, left));

@@ -1,20 +1,23 @@
-/** Times up to here are counted ms by ms, longer ones in four steps per doubling. */
+/** Latencies below this have one histogram bucket per ms. Longer ones have four buckets per doubling. */
 const EXACT_MS = 16;
 const EXACT_BITS = 4;
 const STEPS = 4;
 const BUCKETS = EXACT_MS + 12 * STEPS;
-/** Answers after which the older half of what is known counts half: what is asked for is the recent past. */
+/** When the histogram holds this many samples, all counts are halved, so that recent answers weigh more. */
 const WINDOW = 2048;
-/** Fewer answers say nothing about one in a hundred. */
+/** The fewest samples from which a 99th percentile is computed. */
 const ENOUGH = 100;
-/** Answers between two looks at the histogram. */
+/** The percentile is recomputed after this many answers. */
 const REFRESH_EVERY = 64;
-/** What a replica is given before enough is known of it, ms. */
+/** The latency that is assumed for a replica with too few samples, in ms. */
 const UNKNOWN_MS = 50;
-/** Nobody is called late before: shorter pauses are the scheduler's, and asking again would cost more than it saves. */
+/**
+ * No replica counts as late before this many ms. Shorter delays come from the scheduler, and a second request
+ * would cost more than it saves.
+ */
 const FLOOR_MS = 5;
 
-/** How long one replica takes to answer, all but one in a hundred times: a bounded histogram on a logarithmic scale. */
+/** Estimates the 99th percentile of one replica's latency, with a fixed-size logarithmic histogram. */
 class ReplicaLatency {
   p99 = UNKNOWN_MS;
   private readonly counts = new Uint32Array(BUCKETS);
@@ -30,7 +33,7 @@ class ReplicaLatency {
     this.p99 = Math.max(FLOOR_MS, this.percentile());
   }
 
-  /** The upper end of the bucket below which 99 of 100 lie. */
+  /** Returns the upper bound of the bucket that contains the 99th percentile, in ms. */
   private percentile(): number {
     let above = this.total / 100;
     let bucket = BUCKETS - 1;
@@ -47,14 +50,17 @@ class ReplicaLatency {
   }
 }
 
-/** Who answers how fast, by members' indexes, and who is late right now. Costs no memory per answer. */
+/**
+ * Tracks each replica's read latency, and which replicas are currently late. It allocates no memory per
+ * answer.
+ */
 export class PeerLatency {
-  /** Some replica is late: whom to ask is worth a thought. */
+  /** True if any replica is late, so that reads should reorder the replicas that they ask. */
   anyLate = false;
   private readonly replicas: (ReplicaLatency | undefined)[] = [];
   private readonly late: boolean[] = [];
 
-  /** It has answered, after so long. */
+  /** Records that the replica answered after `ms`, and clears its late mark. */
   answered(replica: number, ms: number): void {
     let latency = this.replicas[replica];
     if (latency === undefined) {
@@ -65,18 +71,18 @@ export class PeerLatency {
     if (this.anyLate) this.excuse(replica);
   }
 
-  /** After so long without an answer a replica is late, ms. */
+  /** Returns how long to wait for the replica's answer before it counts as late, in ms. */
   patience(replica: number): number {
     return this.replicas[replica]?.p99 ?? UNKNOWN_MS;
   }
 
-  /** It has let a question wait longer than its patience allows: until it answers one, others are asked before it. */
+  /** Marks a replica whose answer is overdue. Until it answers again, reads prefer other replicas. */
   accuse(replica: number): void {
     this.late[replica] = true;
     this.anyLate = true;
   }
 
-  /** It answers, or is gone, or nothing is asked of it any more. */
+  /** Clears the replica's late mark, because it has answered, is down, or its requests have timed out. */
   excuse(replica: number): void {
     if (this.late[replica] !== true) return;
     this.late[replica] = false;
@@ -95,7 +101,7 @@ function bucketOf(ms: number): number {
   return Math.min(BUCKETS - 1, EXACT_MS + (power - EXACT_BITS) * STEPS + step);
 }
 
-/** The longest time, ms, that falls into the bucket. */
+/** Returns the longest latency that falls into the bucket, in ms. */
 function upperEnd(bucket: number): number {
   if (bucket < EXACT_MS) return bucket;
   const power = EXACT_BITS + Math.floor((bucket - EXACT_MS) / STEPS);

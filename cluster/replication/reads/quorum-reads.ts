@@ -16,27 +16,35 @@ import type { ReadEffects } from './read-effects.js';
 import { ReadMessages } from './read-messages.js';
 import { ShareBudget } from './share-budget.js';
 
-/** While questions are open they are looked through so often for those that are late, ms. */
+/** The interval at which open read requests are checked for late answers, in ms. */
 export const LOOK_MS = 5;
-/** If the last look is longer ago than this, it was this process that slept: nobody else is to blame. */
+/**
+ * If the last check is longer ago than this, this process itself was paused, so no replica is marked as late.
+ */
 const SLEPT_MS = 8 * LOOK_MS;
-/** At most so many reads out of all ask one replica more than they need, and so many at once: the clients of a node that stops. */
+/**
+ * The share of reads that may ask one extra replica. The burst below covers the reads that are under way when
+ * a node stops.
+ */
 const SPECULATIVE_SHARE = 0.1;
 const SPECULATIVE_BURST = 128;
-/** No repair goes to a peer for which more is queued, bytes: what it lacks is most likely among that, and each read would add it again. */
+/**
+ * Read repair skips a peer with more queued bytes than this. The missing write is probably in that queue, and
+ * every read would add it again.
+ */
 const REPAIR_BEHIND_BYTES = 8 * 1024 * 1024;
 
-/** A question put to a replica, this node's own disk among them. */
+/** An unanswered request to a replica. Loading the local record counts as a request to this node. */
 interface Asked {
   readonly read: KeyRead;
   readonly peer: number;
-  /** When, by `Clock.elapsed`. */
+  /** When the request was made, by `Clock.elapsed`. */
   readonly at: number;
 }
 
 const WRITE_BACK = 'write-back';
 
-/** A question, or the write-back of a read's reply, that waits until the peer has room. */
+/** A read request or a write-back that waits until the peer has room. */
 interface Unsent {
   readonly id: number;
   readonly peer: number;
@@ -51,15 +59,15 @@ export interface ReadCounters {
 }
 
 /**
- * The quorum reads under way: asks replicas, matches their answers, and asks one more where a replica is slower than it is all
- * but one in a hundred times (Dean & Barroso, "The Tail at Scale").
+ * Manages all quorum reads: sends their requests, and matches the answers. If a replica takes longer than its
+ * 99th percentile, one more replica is asked (Dean & Barroso, "The Tail at Scale").
  *
- * Promise: a replica that is slow or silent costs a read no more than its usual slowest answer, as long as another replica is
- * up and not more than a tenth of all reads need that.
+ * Promise: a slow or silent replica delays a read by no more than that percentile, as long as another replica
+ * is up and at most a tenth of all reads need an extra request.
  */
 export class QuorumReads implements ReadEffects<KeyRead> {
   private readonly asked: PeerCalls<Asked>;
-  /** Questions to be put at the next look. */
+  /** Requests for a replica's versions that are sent at the next periodic check. */
   private soon: { readonly read: KeyRead; readonly peer: number }[] = [];
   private unsent: Unsent[] = [];
   private readonly latency = new PeerLatency();
@@ -67,7 +75,10 @@ export class QuorumReads implements ReadEffects<KeyRead> {
   private readonly sender: RecordSender;
   private readonly messages: ReadMessages;
   private readonly offers: DelayedRepair;
-  /** Fetches what an entry of ours lacks of a large collection that the peer has. */
+  /**
+   * Copies the elements of a large collection that the local entry lacks from the peer. `isThere` tells
+   * whether that succeeded.
+   */
   fetchMissing: (peer: number, entry: RecordEntry, done: (isThere: boolean) => void) => void = () => {};
   private lookPlanned = false;
   private lookedAt = 0;
@@ -77,9 +88,9 @@ export class QuorumReads implements ReadEffects<KeyRead> {
     private readonly room: PeerRoom,
     private readonly counters: ReadCounters,
     private readonly elapsedMs: () => number,
-    /** ms */
+    /** Returns the request timeout, in ms. */
     private readonly timeoutMs: () => number,
-    /** `look` has to be called in `LOOK_MS`. */
+    /** Sets a timer that calls `look` after `LOOK_MS`. */
     private readonly planLook: () => void,
   ) {
     this.asked = new PeerCalls(context.requests);
@@ -96,14 +107,14 @@ export class QuorumReads implements ReadEffects<KeyRead> {
     return this.context.store.failedSeq;
   }
 
-  /** Questions without an answer. */
+  /** The number of unanswered requests to replicas. */
   get underWay(): number {
     return this.asked.size;
   }
 
   /**
-   * Reads a key from `needed` replicas. `ownIsNeeded`: this node's own copy, whoever it is, has to be one of the answers; the
-   * entry is then filled.
+   * Reads a key from `needed` replicas. If `ownIsNeeded` is true, the local record must be one of the answers
+   * even if this node is not a replica, and the local entry gets loaded.
    */
   start(
     owner: ReadOwner,
@@ -114,21 +125,22 @@ export class QuorumReads implements ReadEffects<KeyRead> {
     needed: number,
     topology: Topology,
     ownIsNeeded: boolean,
-    /** How many of the slot's replicas another try needs. */
+    /** The consistency level to use if the read has to restart. */
     level = DEFAULT,
-    /** When the first try of it began, if this is another one. */
+    /** For a restarted read, when its first attempt began. Otherwise 0. */
     startedMs = 0,
   ): void {
     this.budget.earn();
     const { fallbacks, fallbackFor, reachable } = topology.setOf(slot);
     const liveReplicas = reachable - fallbacks.length;
-    // The copy of a fallback is in part: it is an answer only where replicas are too few.
+    // A fallback has only some of the data, so its own record counts as an answer only if too few replicas
+    // are up.
     const isAnswer = needed === 1 ? topology.answersAlone(slot) : topology.isReplica[slot] === 1;
     const own = ownIsNeeded || isAnswer || (fallbackFor !== -1 && liveReplicas < needed);
     const entry = own ? this.context.store.pin(db, slot, key) : undefined;
     const { self } = topology;
     const size = topology.sizeOf(slot);
-    // A fallback's part of the data promises nothing to later reads anyway, nor does a read at ONE.
+    // Sloppy reads and reads of one replica promise nothing to later reads, so they need no write-back.
     const mustHold = topology.sloppy || ownIsNeeded || needed === 1 ? 0 : topology.meeting(slot, needed);
     const now = this.elapsedMs();
     const read = new KeyRead(
@@ -147,7 +159,8 @@ export class QuorumReads implements ReadEffects<KeyRead> {
       now,
       topology.epoch,
     );
-    // Who has to know more than the record (`freshness-gates.ts`) begins again itself.
+    // A read that verifies a key (`freshness-gates.ts`) is retried by its owner. All others restart
+    // themselves.
     if (!ownIsNeeded) read.epoch = topology.membershipVersion;
     read.level = level;
     read.isFinal = level === ALL && topology.clusterLevel >= ClusterLevel.Progress;
@@ -163,7 +176,7 @@ export class QuorumReads implements ReadEffects<KeyRead> {
     read.start(candidates, replicas);
   }
 
-  // --- effects of a read ---
+  // --- ReadEffects ---
 
   provesNothing({ slot }: KeyRead, answers: readonly ReadAnswer[], needed: number): boolean {
     const topology = this.context.topology();
@@ -178,7 +191,10 @@ export class QuorumReads implements ReadEffects<KeyRead> {
     return this.send(read, peer, id, want) || this.takeBack(peer, id);
   }
 
-  /** A few long values fill a peer's queue for a moment: the question waits for room, and is late meanwhile. False: it will never leave. */
+  /**
+   * Sends a request, or queues it while the peer has no room, as happens briefly after a few long values. A
+   * queued request can become late. Returns false if it can never be sent.
+   */
   private send(read: KeyRead, peer: number, id: number, want: Unsent['want']): boolean {
     if (want === WRITE_BACK ? !this.room.has(peer) : this.context.transport.isFull(peer)) {
       this.unsent.push({ id, peer, want });
@@ -222,11 +238,11 @@ export class QuorumReads implements ReadEffects<KeyRead> {
 
   repair(read: KeyRead, replica: number, record: KeyRecord): void {
     const topology = this.context.topology();
-    // Who only stands in keeps what it was given to hand on, nothing else.
+    // Do not repair fallbacks. They keep only the records that they must deliver as hints.
     if (!topology.replicas(read.slot).includes(replica)) return;
     this.counters.repairs++;
     if (replica === topology.self) {
-      // Unless it was taken out of the cache by a group commit that failed.
+      // Skip the repair if a failed group commit has evicted the local record.
       if (read.entry?.record !== undefined) applyRecord(this.context.store, read.entry, record);
       return;
     }
@@ -247,7 +263,7 @@ export class QuorumReads implements ReadEffects<KeyRead> {
   offerLate(read: KeyRead, replica: number, record: KeyRecord): void {
     if (!comesInParts(record)) return this.repair(read, replica, record);
     const isReplica = this.context.topology().replicas(read.slot).includes(replica);
-    // What it lacks it fetches from here.
+    // The replica will copy the missing elements from this node, so this node must have the record.
     if (read.entry !== undefined && isReplica) this.offers.add(read, replica, record, this.elapsedMs());
   }
 
@@ -258,7 +274,7 @@ export class QuorumReads implements ReadEffects<KeyRead> {
     return this.send(read, replica, id, WRITE_BACK) || this.takeBack(replica, id);
   }
 
-  /** The replica's disk had no room for a write-back. */
+  /** Queues a write-back again, after the replica refused it because its disk was behind. */
   turnedAway(peer: number, id: number): void {
     this.unsent.push({ id, peer, want: WRITE_BACK });
   }
@@ -280,19 +296,19 @@ export class QuorumReads implements ReadEffects<KeyRead> {
 
   // --- answers, time, members ---
 
-  /** The answer to a `Read` of ours. */
+  /** Calls `deliver` with the read that sent request `id` to the peer, if that request is still open. */
   answered(peer: number, id: number, deliver: (read: KeyRead) => void): void {
     const read = this.settle(peer, id);
     if (read !== undefined) deliver(read);
   }
 
-  /** A member is gone: nothing is expected of it any more, others are asked in its place. */
+  /** Stops waiting for a member that is down. Its reads ask other replicas instead. */
   peerDown(peer: number): void {
     for (const { read } of this.asked.takeAll((one) => one.peer === peer)) read.lost(peer);
     this.latency.excuse(peer);
   }
 
-  /** A member is slow from now on: of all that it was asked another one is asked as well. */
+  /** Called when a member is found to be slow. Each read that waits for it asks one more replica. */
   peerSlow(peer: number): void {
     for (const one of [...this.asked]) if (one.peer === peer && one.read.mayDouble(peer)) this.speculate(one);
   }
@@ -302,13 +318,16 @@ export class QuorumReads implements ReadEffects<KeyRead> {
     return new Set([...this.asked, ...this.soon].map(({ read }) => read.key));
   }
 
-  /** How long the oldest question to the peer has waited for its answer, ms; 0: there is none. */
+  /** Returns how long the oldest unanswered request to the peer has waited, in ms, or 0 if there is none. */
   waitsFor(peer: number): number {
     const oldest = this.asked.oldestOf(peer);
     return oldest === undefined ? 0 : this.elapsedMs() - oldest.at;
   }
 
-  /** Looks for questions that are late, and puts those that were to wait for it; see `LOOK_MS`. */
+  /**
+   * Sends the delayed requests, and asks extra replicas where answers are late. It runs every `LOOK_MS` while
+   * requests are open.
+   */
   look(): void {
     const now = this.elapsedMs();
     this.askAgain(now);
@@ -341,7 +360,7 @@ export class QuorumReads implements ReadEffects<KeyRead> {
     }
   }
 
-  /** To be called some times a second: gives up on what has waited too long. */
+  /** Ends the reads that have timed out, and sends delayed repairs. Call this several times a second. */
   expire(now: number, cutoff: number): void {
     this.offers.tick(now);
     const timeoutMs = this.timeoutMs();
@@ -349,24 +368,27 @@ export class QuorumReads implements ReadEffects<KeyRead> {
       read.startedMs + timeoutMs <= (read.isAwaited ? cutoff : now);
     for (const { read, peer } of this.asked.takeAll(isLate)) {
       this.counters.timeouts++;
-      // With nothing asked of it, nothing would ever tell that it is quick again.
+      // Clear the late mark. A late replica gets no requests, so it could never show that it is fast again.
       this.latency.excuse(peer);
       read.expire();
     }
   }
 
-  /** Who is silent may still be connected, and of whom nothing is expected any more nobody says later that it is lost. */
+  /**
+   * Whether the peer counts as alive. A peer that was declared down may still be connected, but no further
+   * `peerDown` would end a request to it.
+   */
   private isUsable(peer: number): boolean {
     return this.context.topology().alive[peer] === 1;
   }
 
-  /** Returns the number of the request. */
+  /** Registers a request to the peer, and returns its id. */
   private expect(read: KeyRead, peer: number): number {
     if (!this.lookPlanned) this.planNextLook(read.elapsedMs);
     return this.asked.add({ read, peer, at: read.elapsedMs });
   }
 
-  /** It could not be sent. */
+  /** Unregisters a request that could not be sent. */
   private takeBack(peer: number, id: number): false {
     this.asked.take(peer, id);
     return false;
@@ -392,7 +414,7 @@ export class QuorumReads implements ReadEffects<KeyRead> {
     const most = this.timeoutMs() / 2;
     for (const one of this.asked) {
       const age = now - one.at;
-      // In the order they were asked: those behind it are younger.
+      // Requests are in the order in which they were made, so all the remaining ones are younger.
       if (age < LOOK_MS) break;
       if (age <= Math.min(most, this.latency.patience(one.peer))) continue;
       this.latency.accuse(one.peer);
@@ -412,7 +434,10 @@ export class QuorumReads implements ReadEffects<KeyRead> {
     read.double(peer);
   }
 
-  /** Who lets questions wait, right now or time and again, is asked only if the others are too few. */
+  /**
+   * Sorts slow, late and congested replicas to the end, so that they are asked only if the others are too
+   * few.
+   */
   private lateLast(replicas: number[], { slow }: Topology): void {
     const lateness = (replica: number): number =>
       2 * slow[replica] + Number(this.latency.isLate(replica) || this.context.transport.isFull(replica));

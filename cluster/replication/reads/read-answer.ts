@@ -2,16 +2,20 @@ import type { KeyRecord, WriterTable } from '../../../storage/values/index.js';
 import { digestA, digestB, hasAllOf, merge, NO_DOTS, type RecordDots } from '../../versions/index.js';
 
 /**
- * What a replica is asked to tell of its record. On the wire: frozen. A replica answers `Record` with its dots if the record is huge.
- * `Whole` then asks for it all the same, and gets dots if it is too long for that.
+ * What a read asks a replica to send: a digest, the record, or its list of versions (dots). A replica answers
+ * `Record` with dots if the record is huge. `Whole` then insists on the record, and gets dots only if it is
+ * too long for a message. The numbers are sent on the wire and must not change.
  */
 export const Want = { Digest: 0, Record: 1, Dots: 2, Whole: 3 } as const;
 export type Want = (typeof Want)[keyof typeof Want];
 
-/** Added to a `Want` by a read that needs the certainty `final`. */
+/** A flag on a `Want`: the replica must wait for the outcome of its pending proposals before it answers. */
 export const WANTS_FINAL = 0x80;
 
-/** The failure of a read that needs a collection which this node lacks, and which is too long to be sent. */
+/**
+ * The error for a read of a collection that this node does not store, and that is too long to be sent in one
+ * message.
+ */
 export const TOO_FAR =
   'NOQUORUM the collection is too large to be read through a node that has no copy of it; nothing was read or written';
 
@@ -19,24 +23,27 @@ export const ONLY_EMPTY = 'NOQUORUM only replicas with new disks answered; nothi
 export const UNCONFIRMED =
   'NOQUORUM the newest version could not be confirmed by enough replicas; nothing was read or written';
 
-/** How often a replica is asked which versions it has, before it has to send the record: what it has, and the reader has not, is on its way. */
+/**
+ * How often a replica is asked for its versions before its record is fetched. The versions that the reader
+ * lacks are usually in transit.
+ */
 const PATIENCE = 3;
 
-/** How one replica has answered a read. */
+/** The state of one replica's answer to a read. */
 export class ReadAnswer {
   answered = false;
   a = 0;
   b = 0;
   record: KeyRecord | null = null;
-  /** The versions it has. */
+  /** The versions that the replica listed in its latest answer. */
   dots: RecordDots | undefined;
-  /** Those that it had when it was asked first: who reads has to have seen them. */
+  /** The versions that the replica listed in its first answer. The read's result must cover these. */
   wanted: RecordDots | undefined;
-  /** How often it was asked for them. */
+  /** How often the replica was asked for its versions. */
   asked = 0;
-  /** What it has was fetched into the reader's own copy. */
+  /** True once the replica's large collection has been merged into the reader's local record. */
   isCompleted = false;
-  /** It has told its versions when it was asked for this. */
+  /** The request that the replica answered with its versions instead, because the record was too long. */
   refused: Want | undefined;
 
   constructor(
@@ -48,7 +55,7 @@ export class ReadAnswer {
     return this.want === Want.Record || this.want === Want.Whole;
   }
 
-  /** It has told which versions it has. */
+  /** Stores the list of versions that the replica has sent. */
   hear(dots: RecordDots): void {
     if (this.full) {
       this.refused = this.want;
@@ -60,29 +67,32 @@ export class ReadAnswer {
     this.dots = dots;
   }
 
-  /** It has told its versions, so the parts that differ can be fetched. */
+  /** Whether the replica has listed its versions, and its differing elements have yet to be copied. */
   get mayComplete(): boolean {
     return this.dots !== undefined && !this.isCompleted;
   }
 
-  /** Whoever does not know `Want.Dots` has answered with a digest. */
+  /**
+   * Whether it is worth asking the replica for its versions (again). It is not if the replica answered such a
+   * request with a digest, as builds without `Want.Dots` do.
+   */
   get maySayMore(): boolean {
     return this.want === Want.Digest || (this.dots !== undefined && this.asked < PATIENCE);
   }
 
-  /** Without its record: the replica has nothing that is not in `record`. */
+  /** Whether the replica's digest or versions show that it has nothing which `record` lacks. */
   isWithin(record: KeyRecord | null, writers: WriterTable): boolean {
     if (this.wanted !== undefined) return hasAllOf(record ?? NO_DOTS, this.wanted);
     return this.a === digestA(record, writers) && this.b === digestB(record, writers);
   }
 
-  /** Without its record, and with nothing that is not in `record`: the replica has all of it. */
+  /** Whether the replica has all of `record`. This is valid only if `isWithin(record)` is true. */
   hasAll(record: KeyRecord): boolean {
     return this.dots === undefined || hasAllOf(this.dots, record);
   }
 }
 
-/** Two answers together. */
+/** Merges two records, either of which may be null. */
 export function join(a: KeyRecord | null, b: KeyRecord | null, writers: WriterTable): KeyRecord | null {
   if (a === null) return b;
   return b === null ? a : merge(a, b, writers);

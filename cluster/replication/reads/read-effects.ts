@@ -2,33 +2,44 @@ import type { RecordEntry } from '../../../storage/records/index.js';
 import type { KeyRecord, WriterTable } from '../../../storage/values/index.js';
 import type { ReadAnswer, Want } from './read-answer.js';
 
-/** What a `KeyRead` does to the world: carried out by `quorum-reads.ts`. */
+/** The side effects that a `KeyRead` needs. `quorum-reads.ts` implements them. */
 export interface ReadEffects<Read> {
   readonly writers: WriterTable;
-  /** The last group commit that has failed. */
+  /** The number of the latest local group commit that failed. */
   readonly failedSeq: number;
-  /** That new disks lack a key proves nothing to a quorum read, unless all replicas have answered. */
+  /**
+   * Whether the answers are too weak to prove that a key is missing: all come from replicas with new disks,
+   * and some replica has not answered.
+   */
   provesNothing(read: Read, answers: readonly ReadAnswer[], needed: number): boolean;
-  /** Asks a peer; false when it cannot be reached. */
+  /** Sends a read request to a peer. Returns false if the peer cannot be reached. */
   ask(read: Read, peer: number, want: Want): boolean;
-  /** Asks it in a moment which versions it has by then. */
+  /** Asks the peer for its list of versions after a short delay. */
   askSoon(read: Read, peer: number): void;
-  /** Fetches what this node's own copy lacks of a large collection that the peer has, for `completed`. False: all of it has to be sent. */
+  /**
+   * Starts to copy the peer's large collection into the local record, and calls the read's `completed`
+   * afterwards. Returns false if this node is not a replica; the peer must then send the whole record.
+   */
   complete(read: Read, peer: number): boolean;
-  /** Fetches the record of this node's own entry. */
+  /** Loads the local record of the key. */
   loadOwn(read: Read, entry: RecordEntry): void;
-  /** That fetch has ended. */
+  /** Reports that loading the local record has ended. */
   ownLoaded(read: Read): void;
-  /** Gives a stale replica (this node included) the merged record. */
+  /** Sends the merged record to a stale replica, which may be this node. */
   repair(read: Read, replica: number, record: KeyRecord): void;
-  /** The same of a large collection, if a change that may be on its way does not come. */
+  /**
+   * Like `repair`, but delays the repair of a large collection, because the missing change may be in transit.
+   */
   offerLate(read: Read, replica: number, record: KeyRecord): void;
-  /** Gives a stale replica the read's reply and tells by `confirmed` whether its log has it. False: it cannot be sent. */
+  /**
+   * Writes the read's result back to a stale replica, whose answer goes to the read's `confirmed`. Returns
+   * false if it cannot be sent.
+   */
   confirm(read: Read, replica: number): boolean;
-  /** Whether there are others to ask by now than there were when it began. */
+  /** Whether the read may restart: the live members have changed since it began, and it has time left. */
   mayBegin(read: Read): boolean;
   /** Reads the key once more, for the same owner. */
   beginAgain(read: Read): void;
-  /** Nothing is expected any more, not even late answers. */
+  /** Releases the read's resources. It expects no more answers, not even late ones. */
   done(read: Read): void;
 }

@@ -26,11 +26,11 @@ export class ReadMessages {
     return out.end();
   }
 
-  /** A group of one record, as a coordinator sends it. */
+  /** Sends a read's result to a stale replica, as a shipment of one record. */
   writeBack(read: KeyRead, replica: number, record: KeyRecord, id: number): boolean {
     const { transport } = this;
     let out = transport.writer(replica);
-    // The replica fetches from this node's own copy.
+    // A huge record is only offered if this node stores it, because the replica then copies it from here.
     const isOffer = isHuge(record) && read.entry?.record != null;
     if (out === undefined || (!isOffer && isNeverWhole(record))) return false;
     const bytes = isOffer

@@ -9,7 +9,10 @@ import { NO_RECORD, RecordSender } from '../large/record-sender.js';
 import type { StoredKey } from '../request-keys.js';
 import { join, WANTS_FINAL, Want } from './read-answer.js';
 
-/** Bytes of waiting answers that are begun for one peer in a tick, which is half of its queue. */
+/**
+ * The most bytes of delayed answers that are started for one peer per tick. This is half of a peer's send
+ * queue.
+ */
 const BYTES_PER_TICK = 32 * 1024 * 1024;
 
 interface Question {
@@ -18,22 +21,28 @@ interface Question {
   readonly epoch: number;
   readonly want: number;
   readonly isFinal: boolean;
-  /** Chosen versions that the disk has refused. They are part of the answer. */
+  /**
+   * Versions that the register has chosen but the local disk failed to write. They are merged into the
+   * answer.
+   */
   unwritten: KeyRecord | null;
 }
 
 /**
- * A question whose answer found the peer's queue full. The record is read again later, so it need not stay in memory.
- * The peer's admission bounds the number of its questions.
+ * A read request whose answer is delayed because the peer's send queue is full. The record is read again
+ * later, so it need not stay in memory. Admission control on the peer bounds the number of these requests.
  */
 interface Waiting extends StoredKey {
   readonly question: Question;
   readonly bytes: number;
-  /** By `Clock.elapsed`. */
+  /** When the answer was delayed, by `Clock.elapsed`. */
   readonly sinceMs: number;
 }
 
-/** A replica's answers to reads: its record of the key, or a digest of that. What it tells is in its log. */
+/**
+ * Answers other nodes' read requests with the local record, its digest or its versions. Only logged data is
+ * reported.
+ */
 export class ReplicaReads {
   private readonly sender: RecordSender;
   private waiting: Waiting[] = [];
@@ -48,7 +57,7 @@ export class ReplicaReads {
     this.sender = new RecordSender(store.writers);
   }
 
-  /** False: the message is garbled or out of bounds. */
+  /** Handles a read request. Returns false if the message is malformed or names an invalid slot. */
   onRead(peer: number, body: FrameReader): boolean {
     const request = body.u32();
     const epoch = body.u32();
@@ -70,7 +79,10 @@ export class ReplicaReads {
     else this.answerLoaded(question, entry);
   }
 
-  /** To be called some times a second: sends what has room by now. Nobody waits for what was asked at `limitMs` or before. */
+  /**
+   * Sends the delayed answers for which there is room, and drops those delayed at or before `limitMs`. Call
+   * this several times a second.
+   */
   sendWaiting(limitMs: number): void {
     if (this.waiting.length === 0) return;
     const due = this.waiting;
@@ -88,7 +100,7 @@ export class ReplicaReads {
     }
   }
 
-  /** The numbers of its requests mean nothing on its next connection. */
+  /** Drops the delayed answers for the peer. Its request ids are not valid on its next connection. */
   peerDown(peer: number): void {
     this.waiting = this.waiting.filter(({ question }) => question.peer !== peer);
   }
@@ -107,7 +119,10 @@ export class ReplicaReads {
     this.store.unpin(entry);
   }
 
-  /** What was chosen, and perhaps acknowledged, must be seen; what was not, must not. */
+  /**
+   * Answers once the key's pending proposals are settled. The answer must include every write that may have
+   * been acknowledged, and no proposal that was not chosen.
+   */
   private answerSettled(question: Question, entry: RecordEntry): void {
     const goOn: WhenCertain = (settled, unwritten = null) => {
       question.unwritten = unwritten;
@@ -142,7 +157,8 @@ export class ReplicaReads {
     }
     const record = join(entry.record, question.unwritten, this.store.writers);
     if (dirtySeq <= this.store.committedSeq) return this.tell(question, entry, record);
-    // A crash can still take it back, when others have been told of it. What is put meanwhile is not waited for: that would never end.
+    // Wait until the record is logged, or a crash could undo what the reader has seen. Do not wait for later
+    // writes too: under load there are always more.
     this.store.whenOver(dirtySeq, (error) => {
       if (error === null) this.tell(question, entry, record);
       else this.answerSettled(question, entry);
@@ -155,7 +171,7 @@ export class ReplicaReads {
     return record !== null && isNeverWhole(record) ? Want.Dots : Want.Record;
   }
 
-  /** `record`: what the entry holds, or has held a moment ago. */
+  /** Sends the answer. `record` is the entry's record, or the one it had before the wait for the log. */
   private tell(question: Question, entry: RecordEntry, record: KeyRecord | null): void {
     const { peer, request } = question;
     const want = this.formOf(question.want, record);

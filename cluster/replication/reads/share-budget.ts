@@ -1,21 +1,24 @@
-/** Allows something extra for a share of the ordinary, so that it can never become a second load as large as the first. */
+/**
+ * A token bucket that limits extra requests to a share of the ordinary ones, so that they cannot double the
+ * load.
+ */
 export class ShareBudget {
   private left: number;
 
   constructor(
     private readonly share: number,
-    /** How many may come at once after a time in which there were none. */
+    /** The most extra requests that are allowed at once after a quiet period. */
     private readonly burst: number,
   ) {
     this.left = burst;
   }
 
-  /** One ordinary event. */
+  /** Counts one ordinary request, which earns a fraction of a token. */
   earn(): void {
     if (this.left < this.burst) this.left += this.share;
   }
 
-  /** Whether one extra may be had; it is taken. */
+  /** Takes the token for one extra request. Returns false if there is none. */
   take(): boolean {
     if (this.left < 1) return false;
     this.left--;

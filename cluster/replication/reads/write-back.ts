@@ -1,34 +1,46 @@
 import type { KeyRecord } from '../../../storage/values/index.js';
 import { hasAllOf, type RecordDots } from '../../versions/index.js';
 
-/** What it needs of the read that it belongs to. Each `false`: the replica cannot be reached. */
+/** The actions that a write-back needs from its read. */
 export interface WriteBackEffects {
-  /** Gives a replica the record; `confirmed` tells whether its log has it. */
+  /**
+   * Sends the record to a replica, whose answer goes to `confirmed`. Returns false if the replica cannot be
+   * reached.
+   */
   confirm(replica: number): boolean;
-  /** Asks in a moment which versions the replica has by then, for `heard`. */
+  /** Asks the replica for its versions after a short delay. The answer goes to `heard`. */
   askSoon(replica: number): void;
-  /** One more replica that was not asked yet: it may have the record as well. */
+  /** Returns a replica that has not been asked yet, or undefined if none is left. */
   nextReplica(): number | undefined;
-  /** Enough replicas have the record, or will not have it. */
+  /** Reports the outcome. `isHeld` is true if enough replicas have the record. */
   ended(isHeld: boolean): void;
 }
 
-/** How often a replica is asked whether what it lacks of a large collection has come, before all of it is sent. */
+/**
+ * How often a replica is asked whether a missing change of a large collection has arrived, before the record
+ * is sent to it.
+ */
 const PATIENCE = 3;
 
-/** Makes sure that enough replicas have what a read is about to tell (Attiya, Bar-Noy, Dolev 1995: the write-back of a reader). */
+/**
+ * Makes sure that enough replicas have a read's result before the client sees it (the reader's write-back:
+ * Attiya, Bar-Noy, Dolev 1995).
+ */
 export class WriteBack {
-  /** Who has yet to confirm it, and how often each was asked for its versions. */
+  /** Maps each replica that has yet to confirm the record to how often it was asked for its versions. */
   private readonly waiting = new Map<number, number>();
 
   constructor(
     private readonly record: KeyRecord,
-    /** So many more replicas must have it. */
+    /** The number of replicas that must still confirm the record. */
     private missing: number,
     private readonly effects: WriteBackEffects,
   ) {}
 
-  /** `lacking` have answered without it; of those in `soon` it is known that the change is on its way to them. */
+  /**
+   * Sends the record to the replicas in `lacking`. Those in `soon` are only polled, because the missing
+   * change is in transit to them.
+   */
   start(lacking: readonly number[], soon: readonly number[]): void {
     for (const replica of soon) this.askSoon(replica, 0);
     for (const replica of lacking) this.send(replica);
@@ -39,7 +51,7 @@ export class WriteBack {
     return this.waiting.has(replica);
   }
 
-  /** The replica has these versions. */
+  /** Handles a replica's list of versions, which counts as a confirmation if it covers the record. */
   heard(replica: number, dots: RecordDots): void {
     const asked = this.waiting.get(replica)!;
     if (hasAllOf(dots, this.record)) this.confirmed(replica, true);
@@ -47,7 +59,7 @@ export class WriteBack {
     else if (!this.send(replica)) this.askMore();
   }
 
-  /** The replica has the record in its log, or will not. */
+  /** Handles a replica's outcome. `isHeld` is true if the replica has logged the record. */
   confirmed(replica: number, isHeld: boolean): void {
     if (!this.waiting.delete(replica)) return;
     if (isHeld) this.missing--;
