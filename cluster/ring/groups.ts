@@ -1,33 +1,36 @@
 import { slotOf } from './slot.js';
 
 /**
- * A group is the slots that one step may touch: they have the same replicas in the same order, one coordinator and one register. In a sharded
- * cluster each slot is a group. In an unsharded one all slots are one.
+ * The number of the single group of an unsharded cluster.
  *
- * A group goes by the number of its first slot, so tables by slot answer for groups too. A key is never filed under that number: its slot is `slotOf`.
+ * A group is a set of slots that one step may touch. They share their replicas, their coordinator and their
+ * register. In a sharded cluster each slot is a group, and in an unsharded one all slots form one group.
+ *
+ * A group has the number of its first slot, so tables indexed by slot also work for groups. Keys are always
+ * stored under their own slot (`slotOf`), not under the group's number.
  */
 export const ONLY_GROUP = 0;
 
-/** Whether the key belongs to the group of that number, in one of the two modes. */
+/** Whether the key can belong to this group, in either a sharded or an unsharded cluster. */
 export function mayBeIn(group: number, key: string): boolean {
   return group === ONLY_GROUP || slotOf(key) === group;
 }
 
-/** As operators are told it. */
+/** Returns the name of the cluster's mode, for messages to operators. */
 export function modeName({ unsharded }: { readonly unsharded: boolean }): string {
   return unsharded ? 'unsharded' : 'sharded';
 }
 
-/** The setting `sharding`. */
+/** The values of the setting `sharding`. */
 export type Sharding = 'auto' | 'no' | 'yes';
 
-/** A founder of a cluster, and what it wants. `yes` is told as no wish. */
+/** One of a new cluster's first nodes, with its `sharding` setting. A node with `yes` sends no value. */
 interface Founder {
   readonly busAddress: string;
   readonly sharding?: Sharding | undefined;
 }
 
-/** Whether a new cluster is unsharded; a text: why its founders cannot have what they want. */
+/** Returns whether a new cluster starts unsharded, or an error text if the founders' settings conflict. */
 export function beginsUnsharded(founders: readonly Founder[], replicas: number): boolean | string {
   const against = founders.find(({ sharding }) => sharding === 'no');
   const sharded = founders.find(({ sharding }) => sharding !== 'auto' && sharding !== 'no');

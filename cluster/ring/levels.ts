@@ -1,6 +1,6 @@
 /**
- * How many replicas a request must reach. A level is a positive number of replicas or one of the names below; it becomes a
- * number only against the effective N of the moment.
+ * A consistency level: how many replicas a request must reach. It is a positive number or one of the
+ * constants below, which `replicasNeeded` resolves against the current number of replicas.
  */
 export type Level = number;
 
@@ -8,24 +8,33 @@ export const DEFAULT: Level = 0;
 export const ONE: Level = 1;
 export const QUORUM: Level = -1;
 export const ALL: Level = -2;
-/** Linearizable, through the slot's register (`consensus/`): a majority of the replicas, never of fallbacks. */
+/**
+ * The level of linearizable requests, which go through the slot's register (`consensus/`). It needs a
+ * majority of the replicas; fallbacks do not count.
+ */
 export const SERIAL: Level = -3;
 
 const NAMES: Readonly<Record<string, Level>> = { DEFAULT, ONE, TWO: 2, QUORUM, ALL, SERIAL };
 
-/** From `ONE`, `TWO`, `QUORUM`, `ALL`, `SERIAL`, `DEFAULT` (any case) or a positive number; undefined when it is none of them. */
+/**
+ * Parses `ONE`, `TWO`, `QUORUM`, `ALL`, `SERIAL`, `DEFAULT` (in any case) or a positive number. Returns
+ * undefined for anything else.
+ */
 export function parseLevel(text: string): Level | undefined {
   const named = NAMES[text.toUpperCase()];
   if (named !== undefined) return named;
   return /^[1-9]\d{0,2}$/.test(text) ? Number(text) : undefined;
 }
 
-/** The name `parseLevel` takes. */
+/** Returns the level's name, in the form that `parseLevel` accepts. */
 export function levelName(level: Level): string {
   return Object.keys(NAMES).find((name) => NAMES[name] === level) ?? String(level);
 }
 
-/** Replicas needed out of `n`; never more than there are, so that a node alone is a complete store. */
+/**
+ * Returns how many of `n` replicas the level needs. The result never exceeds `n`, so a single node can serve
+ * every level.
+ */
 export function replicasNeeded(level: Level, n: number, byDefault: Level): number {
   const effective = level === DEFAULT ? byDefault : level;
   if (effective === QUORUM || effective === DEFAULT || effective === SERIAL) return majority(n);
@@ -45,7 +54,10 @@ export interface Quorums {
   readonly minReplicas?: number | undefined;
 }
 
-/** Why quorums that were chosen for `from` replicas do not fit `to`; null: they do. Those that did not overlap before need not afterwards. */
+/**
+ * Returns an error text if the quorum settings would stop working when the number of replicas changes from
+ * `from` to `to`, or else null. Read and write quorums must overlap afterwards only if they did before.
+ */
 export function quorumObjection(
   { read, write, minReplicas = 0 }: Quorums,
   from: number,

@@ -1,12 +1,15 @@
 import type { ReplicaList } from './placement.js';
 
 /**
- * The line of succession of an unsharded cluster: the first healthy replica in it leads. Every node keeps the newest
- * line that it has heard of, and passes it on. `handover/README.md` has the rules.
+ * The line of succession of an unsharded cluster: the first healthy replica in it leads. Every node keeps the
+ * newest line that it has heard of, and passes it on. `handover/README.md` has the rules.
  */
 export interface Line {
   readonly term: number;
-  /** The `Greeting.boot` of each member. A restarted node has a new one, and so has lost its place. */
+  /**
+   * The members in order, each given by its `Greeting.boot` id. A restarted node has a new id, and so loses
+   * its position.
+   */
   readonly boots: readonly number[];
 }
 
@@ -17,14 +20,17 @@ export function isLine(value: unknown): value is Line {
   return Number.isSafeInteger(term) && Array.isArray(boots) && boots.every(Number.isSafeInteger);
 }
 
-/** A total order, so that all nodes choose the same of two lines with equal terms. */
+/**
+ * Whether `line` supersedes `than`. Equal terms are ordered by content, so that all nodes choose the same
+ * line.
+ */
 export function isNewerLine(line: Line, than: Line): boolean {
   return line.term === than.term ? line.boots.join() > than.boots.join() : line.term > than.term;
 }
 
 /**
- * The replicas in the order of `line`, followed by those that it does not name. During a ring change the replicas of
- * both sides stay ahead of all others.
+ * Returns the replicas in the order of `line`, followed by those that it does not name. During a ring change,
+ * members that are replicas both before and after the change come first.
  */
 export function inLine({ replicas, shared }: ReplicaList, line: readonly number[]): Uint16Array {
   const place = (member: number): number => (line.includes(member) ? line.indexOf(member) : line.length);

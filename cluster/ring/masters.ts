@@ -2,12 +2,16 @@ import { SLOTS } from '../../storage/values/slots.js';
 import { ONLY_GROUP } from './groups.js';
 import type { Topology } from './topology.js';
 
-/** Weak, so that a topology which was replaced is let go. */
+/**
+ * Caches the result of `mastersOf`. The map is weak, so that a replaced topology can be garbage-collected.
+ */
 const known = new WeakMap<Topology, { readonly version: number; readonly masters: Uint16Array }>();
 
 /**
- * By slot: the member that cluster clients are told to be its master. An unsharded cluster has one coordinator, but every node serves every key, and
- * `redis-benchmark --cluster` wants several masters. So each replica is told as the master of one range, and the next one while it is away.
+ * Returns, for each slot, the member that cluster clients are told is its master. An unsharded cluster has
+ * one coordinator, but every node serves every key, and `redis-benchmark --cluster` needs several masters. So
+ * each replica is reported as the master of one slot range. While it is down, the next replica takes that
+ * range.
  */
 export function mastersOf(topology: Topology): Uint16Array {
   if (!topology.unsharded) return topology.masters;

@@ -1,9 +1,9 @@
 import type { RingMember } from './ring.js';
 
 export interface Member extends RingMember {
-  /** 32 hex digits. */
+  /** The node's id, as 32 hex digits. */
   readonly nodeId: string;
-  /** `host:port` of the bus and of the port for clients, as others reach it. */
+  /** The `host:port` at which other nodes reach this member. `clientAddress` is the one for clients. */
   readonly busAddress: string;
   readonly clientAddress: string;
 }

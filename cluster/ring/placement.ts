@@ -4,33 +4,40 @@ import { majority } from './levels.js';
 import type { Member } from './member.js';
 import { buildRing } from './ring.js';
 
-/** The replicas of some slots, and who stands in for them. */
+/** The preference list that some slots share: their replicas and their fallbacks. */
 export interface ReplicaList {
-  /** Members by their numbers: the replicas, best first, then the fallbacks, in order. */
+  /** Member numbers in order of preference: first the replicas, then the fallbacks. */
   readonly order: Uint16Array;
-  /** The first of them. */
+  /** The replicas, which are the first members of `order`. */
   readonly replicas: Uint16Array;
   /**
-   * Of how many replicas a quorum is made on each side of a change of the ring (`ring/ring-state.ts`): the replicas are those of both sides
-   * together. Without a change both are the number of replicas.
+   * The number of replicas on the old and on the new side of a ring change (`ring/ring-state.ts`). A quorum
+   * is needed on each side. Without a change, both are the number of replicas.
    */
   readonly sides: readonly [number, number];
-  /** So many of each side's are among the replicas: all, except those that are lost for good. */
+  /** The number of replicas on the old and on the new side, without the members that are permanently lost. */
   readonly held: readonly [number, number];
-  /** So many of the replicas, the first ones, are on both sides. */
+  /**
+   * The number of members that are replicas on both sides of a ring change. They come first in `replicas`.
+   */
   readonly shared: number;
-  /** So many replicas are a majority on both sides. */
+  /** The number of replicas that is certain to include a majority of both the old and the new side. */
   readonly majority: number;
 }
 
-/** Where every slot is, for one list of members or, while slots move, for two. Slots with the same replicas in the same order share a list. */
+/**
+ * Assigns each slot its replicas, for one set of members or, while slots move, for two. Slots with the same
+ * preference list share one `ReplicaList`.
+ */
 export interface Placement {
   readonly lists: readonly ReplicaList[];
-  /** By slot: which of them is its. */
+  /** For each slot, the index of its list in `lists`. */
   readonly listOf: Uint16Array;
 }
 
-/** By the ring of these members. `numberOf` gives the number by which this node knows a member. */
+/**
+ * Computes the placement of all slots on these members. `numberOf` returns this node's number for a member.
+ */
 export function placed(
   members: readonly Member[],
   replicas: number,
@@ -51,9 +58,11 @@ export function placed(
 }
 
 /**
- * Replicas of both: those of `from` first, without those that are `gone`. A slot that does not move keeps its replicas as they are.
+ * Combines the old and the new placement for the joint phases of a ring change. A slot's replicas are those
+ * of `from` that are not `gone`, followed by those of `to`. A slot that does not move keeps its list.
  *
- * Those on both sides come before all others, and so coordinate. A leader that ceased to be a replica could not learn what came of its last round.
+ * Members on both sides come first, and so coordinate. A leader that stopped being a replica could not learn
+ * the outcome of its last round.
  */
 export function joined(from: Placement, to: Placement, gone: ReadonlySet<number>): Placement {
   const pairs = new Map<number, object>();
@@ -82,20 +91,23 @@ export function joined(from: Placement, to: Placement, gone: ReadonlySet<number>
 }
 
 /**
- * So many of the list's replicas hold at least `inA` on the one side and `inB` on the other; all of them where too many are lost for good: whatever is
- * left of a side is among them.
+ * Returns how many replicas are certain to include `inA` of the old side and `inB` of the new side. If too
+ * many members are permanently lost for that, returns the number of all remaining replicas.
  */
 export function onBothSides({ replicas, held: [a, b] }: ReplicaList, inA: number, inB: number): number {
   return replicas.length + Math.min(0, Math.max(inA - a, inB - b));
 }
 
-/** So many replicas that any quorum of `needed` replicas, seen from either side alone, meets one of them. */
+/**
+ * Returns how many replicas are certain to overlap with any quorum of `needed` replicas, even if only the old
+ * or only the new side is counted.
+ */
 export function meeting({ replicas, sides, held }: ReplicaList, needed: number): number {
   const missing = Math.max(sides[0] - 2 * held[0], sides[1] - 2 * held[1]);
   return Math.min(replicas.length, 2 * replicas.length - needed + 1 + missing);
 }
 
-/** 1 where the member is a replica. */
+/** Returns an array by slot, with 1 where the member is a replica. */
 export function slotsIn({ lists, listOf }: Placement, member: number): Uint8Array {
   const held = lists.map(({ replicas }) => (replicas.includes(member) ? 1 : 0));
   const slots = new Uint8Array(SLOTS);
@@ -103,7 +115,10 @@ export function slotsIn({ lists, listOf }: Placement, member: number): Uint8Arra
   return slots;
 }
 
-/** The same members in the same places. */
+/**
+ * Whether both lists have the same members with the same tokens, racks and weights, and so give the same
+ * placement.
+ */
 export function samePlaces(a: readonly Member[], b: readonly Member[]): boolean {
   return (
     a.length === b.length &&

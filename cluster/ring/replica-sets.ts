@@ -1,31 +1,34 @@
 import type { Placement, ReplicaList } from './placement.js';
 
-/** A node beyond the replicas that takes the writes of a dead one. Another type than a replica: never counted as one. */
+/**
+ * A node that takes the writes of a replica that is down. It has its own type, so that it is never counted as
+ * a replica.
+ */
 export interface Fallback {
   readonly member: number;
-  /** The replica it keeps hints for. */
+  /** The replica that this fallback stands in for, and keeps hints for. */
   readonly replica: number;
 }
 
-/** Who takes the writes of a group of slots while nobody comes or goes. */
+/** The nodes that receive the writes of some slots. It is valid until a member comes or goes. */
 export interface ReplicaSet {
-  /** Live replicas without this node. */
+  /** The live replicas other than this node. */
   readonly peers: readonly number[];
-  /** This node is a replica. */
+  /** True if this node is one of the replicas. */
   readonly includesSelf: boolean;
   readonly fallbacks: readonly Fallback[];
-  /** The replica this node stands in for; -1: none. */
+  /** The replica for which this node is the fallback, or -1 if it is not a fallback. */
   readonly fallbackFor: number;
-  /** Dead replicas that nobody stands in for: who coordinates keeps a hint for them. */
+  /** Replicas that are down and have no fallback. The coordinator keeps hints for them. */
   readonly missing: readonly number[];
-  /** How many can confirm a write: live replicas and fallbacks. */
+  /** The number of nodes that can confirm a write: live replicas and fallbacks. */
   readonly reachable: number;
 }
 
 /**
- * The replica set of each slot, made anew when somebody comes or goes: the live replicas, and for each dead one the next
- * live node of the preference list (Dynamo 4.6). Slots with the same replicas and the same fallbacks share one set, so their
- * writes travel together.
+ * The replica set of each slot, rebuilt whenever a member comes or goes. It has the live replicas and, for
+ * each dead one, the next live node of the preference list (Dynamo 4.6). Slots with the same replicas and
+ * fallbacks share one set, so their writes are sent together.
  */
 export class ReplicaSets {
   private sets: ReplicaSet[] = [];
@@ -33,7 +36,7 @@ export class ReplicaSets {
   constructor(
     private readonly placement: Placement,
     private readonly self: number,
-    /** 1 for those who may stand in for a replica; in a strict cluster nobody may. */
+    /** By member number, 1 if the member may be a fallback. With `sloppy no` all are 0. */
     private readonly standing: Uint8Array,
   ) {}
 
@@ -41,7 +44,7 @@ export class ReplicaSets {
     return this.sets[this.placement.listOf[slot]];
   }
 
-  /** `alive[member]` is 1 for who is up. */
+  /** Rebuilds the sets. `alive[member]` is 1 for each member that is up. */
   refresh(alive: Uint8Array): void {
     const byName = new Map<string, ReplicaSet>();
     this.sets = this.placement.lists.map((list) => {

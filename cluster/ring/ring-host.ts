@@ -1,16 +1,22 @@
 import type { RingState } from './ring-state.js';
 
-/** Who is who, and what becomes of a ring that was decided. */
+/**
+ * The node's services for code that changes the ring: looking up members, and storing and applying a decided
+ * ring.
+ */
 export interface RingHost {
-  /** undefined: there is none yet. */
+  /** The current ring, or undefined if this node has none yet. */
   readonly ring: RingState | undefined;
-  /** By which name this node goes in the ring. */
+  /** This node's member name in the ring. */
   readonly ownName: string;
-  /** undefined: it was never met. */
+  /** Returns the peer number of the named member, or undefined if this node has never met it. */
   peerOf(name: string): number | undefined;
   nameOf(peer: number): string | undefined;
-  /** Puts the ring where a start finds it, synced; the number of the group commit that carries it. */
+  /**
+   * Saves the ring with a synced write, so that it survives a restart. Returns the number of that group
+   * commit.
+   */
   keepRing(ring: RingState): number;
-  /** From now on this is the ring. */
+  /** Makes this the node's current ring. */
   useRing(ring: RingState): void;
 }

@@ -3,17 +3,19 @@ import { isWeight } from './ring-tokens.js';
 import type { Member } from './topology.js';
 
 const PHASES: readonly string[] = ['stable', 'copying', 'joint', 'sealed', 'clearing'] satisfies Phase[];
-/** Members on one side of a change at most: their numbers and those of everybody met must fit into 16 bits. */
+/**
+ * The most members before or after a ring change. The numbers of all nodes ever met must fit into 16 bits.
+ */
 const MAX_MEMBERS = 4096;
-/** Chars of a name, an address or a rack at most. */
+/** The maximum length of a member's name, address or rack. */
 const MAX_TEXT = 512;
 
-/** The ring as it goes over the wire: JSON in UTF-8, a byte per char. */
+/** Encodes the ring for the wire, as UTF-8 JSON in a string with one character per byte. */
 export function ringText(ring: RingState): string {
   return Buffer.from(JSON.stringify(canonical(ring))).latin1Slice();
 }
 
-/** undefined: it is none. */
+/** Decodes the result of `ringText`. Returns undefined if the text is not a valid ring. */
 export function parseRing(text: string): RingState | undefined {
   try {
     return ringOf(JSON.parse(Buffer.from(text, 'latin1').toString()));
@@ -22,7 +24,7 @@ export function parseRing(text: string): RingState | undefined {
   }
 }
 
-/** A ring out of what was parsed from JSON; undefined when it is none. */
+/** Validates parsed JSON as a ring. Returns undefined if it is not a valid one. */
 export function ringOf(value: unknown): RingState | undefined {
   if (typeof value !== 'object' || value === null) return undefined;
   const {
@@ -39,14 +41,15 @@ export function ringOf(value: unknown): RingState | undefined {
   if (phase === undefined || !PHASES.includes(phase) || !areMembers(current)) return undefined;
   if (phase === 'stable' ? other !== null : !areMembers(other)) return undefined;
   if (!Array.isArray(gone)) return undefined;
-  // Rings of before may name there who died while it joined: nobody waits for it anyway.
+  // An older ring may list a node that died while joining as gone. Drop such names, since no quorum waits for
+  // that node.
   const lost = gone.filter((name) => current.some((one) => one.name === name));
   if ([unsharded, regrouping].some((flag) => flag !== undefined && flag !== true)) return undefined;
   if (replicas !== undefined && !areSides(replicas, phase)) return undefined;
   return canonical({ ...value, epoch: epoch!, phase, current, other: other!, gone: lost });
 }
 
-/** Whether two rings are the same in everything. */
+/** Whether two rings are equal in all fields. */
 export function sameRing(a: RingState, b: RingState): boolean {
   return a.epoch === b.epoch && ringText(a) === ringText(b);
 }
@@ -70,7 +73,7 @@ function isMember(value: unknown): value is Member {
   return isWeight(weight);
 }
 
-/** The same fields in the same order, whoever made it. */
+/** Returns the ring with only the known fields, in a fixed order, so that equal rings have equal JSON. */
 function canonical(ring: RingState): RingState {
   const { epoch, phase, current, other, gone, unsharded, regrouping, replicas } = ring;
   const members = { current: current.map(plain), other: other?.map(plain) ?? null, gone };

@@ -1,10 +1,10 @@
-/** Numbers below `count`, the one moved to the front last first: what a walk from there would meet, in its order. */
+/** A move-to-front list of the numbers below `count`. The number that was moved most recently comes first. */
 export class FrontList {
   private readonly next: Uint16Array;
   private readonly previous: Uint16Array;
 
   constructor(private readonly count: number) {
-    // The number `count` is both ends.
+    // The list is circular, with the number `count` as the sentinel before the first and after the last item.
     this.next = Uint16Array.from({ length: count + 1 }, (_, one) => (one === count ? 0 : one + 1));
     this.previous = Uint16Array.from({ length: count + 1 }, (_, one) => (one === 0 ? count : one - 1));
   }
@@ -13,7 +13,7 @@ export class FrontList {
     return this.next[this.count];
   }
 
-  /** `count` after the last. */
+  /** Returns the number that follows `one`, or `count` if `one` is the last. */
   after(one: number): number {
     return this.next[one];
   }

@@ -5,14 +5,16 @@ let byPlace: Uint16Array | undefined;
 let ascending: Uint32Array | undefined;
 let places: Uint32Array | undefined;
 
-/** The slot's place on the ring: frozen, all nodes must agree. */
+/**
+ * Returns the slot's position on the hash ring. All nodes must agree on it, so this function must not change.
+ */
 export function slotPlace(slot: number): number {
-  // Worked out once: the package takes a microsecond for each.
+  // Compute all positions once, because each hash takes about a microsecond.
   places ??= Uint32Array.from({ length: SLOTS }, (_, one) => murmurhash.v3(String(one), 0));
   return places[slot];
 }
 
-/** All slots in the order of their places. */
+/** Returns all slots, sorted by their position on the ring. */
 export function slotsByPlace(): Uint16Array {
   byPlace ??= Uint16Array.from({ length: SLOTS }, (_, slot) => slot).sort(
     (a, b) => slotPlace(a) - slotPlace(b) || a - b,
@@ -20,7 +22,7 @@ export function slotsByPlace(): Uint16Array {
   return byPlace;
 }
 
-/** The places of all slots, ascending. */
+/** Returns the ring positions of all slots, in ascending order. */
 export function sortedPlaces(): Uint32Array {
   ascending ??= Uint32Array.from(slotsByPlace(), slotPlace);
   return ascending;

@@ -4,17 +4,26 @@ import type { RingShape } from './ring-replicas.js';
 import { seatNewcomer } from './ring-seats.js';
 import { isWeight, LEAST_WEIGHT, MOST_WEIGHT, type RingMember } from './ring-tokens.js';
 
-/** What an operator wants of the ring. `leave` and `remove` differ in where the data comes from, not in what the ring becomes. */
+/**
+ * A change of the members that an operator requests. `leave` and `remove` give the same ring, and differ only
+ * in which nodes supply the data.
+ */
 export type RingChange<M extends RingMember> =
   | { readonly kind: 'join'; readonly member: M }
   | { readonly kind: 'leave' | 'remove'; readonly name: string }
-  /** The newcomer takes exactly the places of the lost: its tokens and weight, and its rack unless it names another, which moves slots. One that `lives` hands over. */
+  /**
+   * The new node takes the tokens and weight of the member `name`. It also takes the rack, unless it names
+   * another, which moves slots. If `lives` is true, the old member is still running and hands its data over.
+   */
   | { readonly kind: 'replace'; readonly name: string; readonly by: M; readonly lives?: boolean }
   | { readonly kind: 'weight'; readonly name: string; readonly weight: number };
 
 export type Planned<M> = { readonly members: readonly M[] } | { readonly refused: string };
 
-/** The members as they are to be, or why not. The choice of a newcomer's tokens takes up to a second for a thousand members. */
+/**
+ * Returns the members after the change, or the reason for refusing it. Choosing a new node's tokens takes up
+ * to a second with a thousand members.
+ */
 export function planChange<M extends RingMember>(
   members: readonly M[],
   change: RingChange<M>,
@@ -42,16 +51,16 @@ export function planChange<M extends RingMember>(
   return { members: others };
 }
 
-/** What a change of the ring means for one member, in slots of which it is a replica. */
+/** The number of slots that one member gains and loses as a replica in a ring change. */
 export interface SlotShift {
   readonly name: string;
-  /** After the change. */
+  /** The number of slots of which the member is a replica after the change. */
   readonly copies: number;
   readonly gains: number;
   readonly loses: number;
 }
 
-/** For everybody who is a member before or after, by name. */
+/** Returns the gains and losses of each node that is a member before or after the change, sorted by name. */
 export function slotShifts(
   before: readonly RingMember[],
   after: readonly RingMember[],

@@ -4,48 +4,64 @@ import { rackOf } from './ring-share.js';
 import { type RingMember, tokensOf } from './ring-tokens.js';
 
 const CIRCLE = 2 ** 32;
-/** Nobody is there, or has to go. */
+/** Used instead of a member index where there is no member. */
 const NOBODY = 0xffff;
 
-/** What else decides who is replica where: the same on all nodes. */
+/** The settings that decide the placement, besides the members. They are the same on all nodes. */
 export interface RingShape {
-  /** N */
+  /** The number of replicas of each slot (N). */
   readonly replicas: number;
   readonly vnodes: number;
 }
 
-/** What a newcomer would take, in slots. */
+/**
+ * The number of slots in which a new member would become a replica (`copies`), and the first replica
+ * (`firsts`).
+ */
 export interface Taken {
   readonly copies: number;
   readonly firsts: number;
-  /** From each member. */
+  /** By member index, the number of slots in which the new member would displace that member as a replica. */
   readonly copiesFrom: Int32Array;
   readonly firstsFrom: Int32Array;
 }
 
-/** What each slot, in the order of their places, gives up for a newcomer of some rack. */
+/**
+ * For each slot, the condition under which a new member of a given rack becomes a replica. Slots are in ring
+ * order.
+ */
 export interface Offer {
-  /** The replica that would have to go. */
+  /** For each slot, the replica that the new member would displace. */
   readonly out: Uint16Array;
-  /** How near a newcomer must have a token to become replica; Infinity: any does. */
+  /**
+   * For each slot, the ring distance within which the new member needs a token to become a replica. Infinity
+   * means any.
+   */
   readonly within: Float64Array;
 }
 
 /**
- * The replicas of all slots while members are added one at a time: the same as `buildRing` finds, at a cost that does not
- * grow with the number of members. So many possible newcomers can be compared.
+ * Maintains the replicas of all slots while members are added one at a time. The result equals that of
+ * `buildRing`, but the cost does not grow with the number of members. That makes it cheap to compare many
+ * sets of tokens for a new member.
  */
 export class RingReplicas {
   readonly members: RingMember[] = [];
-  /** By member: of how many slots it is a replica, and the first. */
+  /**
+   * By member index, the number of slots of which it is a replica. `firstCounts` counts those where it is the
+   * first replica.
+   */
   readonly copyCounts: number[] = [];
   readonly firstCounts: number[] = [];
   private readonly racks: number[] = [];
   private readonly rackNumbers = new Map<string, number>();
-  /** For each slot in the order of their places `replicas` of them, in no order; and how far each has its next token. */
+  /**
+   * The N replicas of each slot, unordered, with the slots in ring order. `ways` has the distance from the
+   * slot to each replica's next token.
+   */
   private readonly copies: Uint16Array;
   private readonly ways: Float64Array;
-  /** The nearest of them. */
+  /** For each slot, its first replica, which is the one with the nearest token. */
   private readonly firsts = new Uint16Array(SLOTS).fill(NOBODY);
   private readonly firstWays = new Float64Array(SLOTS).fill(Number.POSITIVE_INFINITY);
   private readonly newWays = new Float64Array(SLOTS);
@@ -55,7 +71,10 @@ export class RingReplicas {
     this.ways = new Float64Array(SLOTS * shape.replicas);
   }
 
-  /** What a newcomer with these tokens would take of what is offered to its rack. */
+  /**
+   * Counts the slots that a new member with these tokens would take over. The `Offer` is the one for its
+   * rack.
+   */
   take(tokens: Uint32Array, { out, within }: Offer): Taken {
     const { firsts, firstWays } = this;
     const ways = this.measure(tokens);
@@ -78,8 +97,9 @@ export class RingReplicas {
   }
 
   /**
-   * The rule of exchange: a replica can go when its rack has another one in the slot or is the newcomer's; where none is like that,
-   * each can go. Of those who can the farthest goes, if the newcomer is nearer, or has a rack that must be in.
+   * Finds the replica that the new member could displace in each slot. A replica is eligible if its rack is
+   * the new member's, or has another replica in the slot. If none is eligible, all are. The farthest eligible
+   * replica is displaced if the new member is nearer, or adds a rack that the slot needs.
    */
   offerTo(newcomer: RingMember): Offer {
     const out = new Uint16Array(SLOTS).fill(NOBODY);
@@ -125,7 +145,7 @@ export class RingReplicas {
     }
   }
 
-  /** The way from each slot to the next of these tokens. */
+  /** Returns the clockwise distance from each slot to the next of these tokens. */
   private measure(tokens: Uint32Array): Float64Array {
     const sorted = tokens.slice().sort();
     const places = sortedPlaces();
@@ -138,7 +158,10 @@ export class RingReplicas {
     return this.newWays;
   }
 
-  /** Where in `replicas` the slot's farthest is, of one rack or of all; -1: there is none. */
+  /**
+   * Returns the index in `copies` of the slot's farthest replica, optionally only within `rack`. Returns -1
+   * if there is none.
+   */
   private farthest(slot: number, rack?: number): number {
     const { replicas } = this.shape;
     const at = slot * replicas;
@@ -150,7 +173,10 @@ export class RingReplicas {
     return place;
   }
 
-  /** The farthest that is not alone of its rack, or is of the newcomer's. With fewer racks than replicas there is one. */
+  /**
+   * Like `farthest`, but only among replicas that share their rack with another replica or with the new
+   * member. With fewer racks than replicas, there always is one.
+   */
   private farthestSpare(slot: number, rack: number): number {
     const { copies, racks, ways } = this;
     const { replicas } = this.shape;

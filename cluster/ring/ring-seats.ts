@@ -4,18 +4,24 @@ import { dueFirsts, dueReplicas } from './ring-share.js';
 import { type RingMember, trialTokens } from './ring-tokens.js';
 
 /**
- * From so many sets of tokens a newcomer's are chosen. Tokens by chance alone give a node 6 % more or less than its due at 256 vnodes,
- * and in a large cluster, where a node is replica of few slots, 15 %.
+ * The number of token sets that are tried for a new member. With purely random tokens, a node's share is off
+ * by 6 % at 256 vnodes, and by 15 % in a large cluster, where each node has few slots.
  */
 const TRIALS = 32;
-/** A newcomer whose own share is as near to its due as this is judged by what it does to everybody's. */
+/**
+ * If the new member's own share is within this fraction of its fair share, its tokens are judged only by the
+ * balance of all members.
+ */
 const NEAR_ENOUGH = 0.04;
-/** Beyond so many members at once tokens are not chosen: the first start of a cluster is not the time to think for minutes. */
+/**
+ * A cluster with more founders than this uses their default tokens. Choosing tokens would delay its first
+ * start by minutes.
+ */
 const SEATED_AT_ONCE = 64;
 
 /**
- * The first members of a cluster with their tokens, in the order of their names. Every node works it out for itself, from what all agree
- * on: the answer is frozen.
+ * Chooses the tokens of a cluster's founders, and returns these sorted by name. Every node computes this
+ * separately from the same input, so the algorithm must not change.
  */
 export function seatAll<M extends RingMember>(members: readonly M[], shape: RingShape): M[] {
   const ordered = [...members].sort((a, b) => (a.name < b.name ? -1 : 1));
@@ -25,8 +31,8 @@ export function seatAll<M extends RingMember>(members: readonly M[], shape: Ring
 }
 
 /**
- * A newcomer with the tokens that suit the members best. They are kept with the member: nobody works them out again, and
- * whoever comes or goes later changes nothing in them.
+ * Returns the new member with the tokens that balance the cluster best. The tokens are stored in the ring,
+ * and later changes of the members do not affect them.
  */
 export function seatNewcomer<M extends RingMember>(
   members: readonly RingMember[],
@@ -38,7 +44,7 @@ export function seatNewcomer<M extends RingMember>(
   return seat(copies, newcomer);
 }
 
-/** The same, beside those in `replicas`; it is added to them. */
+/** Chooses the new member's tokens against the members in `copies`, and adds it to `copies`. */
 export function seat<M extends RingMember>(copies: RingReplicas, newcomer: M): M {
   const { replicas, vnodes } = copies.shape;
   const all = [...copies.members, newcomer];
@@ -49,7 +55,7 @@ export function seat<M extends RingMember>(copies: RingReplicas, newcomer: M): M
   let least = Number.POSITIVE_INFINITY;
   for (let tried = 0, name = 0; tried < TRIALS; name++) {
     const tokens = name === 0 ? newcomer.name : `${newcomer.name}~${name}`;
-    // Of a member that took the place of an earlier one of this name.
+    // These tokens may belong to a member that replaced an earlier node with the same name.
     if (inUse.has(tokens)) continue;
     tried++;
     const seated = { ...newcomer, tokens };
@@ -67,7 +73,10 @@ export function seat<M extends RingMember>(copies: RingReplicas, newcomer: M): M
   return best;
 }
 
-/** The squares of how far all members are from their due; that of the newcomer, the last, goes before all others while it is not near. */
+/**
+ * Returns the sum of the squared deviations of all members from their fair share. If the new member, which is
+ * last, deviates by more than `NEAR_ENOUGH`, its deviation dominates the result.
+ */
 function unevenness(
   copies: readonly number[],
   firsts: readonly number[],
@@ -83,5 +92,5 @@ function unevenness(
   return Math.abs(own) > NEAR_ENOUGH ? sum + Math.abs(own) * UNLIKELY : sum;
 }
 
-/** More than any sum of squares that is met. */
+/** A penalty factor that outweighs any realistic sum of squares. */
 const UNLIKELY = 1e9;

@@ -1,28 +1,29 @@
-/** What matters here of a member of the ring. */
+/** The fields of a member that decide its fair share of the slots. */
 interface Weighed {
   readonly name: string;
   readonly rack: string;
   readonly weight: number;
 }
 
-/** Halvings until the last bit no longer matters. */
+/** The number of bisections, which is enough for the full precision of a double. */
 const STEPS = 60;
 
-/** The rack a member counts for: one of its own when it names none. */
+/** Returns the member's rack. A member without one counts as the only member of its own rack. */
 export function rackOf({ name, rack }: Weighed): string {
   return rack === '' ? `\0${name}` : rack;
 }
 
-/** The share of all first places that is each member's due. */
+/** Returns each member's fair share of the slots in which it is the first replica. */
 export function dueFirsts(members: readonly Weighed[]): number[] {
   const all = members.reduce((sum, { weight }) => sum + weight, 0);
   return members.map(({ weight }) => weight / all);
 }
 
 /**
- * The share of all slots of which each member is due to be a replica. Not in proportion to the weights where there are few
- * members: nobody holds a slot twice, and with as many racks as replicas no rack does. On a walk around the ring whoever has weight w
- * is met as if after an exponentially distributed way of rate w, and replicas are who is met within the way that holds so many.
+ * Returns each member's fair share of the slots as a replica. With few members this is not proportional to
+ * the weights, because no member holds a slot twice, and with enough racks no rack does. The model: a walk
+ * around the ring meets a member of weight w after an exponentially distributed distance of rate w. The
+ * replicas are those met within the distance that holds N of them on average.
  */
 export function dueReplicas(members: readonly Weighed[], replicas: number): number[] {
   const racks = new Map<string, number>();
@@ -30,7 +31,7 @@ export function dueReplicas(members: readonly Weighed[], replicas: number): numb
   const wanted = Math.min(replicas, members.length);
   const reached = met([...racks.values()], Math.min(wanted, racks.size));
   const byRack = new Map([...racks.keys()].map((rack, i) => [rack, reached[i]]));
-  // The first of its rack that a walk meets.
+  // The probability that each member is the first of its rack that a walk around the ring meets.
   const first = members.map((member) => member.weight / racks.get(rackOf(member))!);
   const rest = met(
     members.map(({ weight }) => weight),
@@ -40,13 +41,16 @@ export function dueReplicas(members: readonly Weighed[], replicas: number): numb
   return members.map((member, i) => byRack.get(rackOf(member))! * first[i] + rest[i]);
 }
 
-/** How probably each is among the first `count` that are met; those with less `chance` may have been taken already. */
+/**
+ * Returns, for each weight, the probability of being among the first `count` that a walk meets. `chance` is
+ * the probability that each is still available.
+ */
 function met(weights: readonly number[], count: number, chance = weights.map(() => 1)): number[] {
   if (count === 0) return weights.map(() => 0);
   const within = (way: number) => weights.map((weight, i) => chance[i] * (1 - Math.exp(-weight * way)));
   const sum = (list: readonly number[]) => list.reduce((total, one) => total + one, 0);
   const possible = sum(chance);
-  // All of them, to the last digit that counts.
+  // All candidates are needed, apart from rounding errors.
   if (count >= possible - 1e-9) return [...chance];
   let [near, far] = [0, 1];
   while (sum(within(far)) < count) far *= 2;

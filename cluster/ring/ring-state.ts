@@ -1,47 +1,67 @@
 import type { Member } from './member.js';
 
 /**
- * Where a change of the ring is. Between `stable` and the next `stable` slots move from the members A to the members B:
+ * The phase of a ring change. Between two `stable` phases, slots move from the members A to the members B:
  *
- * - `copying`: replicas are A's; who gains slots copies them ahead;
- * - `joint`: replicas are A's and B's together, and every quorum holds one of A's and one of B's (Raft's joint consensus);
- * - `sealed`: the same; nothing is taken any more that was begun in `copying`, so who gains slots can make sure that it has everything;
- * - `clearing`: replicas are B's; who lost slots lets go of them, once B's replicas are seen to have all of it.
+ * - `copying`: A's replicas serve requests. Members that gain slots copy their data in advance.
+ * - `joint`: both serve, and every quorum includes a quorum of A and a quorum of B (Raft's joint consensus).
+ * - `sealed`: like `joint`, but requests begun in `copying` are refused. Members that gain slots can
+ *   therefore verify that they have all data.
+ * - `clearing`: B's replicas serve. Members that lost slots drop the data, once B's replicas are seen to have
+ *   it all.
  *
- * Quorums of neighbouring phases always meet. What comes from two or more epochs ago is refused.
+ * Quorums of neighbouring phases always overlap. Requests from two or more epochs ago are refused.
  */
 export type Phase = 'stable' | 'copying' | 'joint' | 'sealed' | 'clearing';
 
-/** Who is the cluster, and where the slots are: one value, changed only by a linearizable step to the next epoch. */
+/**
+ * The cluster's members, which determine where the slots are. Each change of this value is decided by
+ * consensus, and starts a new epoch.
+ */
 export interface RingState {
-  /** Goes up by one with each step. */
+  /** The version of the ring. It rises by one with each change, including each change of phase. */
   readonly epoch: number;
   readonly phase: Phase;
-  /** Whose the slots are; they also vote on the next step. */
+  /** The members that own the slots. They also vote on the next epoch. */
   readonly current: readonly Member[];
-  /** `copying`, `joint`, `sealed`: whose they are to be. `clearing`: whose they were. `stable`: null. */
+  /**
+   * The future owners of the slots in `copying`, `joint` and `sealed`, and the former owners in `clearing`.
+   * It is null in `stable`.
+   */
   readonly other: readonly Member[] | null;
-  /** Names of `current` that are lost for good. While slots move nobody waits for them: the quorums of the old side are found without them. */
+  /**
+   * The names of members in `current` that are permanently lost. While slots move, quorums of the old members
+   * are formed without them.
+   */
   readonly gone: readonly string[];
-  /** All slots form one group (`groups.ts`). Missing: each slot is a group. */
+  /** If set, all slots form one group (`groups.ts`). Otherwise each slot is its own group. */
   readonly unsharded?: true;
-  /** `joint`, `sealed`: the members stay, and the cluster is to be sharded if it is not, or the other way round. */
+  /**
+   * Set in `joint` and `sealed` while the cluster switches between sharded and unsharded. The members stay
+   * the same.
+   */
   readonly regrouping?: true;
-  /** N of `current` and of `other`; equal unless N is changing. Missing: N was never changed, and is the founders' setting, which all nodes share. */
+  /**
+   * The number of replicas (N) for `current` and for `other`. The two differ only while N is changing. If the
+   * field is missing, N has never changed and is the founders' setting, which all nodes share.
+   */
   readonly replicas?: Sides;
 }
 
 type Sides = readonly [current: number, other: number];
 
-/** N at most. */
+/** The highest allowed number of replicas. */
 export const MAX_REPLICAS = 15;
 
-/** N of `current` and of `other`. `founded`: the setting. */
+/**
+ * Returns the number of replicas for `current` and for `other`. `founded` is the setting `replicas`, which
+ * applies if the ring has no number.
+ */
 export function replicasOf(ring: RingState, founded: number): Sides {
   return ring.replicas ?? [founded, founded];
 }
 
-/** N when the change is over. */
+/** Returns the number of replicas that the cluster will have after the current ring change. */
 export function replicasToBe(ring: RingState, founded: number): number {
   return replicasOf(ring, founded)[ring.phase === 'clearing' ? 0 : 1];
 }
@@ -62,12 +82,18 @@ export function firstRing(members: readonly Member[], unsharded = false): RingSt
   };
 }
 
-/** The field of a ring that tells its mode. A sharded ring has none, so older builds read it. */
+/**
+ * Returns the fields that record the mode in a ring. A sharded ring has none, so that older builds can read
+ * it.
+ */
 export function modeOf(unsharded: boolean | undefined): Pick<RingState, 'unsharded'> {
   return unsharded ? { unsharded } : {};
 }
 
-/** Slots begin to move to other members; from `copying` on the way there may still be changed. null: it is too late for that. */
+/**
+ * Returns the ring that starts moving slots to `members`. The target may still be changed during `copying`.
+ * Returns null in later phases.
+ */
 export function changed(
   ring: RingState,
   members: readonly Member[],
@@ -77,7 +103,7 @@ export function changed(
   return { ...ring, epoch: ring.epoch + 1, phase: 'copying', other: inOrder(members), gone };
 }
 
-/** The next phase of the change that is under way; null: there is none. */
+/** Returns the ring in the next phase of the current change, or null if no change is under way. */
 export function advanced(ring: RingState): RingState | null {
   const { phase, current, other, replicas } = ring;
   const epoch = ring.epoch + 1;
@@ -93,36 +119,45 @@ export function advanced(ring: RingState): RingState | null {
   return { epoch, phase: 'stable', current, other: null, gone: [], ...mode, ...settled };
 }
 
-/** Takes the change back; null: there is none, or it is done already. */
+/**
+ * Returns the ring that rolls the current change back. Returns null if there is no change, or it has reached
+ * `clearing`.
+ */
 export function rolledBack(ring: RingState): RingState | null {
   if (ring.phase === 'stable' || ring.phase === 'clearing') return null;
   const { regrouping: _, ...kept } = ring;
   return { ...kept, epoch: ring.epoch + 1, phase: 'clearing', gone: [] };
 }
 
-/** Slots begin to get `to` replicas instead of `from`, on the same members. null: another change is under way. */
+/**
+ * Returns the ring that starts changing the number of replicas from `from` to `to`. Returns null if another
+ * change is under way.
+ */
 export function resized(ring: RingState, from: number, to: number): RingState | null {
   if (ring.phase !== 'stable') return null;
   return { ...ring, epoch: ring.epoch + 1, phase: 'copying', other: ring.current, replicas: [from, to] };
 }
 
-/** The cluster begins to change its mode. Nothing has to be copied. null: another change is under way. */
+/**
+ * Returns the ring that starts switching between sharded and unsharded, which needs no copying. Returns null
+ * if another change is under way.
+ */
 export function regrouped(ring: RingState): RingState | null {
   if (ring.phase !== 'stable') return null;
   return { ...ring, epoch: ring.epoch + 1, phase: 'joint', other: ring.current, regrouping: true };
 }
 
-/** Whether slots have replicas of both sides. */
+/** Whether both the old and the new members serve as replicas in this phase. */
 export function isJoint({ phase }: RingState): boolean {
   return phase === 'joint' || phase === 'sealed';
 }
 
-/** The members when the change is over. */
+/** Returns the members that the cluster will have after the current ring change. */
 export function membersToBe({ phase, current, other }: RingState): readonly Member[] {
   return phase === 'stable' || phase === 'clearing' ? current : other!;
 }
 
-/** All who are members on either side, each once. */
+/** Returns all nodes that are members before or after the current ring change, each once. */
 export function everybody({ current, other }: RingState): readonly Member[] {
   const names = new Set(current.map(({ name }) => name));
   return [...current, ...(other ?? []).filter(({ name }) => !names.has(name))];
@@ -133,8 +168,8 @@ function inOrder(members: readonly Member[]): readonly Member[] {
 }
 
 /**
- * The members that may be fallbacks. A node that joins or leaves may not: it could be gone before it has delivered
- * its hints.
+ * The members that may be fallbacks. A node that joins or leaves may not: it could be gone before it has
+ * delivered its hints.
  */
 export function staying(ring: RingState): readonly Member[] {
   const { current, other, phase } = ring;

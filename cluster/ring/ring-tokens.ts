@@ -1,18 +1,21 @@
 import murmurhash from 'murmurhash';
 
-/** What places a member on the ring. */
+/** The fields of a member that determine its positions on the ring. */
 export interface RingMember {
-  /** Unique among the members, and the same as long as it is one. */
+  /** The member's unique name, which stays the same as long as it is a member. */
   readonly name: string;
-  /** What its tokens are made from: its name, or that of the member whose place it took. */
+  /**
+   * The seed from which the member's tokens are hashed. It is derived from its name, or inherited from the
+   * member that it replaced.
+   */
   readonly tokens: string;
-  /** '': a rack of its own. */
+  /** The member's rack. An empty string means that it shares a rack with no other member. */
   readonly rack: string;
-  /** Share of the vnodes, 1 = normal. */
+  /** The factor by which the member's number of tokens is multiplied. The default is 1. */
   readonly weight: number;
 }
 
-/** One node may have a thousand times the capacity of another. */
+/** The lowest weight. With `MOST_WEIGHT`, one node may have a thousand times the capacity of another. */
 export const LEAST_WEIGHT = 0.1;
 export const MOST_WEIGHT = 100;
 
@@ -20,7 +23,7 @@ export function isWeight(weight: unknown): weight is number {
   return typeof weight === 'number' && weight >= LEAST_WEIGHT && weight <= MOST_WEIGHT;
 }
 
-/** All tokens of the ring, ascending, and whose each is: an index into the members. */
+/** All tokens of the ring in ascending order, with the index of the member that owns each. */
 export interface Tokens {
   readonly tokens: Uint32Array;
   readonly owners: Uint16Array;
@@ -28,15 +31,22 @@ export interface Tokens {
 
 type TokenSource = Pick<RingMember, 'tokens' | 'weight'>;
 
-/** So many members' tokens are remembered: a KB each at 256 vnodes. Beyond it the oldest are worked out again when needed. */
+/**
+ * The most members whose tokens are cached, at 1 KB each with 256 vnodes. Beyond that the oldest are evicted.
+ */
 const REMEMBERED = 4096;
-/** A token and the rank of its owner are one number of 48 bits, so that they are sorted together. */
+/**
+ * A token is multiplied by this and added to its owner's rank, so that both are sorted as one 48-bit number.
+ */
 const RANKS = 2 ** 16;
 
-/** The package takes up to a microsecond for a token: a change of the ring must cost only the tokens that are new. */
+/**
+ * Caches tokens by their seed. Hashing takes up to a microsecond per token, so a ring change should compute
+ * only the new ones.
+ */
 const remembered = new Map<string, Uint32Array>();
 
-/** A member's tokens, not sorted: more weight adds some and moves none. */
+/** Returns a member's tokens, unsorted. A higher weight adds tokens and keeps the existing ones. */
 export function tokensOf({ tokens, weight }: TokenSource, vnodes: number): Uint32Array {
   const count = tokenCount(weight, vnodes);
   const known = remembered.get(tokens);
@@ -48,7 +58,7 @@ export function tokensOf({ tokens, weight }: TokenSource, vnodes: number): Uint3
   return made;
 }
 
-/** The same, of tokens that may never be used: not remembered. */
+/** Like `tokensOf`, but without caching, for candidate tokens that may never be used. */
 export function trialTokens({ tokens, weight }: TokenSource, vnodes: number): Uint32Array {
   return makeTokens(tokens, tokenCount(weight, vnodes));
 }
@@ -63,7 +73,10 @@ function makeTokens(source: string, count: number): Uint32Array {
   return made;
 }
 
-/** Where two members have the same token, the lesser name comes first: the members' order is each node's own. */
+/**
+ * Sorts the tokens of all members. Equal tokens are ordered by member name, because the order of `members`
+ * differs between nodes.
+ */
 export function sortTokens(members: readonly RingMember[], vnodes: number): Tokens {
   const byName = [...members.keys()].sort((a, b) => (members[a].name < members[b].name ? -1 : 1));
   const lists = byName.map((index) => tokensOf(members[index], vnodes));

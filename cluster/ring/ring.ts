@@ -6,35 +6,40 @@ import { type RingMember, sortTokens } from './ring-tokens.js';
 export type { RingMember };
 
 /**
- * The consistent-hash ring (Dynamo, 4.2 and 6.2, strategy 1 with slots as the unit): every member has `vnodes * weight` tokens,
- * a slot's place is the murmurhash3 of its number, and walking clockwise from there gives its preference list: distinct members,
- * those of racks not met yet before all others.
+ * The consistent-hash ring (Dynamo 4.2 and 6.2, strategy 1 with slots as the unit). Every member has
+ * `vnodes * weight` tokens, and a slot's position is the murmurhash3 of its number. Walking clockwise from
+ * there gives the slot's preference list of distinct members. The first member met of each rack comes before
+ * all others.
  *
- * Promise: when one member comes, goes, or changes its weight, then in each slot's replicas at most one goes and one comes, and
- * one of the two is that member (adding it to the walk can only put it in, and then the last one goes that the racks can spare). A
- * replacement under the tokens of the lost takes exactly its places. It does not hold for a change of `replicas` or `vnodes`, for two
- * changes at once, and for members with one name; a member that moves to another rack changes one replica for one too, but then
- * neither of them need be the member.
+ * Promise: when one member joins, leaves or changes its weight, each slot loses at most one replica and gains
+ * at most one, and one of the two is that member. (Adding a member to the walk can only make it a replica,
+ * which displaces the last replica that the racks can spare.) A replacement with the tokens of a lost member
+ * takes exactly its slots.
+ *
+ * The promise does not cover a change of `replicas` or `vnodes`, two changes at once, or members with the
+ * same name. A member that moves to another rack also swaps at most one replica per slot, but need not be
+ * either of the two.
  */
 export interface Ring {
   /**
-   * For each slot the indexes of members, best first: the first N are its replicas, the rest fallbacks. Slots that begin their
-   * walk at the same token share a list.
+   * For each slot, the indexes of members in order of preference. The first N are its replicas, and the rest
+   * are fallbacks. Slots whose walk begins at the same token share a list.
    */
   readonly preference: readonly Uint16Array[];
 }
 
 /**
- * So many members a preference list names: all of a small cluster. In a large one it is enough that of the fallbacks one is always
- * left, also when a network parts the members in halves (2^-49 at the most replicas there are), while lists of a thousand would be 32 MB.
+ * The maximum length of a preference list. It covers all members of a small cluster. In a large one, it
+ * nearly always leaves a fallback even if the network splits in half (the risk is 2^-49 with the most
+ * replicas). Lists of a thousand members would take 32 MB.
  */
 export const LISTED = 64;
 
-/** Computed once per ring epoch, never per request. */
+/** Computes the preference lists of all slots. This runs once per ring epoch, never per request. */
 export function buildRing(members: readonly RingMember[], vnodes: number, listed = LISTED): Ring {
   const { tokens, owners } = sortTokens(members, vnodes);
   const walk = new Walk(members, Math.min(listed, members.length));
-  // Once around, then again: at each token the walk knows whom it would meet from there on.
+  // Go around the ring twice. After this first pass, the walk knows at each token which members follow it.
   for (let i = owners.length - 1; i >= 0; i--) walk.meet(owners[i]);
   const preference: Uint16Array[] = Array(SLOTS);
   const slots = slotsByPlace();
@@ -48,15 +53,15 @@ export function buildRing(members: readonly RingMember[], vnodes: number, listed
 }
 
 /**
- * Walks around the ring from all tokens at once: seen anticlockwise, whoever was met last comes first in the list, and so does its
- * rack. So a list costs only its own length, however far away the members are that it names.
+ * Computes all preference lists in one anticlockwise walk. The member that was met last is the first in
+ * clockwise order, and so is its rack. So a list costs only its own length, however far away its members are.
  */
 class Walk {
   private readonly members: FrontList;
   private readonly racks: FrontList;
   private readonly rackOf: Uint16Array;
   private readonly rackCount: number;
-  /** By rack: whom a walk meets first of it. */
+  /** For each rack, the member that comes first in clockwise order from the current position. */
   private readonly firstOf: Uint16Array;
   private current: Uint16Array | undefined;
 
@@ -79,7 +84,7 @@ class Walk {
     this.current = undefined;
   }
 
-  /** The preference list of slots that begin at the token met last. */
+  /** Returns the preference list of the slots whose next token is the one that was met last. */
   list(): Uint16Array {
     this.current ??= this.make();
     return this.current;

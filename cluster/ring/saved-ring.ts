@@ -5,26 +5,37 @@ import type { RingShape } from './ring-replicas.js';
 import { everybody, firstRing, modeOf, type RingState } from './ring-state.js';
 import type { Member } from './topology.js';
 
-/** Settings of all nodes by which data is found again. */
+/**
+ * The cluster-wide settings that determine where data is stored. They are saved, and checked at each start.
+ */
 export interface LastingShape extends RingShape {
   readonly databases: number;
-  /** undefined: none. */
+  /** The setting `slot-prefixes`, or undefined if it is empty. */
   readonly slotPrefixes?: string;
 }
 
-/** What is kept on disk of the cluster: a restart needs nobody to know it. */
+/** The cluster's state as saved on the disk, so that a node can restart without asking any peer. */
 export interface SavedRing {
   readonly ring: RingState;
-  /** See `Greeting`. */
+  /** The cluster's name, which nodes compare when they connect (see `Greeting`). */
   readonly cluster: string;
-  /** Everybody in the ring as last met: a disk may have been lost since it was decided. */
+  /**
+   * The ring's members as this node last met them. They can differ from the ring, because a member may have
+   * lost its disk since.
+   */
   readonly members: readonly Member[];
-  /** undefined on a disk from before it was kept. */
+  /**
+   * The settings that the data was written with. It is undefined in a folder from a version that did not save
+   * them.
+   */
   readonly shape: LastingShape | undefined;
   readonly clusterLevel: number;
 }
 
-/** What was kept on the disk; a list of members from before there were rings is the first ring. undefined: it makes no sense. */
+/**
+ * Validates the saved state, and returns undefined if it is invalid. An old folder with only a list of
+ * members yields a first ring of those.
+ */
 export function parseSavedRing(value: unknown): SavedRing | undefined {
   if (typeof value !== 'object' || value === null) return undefined;
   const {
@@ -45,12 +56,14 @@ export function parseSavedRing(value: unknown): SavedRing | undefined {
 }
 
 /**
- * Why a node must not go on with that shape; null: it may. With other `replicas` or `vnodes` the slots would be elsewhere than their data, and
- * nothing would move it there; a node alone has all of them under any, and a ring that names its N overrules the setting. What is in a database that there is no more would pass for flushed.
+ * Returns an error text if the node must not start with the settings `given`, or else null. With different
+ * `replicas` or `vnodes`, slots would be assigned to nodes that lack their data. That does not apply to a
+ * single node, and a number of replicas in the ring overrides the setting. With fewer `databases`, the keys
+ * in the missing ones would look flushed.
  */
 export function shapeObjection({ ring, shape }: SavedRing, given: LastingShape): string | null {
   const [prefixes, kept] = [given.slotPrefixes ?? '', shape?.slotPrefixes ?? ''];
-  // Records are found by their slot on a node alone, too.
+  // Even a single node stores records by slot, so the prefixes must never change.
   if (prefixes !== kept) return fixed('slot-prefixes', `'${prefixes}'`, `'${kept}'`);
   if (shape === undefined) return null;
   const { replicas, vnodes, databases } = shape;
@@ -63,8 +76,9 @@ export function shapeObjection({ ring, shape }: SavedRing, given: LastingShape):
 }
 
 /**
- * A node alone is placed as it is set up by now: no slot moves by it, and whoever joins later is placed beside it. What is not said (see
- * `Membership.overruled`) stays.
+ * Applies a single node's current rack and weight to its saved ring. That moves no slot, and affects only
+ * nodes that join later. Settings at their default leave the saved value as it is (see
+ * `Membership.overruled`).
  */
 export function placedAlone(saved: SavedRing, { rack, weight }: Pick<Member, 'rack' | 'weight'>): SavedRing {
   const { ring, members } = saved;
@@ -77,7 +91,10 @@ export function placedAlone(saved: SavedRing, { rack, weight }: Pick<Member, 'ra
   return { ...saved, ring: { ...ring, current: ring.current.map(anew) }, members: members.map(anew) };
 }
 
-/** A node alone has the mode that it is set up with by now, and a cluster that grows from it inherits that. */
+/**
+ * Applies a single node's current `sharding` setting to its saved ring. A cluster that grows from this node
+ * inherits the mode.
+ */
 export function inModeAlone(saved: SavedRing, unsharded: boolean): SavedRing {
   const { unsharded: _, ...ring } = saved.ring;
   if (ring.phase !== 'stable' || ring.current.length > 1) return saved;
@@ -88,7 +105,10 @@ function fixed(name: string, given: number | string, kept: number | string): str
   return `${name} is ${given}, but the data was placed by ${name} ${kept}, which is fixed for the life of a cluster`;
 }
 
-/** The same on all who form it, other than that of any cluster of other nodes. */
+/**
+ * Derives the cluster's name from its founders' names. All founders compute the same name, and other clusters
+ * get different ones.
+ */
 export function nameOfCluster(first: RingState): string {
   const names = namesOf(first).join();
   return [fnv1a(names), fnv1a(`${names}#`)].map((half) => half.toString(16).padStart(8, '0')).join('');

@@ -3,7 +3,7 @@ import { SLOTS } from '../../storage/values/slots.js';
 export { SLOTS };
 
 /**
- * CRC16 (XMODEM) key slots with `{hash tags}`, exactly Redis Cluster's
+ * The CRC16 (XMODEM) table for key slots. Slots and `{hash tags}` work exactly as in Redis Cluster
  * (https://redis.io/docs/latest/operate/oss_and_stack/reference/cluster-spec/, "Key distribution model").
  */
 const TABLE = new Uint16Array(256);
@@ -13,18 +13,19 @@ for (let i = 0; i < 256; i++) {
   TABLE[i] = crc;
 }
 
-/** Each a pattern, cut at its `*`. */
+/** The patterns of `slot-prefixes`, each split at its `*` characters. */
 let prefixes: readonly (readonly string[])[] = [];
 
 /**
- * Keys that begin alike, as one of these patterns says, are in one slot: `jobs:*:` puts all of `jobs:mail:...` together. For programs that know no
- * hash tags. It is one for the whole process, since slots are asked for everywhere, and set before anything is read: it never changes for a disk.
+ * Sets the patterns by which keys with a common prefix share a slot, for programs that do not use hash tags.
+ * For example, `jobs:*:` puts all keys `jobs:mail:...` into one slot. The setting is global, because slots
+ * are computed everywhere. It must be set before any data is read, and never changes for a data folder.
  */
 export function setSlotPrefixes(patterns: string): void {
   prefixes = patterns.split(' ').flatMap((pattern) => (pattern === '' ? [] : [pattern.split('*')]));
 }
 
-/** How much of the key its pattern covers; 0: there is none. */
+/** Returns the length of the key's prefix that matches a pattern, or 0 if no pattern matches. */
 function prefixLength(key: string): number {
   for (const [first, ...others] of prefixes) {
     if (!key.startsWith(first)) continue;
@@ -44,7 +45,7 @@ export function slotOf(key: string): number {
   return slotBy(key, prefixes.length > 0);
 }
 
-/** Its slot in a Redis Cluster, which knows no prefixes. */
+/** Returns the key's slot as Redis Cluster computes it, ignoring `slot-prefixes`. */
 export function redisSlotOf(key: string): number {
   return slotBy(key, false);
 }
@@ -68,7 +69,10 @@ function slotBy(key: string, usesPrefixes: boolean): number {
   return crc & (SLOTS - 1);
 }
 
-/** By slot, as far as they were looked for: the first number that, in base 36, is a hash tag of the slot. All nodes find the same. */
+/**
+ * Caches a hash tag for each slot: the lowest number, in base 36, that hashes to the slot. All nodes find the
+ * same tags.
+ */
 const tags = new Map<number, string>();
 let nextTag = 0;
 

@@ -19,88 +19,122 @@ import { everybody, firstRing, isJoint, type RingState, replicasOf, staying } fr
 
 export type { Fallback, Member, ReplicaSet };
 
-/** No live replica. */
+/** Returned instead of a member number when no suitable member is alive. */
 export const NOBODY = 0xffff;
 const NO_MEMBERS: ReadonlySet<number> = new Set();
 
 /**
- * Who holds what, seen from this node, for one state of the ring; and who of them is alive. Everything a request asks is one
- * array access: the tables are made anew when a member comes or goes, and all of it when the ring changes.
+ * This node's view of one ring epoch: which members hold each slot, and which are alive. Each lookup by a
+ * request is one array access. The tables are refreshed when a member comes or goes, and a ring change
+ * creates a new `Topology`.
  *
- * While slots move from members A to members B (`ring/ring-state.ts`), the replicas of a slot are those of A, then of both, then of B. A quorum
- * of both together is so large that it holds one of A's replicas and one of B's.
+ * While slots move from members A to members B (`ring/ring-state.ts`), a slot's replicas are first those of
+ * A, then those of both, then those of B. A quorum of both is large enough to include a quorum of A and a
+ * quorum of B.
  */
 export class Topology {
-  /** The most replicas that any key has: N, or the number of members when there are fewer; more while slots move. */
+  /**
+   * The highest number of replicas of any slot. It is N, or the number of members if that is lower. It can
+   * exceed N while slots move.
+   */
   readonly n: number;
-  /** N of the ring's `current` and `other` members. */
+  /** The configured number of replicas for the ring's `current` and `other` members. */
   readonly factors: readonly [current: number, other: number];
   /**
-   * Who coordinates the writes of each slot: the first live replica, those that are preferred first, those that are slow last; in a sloppy
-   * cluster, when all of them are down, the first of the other live nodes; NOBODY when there is none.
+   * The coordinator of each slot's writes. It is the first live replica, with preferred members first and
+   * slow ones last. If all replicas are down, it is the first live fallback in a sloppy cluster, or else
+   * `NOBODY`.
    */
   readonly firstLive = new Uint16Array(SLOTS);
-  /** The same if nobody were preferred. Cluster clients are told these: led to a preferred node, they would keep it so for ever. */
+  /**
+   * The coordinator that each slot would have if no member were preferred. Cluster clients are told these:
+   * sending them to a preferred node would keep that node preferred forever.
+   */
   readonly masters = new Uint16Array(SLOTS);
-  /** By number: 1 for members at which most writes come in (`cluster/handover`). */
+  /**
+   * By member number, 1 if the member is preferred as coordinator because most writes arrive there
+   * (`cluster/handover`).
+   */
   readonly preferred: Uint8Array;
-  /** The members that the line of succession names, in its order: see `line.ts`. */
+  /** The member numbers of the line of succession, in order (see `line.ts`). */
   line: readonly number[] = [];
   private lined: Uint16Array | undefined;
-  /** 1 where this node is a replica. */
+  /** By slot, 1 if this node is a replica. */
   readonly isReplica: Uint8Array;
-  /** 1 where this node keeps a copy: as a replica, or since it is to become one, or was one before the present change. */
+  /**
+   * By slot, 1 if this node stores the slot: it is a replica, is becoming one, or was one before the current
+   * ring change.
+   */
   readonly keeps: Uint8Array;
-  /** By number: 1 for members of the ring. Others may be known, and even connected, but are asked nothing. */
+  /**
+   * By member number, 1 if the node is in the ring. Other nodes may be known and even connected, but get no
+   * requests.
+   */
   readonly inRing: Uint8Array;
-  /** Members that are lost for good: who is at their address again has nothing. */
+  /**
+   * Members that are permanently lost. A node that appears at such a member's address has none of its data.
+   */
   readonly gone: ReadonlySet<number>;
-  /** The other members of the ring. */
+  /** The numbers of the ring's members other than this node. */
   readonly peers: readonly number[];
-  /** There is no other node. */
+  /** True if this node is the ring's only member. */
   readonly alone: boolean;
-  /** All slots are one group: see `groups.ts`. */
+  /** True if all slots form one group (see `groups.ts`). */
   readonly unsharded: boolean;
   readonly alive: Uint8Array;
-  /** By number: 1 for members that keep others waiting, or cannot write (`slow-members.ts`). They are asked last, and coordinate nothing that another replica can. */
+  /**
+   * By member number, 1 if the member answers slowly or cannot write (`slow-members.ts`). Such members are
+   * asked last, and coordinate only if no other replica can.
+   */
   readonly slow: Uint8Array;
   anySlow = false;
-  /** Live members whose disks refuse writes. `SlowMembers` keeps it current. */
+  /** The number of live members whose disks refuse writes. `SlowMembers` keeps it current. */
   failingDisks = 0;
-  /** The slow ones that say so themselves. Commands would fail there, not merely wait. */
+  /**
+   * Slow members that have themselves reported that they cannot work. Commands would fail there, not merely
+   * wait.
+   */
   unable: readonly number[] = [];
-  /** The epoch of trust in which that last changed; 0: it never did. */
+  /** The `membershipVersion` at which the set of slow members last changed, or 0 if it never did. */
   slowSince = 0;
-  /** By number: 1 for members whose disk is new, and has yet to get what is theirs: see `filling.ts`. */
+  /** By member number, 1 if the member has a new disk and is still receiving its data (see `filling.ts`). */
   readonly filling: Uint8Array;
-  /** The members that have yet to recover their votes, and those that lack their data too: see `Availability`. */
+  /**
+   * The members that cannot vote until they have recovered their votes. `empty` has those that also lack
+   * their data (see `Availability`).
+   */
   voteless = NO_MEMBERS;
   empty = NO_MEMBERS;
   /**
-   * Goes up whenever a member comes or goes, and with every state of the ring. What this node knew to be the newest before, it must verify
-   * again: somebody else may have coordinated in between.
+   * A counter that rises whenever a member comes or goes, and with every ring epoch. Keys that were verified
+   * under an older value must be verified again, because another node may have coordinated them meanwhile.
    */
   membershipVersion = 1;
-  /** What all members can take: see `cluster-level.ts`. `Members` keeps it current. */
+  /**
+   * The cluster level, which says which features all members support (`cluster-level.ts`). `Members` keeps it
+   * current.
+   */
   clusterLevel = NEWEST_CLUSTER_LEVEL;
-  /** The others coordinate in this node's place, and write without it: it is about to stop. */
+  /**
+   * True once this node is about to stop. The other members then coordinate its slots and write without it.
+   */
   private retired = false;
   private readonly current: Placement;
   private readonly other: Placement | null;
   private readonly placement: Placement;
   private readonly sets: ReplicaSets;
-  /** By number: 1 for those who may stand in for a replica. */
+  /** By member number, 1 if the member may be a fallback. */
   private readonly standing: Uint8Array;
   private readonly numbers: ReadonlyMap<string, number>;
 
   constructor(
-    /** Everybody this node knows of, by number. */
+    /** All nodes that this node knows of, indexed by member number. */
     readonly members: readonly Member[],
     readonly self: number,
-    /** N, unless the ring names its own. */
+    /** The setting `replicas`. It applies unless the ring has its own number of replicas. */
     founded: number,
     vnodes: number,
-    /** Whether nodes beyond the replicas stand in for dead ones (Dynamo 4.6). */
+    /** Whether fallbacks take the writes of replicas that are down (Dynamo 4.6). */
     readonly sloppy = false,
     readonly ring: RingState = firstRing(members),
     before?: Topology,
@@ -143,23 +177,26 @@ export class Topology {
     this.refresh();
   }
 
-  /** This state of the ring. Requests between nodes carry it. */
+  /** The ring's epoch, which requests between nodes carry. */
   get epoch(): number {
     return this.ring.epoch;
   }
 
-  /** Requests from two or more epochs ago are refused, because their quorums may not overlap today's. */
+  /**
+   * Whether a request's epoch is two or more behind. Such requests are refused, because their quorums may not
+   * overlap with the current ones.
+   */
   isPast(epoch: number): boolean {
     return epoch + 1 < this.ring.epoch;
   }
 
-  /** This node is a member no longer than until its slots are cleared. */
+  /** Whether this node has left the ring, and stays only until it has cleared its slots. */
   get isLeaving(): boolean {
     const { phase, current } = this.ring;
     return phase === 'clearing' && !current.some(({ name }) => name === this.members[this.self].name);
   }
 
-  /** The number of the member of that name. */
+  /** Returns the number of the named member, or undefined if the name is unknown. */
   numberOf(name: string): number | undefined {
     return this.numbers.get(name);
   }
@@ -168,17 +205,20 @@ export class Topology {
     return this.unsharded ? ONLY_GROUP : slot;
   }
 
-  /** Whether all writes of a majority go through the one register, as steps (`rpc/steps.ts`). With one replica too, for a newcomer's clients. */
+  /**
+   * Whether all writes at a majority go through the single register, as steps (`rpc/steps.ts`). This holds
+   * even with one replica, for the sake of a joining node's clients.
+   */
   get hasSteps(): boolean {
     return this.unsharded && !this.alone;
   }
 
-  /** The slot's replicas, best first. */
+  /** Returns the slot's replicas, in order of preference. */
   replicas(slot: number): Uint16Array {
     return this.listOf(slot).replicas;
   }
 
-  /** So many replicas the slot has. */
+  /** Returns the number of the slot's replicas. */
   sizeOf(slot: number): number {
     return this.listOf(slot).replicas.length;
   }
@@ -187,7 +227,7 @@ export class Topology {
     return this.listOf(slot).majority;
   }
 
-  /** How many replicas of the slot a request must reach. */
+  /** Returns how many of the slot's replicas a request at this level must reach. */
   needed(slot: number, level: Level, byDefault: Level): number {
     const list = this.listOf(slot);
     const [a, b] = list.sides;
@@ -195,17 +235,23 @@ export class Topology {
     return onBothSides(list, replicasNeeded(level, a, byDefault), replicasNeeded(level, b, byDefault));
   }
 
-  /** So many replicas that every `needed` of them, now or in a neighbouring state of the ring, are met. */
+  /**
+   * Returns how many replicas are certain to overlap with any quorum of `needed` replicas, in this or a
+   * neighbouring ring epoch.
+   */
   meeting(slot: number, needed: number): number {
     return meeting(this.listOf(slot), needed);
   }
 
-  /** 1 where the member is a replica. */
+  /** Returns an array by slot, with 1 where the member is a replica. */
   slotsOf(member: number): Uint8Array {
     return slotsIn(this.placement, member);
   }
 
-  /** 1 where the member keeps a copy: see `keeps`. */
+  /**
+   * Returns an array by slot, with 1 where the member is a replica before, during or after the current ring
+   * change.
+   */
   keptBy(member: number): Uint8Array {
     const slots = this.slotsOf(member);
     if (this.other === null) return slots;
@@ -214,18 +260,27 @@ export class Topology {
     return slots.map((is, slot) => is | now[slot] | then[slot]);
   }
 
-  /** Whether rows of the slot are this node's own to keep: it is a replica, or is to become one. Others have to be on their way to one. */
+  /**
+   * Whether this node is or is becoming a replica of the slot. Rows of other slots must be passed on to a
+   * replica.
+   */
   ownsRows(slot: number): boolean {
     return this.isReplica[slot] === 1 || (this.keeps[slot] === 1 && this.ring.phase !== 'clearing');
   }
 
-  /** 1 where this change of the ring, unless it is decided already, makes the member a replica that it was not. */
+  /**
+   * Returns an array by slot, with 1 where the current ring change will make the member a new replica. From
+   * `clearing` on, all are 0.
+   */
   gainedBy(member: number): Uint8Array {
     if (this.other === null || this.ring.phase === 'clearing') return new Uint8Array(SLOTS);
     return this.onlyOnOther(this.other, member);
   }
 
-  /** 1 where the member was a replica before this change of the ring, or was to become one, and is none. */
+  /**
+   * Returns an array by slot, with 1 where the member must drop its data in `clearing`. It was a replica
+   * before the change, or was to become one before a rollback.
+   */
   lostBy(member: number): Uint8Array {
     if (this.other === null || this.ring.phase !== 'clearing') return new Uint8Array(SLOTS);
     return this.onlyOnOther(this.other, member);
@@ -236,20 +291,22 @@ export class Topology {
     return slotsIn(other, member).map((is, slot) => is & ~now[slot]);
   }
 
-  /** While slots move: the replicas on the old side, who have everything. Otherwise: the replicas. */
+  /**
+   * Returns the slot's replicas. While the slot moves, returns only the old ones, which have all its data.
+   */
   sources(slot: number): Uint16Array {
     return this.current.lists[this.current.listOf[slot]].replicas;
   }
 
-  /** While slots move: the replicas on the new side. Otherwise: the replicas. */
+  /** Returns the slot's replicas. While the slot moves, returns only the new ones. */
   targets(slot: number): Uint16Array {
     const side = this.other === null || this.ring.phase === 'clearing' ? this.current : this.other;
     return side.lists[side.listOf[slot]].replicas;
   }
 
   /**
-   * Who has all of the slot, as far as any live replica has: a replica that is only becoming one has not, nor one that is filling. NOBODY when
-   * all are down.
+   * Returns a live replica that has the slot's complete data, or `NOBODY` if all are down. Members that are
+   * only gaining the slot are never chosen, and those that are filling a new disk only as a last resort.
    */
   firstLiveSource(slot: number): number {
     const sources = this.sources(slot);
@@ -257,12 +314,18 @@ export class Topology {
     return this.firstLiveOf(full.length > 0 ? full : sources);
   }
 
-  /** Whether this node has all of the slot, as far as any live replica has. */
+  /**
+   * Whether this node is an established replica of the slot. It is not while it fills a new disk and another
+   * live replica has the complete data.
+   */
   isSource(slot: number): boolean {
     return this.sources(slot).includes(this.self) && !this.lacksOf(this.sources(slot));
   }
 
-  /** Whether this node may answer a read of one replica by itself: not while it is filling and another has more. */
+  /**
+   * Whether this node may answer a read at level ONE from its own data. It must be a replica, and not be
+   * filling a new disk while another replica is complete.
+   */
   answersAlone(slot: number): boolean {
     return this.isReplica[slot] === 1 && !this.lacksOf(this.replicas(slot));
   }
@@ -276,17 +339,20 @@ export class Topology {
     return this.alive[member] === 1 && this.filling[member] === 0;
   }
 
-  /** Who takes the slot's writes now. The same object for slots that have the same, until somebody comes or goes. */
+  /**
+   * Returns the nodes that currently receive the slot's writes. Slots with the same nodes get the same
+   * object, until a member comes or goes.
+   */
   setOf(slot: number): ReplicaSet {
     return this.sets.of(slot);
   }
 
-  /** Whether this node may coordinate the slot: as a replica, or in the place of one. */
+  /** Whether this node may coordinate the slot, as a replica or as a fallback. */
   holds(slot: number): boolean {
     return this.isReplica[slot] === 1 || this.setOf(slot).fallbackFor !== -1;
   }
 
-  /** Who is no member of the ring is never alive. */
+  /** Marks a member as up or down. Nodes outside the ring always count as down. */
   setAlive(member: number, alive: boolean): void {
     if (member === this.self || this.inRing[member] !== 1 || this.alive[member] === (alive ? 1 : 0)) return;
     this.alive[member] = alive ? 1 : 0;
@@ -295,8 +361,8 @@ export class Topology {
   }
 
   /**
-   * These members of the ring are slow, all others are not. They keep their part in every quorum, so nothing is refused that they are needed for.
-   * False: it was known.
+   * Replaces the set of slow members, and returns false if nothing changed. Slow members still count in
+   * quorums, so requests that need them are not refused.
    */
   setSlow(members: ReadonlySet<number>, unable: readonly number[] = []): boolean {
     const slow = this.slow.map((_, member) => (members.has(member) ? this.inRing[member] : 0));
@@ -311,7 +377,7 @@ export class Topology {
     return true;
   }
 
-  /** False: it was known. */
+  /** Marks a member as a preferred coordinator, or clears the mark. Returns false if nothing changed. */
   setPreferred(member: number, isPreferred: boolean): boolean {
     if (this.inRing[member] !== 1 || this.preferred[member] === (isPreferred ? 1 : 0)) return false;
     this.preferred[member] = isPreferred ? 1 : 0;
@@ -333,7 +399,7 @@ export class Topology {
     return this.lined ?? this.replicas(slot);
   }
 
-  /** What `firstLive` would be. */
+  /** Returns the coordinator that each slot would have if the member's preferred mark were `isPreferred`. */
   coordinatorsIf(member: number, isPreferred: boolean): Uint16Array {
     const preferred = this.preferred.slice();
     preferred[member] = isPreferred ? 1 : 0;
@@ -341,8 +407,9 @@ export class Topology {
   }
 
   /**
-   * The others have been told to ask this node nothing more: from now on they hold it for dead. What its own clients still ask goes to whom the
-   * others take for the coordinator; two, each sure of its copy, would hide each other's writes.
+   * Stops coordinating before a shutdown, after the other members were told to treat this node as down. Its
+   * own clients' requests then go to the coordinator that the others use. Two coordinators that each trusted
+   * their own records would hide each other's writes.
    */
   retire(): void {
     this.retired = true;
@@ -350,7 +417,10 @@ export class Topology {
     this.refresh();
   }
 
-  /** Whether this node's copy, once it was verified, stays the newest until somebody comes or goes. */
+  /**
+   * Whether this node is the slot's coordinator. If so, a record that it has verified stays the newest until
+   * a member comes or goes.
+   */
   coordinates(slot: number): boolean {
     return this.firstLive[slot] === this.self && !this.retired;
   }
@@ -359,7 +429,7 @@ export class Topology {
     this.filling[member] = filling ? 1 : 0;
   }
 
-  /** Mostly there is none. */
+  /** Whether any member is still filling a new disk, which is rare. */
   get anyFilling(): boolean {
     return this.filling.includes(1);
   }
@@ -370,12 +440,18 @@ export class Topology {
     return live;
   }
 
-  /** Whether one is taken for dead: it may be cut off, and serve clients of its own. */
+  /**
+   * Whether any replica of the slot counts as down. That replica may only be cut off, and still be serving
+   * its own clients.
+   */
   missesReplica(slot: number): boolean {
     return this.liveReplicas(slot) < this.sizeOf(slot);
   }
 
-  /** The first live replica but for `except`; NOBODY when all are down. Who stands in for them knows only part of the data. */
+  /**
+   * Returns the first live replica that is not in `except`, or `NOBODY` if there is none. Fallbacks are never
+   * chosen, because they have only some of the data.
+   */
   firstLiveReplica(slot: number, except: ReadonlySet<number> = NO_MEMBERS): number {
     const list = this.listOf(slot);
     const replicas = this.successors(slot);
@@ -385,7 +461,10 @@ export class Topology {
     return this.firstLiveOf(except.size > 0 ? replicas.filter((replica) => !except.has(replica)) : replicas);
   }
 
-  /** Of those that are well, and are replicas on both sides of a change. */
+  /**
+   * Returns the first preferred replica that is alive, not slow, and on both sides of any ring change, or
+   * else `NOBODY`.
+   */
   private firstPreferred({ replicas, shared }: ReplicaList, preferred: Uint8Array): number {
     for (let i = 0; i < shared; i++) {
       const member = replicas[i];
@@ -395,7 +474,10 @@ export class Topology {
     return NOBODY;
   }
 
-  /** This node is about to stop, and the others are too few without it: they would only refuse. `order`: who may stand in for replicas. */
+  /**
+   * Whether this node must keep coordinating although it is about to stop, because the others have no
+   * majority without it. `order` lists the possible fallbacks.
+   */
   private isNeeded(replicas: Uint16Array, order: readonly number[] | Uint16Array, majority: number): boolean {
     if (!this.retired || !replicas.includes(this.self)) return false;
     const others = new Set([...replicas, ...order.filter((member) => this.standing[member] === 1)]);
@@ -403,7 +485,10 @@ export class Topology {
     return [...others].filter((member) => this.alive[member] === 1).length < majority;
   }
 
-  /** Who is slow last but for this node, when it is about to stop. */
+  /**
+   * Returns the first live member of the list, or `NOBODY`. Slow members are chosen only if there is no
+   * other, and this node last of all if it is about to stop.
+   */
   firstLiveOf(members: Uint16Array): number {
     const isAlive = (member: number): boolean => this.alive[member] === 1;
     const isWell = (member: number): boolean => isAlive(member) && this.slow[member] === 0;

@@ -1,4 +1,4 @@
-// What the members that are up, and may vote, are enough for.
+// Checks whether enough members are up and able to vote.
 import { SLOTS } from '../../storage/values/slots.js';
 import { ONLY_GROUP } from './groups.js';
 import { type Level, QUORUM } from './levels.js';
@@ -15,7 +15,10 @@ function liveVoters(topology: Topology, slot: number): number {
   return voters;
 }
 
-/** Whether this node reaches enough replicas for requests at the level. If sharded, it must do so for most slots. */
+/**
+ * Whether this node reaches enough replicas for requests at the level. If sharded, it must do so for most
+ * slots.
+ */
 export function servesLevel(topology: Topology, level: Level): boolean {
   const slots = slotsToCheck(topology);
   let served = 0;
@@ -28,7 +31,10 @@ export function servesLevel(topology: Topology, level: Level): boolean {
   return 2 * served > slots;
 }
 
-/** How many more nodes may fail before some slot has no majority of voters. Negative if that is so already. */
+/**
+ * Returns how many more nodes may fail before some slot has no majority of voters. The result is negative if
+ * a slot has already lost its majority.
+ */
 export function spareVoters(topology: Topology): number {
   if (topology.alone) return 0;
   let spare = topology.n;
@@ -37,14 +43,17 @@ export function spareVoters(topology: Topology): number {
   return spare;
 }
 
-/** The member that leads an unsharded cluster. `NOBODY` if the cluster is sharded, or has no majority. */
+/** Returns the leader of an unsharded cluster, or `NOBODY` if the cluster is sharded or has no majority. */
 export function leaderOf(topology: Topology): number {
   if (topology.alone) return topology.self;
   if (!topology.unsharded || spareVoters(topology) < 0) return NOBODY;
   return topology.firstLiveReplica(ONLY_GROUP, topology.voteless);
 }
 
-/** Tells an operator which live members cannot vote, what they wait for, and what to do. null if all can vote. */
+/**
+ * Returns a text for operators that says which live members cannot vote, what they wait for, and what to do.
+ * Returns null if all can vote.
+ */
 export function votingTrouble({ voteless, alive, peers, members, alone }: Topology): string | null {
   const addresses = (some: readonly number[]): string =>
     some.map((member) => members[member].clientAddress).join(' and ');
