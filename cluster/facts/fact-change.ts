@@ -152,7 +152,8 @@ export class FactChange<Result> {
   }
 
   private retry(): void {
-    if (++this.rounds === MOST_ROUNDS) return this.fail('other changes kept coming between');
+    if (++this.rounds === MOST_ROUNDS)
+      return this.fail('the change kept conflicting with concurrent changes');
     const { clock, random, node } = this.world;
     clock.setTimer(random.next() * this.rounds * BACKOFF_MS, () =>
       node.ready ? this.start() : this.fail(HAS_LEFT),

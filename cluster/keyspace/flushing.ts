@@ -253,7 +253,7 @@ export class Flushing {
 }
 
 const NOTHING_FLUSHED =
-  "NOQUORUM a node's clock is further ahead of another's than max-clock-drift; nothing was flushed";
+  'NOQUORUM the clocks of two nodes differ by more than max-clock-drift; nothing was flushed';
 const TOO_LATE = 'NOQUORUM the flush arrived late; keys changed meanwhile may still exist';
 const TOO_FAR_AHEAD =
-  "NOQUORUM a node's clock is further ahead of ours than max-clock-drift; others may have been flushed";
+  "NOQUORUM another node's clock is more than max-clock-drift ahead of this node's; other nodes may have been flushed";

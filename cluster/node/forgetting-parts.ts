@@ -62,7 +62,10 @@ export class ForgettingParts {
     const noted = (error: Error | null): void => {
       if (error === null) return outlived(by);
       this.isOutlived = false;
-      log.error({ err: error }, 'it could not be noted that this disk is an old one');
+      log.error(
+        { err: error },
+        'this data folder is outdated, and marking it as such failed: check the disk',
+      );
     };
     forgetMemory(engine, (error) => {
       if (error === null && shortfall !== undefined) folderMarks.fallShort(shortfall, noted);

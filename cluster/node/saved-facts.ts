@@ -236,7 +236,7 @@ function readMarks(row: Buffer, latest: number): readonly number[] {
     throw new DamagedRow('the flush marks');
   if (uncheckedBody(row) === undefined && Math.max(...marks) > latest)
     throw new Error(
-      'a database was flushed in the future, by what the disk says: set the clock of this machine right; if it is, the row of the flush marks is damaged: start with an empty data folder, or from a backup',
+      "the data folder records a FLUSHALL or FLUSHDB in the future: correct this machine's clock; if the clock is right, the folder is damaged: start with an empty data folder, or from a backup",
     );
   return marks;
 }

@@ -12,7 +12,7 @@ const LONGEST_PAUSE_MS = 300_000;
 /** The maximum number of cross-slot uses that the refusal message lists. */
 const NAMED_USES = 3;
 
-const SHARDS_FIRST = 'the cluster is sharded first';
+const SHARDS_FIRST = 'the cluster must finish sharding before this node can join';
 
 export interface AutoShardingWorld {
   readonly topology: () => Topology;

@@ -21,7 +21,7 @@ import {
 type Outcome = RingState | string | null;
 
 export const WAIT =
-  'another change of the ring has gone too far to be added to: wait until it is done, or roll it back';
+  'another change of the ring has gone too far to include this one: wait until it is done, or roll it back';
 
 /**
  * Returns the members that will own the slots after the change in progress. Returns null if that change
@@ -88,7 +88,7 @@ export function stepToReplicas(ring: RingState, replicas: number, founded: RingS
 export function undone(ring: RingState): Outcome {
   if (ring.phase === 'stable') return 'no change of the ring is under way';
   if (ring.phase === 'clearing')
-    return 'the change of the ring is decided already: it can only be followed by another';
+    return 'the change of the ring is decided already and cannot be rolled back: wait until it is done, then reverse it with a new change';
   return rolledBack(ring);
 }
 

@@ -91,13 +91,17 @@ describe('commands that change the ring', () => {
   it('let only those leave that live, and take only those out that are down', () => {
     const bench = new Bench('abcd');
     bench.control.remove('c', bench.done);
-    expect(bench.end()[0]).toBe('c is up: it can hand over what it has: let it leave');
+    expect(bench.end()[0]).toBe(
+      'c is up: let it leave instead (ringkv leave), so that it hands over its data',
+    );
     bench.states.set('c', 'suspect');
     bench.control.remove('c', bench.done);
     expect(bench.end()[0]).toMatch(/not known to be down yet/);
     bench.states.set('c', 'down');
     bench.control.leave('c', bench.done);
-    expect(bench.end()[0]).toMatch(/c is down: it cannot hand over what it has; remove it/);
+    expect(bench.end()[0]).toMatch(
+      /c is down: it cannot hand over its data; start it, or remove it with ringkv remove/,
+    );
     bench.control.remove('c', bench.done);
     expect(bench.end()).toEqual([null, null]);
     expect(bench.target).toBe('abd');
@@ -113,7 +117,7 @@ describe('commands that change the ring', () => {
     const bench = new Bench('abc');
     bench.applicants = [memberNamed('x')];
     bench.control.replace('b', 'x', bench.done);
-    expect(bench.end()[0]).toBe('b is up: it is not replaced while it lives');
+    expect(bench.end()[0]).toBe('b is up: stop it before you replace it');
     bench.states.set('b', 'down');
     bench.control.replace('b', 'x', bench.done);
     expect(bench.end()[0]).toBe(null);
@@ -194,7 +198,7 @@ describe('a node that wants to be a member', () => {
     const [answer] = frames.sent();
     expect(answer.type).toBe(Message.JoinAnswer);
     for (let i = 0; i < 2; i++) expect(take(asker.joining, answer.type, answer.body)).toBe(true);
-    const why = 'b is up: it is not replaced while it lives';
+    const why = 'b is up: stop it before you replace it';
     expect(asker.warnings).toEqual([{ reason: why }]);
     expect(asker.joining.waitsFor).toBe(why);
     bench.states.set('b', 'down');

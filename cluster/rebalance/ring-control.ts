@@ -23,7 +23,7 @@ export type RingControlDone = (failure: string | null, note: string | null) => v
 
 const NOBODY = 'no member of the ring is called so: see KV.RING for their ids and addresses';
 
-export const QUORUMS_UNTOLD = 'a member has not told its quorums in time: try again';
+export const QUORUMS_UNTOLD = 'a member did not report its quorum settings in time: try again';
 
 const BY_SETTING = 'a single node takes its mode from the setting sharding at each start';
 
@@ -69,14 +69,21 @@ export class RingControl {
     this.about(node, done, (name) => {
       const state = this.world.stateOf(name);
       if (state === 'up') this.change({ kind: 'leave', name }, done);
-      else done(`${name} is ${state}: it cannot hand over what it has; remove it`, null);
+      else
+        done(
+          `${name} is ${state}: it cannot hand over its data; start it, or remove it with ringkv remove`,
+          null,
+        );
     });
   }
 
   /** Removes a permanently lost member. Its slots are copied from the remaining replicas. */
   remove(node: string, done: RingControlDone): void {
     this.about(node, done, (name) => {
-      const refusal = this.mustBeDown(name, 'it can hand over what it has: let it leave');
+      const refusal = this.mustBeDown(
+        name,
+        'let it leave instead (ringkv leave), so that it hands over its data',
+      );
       if (refusal === null) this.change({ kind: 'remove', name }, done);
       else done(refusal, null);
     });
@@ -176,7 +183,7 @@ export class RingControl {
       // Only an unsharded cluster replaces a live member. A sharded one can add the new node first and then
       // let the old one leave.
       const lives = this.world.ring()?.unsharded === true && this.world.stateOf(name) === 'up';
-      const refusal = lives ? null : this.mustBeDown(name, 'it is not replaced while it lives');
+      const refusal = lives ? null : this.mustBeDown(name, 'stop it before you replace it');
       if (refusal !== null) return done(refusal, null);
       const moves = member.rack !== '' && member.rack !== rack;
       const note = moves

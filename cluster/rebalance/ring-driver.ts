@@ -26,10 +26,10 @@ const BEHIND_PATIENCE_MS = 10_000;
 const COSTLY_MS = 30_000;
 
 const TAKEN_BACK =
-  'members that the change of the ring waits for are down, and it costs slots their quorum: it is taken back; begin it anew when it can go on';
+  'rolling back the ring change: it waits for members that are down, and leaves some slots without a quorum; start it again when those members are up or removed';
 
 const NOT_REGROUPED =
-  'the change of the sharding is taken back: a member is down, or has not finished its commands in time';
+  'rolling back the sharding change: a member is down, or did not finish its running commands in time';
 
 export interface RingDriverWorld {
   readonly topology: () => Topology;

@@ -23,13 +23,13 @@ const DUEL_MS = 300;
 /** The maximum number of queued ring changes. Further ones are refused. */
 const MAX_WAITING = 64;
 
-export const RING_BUSY = 'too many changes of the ring are waiting already';
+export const RING_BUSY = 'too many ring changes are queued: try again later';
 export const NOT_DECIDED =
-  'not decided in time: too few of the members that vote on the ring answer; nothing was changed';
-export const NOT_KNOWN = 'members that are up do not know the present ring yet: try again';
+  'the ring change timed out because no majority of the members answered; nothing was changed';
+export const NOT_KNOWN = 'some members have not received the previous ring change yet: try again';
 export const NOT_READABLE =
-  'no node could read the ring that would come of it: too many members, or an address or a rack that is too long';
-export const IN_DOUBT = 'not decided in time; the change may still happen';
+  'the change exceeds the limits of the ring: too many members, or an address or rack name that is too long';
+export const IN_DOUBT = 'the ring change timed out, but may still happen: check KV.RING';
 
 export interface ProposalWorld {
   readonly ring: () => RingState;

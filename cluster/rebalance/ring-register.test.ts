@@ -174,7 +174,7 @@ describe('who cannot change the ring', () => {
     const bus = busOf(1, 'abc');
     bus.isolate('a');
     for (let i = 0; i < 65; i++) bus.node('a').change(joining(`x${i}`));
-    expect(bus.node('a').ends).toEqual(['too many changes of the ring are waiting already']);
+    expect(bus.node('a').ends).toEqual(['too many ring changes are queued: try again later']);
   });
 });
 
