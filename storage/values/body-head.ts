@@ -9,16 +9,20 @@ import { isCollection } from './version-type.js';
 import { WRITER_BYTES, type WriterTable } from './writers.js';
 
 /**
- * In the place of a payload: the collection lies in rows of its own, a *body*. Only on the disk, never sent. Numbered with the layouts of
- * `collection.ts`, and begins with the same figures: frozen.
+ * The format of a *head*. On disk, the head replaces the payload of a large value, whose elements lie in
+ * separate rows, the *body*. Heads are never sent to other nodes. A head's layout number and first fields
+ * match those in `collection.ts`. Frozen:
  *
- *     u8 layout | f64 oldest reading | f64 first expiry, or 0 | u48 body | u32 elements | u32 checksum | u16 writers, per writer: 18 bytes id, f64 hlc
+ *     u8 layout | f64 oldest HLC | f64 first expiry, or 0 | u48 body | u32 elements | u32 checksum
+ *     u16 writers, per writer: 18 bytes id, f64 hlc
  *
- * The layout has `EMPTIED` added if the key's versions together leave no element of this type. It has `MOVED` added if
- * the rows were written for another key. Then that key's `Origin` follows the context: u16 slot, u8 db, u32 hash.
+ * The flag `EMPTIED` is added to the layout if merging the key's versions leaves no element of this type. The
+ * flag `MOVED` is added if the rows were written for another key. That key's `Origin` then follows the
+ * context: u16 slot, u8 db, u32 hash.
  *
- * Concurrent versions that were made of each other share one body, which holds the newest. Behind the head of that one follow five u48: the four numbers of `Pages`, and the length of
- * the payload that the head stands for. Behind the head of each other one follows what differs in it (`element-row.ts`).
+ * Concurrent versions that derive from each other share one body, which holds the newest. The newest
+ * version's head ends with five u48: the four numbers of `Pages`, and the length of the full payload. Each
+ * other head ends with its version's differences from the body (`element-row.ts`).
  */
 const EMPTIED = 0x80;
 const MOVED = 0x40;
@@ -29,36 +33,36 @@ const HEAD_BYTES = BODY_AT + 6 + 4 + 4 + 2;
 const NUMBER_BYTES = 6;
 const PAGES_BYTES = 5 * NUMBER_BYTES;
 
-/** The rows of a paged body, by their numbers. */
+/** The row numbers that locate a large value's trees and journal within its body. */
 export interface Pages {
   readonly root: number;
-  /** Of a sorted set's tree by score; otherwise 0. */
+  /** The root page of a sorted set's tree by score. 0 for other types. */
   readonly scoreRoot: number;
-  /** The first row of the journal, which ends before `next`. */
+  /** The first row of the journal. The journal ends just before row `next`. */
   readonly journal: number;
-  /** No row has this number yet, nor a higher one. */
+  /** The next free row number. No row has this number or a higher one. */
   readonly next: number;
 }
 
-/** The part of a key that the names of its body's rows begin with. */
+/** Identifies the key for which a body was first written. The body's row keys begin with these fields. */
 export interface Origin {
   readonly slot: number;
   readonly db: number;
   readonly hash: number;
 }
 
-/** What a head says of its body. */
+/** The decoded head record of a large value. It describes the body, the rows that hold the elements. */
 export interface Head {
   readonly body: number;
-  /** undefined: the rows were written for this key. */
+  /** The key for which the body's rows were first written. Undefined if that is the current key. */
   readonly origin: Origin | undefined;
   readonly elements: number;
-  /** See `Sum`: with the number of elements it shows that no row is missing. */
+  /** The checksum of all elements (see `Sum`). With the element count, it verifies that no row is missing. */
   readonly checksum: number;
   readonly context: Context;
-  /** From the body; empty: this is the version that the body holds. */
+  /** This version's encoded differences from the body. Empty if the body holds exactly this version. */
   readonly differences: Buffer;
-  /** Of the version that a paged body holds. */
+  /** Where the body's pages lie. Set only for the version that a paged body holds. */
   readonly pages: Pages | undefined;
 }
 
@@ -79,19 +83,25 @@ function layoutOf({ payload }: Version): number {
   return payload.charCodeAt(0) & ~FLAGS;
 }
 
-/** Whether it is a head, and its siblings have removed all that it holds, and it all that they hold. */
+/** Whether the version is a head that is marked as empty: merging it with its siblings leaves no element. */
 export function isEmptiedHead(version: Version): boolean {
   return isHead(version) && version.payload.charCodeAt(0) >= EMPTIED;
 }
 
-/** A version whose body is elsewhere, if the record has any: preferably one that its body holds. Small versions beside it are whole. */
+/**
+ * Returns one of the record's heads, or undefined if it has none. Prefers a head whose version is the one
+ * stored in the body.
+ */
 export function headOf(record: KeyRecord): Version | undefined {
   if (record instanceof SingleRecord) return isHead(record) ? record.siblings[0] : undefined;
   const { siblings } = record;
   return siblings.find((one) => isHead(one) && layoutOf(one) !== HEAD_OF_SIBLING) ?? siblings.find(isHead);
 }
 
-/** `rest`: the pages of the body if that holds this version; otherwise what differs in it. */
+/**
+ * Encodes the head of a large value. If the body holds this version, `rest` is the body's pages. Otherwise
+ * `rest` is the version's differences from the body.
+ */
 export function encodeHead(
   body: number,
   version: LargeVersion,
@@ -121,7 +131,9 @@ export function encodeHead(
   return out.latin1Slice();
 }
 
-/** The length of the payload that a head stands for; undefined: it does not tell. */
+/**
+ * Returns the length of the full payload that a head replaces, or undefined if the head does not store it.
+ */
 export function bytesByHead(head: Version): number | undefined {
   if (layoutOf(head) !== HEAD_OF_PAGES) return undefined;
   return Buffer.from(head.payload.slice(-NUMBER_BYTES), 'latin1').readUIntBE(0, NUMBER_BYTES);

@@ -3,29 +3,35 @@ import { elementOf, LargeElements } from './collections/large-elements.js';
 import type { Dot } from './context.js';
 import { STRING } from './version-type.js';
 
-/** Tests make them smaller. `bytes` is part of the format on the disk and between nodes. */
+/**
+ * Size limits for chunked strings, which tests lower. The chunk size, `bytes`, is part of the disk and wire
+ * formats.
+ */
 export const CHUNKS = {
   bytes: 4096,
-  /** A longer string is stored in chunks. */
+  /** A string of more than this many bytes is stored in chunks. */
   above: 512 * 1024,
 };
 
-/** Bytes that replace those of a string from an offset on. */
+/** An edit that overwrites a string with `bytes`, starting at `offset`. */
 export type RangeWrite = readonly [offset: number, bytes: string];
 
-/** The first byte of an element's name, which a u32 follows: the string's length, or a chunk's index. Frozen. */
+/**
+ * The first byte of an element's name gives its kind. A u32 follows: the string's length, or a chunk's index.
+ * Frozen.
+ */
 const LENGTH = 0;
 const CHUNK = 1;
-/** A read holds this many chunks at a time. */
+/** A read keeps at most this many chunks in memory at a time. */
 const CHUNKS_AT_ONCE = 256;
 const ZEROS = Buffer.alloc(CHUNKS.bytes);
 
 /**
- * A long string, as a tree of chunks in the order of their offsets. It shares pages, journals and transfers with large
- * collections, but it is one value: the chunks of concurrent versions never merge.
+ * A long string, as a tree of chunks in the order of their offsets. It shares pages, journals and transfers
+ * with large collections, but it is one value: the chunks of concurrent versions never merge.
  *
- * Missing chunks, and the bytes that a short chunk lacks, are zeros. The first element has the length in its name,
- * which the root of the tree knows without a read.
+ * Missing chunks, and the bytes that a short chunk lacks, are zeros. The first element has the length in its
+ * name, which the root of the tree knows without a read.
  */
 export class ChunkedString {
   constructor(readonly elements: LargeElements) {}
@@ -39,7 +45,9 @@ export class ChunkedString {
     return numberIn(this.elements.tree.root.first.name);
   }
 
-  /** As `String.slice`, for offsets that are not negative. Throws `UnreadablePage`. */
+  /**
+   * Works like `String.slice`, for non-negative offsets. Throws `UnreadablePage` if a page cannot be read.
+   */
   slice(start: number, upTo: number): string {
     const end = Math.min(upTo, this.length);
     if (end <= start) return '';
@@ -55,7 +63,10 @@ export class ChunkedString {
     return out.latin1Slice();
   }
 
-  /** The string with these patches, in their order, and with zeros up to `least`. Changed chunks get the dot. */
+  /**
+   * Returns a new string with the patches applied in order, padded with zeros to the length `least`. Changed
+   * chunks get `dot`.
+   */
   patched(patches: readonly RangeWrite[], least: number, dot: Dot): ChunkedString {
     const length = Math.max(least, this.length);
     const chunks = new Map<number, string>();
@@ -90,7 +101,7 @@ export class ChunkedString {
   }
 }
 
-/** A short string with these patches, in their order, and with zeros up to `least`. */
+/** Applies the patches to a short string in order, and pads the result with zeros to the length `least`. */
 export function patchedText(text: string, patches: readonly RangeWrite[], least: number): string {
   if (patches.length === 1 && patches[0][0] === text.length)
     return (text + patches[0][1]).padEnd(least, '\0');
@@ -100,7 +111,10 @@ export function patchedText(text: string, patches: readonly RangeWrite[], least:
   return out.latin1Slice();
 }
 
-/** Returns '' for a chunk of zeros. The result is a copy, so it does not keep a long argument in memory. */
+/**
+ * Writes `part` into the chunk at offset `within`. Returns '' if the chunk is all zeros. The result is a
+ * copy, so it does not keep a long argument in memory.
+ */
 function patchedChunk(before: string, within: number, part: string): string {
   const out = Buffer.allocUnsafe(Math.max(before.length, within + part.length));
   out.fill(0, out.latin1Write(before));

@@ -1,10 +1,16 @@
 import { isTombstone, type KeyRecord, makeRecord } from './record.js';
 import { firstVersion, SingleRecord } from './single-record.js';
 
-/** Writers that a context may tell of although no version of theirs is left. With more of them the record is worth pruning. */
+/**
+ * How many writers without a remaining version a record's context may list. With more, the context is worth
+ * pruning.
+ */
 export const MOST_BYGONE_WRITERS = 4;
 
-/** Whether the context tells of many writers of whom no version is left: nodes that have gone, or processes of theirs that have ended. */
+/**
+ * Whether the record's context lists many writers that have no version left, such as removed nodes or earlier
+ * incarnations.
+ */
 export function isLong(record: KeyRecord): boolean {
   if (record instanceof SingleRecord) return record.writerCount - 1 > MOST_BYGONE_WRITERS;
   const { context, siblings } = record;
@@ -12,19 +18,25 @@ export function isLong(record: KeyRecord): boolean {
 }
 
 /**
- * Whether nothing of the key is left: tombstones, or not even these, where each of two deletes that did not know of each other had left what the other
- * deleted.
+ * Whether the key is deleted: the record has only tombstones, or no versions at all. The latter happens when
+ * two concurrent deletes each remove the versions that the other one kept.
  */
 export function isGone(record: KeyRecord): boolean {
   return isTombstone(record) || firstVersion(record) === undefined;
 }
 
-/** Whether the record keeps what will be of no use once nothing older is left of its key: see `cluster/healing/tombstone-collector.ts`. */
+/**
+ * Whether the record holds garbage (tombstones or a long context) that can be dropped once no older copy of
+ * the key exists. See `cluster/healing/tombstone-collector.ts`.
+ */
 export function isCollectable(record: KeyRecord): boolean {
   return isGone(record) || isLong(record);
 }
 
-/** The reading by which a row of the index knows the record again that it was made for. */
+/**
+ * Returns the record's newest HLC. A row of the tombstone index stores it, to recognise the record that the
+ * row was written for.
+ */
 export function newestOf(record: KeyRecord): number {
   if (record instanceof SingleRecord) return record.hlc;
   const { context, siblings } = record;
@@ -33,7 +45,10 @@ export function newestOf(record: KeyRecord): number {
     : context.reduce((most, one, i) => (i % 2 === 1 ? Math.max(most, one) : most), 0);
 }
 
-/** What is left of the record then: of what is gone nothing, else its versions and what its context says of their writers. */
+/**
+ * Returns the record after garbage collection. A deleted key gives null. Any other record keeps its versions,
+ * and only their writers stay in its context.
+ */
 export function afterCollecting(record: KeyRecord): KeyRecord | null {
   if (isGone(record)) return null;
   const { context, siblings } = record;

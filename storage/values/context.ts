@@ -1,8 +1,9 @@
 import type { WriterTable } from './writers.js';
 
 /**
- * Contexts: flat pairs `writer, hlc`, ordered by the writer's id. Each says that everything of that writer up to the reading has been seen
- * (version vectors, with readings of hybrid clocks for counters).
+ * A causal context: a version vector whose counters are hybrid logical clock (HLC) values. It is a flat list
+ * of pairs `writer, hlc`, ordered by writer id. Each pair means that all writes of that writer up to that HLC
+ * have been seen.
  */
 export type Context = readonly number[];
 
@@ -11,13 +12,16 @@ export interface Dot {
   readonly hlc: number;
 }
 
-/** What the context has seen of `writer`: everything up to this HLC; 0 = nothing. */
+/** Returns the HLC up to which the context has seen the writes of `writer`, or 0 if it has seen none. */
 export function hlcIn(context: Context, writer: number): number {
   for (let i = 0; i < context.length; i += 2) if (context[i] === writer) return context[i + 1];
   return 0;
 }
 
-/** Where the pair of `writer` begins. Every version's and element's writer is in the context that it is encoded with. */
+/**
+ * Returns the index of the writer's pair in the context. The writer must be there: a context lists the
+ * writers of all versions and elements that are encoded with it.
+ */
 export function placeIn(context: Context, writer: number): number {
   for (let i = 0; i < context.length; i += 2) if (context[i] === writer) return i;
   throw new Error('a writer that is not in its context');
@@ -27,13 +31,13 @@ export function covers(context: Context, { writer, hlc }: Dot): boolean {
   return hlcIn(context, writer) >= hlc;
 }
 
-/** True when `a` has seen everything `b` has: merging `b` into `a` changes nothing if their siblings agree. */
+/** Whether context `a` has seen every write that context `b` has seen. */
 export function contextDominates(a: Context, b: Context): boolean {
   for (let i = 0; i < b.length; i += 2) if (hlcIn(a, b[i]) < b[i + 1]) return false;
   return true;
 }
 
-/** The highest HLC a context knows of; 0 for none. */
+/** Returns the highest HLC in the context, or 0 if the context is empty. */
 export function highestOf(context: Context): number {
   let highest = 0;
   for (let i = 1; i < context.length; i += 2) if (context[i] > highest) highest = context[i];
@@ -60,11 +64,11 @@ export function joinContexts(a: Context, b: Context, writers: WriterTable): Cont
       j += 2;
     }
   }
-  // A list that was pushed to has room for 17, and this one stays in the cache.
+  // Copy to the exact length: V8 gives a pushed-to array room for 17 items, and this one stays in the cache.
   return joined.slice();
 }
 
-/** The context with one writer's newest dot; `hlc` is above what it has seen. */
+/** Returns the context with the writer's entry raised to `hlc`, which must be above the old entry. */
 export function advanced(context: Context, { writer, hlc }: Dot, writers: WriterTable): Context {
   let at = 0;
   while (at < context.length && context[at] !== writer) at += 2;

@@ -3,54 +3,66 @@ import { hlcFromMs } from './hlc-time.js';
 import { WRITER_BYTES } from './writers.js';
 
 /**
- * What a version of type COUNTER holds: a number, where it was counted from, and how much of it each writer has added since.
+ * The payload of a version of type COUNTER: the value, its starting point, and how much each writer has added
+ * since.
  *
- * Increments made without knowing of each other must all count, so they cannot be whole values of which the newest wins. Each
- * writer keeps one running total of its own, its *share*; of two states with the same *base* the later of each writer's
- * shares is taken, and the value is the base's and all shares together (a PN-counter: Shapiro, Preguiça, Baquero, Zawirski 2011).
- * That counts nothing twice: a share is replaced, not added, and it is found by its writer's reading.
+ * Concurrent increments must all count, so the newest value cannot simply win. Each writer keeps its own
+ * running total, its *share*. To merge two states with the same *base*, take each writer's later share. The
+ * value is the base's value plus all shares (a PN-counter: Shapiro, Preguiça, Baquero, Zawirski 2011).
+ * Nothing counts twice, because a merge replaces a share by comparing HLCs and never adds two shares of one
+ * writer.
  *
- * Why the later share of a writer holds all that its earlier ones did: a version claims to have seen all earlier ones of its
- * writer, the very rule contexts rest on (a node that might have forgotten any takes a new name).
+ * A writer's later share includes its earlier ones, because a version has seen all earlier versions of its
+ * writer. Contexts rest on the same rule: a node that may have forgotten a version takes a new writer name.
  *
- * A *base* is what was there before the first increment: the dot of a string or of a tombstone, what expired at some moment, or
- * nothing. Who sets, deletes or lets expire makes a new one. Shares of different bases are not added: the newest base holds,
- * so of a SET and increments that did not know of it the SET is taken to be the later. Only what was counted from nothing although that
- * base was there already is added to it (`isUnaware`): whoever did so had never heard of the key, or its tombstone had been forgotten.
- * Such a writer notes the time, because a newer base may have seen its increments and wins alone. Values that expire at the same moment are one base.
+ * The *base* is what the key held before the first increment: a string, a tombstone, an expired value, or
+ * nothing. A SET, a delete or an expiry makes a new base. Values that expire at the same time are one base.
+ * Shares of different bases are not added. The newest base wins, so a SET wins over concurrent increments.
+ *
+ * There is one exception (`isUnaware`): increments that started from nothing, although the newest base
+ * already existed, are added to that base. Their writer had never heard of the key, or its tombstone had been
+ * collected. Such a writer records when it started, because a newer base may have seen its increments and
+ * then wins alone.
  */
 export interface Counter {
-  /** The base's value and all shares: exact, and perhaps no longer 64 bits wide. */
+  /** The base's value plus all shares. It is exact, and may exceed 64 bits. */
   readonly value: Decimal;
   readonly base: Base;
-  /** By writer's bytes. */
+  /** Each writer's running total, ordered by writer id. */
   readonly shares: readonly Share[];
 }
 
-/** The dot of what was there. */
+/** Identifies the version that a counter started from, by that version's dot. */
 export interface Base {
   /**
-   * Of nothing: when that was, negative. So it is older than all there ever was; and of two such bases the earlier counts as the newer, for what
-   * has been set or deleted since may have seen increments of it.
+   * The HLC of the base version. If the key did not exist, this is the negated HLC at which counting began,
+   * so that the base is older than any real version. Of two such bases the earlier one counts as newer,
+   * because a later SET or DEL may have seen its increments.
    */
   readonly hlc: number;
-  /** 18 bytes. */
+  /** The writer's id, 18 bytes. */
   readonly writer: string;
-  /** When it expired, Unix ms: who then counts on from nothing does so together with all others, whatever they had. 0: it did not. */
+  /**
+   * When the base value expired (Unix ms), or 0 if it did not. All writers that count on after the same
+   * expiry share one base, whatever value they had.
+   */
   readonly expiredAt: number;
 }
 
 export interface Share {
   readonly writer: string;
-  /** The reading of the writer's last increment. */
+  /** The HLC of the writer's last increment. */
   readonly hlc: number;
   readonly total: Decimal;
 }
 
-/** There was nothing, not even the memory of a deletion. When that was is not known: so older counters have it on disk. */
+/**
+ * The base of a counter whose key had no value and no tombstone, at an unknown time. Older counters on disk
+ * have this base.
+ */
 export const FROM_NOTHING: Base = baseAt(0);
 
-/** The same at `hlc`. */
+/** The base of a counter whose key had no value and no tombstone at the time `hlc`. */
 export function nothingAt(hlc: number): Base {
   return { ...FROM_NOTHING, hlc: -hlc };
 }
@@ -59,13 +71,16 @@ function isNothing({ hlc }: Base): boolean {
   return hlc <= 0;
 }
 
-/** Whether `base` is nothing, found when `other` was there, had been deleted or had expired already. */
+/**
+ * Whether `base` started from a missing key after `other` had already been written, deleted or expired. Its
+ * writer then did not know of `other`.
+ */
 export function isUnaware(base: Base, other: Base): boolean {
   if (!isNothing(base) || isNothing(other)) return false;
   return -base.hlc > other.hlc && -base.hlc >= hlcFromMs(other.expiredAt);
 }
 
-/** Everything up to `hlc` was there, and is no more. */
+/** The base of a counter that starts after all versions up to `hlc` are gone. */
 export function baseAt(hlc: number): Base {
   return { hlc, writer: '\0'.repeat(WRITER_BYTES), expiredAt: 0 };
 }
@@ -77,17 +92,21 @@ export function sameBase(a: Base, b: Base): boolean {
 }
 
 /**
- * Of a value that was written at `hlc` and kept by later versions, which do not tell its writer. It comes before the dot of that value: an expiry
- * ends what others go on counting from it.
+ * The base for a value that was written at `hlc` and carried over by later versions, which do not record its
+ * writer. It ranks as newer than that value's own dot, so an expiry also ends concurrent increments of the
+ * value.
  */
 export function keptBase(hlc: number, expiredAt: number): Base {
   return { hlc, writer: KEEPER, expiredAt };
 }
 
-/** On disk: frozen. */
+/** The placeholder writer id in a `keptBase`. It is stored on disk: frozen. */
 const KEEPER = `${'\0'.repeat(WRITER_BYTES - 1)}\x01`;
 
-/** In the order of siblings: of equal readings the lower writer comes first. Of a kept value the later expiry does. */
+/**
+ * Whether base `a` is newer than `b`. As with siblings, the lower writer id wins at equal HLCs. Between two
+ * `keptBase`s, the later expiry wins.
+ */
 export function isNewerBase(a: Base, b: Base): boolean {
   if (a.hlc !== b.hlc) return a.hlc > b.hlc;
   return a.writer === KEEPER && b.writer === KEEPER ? a.expiredAt > b.expiredAt : a.writer < b.writer;
@@ -95,19 +114,22 @@ export function isNewerBase(a: Base, b: Base): boolean {
 
 const MIN_INT64 = -(2n ** 63n);
 const MAX_INT64 = 2n ** 63n - 1n;
-/** No 64-bit integer outside the range is written with fewer characters. */
+/** An integer outside the 64-bit range has at least this many characters. */
 const LONG_TEXT = 19;
 
 const INTEGER = /^(0|-?[1-9]\d{0,18})$/;
 
-/** Of text that increments may start from, as Redis writes a 64-bit integer; undefined of any other. */
+/**
+ * Parses a 64-bit integer in Redis's notation, which increments can start from. Returns undefined for any
+ * other text.
+ */
 export function countable(text: string): Decimal | undefined {
   if (!INTEGER.test(text)) return undefined;
   const n = decimalOf(text);
   return typeof n === 'bigint' && (n < MIN_INT64 || n > MAX_INT64) ? undefined : n;
 }
 
-/** As commands see it: what increments on both sides of a partition took beyond 64 bits stands at the limit. */
+/** Clamps an integer to 64 bits for clients. Increments on both sides of a partition may add up to more. */
 function shownText(exact: string): string {
   if (exact.length < LONG_TEXT || exact.includes('.')) return exact;
   const n = BigInt(exact);
@@ -125,7 +147,10 @@ export function textOfCounter({ value }: Counter): string {
   return shownText(String(value));
 }
 
-/** Both states together; they have the same base, or `b` is unaware of that of `a`. */
+/**
+ * Merges two states of a counter. They must have the same base, or `b` must be unaware of the base of `a`
+ * (see `isUnaware`).
+ */
 export function joinCounters(a: Counter, b: Counter): Counter {
   const shares: Share[] = [];
   let { value } = a;
@@ -152,7 +177,10 @@ export function joinCounters(a: Counter, b: Counter): Counter {
   return { value, base: isNewerBase(b.base, a.base) ? b.base : a.base, shares };
 }
 
-/** `writer` has added `amount` at `hlc`, later than all it added before. */
+/**
+ * Returns the counter with `amount` added to the share of `writer`. `hlc` must be later than that writer's
+ * earlier increments.
+ */
 export function addShare(counter: Counter, writer: string, hlc: number, amount: Decimal): Counter {
   const { shares, base } = counter;
   const value = addDecimals(counter.value, amount);
@@ -164,12 +192,15 @@ export function addShare(counter: Counter, writer: string, hlc: number, amount: 
 }
 
 const DOT_BYTES = 8 + WRITER_BYTES;
-/** No total comes near 255 digits: each increment adds 64 bits, and 40 places behind the point, at most. */
+/**
+ * Upper bound of an encoded share. No total comes near 255 digits: an increment has at most 64 bits and 40
+ * decimal places.
+ */
 const MOST_SHARE_BYTES = DOT_BYTES + 256;
 
 let scratch = Buffer.allocUnsafeSlow(4096);
 
-/** Valid until it is asked for again. */
+/** Returns a shared buffer of at least this size, which is valid until the next call. */
 function scratchOf(bytes: number): Buffer {
   if (bytes > scratch.length) scratch = Buffer.allocUnsafeSlow(bytes * 2);
   return scratch;
@@ -178,15 +209,19 @@ function scratchOf(bytes: number): Buffer {
 /** The counter that was encoded last. The next command of a script or transaction often reads it. */
 const last: { counter?: Counter; payload: string } = { payload: '' };
 
-/** What follows of a base: nothing, its dot, its dot and when it expired. On disk: frozen. */
+/**
+ * Tags for how a base is encoded: no base, a dot, or a dot and an expiry time. They are stored on disk:
+ * frozen.
+ */
 const NO_BASE = 0;
 const DOT = 1;
 const EXPIRED_DOT = 2;
 
 /**
- *     u8 length, value | u8 base | f64 hlc, 18 bytes writer | f64 expiredAt | per share: f64 hlc, 18 bytes writer, u8 length, total
+ * Encodes a counter as a payload, which is a latin1 string. Numbers are decimal text.
  *
- * Numbers are decimal text. As a latin1 string, since that is what payloads are.
+ *     u8 length, value | u8 base | f64 hlc, 18 bytes writer | f64 expiredAt
+ *     per share: f64 hlc, 18 bytes writer, u8 length, total
  */
 export function encodeCounter(counter: Counter): string {
   if (counter === last.counter) return last.payload;
@@ -229,8 +264,8 @@ export function decodeCounter(payload: string): Counter {
 }
 
 /**
- * How old the base of an encoded counter is, without decoding the rest. Infinity where it names no version, but how much was known when none was
- * left: that is still known when all versions are void.
+ * Returns the HLC of an encoded counter's base, without decoding the rest. Returns Infinity if the base names
+ * no version and only records up to which HLC all versions were gone. Such a base stays valid after a flush.
  */
 export function ageOfBase(payload: string): number {
   const at = 2 + payload.charCodeAt(0);
@@ -238,7 +273,7 @@ export function ageOfBase(payload: string): number {
   const bytes = scratchOf(8);
   for (let i = 0; i < 8; i++) bytes[i] = payload.charCodeAt(at + i);
   const hlc = bytes.readDoubleBE(0);
-  // A nothing's moment stands among the shares, before them.
+  // If the counter started from a missing key, that time is stored as the first share, with a negative HLC.
   const isNamed = payload.charCodeAt(at - 1) !== NO_BASE && !payload.startsWith(FROM_NOTHING.writer, at + 8);
   return hlc < 0 || isNamed ? Math.abs(hlc) : Number.POSITIVE_INFINITY;
 }
@@ -246,7 +281,8 @@ export function ageOfBase(payload: string): number {
 function writeBase(out: Buffer, at: number, base: Base): number {
   if (isNothing(base)) {
     out[at] = NO_BASE;
-    // When that was stands among the shares, as one of 0: so older nodes, which know no such bases, take them all for one.
+    // Store the start time as a share with a total of 0, so that older nodes treat all such bases as the same
+    // one.
     return base.hlc === 0 ? at + 1 : writeText(out, writeDot(out, at + 1, base), '0');
   }
   out[at] = base.expiredAt === 0 ? DOT : EXPIRED_DOT;
@@ -254,7 +290,7 @@ function writeBase(out: Buffer, at: number, base: Base): number {
   return base.expiredAt === 0 ? end : out.writeDoubleBE(base.expiredAt, end);
 }
 
-/** Of the dot that stands there. */
+/** Returns the writer id of the dot that is encoded at offset `at`. */
 function writerAt(payload: string, at: number): string {
   return payload.slice(at + 8, at + DOT_BYTES);
 }

@@ -1,24 +1,33 @@
 /**
- * Exact arithmetic for the fractions of counters. Sums of floating-point numbers depend on their order, so replicas could not add the same shares
- * to the same value; sums of decimals do not.
+ * Exact decimal arithmetic for fractional counters. Floating-point sums depend on the order of addition, so
+ * replicas could get different values from the same shares. Decimal sums do not.
  */
 
-/** A number as long as it is a safe integer, so that most arithmetic stays cheap. */
+/**
+ * An integer. It is a `number` within the safe range, which keeps most arithmetic cheap, and a `bigint`
+ * beyond.
+ */
 export type Int = number | bigint;
 
-/** An integer, or the text of a fraction: with a point, without an exponent or zeros at its end. */
+/** An integer, or a fraction as text. The text has a decimal point, no exponent and no trailing zeros. */
 export type Decimal = Int | string;
 
-/** Beyond so many digits a number is written as a whole, and not counted. */
+/**
+ * Matches the numbers that a counter can hold: up to 18 digits before the point and 40 after it. Others are
+ * stored as plain strings.
+ */
 const PLAIN = /^(?!-0$)-?(0|[1-9]\d{0,17})(\.\d{0,39}[1-9])?$/;
 
-/** Of text as `String` makes it of a `Decimal`. */
+/** Parses text that `String` has produced from a `Decimal`. */
 export function decimalOf(text: string): Decimal {
   if (text.includes('.')) return text;
   return text.length <= 15 ? Number(text) : normalized(BigInt(text));
 }
 
-/** The same of any text; undefined where that is no such number, or a very long one. */
+/**
+ * Parses any text as a `Decimal`. Returns undefined if the text is not a plain decimal number, or is too
+ * long.
+ */
 export function plainDecimal(text: string): Decimal | undefined {
   return PLAIN.test(text) ? decimalOf(text) : undefined;
 }
@@ -45,7 +54,7 @@ function placesOf(n: Decimal): number {
   return typeof n === 'string' ? n.length - n.indexOf('.') - 1 : 0;
 }
 
-/** Times ten to the power of `places`, which are at least its own. */
+/** Returns `n` times 10 to the power of `places`. `n` must not have more decimal places than that. */
 function scaled(n: Decimal, places: number): bigint {
   return BigInt(typeof n === 'string' ? n.replace('.', '') : n) * 10n ** BigInt(places - placesOf(n));
 }

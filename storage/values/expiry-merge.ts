@@ -7,14 +7,18 @@ import { stampsOf, typeBefore } from './stamps.js';
 import { isCollection, TOMBSTONE } from './version-type.js';
 import { isSerial, type WriterTable } from './writers.js';
 
-/** By the siblings they were made of: each command asks again, and `unite` remembers its work by the result. */
+/**
+ * Caches the results of `reconciled` by sibling list. Every command asks again, and `unite` uses the result
+ * as its own cache key.
+ */
 const known = new WeakMap<readonly Version[], readonly Version[]>();
 
 /**
- * Siblings as they are combined: the newest value first, and each with the expiry that was set last.
+ * Prepares siblings for merging: sorts them by newest value, and gives each the expiry that was set last.
  *
- * Promise: a write that kept the expiry does not bring back one that another write has replaced, and a write that changed only the expiry does not
- * bring back a value. The result depends on the siblings alone, not on the time or on the order in which they came. Without stamps it is the siblings.
+ * Promise: a write that kept the expiry never restores an expiry that another write has replaced. A write
+ * that changed only the expiry never restores a value. The result depends only on the siblings, not on the
+ * time or their order of arrival. Siblings without stamps are returned unchanged.
  */
 export function reconciled(siblings: readonly Version[], writers: WriterTable): readonly Version[] {
   if (siblings.length < 2 || siblings.every(({ stamps }) => stamps === undefined)) return siblings;
@@ -29,7 +33,10 @@ export function reconciled(siblings: readonly Version[], writers: WriterTable): 
   return result;
 }
 
-/** One of the siblings with the expiry that holds for it; undefined: it has ended by an expiry that does not hold for the others. */
+/**
+ * Returns the version with the latest expiry that any sibling has set for it. Returns undefined if the
+ * version ended by its own expiry, which does not apply to the other siblings.
+ */
 export function withLatestExpiry(
   version: Version,
   siblings: readonly Version[],
@@ -39,7 +46,8 @@ export function withLatestExpiry(
   if (latest === version || latest.expireAt === version.expireAt) return version;
   const isLonger = version.expireAt !== 0 && (latest.expireAt === 0 || latest.expireAt > version.expireAt);
   if (!isLonger) return shortened(version, latest);
-  // If the other side wrote after that moment, the sides were still apart then. It must not matter whether the sweeper has come yet.
+  // If the other side wrote after this version expired, the partition outlasted the expiry. The result must
+  // not depend on whether the sweeper has run yet.
   const hasEnded = version.type === TOMBSTONE || latest.hlc >= hlcFromMs(version.expireAt);
   if (!hasEnded) return expiringLike(version, latest);
   // The string that a linearizable write has replaced never comes back.
@@ -47,7 +55,9 @@ export function withLatestExpiry(
   return isFinal ? version : undefined;
 }
 
-/** Whose expiry counts for the version: its own, or that of a sibling which has set one later. */
+/**
+ * Returns the sibling whose expiry applies to `version`: the version itself, or one that set an expiry later.
+ */
 function latestSetter(version: Version, siblings: readonly Version[]): Version {
   if (isDeletion(version)) return version;
   let latest = version;
@@ -58,14 +68,20 @@ function latestSetter(version: Version, siblings: readonly Version[]): Version {
   return latest;
 }
 
-/** An expiry belongs to one life of the key. It also holds for what is left to see of an earlier life, but never for a later one. */
+/**
+ * Whether the expiry of `setter` applies to `version`. An expiry belongs to one life of the key. It also
+ * covers what is still visible of an earlier life, but never a later life.
+ */
 function reaches(setter: Version, version: Version): boolean {
   const [theirs, own] = [stampsOf(setter), stampsOf(version)];
   if (theirs.begunAt <= own.begunAt) return theirs.begunAt === own.begunAt;
   return own.valueAt > theirs.valueAt || areUnited(setter, version);
 }
 
-/** Collections and counters end at the earliest expiry anyway. A string that hides the setter's has to take the expiry over. */
+/**
+ * Applies the earlier expiry of `setter` to a string that hides the setter's value. Collections and counters
+ * need no change, because they end at their earliest expiry anyway.
+ */
 function shortened(version: Version, setter: Version): Version {
   const isBefore = stampsOf(version).valueAt < hlcFromMs(setter.expireAt);
   const hides = stampsOf(version).valueAt > stampsOf(setter).valueAt;
@@ -83,7 +99,7 @@ function replacesValue(version: Version, other: Version): boolean {
   return stampsOf(version).valueAt > stampsOf(other).valueAt && !areUnited(other, version);
 }
 
-/** Whether clients see both together. A swept string may have been a HyperLogLog. */
+/** Whether clients see the two versions merged into one value. A swept string may have been a HyperLogLog. */
 function areUnited(setter: Version, version: Version): boolean {
   const type = typeBefore(version);
   if (isCollection(type)) return typeBefore(setter) === type;

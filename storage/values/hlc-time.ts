@@ -1,4 +1,7 @@
-/** How readings of the hybrid clock (`cluster/versions/hlc.ts`) tell the time: milliseconds since 2020 times 4096, plus a counter. */
+/**
+ * A value of the hybrid logical clock (HLC, `cluster/versions/hlc.ts`) is the milliseconds since this epoch
+ * times 4096, plus a counter.
+ */
 const EPOCH_MS = Date.UTC(2020, 0, 1);
 const TICKS = 4096;
 
@@ -6,7 +9,7 @@ export function hlcFromMs(unixMs: number): number {
   return (unixMs - EPOCH_MS) * TICKS;
 }
 
-/** Unix ms of a reading, rounded down. */
+/** Converts an HLC to Unix ms, rounded down. */
 export function hlcToMs(hlc: number): number {
   return Math.floor(hlc / TICKS) + EPOCH_MS;
 }

@@ -1,5 +1,5 @@
-// What a value is, without a disk: versions with their causal context, counters, collections, streams and sketches,
-// how they merge, and their encoding.
+// Values, independent of the disk: versions and their causal contexts, counters, collections, streams and
+// HyperLogLogs, with their merge rules and encodings.
 
 export {
   bytesByHead,

@@ -1,50 +1,68 @@
 import { NEVER_WRITTEN, TOMBSTONE, type VersionType } from './version-type.js';
 
 /**
- * What is stored under a key: a dotted version vector set (Almeida, Baquero et al., "Scalable and Accurate Causality
- * Tracking for Eventually Consistent Stores", 2014) with hybrid logical clocks as counters.
+ * One version of a key's value. A key's record is a dotted version vector set with hybrid logical clocks
+ * (HLCs) as counters (Almeida, Baquero et al., "Scalable and Accurate Causality Tracking for Eventually
+ * Consistent Stores", 2014).
  *
- * Records are values: nobody changes one, a new one takes its place. `cluster/versions/version.ts` says how they merge.
+ * Records are immutable: a write replaces the whole record. `cluster/versions/version.ts` merges them.
  */
 
 export interface Version {
   readonly writer: number;
   readonly hlc: number;
   readonly type: VersionType;
-  /** Absolute, Unix ms; 0 = never. Of a tombstone: when what it was expired; 0: it was deleted. */
+  /**
+   * The expiry time in Unix ms, or 0 for none. In a tombstone it is when the value expired, or 0 if the value
+   * was deleted.
+   */
   readonly expireAt: number;
-  /** latin1 bytes; empty in a tombstone, or NEVER_WRITTEN; what `counter.ts` says in a COUNTER. */
+  /**
+   * The value as latin1 bytes. A tombstone's is empty or `NEVER_WRITTEN`. For a COUNTER's, see `counter.ts`.
+   */
   readonly payload: string;
-  /** Only where they are not what `stampsOf` says of a version without them. */
+  /** When the value and the expiry were written. Set only if that differs from the defaults of `stampsOf`. */
   readonly stamps?: Stamps | undefined;
-  /** Of a long string as it lies on the disk: `payload` is its head (`body-head.ts`). */
+  /** Set on the disk form of a long string, whose `payload` is only a head (`body-head.ts`). */
   readonly isStringHead?: true;
 }
 
-/** Readings of hybrid clocks that a version takes over from the one before it, as far as its write has kept the value or the expiry. */
+/**
+ * HLCs that date a version's value and expiry separately. A write that keeps the value or the expiry copies
+ * its HLC from the previous version.
+ */
 export interface Stamps {
-  /** When this life of the key began: by a SET, or after a deletion or an expiry. 0: nothing was known to be there before. */
+  /**
+   * When this life of the key began: at a SET, or at the first write after a deletion or expiry. 0 if no
+   * earlier value was known.
+   */
   readonly begunAt: number;
-  /** When the value was written; of a counter, its base. */
+  /** When the value was written. For a counter, when its base was written. */
   readonly valueAt: number;
-  /** When the expiry was set or removed; 0: never. */
+  /** When the expiry was last set or removed, or 0 if it never was. */
   readonly expirySetAt: number;
 }
 
 export interface KeyRecord {
-  /** Flat pairs `writer, hlc`, ordered by the writer's id: everything of that writer up to hlc has been seen. */
+  /**
+   * The causal context: flat pairs `writer, hlc`, ordered by writer id. All writes of that writer up to `hlc`
+   * have been seen.
+   */
   readonly context: readonly number[];
-  /** Concurrent versions, highest HLC first (writers' ids break ties): the first is the one a plain client sees, unless there are counters. */
+  /**
+   * The concurrent versions, highest HLC first, with ties broken by writer id. Plain clients see the first
+   * one, unless versions merge as counters do.
+   */
   readonly siblings: readonly Version[];
 }
 
-/** A tombstone of a delete, not of an expiry. */
+/** Whether the version is a tombstone left by a delete, rather than by an expiry. */
 export function isDeletion({ type, expireAt }: Version): boolean {
   return type === TOMBSTONE && expireAt === 0;
 }
 
-/** A tombstone that hides nothing: see `NEVER_WRITTEN`. */
+/** Whether the version is a tombstone that hides no concurrent version. See `NEVER_WRITTEN`. */
 export function isNeverWritten(version: Version): boolean {
-  // The type comes first: reading the payload of a large collection would encode it.
+  // Check the type first, because reading the payload of a large collection would encode all of it.
   return version.type === TOMBSTONE && version.payload === NEVER_WRITTEN;
 }

@@ -2,21 +2,23 @@ import { encodedBytes, encodeRecord, type KeyRecord } from './record.js';
 import { Slices } from './slices.js';
 import type { WriterTable } from './writers.js';
 
-/** `Slices` lends buffers up to this length. */
+/** Records up to this length are encoded into an exact-length buffer from `Slices`. */
 const EXACT_BYTES = 1024;
 const USUAL_BYTES = 64 * 1024;
-/** A buffer for a huge value is not kept: the next value that needs as much may come in a month. */
+/** Larger buffers are not kept for reuse, because values that large may be rare. */
 const KEPT_BYTES = 4 * 1024 * 1024;
 const NOTHING = Buffer.alloc(0);
 
-/** Reused buffers in which records are encoded on their way out: by the group commit for the disk, and by `RecordSender` for peers. */
+/**
+ * Encodes records into reused buffers. The group commit uses it for the disk, and `RecordSender` for peers.
+ */
 export class RecordScratch {
   private readonly exact = new Slices();
   private large: Buffer = NOTHING;
 
   constructor(private readonly writers: WriterTable) {}
 
-  /** Valid until the next call. */
+  /** Returns the encoded record. The buffer is valid until the next call. */
   encode(record: KeyRecord, keyHash: number): Buffer {
     const bytes = encodedBytes(record);
     if (bytes > EXACT_BYTES) {

@@ -15,11 +15,11 @@ export { COUNTER, NEVER_WRITTEN, STRING, TOMBSTONE, type VersionType } from './v
 export { isCounted, visible, written } from './visible.js';
 
 /**
- * Any record as this program makes it: with room for its two digests (`cluster/versions/version.ts`), 0 until they were asked for. Nearly all
- * are of the simplest kind: see `SingleRecord`, and `makeRecord`.
+ * The general form of a record. It caches its two digests (`cluster/versions/version.ts`), which are 0 until
+ * first computed. Nearly all keys use the smaller `SingleRecord` instead; `makeRecord` chooses.
  */
 export class NewRecord implements KeyRecord {
-  // Private, and so no part of what is compared when records are.
+  // These fields are private, so that comparisons of records ignore them.
   #digestA = 0;
   #digestB = 0;
 
@@ -45,12 +45,12 @@ export class NewRecord implements KeyRecord {
   }
 }
 
-/** A record of the kind that suits it. */
+/** Creates a record: a compact `SingleRecord` if possible, and otherwise a `NewRecord`. */
 export function makeRecord(context: readonly number[], siblings: readonly Version[]): KeyRecord {
   return siblings.length === 1 ? recordOf(context, siblings[0]) : new NewRecord(context, siblings);
 }
 
-/** The same for one version. */
+/** Creates a record with exactly one version, as a compact `SingleRecord` if possible. */
 export function recordOf(context: readonly number[], version: Version): KeyRecord {
   const { writer, hlc } = version;
   const isPaged = version instanceof LargeVersion || version.isStringHead;
@@ -68,7 +68,7 @@ export function recordOf(context: readonly number[], version: Version): KeyRecor
   );
 }
 
-/** Bytes of all its values. */
+/** Returns the total payload length of all the record's versions, in bytes. */
 export function payloadBytes(record: KeyRecord): number {
   if (record instanceof SingleRecord) return record.payload.length;
   let bytes = 0;
@@ -76,18 +76,26 @@ export function payloadBytes(record: KeyRecord): number {
   return bytes;
 }
 
-/** Stands for a damaged record where something must: the key exists, and nothing is known of it. Never on a disk or sent. */
+/**
+ * A placeholder for a damaged record: the key exists, but its content is unknown. It is never stored or sent.
+ */
 export const UNKNOWN: KeyRecord = {
   context: [],
   siblings: [{ writer: 0, hlc: 0, type: STRING, expireAt: 0, payload: '' }],
 };
 
-/** Thrown by nobody: a record that fails its checksum or its form decodes to this. */
+/**
+ * `decodeRecord` returns this symbol, instead of throwing, for a record that is malformed or fails its
+ * checksum.
+ */
 export const CORRUPT = Symbol('corrupt record');
 
-/** The disk format's number, first byte of every record: frozen. */
+/** The format number, which is the first byte of every encoded record. Frozen. */
 const FORMAT = 1;
-/** Added to the type of a long string: its payload is its encoded chunks, or its head. Frozen. */
+/**
+ * Flags in the type byte of a long string. They say whether its payload is the encoded chunks or a head.
+ * Frozen.
+ */
 const CHUNKED = 0x20;
 const STRING_HEAD = 0x40;
 const FORMS = CHUNKED | STRING_HEAD;
@@ -95,7 +103,7 @@ const HEADER_BYTES = 5;
 const CONTEXT_ENTRY_BYTES = WRITER_BYTES + 8;
 const SIBLING_BYTES = 2 + 1 + 8 + 8 + 4;
 
-/** Bytes that `encodeRecord` will write. */
+/** Returns the number of bytes that `encodeRecord` will write. */
 export function encodedBytes(record: KeyRecord): number {
   if (record instanceof SingleRecord)
     return (
@@ -113,12 +121,13 @@ export function encodedBytes(record: KeyRecord): number {
 }
 
 /**
- * Writes `record` into `out`, which has room for `encodedBytes` from `start` on, and returns its end. The checksum starts from the
- * key's hash: a record read under another key is as wrong as one with a flipped bit.
+ * Writes `record` into `out` at `start`, and returns the end offset. `out` must have room for `encodedBytes`.
+ * The checksum is seeded with the key's hash, so a record that is read under another key counts as damaged.
  *
  *     u8 format | u32 crc32(rest), seeded with the key's hash | u16 writers | u16 siblings
  *     per writer: 18 bytes id, f64 hlc
- *     per sibling: u16 writer's place above, u8 type, f64 hlc, f64 expireAt, u32 length, payload | its stamps, if the type says so (`stamps.ts`)
+ *     per sibling: u16 writer's index above, u8 type, f64 hlc, f64 expireAt, u32 length, payload,
+ *                  and its stamps if the type says so (`stamps.ts`)
  */
 export function encodeRecord(
   record: KeyRecord,
@@ -174,8 +183,9 @@ function writeVersion(version: Version, place: number, out: Buffer, start: numbe
 }
 
 /**
- * The record in `bytes[start, end)`, or CORRUPT. Payloads are copied: `bytes` may be reused. `isOwn`: it comes from this node's disk, and may be the
- * head of a large collection.
+ * Decodes the record in `bytes[start, end)`, or returns CORRUPT. Payloads are copied, so the caller may reuse
+ * `bytes`. Set `isOwn` if the bytes come from this node's disk; only then may the record contain heads of
+ * large values.
  */
 export function decodeRecord(
   keyHash: number,
@@ -194,7 +204,7 @@ export function decodeRecord(
   if (at + contextCount * CONTEXT_ENTRY_BYTES + siblingCount * SIBLING_BYTES > end) return CORRUPT;
   if (contextCount === 1 && siblingCount === 1 && (bytes[at + CONTEXT_ENTRY_BYTES + 2] & FORMS) === 0)
     return decodeSingle(writers, bytes, at, end, isOwn);
-  // Of their exact lengths: a list that is pushed to takes room for 17, and these stay in the cache.
+  // Allocate exact lengths: V8 gives a pushed-to array room for 17 items, and these arrays stay in the cache.
   const context = new Array<number>(2 * contextCount);
   for (let i = 0; i < contextCount; i++) {
     context[2 * i] = writers.indexAt(bytes, at);
@@ -228,7 +238,7 @@ export function decodeRecord(
   return at === end ? makeRecord(context, siblings) : CORRUPT;
 }
 
-/** One writer and one version, standing at `at`. */
+/** Fast path that decodes a record with one writer and one version, starting at offset `at`. */
 function decodeSingle(
   writers: WriterTable,
   bytes: Buffer,
@@ -253,7 +263,10 @@ function decodeSingle(
   return new NewRecord([writer, upTo], [{ writer, hlc, type, expireAt, payload: text, stamps }]);
 }
 
-/** A collection, or what tells of its removal, in a layout of later versions is damage here: nobody could merge it. */
+/**
+ * Whether this release knows the version's type and layout. A collection, or a collection's tombstone, in a
+ * newer layout counts as damaged, because it cannot be merged here.
+ */
 function isReadable(type: number, length: number, first: number, isOwn: boolean): type is VersionType {
   if (type === STRING) return true;
   return (
@@ -269,13 +282,13 @@ function isLongString(type: number, form: number, first: number, isOwn: boolean)
   return form === CHUNKED ? isLayout(first) : form === STRING_HEAD && isOwn && isHeadLayout(first);
 }
 
-/** What one version holds, as a client is shown it; null in a tombstone. */
+/** Returns the version's value as clients see it, or null for a tombstone. */
 export function textOf({ type, payload }: Version): string | null {
   if (type === COUNTER) return counterText(payload);
   return type === TOMBSTONE ? null : payload;
 }
 
-/** Whether nothing of the key is left but the knowledge that it was deleted. */
+/** Whether the record has at least one version, and all its versions are tombstones. */
 export function isTombstone(record: KeyRecord): boolean {
   if (record instanceof SingleRecord) return record.type === TOMBSTONE;
   const { siblings } = record;

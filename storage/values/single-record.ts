@@ -3,14 +3,14 @@ import type { KeyRecord, Stamps, Version } from './key-record.js';
 import type { VersionType } from './version-type.js';
 
 /**
- * The record that nearly every key has: one version, whose dot is the newest that the key has seen. The record is its own only sibling, so it is
- * one object in the heap instead of six.
+ * The compact record that nearly every key has: one version, whose dot is the newest that the key has seen.
+ * The object is both the record and its only sibling, so it takes one heap object instead of six.
  */
 export class SingleRecord implements KeyRecord, Version {
-  // Private, so that a copy of the version leaves it out.
+  // This field is private, so that copies of the version leave it out.
   readonly #context: Context | undefined;
 
-  /** `context`: only if the key has had other writers too. */
+  /** Pass `context` only if the key has also had other writers. */
   constructor(
     readonly writer: number,
     readonly hlc: number,
@@ -36,18 +36,18 @@ export class SingleRecord implements KeyRecord, Version {
   }
 }
 
-/** Whether the record's dot is all of its context. */
+/** Whether the record has one version, and its context contains only that version's dot. */
 export function hasOneWriter(record: KeyRecord | null | undefined): record is SingleRecord {
   return record instanceof SingleRecord && record.writerCount === 1;
 }
 
-/** The reading up to which the record has seen the writer's versions; 0: it has seen none. */
+/** Returns the HLC up to which the record has seen the writer's versions, or 0 if it has seen none. */
 export function seenOf(record: KeyRecord | null | undefined, writer: number): number {
   if (hasOneWriter(record)) return record.writer === writer ? record.hlc : 0;
   return record == null ? 0 : hlcIn(record.context, writer);
 }
 
-/** The version that stands first; undefined where there is none. */
+/** Returns the record's newest version, or undefined if it has no versions. */
 export function firstVersion(record: KeyRecord | null | undefined): Version | undefined {
   if (record == null) return undefined;
   return record instanceof SingleRecord ? record : record.siblings[0];

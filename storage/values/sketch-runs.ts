@@ -1,18 +1,25 @@
 /**
- * The registers of a sparse HyperLogLog as runs of equal ones: `00llllll` up to 64 that are 0, `01llllll llllllll` up to 16,384 that are 0, `1vvvvvll` up
- * to 4 of a value up to 32. Where a register is raised its run is cut as Redis cuts it, so the bytes are the same.
+ * A run of equal registers in a sparse HyperLogLog. The encodings are:
+ * - `00llllll`: up to 64 zeros
+ * - `01llllll llllllll`: up to 16,384 zeros
+ * - `1vvvvvll`: up to 4 registers with a value of up to 32
+ *
+ * Raising a register splits its run exactly as Redis does, so the bytes are identical.
  */
 export interface Run {
   readonly value: number;
   readonly length: number;
-  /** It takes two bytes. */
+  /** Whether the run is encoded in two bytes instead of one. */
   readonly isLong: boolean;
 }
 
 const HIGHEST = 32;
 const MOST_OF_VALUE = 4;
 const MOST_SHORT = 64;
-/** So many runs behind the one before the change are looked at, to join those of one value. */
+/**
+ * After a change, this many runs are checked for equal neighbours to join, starting one run before the
+ * change.
+ */
 const JOINED_RUNS = 5;
 
 function runAt(bytes: readonly number[], at: number): Run {
@@ -39,7 +46,7 @@ export function* runsOf(bytes: readonly number[]): Generator<Run> {
   }
 }
 
-/** Registers that are 0; none for no length. */
+/** Encodes a run of `length` zero registers. Returns no bytes if `length` is 0. */
 export function lowerRuns(length: number): number[] {
   if (length === 0) return [];
   return length > MOST_SHORT ? [0x40 | ((length - 1) >> 8), (length - 1) & 0xff] : [length - 1];
@@ -49,7 +56,10 @@ function valueRun(value: number, length: number): number[] {
   return length === 0 ? [] : [0x80 | ((value - 1) << 2) | (length - 1)];
 }
 
-/** Changes the bytes; `mostBytes`: then the dense encoding is shorter, or soon will be. */
+/**
+ * Raises a register of a sparse HyperLogLog in place. Returns 'too large' if the dense encoding is needed:
+ * the value is too high, or the bytes would exceed `mostBytes`.
+ */
 export function raiseSparse(
   bytes: number[],
   register: number,
@@ -80,7 +90,7 @@ export function raiseSparse(
   return 'raised';
 }
 
-/** Joins neighbours of one value where they fit into one run. */
+/** Joins adjacent runs of the same value if they fit into one run. */
 function joinEqual(bytes: number[], from: number): void {
   let at = from;
   for (let left = JOINED_RUNS; left > 0 && at < bytes.length; left--) {

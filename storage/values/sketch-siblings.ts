@@ -4,11 +4,14 @@ import { isSketch, unionOfSketches } from './sketch.js';
 import { writtenAt } from './stamps.js';
 
 /**
- * The HyperLogLogs of a key together, as the newest of them: it counts what each side of a partition has counted. Undefined where the newest version is none, or
- * there is nothing to be added.
+ * Merges a key's concurrent HyperLogLogs into the newest one, so that the elements from both sides of a
+ * partition count. Returns undefined if the newest version is not a HyperLogLog, or there is nothing to
+ * merge.
  *
- * What is older than a deletion, or than a value of another kind, is hidden by it. An expiry ends the key for all sides, and whatever is older than its
- * moment, whether its writer knew of it or not. It makes no difference which replica has swept what expired: a swept version keeps the moment.
+ * A deletion, or a value of another kind, hides all older versions. An expiry ends the key on all sides: it
+ * removes every version written before the expiry time, even if its writer did not know of the expiry. It
+ * does not matter which replicas have swept an expired version, because a swept version keeps its expiry
+ * time.
  */
 export function unitedSketch(siblings: readonly Version[]): Version | undefined {
   const written = siblings.filter((version) => !isNeverWritten(version));

@@ -3,8 +3,9 @@ import { lowerRuns, type Run, raiseSparse, runsOf } from './sketch-runs.js';
 import { STRING, type VersionType } from './version-type.js';
 
 /**
- * A HyperLogLog: 16,384 registers of 6 bits, in the bytes that Redis keeps in a string (`src/hyperloglog.c`). Its header of 16 bytes says which of two
- * encodings follows: dense, all registers in a row; or sparse, runs of equal ones, as long as that is short.
+ * A HyperLogLog has 16,384 registers of 6 bits, stored in a string in Redis's format (`src/hyperloglog.c`). A
+ * 16-byte header selects the encoding: dense lists all registers, and sparse lists runs of equal ones while
+ * that is short.
  */
 export const REGISTERS = 16384;
 const HEADER_BYTES = 16;
@@ -14,14 +15,14 @@ const SPARSE = 1;
 const DENSE_BYTES = HEADER_BYTES + (REGISTERS * 6) / 8;
 /** Redis's `hll-sparse-max-bytes`. */
 const MOST_SPARSE_BYTES = 3000;
-/** Where the number of elements is kept that was estimated last; the highest bit says that it holds no more. */
+/** The header offset of the cached cardinality estimate. The estimate's highest bit marks it as stale. */
 const ESTIMATE_AT = 8;
 const ESTIMATE_END = 16;
 const STALE = 0x80;
 
-/** Whether a version's bytes begin as those of a HyperLogLog, and are as long. */
+/** Whether the version is a string with the header and the length of a HyperLogLog. */
 export function isSketch(version: { readonly type: VersionType; readonly payload: string }): boolean {
-  // Reading the payload of a large version would build all of it.
+  // Skip large versions, because reading their payload would build the whole value.
   if (version.type !== STRING || version instanceof LargeVersion) return false;
   const { payload } = version;
   if (payload.length < HEADER_BYTES || !payload.startsWith(MAGIC)) return false;
@@ -29,16 +30,19 @@ export function isSketch(version: { readonly type: VersionType; readonly payload
   return encoding === SPARSE || (encoding === DENSE && payload.length === DENSE_BYTES);
 }
 
-/** The runs of a sparse one do not make up all registers. */
+/** Thrown if the runs of a sparse HyperLogLog do not add up to the number of registers. */
 export class DamagedSketch extends Error {}
 
-/** A HyperLogLog that registers are raised in. */
+/** A decoded, mutable HyperLogLog. */
 export class Sketch {
   private constructor(
     private header: Buffer,
-    /** Of a dense one; one byte more than there are, so that the last register is read as the others. */
+    /**
+     * The registers in dense encoding, or undefined if sparse. One spare byte lets the last register be read
+     * like the others.
+     */
     private dense: Buffer | undefined,
-    /** Of a sparse one. */
+    /** The bytes of the sparse encoding. Empty if the encoding is dense. */
     private runs: number[],
   ) {}
 
@@ -49,7 +53,7 @@ export class Sketch {
     return new Sketch(header, undefined, lowerRuns(REGISTERS));
   }
 
-  /** `payload`: see `isSketch`. */
+  /** Decodes a payload that `isSketch` has accepted. */
   static of(payload: string): Sketch {
     const bytes = Buffer.from(payload, 'latin1');
     const header = bytes.subarray(0, HEADER_BYTES);
@@ -62,13 +66,13 @@ export class Sketch {
     return this.dense !== undefined;
   }
 
-  /** The estimate that was kept; undefined: registers have changed since. */
+  /** The cached cardinality estimate, or undefined if registers have changed since it was computed. */
   get estimate(): bigint | undefined {
     const { header } = this;
     return (header[ESTIMATE_END - 1] & STALE) === 0 ? header.readBigUInt64LE(ESTIMATE_AT) : undefined;
   }
 
-  /** Says that there is no estimate. */
+  /** Marks the cached estimate as stale. */
   forgetEstimate(): void {
     this.header[ESTIMATE_END - 1] |= STALE;
   }
@@ -79,7 +83,7 @@ export class Sketch {
     return header.latin1Slice() + dense.latin1Slice(0, dense.length - 1);
   }
 
-  /** None of a dense one. */
+  /** Returns the runs of the sparse encoding. A dense HyperLogLog has none. */
   sparseRuns(): Iterable<Run> {
     return runsOf(this.runs);
   }
@@ -101,7 +105,7 @@ export class Sketch {
     return all;
   }
 
-  /** False: the register was as high already. */
+  /** Raises the register to `value`. Returns false if it was already that high. */
   raise(register: number, value: number): boolean {
     if (this.dense === undefined) {
       const outcome = raiseSparse(this.runs, register, value, MOST_SPARSE_BYTES - HEADER_BYTES);
@@ -143,7 +147,9 @@ export class Sketch {
   }
 }
 
-/** Counts what any of them has counted: the highest of each register; undefined where one is damaged. */
+/**
+ * Merges encoded HyperLogLogs by taking the maximum of each register. Returns undefined if one is damaged.
+ */
 export function unionOfSketches([first, ...rest]: readonly string[]): string | undefined {
   try {
     const union = Sketch.of(first);

@@ -3,12 +3,14 @@ import zlib from 'node:zlib';
 /** Copying up to this many bytes is cheaper than making a `Buffer` for them. */
 const SHORT_BYTES = 1024;
 
-/** Lends buffers of exact lengths without making an object for each. A buffer is valid until the next call. */
+/**
+ * Lends buffers of an exact length without allocating one per call. Each buffer is valid until the next call.
+ */
 export class Slices {
   private readonly room = Buffer.allocUnsafeSlow(SHORT_BYTES);
   private readonly byLength = new Array<Buffer>(SHORT_BYTES + 1);
 
-  /** A buffer with any content. */
+  /** Returns a buffer of this length with arbitrary content. */
   blank(length: number): Buffer {
     if (length > SHORT_BYTES) return Buffer.allocUnsafe(length);
     this.byLength[length] ??= this.room.subarray(0, length);

@@ -1,2 +1,5 @@
-/** Keys are spread over so many slots (Redis Cluster has as many). Alone in its file: the ring's code runs in browsers too. */
+/**
+ * The number of hash slots, as in Redis Cluster. It has its own file because the ring's code also runs in
+ * browsers.
+ */
 export const SLOTS = 16384;

@@ -2,22 +2,25 @@ import { ageOfBase, decodeCounter } from './counter.js';
 import type { Stamps, Version } from './key-record.js';
 import { COUNTER, isCollection, NEVER_WRITTEN, TOMBSTONE } from './version-type.js';
 
-/** On disk and between nodes, frozen: `f64 begunAt | f64 valueAt | f64 expirySetAt`. */
+/**
+ * The encoded size of a version's stamps, on disk and on the wire. Frozen:
+ * `f64 begunAt | f64 valueAt | f64 expirySetAt`.
+ */
 export const STAMPS_BYTES = 24;
-/** Added to the byte that tells the type of a version, or the kind of an element: it has stamps. */
+/** Flag in a version's type byte, or an element's kind byte, that says that it has stamps. */
 export const STAMPED = 0x80;
 
-/** The bytes that the stamps of a version take. */
+/** Returns the encoded size of the version's stamps, or 0 if it has none. */
 export function stampsBytes({ stamps }: Pick<Version, 'stamps'>): number {
   return stamps === undefined ? 0 : STAMPS_BYTES;
 }
 
-/** The byte for the type or kind of the version. */
+/** Returns the type or kind byte, with the `STAMPED` flag added if the version has stamps. */
 export function flagged(type: number, { stamps }: Pick<Version, 'stamps'>): number {
   return stamps === undefined ? type : type | STAMPED;
 }
 
-/** Writes them if the version has any. Returns where they end. */
+/** Writes the version's stamps, if it has any, and returns the end offset. */
 export function writeStamps({ stamps }: Pick<Version, 'stamps'>, out: Buffer, start: number): number {
   if (stamps === undefined) return start;
   const at = out.writeDoubleBE(stamps.valueAt, out.writeDoubleBE(stamps.begunAt, start));
@@ -32,14 +35,14 @@ export function readStamps(bytes: Buffer, at: number): Stamps {
   };
 }
 
-/** A plain version with these stamps; without any, the version itself. */
+/** Returns a plain copy of the version with these stamps, or the version itself if `stamps` is undefined. */
 export function withStamps<V extends object>(version: V, stamps: Stamps | undefined): V {
   return stamps === undefined ? version : { ...version, stamps };
 }
 
 /**
- * The stamps of any version. Most versions store none, because they are what these rules say. A version that expires has the same ones before and
- * after it is swept.
+ * Returns the version's stamps. Most versions store none and get the defaults computed here. Sweeping an
+ * expired version does not change its stamps.
  */
 export function stampsOf(version: Version): Stamps {
   const { stamps, type, hlc, expireAt } = version;
@@ -49,17 +52,24 @@ export function stampsOf(version: Version): Stamps {
     const begunAt = Math.max(0, decodeCounter(version.payload).base.hlc);
     return { begunAt, valueAt: Math.min(hlc, ageOfBase(version.payload)), expirySetAt: begunAt };
   }
-  // A SET or a DEL does all three. A read of a missing key does none.
+  // A SET or DEL begins a new life, and sets both value and expiry. The marker left by reading a missing key
+  // begins no life and sets no expiry.
   const begunAt = type === TOMBSTONE && version.payload === NEVER_WRITTEN ? 0 : hlc;
   return { begunAt, valueAt: hlc, expirySetAt: begunAt };
 }
 
-/** By this reading a version competes with others: a new expiry alone does not make it newer. */
+/**
+ * Returns the HLC at which the value was written, which ranks the version among its siblings. Changing only
+ * the expiry does not make a version newer.
+ */
 export function writtenAt({ stamps, hlc }: Version): number {
   return stamps?.valueAt ?? hlc;
 }
 
-/** Of a collection that was swept, its type; of any other tombstone TOMBSTONE. */
+/**
+ * Returns the original type of an expired collection that was swept into a tombstone. For any other version,
+ * returns its own type.
+ */
 export function typeBefore(version: Version): Version['type'] {
   const { type, expireAt } = version;
   if (type !== TOMBSTONE || expireAt === 0 || version.payload.length !== 1) return type;

@@ -1,21 +1,26 @@
 import { constants } from 'node:buffer';
 
-/** From here on a part of a string is copied out of it, if it is much shorter than the whole. */
+/** `partOf` copies a short substring out of a string of at least this length. */
 const LONG = 1024;
 const MANY_STRINGS = 8;
 
-/** Several byte strings as one: a line of their lengths, then the strings. undefined: no string can be so long. */
+/**
+ * Packs byte strings into one: a line with their lengths, then the strings. Returns undefined if the result
+ * would exceed the maximum string length.
+ */
 export function packStrings(strings: readonly string[]): string | undefined {
   const lengths = lengthsOf(strings);
   let sum = 0;
   for (const { length } of strings) sum += length;
   if (lengths.length + 1 + sum > constants.MAX_STRING_LENGTH) return undefined;
-  // Joined, it is one piece in memory.
+  // Use `join`, because it produces one flat string in memory.
   if (strings.length === 2) return [lengths, '\n', strings[0], strings[1]].join('');
   return [lengths, '\n'].concat(strings).join('');
 }
 
-/** Appending is quickest for few strings, but takes two objects for each. */
+/**
+ * Lists the strings' lengths. Concatenation is fastest for few strings, but allocates two objects for each.
+ */
 function lengthsOf(strings: readonly string[]): string {
   if (strings.length > MANY_STRINGS) return `${strings.map(({ length }) => length).join(' ')} `;
   let lengths = '';
@@ -23,19 +28,24 @@ function lengthsOf(strings: readonly string[]): string {
   return lengths;
 }
 
-/** Of bytes (latin1). V8 keeps the whole of a long string in memory for as long as there is a part of it: a copy lets it go. */
+/**
+ * Returns a substring of a latin1 string. A small part of a long string is copied, because V8 keeps the whole
+ * string in memory as long as a slice of it exists.
+ */
 export function partOf(whole: string, from: number, to: number): string {
   const part = whole.slice(from, to);
   return whole.length >= LONG && part.length < whole.length / 2 ? copyOf(part) : part;
 }
 
-/** V8 copies a shorter part by itself. */
+/** V8 itself copies substrings that are shorter than this. */
 const SHORTEST_PART = 13;
 
-/** Most keys go through here: it takes half as long as by a buffer of their own. */
+/** A reused buffer for `copyOf`. Most keys fit into it, and it is twice as fast as a new buffer for each. */
 const scratch = Buffer.allocUnsafeSlow(256);
 
-/** For what stays longer than whatever it may be a part of. Takes 0.15 µs. */
+/**
+ * Copies a string, so that it does not keep a larger string that it was sliced from in memory. Takes 0.15 µs.
+ */
 export function copyOf(text: string): string {
   if (text.length < SHORTEST_PART) return text;
   if (text.length > scratch.length) return Buffer.from(text, 'latin1').latin1Slice();
@@ -43,13 +53,13 @@ export function copyOf(text: string): string {
   return scratch.latin1Slice(0, text.length);
 }
 
-/** undefined when it is garbled. */
+/** Reverses `packStrings`. Returns undefined if the input is malformed. */
 export function unpackStrings(packed: string): string[] | undefined {
   const end = packed.indexOf('\n');
   if (end < 0) return undefined;
   const strings: string[] = [];
   let at = end + 1;
-  // Below 0: no digit of the next length has been read.
+  // The length being parsed. It is -1 until its first digit has been read.
   let length = -1;
   for (let i = 0; i < end; i++) {
     const digit = packed.charCodeAt(i) - 48;

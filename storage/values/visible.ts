@@ -42,8 +42,9 @@ import { COUNTER, type CollectionType, isCollection, STRING, TOMBSTONE } from '.
 import type { WriterTable } from './writers.js';
 
 /**
- * What a plain client sees at `now` (Unix ms): the newest version, unless it is a tombstone or has expired; a counter as a string.
- * Of counters it is all that were counted from the newest base, together, and what was counted later by who knew nothing of the key.
+ * Returns the version that a plain client sees at `now` (Unix ms): the newest one, or undefined if that is
+ * deleted or expired. A counter is returned as a string. Its value includes all increments from the newest
+ * base, and later increments by writers that did not know the key.
  */
 export function visible(record: KeyRecord | null, now: number, writers: WriterTable): Version | undefined {
   if (record === null) return undefined;
@@ -62,14 +63,17 @@ function withoutExpiredFields(hash: Version, now: number, writers: WriterTable):
   return collectionVersion(hash, hash.type, hash.expireAt, { context, elements }, writers);
 }
 
-/** Whether a hash holds fields that nobody sees any more. */
+/** Whether the version is a hash that still holds expired fields. */
 export function haveFieldsExpired(version: Version, now: number): boolean {
   const first = firstFieldExpiry(version);
-  // Where only the head of a large collection was read nobody looks at its fields.
+  // If only the head of a large hash was read, its fields are not checked.
   return first !== 0 && first <= now && !isHead(version);
 }
 
-/** As `visible`, for who asks only for the type and the expiry: no collection is put together. If a page cannot be read, its key is there. */
+/**
+ * Like `visible`, for callers that need only the type and the expiry. It does not build a merged collection.
+ * A key with an unreadable page counts as present.
+ */
 export function presence(record: KeyRecord | null, now: number, writers: WriterTable): Version | undefined {
   if (record === null) return undefined;
   const isOfAll =
@@ -77,7 +81,10 @@ export function presence(record: KeyRecord | null, now: number, writers: WriterT
   return isOfAll ? presenceOfAll(record.siblings, now, writers) : visible(record, now, writers);
 }
 
-/** The type of the key's newest collection, if its versions together leave no element of it. */
+/**
+ * Returns the type of the key's newest collection if merging the siblings leaves it empty, and otherwise
+ * undefined.
+ */
 export function emptiedType(record: KeyRecord, writers: WriterTable): CollectionType | undefined {
   if (record.siblings.length < 2) return undefined;
   const siblings = reconciled(record.siblings, writers);
@@ -86,7 +93,7 @@ export function emptiedType(record: KeyRecord, writers: WriterTable): Collection
   return newest.type as CollectionType;
 }
 
-/** As `presence`, but that the key's time is up is not looked at. */
+/** Like `presence`, but also returns a version whose expiry time has passed. */
 export function standing(record: KeyRecord | null, writers: WriterTable): Version | undefined {
   if (record === null) return undefined;
   if (!mayBeTogether(record)) return firstVersion(record);
@@ -98,7 +105,7 @@ export function standing(record: KeyRecord | null, writers: WriterTable): Versio
   return version instanceof LargeVersion ? withoutPayload(version, expireAt) : { ...version, expireAt };
 }
 
-/** Whether its versions are more than the newest of them. */
+/** Whether the record's siblings may have to be merged, so that the newest one alone is not enough. */
 function mayBeTogether(record: KeyRecord): boolean {
   if (record instanceof SingleRecord) return false;
   const { siblings } = record;
@@ -112,21 +119,24 @@ function mayBeTogether(record: KeyRecord): boolean {
 }
 
 const BEFORE_ALL_EXPIRIES = 0;
-/** No longer string can be counted from. */
+/** A string longer than this is not a number that can be incremented. */
 const LONGEST_NUMBER = 64;
 
-/** What there is of a key when all that count are taken together. */
+/** The result of merging a key's concurrent versions. */
 export interface Together {
-  /** The newest of them. */
+  /** The newest of the merged versions. */
   readonly version: Version;
   readonly base: Base;
-  /** Undefined where it is no counter. */
+  /** The merged counter, or undefined if the value is not a counter. */
   readonly counter: Counter | undefined;
-  /** The earliest: an EXPIRE must not be lost because of an increment that did not know of it. 0 = never. */
+  /**
+   * The earliest expiry of the merged versions, or 0 for none. So a concurrent increment cannot undo an
+   * EXPIRE.
+   */
   readonly expireAt: number;
 }
 
-/** `versions`: one at least. */
+/** Merges concurrent versions into one value. `versions` must not be empty. */
 export function together(versions: readonly Version[], now: number, writers: WriterTable): Together {
   if (versions.length === 1) return byItself(versions[0], now, writers);
   return ofReconciled(reconciled(versions, writers), now, writers);
@@ -137,7 +147,8 @@ function ofReconciled(siblings: readonly Version[], now: number, writers: Writer
   const sketch = unitedSketch(siblings);
   if (sketch !== undefined) return byItself(sketch, now, writers);
   const all = siblings.map((version) => byItself(version, now, writers));
-  // Not while looking for the newest: what has expired at one moment has one base, of which the newest counts for all.
+  // Find the newest base first, and join afterwards. Versions that expired at the same time share one base,
+  // and the newest of them ranks for all.
   const newest = all.reduce((best, next) => (isNewerBase(next.base, best.base) ? next : best));
   const known = all.filter(({ base }) => sameBase(base, newest.base)).reduce(joined);
   const unaware = all.filter(({ base, counter }) => counter !== undefined && isUnaware(base, newest.base));
@@ -147,7 +158,10 @@ function ofReconciled(siblings: readonly Version[], now: number, writers: Writer
   return { ...unaware.reduce(joined, start), version };
 }
 
-/** The same as increments go on from it; undefined where it is text that is no integer, or with `mayBeFraction` no plain decimal. */
+/**
+ * Converts the value to a counter that increments can continue from. Returns undefined if it is not an
+ * integer, or with `mayBeFraction`, not a plain decimal.
+ */
 export function countedFrom(
   shown: Together,
   now: number,
@@ -175,9 +189,10 @@ function byItself(version: Version, now: number, writers: WriterTable): Together
     const counter = decodeCounter(version.payload);
     return { version, base: counter.base, counter, expireAt };
   }
-  // It tells of no delete, so it hides nothing that was written by who did not know of it.
+  // This tombstone records no delete, so it hides no concurrent write.
   if (isNeverWritten(version)) return { version, base: nothingAt(hlc), counter: undefined, expireAt };
-  // The sweeper makes a tombstone of what has expired, on each replica when it comes to it: that must make no difference here.
+  // Each replica sweeps expired versions into tombstones at its own time. The base must be the same before
+  // and after.
   const expiredAt = isGone(version, now) ? expireAt : 0;
   const isKept = version.stamps !== undefined && (expiredAt !== 0 || writtenAt(version) !== hlc);
   const base = isKept
@@ -197,7 +212,7 @@ function earlier(a: number, b: number): number {
   return Math.min(a, b);
 }
 
-/** The collection that a client sees of a key; undefined where it sees none. */
+/** Returns the collection that a client sees under the key, or undefined if it sees none. */
 export function visibleCollection(
   record: KeyRecord | null,
   now: number,
@@ -221,13 +236,16 @@ function visibleOfAll(siblings: readonly Version[], now: number, writers: Writer
   return collectionVersion(newest, newest.type as CollectionType, expireAt, collection, writers);
 }
 
-/** The newest collection, if it is newer than all texts; and what these make together, which shows if the collections leave nothing. */
+/**
+ * Returns the two candidates for the key's value. `newest` is the newest collection, unless a string is
+ * newer. `text` is the merged strings, which clients see if no collection element is left.
+ */
 function contenders(
   siblings: readonly Version[],
   now: number,
   writers: WriterTable,
 ): { readonly text: Version | undefined; readonly newest: Version | undefined } {
-  // With all that is gone: that hides older texts, whatever it was.
+  // Include expired collections, because an expired value of any type hides older strings.
   const texts = siblings.filter((version) => !isCollection(version.type) || hasExpired(version, now));
   const text = texts.length === 0 ? undefined : visibleTogether(texts, now, writers);
   const newest = siblings.find((version) => isCollection(version.type) && !hasExpired(version, now));
@@ -235,7 +253,10 @@ function contenders(
   return { text, newest: isHidden ? undefined : newest };
 }
 
-/** Among texts and collections the newer counts: of all that are texts, or of all collections of the newest one's type. */
+/**
+ * Merges siblings of any types. The newer kind wins: either all strings merged, or all collections of the
+ * newest collection's type merged.
+ */
 function ofAll(
   versions: readonly Version[],
   now: number,
@@ -255,7 +276,10 @@ function presenceOfAll(versions: readonly Version[], now: number, writers: Write
   return withoutPayload(newest, earliestExpiry(partiesOf(siblings, newest, now).alive));
 }
 
-/** By the siblings, before all expiries. Counts need the same answer when a record comes and when it goes, even if a page fails in between. */
+/**
+ * Caches by sibling list whether any element is left, ignoring expiries. Key counts need the same answer when
+ * a record is added and when it is removed, even if a page becomes unreadable in between.
+ */
 const haveElements = new WeakMap<readonly Version[], boolean>();
 
 function hasElements(
@@ -265,13 +289,14 @@ function hasElements(
   writers: WriterTable,
 ): boolean {
   const { alive, cut } = partiesOf(siblings, newest, now);
-  // Who walks over the disk does not see which fields have expired, nor what an expiry has ended since the heads were written.
+  // A disk scan sees only heads. It cannot tell which fields have expired, or which elements an expiry has
+  // removed since the heads were written.
   if (alive.some(isHead)) return !alive.some(isEmptiedHead) && alive.some(({ hlc }) => hlc >= cut);
   let isSo = now === BEFORE_ALL_EXPIRIES ? haveElements.get(siblings) : undefined;
   try {
     isSo ??= leavesAnything(siblings, newest, now, writers, (some) => oneOf(some, now, writers));
   } catch (error) {
-    // The store has noted the damage.
+    // The store has already recorded an unreadable page, so treat the key as present.
     if (!(error instanceof UnreadablePage)) throw error;
     isSo = true;
   }
@@ -283,7 +308,7 @@ function withoutPayload({ writer, hlc, type, stamps }: Version, expireAt: number
   return withStamps<Version>({ writer, hlc, type, expireAt, payload: '' }, stamps);
 }
 
-/** Of one element's versions: what each has added counts, otherwise the newest. */
+/** Merges the concurrent versions of one element. Increments add up; otherwise the newest version wins. */
 function oneOf(versions: readonly Version[], now: number, writers: WriterTable): Version {
   const { version, counter, expireAt } = together(versions, now, writers);
   if (counter === undefined) return version;
@@ -300,17 +325,20 @@ function visibleTogether(
   return isGone(version, now) ? undefined : version;
 }
 
-/** Whether it may count together with others. */
+/** Whether the version is a counter or a collection, which merge with their siblings. */
 function isMerged({ type }: Version): boolean {
   return type >= COUNTER;
 }
 
-/** Whether anybody has added to it: a string of digits is a counter already when it has only got another expiry. */
+/**
+ * Whether the version is a counter with at least one increment. A string of digits can become a COUNTER just
+ * by getting a new expiry.
+ */
 export function isCounted(version: Version): boolean {
   return version.type === COUNTER && decodeCounter(version.payload).shares.length > 0;
 }
 
-/** Without the tombstones that hide nothing: those are no versions of a key that anybody has made. */
+/** Returns the versions without the `NEVER_WRITTEN` tombstones, which are markers and not real writes. */
 export function written(versions: readonly Version[]): readonly Version[] {
   return versions.some(isNeverWritten) ? versions.filter((version) => !isNeverWritten(version)) : versions;
 }

@@ -1,17 +1,20 @@
-// Tells a long task from a hung one: a task that goes on handling keys or elements is not hung.
+// Progress is reported once per this many keys or elements. The reports tell a long task from a hung one.
 
 const REPORT_EVERY = 1024;
 let unreported = 0;
 let report: () => void = () => {};
 
-/** One more key, element or row was handled. */
+/** Counts one processed key, element or row as progress. */
 export function countWork(): void {
   if (++unreported < REPORT_EVERY) return;
   unreported = 0;
   report();
 }
 
-/** The listener runs in the middle of a task, so it must change nothing that the task can see. */
+/**
+ * Sets the listener for progress reports. It runs in the middle of a task, so it must change nothing that the
+ * task can see.
+ */
 export function onWork(listener: () => void): void {
   report = listener;
 }

@@ -1,9 +1,10 @@
 /**
- * Numbers the writers of versions. A writer is one incarnation of one node: its 16-byte node id and a 2-byte incarnation,
- * 18 bytes in all. A node takes a new incarnation after every unclean stop: having perhaps forgotten un-synced writes of
- * its own, it must not claim, by a higher clock under the same name, to have seen them (the wound of riak_kv#679).
+ * The length of a writer id. A writer is one incarnation of one node: a 16-byte node id and a 2-byte
+ * incarnation. A node takes a new incarnation after every unclean stop. It may have lost unsynced writes of
+ * its own, and a higher clock under the same id would claim to have seen them (the bug riak_kv#679).
  *
- * In memory a writer is a small number of this process; on disk and between nodes it is always the 18 bytes.
+ * In memory a writer is a small, process-local number from `WriterTable`. The disk and the wire always carry
+ * the 18 bytes.
  */
 export const WRITER_BYTES = 18;
 
@@ -11,11 +12,11 @@ export class WriterTable {
   private readonly ids: string[] = [];
   private readonly rawIds: Buffer[] = [];
   private readonly indexes = new Map<string, number>();
-  /** Two 32-bit hashes of each writer's id: equal on every node, so digests can be compared. */
+  /** Two 32-bit hashes of each writer's id. They are the same on every node, so digests can be compared. */
   readonly hashA: number[] = [];
   readonly hashB: number[] = [];
 
-  /** The number of the writer with these 18 bytes (latin1); a new one gets the next number. */
+  /** Returns the local number of a writer id (18 latin1 bytes). An unknown id gets the next free number. */
   index(id: string): number {
     const known = this.indexes.get(id);
     if (known !== undefined) return known;
@@ -30,12 +31,15 @@ export class WriterTable {
     return index;
   }
 
-  /** Whether the writer with these 18 bytes (latin1) has a number. */
+  /** Whether this writer id (18 latin1 bytes) already has a local number. */
   has(id: string): boolean {
     return this.indexes.has(id);
   }
 
-  /** The number of the writer whose id stands at `offset`: no string is made for one already known. */
+  /**
+   * Returns the local number of the writer id at `offset` in `bytes`. It avoids allocating a string for the
+   * first few writers.
+   */
   indexAt(bytes: Buffer, offset: number): number {
     const { rawIds } = this;
     for (let i = 0; i < rawIds.length && i < SCAN_LIMIT; i++) {
@@ -48,33 +52,36 @@ export class WriterTable {
     return this.ids[index];
   }
 
-  /** The 18 bytes as they are on disk. */
+  /** Returns the writer's 18-byte id, as stored on disk. */
   bytes(index: number): Buffer {
     return this.rawIds[index];
   }
 
-  /** Orders writers by their bytes, the same on every node. */
+  /** Compares two writers by their ids, so that the order is the same on every node. */
   compare(a: number, b: number): number {
     if (a === b) return 0;
     return this.ids[a] < this.ids[b] ? -1 : 1;
   }
 }
 
-/** In the first byte of a writer's incarnation: its versions are made by rounds of registers. */
+/**
+ * Flag in the first byte of a writer's incarnation. It marks a writer whose versions come from linearizable
+ * (Paxos) writes.
+ */
 export const SERIAL_MARK = 0x80;
 
-/** Where the incarnation stands in a writer's id. */
+/** The byte offset of the incarnation in a writer id. */
 export const INCARNATION_AT = 16;
 
 export function isSerial(writers: WriterTable, writer: number): boolean {
   return (writers.id(writer).charCodeAt(INCARNATION_AT) & SERIAL_MARK) !== 0;
 }
 
-/** Beyond this many writers a Map look-up is cheaper than comparing bytes. */
+/** With more writers than this, a Map lookup is cheaper than comparing bytes. */
 const SCAN_LIMIT = 8;
 
 function equalsAt(id: Uint8Array, bytes: Buffer, offset: number): boolean {
-  // The last bytes differ first: incarnations of one node share the sixteen before them.
+  // Compare from the end, because the incarnations of one node share their first 16 bytes.
   for (let i = WRITER_BYTES - 1; i >= 0; i--) {
     if (id[i] !== bytes[offset + i]) return false;
   }
@@ -93,13 +100,13 @@ export function fnv1a(text: string, seed = 0x811c9dc5): number {
   return (h ^ (h >>> 16)) >>> 0;
 }
 
-/** `writer` as people see it: 32 hex digits of the node id, a dash, the incarnation. */
+/** Formats a writer id for display: the node id in 32 hex digits, a dash, and the incarnation. */
 export function writerName(id: string): string {
   const bytes = Buffer.from(id, 'latin1');
   return `${bytes.toString('hex', 0, 16)}-${bytes.readUInt16BE(16)}`;
 }
 
-/** The writer id of a node (32 hex digits) in an incarnation (0..65535). */
+/** Builds a writer id from a node id (32 hex digits) and an incarnation (0..65535). */
 export function writerId(nodeId: string, incarnation: number): string {
   const bytes = Buffer.alloc(WRITER_BYTES);
   bytes.write(nodeId, 0, 16, 'hex');
@@ -107,9 +114,10 @@ export function writerId(nodeId: string, incarnation: number): string {
   return bytes.latin1Slice();
 }
 
-/** A 32-bit hash of a clock reading, for digests and signatures. Frozen. */
+/** A 32-bit hash of an HLC, for digests and signatures. Frozen. */
 export function mix(seed: number, hlc: number): number {
-  // The bits below 2^32: `%` would say the same, but dividing doubles was nearly half of what a digest costs.
+  // `| 0` takes the low 32 bits. `%` gives the same bits, but dividing doubles would nearly double the cost
+  // of a digest.
   let h = Math.imul(seed ^ (hlc | 0), 0xcc9e2d51);
   h = Math.imul((h ^ (h >>> 15)) + Math.floor(hlc / 4294967296), 0x1b873593);
   h = Math.imul(h ^ (h >>> 13), 0xc2b2ae35);

@@ -15,35 +15,43 @@ import { behind, RUN } from './stream-layout.js';
 import { uniteStreams } from './stream-merge.js';
 import { differingNames, Survivors } from './survivors.js';
 
-/** Makes one version of several that did not know of each other, newest first. */
+/** Merges concurrent versions, given newest first, into one. */
 export type Resolve = (versions: readonly Version[]) => Version;
 
-/** Whether the version tells which elements a DEL had seen. */
+/** Whether the version is a collection's tombstone, which records the elements that the DEL had seen. */
 function isRemoval(version: Version): boolean {
-  // Other tombstones hold one character, or none.
+  // The payload of any other tombstone has at most one character.
   return version.type === TOMBSTONE && version.payload.length > 1;
 }
 
-/** Collections together. */
+/** The result of merging a key's concurrent collections. */
 export interface United {
-  /** The newest of them, but for what it holds and when it expires. */
+  /**
+   * The newest of the merged versions. Its content and expiry do not apply; use `collection` and `expireAt`.
+   */
   readonly newest: Version;
-  /** The earliest: an EXPIRE must not be lost because of a change that did not know of it. 0 = never. */
+  /**
+   * The earliest expiry of the merged versions, or 0 for none. So a concurrent change cannot undo an EXPIRE.
+   */
   readonly expireAt: number;
   readonly collection: Collection;
-  /** Elements made of several versions that did not know of each other. */
+  /** The names of the elements that were merged from several concurrent versions. */
   readonly resolved: readonly string[];
 }
 
-/** The versions of a key that count for its collection at some moment. */
+/** The versions of a key that take part in merging its collection at a given time. */
 export interface Parties {
-  /** Collections of the type of the newest one. */
+  /** The unexpired collections that have the same type as the newest one. */
   readonly alive: readonly Version[];
-  /** Elements older than this reading have ended; 0: none has. */
+  /** An expiry has removed all elements older than this HLC. 0 if no version has expired. */
   readonly cut: number;
 }
 
-/** What expired takes with it all that is older than the moment, whether its writer knew of the expiry or not; a string only if it was newer. */
+/**
+ * Selects the versions to merge. An expired version removes all elements written before its expiry time, even
+ * if their writers did not know of the expiry. An expired value of another type does so only if it is newer
+ * than `newest`.
+ */
 export function partiesOf(siblings: readonly Version[], newest: Version, now: number): Parties {
   const endsIt = (version: Version): boolean =>
     writtenAt(version) > writtenAt(newest) || typeBefore(version) === newest.type;
@@ -55,8 +63,9 @@ export function partiesOf(siblings: readonly Version[], newest: Version, now: nu
 }
 
 /**
- * All collections of the type of `newest` among a key's versions as one, without what was removed by who had seen it; undefined where nothing
- * is left. With large collections the cost grows with the result, or with its difference from one of them, whichever is less.
+ * Merges all siblings of the type of `newest`, leaving out elements that a writer had seen and removed.
+ * Returns undefined if no element is left. For large collections, the cost grows with the size of the result
+ * or with its difference from one sibling, whichever is less.
  */
 export function unite(
   siblings: readonly Version[],
@@ -73,7 +82,7 @@ export function unite(
   return united;
 }
 
-/** Whether `unite` would give anything. It stops at the first element, and keeps none. */
+/** Whether `unite` would leave any element. It stops at the first one, and builds no result. */
 export function leavesAnything(
   siblings: readonly Version[],
   newest: Version,
@@ -84,7 +93,7 @@ export function leavesAnything(
   return new Merge(siblings, newest, now, writers, resolve).leavesAnything();
 }
 
-/** By the versions they were made of: each command asks again. */
+/** Caches the merges of large collections by sibling list, because every command asks again. */
 const unitedLarge = new WeakMap<
   readonly Version[],
   { readonly newest: Version; readonly span: Span; readonly united: United | undefined }
@@ -113,7 +122,7 @@ class Merge {
     const collections = newest.type === STREAM ? this.withoutRuns(stored) : stored;
     const contexts = newest.type === STREAM ? [] : stored.map(({ context }) => context);
     const move = lastMove(contexts, writers);
-    // An expiry before the move has ended nothing that the move has brought.
+    // An expiry before the RENAME does not remove the elements that the RENAME brought.
     const since = move !== undefined && cut <= move.hlc ? 0 : cut;
     this.survivors = new Survivors(collections, since, (one) => this.hasExpired(one), now, writers, move);
   }
@@ -149,12 +158,15 @@ class Merge {
       newest,
       expireAt: earliestExpiry(alive),
       collection: { context, elements },
-      // What is made of several may have turned out to be done with.
+      // Leave out merged elements that the stream merge has since removed.
       resolved: resolved.filter((name) => elements.has(name)),
     };
   }
 
-  /** The result holds only while the answer stays the same. */
+  /**
+   * Whether the expiry time has passed. It also narrows `span`, because the cached result is valid only while
+   * this answer stays the same.
+   */
   private hasExpired({ expireAt }: Pick<Version, 'expireAt'>): boolean {
     if (expireAt === 0) return false;
     if (expireAt <= this.now) this.span.beginsAt(expireAt);
@@ -162,7 +174,10 @@ class Merge {
     return expireAt <= this.now;
   }
 
-  /** Adds the name to `resolved` if the element is made of several. */
+  /**
+   * Returns the merged element, or undefined if none survives. Adds the name to `resolved` if several
+   * versions were merged.
+   */
   private elementOf(name: string, resolved: string[]): Version | undefined {
     const left = this.survivors.of(name);
     for (const version of left) this.hasExpired(version);
@@ -171,7 +186,7 @@ class Merge {
     return element === undefined || this.hasExpired(element) ? undefined : element;
   }
 
-  /** Much that is left of large collections goes into a tree here, or each command would build one. */
+  /** Converts a large merge result into a tree once, so that each command does not have to build one. */
   private inForm(elements: ElementMap): ElementMap {
     const { type } = this.newest;
     if (!this.isLarge || elements instanceof LargeElements) return ordered(elements, type);
@@ -180,7 +195,10 @@ class Merge {
     return bytes > LARGE.aboveOfFew ? LargeElements.of(elements, liesByName(type)) : ordered(elements, type);
   }
 
-  /** Of large streams, a run that all hold alike stays whole. Beside a DEL it may have to be brought back delivery by delivery. */
+  /**
+   * Expands the streams' delivery runs into single deliveries. In large streams, a run that is equal in all
+   * siblings stays whole, unless a concurrent DEL may require restoring its deliveries one by one.
+   */
   private withoutRuns(stored: readonly Collection[]): readonly Collection[] {
     const { length } = this.alive;
     if (!this.isLarge || (length > 1 && stored.length > length)) return stored.map((one) => withoutRuns(one));
@@ -194,15 +212,16 @@ class Merge {
   }
 }
 
-/** 0 = never. */
+/** Returns the earliest expiry time of the versions, or 0 if none expires. */
 export function earliestExpiry(versions: readonly Version[]): number {
   const expiries = versions.flatMap(({ expireAt }) => (expireAt === 0 ? [] : [expireAt]));
   return expiries.length === 0 ? 0 : Math.min(...expiries);
 }
 
 /**
- * What the sweeper makes of a version that has expired, when it comes to it: that must make no difference. Of a collection its type stays, as
- * its time is that of others of the type, too, while a string's is its own.
+ * Returns the tombstone that the sweeper makes of an expired version. Merges must give the same result before
+ * and after. A collection's tombstone keeps its type, because its expiry also applies to siblings of that
+ * type; a string's applies only to itself.
  */
 export function swept(version: Version): Version {
   const { writer, hlc, type, expireAt } = version;
@@ -214,7 +233,7 @@ function hasEnded({ type, expireAt }: Version, now: number): boolean {
   return expireAt !== 0 && (expireAt <= now || type === TOMBSTONE);
 }
 
-/** Whether what a key holds depends on more than its newest version because there are collections among them. */
+/** Whether any sibling is a collection, so that the key's value depends on more than its newest version. */
 export function hasCollections(siblings: readonly Version[]): boolean {
   return siblings.some(({ type }) => isCollection(type));
 }

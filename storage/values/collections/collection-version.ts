@@ -25,16 +25,29 @@ import { ELEMENT_OVERHEAD, type Element } from './element.js';
 import { naming } from './inherited.js';
 import { elementOf, LargeElements } from './large-elements.js';
 
-/** Tests make them smaller, so that what few collections come to happens to many. */
+/**
+ * The sizes at which a collection counts as large. Tests lower them, so that many collections take that path.
+ */
 export const LARGE = {
-  /** A collection that takes more bytes is large: its elements are kept in a tree, in pages on the disk, and travel one by one. */
+  /**
+   * A collection of more bytes than this is large: its elements are kept in a tree, stored in pages, and
+   * replicated one by one.
+   */
   above: 4096,
-  /** The same where there are few elements, and they do not lie by their names: Redis tells those in the order in which they came, and a tree does not know that. */
+  /**
+   * The higher threshold for a hash, set or sorted set with few elements. Redis returns those in insertion
+   * order, which a tree does not keep.
+   */
   aboveOfFew: 20_000,
-  /** Once large, it stays so down to here: what goes up and down around the bound shall not be written anew each time. */
+  /**
+   * A large collection stays large down to this many bytes, so that one near the threshold is not rewritten
+   * again and again.
+   */
   downTo: 1024,
 };
-/** Redis's `hash-max-listpack-entries`, and its like for the others. */
+/**
+ * Up to this many elements count as few. It matches Redis's `hash-max-listpack-entries` and similar settings.
+ */
 const FEW_ELEMENTS = 128;
 
 const PAYLOAD: PropertyDescriptor = {
@@ -45,8 +58,9 @@ const PAYLOAD: PropertyDescriptor = {
 };
 
 /**
- * A version that holds a large collection or a long string, as a tree. Each read of `payload` builds the whole value
- * anew, so code that takes any version must avoid it. A copy of its properties is an ordinary version.
+ * A version that holds a large collection or a long string, as a tree. Each read of `payload` builds the
+ * whole value anew, so code that takes any version must avoid it. A copy of its properties is an ordinary
+ * version.
  */
 export class LargeVersion implements Version {
   declare readonly payload: string;
@@ -63,12 +77,12 @@ export class LargeVersion implements Version {
     Object.defineProperty(this, 'payload', PAYLOAD);
   }
 
-  /** Of a long string. */
+  /** The chunks of a long string, or undefined if the version is a collection. */
   get chunks(): ChunkedString | undefined {
     return this.type === STRING ? new ChunkedString(this.collection.elements) : undefined;
   }
 
-  /** The elements or chunks in one piece, as a whole record carries them. */
+  /** All elements or chunks encoded as one payload, as they appear in a complete record. */
   get encoded(): string {
     const { type } = this;
     return encodeCollection(this.collection, this.writers, type === STRING ? undefined : type);
@@ -85,7 +99,7 @@ export interface LargeCollection extends Collection {
   readonly elements: LargeElements;
 }
 
-/** A version that holds the collection, which has elements, in the form that suits its size. */
+/** Creates a version for a non-empty collection: a tree if it is large, and an encoded payload otherwise. */
 export function collectionVersion(
   { writer, hlc, stamps }: Pick<Version, 'writer' | 'hlc' | 'stamps'>,
   type: PagedType,
@@ -104,7 +118,7 @@ export function collectionVersion(
   return inLargeForm({ writer, hlc, type, expireAt, payload, stamps }, writers);
 }
 
-/** A version that holds a long string. `seen`: the context of the key, with the version's dot. */
+/** Creates a version for a long string. `seen` is the key's context, including the version's own dot. */
 export function chunkedVersion(
   { writer, hlc, expireAt, stamps }: Pick<Version, 'writer' | 'hlc' | 'expireAt' | 'stamps'>,
   { elements }: ChunkedString,
@@ -120,26 +134,26 @@ export function chunksOf(version: object | undefined): ChunkedString | undefined
   return version instanceof LargeVersion ? version.chunks : undefined;
 }
 
-/** Whether it is a string that is whole, and long enough for chunks. */
+/** Whether the version is an unchunked string that is long enough to be stored in chunks. */
 export function isLongText(version: Version): boolean {
   return (
     version.type === STRING && !(version instanceof LargeVersion) && version.payload.length > CHUNKS.above
   );
 }
 
-/** The long string whose `encoded` chunks came in the place of the payload. */
+/** Decodes a long string whose payload holds its `encoded` chunks. */
 export function decodeChunks(version: Version, writers: WriterTable): LargeVersion {
   return largeVersion(version, decodeCollection(version.payload, writers), writers);
 }
 
-/** Whether it may hold a large collection that is still encoded. */
+/** Whether the version is an encoded collection that is long enough that it may belong in a tree. */
 export function isLongCollection(version: Version): boolean {
   return (
     isCollection(version.type) && !(version instanceof LargeVersion) && version.payload.length > LARGE.above
   );
 }
 
-/** What came encoded, as it is kept in memory. */
+/** Converts an encoded collection into a tree if it is large. Returns any other version unchanged. */
 export function inLargeForm(version: Version, writers: WriterTable): Version {
   if (!isLongCollection(version)) return version;
   const { writer, hlc, type, expireAt, payload, stamps } = version;
@@ -166,37 +180,42 @@ function largeVersion(
   return new LargeVersion(writer, hlc, type as PagedType, expireAt, collection, writers, stamps);
 }
 
-/** The collection that a version holds, or that a tombstone has taken the place of. */
+/**
+ * Returns the collection that a version holds. For a collection's tombstone, that is the context that the DEL
+ * had seen.
+ */
 export function collectionOf(version: Pick<Version, 'payload'>, writers: WriterTable): Collection {
   return version instanceof LargeVersion ? version.collection : decodeCollection(version.payload, writers);
 }
 
-/** The same, with another expiry. */
+/** Returns a copy of the version with another expiry and other stamps. */
 export function expiringAt(version: Version, expireAt: number, stamps: Stamps): Version {
   if (!(version instanceof LargeVersion)) return { ...version, expireAt, stamps };
   const { writer, hlc, type, collection, writers } = version;
   return new LargeVersion(writer, hlc, type, expireAt, collection, writers, stamps);
 }
 
-/** The length of what the version holds. */
+/** Returns the length of the version's payload, without encoding a large value. */
 export function bytesOf(version: Pick<Version, 'payload'>): number {
   return version instanceof LargeVersion ? version.bytes : version.payload.length;
 }
 
-/** About what it takes in memory, if all of it is there. */
+/** Estimates the version's memory in bytes when it is fully loaded. */
 export function memoryOf(version: Pick<Version, 'payload'>): number {
   if (!(version instanceof LargeVersion)) return version.payload.length;
   return version.bytes + version.collection.elements.size * ELEMENT_OVERHEAD;
 }
 
-/** The oldest reading of a collection's elements, without decoding them. */
+/** Returns the oldest HLC among a collection's elements, without decoding them. */
 export function oldestIn(version: Version): number {
   return version instanceof LargeVersion
     ? version.collection.elements.sum.oldest
     : oldestElement(version.payload);
 }
 
-/** When the first field of a hash expires, Unix ms, without decoding it; 0: none ever does. */
+/**
+ * Returns the earliest expiry of a hash's fields (Unix ms) without decoding them, or 0 if no field expires.
+ */
 export function firstFieldExpiry(version: { readonly type: VersionType; readonly payload: string }): number {
   if (version.type !== HASH) return 0;
   return version instanceof LargeVersion
@@ -206,7 +225,10 @@ export function firstFieldExpiry(version: { readonly type: VersionType; readonly
 
 const NEVER: readonly number[] = [];
 
-/** The times at which something has to be done about the version, Unix ms: the expiry index leads to it by each. */
+/**
+ * Returns the times (Unix ms) at which the sweeper has to visit the version. The expiry index has a row for
+ * each.
+ */
 export function expiriesOf(version: Version): readonly number[] {
   const { type, expireAt } = version;
   if (type === TOMBSTONE) return NEVER;

@@ -6,21 +6,22 @@ import { COUNTER, type CollectionType, isNewerStream, STRING } from '../version-
 import { WRITER_BYTES, type WriterTable } from '../writers.js';
 
 /**
- * What a version holds that is a collection: a map of elements, by a hash's fields, a set's members, positions in a list or the parts of a stream. Each element is a version of its own,
- * with the dot of the command that wrote it.
+ * The content of a collection: a map of elements, named by hash field, set member, list position or part of a
+ * stream. Each element is a version of its own, with the dot of the command that wrote it.
  *
- * Changes made without knowing of each other must all count, so of two such versions the newest does not simply win: each element survives
- * unless the other version's writer had seen it and no longer holds it. So a removal leaves nothing behind: the context tells of it.
- * (An observed-remove map without tombstones: Almeida, Shoker, Baquero, "Delta State Replicated Data Types", 2018.)
+ * Concurrent changes must all count, so the newest collection does not simply win. An element survives a
+ * merge unless the other version's writer had seen it and no longer holds it. So a removal needs no
+ * tombstone: the context records it. (An observed-remove map without tombstones: Almeida, Shoker, Baquero,
+ * "Delta State Replicated Data Types", 2018.)
  */
 export interface Collection {
-  /** All that had been seen of the key when this was written: it covers the elements' dots. */
+  /** The key's causal context when this collection was written. It covers the dots of all elements. */
   readonly context: Context;
-  /** In the order in which they came; of a list or stream in that of their names. */
+  /** The elements, in insertion order. Those of a list or stream are sorted by name. */
   readonly elements: ElementMap;
 }
 
-/** A plain `Map`, or what `large-elements.ts` has in its place. */
+/** A read-only map of elements by name: a plain `Map`, or `LargeElements` for a large collection. */
 export interface ElementMap extends Iterable<[string, Version]> {
   readonly size: number;
   get(name: string): Version | undefined;
@@ -29,47 +30,59 @@ export interface ElementMap extends Iterable<[string, Version]> {
 }
 
 /**
- * The layout's number, first byte of every payload: frozen. No counter's text, and no string that a tombstone holds, begins so. Whatever is added to
- * the layout, a kind of element too, needs a new number (and a cluster level): programs that do not know it take the record for damaged.
+ * The layout number, which is the first byte of an encoded collection. Frozen. No counter's text or tombstone
+ * marker begins with such a byte. Any addition to the layout, even a new kind of element, needs a new number
+ * and a cluster level, because older releases treat unknown layouts as damage.
  */
 const LAYOUT = 1;
-/** The same with the first expiry of an element, where one expires. */
+/** The layout of a collection with expiring elements. It also stores the earliest expiry. */
 const EXPIRING = 2;
-/** What stands on the disk in the place of a large one: see `body-head.ts`. */
+/** The layout of a head, which replaces a large collection's payload on disk. See `body-head.ts`. */
 export const HEAD = 3;
-/** Of streams that hold more than the first programs with streams know: they would take what is delivered for acknowledged. */
+/**
+ * The layout of streams with elements that the first releases with streams do not know. Those releases would
+ * mistake pending deliveries for acknowledged ones.
+ */
 const NEWER_STREAM = 4;
 export const HEAD_OF_NEWER_STREAM = 5;
-/** The head of a large one that lies on the disk as its differences from the body of a sibling. */
+/** The head layout for a large collection that is stored as its differences from a sibling's body. */
 export const HEAD_OF_SIBLING = 6;
-/** The head of a large one that lies in pages. Layouts 3 and 5 are of bodies with a row for each element. */
+/**
+ * The head layout for a large collection that is stored in pages. Layouts 3 and 5 are for bodies with one row
+ * per element.
+ */
 export const HEAD_OF_PAGES = 7;
 const CONTEXT_ENTRY_BYTES = WRITER_BYTES + 8;
 const OLDEST_AT = 1;
 const FIRST_EXPIRY_AT = OLDEST_AT + 8;
 const HEADER_BYTES = 1 + 8 + 8 + 2;
-/** Of an element beside its name, value and expiry: two lengths of up to 5 bytes, kind, writer's place, reading. */
+/**
+ * The most bytes that an element takes besides its name, value and expiry: two lengths of up to 5 bytes, the
+ * kind, the writer's index and the HLC.
+ */
 const ELEMENT_BYTES = 5 + 1 + 2 + 8 + 5;
-/** Up to here a call into Node takes longer than the characters. */
+/** Text up to this length is copied in a loop, which is faster than a native call. */
 const SHORT_TEXT = 24;
-/** Small collections are encoded here. */
+/** A reused buffer for encoding small collections. */
 const SCRATCH = Buffer.allocUnsafeSlow(32 * 1024);
 const SCRATCH_VIEW = new DataView(SCRATCH.buffer);
 const READING = new DataView(new ArrayBuffer(8));
-/** A longer collection is not kept for the next command. */
+/** After encoding, a collection of up to this many bytes is cached in decoded form for the next command. */
 const REMEMBERED_BYTES = 1 << 20;
 const RECENT_COLLECTIONS = 16;
 const COUNTED = 1;
 const EXPIRES = 2;
 
 /**
- * As a latin1 string, since that is what payloads are:
+ * Encodes a collection as a payload, which is a latin1 string:
  *
- *     u8 layout | f64 oldest reading of an element, or of what one was counted from, or 0 | f64 first expiry of an element, if one expires
+ *     u8 layout | f64 oldest HLC of an element or of a counter's base, or 0
+ *     f64 first expiry of an element, if one expires
  *     u16 writers, per writer: 18 bytes id, f64 hlc
- *     per element: length, name | u8 kind | u16 writer's place above, f64 hlc | f64 expireAt, if it has one | length, payload | its stamps, if it has any
+ *     per element: length, name | u8 kind | u16 writer's index above, f64 hlc
+ *                  | f64 expireAt, if it has one | length, payload | its stamps, if it has any
  *
- * Lengths take 7 bits to a byte, lowest first.
+ * Lengths are varints: 7 bits per byte, lowest first.
  */
 export function encodeCollection(
   collection: Collection,
@@ -112,12 +125,12 @@ export function encodeCollection(
     at = writeStamps(element, out, writeText(payload, out, at));
   });
   const encoded = out.latin1Slice(0, at);
-  // A tree is not remembered: its pages may be freed.
+  // Do not cache a tree, because its pages may be freed.
   if (at <= REMEMBERED_BYTES && elements instanceof Map) remember({ encoded, writers, collection });
   return encoded;
 }
 
-/** Makes no pair for each element, as the iterator of a `Map` does. */
+/** Visits each element without allocating a pair for it, as iterating over a `Map` would. */
 export function forEach(elements: ElementMap, visit: (element: Version, name: string) => void): void {
   if (elements instanceof Map) elements.forEach(visit);
   else for (const [name, element] of elements) visit(element, name);
@@ -129,7 +142,10 @@ interface Decoded {
   readonly collection: Collection;
 }
 
-/** The collections that were used last, the newest first. A script goes back and forth between a few keys. Nobody changes these. */
+/**
+ * A cache of the most recently used collections, newest first, because scripts alternate between a few keys.
+ * They must not be modified.
+ */
 const recent: Decoded[] = [];
 
 function remember(one: Decoded): Collection {
@@ -147,7 +163,7 @@ export function decodeCollection(encoded: string, writers: WriterTable): Collect
   return recall(encoded, writers) ?? remember({ encoded, writers, collection: decoded(encoded, writers) });
 }
 
-/** The context of an encoded collection alone. */
+/** Decodes only the context of an encoded collection. */
 export function contextIn(encoded: string, writers: WriterTable): Context {
   const known = recall(encoded, writers);
   if (known !== undefined) return known.context;
@@ -157,7 +173,7 @@ export function contextIn(encoded: string, writers: WriterTable): Context {
   return readContext(bytes, start, writers);
 }
 
-/** Where the number of its writers stands. */
+/** Returns the offset of the context's writer count in this layout. */
 function contextStart(layout: number): number {
   return layout === EXPIRING ? FIRST_EXPIRY_AT + 8 : FIRST_EXPIRY_AT;
 }
@@ -180,7 +196,7 @@ function decoded(encoded: string, writers: WriterTable): Collection {
   };
 }
 
-/** Returns the collection's context. */
+/** Decodes a collection, calling `visit` for each element, and returns its context. */
 export function visitElements(
   encoded: string,
   writers: WriterTable,
@@ -221,8 +237,9 @@ export function visitElements(
 }
 
 /**
- * A counter is as old as what it was counted from: who goes on from what was flushed, or has expired, had not heard of that. A new expiry makes
- * nothing younger.
+ * Returns the HLC that a flush or an expiry compares with, to decide whether it removes this version. A
+ * counter is as old as its base: a writer that continued from a flushed or expired value had not heard of
+ * that. Setting an expiry does not make a version younger.
  */
 export function ageOf(version: Version): number {
   const { type, hlc, stamps } = version;
@@ -241,13 +258,13 @@ function writeText(text: string, out: Buffer, start: number): number {
   return at;
 }
 
-/** The bytes of an element in `encodeCollection`, to the byte. */
+/** Returns the exact number of bytes that `encodeCollection` writes for this element. */
 export function elementBytes(name: string, element: Version): number {
   const { expireAt, payload } = element;
   return textBytes(name) + 1 + 2 + 8 + (expireAt === 0 ? 0 : 8) + textBytes(payload) + stampsBytes(element);
 }
 
-/** The bytes before the elements. */
+/** Returns the number of bytes that precede the elements in an encoded collection. */
 export function headerBytes({ context }: Pick<Collection, 'context'>, doesExpire: boolean): number {
   return (doesExpire ? HEADER_BYTES : HEADER_BYTES - 8) + (context.length >> 1) * CONTEXT_ENTRY_BYTES;
 }
@@ -258,7 +275,7 @@ function textBytes({ length }: string): number {
   return bytes;
 }
 
-/** The oldest reading of all, 0 when there is no element, without decoding them. */
+/** Returns the oldest HLC of an encoded collection's elements without decoding them, or 0 if it is empty. */
 export function oldestElement(encoded: string): number {
   return readingAt(encoded, OLDEST_AT);
 }
@@ -268,17 +285,23 @@ function readingAt(encoded: string, at: number): number {
   return READING.getFloat64(0);
 }
 
-/** Whether a payload that begins with this byte is in a layout that is known here. */
+/** Whether a payload's first byte is a collection layout that this release knows. */
 export function isLayout(first: number): boolean {
   return first === LAYOUT || first === EXPIRING || first === NEWER_STREAM;
 }
 
-/** The first expiry of an element, Unix ms, without decoding them; 0: none expires. */
+/**
+ * Returns the earliest expiry (Unix ms) of an encoded collection's elements without decoding them, or 0 if
+ * none expires.
+ */
 export function firstExpiry(encoded: string): number {
   return encoded.charCodeAt(0) === EXPIRING ? readingAt(encoded, FIRST_EXPIRY_AT) : 0;
 }
 
-/** The elements of a list or stream have to lie by their names, as they mostly do. */
+/**
+ * Sorts the elements by name, as lists and streams require. Usually they are sorted already, and are returned
+ * unchanged.
+ */
 export function inNameOrder(elements: ElementMap): ElementMap {
   let last = '';
   let isOrdered = true;

@@ -4,12 +4,13 @@ import { changed, ordered } from './element-draft.js';
 import { ID_BYTES, idIn, namesFrom, PENDING, type Row, RUN, rowOf } from './stream-layout.js';
 
 /**
- * A run: what one XREADGROUP has delivered, in one element instead of one for each entry. Named by its first id. The payload is on disk: frozen.
+ * A *run* stores all deliveries of one XREADGROUP in one element, instead of one element per entry. It is
+ * named by its first id. Its payload is stored on disk, and frozen:
  *
- *     u16 ids | the ids, in their order | what is the same for all: see `encodeDelivery`
+ *     u16 ids | the ids, in order | the delivery data that they share (see `encodeDelivery`)
  *
- * As soon as something happens to one of the deliveries, each of the others gets an element of its own, which is as old as the run. So it makes no
- * difference to those who combine versions of a stream, and take runs apart before, whether there has ever been one.
+ * When one delivery changes, each of the others becomes an element of its own, with the run's dot. Merges
+ * also expand runs first. So a merge gives the same result as if the run had never existed.
  */
 const IDS_AT = 2;
 export const MOST_IN_RUN = 128;
@@ -35,7 +36,7 @@ export function lastOfRun(payload: string): string {
   return idAt(payload, sizeOfRun(payload) - 1);
 }
 
-/** As each of the deliveries has it by itself. */
+/** Returns the delivery data that all entries of the run share, encoded like a single delivery. */
 export function deliveryOfRun(payload: string): string {
   return payload.slice(IDS_AT + sizeOfRun(payload) * ID_BYTES);
 }
@@ -51,17 +52,17 @@ export function isInRun(payload: string, id: string): boolean {
   return low < sizeOfRun(payload) && idAt(payload, low) === id;
 }
 
-/** What names the delivery of an entry of a run by itself. */
+/** Returns the element name that the entry `id` of this run has as a single delivery. */
 export function ownName(run: string, id: string): string {
   return PENDING + run.slice(1, -ID_BYTES) + id;
 }
 
-/** The name of a run that begins with the delivery of this name. */
+/** Returns the element name of a run that begins with the single delivery of this name. */
 export function runFrom(delivery: string): string {
   return RUN + delivery.slice(1);
 }
 
-/** Whether the stream holds the delivery of this name, by itself or in a run. */
+/** Whether the stream holds this pending delivery, either as its own element or within a run. */
 export function isDelivered(elements: ElementMap, row: Row, delivery: string): boolean {
   if (elements.has(delivery)) return true;
   const run = runFrom(delivery);
@@ -70,7 +71,7 @@ export function isDelivered(elements: ElementMap, row: Row, delivery: string): b
   return isInRun(elements.get(before)!.payload, idIn(delivery));
 }
 
-/** The same stream as if there had never been these runs; by default, any. */
+/** Returns the stream with these runs expanded into single deliveries. By default it expands all runs. */
 export function withoutRuns(
   stream: Collection,
   runs: readonly string[] = namesFrom(rowOf(stream.elements), RUN),

@@ -4,7 +4,7 @@ import { type ElementMap, forEach, inNameOrder } from './collection.js';
 import { LARGE } from './collection-version.js';
 import { LargeElements } from './large-elements.js';
 
-/** Elements that are being changed; those of before stay as they are. */
+/** A mutable copy of a collection's elements. The original elements stay unchanged. */
 export interface Draft {
   get(name: string): Version | undefined;
   set(name: string, element: Version): void;
@@ -12,7 +12,7 @@ export interface Draft {
 }
 
 class LargeDraft implements Draft {
-  /** They go in together. */
+  /** Buffered writes, which are applied to the tree in one batch. */
   private readonly written = new Map<string, Version>();
   private readonly gone: string[] = [];
 
@@ -35,14 +35,17 @@ class LargeDraft implements Draft {
     this.gone.push(name);
   }
 
-  /** Removals are made together, when somebody looks. */
+  /**
+   * The original elements without the deleted ones. Deletions are buffered, and applied in one batch at the
+   * next read.
+   */
   private get rest(): LargeElements {
     if (this.gone.length > 0) this.kept = this.kept.withoutAll(this.gone.splice(0));
     return this.kept;
   }
 }
 
-/** What `change` makes of the elements. */
+/** Runs `change` on a mutable copy of the elements, and returns the result. */
 export function changed(before: ElementMap, change: (draft: Draft) => void): ElementMap {
   if (before instanceof LargeElements) {
     const draft = new LargeDraft(before);
@@ -55,12 +58,15 @@ export function changed(before: ElementMap, change: (draft: Draft) => void): Ele
   return draft;
 }
 
-/** In the order that a collection of the type has. */
+/** Returns the elements in the order that this type requires: sorted by name for lists and streams. */
 export function ordered(elements: ElementMap, type: VersionType): ElementMap {
   return liesByName(type) && !(elements instanceof LargeElements) ? inNameOrder(elements) : elements;
 }
 
-/** Of elements with the same name the last counts. Many go straight into a tree, so that they are in memory once. */
+/**
+ * Builds a collection from an iterator. If a name repeats, the last element wins. Many elements go straight
+ * into a tree, so that they are in memory only once.
+ */
 export function gathered(elements: Iterator<readonly [string, Version]>, type: VersionType): ElementMap {
   const first = new Map<string, Version>();
   while (first.size <= LARGE.above) {

@@ -12,9 +12,11 @@ const COUNTED = 1;
 const GONE = 0xffffffff;
 
 /**
- * An element of a large collection as it travels, and lies in a row of its own in folders before format 4: frozen.
+ * Returns the encoded size of a large collection's element. This format is used on the wire, and for the
+ * element rows of folders before format 4. Frozen:
  *
- *     u32 crc32(rest), seeded with the hash of the name | u8 kind | 18 bytes writer | f64 hlc | f64 expireAt | its stamps, if the kind says so | payload
+ *     u32 crc32(rest), seeded with the hash of the name | u8 kind | 18 bytes writer | f64 hlc
+ *     f64 expireAt | its stamps, if the kind says so | payload
  */
 function rowBytes(element: Version): number {
   return HEAD_BYTES + stampsBytes(element) + element.payload.length;
@@ -39,9 +41,9 @@ function writeElement(
 }
 
 /**
- * Behind `room` bytes that the caller fills. Frozen:
+ * Encodes differences into a new buffer, leaving the first `room` bytes for the caller to fill. Frozen:
  *
- *     u32 elements, per element: u32 length, name | u32 length, or 0xffffffff: it is gone | element
+ *     u32 elements, per element: u32 length, name | u32 length, or 0xffffffff if removed | element
  */
 export function packDifferences(
   room: number,
@@ -62,7 +64,7 @@ export function packDifferences(
   return out;
 }
 
-/** undefined: one of them is damaged. */
+/** Decodes the output of `packDifferences`. Returns undefined if an element is damaged. */
 export function unpackDifferences(
   bytes: Buffer,
   areByName: boolean,
@@ -84,12 +86,15 @@ export function unpackDifferences(
   return differences;
 }
 
-/** Of what travels or lies with others in one piece; `seed` says where it belongs. */
+/**
+ * The CRC-32 of a block of bytes that is sent or stored as a whole. `seed` ties it to the place where it
+ * belongs.
+ */
 export function checksumOf(bytes: Buffer, seed: number): number {
   return zlib.crc32(bytes, seed);
 }
 
-/** undefined: it is damaged. */
+/** Decodes one element of a large collection. Returns undefined if it is damaged. */
 export function decodeElement(
   name: string,
   place: number,

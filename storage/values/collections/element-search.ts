@@ -8,25 +8,34 @@ import { LargeElements } from './large-elements.js';
 import { measured, signed } from './sorted-tree.js';
 import { isShared, type Node, UnreadablePage } from './tree-nodes.js';
 
-/** Yields for each element that it looks at: what it has found, or undefined. So several searches can take turns. */
+/**
+ * An incremental search. For each element examined it yields a match, or undefined. So several searches can
+ * take turns.
+ */
 export type Search<T> = Iterator<T | undefined>;
 
-/** Narrows a walk. Only large collections heed it, so the caller still tests each element. */
+/**
+ * Hints that let a scan skip elements. Only large collections use them, so the caller must still test each
+ * element.
+ */
 export interface Scope {
-  /** False: the part of the tree with this sum holds nothing of interest. */
+  /** Returns false if a subtree with this sum can be skipped. */
   readonly mayHold?: (sum: Sum) => boolean;
-  /** What this collection holds in the same version is of no interest. */
+  /** Elements that this other collection holds in the same version can be skipped. */
   readonly apartFrom?: { readonly elements: ElementMap; readonly writers: WriterTable };
-  /** In a collection that lies by name, earlier names are of no interest. */
+  /** In a collection sorted by name, elements before this name can be skipped. */
   readonly from?: string;
 }
 
-/** Finding an element counts as much as looking at so many: a find takes memory, and changes a page. */
+/** A match costs as much as examining this many elements, because it takes memory and changes a page. */
 const COST_OF_FIND = 64;
-/** After a search has met an unreadable page, the others may go on for so much. */
+/**
+ * After one search hits an unreadable page, the other searches may spend this much more cost before its error
+ * is thrown.
+ */
 const COST_OF_FAILURE = 1 << 20;
 
-/** The elements that may be in scope. It reads no leaf that the sums rule out. */
+/** Yields the elements that may be in scope, without reading leaves that the subtree sums rule out. */
 export function* within(elements: ElementMap, scope: Scope): Iterable<readonly [string, Version]> {
   if (!(elements instanceof LargeElements)) return yield* elements;
   const { tree } = elements;
@@ -41,7 +50,10 @@ export function* within(elements: ElementMap, scope: Scope): Iterable<readonly [
   if (tree.size > 0) for (const element of tree.itemsIn(isWanted)) yield [element.name, element];
 }
 
-/** Whether `other` is known to hold all elements of the node. Trees in different bodies share no node, and are compared by signatures. */
+/**
+ * Whether `other` is known to hold all elements of the node. Trees in different bodies share no nodes, so
+ * they are compared by signature.
+ */
 function holdsAll(
   other: ElementMap,
   node: Node<Place, Element>,
@@ -58,18 +70,24 @@ function holdsAll(
   return a === theirs[0] && b === theirs[1];
 }
 
-/** Whether a part of a collection with the context `own` may hold an element that `other` does not cover. */
+/**
+ * Returns a test for whether a subtree of a collection with the context `own` may hold an element that
+ * `other` has not seen.
+ */
 export function mayBeUnseen(own: Context, other: Context): (sum: Sum) => boolean {
   return ({ writers, newest }) =>
     writers.some((writer) => hlcIn(other, writer) < Math.min(newest, hlcIn(own, writer)));
 }
 
-/** Whether a part of a collection may hold an element that the context covers. */
+/** Returns a test for whether a subtree may hold an element that the context has seen. */
 export function mayBeSeen(context: Context): (sum: Sum) => boolean {
   return ({ writers, oldest }) => writers.some((writer) => hlcIn(context, writer) >= oldest);
 }
 
-/** Runs the searches side by side until one ends. So time and memory grow with the cheapest of them, which nobody knows beforehand. */
+/**
+ * Runs the searches in turns until one finishes, and returns its matches. So time and memory depend on the
+ * cheapest search, which is not known in advance.
+ */
 export function cheapest<T>(searches: readonly Search<T>[]): { index: number; found: readonly T[] } {
   const costs = searches.map(() => 0);
   const finds = searches.map((): T[] => []);
@@ -91,14 +109,19 @@ export function cheapest<T>(searches: readonly Search<T>[]): { index: number; fo
   }
 }
 
-/** Tells the elements that stay from those that go. */
+/**
+ * A filter for elements. `stays` tests one element; `mayStay` and `mayGo` test a whole subtree by its sum.
+ */
 export interface Sieve {
   stays(element: Version): boolean;
   mayStay(sum: Sum): boolean;
   mayGo(sum: Sum): boolean;
 }
 
-/** The elements that stay. The cost grows with these or with the others, whichever are fewer. */
+/**
+ * Returns the elements that pass the filter. The cost grows with the kept or the removed elements, whichever
+ * are fewer.
+ */
 export function sifted(elements: LargeElements, { stays, mayStay, mayGo }: Sieve): LargeElements {
   function* search(mayHold: (sum: Sum) => boolean, isStaying: boolean): Search<Element> {
     for (const element of elements.where(mayHold)) yield stays(element) === isStaying ? element : undefined;

@@ -3,23 +3,25 @@ import { ageOf, elementBytes } from './collection.js';
 import type { Element } from './element.js';
 import type { Measure, Signing } from './sorted-tree.js';
 
-/** What is known of many elements together. */
+/** A summary of many elements, such as those of a subtree. */
 export interface Sum {
-  /** That they take in an encoded collection. */
+  /** The bytes that the elements take in an encoded collection. */
   readonly bytes: number;
-  /** Changes with every element that comes, goes or changes. */
+  /** A checksum of the elements' HLCs. It changes when an element is added, removed or rewritten. */
   readonly checksum: number;
-  /** The oldest reading, as in `encodeCollection`; 0 where there is no element. */
+  /** The oldest HLC, as in `encodeCollection`, or 0 if there are no elements. */
   readonly oldest: number;
-  /** No element's dot has a higher reading. */
+  /** An upper bound on the HLCs of the elements. */
   readonly newest: number;
-  /** The first expiry, Unix ms; 0: none expires. */
+  /** The earliest expiry of an element (Unix ms), or 0 if none expires. */
   readonly firstExpiry: number;
-  /** Who has written any of them. */
+  /** The writers of the elements. */
   readonly writers: readonly number[];
 }
 
-/** Two sums over the names and dots of elements, equal on all nodes. They are stored and sent: frozen. */
+/**
+ * Two hash sums over the names and dots of elements, equal on all nodes. They are stored and sent: frozen.
+ */
 export type Signature = readonly [a: number, b: number];
 
 export function signing(writers: WriterTable): Signing<Element, Signature> {
@@ -78,7 +80,10 @@ function joined(sums: readonly Sum[]): Sum {
   return { bytes, checksum, oldest, newest, firstExpiry, writers };
 }
 
-/** What is known of the others does not depend on `gone`, unless it was the oldest, say. */
+/**
+ * Updates the summary `all` after the elements `come` have replaced the elements `gone`. Returns undefined if
+ * it must be recomputed, for example because the oldest element was removed.
+ */
 function exchanged(all: Sum, gone: Sum, come: Sum): Sum | undefined {
   const { writers } = all;
   const isKept = (writer: number): boolean => writers.length === 1 || come.writers.includes(writer);
@@ -101,14 +106,14 @@ function united(some: readonly number[], more: readonly number[]): readonly numb
   return all;
 }
 
-/** The least of all has gone, and the next one is not known. */
+/** Whether the minimum was removed, so that the new minimum is unknown. */
 function isLost(all: number, gone: number, come: number): boolean {
   return gone !== 0 && gone === all && (come === 0 || come > gone);
 }
 
 export const SUM: Measure<Element, Sum> = { ofItems: sumOf, join: joined, exchanged };
 
-/** 0 stands for none. */
+/** Returns the smaller number, where 0 means "no value". */
 function least(a: number, b: number): number {
   if (a === 0 || b === 0) return a + b;
   return a < b ? a : b;

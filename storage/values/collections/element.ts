@@ -5,16 +5,19 @@ import { fnv1a } from '../writers.js';
 import { elementBytes } from './collection.js';
 import type { Order } from './tree-edit.js';
 
-/** Where an element stands: by a hash of its name, and those of a list, whose names are positions, by the name alone. */
+/**
+ * An element's sort key in the tree. Elements are ordered by the hash of their name, except in lists, streams
+ * and strings, which are ordered by name alone.
+ */
 export interface Place {
-  /** 31 bits; 0 in a list. */
+  /** A 31-bit hash of the name, or 0 in collections that are ordered by name. */
   readonly hash: number;
   readonly name: string;
 }
 
 /** An element of a large collection. */
 export class Element implements Version, Place {
-  /** Few elements have stamps, and the others have no room for them. */
+  /** Few elements have stamps. `declare` saves the field's memory in all the others. */
   declare stamps?: Stamps;
 
   constructor(
@@ -31,13 +34,13 @@ export class Element implements Version, Place {
   }
 }
 
-/** An element that differs; without one it is gone. */
+/** A change of one element. `element` is its new state, or undefined if it was removed. */
 export interface Difference {
   readonly name: string;
   readonly element: Element | undefined;
 }
 
-/** What an element takes in memory beside its name and its value, more than in `payload`: measured. */
+/** The measured bytes of memory that a decoded element takes beyond its encoded size. */
 export const ELEMENT_OVERHEAD = 120;
 
 export const BY_PLACE: Order<Place, Element> = { compare: byPlace, weigh: bytesIn };
@@ -56,14 +59,20 @@ export function hashOf(name: string, areByName: boolean): number {
   return areByName ? 0 : fnv1a(name) >>> 1;
 }
 
-/** The indexes of so many names of a hash, set or sorted set, in the order in which they lie in its pages. */
+/**
+ * Returns the indexes of `count` names of a hash, set or sorted set, sorted into the order that they have in
+ * its pages.
+ */
 export function pageOrder(count: number, nameAt: (index: number) => string): Uint32Array {
   const sorted = new BigUint64Array(count);
   for (let i = 0; i < count; i++) sorted[i] = (BigInt(hashOf(nameAt(i), false)) << 32n) | BigInt(i);
   return Uint32Array.from(sorted.sort(), (both) => Number(BigInt.asUintN(32, both)));
 }
 
-/** A dot names one version for ever; but what readers make of concurrent versions has the dot of one of them. */
+/**
+ * Whether two elements are the same version. The payload is compared too, because a merge of concurrent
+ * versions reuses the dot of one of them.
+ */
 export function isSame(a: Element, b: Element): boolean {
   return a.hlc === b.hlc && a.writer === b.writer && a.payload === b.payload;
 }

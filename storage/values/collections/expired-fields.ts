@@ -7,13 +7,16 @@ import { measured } from './sorted-tree.js';
 import { Span } from './span.js';
 import { UnreadablePage } from './tree-nodes.js';
 
-/** A step of the sweeper counts a field as one more for so many bytes of its value. */
+/** In the sweeper's work budget, every this many bytes of a value count as one more field. */
 const BYTES_OF_FIELD = 1024;
 
-/** The memory that leaving out expired fields may take, bytes. */
+/** The most bytes of memory that filtering out a hash's expired fields may take. */
 let mostBytes = (): number => Number.POSITIVE_INFINITY;
 
-/** The hash can be read again when the sweeper has taken some of its fields out. */
+/**
+ * Thrown if filtering out a hash's expired fields would take too much memory. The hash is readable again once
+ * the sweeper has removed some of them.
+ */
 export class TooManyExpired extends UnreadablePage {
   constructor() {
     super(
@@ -23,12 +26,12 @@ export class TooManyExpired extends UnreadablePage {
   }
 }
 
-/** For the whole process. */
+/** Sets the process-wide memory limit for filtering out expired fields. */
 export function boundExpiredFields(bytes: () => number): void {
   mostBytes = bytes;
 }
 
-/** Whether copies of the leaves with an expired field would exceed the bound. It reads no leaf. */
+/** Whether copying all leaves with an expired field would exceed the memory limit. It reads no leaf. */
 export function haveTooManyExpired(all: LargeElements, now: number): boolean {
   let room = mostBytes();
   if (all.bytes + all.size * ELEMENT_OVERHEAD <= room) return false;
@@ -41,10 +44,13 @@ export function haveTooManyExpired(all: LargeElements, now: number): boolean {
   return room < 0;
 }
 
-/** By the elements they were made of: each command asks again until the sweeper has come. */
+/** Caches the results of `unexpired`, because every command asks again until the sweeper has run. */
 const known = new WeakMap<LargeElements, { readonly span: Span; readonly left: LargeElements }>();
 
-/** The fields of a large hash that have not expired at `now`, Unix ms. Only leaves with an expired field are read, and only once. Throws `TooManyExpired`. */
+/**
+ * Returns the fields of a large hash that have not expired at `now` (Unix ms). It reads only leaves with an
+ * expired field, and only once. Throws `TooManyExpired`.
+ */
 export function unexpired(all: LargeElements, now: number): LargeElements {
   const last = known.get(all);
   const isUsable = last?.span.includes(now) === true;
@@ -62,7 +68,10 @@ export function unexpired(all: LargeElements, now: number): LargeElements {
   return left;
 }
 
-/** The first time at which these elements were found to have too many expired fields. Waiting commands ask again and again. */
+/**
+ * Caches when each hash was first found to have too many expired fields, because waiting commands ask
+ * repeatedly.
+ */
 const crowdedAt = new WeakMap<LargeElements, number>();
 
 /** Whether `unexpired` would throw `TooManyExpired`. It reads no leaf. */
@@ -75,12 +84,15 @@ export function needsSweep(all: LargeElements, now: number): boolean {
   return isSo;
 }
 
-/** Whether `unexpired` has been asked of these elements. */
+/** Whether `unexpired` has a cached result for these elements. */
 export function isUnexpiredKnown(all: LargeElements): boolean {
   return known.has(all);
 }
 
-/** The names of some expired fields, among at most `most` that are looked at. */
+/**
+ * Returns the names of some expired fields. It stops after examining about `most` fields, once it has found
+ * one. `areAll` is true if no other field has expired.
+ */
 export function someExpired(
   all: LargeElements,
   now: number,

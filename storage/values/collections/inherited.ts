@@ -2,28 +2,34 @@ import { type Context, covers, type Dot, hlcIn, joinContexts } from '../context.
 import { WRITER_BYTES, type WriterTable } from '../writers.js';
 
 /**
- * `RENAME` gives a large collection to another key without rewriting it, so its elements keep the dots that they got
- * under the old key. Those dots mean nothing in the contexts of the new key. So the move has a dot of its own, whose
- * writer is `MOVES`, and in a merge that dot stands for every element that is older than the move.
+ * The reserved writer id for moves by `RENAME`. No node has this id. Frozen.
  *
- * No node has this id. Frozen.
+ * `RENAME` gives a large collection to another key without rewriting it, so the elements keep the dots that
+ * they got under the old key. Those dots mean nothing in the new key's contexts. So the move gets a dot of
+ * its own, from this writer. In a merge, that dot stands for every element that is older than the move.
  */
 const MOVES = 'moves'.padEnd(WRITER_BYTES, '\0');
 
-/** A context entry with this reading only names a writer, so that its elements can be encoded. It covers no version. */
+/**
+ * A placeholder HLC that lists a writer in a context, so that its elements can be encoded. It covers no real
+ * version.
+ */
 export const NAMED_ONLY = 1;
 
-/** The context, with an entry for each of these writers. */
+/** Returns the context with a placeholder entry added for each of these writers that it lacks. */
 export function naming(context: Context, names: readonly number[], writers: WriterTable): Context {
   return names.reduce((all, writer) => joinContexts(all, [writer, NAMED_ONLY], writers), context);
 }
 
-/** The context of a collection that was moved at this reading. */
+/** Returns the context with a record that `RENAME` moved the collection at this HLC. */
 export function withMove(context: Context, hlc: number, writers: WriterTable): Context {
   return joinContexts(context, [writers.index(MOVES), hlc], writers);
 }
 
-/** The newest move that any of the contexts has seen; undefined: there is none. */
+/**
+ * Returns the dot of the newest `RENAME` move that any of the contexts has seen, or undefined if there is
+ * none.
+ */
 export function lastMove(contexts: readonly Context[], writers: WriterTable): Dot | undefined {
   if (!writers.has(MOVES)) return undefined;
   const writer = writers.index(MOVES);
@@ -31,7 +37,10 @@ export function lastMove(contexts: readonly Context[], writers: WriterTable): Do
   return hlc === 0 ? undefined : { writer, hlc };
 }
 
-/** Whether the context has seen the element, in a key whose last move is `move`. */
+/**
+ * Whether the context has seen the element. An element from before the key's last `RENAME` counts as seen
+ * only if that `move` was seen.
+ */
 export function hasSeen(context: Context, element: Dot, move: Dot | undefined): boolean {
   return covers(context, move !== undefined && element.hlc < move.hlc ? move : element);
 }

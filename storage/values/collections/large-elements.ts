@@ -19,67 +19,85 @@ import type { NodeVisitor } from './tree-diff.js';
 
 export type ElementTree = SortedTree<Place, Element>;
 
-/** The body in which a collection is stored, as its elements know it. */
+/** The on-disk body that stores a collection, reduced to what `LargeElements` needs. */
 export interface Home {
-  /** The elements that its pages hold. */
+  /** The elements as of the body's last checkpoint, or undefined before the first one. */
   readonly saved: LargeElements | undefined;
-  /** The memory of its nodes that have no page, bytes. */
+  /** The bytes of memory taken by tree nodes that are not saved as pages yet. */
   readonly unsavedBytes: number;
-  /** Counts its writes. */
+  /** A counter that advances with each write to the body's journal. */
   readonly round: number;
-  /** The elements that it has written last, with their ranking; undefined: it keeps none. */
+  /**
+   * Returns the last written elements with their tree by score up to date. Returns undefined if the body
+   * keeps no such tree.
+   */
   ranked(): LargeElements | undefined;
 }
 
-/** Shared by all versions that were made of each other: they share nodes, so they get a home together. */
+/**
+ * Shared by all versions that derive from each other. They share tree nodes, so they must also share one
+ * body.
+ */
 interface Lineage {
   home: Home | undefined;
 }
 
-/** The members of a sorted set by score. */
+/** A sorted set's tree by score, with the state of the body when the tree was built. */
 interface Ranking {
   readonly tree: ScoreTree;
-  /** `Home.saved` when it was made. After the next checkpoint it may name pages that are freed, and is of no use. */
+  /**
+   * The value of `Home.saved` when the tree was built. After the next checkpoint the tree is invalid, because
+   * its pages may be freed.
+   */
   readonly base: LargeElements | undefined;
-  /** `Home.round` when it was made. After the next write the home has a better one to go on from. */
+  /**
+   * The value of `Home.round` when the tree was built. After the next write, the body has a newer tree to
+   * start from.
+   */
   readonly round: number | undefined;
 }
 
-/** A ranking from before so many changes is not kept for the sake of a later one. */
+/** After this many changes, an old tree by score is no longer kept as the starting point for a new one. */
 const MOST_CHANGES = 100_000;
 
-/** So many elements are put in one by one. */
+/** Up to this many elements are inserted or removed one by one rather than in a batch. */
 const FEW = 4;
-/** Elements whose pages are read together, and then changed before the cache lets go of them. */
+/**
+ * The batch size for changes. A batch's pages are read together, and changed before the cache evicts them.
+ */
 const AT_ONCE = 512;
 
 /**
- * The elements of a large collection: immutable, and in a tree, so that a change and its cost do not depend on how many there are. Once they have a
- * `home`, most of the tree may be on the disk alone. Whatever looks at elements may then throw `UnreadablePage`.
+ * The elements of a large collection, in an immutable tree, so that the cost of a change barely depends on
+ * their number. Once they have a `home` (a body on disk), most of the tree may be out of memory. Any access
+ * to elements may then throw `UnreadablePage`.
  */
 export class LargeElements implements ElementMap {
   private ranking: Ranking | undefined = undefined;
-  /** Since `origin`. */
+  /** The number of changes since the version `origin`. */
   private changes = 0;
-  /** `sum.bytes` while no element expires, which follows from each change at once; -1: it is not known, or one does. */
+  /** A cheaply updated copy of `sum.bytes`. It is -1 if unknown, or if any element has an expiry. */
   private plainBytes = -1;
 
   constructor(
     public tree: ElementTree,
     readonly areByName: boolean,
     private lineage: Lineage = { home: undefined },
-    /** The last ones before these that have a ranking. */
+    /** The most recent earlier version that has a tree by score. */
     private origin?: LargeElements,
   ) {}
 
-  /** Of elements with the same name the last counts. */
+  /** Builds a tree from named elements. If a name repeats, the last element wins. */
   static of(elements: Iterable<readonly [string, Version]>, areByName: boolean): LargeElements {
     const all: Element[] = [];
     for (const one of elements) all.push(elementOf(one[0], areByName, one[1]));
     return LargeElements.sorting(all, areByName);
   }
 
-  /** The same from a list, which it may change. That of another large collection is in order already. */
+  /**
+   * Builds a tree from an array, which it may sort in place. If a name repeats, the last element wins. Sorted
+   * input, such as another large collection, is not sorted again.
+   */
   static sorting(all: Element[], areByName: boolean): LargeElements {
     if (all.every((one, i) => i === 0 || byPlace(all[i - 1], one) < 0))
       return LargeElements.inOrder(all, areByName);
@@ -91,7 +109,7 @@ export class LargeElements implements ElementMap {
     return new LargeElements(SortedTree.of(elements, BY_PLACE), areByName);
   }
 
-  /** Set by the record store. */
+  /** The body on disk that stores these elements, if any. The record store sets it. */
   get home(): Home | undefined {
     return this.lineage.home;
   }
@@ -100,7 +118,7 @@ export class LargeElements implements ElementMap {
     this.lineage.home = home;
   }
 
-  /** Equal for all versions that were made of each other. */
+  /** An identity that is equal for all versions that derive from each other. */
   get family(): object {
     return this.lineage;
   }
@@ -113,7 +131,10 @@ export class LargeElements implements ElementMap {
     return this.tree.measure(SUM);
   }
 
-  /** Those of `sum`, which takes longer to know: each command asks for these two, and only each commit for the rest. */
+  /**
+   * `bytes` and `firstExpiry` equal those of `sum`, but are faster. Every command needs these two, while only
+   * commits need the rest.
+   */
   get bytes(): number {
     return this.plainBytes < 0 ? this.sum.bytes : this.plainBytes;
   }
@@ -122,7 +143,7 @@ export class LargeElements implements ElementMap {
     return this.plainBytes < 0 ? this.sum.firstExpiry : 0;
   }
 
-  /** About the memory that the page cache cannot take back, bytes. */
+  /** The approximate bytes of memory that the page cache cannot evict. */
   get unsavedBytes(): number {
     return this.home?.saved === undefined
       ? this.bytes + this.size * ELEMENT_OVERHEAD
@@ -145,17 +166,23 @@ export class LargeElements implements ElementMap {
     for (const element of this.tree) yield [element.name, element];
   }
 
-  /** The elements, without reading the parts of the tree whose sums say that they hold nothing of interest. */
+  /** Iterates over the elements, skipping the subtrees whose sums `mayHold` rejects, without reading them. */
   where(mayHold: (sum: Sum) => boolean): Iterable<Element> {
     return this.tree.where(SUM, mayHold);
   }
 
-  /** Of the elements from one index up to another. */
+  /**
+   * Returns the signature (a hash of names and dots) of the elements from index `start` up to, but excluding,
+   * `end`.
+   */
   signature(start: number, end: number, writers: WriterTable): Signature {
     return this.tree.sign(start, end, signing(writers));
   }
 
-  /** Reads the pages of up to some thousand elements together, which takes a fraction of the time of one after the other. */
+  /**
+   * Prefetches the pages of up to a few thousand elements in batches, which is much faster than reading them
+   * one by one.
+   */
   fetch(names: Iterable<string>): void {
     if (this.home !== undefined)
       this.tree.fetch(Array.from(names, (name) => this.placeOf(name)).sort(byPlace));
@@ -173,7 +200,10 @@ export class LargeElements implements ElementMap {
     return this.withElements(all);
   }
 
-  /** Many that lie close together take less time at once than one after the other. */
+  /**
+   * Inserts or replaces many elements in sorted batches, which is faster than one by one if they lie close
+   * together.
+   */
   private withElements(all: Element[]): LargeElements {
     const { length } = all;
     let next: LargeElements = this;
@@ -190,7 +220,7 @@ export class LargeElements implements ElementMap {
     return next;
   }
 
-  /** Where a name comes twice, a removal counts first and the last element stays. */
+  /** Applies the differences, removals first. If a name is written twice, the last element wins. */
   withDifferences(differences: Iterable<Difference>): LargeElements {
     const gone: string[] = [];
     const written = new Map<string, Element>();
@@ -201,7 +231,10 @@ export class LargeElements implements ElementMap {
     return this.withoutAll(gone).withAll(written);
   }
 
-  /** `replaced` gets, for each difference, the element that was there before. */
+  /**
+   * Returns the differences that turn these elements into `later`. If `replaced` is given, the old element of
+   * each difference is pushed to it.
+   */
   differencesTo(
     later: LargeElements,
     visitNode?: NodeVisitor<Place, Element>,
@@ -216,7 +249,10 @@ export class LargeElements implements ElementMap {
     return differences;
   }
 
-  /** These elements alone, which are there, with their dots. They get a new body. */
+  /**
+   * Returns a new collection of only the named elements, which must exist. They keep their dots, and will get
+   * a new body.
+   */
   only(names: readonly string[]): LargeElements {
     const places = names.map((name) => this.placeOf(name)).sort(byPlace);
     const kept = places.map((place, at) => {
@@ -242,12 +278,18 @@ export class LargeElements implements ElementMap {
     return kept;
   }
 
-  /** Tells which elements are others in `later`, with the new one; undefined: it is gone. */
+  /**
+   * Calls `visit` for each element that differs in `later`, with its new state, or undefined if it was
+   * removed.
+   */
   changesTo(later: LargeElements, visit: (place: Place, now: Element | undefined) => void): void {
     this.tree.compareWith(later.tree, isSame, (before, now) => visit(now ?? before!, now));
   }
 
-  /** The members of a sorted set by score. The tree is brought up to date when it is asked for, from the changes since an earlier version. */
+  /**
+   * The members of a sorted set, ordered by score. The tree is updated on demand from the changes since an
+   * earlier version.
+   */
   get scores(): ScoreTree {
     const { home } = this;
     const base = home?.saved;
@@ -258,7 +300,10 @@ export class LargeElements implements ElementMap {
     return tree;
   }
 
-  /** Whether commands have ranked these elements, or a recent version of them, since the home's last write. */
+  /**
+   * Whether commands have built a tree by score for these elements, or for a recent version, since the body's
+   * last write.
+   */
   get isBeingRanked(): boolean {
     return this.isRankedNow || this.origin?.isRankedNow === true;
   }
@@ -273,12 +318,15 @@ export class LargeElements implements ElementMap {
     this.origin = undefined;
   }
 
-  /** The same elements, in an object that `shareWith` of this one leaves alone. */
+  /** Returns a shallow copy, which a later `shareWith` on this object does not affect. */
   copy(): LargeElements {
     return new LargeElements(this.tree, this.areByName, this.lineage);
   }
 
-  /** Takes over the tree and the home of the same elements, so that its own pages can go. */
+  /**
+   * Switches to the tree and body of `same`, which holds equal elements, so that this object's own pages can
+   * be freed.
+   */
   shareWith(same: LargeElements): void {
     this.tree = same.tree;
     this.lineage = same.lineage;
@@ -305,7 +353,7 @@ export class LargeElements implements ElementMap {
 
   private next(tree: ElementTree, changes = 1): LargeElements {
     const origin = this.ranking === undefined ? this.origin : this;
-    // What is too old keeps too much in memory.
+    // Drop an origin that is too many changes behind, because it keeps too much in memory.
     const isOld = origin !== this && this.changes > MOST_CHANGES;
     const next = new LargeElements(tree, this.areByName, this.lineage, isOld ? undefined : origin);
     next.changes = origin === this ? 0 : this.changes + changes;

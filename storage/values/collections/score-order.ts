@@ -4,7 +4,7 @@ import type { Element } from './element.js';
 import { SortedTree } from './sorted-tree.js';
 import type { Order } from './tree-edit.js';
 
-/** A member of a sorted set in its second tree. */
+/** A member of a sorted set, as an item of its tree by score. */
 export interface Ranked {
   readonly score: number;
   readonly name: string;
@@ -12,7 +12,7 @@ export interface Ranked {
 
 export type ScoreTree = SortedTree<Ranked, Ranked>;
 
-/** Members whose pages are read together. */
+/** The pages for this many members are read in one batch. */
 const AT_ONCE = 512;
 
 export const BY_SCORE: Order<Ranked, Ranked> = { compare: byScore, weigh: ({ name }) => name.length + 9 };
@@ -22,7 +22,10 @@ function byScore(a: Ranked, b: Ranked): number {
   return a.name < b.name ? -1 : a.name > b.name ? 1 : 0;
 }
 
-/** A score is stored as a decimal number, `inf` or `-inf`. */
+/**
+ * Returns the element's item in the tree by score. The payload holds the score as a decimal number, `inf` or
+ * `-inf`.
+ */
 export function ranked({ name, type, payload }: Element): Ranked {
   const text = type === COUNTER ? counterText(payload) : payload;
   const score = Number(text);
@@ -34,7 +37,9 @@ export function scoreTreeOf(elements: Iterable<Element>): ScoreTree {
   return SortedTree.of(Array.from(elements, ranked).sort(byScore), BY_SCORE);
 }
 
-/** It sorts both lists. */
+/**
+ * Returns the tree by score with the members `gone` removed and `come` added. It sorts both arrays in place.
+ */
 export function withRanked(before: ScoreTree, gone: Ranked[], come: Ranked[]): ScoreTree {
   let tree = before;
   gone.sort(byScore);

@@ -23,28 +23,32 @@ import {
   readAhead,
 } from './tree-nodes.js';
 
-/** So many items of a leaf are looked at before all are. */
+/** To update a leaf's summary, this many items are sampled before falling back to reading all of them. */
 const WITNESSES = 4;
 
-/** What is measured of many items, or of the parts of a tree. */
+/** How to compute a summary `M` of items, and how to combine the summaries of subtrees. */
 export interface Measure<E, M> {
   ofItems(items: readonly E[]): M;
   join(parts: readonly M[]): M;
-  /** `all` where `come` has taken the place of `gone`; undefined: that cannot be told from them. */
+  /**
+   * Updates the summary `all` after `come` has replaced `gone`. Returns undefined if it must be recomputed
+   * instead.
+   */
   exchanged(all: M, gone: M, come: M): M | undefined;
 }
 
-/** The same without `exchanged`. Nodes remember it apart. */
+/** A `Measure` for signatures, without incremental updates. Nodes cache its result in a separate field. */
 export type Signing<E, M> = Omit<Measure<E, M>, 'exchanged'>;
 
 /**
- * An immutable ordered set: a B+ tree whose branches know how many items are below them. So an item is found, added, removed, counted to and
- * found by its index in O(log n), and each change makes a new tree that shares all but a few nodes with the old one. What two such trees differ in is
- * found without looking at what they share.
+ * An immutable ordered set: a B+ tree whose branches count the items below them. Lookup, insertion, removal,
+ * rank and access by index take O(log n). Each change makes a new tree that shares all but a few nodes with
+ * the old one. Comparing two such trees skips the shared nodes.
  *
- * Saved nodes are read when they are touched (`tree-nodes.ts`), so every method but `size` may throw `UnreadablePage`.
+ * Saved nodes are read on demand (`tree-nodes.ts`), so every method but `size` may throw `UnreadablePage`.
  *
- * The libraries there are either cannot tell an item's index, or keep an object for each item, which is what most of a large collection would be.
+ * Existing libraries either cannot give an item's index, or keep an extra object per item, which would be
+ * most of a large collection's memory.
  */
 export class SortedTree<K, E extends K> {
   constructor(
@@ -52,7 +56,7 @@ export class SortedTree<K, E extends K> {
     readonly order: Order<K, E>,
   ) {}
 
-  /** Of items that are in order already. */
+  /** Builds a tree from items that are already sorted. */
   static of<K, E extends K>(items: readonly E[], order: Order<K, E>): SortedTree<K, E> {
     return new SortedTree(rootOf(leavesOf(items, order)), order);
   }
@@ -67,14 +71,14 @@ export class SortedTree<K, E extends K> {
     return itemOf(items, firstFrom(items, key, order), key, order);
   }
 
-  /** The node of this height that holds the key, if any does. It may be a stub. */
+  /** Returns the node at this height whose range contains the key. The node may be an unloaded stub. */
   nodeFor(key: K, height: number): Node<K, E> {
     let node = this.root;
     while (node.height > height) node = this.childOf(node, key);
     return node;
   }
 
-  /** The first node on the way to the key that would have to be read. */
+  /** Returns the first unloaded node on the path to the key, or undefined if the whole path is in memory. */
   firstStubFor(key: K): Node<K, E> | undefined {
     let node = this.root;
     while (node.parts !== undefined && node.height > 0) node = this.childOf(node, key);
@@ -100,7 +104,7 @@ export class SortedTree<K, E extends K> {
     return itemsIn(node).at(left);
   }
 
-  /** How many items come before this place. */
+  /** Returns the number of items that sort before the key. */
   countBefore(key: K): number {
     let node = this.root;
     let count = 0;
@@ -113,13 +117,13 @@ export class SortedTree<K, E extends K> {
     return count + firstFrom(itemsIn(node), key, this.order);
   }
 
-  /** How many items come before the first one that `fits`; all behind that one fit too. */
+  /** Returns the number of items before the first one that `fits`. All items after that one must fit too. */
   countUntil(fits: (key: K) => boolean): number {
     const order = { ...this.order, compare: (key: K): number => (fits(key) ? 1 : -1) };
     return new SortedTree(this.root, order).countBefore(this.root.first);
   }
 
-  /** The items from one index up to another. */
+  /** Returns the items from index `start` up to, but excluding, `end`. */
   slice(start: number, end: number): E[] {
     const found: E[] = [];
     collect(this.root, Math.max(0, start), Math.min(end, this.size), found);
@@ -130,17 +134,20 @@ export class SortedTree<K, E extends K> {
     for (const one of leavesWhere(this.root, () => true)) yield* itemsOf(one);
   }
 
-  /** The items of all leaves but those in a node for which `mayHold` is false. These are not read. */
+  /** Iterates over the items, skipping the subtrees whose summary `mayHold` rejects, without reading them. */
   where<M>(how: Measure<E, M>, mayHold: (measured: M) => boolean): Iterable<E> {
     return this.itemsIn((node) => mayHold(measured(node, how)));
   }
 
-  /** The same by the nodes themselves, which may be stubs. */
+  /**
+   * Iterates over the items, skipping the subtrees that `isWanted` rejects. The nodes passed to it may be
+   * unloaded stubs.
+   */
   *itemsIn(isWanted: (node: Node<K, E>) => boolean): Iterable<E> {
     if (isWanted(this.root)) for (const one of leavesWhere(this.root, isWanted)) yield* itemsOf(one);
   }
 
-  /** Reads the pages of these keys, which are in order, with a few reads for each level instead of one for each key. */
+  /** Prefetches the pages of these sorted keys, with a few reads per tree level instead of one per key. */
   fetch(keys: readonly K[]): void {
     let nodes = [this.root];
     let runs = [keys];
@@ -162,7 +169,7 @@ export class SortedTree<K, E extends K> {
     }
   }
 
-  /** The same for the items at these indexes. */
+  /** Prefetches the pages of the items at these indexes. */
   fetchAt(indexes: readonly number[]): void {
     const there = indexes.filter((index) => index < this.size);
     for (let levels = this.root.height; levels >= 0; levels--) {
@@ -172,12 +179,15 @@ export class SortedTree<K, E extends K> {
     }
   }
 
-  /** The tree with this item, in the place of the one that is the same. */
+  /** Returns a tree with this item added. It replaces an existing item with the same key. */
   with(item: E): SortedTree<K, E> {
     return new SortedTree(rootOf(inserted(this.root, item, this.order)), this.order);
   }
 
-  /** The same with many items, which are in order: each node is made once, however many of them come into it. */
+  /**
+   * Returns a tree with these sorted items added or replaced. Each node is rebuilt once, however many items
+   * it gets.
+   */
   withAll(items: readonly E[]): SortedTree<K, E> {
     return new SortedTree(rootOf(merged(this.root, items, this.order)), this.order);
   }
@@ -186,7 +196,7 @@ export class SortedTree<K, E extends K> {
     return this.shrunkTo(removed(this.root, key, this.order));
   }
 
-  /** The same with many keys, which are in order. */
+  /** Returns a tree without these keys, which must be sorted. */
   withoutAll(keys: readonly K[]): SortedTree<K, E> {
     return this.shrunkTo(removedAll(this.root, keys, this.order));
   }
@@ -198,22 +208,31 @@ export class SortedTree<K, E extends K> {
     return new SortedTree(root ?? leaf<K, E>([], 0), this.order);
   }
 
-  /** What is measured of all items. Each node remembers it: so a tree is always asked with the same functions. */
+  /**
+   * Returns the summary of all items. Nodes cache their summaries, so a tree must always be given the same
+   * `how`.
+   */
   measure<M>(how: Measure<E, M>): M {
     return measured(this.root, how);
   }
 
-  /** The same of the items from one index up to another. */
+  /**
+   * Returns the signature of the items from index `start` up to, but excluding, `end`. A tree must always be
+   * given the same `how`.
+   */
   sign<M>(start: number, end: number, how: Signing<E, M>): M {
     return signed(this.root, start, end, how);
   }
 
-  /** Tells the nodes that only one of the two trees has. It reads no leaf. */
+  /** Visits the nodes that only one of the two trees has. It reads no leaf. */
   compareNodes(later: SortedTree<K, E>, visitNode: NodeVisitor<K, E>): void {
     new TreeDiff(this.order, Object.is, undefined, visitNode).ofRoots(this.root, later.root);
   }
 
-  /** Tells in their order which items differ in a later tree; undefined: there is none on that side. */
+  /**
+   * Visits, in order, the items that differ in `later`. `before` is undefined for an added item, and `after`
+   * for a removed one.
+   */
   compareWith(
     later: SortedTree<K, E>,
     isSame: (before: E, after: E) => boolean,
@@ -243,7 +262,8 @@ function byExchange<K, E extends K, M>(node: Node<K, E>, how: Measure<E, M>): M 
   const [all, gone, come] = [measured(exchange.before, how), part(exchange.gone), part(exchange.come)];
   const found = how.exchanged(all, gone, come);
   if (found !== undefined || node.height > 0) return found;
-  // The oldest item has gone, say. Mostly its neighbours are as old, which shows when a few of them are exchanged for themselves.
+  // The incremental update failed, for example because the oldest item was removed. Its neighbours are
+  // usually as old, so retry with a few of them counted as both removed and added.
   const few = how.ofItems(itemsIn(node).slice(0, WITNESSES));
   return how.exchanged(all, how.join([gone, few]), how.join([come, few]));
 }

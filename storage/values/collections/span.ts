@@ -1,11 +1,11 @@
 import type { LargeElements } from './large-elements.js';
 
 /**
- * Tells at which times something holds that was derived from large collections: between the expiries that mattered. It ends when one of them gets other
- * pages, since the result may name pages that are freed then.
+ * The period in which a cached result derived from large collections is valid: between the expiries that
+ * affected it. It also ends when a source gets new pages, because the result may refer to freed ones.
  */
 export class Span {
-  /** Unix ms. */
+  /** The start of the valid period, in Unix ms. `until` is its exclusive end. */
   private from = Number.NEGATIVE_INFINITY;
   private until = Number.POSITIVE_INFINITY;
   private readonly states: readonly unknown[];

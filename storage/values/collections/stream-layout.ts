@@ -3,21 +3,21 @@ import type { ElementMap } from './collection.js';
 import { LargeElements } from './large-elements.js';
 
 /**
- * What a stream is made of: elements of a collection, which lie by their names. Each kind has a first byte of its own, so a walk over entries, or
- * over what a group has yet to acknowledge, meets nothing else. All of this is on disk: frozen.
+ * The names of a stream's elements, which are sorted by name. Each kind has its own first byte, so the
+ * entries, or a group's pending deliveries, form one contiguous range. All of this is stored on disk: frozen.
  *
- *     0                            facts of the whole stream
+ *     0                            metadata of the whole stream
  *     1 id                         an entry: its fields and values
  *     2 group                      a consumer group
  *     3 length, group | consumer   a consumer
- *     4 length, group | id         an entry that was delivered and has yet to be acknowledged
- *     5 length, group | id         an entry that the group has passed without delivering it: see `stream-merge.ts`
- *     6 length, group | first id   many that were delivered together, and of which none is acknowledged: see `delivery-runs.ts`
- *     7 length, producer | name    the id of an entry, by what its producer calls it
- *     8 length, producer | id      the same the other way round
- *     9 what                       how long and how many of these are remembered, and what they came to
+ *     4 length, group | id         a pending entry: delivered, but not acknowledged
+ *     5 length, group | id         an entry that the group passed without delivering (`stream-merge.ts`)
+ *     6 length, group | first id   pending entries that were delivered together (`delivery-runs.ts`)
+ *     7 length, producer | name    maps a producer's name for an entry to the entry's id
+ *     8 length, producer | id      maps the entry's id back to that name
+ *     9 what                       how long and how many such names are kept, and their statistics
  *
- * An id is 16 bytes, milliseconds and sequence number, highest byte first: so ids compare as strings do.
+ * An id is 16 bytes, big-endian: milliseconds, then the sequence number. So ids compare as strings.
  */
 export const FACTS = '\0';
 export const ENTRY = '\x01';
@@ -36,32 +36,38 @@ export const LAST_ID = '\xff'.repeat(ID_BYTES);
 
 export type OfGroup = typeof CONSUMER | typeof PENDING | typeof MISSED | typeof RUN;
 
-/** Names of what belongs to a group, or to a producer, begin so. */
+/** Returns the name prefix for this kind of element of one consumer group or producer. */
 export function ofGroup(kind: OfGroup | typeof PRODUCED | typeof PRODUCED_IDS, group: string): string {
   const { length } = group;
   const bytes = [length >>> 24, (length >>> 16) & 0xff, (length >>> 8) & 0xff, length & 0xff];
   return kind + String.fromCharCode(...bytes) + group;
 }
 
-/** The group, or the producer, in such a name. */
+/** Extracts the group or producer from a name that begins with an `ofGroup` prefix. */
 export function groupIn(name: string): string {
   const length = Buffer.from(name.slice(1, 5), 'latin1').readUInt32BE(0);
   return name.slice(5, 5 + length);
 }
 
-/** The id at the end of the name of an entry, or of what says something about one. */
+/** Extracts the entry id from the end of an element's name. */
 export function idIn(name: string): string {
   return name.slice(-ID_BYTES);
 }
 
-/** The first text behind all that begin with this, which has a byte below 0xff. */
+/**
+ * Returns the lowest string that sorts after all strings with this prefix. The prefix must contain a byte
+ * below 0xff.
+ */
 export function behind(prefix: string): string {
   let end = prefix.length - 1;
   while (prefix.charCodeAt(end) === 0xff) end--;
   return prefix.slice(0, end) + String.fromCharCode(prefix.charCodeAt(end) + 1);
 }
 
-/** Fields and values in turn; undefined: they are too long for a string. */
+/**
+ * Encodes an entry's alternating fields and values. Returns undefined if they exceed the maximum string
+ * length.
+ */
 export function encodeEntry(texts: readonly string[]): string | undefined {
   return packStrings(texts);
 }
@@ -71,11 +77,11 @@ export function decodeEntry(payload: string): readonly string[] {
 }
 
 export interface StreamFacts {
-  /** The highest id that there ever was. */
+  /** The highest id that the stream has ever had. */
   readonly lastId: string;
-  /** The highest id of an entry that was deleted. */
+  /** The highest id of a deleted entry. */
   readonly maxDeleted: string;
-  /** Entries that are gone: with those that are there they are all that were ever added. */
+  /** The number of removed entries. Together with the current entries, it gives the total ever added. */
   readonly removed: number;
 }
 
@@ -94,15 +100,15 @@ export function decodeFacts(payload: string | undefined): StreamFacts {
   };
 }
 
-/** How far a consumer group has come. */
+/** A consumer group's position in the stream. */
 export interface Group {
-  /** All entries up to here were delivered, skipped when the group began, or are marked as missed. */
+  /** Every entry up to this id was delivered, was skipped when the group began, or is marked as missed. */
   readonly lastId: string;
-  /** Where the group began, or was set to: entries up to here may have been skipped. */
+  /** The id at which the group was created or last repositioned. Entries up to it may have been skipped. */
   readonly startId: string;
-  /** Entries up to `lastId` that there ever were; -1: not known. */
+  /** The number of entries ever added up to `lastId`, or -1 if unknown. */
   readonly read: number;
-  /** When a client has last said where to go on, Unix ms; 0: only when it began. */
+  /** When a client last repositioned the group (Unix ms), or 0 if none has. */
   readonly setAt: number;
 }
 
@@ -118,13 +124,13 @@ export function decodeGroup(payload: string): Group {
   return { lastId: payload.slice(0, ID_BYTES), startId: payload.slice(ID_BYTES, 2 * ID_BYTES), read, setAt };
 }
 
-/** A delivery that nobody has acknowledged. */
+/** A delivery of a stream entry that has not been acknowledged. */
 export interface Delivery {
-  /** undefined: its consumer has given it back. */
+  /** The consumer that owns the delivery, or undefined if the consumer has given it back. */
   readonly consumer: string | undefined;
-  /** Unix ms. */
+  /** The time of the delivery, in Unix ms. */
   readonly time: number;
-  /** Up to 64 bits. */
+  /** How often the entry was delivered. It may need up to 64 bits. */
   readonly count: number | bigint;
 }
 
@@ -144,12 +150,12 @@ export function decodeDelivery(payload: string): Delivery {
   };
 }
 
-/** Elements that lie by their names, by their place. */
+/** Access by index to the names of a collection that is sorted by name. */
 export interface Row {
   readonly size: number;
-  /** How many names come before this one. */
+  /** Returns the number of names that sort before this one. */
   countBefore(name: string): number;
-  /** The name at that place. */
+  /** Returns the name at this index, or undefined if the index is out of range. */
   nameAt(index: number): string | undefined;
 }
 
@@ -170,50 +176,64 @@ export function rowOf(elements: Pick<ElementMap, 'keys'>): Row {
   return { size: names.length, countBefore, nameAt: (index) => names[index] };
 }
 
-/** The names from one on, up to the one before another; by default all that begin with the first. */
+/**
+ * Returns the names from `first` up to, but excluding, `end`. By default, returns all names with the prefix
+ * `first`.
+ */
 export function namesFrom(row: Row, first: string, end = behind(first)): string[] {
   const start = row.countBefore(first);
   return Array.from({ length: row.countBefore(end) - start }, (_, i) => row.nameAt(start + i)!);
 }
 
-/** How many names come before the first one behind all entries. */
+/** Returns the index just after the stream's last entry. */
 export function endOfEntries(row: Row): number {
   return (row.nameAt(row.size - 1) ?? FACTS) < GROUP ? row.size : row.countBefore(GROUP);
 }
 
-/** The highest id that the stream has ever had. The facts tell it only where that entry is gone. */
+/**
+ * Returns the highest id that the stream has ever had: its last entry's, or the id in `StreamFacts` if that
+ * entry was removed.
+ */
 export function lastIdIn(row: Row, { lastId }: StreamFacts, behindEntries = endOfEntries(row)): string {
   const last = row.nameAt(behindEntries - 1);
   return last?.startsWith(ENTRY) === true && idIn(last) > lastId ? idIn(last) : lastId;
 }
 
-/** A stream, or that there is none. */
+/** Read access to a stream's elements. A missing stream has none. */
 export interface StreamParts {
   readonly row: Row;
   textOf(name: string): string | undefined;
 }
 
-/** What a client waits for in a stream: entries behind this id. */
+/** Returns the wait condition for a blocked client that wants entries after this id. */
 export function entriesAfter(id: string): string {
   return ENTRY + id;
 }
 
-/** What it waits for: entries that the group has yet to deliver. */
+/**
+ * Returns the wait condition for a blocked client that wants entries that this group has not delivered yet.
+ */
 export function entriesFor(group: string): string {
   return GROUP + group;
 }
 
-/** Whoever waits for a group hears of its end, and of that of the stream. */
+/**
+ * Whether a wait condition is for a consumer group. Such clients must be woken when the group or the stream
+ * is deleted.
+ */
 export function isForGroup(awaited: string): boolean {
   return awaited.startsWith(GROUP);
 }
 
-/** How many clients that wait for this would find something now: for an entry of a group one, for any other all. */
+/**
+ * Returns how many clients with this wait condition could be served. For a group, that is one per undelivered
+ * entry. For a plain read, it is all (Infinity) or none.
+ */
 export function available({ row, textOf }: StreamParts, awaited: string): number {
   const ids = row.countBefore(GROUP);
   if (awaited.startsWith(ENTRY)) return row.countBefore(`${awaited}\0`) < ids ? Number.POSITIVE_INFINITY : 0;
   const group = textOf(awaited);
-  // It is gone: whoever waits for it has to hear of that.
+  // If the group was deleted, wake all clients that wait for it.
   if (group === undefined) return Number.POSITIVE_INFINITY;
   const missed = ofGroup(MISSED, awaited.slice(1));
   const left = ids - row.countBefore(`${ENTRY}${decodeGroup(group).lastId}\0`);

@@ -29,22 +29,28 @@ import {
 } from './stream-layout.js';
 import { differingNames } from './survivors.js';
 
-/** Streams that did not know of each other. */
+/** The input for merging concurrent versions of a stream. */
 interface Streams {
-  /** Their only runs are those that all hold alike. */
+  /**
+   * The concurrent versions. Their delivery runs are already expanded, except runs that are equal in all of
+   * them.
+   */
   readonly collections: readonly Collection[];
-  /** The elements of all that nobody has removed, in their order. */
+  /** The elements of all versions that no version has removed, sorted by name. */
   readonly survivors: ElementMap;
-  /** Of all together. */
+  /** The joined context of all versions. */
   readonly context: Context;
-  /** False: the element has expired. */
+  /** Returns false if an expiry of the key has removed the element. */
   readonly isLeft: (element: Version) => boolean;
-  /** A version has stamps: the cluster's level has risen, and no node merges by the rules of 0.7.1. */
+  /**
+   * Whether any version has stamps. That proves that the cluster level has risen, so that no node still
+   * merges by the rules of 0.7.1.
+   */
   readonly isStamped: boolean;
   readonly writers: WriterTable;
 }
 
-/** A consumer group as one side of a partition has it. */
+/** A consumer group's state on one side of a partition. */
 interface Holder {
   readonly collection: Collection;
   readonly row: Row;
@@ -52,11 +58,13 @@ interface Holder {
 }
 
 /**
- * What is more to streams that did not know of each other than that the elements of all are there. The names of elements that are made of several are
- * added to `resolved`. The work grows with what differs, not with the entries.
+ * Applies the stream-specific merge rules to the surviving elements of concurrent streams. It adds the names
+ * of the elements that it rewrites to `resolved`. The work grows with the differences, not with the number of
+ * entries.
  *
- * A group has passed entries that only the other side knew: those are marked as missed, and are delivered next. What one side has acknowledged, the
- * other does not deliver again: it has passed the entry, knows it, and does not wait for it any more.
+ * If a group has passed entries that only the other side knew, they are marked as missed and delivered next.
+ * An entry that one side has acknowledged is not delivered again. A side has acknowledged an entry if it
+ * knows the entry, has passed it, and no longer has it pending.
  */
 export function uniteStreams(streams: Streams, resolved: string[]): ElementMap {
   const sides = streams.collections.filter((one) => one.elements.size > 0);
@@ -87,14 +95,17 @@ class StreamMerge {
     for (const name of namesFrom(row, GROUP)) this.uniteGroup(name, added);
   }
 
-  /** All entries that were ever added: a side tells how many it knew, and what it did not know can be seen. */
+  /**
+   * Returns the number of entries ever added: this side's own total, plus the surviving entries that it has
+   * not seen.
+   */
   private everAdded({ context, elements }: Collection): number {
     let unknown = 0;
     for (const _ of this.entriesUnknownTo(context)) unknown++;
     return entriesIn(rowOf(elements)) + decodeFacts(elements.get(FACTS)?.payload).removed + unknown;
   }
 
-  /** Their names, in order. */
+  /** Yields, in order, the names of the surviving entries that this side's context has not seen. */
   private *entriesUnknownTo(side: Context): Iterable<string> {
     const { survivors, context } = this.streams;
     for (const [name, element] of within(survivors, { mayHold: mayBeUnseen(context, side) })) {
@@ -119,7 +130,10 @@ class StreamMerge {
     this.keepDeliveries(name.slice(1), holders);
   }
 
-  /** Marks what nobody has delivered of the entries that the group has passed. Returns how many there are. */
+  /**
+   * Marks as missed the entries that the group has passed but that no side has delivered. Returns their
+   * number.
+   */
   private markMissed(group: string, holders: readonly Holder[], lastId: string): number {
     const prefix = ofGroup(MISSED, group);
     const missed = new Set<string>();
@@ -137,7 +151,10 @@ class StreamMerge {
     return missed.size;
   }
 
-  /** Names that end with the ids of entries that may be missed. Any other was delivered by the side that has come furthest, or skipped by all. */
+  /**
+   * Yields names that end with the ids of possibly missed entries. Every other entry was delivered by the
+   * side that is furthest ahead, or skipped by all sides.
+   */
   private *doubtful(prefix: string, holders: readonly Holder[], lastId: string): Iterable<string> {
     for (const { context, elements } of this.sides) {
       for (const name of this.entriesUnknownTo(context)) {
@@ -150,7 +167,7 @@ class StreamMerge {
     yield* namesIn(this.streams.survivors, afterEntry(starts[0]), afterEntry(starts.at(-1)!));
   }
 
-  /** Of deliveries those stay that no side has seen acknowledged. */
+  /** Keeps the group's pending deliveries that no side has acknowledged. */
   private keepDeliveries(group: string, holders: readonly Holder[]): void {
     const { collections: all, writers } = this.streams;
     const collections = holders.map(({ collection }) => collection);
@@ -158,7 +175,8 @@ class StreamMerge {
     const isConsumerGone = collections.some(({ elements }) =>
       [...namesIn(elements, ofGroup(CONSUMER, group))].some((name) => this.draft.get(name) === undefined),
     );
-    // Otherwise a delivery that all hold alike has survived, and so has its consumer.
+    // Check every delivery only if a consumer, or the group on some side, is missing. Otherwise a delivery
+    // that is equal on all sides has survived, and so has its consumer.
     if (isConsumerGone || all.length > holders.length) {
       for (const { elements } of collections)
         for (const name of namesIn(elements, prefix)) this.keepDelivery(name, group, holders);
@@ -178,7 +196,8 @@ class StreamMerge {
     const id = idIn(name);
     const entry = this.draft.get(ENTRY + id);
     if (entry === undefined) {
-      // It was deleted. The dot, which tells who knew it, is left only on a side that has not heard of that.
+      // The entry was deleted. Its dot, which shows which sides knew it, remains only on a side that has not
+      // seen the deletion.
       const [deleted] = isStamped ? this.sides.flatMap((side) => side.elements.get(ENTRY + id) ?? []) : [];
       if (deleted !== undefined && stateOf(deleted, id, group, holders) === 'done') this.draft.delete(name);
       return;
@@ -196,7 +215,7 @@ class StreamMerge {
     this.keep(name, versionsOf(name, holders).at(0));
   }
 
-  /** Brings an element back that one side has removed. */
+  /** Restores an element that one side has removed. */
   private keep(name: string, version: Version | undefined): void {
     if (version !== undefined && this.draft.get(name) === undefined) this.set(name, version, version.payload);
   }
@@ -216,12 +235,15 @@ function entriesIn(row: Row): number {
   return row.countBefore(GROUP) - row.countBefore(ENTRY);
 }
 
-/** The first name behind that of the entry. */
+/** Returns the lowest possible name after this entry's name. */
 function afterEntry(id: string): string {
   return `${ENTRY}${id}\0`;
 }
 
-/** What has become of an entry in all sides together: `done` on one of them it is done, whatever the others say. */
+/**
+ * Returns an entry's delivery state in a group across all sides. If it is `done` on one side, it is done for
+ * all.
+ */
 function stateOf(
   entry: Version,
   id: string,
@@ -231,7 +253,7 @@ function stateOf(
   const knowing = holders.filter(({ collection }) => covers(collection.context, entry));
   const isPending = ({ collection, row }: Holder): boolean =>
     isDelivered(collection.elements, row, ofGroup(PENDING, group) + id);
-  // Where one side began behind the entry, and the other before it, the entry is still to come.
+  // An entry counts as skipped only if all sides started after it. Otherwise it still has to be delivered.
   const isSkipped = knowing.every((one) => id <= one.group.startId);
   const isPast = (one: Holder): boolean =>
     id <= one.group.lastId &&
@@ -246,7 +268,7 @@ function versionsOf(name: string, holders: readonly Holder[]): Version[] {
   return holders.flatMap(({ collection }) => collection.elements.get(name) ?? []);
 }
 
-/** As `namesFrom`, one by one. */
+/** Yields the names from `from` up to, but excluding, `end`. It is a lazy version of `namesFrom`. */
 function* namesIn(elements: ElementMap, from: string, end = behind(from)): Iterable<string> {
   if (from >= end) return;
   for (const [name] of within(elements, { from })) {

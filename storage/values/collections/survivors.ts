@@ -8,32 +8,33 @@ import { hasExpiredIn } from './expired-fields.js';
 import { hasSeen } from './inherited.js';
 import { LargeElements } from './large-elements.js';
 
-/** The result of a merge is `base`, but for the elements of these names. */
+/** The starting point of a merge. The result equals `base`, except possibly for the elements in `names`. */
 export interface Start {
   readonly base: ElementMap;
   readonly names: ReadonlySet<string>;
 }
 
 /**
- * Finds the elements that are left of collections which did not know of each other. An element survives unless another collection's writer had seen it
- * and does not hold it, or it is older than the `cut`. A DEL is a collection without elements.
+ * Finds the elements that survive a merge of concurrent collections. An element survives unless another
+ * collection's writer had seen it and no longer holds it, or it is older than `cut`. A DEL counts as an empty
+ * collection.
  */
 export class Survivors {
   constructor(
     readonly collections: readonly Collection[],
-    /** A reading; 0: there is no cut. */
+    /** Elements older than this HLC were removed by an expiry of the key. 0 if there was none. */
     private readonly cut: number,
     private readonly hasExpired: (element: Version) => boolean,
-    /** Unix ms. */
+    /** The current time in Unix ms. */
     private readonly now: number,
     private readonly writers: WriterTable,
-    /** See `inherited.ts`. */
+    /** The dot of the key's last move by `RENAME`, if any. See `inherited.ts`. */
     private readonly move?: Dot,
   ) {}
 
   readonly isLeft = (element: Version): boolean => this.cut === 0 || ageOf(element) >= this.cut;
 
-  /** The versions of an element that nobody has replaced or removed. They may have expired. */
+  /** Returns the versions of an element that no collection has replaced or removed. They may have expired. */
   of(name: string): Version[] {
     const found: Version[] = [];
     for (const { elements } of this.collections) {
@@ -44,7 +45,9 @@ export class Survivors {
     return found;
   }
 
-  /** From nothing, or from one of the large collections: whichever is nearest to the result. */
+  /**
+   * Chooses the starting point that is closest to the result: an empty collection, or one of the large ones.
+   */
   start(): Start {
     const large = this.collections.filter(({ elements }) => elements instanceof LargeElements);
     if (large.length === 0) {
@@ -56,12 +59,16 @@ export class Survivors {
     return { base: large[index]?.elements ?? new Map(), names: new Set(found) };
   }
 
-  /** Finds the names of the survivors that `base` lacks; without it, of all. A name may come twice. */
+  /**
+   * Yields the names of the surviving elements that `base` lacks, or of all survivors if there is no `base`.
+   * It yields undefined for other examined elements. Names may repeat.
+   */
   *beyond(base?: Collection): Generator<string | undefined> {
     const { collections, cut, writers, move } = this;
     for (const one of collections) {
       if (one === base) continue;
-      // What a smaller collection has seen survives only if that one holds it, and is found there.
+      // Skip elements that `base` or a smaller collection has seen. They survive only if that collection
+      // holds them, and are found there.
       const seen = collections
         .filter((other) => other === base || other.elements.size < one.elements.size)
         .reduce<Context>((all, { context }) => joinContexts(all, context, writers), []);
@@ -71,13 +78,14 @@ export class Survivors {
       const apartFrom = base && { elements: base.elements, writers };
       for (const [name, version] of within(one.elements, { mayHold, apartFrom })) {
         const isFound = !hasSeen(seen, version, move) && this.survives(name, version, one.elements);
-        // An expired version may still hide the one in `base`.
+        // Include an expired version if `base` has that name, because it may still hide the version in
+        // `base`.
         yield isFound && (!this.hasExpired(version) || base?.elements.has(name)) ? name : undefined;
       }
     }
   }
 
-  /** Finds the names in which the result may differ from `base`. */
+  /** Searches for the names at which the merge result may differ from `base`. */
   private *changesOf(base: Collection): Search<string> {
     const { cut, now, writers } = this;
     const mayEnd = (sum: Sum): boolean => sum.oldest < cut || hasExpiredIn(sum, now);
@@ -102,12 +110,17 @@ export class Survivors {
     );
   }
 
-  /** Whether the writer of the collection had not seen the version, or has kept it. */
+  /**
+   * Whether this collection lets the version survive: its writer had not seen the version, or has kept it.
+   */
   private leaves({ context, elements }: Collection, name: string, version: Version): boolean {
     return !hasSeen(context, version, this.move) || holds(elements, name, version);
   }
 
-  /** Whether a part of a tree may hold elements from before the last move, which the context has seen, or has not. */
+  /**
+   * Whether a subtree may hold elements from before the last `RENAME`, and the context's having seen that
+   * move equals `isSeen`.
+   */
   private mayInherit({ oldest }: Sum, context: Context, isSeen: boolean): boolean {
     const { move } = this;
     return move !== undefined && oldest < move.hlc && covers(context, move) === isSeen;
@@ -123,7 +136,10 @@ function hasSameDot(a: Version, b: Version): boolean {
   return a.hlc === b.hlc && a.writer === b.writer;
 }
 
-/** The names from one up to another, of collections that lie by name, whose element is not the same in all. A name may come twice. */
+/**
+ * Yields the names from `from` up to `end` whose element is not the same in all collections, which must be
+ * sorted by name. Names may repeat.
+ */
 export function* differingNames(
   collections: readonly Collection[],
   from: string,
@@ -131,7 +147,7 @@ export function* differingNames(
   writers: WriterTable,
 ): Iterable<string> {
   if (collections.length < 2) return;
-  // If each holds what the one before it holds, all around, then all hold the same.
+  // Compare each collection with the next, in a cycle. If each one's elements are in the next, all are equal.
   for (const [i, { elements }] of collections.entries()) {
     const next = collections[(i + 1) % collections.length].elements;
     for (const [name, version] of within(elements, { from, apartFrom: { elements: next, writers } })) {

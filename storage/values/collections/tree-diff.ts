@@ -11,23 +11,32 @@ import {
   readAhead,
 } from './tree-nodes.js';
 
-/** Sees each node that only one of two trees has. */
+/** A callback for each node that only one of two compared trees has. */
 export type NodeVisitor<K, E extends K> = (node: Node<K, E>, isOfLater: boolean) => void;
 
 type Pair<K, E extends K> = readonly [old: readonly Node<K, E>[], young: readonly Node<K, E>[]];
 
-/** Places that differ whose pages are read together. */
+/** The pages for this many differing ranges are read in one batch. */
 const PAIRS_AT_ONCE = 128;
 
-/** Finds the items in which two sorted trees differ. It touches no node that both share: each would be a miss of some cache. */
+/**
+ * Finds the items in which two sorted trees differ. It never touches a shared node, because each would cost a
+ * cache miss.
+ */
 export class TreeDiff<K, E extends K> {
-  /** In their order, from the first one that begins with a stub. */
+  /**
+   * Differing ranges that wait for a batched read, in order. The queue starts at the first range that begins
+   * with an unloaded node.
+   */
   private readonly waiting: Pair<K, E>[] = [];
 
   constructor(
     private readonly order: Order<K, E>,
     private readonly isSame: (before: E, after: E) => boolean,
-    /** Called in the items' order; undefined: there is none on that side. Without it only nodes are compared, and no leaf is read. */
+    /**
+     * Called for each differing item in order, with undefined for the tree that lacks it. Without this
+     * callback only nodes are compared, and no leaf is read.
+     */
     private readonly visit: ((before: E | undefined, after: E | undefined) => void) | undefined,
     private readonly visitNode?: NodeVisitor<K, E>,
   ) {}
@@ -37,7 +46,10 @@ export class TreeDiff<K, E extends K> {
     this.ofWaiting();
   }
 
-  /** Scattered changes would otherwise cost a page fault each, on every level. */
+  /**
+   * Compares a differing range, or queues it if it needs a page read. Without batching, each scattered change
+   * would cost a read on every level.
+   */
   private ofPair(old: readonly Node<K, E>[], young: readonly Node<K, E>[]): void {
     const isAtHand = this.waiting.length === 0 && !beginsWithStub(old) && !beginsWithStub(young);
     if (isAtHand || this.visit === undefined) this.ofNodes(old, young);
@@ -53,7 +65,10 @@ export class TreeDiff<K, E extends K> {
     }
   }
 
-  /** Nodes side by side, of one height on each side, that cover the same range. */
+  /**
+   * Compares two lists of adjacent nodes that cover the same key range. The nodes within each list have the
+   * same height.
+   */
   private ofNodes(old: readonly Node<K, E>[], young: readonly Node<K, E>[]): void {
     const oldHeight = old.length === 0 ? 0 : old[0].height;
     const youngHeight = young.length === 0 ? 0 : young[0].height;
@@ -64,7 +79,10 @@ export class TreeDiff<K, E extends K> {
     else this.ofLevels(this.below(old, false), this.below(young, true));
   }
 
-  /** They are cut into runs wherever a node begins at the same place on both sides. */
+  /**
+   * Compares two lists of children, splitting them into ranges wherever a node begins at the same key in
+   * both.
+   */
   private ofLevels(old: Children<K, E>, young: Children<K, E>): void {
     const orderAt = (i: number, j: number): number => {
       if (i === old.length || j === young.length) return this.orderAtEnd(old.length - i, young.length - j);
@@ -90,7 +108,10 @@ export class TreeDiff<K, E extends K> {
     }
   }
 
-  /** Of two packed leaves only the items between their shared ends are decoded. */
+  /**
+   * Compares two lists of leaves. For a pair of packed leaves, it decodes only the items between their common
+   * prefix and suffix.
+   */
   private ofLeaves(old: readonly Node<K, E>[], young: readonly Node<K, E>[]): void {
     for (const one of old) this.visitNode?.(one, false);
     for (const one of young) this.visitNode?.(one, true);
@@ -121,7 +142,7 @@ export class TreeDiff<K, E extends K> {
     return this.order.compare(old[i], young[j]);
   }
 
-  /** The end of a list comes behind every item. */
+  /** Compares two positions when one list is exhausted. The end of a list sorts after every item. */
   private orderAtEnd(oldLeft: number, youngLeft: number): number {
     return youngLeft - oldLeft;
   }

@@ -16,31 +16,42 @@ import {
   withItem,
 } from './tree-nodes.js';
 
-/** Tests make them smaller, so that small collections have many pages. Trees of any shape can be read. */
+/**
+ * Size limits of tree nodes. Tests lower them, so that small collections have many pages. Trees built with
+ * other limits stay readable.
+ */
 export const NODES = {
-  /** The children of a branch, at most. */
+  /** The maximum number of children of a branch. */
   most: 32,
-  /** The items of a new leaf, at most. With large leaves the branches stay cached, and a leaf gathers several changes before it is written. */
+  /**
+   * The maximum number of items in a new leaf. Large leaves keep the branches few enough to stay cached, and
+   * gather several changes per write.
+   */
   items: 128,
-  /** A leaf with more bytes is split: a page is read and written whole. */
+  /** A leaf with more bytes than this is split, because a page is read and written whole. */
   leafBytes: 8192,
 };
 
-/** So many items go into a leaf, or leave it, one by one. For more it is made anew. */
+/** Up to this many items are added to or removed from a leaf one by one. For more, the leaf is rebuilt. */
 const FEW_SPLICES = 12;
 
-/** A packed leaf may get so many times `NODES.items`. Leaves that were filled in order would otherwise split at their first new item, and lose their patch. */
+/**
+ * A packed leaf may grow to this multiple of `NODES.items`. Otherwise a full leaf would split at its first
+ * new item, and lose its patch.
+ */
 const OVERFILL = 1.25;
 
-/** The order and the size of a tree's items. */
+/** How a tree's items are ordered and sized. */
 export interface Order<K, E extends K> {
-  /** Negative: `a` comes first; 0: they are the same item, of which a tree holds one. */
+  /**
+   * Returns a negative number if `a` sorts first, and 0 if the keys are equal. A tree holds one item per key.
+   */
   compare(a: K, b: K): number;
-  /** About its bytes in a page. */
+  /** Returns the item's approximate size in a page, in bytes. */
   weigh(item: E): number;
 }
 
-/** Which of a branch's children holds the key, if any does. */
+/** Returns the index of the child whose range contains the key. */
 export function childFor<K, E extends K>(children: Children<K, E>, key: K, order: Order<K, E>): number {
   let low = 0;
   let high = children.length - 1;
@@ -53,7 +64,7 @@ export function childFor<K, E extends K>(children: Children<K, E>, key: K, order
   return low;
 }
 
-/** The index of the first of the items that does not come before the key. */
+/** Returns the index of the first item that does not sort before the key. */
 export function firstFrom<K, E extends K>(
   items: Items<K, E>,
   key: K,
@@ -73,7 +84,7 @@ export function firstFrom<K, E extends K>(
   return low;
 }
 
-/** The item at the index that `firstFrom` has found, if it is the key's. */
+/** Returns the item at index `at` (from `firstFrom`) if it has this key, and otherwise undefined. */
 export function itemOf<K, E extends K>(
   items: Items<K, E>,
   at: number,
@@ -84,7 +95,7 @@ export function itemOf<K, E extends K>(
   return item !== undefined && order.compare(item, key) === 0 ? item : undefined;
 }
 
-/** Cuts keys, which are in order, into runs that each belong to one child. */
+/** Splits sorted keys into runs that each belong to one child, and visits each run. */
 export function eachRun<K, E extends K>(
   children: Children<K, E>,
   keys: readonly K[],
@@ -99,7 +110,7 @@ export function eachRun<K, E extends K>(
   }
 }
 
-/** One node above all these, which are of one height. */
+/** Builds branches above these nodes, which have equal height, and returns the single root. */
 export function rootOf<K, E extends K>(nodes: readonly Node<K, E>[]): Node<K, E> {
   let level = nodes;
   while (level.length > 1) {
@@ -109,7 +120,7 @@ export function rootOf<K, E extends K>(nodes: readonly Node<K, E>[]): Node<K, E>
   return level[0];
 }
 
-/** A branch in the place of `node`, whose children these slots come from. */
+/** Builds a replacement for the branch `node` from `slots`, which derive from its children. */
 function rebuilt<K, E extends K>(
   node: Node<K, E>,
   { packed }: Children<K, E>,
@@ -119,18 +130,18 @@ function rebuilt<K, E extends K>(
   return branch(node.height, Children.of(slots, isUsed ? packed : undefined));
 }
 
-/** New leaves take the form of the one that they were made from. */
+/** Packs the new leaves into bytes if the leaf that they came from was packed. */
 function packedLike<K, E extends K>(old: Items<K, E>, leaves: Node<K, E>[]): Node<K, E>[] {
   if (isPacked(old))
     for (const one of leaves) {
-      // A leaf that begins with one item lies at an end that grows, where objects are quicker.
+      // Leave a one-item leaf decoded. It lies at a growing end of the tree, where objects are faster.
       if (one.size > 1) one.parts = old.pack(itemsOf(one), one.weight);
       one.first = keyIn(itemsIn(one), 0);
     }
   return leaves;
 }
 
-/** As few leaves as hold the items, which are in order; one at least. */
+/** Distributes sorted items over as few leaves as possible. Always returns at least one leaf. */
 export function leavesOf<K, E extends K>(items: readonly E[], order: Order<K, E>): Node<K, E>[] {
   const leaves: Node<K, E>[] = [];
   for (const some of grouped(items, NODES.items)) {
@@ -150,7 +161,9 @@ export function leavesOf<K, E extends K>(items: readonly E[], order: Order<K, E>
   return leaves;
 }
 
-/** The node with the item, or several of its height in its place. */
+/**
+ * Returns a copy of the node with the item inserted, or several nodes of the same height if it had to split.
+ */
 export function inserted<K, E extends K>(
   node: Node<K, E>,
   item: E,
@@ -187,13 +200,13 @@ function insertedInLeaf<K, E extends K>(
   );
 }
 
-/** The same with many items, which are in order. */
+/** Like `inserted`, for many sorted items. */
 export function merged<K, E extends K>(
   node: Node<K, E>,
   items: readonly E[],
   order: Order<K, E>,
 ): readonly Node<K, E>[] {
-  // That way the sums follow from those of before, and the other items are not looked at.
+  // Use `inserted` for one item, because it updates the sums incrementally without reading the other items.
   if (items.length === 1) return inserted(node, items[0], order);
   if (node.height === 0) return mergedInLeaf(node, items, order);
   const children = childrenIn(node);
@@ -227,7 +240,7 @@ function mergedInLeaf<K, E extends K>(
     if (done === items.length) return made;
   }
   const leaves = leavesOf(mergedItems(itemsOf(node), items, order), order);
-  // Many new leaves are measured soon, which is quicker with objects.
+  // Leave many new leaves decoded, because their sums are computed soon, which is faster with objects.
   return leaves.length > 2 ? leaves : packedLike(old, leaves);
 }
 
@@ -247,7 +260,7 @@ function mergedItems<K, E extends K>(
   return all;
 }
 
-/** The node without the key's item; null: nothing is left. */
+/** Returns the node without the key's item, or null if it would be empty. */
 export function removed<K, E extends K>(node: Node<K, E>, key: K, order: Order<K, E>): Node<K, E> | null {
   if (node.height === 0) {
     const items = itemsIn(node);
@@ -273,7 +286,7 @@ export function removed<K, E extends K>(node: Node<K, E>, key: K, order: Order<K
   return withChild(node, children, at, child, left);
 }
 
-/** The same with many keys, which are in order. */
+/** Returns the node without the items of these sorted keys, or null if it would be empty. */
 export function removedAll<K, E extends K>(
   node: Node<K, E>,
   keys: readonly K[],
@@ -310,19 +323,26 @@ export function removedAll<K, E extends K>(
   return all.length === 0 ? null : rebuilt(node, children, all);
 }
 
-/** It becomes one with a neighbour where both fit into one. */
+/**
+ * Whether the node is at most a quarter full. Such a node is merged with a neighbour if both fit into one.
+ */
 function isSparse<K, E extends K>(node: Node<K, E>): boolean {
   return widthOf(node) <= mostOf(node) / 4 && node.weight < NODES.leafBytes / 4;
 }
 
-/** What grows at an end leaves full nodes behind. */
+/**
+ * Splits an overfull node's parts in two. If the change was at an end, it splits there, so that appending
+ * leaves full nodes behind.
+ */
 function halves<T>(parts: readonly T[], changedAt: number): (readonly T[])[] {
   const { length } = parts;
   const at = changedAt >= length - 2 ? length - 1 : changedAt <= 1 ? 1 : length >> 1;
   return [parts.slice(0, at), parts.slice(at)];
 }
 
-/** As few groups as nodes need to hold all parts, of about the same size. */
+/**
+ * Splits the parts into as few lists as possible, of about equal length and with at most `most` parts each.
+ */
 function grouped<T>(parts: readonly T[], most = NODES.most): (readonly T[])[] {
   if (parts.length <= most) return [parts.slice()];
   const count = Math.ceil(parts.length / most);

@@ -1,4 +1,7 @@
-/** One item, or one child of a branch, has taken the place of another since the node `before`. */
+/**
+ * Records that a node differs from the node `before` in one item or one child, so that its sums can be
+ * updated incrementally.
+ */
 interface Exchange<K, E extends K> {
   readonly before: Node<K, E>;
   readonly gone: readonly E[] | Node<K, E>;
@@ -7,132 +10,153 @@ interface Exchange<K, E extends K> {
 
 /** Where saved nodes are read from. */
 export interface PageSource<K, E extends K> {
-  /** The number of the body. Within a body a page number names one content for ever. */
+  /** The number of the body. Within a body, a page number always refers to the same content. */
   readonly body: number;
-  /** Fills these stubs before it returns, and may make stubs of any other saved nodes. Throws `UnreadablePage`. */
+  /** Loads these stubs synchronously, and may evict other saved nodes. Throws `UnreadablePage`. */
   load(stubs: readonly Node<K, E>[]): void;
-  /** The cached leaf that has this page. */
+  /** Returns the leaf with this page number if it is cached. */
   cachedLeaf(page: number): Node<K, E> | undefined;
-  /** The node has become a stub. */
+  /** Called after the node has been evicted and is only a stub. */
   unloaded(node: Node<K, E>): void;
 }
 
-/** A page is damaged or gone, or the disk does not give it. Trees are immutable, so the code that touched it has changed none. */
+/**
+ * Thrown if a page is damaged or missing, or the disk read fails. Trees are immutable, so the interrupted
+ * code has changed no tree.
+ */
 export class UnreadablePage extends Error {
   constructor(
     message: string,
-    /** Otherwise the disk may give it another time. */
+    /** True if the page is damaged or missing. False if a later read may succeed. */
     readonly isDamage: boolean,
   ) {
     super(message);
   }
 }
 
-/** Makes a changed leaf out of the page that it came from. */
+/** The edits that rebuild a changed leaf from the saved page that it came from. */
 export interface Patch<K, E extends K> {
   readonly home: PageSource<K, E>;
   readonly page: number;
-  /** Splices, in the order in which they were made. Only `PackedItems` reads them. */
+  /** The encoded splices, oldest first. Only `PackedItems` reads them. */
   readonly edits: string;
-  /** The writers that the page and the edits name by their place. */
+  /** The writers that the page and the edits refer to by index. */
   readonly named: readonly number[];
 }
 
-/** The items of a leaf as the bytes of a page. Each call decodes only the items that it returns. */
+/** A leaf's items, kept encoded as in its page. Each call decodes only the items that it returns. */
 export interface PackedItems<K, E extends K> {
   readonly length: number;
-  /** See `Children.hint`. */
+  /** The index at which the last search ended. The next search starts there. */
   hint: number;
-  /** About the memory that the items take, bytes. */
+  /** The approximate memory of the items, in bytes. */
   readonly memory: number;
   keyAt(index: number): K;
   at(index: number): E;
   slice(start?: number, end?: number): E[];
   toSpliced(index: number, removed: number, item?: E): PackedItems<K, E>;
-  /** The patch with the splice that has made `spliced` out of these items; undefined: it would be too long. */
+  /**
+   * Returns the patch `before` extended by the splice that turned these items into `spliced`. Returns
+   * undefined if the patch would be too long.
+   */
   patchFor(
     spliced: PackedItems<K, E>,
     index: number,
     removed: number,
     before: Patch<K, E>,
   ): Patch<K, E> | undefined;
-  /** Other items in the same form, unless they are too long for it. */
+  /**
+   * Packs other items in the same format. They stay decoded if they are too long, or if memory is plentiful.
+   */
   pack(items: readonly E[], weight: number): Items<K, E>;
-  /** How many items at the start, and how many further ones at the end, are known to be the same in both. */
+  /**
+   * Returns the numbers of items that are known to be equal at the start and at the end of both leaves. The
+   * two do not overlap.
+   */
   sharedEnds(other: PackedItems<K, E>): readonly [start: number, end: number];
 }
 
 export type Items<K, E extends K> = readonly E[] | PackedItems<K, E>;
 
-/** The stubs of a branch's leaves as the bytes of its page. All branches that were made from that page share them. */
+/**
+ * The stubs of a branch's leaves, kept encoded as in the branch's page. All branches derived from that page
+ * share them.
+ */
 export interface PackedStubs<K, E extends K> {
   readonly body: number;
-  /** About the memory that the stubs take, bytes. */
+  /** The approximate memory of the stubs, in bytes. */
   readonly memory: number;
   readonly sizes: readonly number[];
   keyAt(place: number): K;
-  /** See `Children.pageAt`. */
+  /** Returns the leaf's page number in this body, or 0 if it has none there. */
   pageAt(place: number, body: number): number;
-  /** The cached leaf, or else a new stub. */
+  /** Returns the leaf at this index: the cached object if there is one, or else a new stub. */
   nodeAt(place: number): Node<K, E>;
-  /** The same, and from now on always this object. */
+  /** Like `nodeAt`, and makes all later calls for this index return the same object. */
   pin(place: number): Node<K, E>;
 }
 
-/** A child, or its place among the packed stubs of its branch. */
+/** A branch's child: either a node, or an index into the branch's packed stubs. */
 export type Slot<K, E extends K> = Node<K, E> | number;
 
-/** Stubs that are read together: at most so many, and about so many bytes. */
+/** One read-ahead loads at most this many pages, and about `BYTES_AT_ONCE` bytes. */
 const PAGES_AT_ONCE = 256;
 const BYTES_AT_ONCE = 1 << 20;
 const MOST_EXCHANGES = 8;
 const NONE: readonly never[] = [];
 
 /**
- * A leaf or a branch. Its content never changes, but it need not be in memory: a node that is saved as a page may become a *stub*, which keeps
- * only its size, first key and sums. `itemsIn` and `childrenIn` read the page again, as a page fault does. A changed leaf
- * may become a stub too, once it is *released*: its patch then stands for it.
+ * A leaf or a branch of the tree. Its content never changes, but need not be in memory. A node that is saved
+ * as a page can be evicted to a *stub*, which keeps only its size, first key and sums. `itemsIn` and
+ * `childrenIn` then read the page again, like a page fault. A changed leaf can be evicted too, once it is
+ * *released*: it is rebuilt from its patch.
  */
 export class Node<K, E extends K> {
   measured: unknown = undefined;
   signed: unknown = undefined;
-  /** What is measured of the node follows from that of an older one; undefined: it does not, or is known. */
+  /**
+   * How this node differs from an older one, so that its sums can be derived from that node's. Undefined if
+   * the sums are already known or cannot be derived.
+   */
   exchange: Exchange<K, E> | undefined = undefined;
-  /** Set once the page is in the log, or the leaf is released. */
+  /** Where the node can be reloaded from. Set once its page is in the log, or once the leaf is released. */
   home: PageSource<K, E> | undefined = undefined;
   page = 0;
-  /** Of a leaf that is not saved, and differs little from one that was. */
+  /** For an unsaved leaf that differs little from a saved one: the edits that rebuild it from that page. */
   patch: Patch<K, E> | undefined = undefined;
-  /** Used since the eviction clock came by. */
+  /** Whether the node was used since the eviction clock's hand last passed it. */
   isHot = true;
 
   constructor(
-    /** 0: a leaf. */
+    /** The node's height in the tree. A leaf has height 0. */
     readonly height: number,
-    /** Items in and below it. */
+    /** The number of items in the node's subtree. */
     readonly size: number,
-    /** The bytes of a leaf's items; 0 in a branch. */
+    /** The bytes of a leaf's items, or 0 for a branch. */
     readonly weight: number,
     public first: K,
-    /** undefined: it is a stub. */
+    /** The node's items or children. Undefined if the node is a stub, whose content is not in memory. */
     public parts: Items<K, E> | Children<K, E> | undefined,
   ) {}
 
-  /** Of a saved or released node. */
+  /** Drops the node's content from memory. The node must be saved or released. */
   unload(): void {
     this.parts = undefined;
     this.home!.unloaded(this);
   }
 }
 
-/** The children of a branch. They stay usable when the branch becomes a stub. */
+/** The children of a branch. This object stays usable after the branch is evicted. */
 export class Children<K, E extends K> {
   constructor(
     readonly slots: readonly Slot<K, E>[],
-    /** The size of each child, so that counting touches no child. */
+    /** The number of items under each child, so that counting needs no access to the children. */
     readonly sizes: readonly number[],
     readonly packed?: PackedStubs<K, E>,
-    /** Where the last search ended. A command looks for the same key several times, and each packed key that it compares has to be decoded. */
+    /**
+     * The index at which the last search ended. Commands look up the same key repeatedly, and each comparison
+     * with a packed key has to decode it.
+     */
     public hint = 0,
   ) {}
 
@@ -145,7 +169,10 @@ export class Children<K, E extends K> {
     return this.slots.length;
   }
 
-  /** Two calls may return different objects for a saved leaf: compare them with `isShared`. */
+  /**
+   * Returns the child at this index. Two calls may return different objects for a saved leaf, so compare them
+   * with `isShared`.
+   */
   at(index: number): Node<K, E> {
     return this.nodeOf(this.slots[index]);
   }
@@ -154,7 +181,10 @@ export class Children<K, E extends K> {
     return typeof slot === 'number' ? this.packed!.nodeAt(slot) : slot;
   }
 
-  /** The child as an object that all versions of the branch share, so that all of them see it get another page. */
+  /**
+   * Returns the child as one object that all versions of the branch share, so that all of them see when it
+   * gets a new page.
+   */
   pin(index: number): Node<K, E> {
     const slot = this.slots[index];
     return typeof slot === 'number' ? this.packed!.pin(slot) : slot;
@@ -166,7 +196,7 @@ export class Children<K, E extends K> {
     return typeof slot === 'number' ? this.packed!.keyAt(slot) : slot.first;
   }
 
-  /** The child's page in this body; 0: it has none there. */
+  /** Returns the child's page number in this body, or 0 if it has none there. */
   pageAt(index: number, body: number): number {
     const slot = this.slots[index];
     return typeof slot === 'number' ? this.packed!.pageAt(slot, body) : pageIn(slot, body);
@@ -176,7 +206,10 @@ export class Children<K, E extends K> {
     return this.slots.slice(start, end).map((slot) => this.nodeOf(slot));
   }
 
-  /** `isShared` for a child of each, without decoding them. */
+  /**
+   * Whether this branch's child and the other branch's child are the same node. Like `isShared`, but without
+   * decoding them.
+   */
   shares(index: number, other: Children<K, E>, otherIndex: number): boolean {
     const [a, b] = [this.slots[index], other.slots[otherIndex]];
     if (typeof a !== 'number' && typeof b !== 'number') return isShared(a, b);
@@ -221,7 +254,10 @@ export function keyIn<K, E extends K>(items: Items<K, E>, index: number): K {
   return isPacked(items) ? items.keyAt(index) : items[index];
 }
 
-/** If the node at `start` is a stub, reads it together with some of the stubs up to `end`. */
+/**
+ * If the node at `start` is an unloaded stub, loads it in one read with some of the following stubs before
+ * `end`.
+ */
 export function readAhead<K, E extends K>(nodes: readonly Node<K, E>[], start: number, end: number): void {
   const { parts, home } = nodes[start];
   if (parts !== undefined) return;
@@ -235,17 +271,20 @@ export function readAhead<K, E extends K>(nodes: readonly Node<K, E>[], start: n
   home!.load(stubs);
 }
 
-/** Whether both are the same node. A branch that was read again has new objects for its children. */
+/**
+ * Whether both objects are the same node. It also compares page numbers, because a reloaded branch has new
+ * objects for its children.
+ */
 export function isShared<K, E extends K>(a: Node<K, E>, b: Node<K, E>): boolean {
   return a === b || (a.page === b.page && isSaved(a) && isSaved(b) && a.home!.body === b.home!.body);
 }
 
-/** Whether the node's page holds exactly its content. */
+/** Whether the node has a page on disk that holds exactly its content. */
 export function isSaved<K, E extends K>({ home, patch }: Node<K, E>): boolean {
   return home !== undefined && patch === undefined;
 }
 
-/** The node's page in this body; 0: it has none there. */
+/** Returns the node's page number in this body, or 0 if it has none there. */
 export function pageIn<K, E extends K>({ home, page, patch }: Node<K, E>, body: number): number {
   return home?.body === body && patch === undefined ? page : 0;
 }
@@ -258,7 +297,10 @@ export function leaf<K, E extends K>(
   return new Node<K, E>(0, items.length, weight, first, items);
 }
 
-/** The leaf `node`, which has these items, with a splice. It has a patch if `node` has a page or a patch. */
+/**
+ * Returns a copy of the leaf `node` with a splice applied to its `items`. A packed copy gets a patch if
+ * `node` has a page or a patch.
+ */
 export function splicedLeaf<K, E extends K>(
   node: Node<K, E>,
   items: Items<K, E>,
@@ -289,7 +331,7 @@ export function branch<K, E extends K>(
   return new Node(height, size, 0, first, children);
 }
 
-/** The branch `node`, which has these children, with `come` in the place of its child `gone`. */
+/** Returns a copy of the branch `node` in which `come` replaces the child `gone` at index `at`. */
 export function withChild<K, E extends K>(
   node: Node<K, E>,
   { slots, sizes, packed }: Children<K, E>,
@@ -305,7 +347,10 @@ export function withChild<K, E extends K>(
   return next;
 }
 
-/** Notes that `next` is the leaf `node` with `come` in the place of `gone`. A node that nobody has measured is let go of. */
+/**
+ * Records on `next` that it is the leaf `node` with `come` in place of `gone`, so that its sums can be
+ * derived. It keeps no link to a leaf without known sums.
+ */
 export function withItem<K, E extends K>(
   node: Node<K, E>,
   next: Node<K, E>,
@@ -321,7 +366,10 @@ export function withItem<K, E extends K>(
   return next;
 }
 
-/** A few exchanges in a row are quicker to follow than a leaf is to measure. */
+/**
+ * Whether the node, or one of its few latest predecessors, has known sums. Replaying a few changes is faster
+ * than summing a whole leaf.
+ */
 function isNearMeasured<K, E extends K>(node: Node<K, E>): boolean {
   let one: Node<K, E> | undefined = node;
   for (let left = MOST_EXCHANGES; left > 0 && one !== undefined; left--, one = one.exchange?.before)

@@ -1,5 +1,6 @@
-// When memory is short, leaves and the branches right above them are kept as the bytes of their pages. Decoded, they would take three to five times as much, in
-// a hundred objects each that the garbage collector has to move and to mark.
+// When memory is short, leaves and the branches just above them are kept *packed*, as the bytes of their
+// pages. Decoded, each would take three to five times the memory, in a hundred objects that the garbage
+// collector has to move and mark.
 import {
   Children,
   type Items,
@@ -13,13 +14,19 @@ import {
 import { PageReader, type PageWriter, SCRATCH_BYTES } from './page-bytes.js';
 import type { PageFormat } from './page-formats.js';
 
-/** Longer items gain little from being packed, and each access would copy them. */
+/**
+ * A leaf is packed only if its items average at most this many bytes. Longer items gain little, and each
+ * access would copy them.
+ */
 const MOST_ITEM_BYTES = 256;
-/** A changed page inherits the writers that its original names. Beyond so many it is encoded anew, which drops the unused ones. */
+/**
+ * A changed page inherits its original's list of writers, up to this many. With more, it is encoded anew,
+ * which drops unused writers.
+ */
 const INHERITED_WRITERS = 4;
-/** A patch may have this share of the bytes of its leaf. A leaf that changes more often stays in memory. */
+/** A patch may grow to this fraction of its leaf's bytes. A leaf with more changes stays in memory. */
 const PATCH_SHARE = 0.75;
-/** The memory of the objects around the bytes, and of one number in an array. */
+/** Memory estimates in bytes: the objects around a packed node's bytes, and one number in an array. */
 const PACKED_BYTES = 200;
 const NUMBER_BYTES = 8;
 
@@ -27,18 +34,18 @@ const NUMBER_BYTES = 8;
 export interface PageCodec<K, E extends K> extends PageSource<K, E> {
   readonly format: PageFormat<K, E>;
   readonly out: PageWriter;
-  /** Nodes may stay decoded. */
+  /** Whether there is enough memory to keep nodes decoded instead of packed. */
   readonly hasRoom: boolean;
 }
 
-/** Encoded entries, side by side. */
+/** A sequence of encoded entries in one string: the items of a leaf, or the child stubs of a branch. */
 class Entries<K, E extends K> {
   constructor(
     protected readonly codec: PageCodec<K, E>,
     protected readonly bytes: string,
-    /** The writers that the entries name by their place in this list. */
+    /** The writers that the entries refer to by their index in this list. */
     readonly named: readonly number[],
-    /** Where each entry begins, and where the last one ends. */
+    /** The offset at which each entry begins, followed by the end offset of the last one. */
     protected readonly starts: readonly number[],
   ) {}
 
@@ -46,17 +53,19 @@ class Entries<K, E extends K> {
     return this.starts.length - 1;
   }
 
-  /** Whether a changed page may copy entries from here. */
+  /** Whether a changed page may copy these entries as bytes, instead of encoding them anew. */
   get isCopyable(): boolean {
     return this.named.length <= INHERITED_WRITERS;
   }
 
-  /** `out` has to name the same writers in the same places. */
+  /**
+   * Copies the bytes of a range of entries to `out`, which must list the same writers at the same indexes.
+   */
   copy(out: PageWriter, start = 0, end = this.length): void {
     out.raw(this.bytes.slice(this.starts[start], this.starts[end]));
   }
 
-  /** Valid until other entries are read. */
+  /** Returns a reader positioned at this entry. It is valid until other entries are read. */
   protected readerAt(index: number): PageReader {
     return PageReader.over(this, this.bytes, this.named, this.starts[index]);
   }
@@ -65,7 +74,9 @@ class Entries<K, E extends K> {
 export class PackedLeaf<K, E extends K> extends Entries<K, E> implements PackedItems<K, E> {
   hint = -1;
 
-  /** The items of the leaf at which `from` stands. */
+  /**
+   * Reads a leaf's items from the reader's position. They stay packed if memory is short and they are small.
+   */
   static read<K, E extends K>(
     from: PageReader,
     size: number,
@@ -78,7 +89,7 @@ export class PackedLeaf<K, E extends K> extends Entries<K, E> implements PackedI
     return PackedLeaf.scanned(from, size, codec);
   }
 
-  /** The same for a leaf that a patch makes of those items. */
+  /** Reads a leaf's items from the reader's position, and applies the patch to them. */
   static patched<K, E extends K>(
     from: PageReader,
     size: number,
@@ -131,7 +142,10 @@ export class PackedLeaf<K, E extends K> extends Entries<K, E> implements PackedI
     return new PackedLeaf(codec, from.since(first), from.named, starts);
   }
 
-  /** It uses `codec.out`, so no row may be under way. */
+  /**
+   * Packs the items if memory is short and they are small. It uses `codec.out`, so it must not be called
+   * while a row is being encoded.
+   */
   static of<K, E extends K>(items: readonly E[], weight: number, codec: PageCodec<K, E>): Items<K, E> {
     return !codec.hasRoom && isPackable(items.length, weight) ? PackedLeaf.encoded(items, codec) : items;
   }
@@ -186,7 +200,10 @@ export class PackedLeaf<K, E extends K> extends Entries<K, E> implements PackedI
     return new PackedLeaf(codec, out.since(first), out.named, next);
   }
 
-  /** An edit is `index | items removed | the bytes of the item that comes, as a text`. */
+  /**
+   * Appends one splice to the patch `before`. An edit is encoded as `index | items removed | the new item's
+   * bytes, as a text`.
+   */
   patchFor(
     spliced: PackedLeaf<K, E>,
     index: number,
@@ -221,14 +238,17 @@ export class PackedLeaf<K, E extends K> extends Entries<K, E> implements PackedI
     ];
   }
 
-  /** Whether these items have the same bytes in the other leaf, `shift` places later. */
+  /**
+   * Whether the items from `start` to `end` have the same bytes as those `shift` positions later in the other
+   * leaf.
+   */
   private isSame(start: number, end: number, other: PackedLeaf<K, E>, shift: number): boolean {
     const own = this.bytes.slice(this.starts[start], this.starts[end]);
     return own === other.bytes.slice(other.starts[start + shift], other.starts[end + shift]);
   }
 }
 
-/** How many of `most` places in a row are good, by bisection. */
+/** Finds by bisection the length of the longest prefix, up to `most`, for which `areGood` holds. */
 function longest(most: number, areGood: (from: number, to: number) => boolean): number {
   let low = 0;
   for (let high = most; low < high; ) {
@@ -243,7 +263,10 @@ function isPackable(size: number, weight: number): boolean {
   return size > 0 && weight <= size * MOST_ITEM_BYTES;
 }
 
-/** Each entry is `page | size | weight | stub`, and stands for a leaf. */
+/**
+ * A branch whose children are leaves, kept as bytes. Each entry describes one leaf:
+ * `page | size | weight | stub`.
+ */
 export class PackedBranch<K, E extends K> extends Entries<K, E> implements PackedStubs<K, E> {
   private pinned: Node<K, E>[] | undefined = undefined;
 
@@ -257,7 +280,7 @@ export class PackedBranch<K, E extends K> extends Entries<K, E> implements Packe
     super(codec, bytes, named, starts);
   }
 
-  /** The children of the branch at which `from` stands. */
+  /** Reads a branch's children from the reader's position. */
   static read<K, E extends K>(from: PageReader, height: number, codec: PageCodec<K, E>): Children<K, E> {
     const length = from.count();
     if (!PackedBranch.suits(height, from.length, codec))
@@ -278,7 +301,10 @@ export class PackedBranch<K, E extends K> extends Entries<K, E> implements Packe
     return new Children(slots, sizes, new PackedBranch(codec, from.since(first), from.named, starts, sizes));
   }
 
-  /** Higher branches are few and often searched, so they are decoded. */
+  /**
+   * Whether a branch should be kept packed. Only those just above the leaves are, because higher ones are few
+   * and often searched.
+   */
   static suits(height: number, rowBytes: number, { hasRoom }: { readonly hasRoom: boolean }): boolean {
     return height === 1 && !hasRoom && rowBytes <= SCRATCH_BYTES;
   }
@@ -291,7 +317,10 @@ export class PackedBranch<K, E extends K> extends Entries<K, E> implements Packe
     return PACKED_BYTES + this.bytes.length + 2 * this.starts.length * NUMBER_BYTES;
   }
 
-  /** A pinned leaf may have another page than its entry says. */
+  /**
+   * Whether the leaf at this index is pinned to an object. Its page number may then differ from the encoded
+   * entry.
+   */
   isPinned(place: number): boolean {
     return this.pinned?.[place] !== undefined;
   }

@@ -3,31 +3,38 @@ import { WRITER_BYTES, type WriterTable } from '../writers.js';
 
 const CRC_BYTES = 4;
 const USUAL_BYTES = 32 * 1024;
-/** Up to here a call into Node takes longer than the characters. */
+/** Text up to this length is copied in a loop, which is faster than a native call. */
 const SHORT_TEXT = 24;
-/** V8 copies shorter slices of a string. A longer one would keep the whole page in memory. */
+/** V8 copies string slices shorter than this. A longer slice would keep the whole page in memory. */
 const COPIED_SLICE = 13;
-/** Packed entries (`packed-pages.ts`) are copied into one buffer to be read. Longer ones get a buffer for each access. */
+/**
+ * The size of the shared buffer into which packed entries (`packed-pages.ts`) are copied for reading. Longer
+ * ones need a new buffer for each access.
+ */
 export const SCRATCH_BYTES = 16 * 1024;
 const NOBODY: readonly number[] = [];
 
 /**
- * Writes a row of a paged body. Frozen:
+ * Encodes one row of a paged body. Frozen:
  *
- *     u32 crc32(rest), seeded with the numbers of body and row | content | 18 bytes for each writer that the content names by its place | u16 writers
+ *     u32 crc32(rest), seeded with the numbers of body and row | content
+ *     18 bytes for each writer that the content refers to by index | u16 writers
  *
- * Counts take 7 bits to a byte, lowest first. A text is its length as a count, and its bytes.
+ * A count is a varint: 7 bits per byte, lowest first. A text is its length as a count, then its bytes.
  */
 export class PageWriter {
   private bytes = Buffer.allocUnsafeSlow(USUAL_BYTES);
   private view = new DataView(this.bytes.buffer);
   at = CRC_BYTES;
-  /** The writers that the content names. The list is replaced when it grows, so others may keep it. */
+  /**
+   * The writers that the content refers to by index. The array is replaced rather than modified, so callers
+   * may keep it.
+   */
   named = NOBODY;
 
   constructor(readonly writers: WriterTable) {}
 
-  /** Returns where the content begins. */
+  /** Starts a new row, and returns the offset at which its content begins. */
   begin(): number {
     if (this.bytes.length > USUAL_BYTES) this.use(Buffer.allocUnsafeSlow(USUAL_BYTES));
     this.at = CRC_BYTES;
@@ -35,23 +42,29 @@ export class PageWriter {
     return this.at;
   }
 
-  /** Names these writers, so that bytes of a page that names them can be copied. It comes before any call of `writer`. */
+  /**
+   * Starts with another page's list of writers, so that bytes of that page can be copied. Call it before any
+   * call of `writer`.
+   */
   inherit(named: readonly number[]): void {
     this.named = named;
   }
 
-  /** Bytes that are encoded already. */
+  /** Appends bytes that are already encoded. */
   raw(bytes: string): void {
     this.need(bytes.length);
     this.at += this.bytes.latin1Write(bytes, this.at);
   }
 
-  /** The bytes that were written from `start` on. */
+  /** Returns the bytes written since offset `start`. */
   since(start: number): string {
     return this.bytes.latin1Slice(start, this.at);
   }
 
-  /** The row, valid until the next `begin`. */
+  /**
+   * Finishes the row with its writers and checksum, and returns it. The buffer is valid until the next
+   * `begin`.
+   */
   end(seed: number): Buffer {
     this.need(this.named.length * WRITER_BYTES + 2);
     for (const writer of this.named) this.at += this.writers.bytes(writer).copy(this.bytes, this.at);
@@ -60,7 +73,7 @@ export class PageWriter {
     return this.bytes.subarray(0, end);
   }
 
-  /** A whole number from 0 to 2^53. */
+  /** Writes an integer from 0 to 2^53 as a varint. */
   count(number: number): void {
     this.need(8);
     let left = number;
@@ -116,7 +129,7 @@ export class PageReader {
   private static owner: object | undefined;
   at = CRC_BYTES;
   private readonly view: DataView;
-  /** The beginning of the row, from which short texts are cut. */
+  /** The beginning of the row as a string, from which short texts are sliced. */
   private start: string | undefined = undefined;
 
   private constructor(
@@ -126,14 +139,17 @@ export class PageReader {
     this.view = new DataView(bytes.buffer, bytes.byteOffset, bytes.length);
   }
 
-  /** undefined: the row is missing, damaged, or belongs elsewhere. */
+  /**
+   * Verifies the row's checksum and returns a reader. Returns undefined if the row is missing, damaged or
+   * misplaced.
+   */
   static of(row: Buffer | undefined, seed: number, writers: WriterTable): PageReader | undefined {
     if (row === undefined || row.length < CRC_BYTES + 2) return undefined;
     if (row.readUInt32BE(0) !== zlib.crc32(row.subarray(CRC_BYTES), seed)) return undefined;
     return PageReader.ofSound(row, writers);
   }
 
-  /** Without a look at the checksum: for a row that was just written. */
+  /** Returns a reader without verifying the checksum. Use it for a row that was just written. */
   static ofSound(row: Buffer, writers: WriterTable): PageReader {
     const end = row.length - 2;
     const named = new Array<number>(row.readUInt16BE(end));
@@ -142,7 +158,9 @@ export class PageReader {
     return new PageReader(row, named);
   }
 
-  /** A reader for the bytes that `owner` keeps and never changes. It is valid until the next call. */
+  /**
+   * Returns a reader over `bytes`, which `owner` must never change. The reader is valid until the next call.
+   */
   static over(owner: object, bytes: string, named: readonly number[], at: number): PageReader {
     let reader = PageReader.scratch;
     if (bytes.length > SCRATCH_BYTES) reader = new PageReader(Buffer.from(bytes, 'latin1'), named);
@@ -160,7 +178,7 @@ export class PageReader {
     return this.bytes.length;
   }
 
-  /** The bytes that were read from `start` on. */
+  /** Returns the bytes read since offset `start`. */
   since(start: number): string {
     return this.bytes.latin1Slice(start, this.at);
   }

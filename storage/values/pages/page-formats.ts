@@ -16,22 +16,25 @@ import { countWork } from '../work.js';
 import type { WriterTable } from '../writers.js';
 import type { PageReader, PageWriter } from './page-bytes.js';
 
-/** How the nodes of one kind of tree lie in pages: see `tree-pages.ts`. */
+/** How the nodes of one kind of tree are encoded in pages. See `tree-pages.ts`. */
 export interface PageFormat<K, E extends K> {
   readonly order: Order<K, E>;
-  /** The memory of an item beside its weight, and of a child's stub beside its name, bytes. */
+  /**
+   * The bytes of memory that a decoded item takes beyond its encoded size. `childOverhead` is the same for a
+   * child's stub, beyond its name.
+   */
   readonly itemOverhead: number;
   readonly childOverhead: number;
-  /** The key alone: a stub must not keep a value in memory. */
+  /** Returns only the key of an item, so that a stub does not keep a value in memory. */
   keyOf(key: K): K & { readonly name: string };
   writeItem(item: E, out: PageWriter): void;
   readItem(from: PageReader): E;
   skipItem(from: PageReader): void;
-  /** The key with which an item, or a stub, begins. */
+  /** Reads only the key at the start of an item or a stub. */
   readKey(from: PageReader): K;
-  /** Works out what its stub will tell. */
+  /** Computes in advance the sums that `writeStub` will store for the node. */
   sum?(node: Node<K, E>, writers: WriterTable): void;
-  /** What the stub of a child knows beside its size. */
+  /** Writes what a branch stores about a child besides its size, such as its first key and sums. */
   writeStub(child: Node<K, E>, out: PageWriter): void;
   readStub(child: Node<K, E>, from: PageReader): void;
   skipStub(from: PageReader): void;
@@ -42,15 +45,20 @@ const COUNTED = 1;
 const EXPIRES = 2;
 const STAMPED = 4;
 
-/** The elements of a list or stream, and those of other collections. */
+/**
+ * The page formats for elements: `IN_NAME_ORDER` for lists, streams and long strings, and `IN_HASH_ORDER` for
+ * other collections.
+ */
 export const IN_NAME_ORDER = elementPages(true);
 export const IN_HASH_ORDER = elementPages(false);
 
 /**
- * Frozen:
+ * Creates the page format for a tree of elements. Frozen:
  *
- *     item:  name | kind | writer | f64 hlc | f64 expireAt, if it has one | payload | three f64 stamps, if it has any
- *     stub:  first name | bytes | i32 checksum | f64 oldest | f64 newest | f64 first expiry | writers, and each of them | two i32 of the signature
+ *     item:  name | kind | writer | f64 hlc | f64 expireAt, if it has one | payload
+ *            | three f64 stamps, if it has any
+ *     stub:  first name | bytes | i32 checksum | f64 oldest | f64 newest | f64 first expiry
+ *            | number of writers, and each writer | two i32 of the signature
  */
 function elementPages(areByName: boolean): PageFormat<Place, Element> {
   const readKey = (from: PageReader): Place => {
@@ -87,7 +95,10 @@ function elementPages(areByName: boolean): PageFormat<Place, Element> {
   };
 }
 
-/** The second tree of a sorted set. Frozen: an item, and the stub that begins with it, are `f64 score | name`. */
+/**
+ * The page format of a sorted set's tree by score. Frozen: an item is `f64 score | name`, and a stub is its
+ * first item.
+ */
 export const IN_SCORE_ORDER: PageFormat<Ranked, Ranked> = {
   order: BY_SCORE,
   itemOverhead: 80,
@@ -104,7 +115,10 @@ export const IN_SCORE_ORDER: PageFormat<Ranked, Ranked> = {
   skipStub: skipRanked,
 };
 
-/** A row of the journal. Frozen: the number of differences, and for each 0 and a name that is gone, or 1 and an item. */
+/**
+ * Encodes a journal row. Frozen: the number of differences, then for each either 0 and a removed name, or 1
+ * and an item.
+ */
 export function writeJournal(differences: readonly Difference[], out: PageWriter): void {
   out.count(differences.length);
   for (const { name, element } of differences) {

@@ -15,14 +15,20 @@ import { PackedBranch, PackedLeaf, type PageCodec } from './packed-pages.js';
 import type { PageReader } from './page-bytes.js';
 import type { PageFormat } from './page-formats.js';
 
-/** The memory of a node beside its parts, and of a child's place in a branch, bytes. */
+/**
+ * Memory estimates in bytes: a node without its content, one child slot of a branch, and a patch without its
+ * edits.
+ */
 const NODE_BYTES = 120;
 const SLOT_BYTES = 16;
 const PATCH_BYTES = 100;
-/** About the bytes of a child in the page of its branch. */
+/** The approximate bytes that one child takes in its branch's page. */
 const STUB_BYTES = 64;
 
-/** What nodes without a page cost: memory that the page cache cannot take back, and the bytes that a checkpoint has to write. */
+/**
+ * The cost of tree nodes that are not saved as pages yet: memory that the cache cannot evict, and bytes that
+ * a checkpoint has to write.
+ */
 export interface Unsaved {
   readonly memory: number;
   readonly pageBytes: number;
@@ -30,7 +36,9 @@ export interface Unsaved {
 
 export const NOTHING_UNSAVED: Unsaved = { memory: 0, pageBytes: 0 };
 
-/** Works out what the node's stub will tell, and packs a leaf. It comes before the node's row is begun. */
+/**
+ * Computes the node's sums, and packs it if it is a leaf. Call it before starting to encode the node's row.
+ */
 export function preparePage<K, E extends K>(node: Node<K, E>, codec: PageCodec<K, E>): void {
   codec.format.sum?.(node, codec.out.writers);
   if (node.height > 0) return;
@@ -41,9 +49,12 @@ export function preparePage<K, E extends K>(node: Node<K, E>, codec: PageCodec<K
 }
 
 /**
- * The content of a node's page. Frozen:
+ * Encodes the content of a node's page. Frozen:
  *
- *     height | size | weight | per item of a leaf: the item | or children, and per child: page | size | weight | its stub (`page-formats.ts`)
+ *     leaf:    height | size | weight | each item
+ *     branch:  height | size | weight | children | per child: page | size | weight | stub
+ *
+ * `page-formats.ts` defines items and stubs.
  */
 export function writePage<K, E extends K>(
   node: Node<K, E>,
@@ -69,7 +80,8 @@ function writeChildren<K, E extends K>(
 ): void {
   const children = childrenIn(node);
   const packed = children.packed as PackedBranch<K, E> | undefined;
-  // A branch that has a page may have been read again since its children were pinned.
+  // Never copy packed entries from a branch that has a page. It may have been reloaded since its children
+  // were pinned.
   const isCopied = packed?.isCopyable === true && node.home === undefined;
   if (isCopied) out.inherit(packed.named);
   out.count(children.length);
@@ -86,7 +98,7 @@ function writeChildren<K, E extends K>(
   }
 }
 
-/** The node of a page, with stubs for its children; or the leaf that a patch makes of it. */
+/** Decodes a page into a node, whose children are unloaded stubs. With `patch`, returns the patched leaf. */
 export function readPage<K, E extends K>(
   from: PageReader,
   codec: PageCodec<K, E>,
@@ -102,7 +114,10 @@ export function readPage<K, E extends K>(
   return new Node<K, E>(0, items.length, weight, codec.format.keyOf(keyIn(items, 0)), items);
 }
 
-/** About what a node that is no stub takes in memory, bytes. A leaf counts its own stub, because a packed branch does not. */
+/**
+ * Estimates the bytes of memory of a loaded node. A leaf's figure includes its own stub, because a packed
+ * branch's does not.
+ */
 export function memoryOfNode<K, E extends K>(node: Node<K, E>, format: PageFormat<K, E>): number {
   let bytes = memoryOfParts(node, format);
   if (node.height === 0) return bytes;
@@ -122,13 +137,13 @@ function memoryOfParts<K, E extends K>(node: Node<K, E>, format: PageFormat<K, E
   return NODE_BYTES + length * SLOT_BYTES + (packed?.memory ?? length * format.childOverhead);
 }
 
-/** `Unsaved.memory` of one node that is not saved. */
+/** Returns the memory that one unsaved node adds to `Unsaved.memory`. */
 function memoryOfUnsaved<K, E extends K>(node: Node<K, E>, format: PageFormat<K, E>): number {
   if (node.home === undefined) return memoryOfParts(node, format);
   return format.childOverhead + PATCH_BYTES + node.patch!.edits.length;
 }
 
-/** `all` with these nodes, or with a sign of -1 without them. Saved nodes do not count. */
+/** Adds the cost of these nodes to `all`, or subtracts it if `sign` is -1. Saved nodes cost nothing. */
 export function unsavedWith<K, E extends K>(
   all: Unsaved,
   nodes: readonly Node<K, E>[],
@@ -144,7 +159,7 @@ export function unsavedWith<K, E extends K>(
   return { memory, pageBytes };
 }
 
-/** Of all nodes of a tree. */
+/** Returns the cost of all unsaved nodes in a tree. */
 export function unsavedIn<K, E extends K>(root: Node<K, E>, format: PageFormat<K, E>): Unsaved {
   const nodes = [root];
   for (const node of nodes)
@@ -153,22 +168,23 @@ export function unsavedIn<K, E extends K>(root: Node<K, E>, format: PageFormat<K
   return unsavedWith(NOTHING_UNSAVED, nodes, format);
 }
 
-/** The memory alone. */
+/** Returns the bytes of memory of all unsaved nodes in a tree. */
 export function unsavedBytesIn<K, E extends K>(node: Node<K, E>, format: PageFormat<K, E>): number {
   return unsavedIn(node, format).memory;
 }
 
-/** What takes a body's pages from one tree to another. */
+/** The pages that a checkpoint has to write and to free, to go from the saved tree to a new one. */
 export interface PageChanges<K, E extends K> {
-  /** The nodes that need a page, each behind its children. */
+  /** The nodes that need a new page. Children come before their parents. */
   readonly fresh: readonly Node<K, E>[];
-  /** The nodes whose pages are of no use any more. */
+  /** The nodes whose pages are no longer needed. */
   readonly freed: readonly Node<K, E>[];
 }
 
 /**
- * Compares the tree that is saved in a body with a later one, level by level, and reads no leaf. A node of the later tree keeps its page only if the
- * saved tree has that page. Any other page is of another body, or has been freed.
+ * Compares a body's saved tree with a later one, level by level, without reading leaves. A node of the later
+ * tree keeps its page only if the saved tree has that page. Any other page belongs to another body, or has
+ * been freed.
  */
 export function pageChanges<K, E extends K>(
   saved: Node<K, E> | undefined,
